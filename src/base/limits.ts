@@ -77,6 +77,8 @@ export const ENTRY_BYTES_TARGET = 1 * MIB
 export const SEGMENT_BYTES = 256 * MIB
 export const TAIL_CACHE_BYTES_MAX = 24 * MIB
 export const WRITE_BYTES_MAX = 32 * MIB
+/** A write that begins and ends with such a block need not pass the page cache. */
+export const BLOCK_BYTES = 4096
 export const UNCOMMITTED_BYTES_MAX = 128 * MIB
 /** What is asked of a peer at once to repair the log; a larger record comes whole. */
 export const REPAIR_BYTES_MAX = 1 * MIB

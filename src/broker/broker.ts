@@ -6,6 +6,7 @@ import { millis, type Millis, type NodeId } from '../base/brand.ts'
 import type { RetentionConfig, TransactionConfig } from '../base/config.ts'
 import type { Clock, Disk, Kv, Logger } from '../base/ports.ts'
 import { clockInTurns, Turns } from '../base/turns.ts'
+import { paddedToBlock } from '../dledger/block-padding.ts'
 import { DLedgerServer, type RaftCore, type RoleChange } from '../dledger/server.ts'
 import type { LoggedMembers } from '../dledger/known-members.ts'
 import type { LogStore } from '../dledger/log-store.ts'
@@ -28,7 +29,7 @@ import { LiveRoom } from './live-room.ts'
 import { LiteCare } from './lite-care.ts'
 import { LiteOperations } from './lite-operations.ts'
 import { LogClock } from './log-clock.ts'
-import { type BrokerMachine, encodeEntry, PAUSES_LEVEL } from './machine/index.ts'
+import { type BrokerMachine, encodeEntry, isOfPart, PAUSES_LEVEL } from './machine/index.ts'
 import type { Reply } from './machine/commands.ts'
 import type { LiteTaken } from './machine/view.ts'
 import { MessageReader } from './message-reader.ts'
@@ -123,8 +124,11 @@ export class Broker {
     this.#events = events
     this.ledger = new DLedgerServer<Reply>({
       ...options,
-      encodeBatch: (commands: readonly EncodedCommand[]) =>
-        encodeEntry(this.now(), commands, this.#logClock.pausedMs),
+      encodeBatch: (commands: readonly EncodedCommand[], position: number) => {
+        const entry = encodeEntry(this.now(), commands, this.#logClock.pausedMs)
+        // Messages are to stay in the page cache: the index and consumers read each of them soon.
+        return commands.every(isOfPart) ? paddedToBlock(entry, position) : entry
+      },
       refusalOf: (command) => this.activation.refusalOf(command) ?? this.groupSpace.refusalOf(command),
       hasRoom: () => this.diskGuard.hasRoom,
       spares: (peer) => this.groupSpace.spares(peer),

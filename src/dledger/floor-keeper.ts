@@ -2,7 +2,7 @@
  * Removes the segments that the machine reads no more. What the machine did with the entries in them must be on
  * the disk first, with a sync: those entries can never be applied again.
  */
-import { hasCode } from '../store/node-disk.ts'
+import { hasCode } from '../store/has-code.ts'
 import { type LogIndex, type LogPosition, logPosition } from '../base/brand.ts'
 import { messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/ports.ts'

@@ -5,7 +5,7 @@
 import { BrokerError, messageOf } from '../base/errors.ts'
 import type { DiskFile } from '../base/ports.ts'
 import type { Configuration } from '../raft/types.ts'
-import { hasCode } from '../store/node-disk.ts'
+import { hasCode } from '../store/has-code.ts'
 import { readFully } from '../store/read-fully.ts'
 import type { RecordIndex } from './log-index.ts'
 import { configurationIn } from './configuration-record.ts'

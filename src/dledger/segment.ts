@@ -6,7 +6,7 @@
  */
 import { assert } from '../base/assert.ts'
 import type { Disk, DiskFile } from '../base/ports.ts'
-import { hasCode } from '../store/node-disk.ts'
+import { hasCode } from '../store/has-code.ts'
 
 /** The folder of the log below the data folder. */
 export const LOG_FOLDER = 'log'

@@ -23,8 +23,8 @@ export interface DLedgerOptions<Reply> {
   readonly clock: Clock
   readonly logger: Logger
   readonly tickMs: number
-  /** Turns the commands of one turn into the body of an entry, with its time stamp. */
-  readonly encodeBatch: (commands: readonly EncodedCommand[]) => EncodedCommand
+  /** Turns the commands of one turn into the body of an entry, with its time stamp. Its record is likely to stand at `position`. */
+  readonly encodeBatch: (commands: readonly EncodedCommand[], position: number) => EncodedCommand
   /** Why a command may not go into the log now; `null` when it may. Not there: all may. */
   readonly refusalOf?: (command: EncodedCommand) => BrokerError | null
   /** Has this member room for more of the log? What comes else is not taken. Not there: always. */

@@ -331,7 +331,7 @@ export class DLedgerServer<Reply> {
     while (bytes < room) {
       const batch = this.#proposals.takeBatch()
       if (batch === null) break
-      const body = this.#options.encodeBatch(batch.commands)
+      const body = this.#options.encodeBatch(batch.commands, this.#log.end + bytes)
       const size = RECORD_HEADER_BYTES + body.size
       bytes += size
       commands += batch.commands.length

@@ -12,7 +12,7 @@ import { link, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { z } from 'zod'
 import { BrokerError } from '../base/errors.ts'
-import { hasCode } from './node-disk.ts'
+import { hasCode } from './has-code.ts'
 
 const LOCK_NAME = /^lock\.(\d{1,12})$/
 /** Each lost attempt means that another process took the folder or gave it free. */

@@ -15,7 +15,8 @@
  */
 import { open, readdir, readFile, rm, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
-import { hasCode, NodeDisk } from './node-disk.ts'
+import { hasCode } from './has-code.ts'
+import { NodeDisk } from './node-disk.ts'
 
 const BLOCK_BYTES = 32_768
 const HEAD_BYTES = 7

@@ -10,6 +10,8 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { assert } from '../base/assert.ts'
 import type { Disk, DiskFile, OpenOptions } from '../base/ports.ts'
+import { DirectWriter } from './direct-writer.ts'
+import { hasCode } from './has-code.ts'
 import { Semaphore } from './semaphore.ts'
 import { writeFully } from './write-fully.ts'
 
@@ -36,6 +38,7 @@ const FOLDER_MODE = 0o700
 export class NodeDisk implements Disk {
   readonly #root: string
   readonly #reads = new Semaphore(READS_MAX)
+  readonly #direct = new DirectWriter(DURABLE_WRITES)
   readonly #syncsFolders: boolean
 
   /** `root` is an existing folder. */
@@ -48,7 +51,12 @@ export class NodeDisk implements Disk {
   async open(path: string, { create, isDurable = false }: OpenOptions): Promise<DiskFile> {
     const flags = constants.O_RDWR | (create ? constants.O_CREAT : 0) | (isDurable ? DURABLE_WRITES : 0)
     const handle = await open(this.#path(path), flags, FILE_MODE)
-    return new NodeFile(handle, this.#reads, isDurable && DURABLE_WRITES === 0)
+    return new NodeFile(
+      handle,
+      this.#reads,
+      isDurable && DURABLE_WRITES === 0,
+      isDurable ? this.#direct : null,
+    )
   }
 
   async list(folder: string): Promise<readonly string[]> {
@@ -101,14 +109,16 @@ class NodeFile implements DiskFile {
   readonly #handle: FileHandle
   readonly #reads: Semaphore
   readonly #syncsWrites: boolean
+  readonly #direct: DirectWriter | null
   /** A file that became shorter is synced with all its metadata. */
   #truncated = false
 
-  /** `syncsWrites`: each write is followed by a sync. */
-  constructor(handle: FileHandle, reads: Semaphore, syncsWrites: boolean) {
+  /** `syncsWrites`: each write is followed by a sync. `direct` writes what it takes. */
+  constructor(handle: FileHandle, reads: Semaphore, syncsWrites: boolean, direct: DirectWriter | null) {
     this.#handle = handle
     this.#reads = reads
     this.#syncsWrites = syncsWrites
+    this.#direct = direct
   }
 
   async read(into: Uint8Array, position: number): Promise<number> {
@@ -117,8 +127,13 @@ class NodeFile implements DiskFile {
   }
 
   async write(chunks: readonly Uint8Array[], position: number): Promise<void> {
-    await writeFully((left, at) => writeAt(this.#handle.fd, left, at), chunks, position)
+    await writeFully((left, at) => this.#writeSome(left, at), chunks, position)
     if (this.#syncsWrites) await this.sync()
+  }
+
+  #writeSome(chunks: readonly Uint8Array[], position: number): Promise<number> {
+    if (this.#direct?.takes(chunks, position)) return this.#direct.write(this.#handle, chunks, position)
+    return writeAt(this.#handle.fd, chunks, position)
   }
 
   async sync(): Promise<void> {
@@ -137,6 +152,7 @@ class NodeFile implements DiskFile {
   }
 
   async close(): Promise<void> {
+    await this.#direct?.leave(this.#handle)
     await this.#handle.close()
   }
 
@@ -172,9 +188,4 @@ function dataSync(descriptor: number): Promise<void> {
       else reject(error)
     })
   })
-}
-
-/** Whether an error of the operating system has this code. */
-export function hasCode(error: unknown, code: string): boolean {
-  return error instanceof Error && 'code' in error && error.code === code
 }

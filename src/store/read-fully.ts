@@ -1,6 +1,6 @@
 /** Reading a whole range of a file, however the disk cuts it up. */
 import type { DiskFile } from '../base/ports.ts'
-import { hasCode } from './node-disk.ts'
+import { hasCode } from './has-code.ts'
 
 /** Reads `into.byteLength` bytes at `position`, fewer when the file ends. Returns what was there, in `into`. */
 export async function readFully(file: DiskFile, into: Uint8Array, position: number): Promise<Uint8Array> {

@@ -14,6 +14,7 @@ import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
 import { ImageDisks } from '../../jepsen-like/cluster/image-disks.ts'
 import { NO_SMALL_DISKS } from '../../jepsen-like/cluster/small-disk.ts'
+import { NodeDisk } from '../../src/store/node-disk.ts'
 
 const possible = test.runIf(NO_SMALL_DISKS === '')
 if (NO_SMALL_DISKS !== '') console.warn(`the test of power cuts is left out: ${NO_SMALL_DISKS}`)
@@ -66,4 +67,23 @@ possible('a disk tells its device, by which it can be made slow', () => {
   disks = new ImageDisks(folder)
   disks.make(1)
   expect(disks.deviceOf(1)).toMatch(/^\d+:\d+$/)
+})
+
+possible('a power cut keeps whole blocks that a durable file wrote past the page cache', async () => {
+  folder = mkdtempSync(join(tmpdir(), 'dledger-direct-'))
+  disks = new ImageDisks(folder)
+  const place = disks.make(1)
+  const disk = new NodeDisk(place)
+  const log = await disk.open('log', { create: true, isDurable: true })
+  await disk.syncFolder('.')
+  const bytes = Buffer.alloc(1024 * 1024, 'blocks.')
+  await log.write([bytes], 0)
+  const sectorsBefore = process.resourceUsage().fsRead
+  readFileSync(join(place, 'log'))
+  const fromDisk = 512 * (process.resourceUsage().fsRead - sectorsBefore)
+  disks.freeze(1)
+  await log.close()
+  disks.thaw(1)
+  expect(fromDisk).toBeGreaterThanOrEqual(bytes.byteLength)
+  expect(bytes.equals(readFileSync(join(place, 'log')))).toBe(true)
 })

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { Prng } from '../../src/base/prng.ts'
+import { BLOCK_BYTES } from '../../src/base/limits.ts'
 import { EntryReader, type ReadableLog } from '../../src/ledger/entry-reader.ts'
 import { encodeAppend, encodeAppendBody, encodeLedgerCommand } from '../../src/ledger/machine/index.ts'
 import { SimBroker } from '../support/sim-broker.ts'
@@ -70,6 +71,15 @@ test('a log with old entries of a ledger stays within the retention size, and th
   expect(sim.broker.ledger.kept.span.start).toBe(sim.broker.machine.floor)
   expect(await texts(sim)).toEqual(numbered(1_800))
   expect(sim.broker.machine.faults()).toEqual([])
+})
+
+test('the log ends with a block after each large append, and the zeros for that are in no entry', async () => {
+  const sim = await start(BY_TIME)
+  for (const from of [0, 400]) {
+    await append(sim, numbered(400, from))
+    expect(sim.broker.ledger.kept.span.end % BLOCK_BYTES).toBe(0)
+  }
+  expect(await texts(sim)).toEqual(numbered(800))
 })
 
 test('an idle group writes its ledgers again once in a retention time, not in each round', async () => {

@@ -155,6 +155,14 @@ export const FILES_MUTANTS = [
   ...mutantsOf('store/node-disk.ts', null, [
     ['lets a path leave its folder', "&& !path.split('/').includes('..')", ''],
   ]),
+  ...mutantsOf('store/direct-writer.ts', null, [
+    [
+      'writes blocks to the file before',
+      'if (this.#target?.file !== file) await',
+      'if (this.#target === undefined) await',
+    ],
+    ['keeps a closed file open', 'await target.direct.close()', ''],
+  ]),
   ...mutantsOf('store/folder-lock.ts', null, [
     ['mistakes another process for the owner', 'return now.started === owner.started', 'return true'],
     [

@@ -2,7 +2,8 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { hasCode, NodeDisk } from '../../src/store/node-disk.ts'
+import { hasCode } from '../../src/store/has-code.ts'
+import { NodeDisk } from '../../src/store/node-disk.ts'
 
 let root = ''
 let disk = new NodeDisk('')

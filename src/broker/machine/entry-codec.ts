@@ -13,6 +13,7 @@
  *             2  u16  0
  *             4  u32  length of the body
  *             8       body, see `command-encode.ts`
+ *   .       zeros may follow, which mean nothing
  *
  * An entry without bytes is Raft's own: it has no commands and no stamp.
  */
@@ -60,6 +61,11 @@ export function encodeEntry(
     for (const chunk of command.chunks) chunks.push(chunk)
   }
   return { size, chunks }
+}
+
+/** Whether a command belongs to another machine in the same log, as those of ledgers do. */
+export function isOfPart({ chunks: [head] }: EncodedCommand): boolean {
+  return !isKnownKind(head?.[0] ?? 0)
 }
 
 /** What stands before the commands of an entry. */

@@ -1,6 +1,6 @@
 /** The door of the broker machine: what the shell, the benches and the tools may use of it. */
 export { COMMAND_HEADER_BYTES, type EncodedCommand, encodeCommand, encodeSend } from './command-encode.ts'
-export { ENTRY_HEADER_BYTES, ENTRY_VERSION, type EncodedEntry, encodeEntry } from './entry-codec.ts'
+export { ENTRY_HEADER_BYTES, ENTRY_VERSION, type EncodedEntry, encodeEntry, isOfPart } from './entry-codec.ts'
 export { forwardedType } from './forwards.ts'
 export { freesRoom } from './frees-room.ts'
 export {

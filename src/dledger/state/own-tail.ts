@@ -3,7 +3,7 @@
  * sound and continue it. This member may have acknowledged them, and may be the only one left that did.
  */
 import type { Disk } from '../../base/ports.ts'
-import { hasCode } from '../../store/node-disk.ts'
+import { hasCode } from '../../store/has-code.ts'
 import { readIfReadable } from '../../store/read-fully.ts'
 import type { LogStore } from '../log-store.ts'
 import { checkParsed, parseHeader } from '../record-codec.ts'
