@@ -14,7 +14,7 @@
  */
 import { assert, broken } from '../../base/assert.ts'
 import { ledgerIndex, type LedgerIndex, type LogPosition, type Millis } from '../../base/brand.ts'
-import { BytesError, getUint64, setUint64, viewOf, type Writer } from '../../base/bytes.ts'
+import { BytesError, getUint64, putUint32, putUint64, viewOf, type Writer } from '../../base/bytes.ts'
 import { LEDGER_PAGE_POINTERS, LEDGER_POINTER_BYTES } from '../../base/limits.ts'
 import { Row } from '../../broker/machine/rows.ts'
 import { ROW_VERSION, startKey } from '../../broker/machine/tables.ts'
@@ -42,7 +42,6 @@ export class LedgerPage extends Row {
   bytes = 0
   lastStampMs = 0 as Millis
   #pointers: Uint8Array | undefined = new Uint8Array(POINTERS_AT_FIRST * LEDGER_POINTER_BYTES)
-  #view: DataView = viewOf(this.#pointers ?? broken('a new page has room'))
 
   constructor(ledgerId: number, firstIndex: LedgerIndex, bytesBefore: number) {
     super()
@@ -76,9 +75,9 @@ export class LedgerPage extends Row {
     if (at === this.#pointers?.byteLength) this.#grow(this.#pointers)
     assert(this.#pointers !== undefined, 'a page that grows is in memory')
     if (position < this.lowestPosition) this.lowestPosition = position as LogPosition
-    setUint64(this.#view, at, position)
-    this.#view.setUint32(at + 8, size)
-    setUint64(this.#view, at + 16, stampMs)
+    putUint64(this.#pointers, at, position)
+    putUint32(this.#pointers, at + 8, size)
+    putUint64(this.#pointers, at + 16, stampMs)
     this.count++
     this.bytes += size
     this.lastStampMs = stampMs
@@ -114,7 +113,6 @@ export class LedgerPage extends Row {
     this.bytes = 0
     this.lowestPosition = Number.MAX_SAFE_INTEGER as LogPosition
     this.#pointers = new Uint8Array(LEDGER_PAGE_POINTERS * LEDGER_POINTER_BYTES)
-    this.#view = viewOf(this.#pointers)
     this.#addAll(pointers)
     if (rest !== undefined) this.#addAll(rest)
     assert(this.count === count && this.bytes === bytes, 'a page that moves holds what it held')
@@ -124,7 +122,6 @@ export class LedgerPage extends Row {
     const larger = new Uint8Array(LEDGER_PAGE_POINTERS * LEDGER_POINTER_BYTES)
     larger.set(pointers)
     this.#pointers = larger
-    this.#view = viewOf(larger)
   }
 
   /** The page takes no more and its row was handed out: from now on its pointers are read from the table. */
