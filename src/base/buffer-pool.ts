@@ -9,8 +9,8 @@ import { assert } from './assert.ts'
 
 /** Sizes of memory for each doubling, so that at most a quarter is empty. */
 const SIZES_PER_DOUBLING = 4
-/** Memory that waits to be used again. */
-const SPARE_BYTES_MAX = 8 * 1024 * 1024
+/** Memory that waits to be used again. Records have many sizes: with 8 MiB a busy leader made 60 MB a second anew. */
+const SPARE_BYTES_MAX = 32 * 1024 * 1024
 
 export class BufferPool {
   readonly #spareBytesMax: number
