@@ -16,8 +16,10 @@ const CALLS_MAX = 4
 const SCAN_ROWS = 512
 const SCAN_BYTES = 1024 * 1024
 
-/** Rows of a batch that are handed over at once. */
-const BATCH_ROWS = 1_024
+/** Rows that are handed over as a list. */
+const LIST_ROWS_MAX = 4_096
+/** A part of a chained batch: more rows than a busy member changes in one turn, or each batch is larger than the last. */
+const BATCH_ROWS = 16_384
 
 const BINARY = { keyEncoding: 'view', valueEncoding: 'view' } as const
 
@@ -53,19 +55,30 @@ export class LevelKv implements Kv {
   }
 
   /**
-   * A chained batch: one that is given as a list takes four times as long to hand over, while nothing else runs. A large
-   * one is handed over in parts, so that others have their turn.
+   * The library keeps the bytes of a chained batch until the next full collection, and V8 knows nothing of them. So that is
+   * only for many rows, which take three times as long to hand over as a list, and cause such collections themselves.
    */
   async batch(writes: readonly KvWrite[]): Promise<void> {
-    await this.#call('written', async () => {
-      const batch = this.#level.batch()
-      for (const [at, { key, value }] of writes.entries()) {
-        if (at % BATCH_ROWS === BATCH_ROWS - 1) await setImmediate()
-        if (value === null) batch.del(key)
-        else batch.put(key, value)
-      }
-      await batch.write({ sync: false })
-    })
+    await this.#call('written', () =>
+      writes.length > LIST_ROWS_MAX ? this.#chain(writes) : this.#list(writes),
+    )
+  }
+
+  #list(writes: readonly KvWrite[]): Promise<void> {
+    return this.#level.batch(
+      writes.map(({ key, value }) => (value === null ? { type: 'del', key } : { type: 'put', key, value })),
+    )
+  }
+
+  /** Handed over in parts, so that others have their turn. */
+  async #chain(writes: readonly KvWrite[]): Promise<void> {
+    const batch = this.#level.batch()
+    for (const [at, { key, value }] of writes.entries()) {
+      if (at % BATCH_ROWS === BATCH_ROWS - 1) await setImmediate()
+      if (value === null) batch.del(key)
+      else batch.put(key, value)
+    }
+    await batch.write({ sync: false })
   }
 
   async sync(): Promise<void> {

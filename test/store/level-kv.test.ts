@@ -69,6 +69,18 @@ describe.each(KINDS)('tables in %s', (_name, open) => {
     await kv.close()
   })
 
+  test('take a batch of very many rows as one of few', async () => {
+    const kv = await open()
+    await kv.batch([{ key: key(0), value: key(1) }])
+    const rows = Array.from({ length: 20_000 }, (_, at) => ({
+      key: key(1, at >> 8, at & 255),
+      value: key(at),
+    }))
+    await kv.batch([...rows, { key: key(0), value: null }])
+    expect(await rowsOf(kv, key(0), key(2))).toEqual(rows.map((row) => [[...row.key], [...row.value]]))
+    await kv.close()
+  })
+
   test('are scanned in the order of their bytes, start included, end left out', async () => {
     const kv = await open()
     const keys = [key(0), key(1), key(1, 0), key(1, 255), key(2), key(127), key(128), key(255), key(255, 1)]
