@@ -10,10 +10,17 @@ const CLIENT_ALIVE_MS = 60_000
 /** Forgotten clients are swept out when the table reaches this size. */
 const CLIENTS_MAX = 100_000
 
+/** What a client goes by beside its id: its hash, and that as a text. */
+interface Names {
+  readonly hash: Uint8Array
+  readonly key: string
+}
+
+/** By client id, since to hash one costs more than to plan a whole receive. */
+const knownNames = new Map<string, Names>()
+
 export class ClientLiveness {
   readonly #lastSeen = new Map<string, number>()
-  /** Keys of clients by their id, since hashing an id costs more than a call's whole share of liveness. */
-  readonly #keys = new Map<string, string>()
   #graceUntil = 0
 
   /** A term of this leader begins at the given monotonic time. */
@@ -23,28 +30,19 @@ export class ClientLiveness {
   }
 
   seen(clientId: string, mono: number): void {
-    this.#lastSeen.set(this.#keyOf(clientId), mono)
+    this.#lastSeen.set(namesOf(clientId).key, mono)
     if (this.#lastSeen.size > CLIENTS_MAX) this.#sweep(mono)
   }
 
   /** The client said goodbye: not alive, whatever the grace. */
   ended(clientId: string): void {
-    this.#lastSeen.set(this.#keyOf(clientId), Number.NEGATIVE_INFINITY)
+    this.#lastSeen.set(namesOf(clientId).key, Number.NEGATIVE_INFINITY)
   }
 
   isAlive(client: Uint8Array, mono: number): boolean {
     const last = this.#lastSeen.get(keyText(client))
     if (last === undefined) return mono < this.#graceUntil
     return mono - last < CLIENT_ALIVE_MS
-  }
-
-  #keyOf(clientId: string): string {
-    const known = this.#keys.get(clientId)
-    if (known !== undefined) return known
-    if (this.#keys.size >= CLIENTS_MAX) this.#keys.clear()
-    const key = keyText(clientHash(clientId))
-    this.#keys.set(clientId, key)
-    return key
   }
 
   #sweep(mono: number): void {
@@ -54,9 +52,19 @@ export class ClientLiveness {
   }
 }
 
-/** The 8 bytes by which the log knows a client. */
+/** The 8 bytes by which the log knows a client. Not to be changed. */
 export function clientHash(clientId: string): Uint8Array {
-  return createHash('sha256').update(clientId).digest().subarray(0, 8)
+  return namesOf(clientId).hash
+}
+
+function namesOf(clientId: string): Names {
+  const known = knownNames.get(clientId)
+  if (known !== undefined) return known
+  if (knownNames.size >= CLIENTS_MAX) knownNames.clear()
+  const hash = createHash('sha256').update(clientId).digest().subarray(0, 8)
+  const names = { hash, key: keyText(hash) }
+  knownNames.set(clientId, names)
+  return names
 }
 
 function keyText(hash: Uint8Array): string {
