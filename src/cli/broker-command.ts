@@ -40,10 +40,7 @@ async function runBroker(options: BrokerOptions): Promise<void> {
   const clock = new RealClock()
   await runServer(logger, flush, (failed) =>
     startMember(config, clock, logger, {
-      roleChanged: ({ role, term, leader, reason }) => {
-        logger.info({ role, term, leader, reason }, 'role changed')
-        tellParent({ type: 'role', role, term, leaderId: leader })
-      },
+      roleChanged: ({ role, term, leader }) => tellParent({ type: 'role', role, term, leaderId: leader }),
       setLogLevel: setLevel,
       failed,
     }),
