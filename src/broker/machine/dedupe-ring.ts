@@ -7,7 +7,7 @@ import { PagedRing, SLOT_WORDS, SLOTS_PER_PAGE } from './slot-ring.ts'
 
 /** A slot takes 56 bytes of memory as soon as it is used. */
 const BLOCK_SLOTS_MIN = 2 ** 16
-const BLOCK_SLOTS_MAX = 2 ** 21
+const BLOCK_SLOTS_MAX = 2 ** 20
 
 /** Slots are named by their sequence numbers. */
 export class DedupeRing extends PagedRing {
