@@ -46,7 +46,7 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
 const [name = '', ...args] = process.argv.slice(2)
 if (!BENCHES.some(([known]) => known === name) || !existsSync(benchProgram(name))) {
   console.error('npm run bench -- NAME [--seconds N] [--rounds N] [--warm N] [--folder PATH]')
-  for (const [known, what] of BENCHES) console.error(`  ${known.padEnd(10)}${what}`)
+  for (const [known, what] of BENCHES) console.error(`  ${known.padEnd(12)}${what}`)
   process.exit(2)
 }
 const { status } = spawnSync(process.execPath, [benchProgram(name), ...args], { stdio: 'inherit' })
