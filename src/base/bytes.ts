@@ -3,6 +3,7 @@
  * numbers. 64-bit numbers are two halves, because a bigint costs six times as much.
  */
 import { assert } from './assert.ts'
+import { smallBytes } from './small-bytes.ts'
 
 const TWO_32 = 0x1_0000_0000
 const utf8Decoder = new TextDecoder('utf-8', { fatal: false })
@@ -17,7 +18,18 @@ export class BytesError extends Error {
 }
 
 export function utf8(text: string): Uint8Array {
-  return utf8Encoder.encode(text)
+  const bytes = smallBytes(text.length)
+  return putAscii(bytes, 0, text) ? bytes : utf8Encoder.encode(text)
+}
+
+/** Writes a text where there is room for a byte a character, far sooner than an encoder. False: it is not all ASCII. */
+export function putAscii(bytes: Uint8Array, at: number, text: string): boolean {
+  for (let i = 0; i < text.length; i++) {
+    const code = text.charCodeAt(i)
+    if (code > 0x7f) return false
+    bytes[at + i] = code
+  }
+  return true
 }
 
 export function utf8Text(bytes: Uint8Array): string {
@@ -146,7 +158,7 @@ export class Writer {
   #at = 0
 
   constructor(capacity = 256) {
-    this.#bytes = new Uint8Array(capacity)
+    this.#bytes = smallBytes(capacity)
   }
 
   get length(): number {
@@ -157,7 +169,7 @@ export class Writer {
     const at = this.#at
     const end = at + length
     if (end > this.#bytes.byteLength) {
-      const larger = new Uint8Array(Math.max(end, this.#bytes.byteLength * 2))
+      const larger = smallBytes(Math.max(end, this.#bytes.byteLength * 2))
       larger.set(this.#bytes)
       this.#bytes = larger
     }

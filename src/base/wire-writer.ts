@@ -5,9 +5,9 @@
  * Pure.
  */
 import { assert } from './assert.ts'
+import { putAscii, utf8 } from './bytes.ts'
+import { smallBytes, smallCopy } from './small-bytes.ts'
 import { WIRE_BYTES, WIRE_VARINT } from './wire.ts'
-
-const encoder = new TextEncoder()
 
 /** How many bytes the varint of a whole number below 2^53 has. */
 export function varintBytes(value: number): number {
@@ -22,7 +22,7 @@ export class WireWriter {
   #at = 0
 
   constructor(capacity = 256) {
-    this.#bytes = new Uint8Array(capacity)
+    this.#bytes = smallBytes(capacity)
   }
 
   get length(): number {
@@ -60,13 +60,15 @@ export class WireWriter {
   }
 
   text(field: number, value: string): this {
-    // Rule: a UTF-16 unit becomes at most three bytes. Short texts have a length of one byte, which is
-    // written after the text.
-    if (value.length > 42) return this.bytes(field, encoder.encode(value))
-    this.varint((field << 3) | WIRE_BYTES).#room(1 + value.length * 3)
-    const { written } = encoder.encodeInto(value, this.#bytes.subarray(this.#at + 1))
-    this.#bytes[this.#at] = written
-    this.#at += 1 + written
+    const start = this.#at
+    this.varint((field << 3) | WIRE_BYTES)
+      .varint(value.length)
+      .#room(value.length)
+    if (!putAscii(this.#bytes, this.#at, value)) {
+      this.#at = start
+      return this.bytes(field, utf8(value))
+    }
+    this.#at += value.length
     return this
   }
 
@@ -93,7 +95,7 @@ export class WireWriter {
 
   /** What was written, as bytes of their own. */
   done(): Uint8Array {
-    return this.#bytes.slice(0, this.#at)
+    return smallCopy(this.view())
   }
 
   #room(length: number): void {

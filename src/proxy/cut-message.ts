@@ -8,6 +8,7 @@ import { utf8Text } from '../base/bytes.ts'
 import { crc32 } from '../base/crc32.ts'
 import { hash64 } from '../base/hash64.ts'
 import { BATCH_BYTES_MAX, BATCH_MESSAGES_MAX, DELAY_MS_DEFAULT } from '../base/limits.ts'
+import { smallBytes } from '../base/small-bytes.ts'
 import type { SendRequest } from '../broker/leader-port.ts'
 import {
   STORED_HEADER_BYTES,
@@ -56,7 +57,7 @@ function cut(bytes: Uint8Array, clientId: string, times: Times): CutRequest {
   const count = ranges.length / 2
   if (count === 0) refuse(Code.MESSAGE_CORRUPTED, 'no message to send')
   const scan = new MessageScan(bytes)
-  const headers = new Uint8Array(count * TYPED_HEADER_BYTES)
+  const headers = smallBytes(count * TYPED_HEADER_BYTES)
   const messageTypes = new Set<number>()
   let liteTopics = NO_NAMES
   let headersEnd = 0

@@ -33,9 +33,9 @@ export interface RecallName {
 }
 
 export function encodeRecallHandle(brokerName: string, { topicId, timer, messageId }: RecallName): string {
-  const bytes = Buffer.alloc(HEAD_BYTES + messageId.byteLength)
+  const bytes = Buffer.allocUnsafe(HEAD_BYTES + messageId.byteLength)
   const view = viewOf(bytes)
-  view.setUint8(0, VERSION)
+  view.setUint32(0, VERSION << 24)
   view.setUint32(4, topicId)
   setUint64(view, 8, timer.dueMs)
   setUint64(view, 16, timer.id)

@@ -19,13 +19,18 @@ test('numbers below 2^53 are read back', () => {
 
 test('texts of every length are read back', () => {
   fc.assert(
-    fc.property(fc.string({ unit: 'binary', maxLength: 300 }), (text) => {
-      const bytes = new WireWriter(1).text(7, text).done()
-      const reader = new WireReader(bytes)
-      reader.next()
-      expect(reader.valueEnd).toBe(bytes.length)
-      expect(Buffer.from(bytes.subarray(reader.valueStart)).toString()).toBe(Buffer.from(text).toString())
-    }),
+    fc.property(
+      fc.string({ maxLength: 300, size: 'max' }),
+      fc.oneof(fc.constant(''), fc.string({ unit: 'binary', maxLength: 300 })),
+      (ascii, rest) => {
+        const text = ascii + rest
+        const bytes = new WireWriter(1).text(7, text).done()
+        const reader = new WireReader(bytes)
+        reader.next()
+        expect(reader.valueEnd).toBe(bytes.length)
+        expect(Buffer.from(bytes.subarray(reader.valueStart)).toString()).toBe(Buffer.from(text).toString())
+      },
+    ),
   )
 })
 

@@ -1,6 +1,7 @@
 /** base64url without padding, for ids whose length is a multiple of three bytes: each value has exactly one text. */
 import { assert } from '../../base/assert.ts'
 import { viewOf } from '../../base/bytes.ts'
+import { smallBytes } from '../../base/small-bytes.ts'
 
 const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
 
@@ -30,7 +31,7 @@ function character(bits: number): string {
 /** The bytes of a text, if it is one of exactly `length` bytes. */
 export function decodeBase64Url(text: string, length: number): Uint8Array | undefined {
   if (text.length * 3 !== length * 4) return undefined
-  const bytes = new Uint8Array(length)
+  const bytes = smallBytes(length)
   let out = 0
   for (let at = 0; at < text.length; at += 4) {
     let bits = 0

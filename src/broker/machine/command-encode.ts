@@ -43,6 +43,7 @@ import { assert, unreachable } from '../../base/assert.ts'
 import { writeCreateGroup, writeUpdateTopic } from './catalog-codec.ts'
 import type { Millis } from '../../base/brand.ts'
 import { viewOf, Writer } from '../../base/bytes.ts'
+import { smallBytes } from '../../base/small-bytes.ts'
 import type {
   Claim,
   ClaimInOrder,
@@ -178,7 +179,7 @@ export function encodeSend(
   messages: readonly Uint8Array[],
   bytes: number,
 ): EncodedCommand {
-  const head = new Uint8Array(COMMAND_HEADER_BYTES + 8)
+  const head = smallBytes(COMMAND_HEADER_BYTES + 8)
   const view = viewOf(head)
   view.setUint8(0, COMMAND_KINDS.send)
   view.setUint8(1, COMMAND_VERSION)

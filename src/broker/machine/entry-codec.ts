@@ -20,6 +20,7 @@
 import { assert } from '../../base/assert.ts'
 import type { Millis } from '../../base/brand.ts'
 import { getUint64, setUint64, viewOf } from '../../base/bytes.ts'
+import { smallBytes } from '../../base/small-bytes.ts'
 import { type MachinePart, UnknownVersionError } from '../../base/state-machine.ts'
 import { COMMAND_HEADER_BYTES, type EncodedCommand, isKnownKind, isKnownVersion } from './command-encode.ts'
 
@@ -48,7 +49,7 @@ export function encodeEntry(
   pausedMs = 0,
 ): EncodedEntry {
   assert(stampMs <= STAMP_MS_MAX && pausedMs <= stampMs, 'a stamp is in range', { stampMs, pausedMs })
-  const header = new Uint8Array(pausedMs > 0 ? ENTRY_PAUSES_HEADER_BYTES : ENTRY_HEADER_BYTES)
+  const header = smallBytes(pausedMs > 0 ? ENTRY_PAUSES_HEADER_BYTES : ENTRY_HEADER_BYTES)
   const view = viewOf(header)
   view.setUint8(0, pausedMs > 0 ? ENTRY_PAUSES_VERSION : ENTRY_VERSION)
   view.setUint32(4, commands.length)

@@ -18,6 +18,7 @@
 import type { Millis, QueueOffset } from '../../base/brand.ts'
 import { putUint32, putUint64, uint32At, uint64At } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
+import { smallBytes } from '../../base/small-bytes.ts'
 import { decodeBase64Url, encodeBase64Url } from './base64url.ts'
 import type { Receipt } from './commands.ts'
 
@@ -28,7 +29,7 @@ const UINT64_HIGH_MAX = 0x1f_ffff
 
 /** The text that a client gets for a delivery: 48 characters of base64url, opaque to it. */
 export function encodeReceiptHandle(receipt: Receipt): string {
-  const bytes = new Uint8Array(HANDLE_BYTES)
+  const bytes = smallBytes(HANDLE_BYTES)
   bytes[0] = HANDLE_VERSION
   putUint32(bytes, 4, receipt.groupId)
   putUint32(bytes, 8, receipt.queue)

@@ -151,5 +151,6 @@ export function refused(code: ErrorCode, message: string): Refused {
 
 /** Bytes as text of a character a byte, to find things by them in a map. */
 export function keyText(bytes: Uint8Array): string {
-  return String.fromCharCode(...bytes)
+  // A spread would go through the iterator of the bytes, which takes several times as long.
+  return Reflect.apply(String.fromCharCode, undefined, bytes) as string
 }

@@ -21,6 +21,7 @@ import { assert, unreachable } from '../../base/assert.ts'
 import { logIndex, term, type LogIndex, type Term } from '../../base/brand.ts'
 import { BytesError, getUint64, setUint64, viewOf } from '../../base/bytes.ts'
 import { APPEND_ENTRIES_MAX } from '../../base/limits.ts'
+import { smallBytes } from '../../base/small-bytes.ts'
 import type {
   AppendOut,
   AppendReply,
@@ -116,7 +117,7 @@ export function encodeAppend(message: AppendOut, count: number): Uint8Array {
 }
 
 function opened(kind: number, ofTerm: Term, length: number): Uint8Array {
-  const bytes = new Uint8Array(length)
+  const bytes = smallBytes(length)
   bytes[0] = kind
   setUint64(viewOf(bytes), 1, ofTerm)
   return bytes

@@ -15,6 +15,7 @@
 import { assert } from '../../base/assert.ts'
 import { setUint64, viewOf } from '../../base/bytes.ts'
 import { LEDGER_APPEND_ENTRIES_MAX, LEDGER_ENTRY_BYTES_MAX } from '../../base/limits.ts'
+import { smallBytes } from '../../base/small-bytes.ts'
 import { COMMAND_HEADER_BYTES, type EncodedCommand } from '../../broker/machine/command-encode.ts'
 import { LEDGER_COMMAND_VERSION, LEDGER_KINDS } from './command-codec.ts'
 import type { LedgerId } from './commands.ts'
@@ -54,7 +55,7 @@ export function encodeAppendBody(
 ): AppendBody {
   const count = places.length / 2
   assert(count > 0 && Number.isInteger(count), 'an append has entries')
-  const head = new Uint8Array(APPEND_HEADER_BYTES + count * APPEND_PLACE_BYTES)
+  const head = smallBytes(APPEND_HEADER_BYTES + count * APPEND_PLACE_BYTES)
   const view = viewOf(head)
   view.setUint8(4, (terms.expectedLast === null ? 0 : FLAG_EXPECTED) | (terms.key === null ? 0 : FLAG_KEY))
   setUint64(view, 8, terms.expectedLast ?? 0)
@@ -74,7 +75,7 @@ export function encodeAppendBody(
 
 /** Makes the command of a body whose chunks nobody else uses: the ledger's id is written into the first. */
 export function encodeAppend(ledgerId: LedgerId, body: AppendBody): EncodedCommand {
-  const header = new Uint8Array(COMMAND_HEADER_BYTES)
+  const header = smallBytes(COMMAND_HEADER_BYTES)
   const view = viewOf(header)
   view.setUint8(0, LEDGER_KINDS.append)
   view.setUint8(1, LEDGER_COMMAND_VERSION)
