@@ -3,8 +3,8 @@
  * the disk was checked as a whole record. Nobody changes what he gets here.
  */
 import { assert } from '../base/assert.ts'
-import { bufferPool } from '../base/buffer-pool.ts'
 import type { LogPosition } from '../base/brand.ts'
+import { smallCopy } from '../base/small-bytes.ts'
 import type { FailStop } from './fail-stop.ts'
 import type { RecordIndex } from './log-index.ts'
 import type { LogReader } from './log-reader.ts'
@@ -28,33 +28,30 @@ export class LogBytes {
     this.#options = options
   }
 
-  /** From memory or from the disk. Errors as `LogReader`. */
+  /** A copy, from memory or from the disk: a view would keep a whole slab from being used again. Errors as `LogReader`. */
   async read(position: number, size: number): Promise<Uint8Array> {
     this.#options.failStop.check()
-    return this.cached(position, size) ?? this.#load(position, size, true)
+    return this.cached(position, size) ?? smallCopy(await this.#load(position, size))
   }
 
   /** As `read`, for who reads them at once: when the caller has given the loop back, they may be others. Cheaper. */
   async skim(position: number, size: number): Promise<Uint8Array> {
     this.#options.failStop.check()
-    return this.glance(position, size) ?? this.#load(position, size, false)
+    return this.glance(position, size) ?? this.#load(position, size)
   }
 
   /** As `read`, when the record is in memory. */
   cached(position: number, size: number): Uint8Array | undefined {
-    const { cache } = this.#options
-    const newest = cache.bytesAt(position, size)
-    if (newest === undefined) return this.#readLately(position, size, true)
-    bufferPool.hold(newest)
-    return newest
+    const bytes = this.glance(position, size)
+    return bytes && smallCopy(bytes)
   }
 
   /** As `skim`, when the record is in memory. */
   glance(position: number, size: number): Uint8Array | undefined {
-    return this.#options.cache.bytesAt(position, size) ?? this.#readLately(position, size, false)
+    return this.#options.cache.bytesAt(position, size) ?? this.#readLately(position, size)
   }
 
-  async #load(position: number, size: number, isLent: boolean): Promise<Uint8Array> {
+  async #load(position: number, size: number): Promise<Uint8Array> {
     const { index: records, start: logStart, reader, safeEnd } = this.#options
     if (position < records.base.position) throw logStart.gone(`position ${position}`)
     const index = records.indexAt(position as LogPosition)
@@ -62,14 +59,14 @@ export class LogBytes {
     const [start, end] = [records.positionOf(index), records.endOf(index)]
     assert(position + size <= end, 'what is read is inside one record', { position, size, end })
     assert(end <= safeEnd(), 'what is not cached is on the disk', { end })
-    const record = await reader.record(index, isLent)
+    const record = await reader.record(index)
     return record.subarray(position - start, position - start + size)
   }
 
-  #readLately(position: number, size: number, isLent: boolean): Uint8Array | undefined {
+  #readLately(position: number, size: number): Uint8Array | undefined {
     const { index: records, reader } = this.#options
     const index = records.indexAt(position as LogPosition)
-    const record = index === undefined ? undefined : reader.cached(index, isLent)
+    const record = index === undefined ? undefined : reader.cached(index)
     if (index === undefined || record === undefined) return undefined
     const at = position - records.positionOf(index)
     return at + size <= record.byteLength ? record.subarray(at, at + size) : undefined

@@ -110,24 +110,20 @@ export class LogReader {
   }
 
   /**
-   * One whole record that is on the disk, not to be changed. `isLent`: the caller may keep it. Otherwise it must be read
-   * at once: when the caller has given the loop back, its memory may hold another one.
+   * One whole record that is on the disk, not to be changed. It must be read at once: when the caller has given the loop
+   * back, its memory may hold another one.
    */
-  async record(index: number, isLent: boolean): Promise<Uint8Array> {
-    const cached = this.cached(index, isLent)
+  async record(index: number): Promise<Uint8Array> {
+    const cached = this.cached(index)
     if (cached !== undefined) return cached
     const reading = this.#underWay.get(index) ?? this.#begin(index)
-    if (isLent) bufferPool.hold(reading.record)
     await reading.done
     return reading.record
   }
 
   /** As `record`, when it was read lately. */
-  cached(index: number, isLent: boolean): Uint8Array | undefined {
-    const record = this.#cache.get(index)
-    if (record === undefined) return undefined
-    if (isLent) bufferPool.hold(record)
-    return record
+  cached(index: number): Uint8Array | undefined {
+    return this.#cache.get(index)
   }
 
   #begin(index: number): Reading {

@@ -90,8 +90,14 @@ export const SERVICE_MUTANTS = [
   ...mutantsOf('base/buffer-pool.ts', null, [
     ['writes over what somebody holds', 'if (holders === 1) this.#keep(buffer)', 'this.#keep(buffer)'],
   ]),
+  ...mutantsOf('dledger/log-bytes.ts', null, [
+    [
+      'hands on memory that is used again',
+      'smallCopy(await this.#load(position, size))',
+      'this.#load(position, size)',
+    ],
+  ]),
   ...mutantsOf('dledger/log-reader.ts', null, [
-    ['hands on memory as lent that is not', 'if (isLent) bufferPool.hold(reading.record)', ''],
     [
       'hands on records that are whole but not the ones that were written',
       '&& check.header.headerCrc === wanted.headerCrc',
