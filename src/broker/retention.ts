@@ -51,6 +51,7 @@ export class Retention {
   #isHeldByLedgers = false
   /** The floor moves up a step, and there may be more to go behind it. */
   #isStep = false
+  #givenUp = 0
 
   constructor(options: RetentionOptions) {
     this.#options = options
@@ -76,6 +77,11 @@ export class Retention {
   /** On the leader: more of the log would go if no ledger had an entry that old, and none can be moved yet. */
   get isHeldByLedgers(): boolean {
     return this.#isHeldByLedgers
+  }
+
+  /** Messages in flight or parked that had no room to be moved up while this member led, once for each group. */
+  get givenUp(): number {
+    return this.#givenUp
   }
 
   stop(): void {
@@ -105,7 +111,9 @@ export class Retention {
       await mover.moveOlder(target)
       await transactions.moveAll(target)
       const missed = view.missedInAll
+      const left = this.#countLeftBelow(target, since)
       await log.propose(encodeCommand({ type: 'floor', rising: target, position: target }))
+      this.#sayGivenUp(left)
       const messages = view.missedInAll - missed
       if (messages > 0) logger.warn({ messages }, 'retention took messages that waited behind others')
       logger.info({ floor: target, movedBytes: view.movedBytes }, 'retention floor moved')
@@ -114,6 +122,24 @@ export class Retention {
     await trimmer.trimTopics(this.#options.now())
     await trimmer.dropPages()
     return isMoving && this.#isStep
+  }
+
+  /** What groups need and would lose if the floor were passed now. An ack that is on its way is not seen. */
+  #countLeftBelow(target: LogPosition, since: Millis): number {
+    const { view } = this.#options
+    let count = 0
+    for (const { queue, offset } of view.stranded(since)) {
+      if ((view.movedPointer(queue, offset)?.position ?? 0) < target) count++
+    }
+    return count
+  }
+
+  #sayGivenUp(messages: number): void {
+    if (messages === 0) return
+    const { view, logger } = this.#options
+    this.#givenUp += messages
+    const facts = { messages, movedBytes: view.movedBytes }
+    logger.warn(facts, 'retention had no room for messages that groups still needed')
   }
 
   /** Groups had got these once; that is not counted as missed. */

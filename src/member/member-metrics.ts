@@ -193,6 +193,11 @@ function consumeFamilies({ broker }: MemberFacts): readonly Family[] {
       broker.machine.missedInAll,
     ),
     counter(
+      'given_up_messages_total',
+      'Messages in flight or parked that retention had no room to move up.',
+      broker.retention.givenUp,
+    ),
+    counter(
       'expired_messages_total',
       'Messages whose time to live was over before a receiver got them.',
       broker.receivers.expired,

@@ -282,6 +282,20 @@ describe('a log that is larger than the retention size', () => {
     }
   })
 
+  test('counts the messages in flight that had no room, and the operator hears of them', async () => {
+    const sim = await start(BY_SIZE)
+    await send(sim, 2 * SEGMENT_MESSAGES)
+    let held = 0
+    for (let i = 0; i < 36; i++) held += (await sim.finish(sim.receive({ invisibleMs: 12 * HOUR_MS }))).length
+    await send(sim, 4 * SEGMENT_MESSAGES)
+    await sim.run(40_000, 1_000)
+    const { machine, retention } = sim.broker
+    const lost = held - (machine.consumer(1, 1)?.inFlight ?? 0)
+    expect(lost).toBeGreaterThan(0)
+    expect(sim.logger.phrases).toContain('retention had no room for messages that groups still needed')
+    expect(retention.givenUp).toBe(lost)
+  })
+
   test('moves up an eighth of that size when ledgers hold half of it', async () => {
     const sim = await start(BY_SIZE)
     const dead = '%DLQ%g'
