@@ -23,6 +23,8 @@ export class MessageMover {
   readonly #liveBytesMax: number
   #items: MovedItem[] = []
   #bytes = 0
+  /** Of those items that are moved for the first time: the machine counts the others already. */
+  #addedBytes = 0
 
   /** `liveBytesMax` is for all messages together that were ever moved up and are still needed. */
   constructor(view: MachineView, log: ReplicatedLog, reader: MessageReader, liveBytesMax: number) {
@@ -34,25 +36,38 @@ export class MessageMover {
 
   /**
    * Moves what is in flight before the minimum of its queue, then what is parked there behind other messages. What has no
-   * room is left, the last of them, and so is what nobody came for since a time.
+   * room is left, the last of them, and so is what nobody came for since a time and what comes after `countMax` messages.
+   * What was moved before has its room already.
    */
-  async moveStranded(target: LogPosition, since: Millis): Promise<void> {
-    for (const { queue, offset } of this.#stranded(since)) {
-      if (!(await this.#move(queue, offset, target))) break
+  async moveStranded(target: LogPosition, since: Millis, countMax = STRANDED_MAX): Promise<void> {
+    let hasRoom = true
+    let count = 0
+    for (const place of this.#stranded(since, countMax)) {
+      if (!hasRoom && !this.#wasMoved(place)) continue
+      if (await this.#move(place.queue, place.offset, target)) count++
+      else hasRoom = false
+      if (count >= countMax) break
     }
     await this.#propose()
   }
 
-  /** Each message once, as it is now: the state changes while they are moved. */
-  #stranded(since: Millis): readonly QueuePlace[] {
+  #wasMoved({ queue, offset }: QueuePlace): boolean {
+    return this.#view.movedPointer(queue, offset) !== undefined
+  }
+
+  /**
+   * Each message once, as it is now: the state changes while they are moved. After `countMax` only those that were moved
+   * before, whose turn comes when others find no room.
+   */
+  #stranded(since: Millis, countMax: number): readonly QueuePlace[] {
     const seen = new Map<QueueNumber, Set<QueueOffset>>()
     const places: QueuePlace[] = []
     for (const place of this.#view.stranded(since)) {
+      if (places.length >= countMax && !this.#wasMoved(place)) continue
       const offsets = seen.get(place.queue) ?? new Set()
       if (offsets.has(place.offset)) continue
       seen.set(place.queue, offsets.add(place.offset))
       places.push(place)
-      if (places.length >= STRANDED_MAX) break
     }
     return places
   }
@@ -111,10 +126,11 @@ export class MessageMover {
     const stays = pointer !== undefined && pointer.position >= target && (moved !== undefined || !isStranded)
     if (pointer === undefined || stays) return true
     const added = moved === undefined ? pointer.size : 0
-    if (added > 0 && this.#view.movedBytes + this.#bytes + added > this.#liveBytesMax) return false
+    if (added > 0 && this.#view.movedBytes + this.#addedBytes + added > this.#liveBytesMax) return false
     const stored = await this.#reader.message(pointer)
     this.#items.push({ queue, offset, position: pointer.position, stored })
     this.#bytes += stored.byteLength
+    this.#addedBytes += added
     if (this.#bytes >= MOVED_BYTES_TARGET) await this.#propose()
     return true
   }
@@ -125,5 +141,6 @@ export class MessageMover {
     this.#items = []
     await this.#log.propose(encodeCommand({ type: 'moveUp', items }))
     this.#bytes = 0
+    this.#addedBytes = 0
   }
 }
