@@ -5,14 +5,18 @@
 import { hasCode } from '../store/has-code.ts'
 import { type LogIndex, type LogPosition, logPosition } from '../base/brand.ts'
 import { messageOf } from '../base/errors.ts'
-import type { Logger } from '../base/ports.ts'
+import type { Clock, Logger } from '../base/ports.ts'
 import type { LogStore } from './log-store.ts'
 import type { TableStore } from './table-store.ts'
+
+/** After a full disk the same floor is tried again so much later: each try syncs the tables and warns. */
+const RETRY_MS = 5_000
 
 export interface FloorKeeperOptions {
   readonly log: LogStore
   readonly tables: TableStore
   readonly machine: { readonly floor: LogPosition }
+  readonly clock: Clock
   readonly logger: Logger
   readonly failed: (error: unknown) => void
   /** From here on the log stays, as it is being read to be sent; `undefined`: nothing is held. */
@@ -23,8 +27,9 @@ export interface FloorKeeperOptions {
 
 export class FloorKeeper {
   readonly #options: FloorKeeperOptions
-  /** The floor that was tried last: after a full disk only a higher one is tried. */
+  /** The floor that was tried last: after a full disk only a higher one is tried before `#retryMono`. */
   #tried = 0
+  #retryMono: number | undefined
   #working: Promise<void> | undefined
 
   constructor(options: FloorKeeperOptions) {
@@ -44,21 +49,31 @@ export class FloorKeeper {
     })
   }
 
+  /** Time has passed: there may be room again, or what was held was released, with no entry to tell of it. */
+  tick(): void {
+    if (this.#retryMono !== undefined && this.#options.clock.mono() >= this.#retryMono) {
+      this.#retryMono = undefined
+      this.#tried = 0
+    }
+    this.look()
+  }
+
   /** Resolves when nothing is under way. */
   async drained(): Promise<void> {
     while (this.#working !== undefined) await this.#working
   }
 
   async #drop(floor: LogPosition): Promise<void> {
-    const { log, tables, logger, failed, dropped } = this.#options
+    const { log, tables, clock, logger, failed, dropped } = this.#options
     try {
       await tables.flushDurably()
       await log.start.dropBelow(floor)
       dropped(log.base.index)
       logger.info({ floor, start: log.start.span.start }, 'segments below the floor removed')
     } catch (error) {
-      if (hasCode(error, 'ENOSPC')) logger.warn({ floor, error: messageOf(error) }, 'segments not removed')
-      else failed(error)
+      if (!hasCode(error, 'ENOSPC')) return failed(error)
+      logger.warn({ floor, error: messageOf(error) }, 'segments not removed')
+      this.#retryMono = clock.mono() + RETRY_MS
     }
   }
 }

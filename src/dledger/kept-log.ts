@@ -52,6 +52,11 @@ export class KeptLog {
     this.#log.indexer.look(this.#options.machine.appliedIndex)
   }
 
+  /** Time has passed: what could not go before may go now. */
+  tick(): void {
+    this.#floor.tick()
+  }
+
   /** Resolves when nothing is under way. */
   async drained(): Promise<void> {
     await this.#floor.drained()

@@ -245,6 +245,7 @@ export class DLedgerServer<Reply> {
   #tick(): void {
     this.#cancelTick = this.#options.clock.timer(this.#options.tickMs, () => {
       this.#input({ type: 'tick', isBehind: this.#applyLane.isBehind })
+      this.kept.tick()
       this.#tick()
     })
   }

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { SimDiskError } from '../support/sim-disk.ts'
 import { type SimMember, SimGroup, TINY } from '../support/sim-group.ts'
 
 const SEGMENT = TINY.segmentBytes ?? 0
@@ -117,4 +118,36 @@ test('a removal that a crash interrupted is finished at the next start', async (
   expect(segmentCount(member)).toBe(before - 2)
   await fill(group, 1)
   expect(member.failure).toBeNull()
+})
+
+test('a removal that a full disk refused is tried again at a slow pace, until there is room', async () => {
+  const group = await SimGroup.start(1, 1, TINY)
+  await fill(group, 40)
+  const member = await group.leader()
+  const before = segmentCount(member)
+  let tries = 0
+  member.disk.hook = ({ kind, path }) => {
+    if (kind !== 'write' || !path.endsWith('base.new')) return
+    tries++
+    throw new SimDiskError('ENOSPC')
+  }
+  await raise(group, 2 * SEGMENT)
+  await group.run(6_000)
+  expect([tries, segmentCount(member)]).toEqual([2, before])
+  member.disk.hook = undefined
+  await group.run(6_000)
+  expect([member.failure, segmentCount(member)]).toEqual([null, before - 2])
+})
+
+test('segments that a state held go when it is released, without a further entry', async () => {
+  const group = await SimGroup.start(1, 1, TINY)
+  await fill(group, 40)
+  const member = await group.leader()
+  const before = segmentCount(member)
+  const frozen = await member.server?.states.freeze()
+  await raise(group, 2 * SEGMENT)
+  expect(segmentCount(member)).toBe(before)
+  await frozen?.release()
+  await group.run(200)
+  expect(segmentCount(member)).toBe(before - 2)
 })
