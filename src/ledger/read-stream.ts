@@ -25,6 +25,7 @@ export interface ReadOptions {
 export async function readStream(options: ReadOptions, request: ReadRequest, flow: Flow): Promise<void> {
   const { view, reader, watch, codec } = options
   const { id, name, nextIndex } = view.ledger(request.ledger) ?? ledgerMissing(request.ledger)
+  const { fromTimeMs } = request
   const last = lastOf(request, nextIndex - 1)
   let next: number = await startOf(options, request, id)
   while (!flow.over.aborted && next <= last) {
@@ -34,10 +35,12 @@ export async function readStream(options: ReadOptions, request: ReadRequest, flo
       continue
     }
     requireHeld(ledger, next)
-    const entries = await reader.entries(id, next, last, RESPONSE_BYTES)
+    const found = await reader.entries(id, next, last, RESPONSE_BYTES)
+    next += found.length
+    // A time that is still to come starts at the end of the ledger, and more may be appended before it.
+    const entries = fromTimeMs === undefined ? found : found.filter((one) => one.appendedAtMs >= fromTimeMs)
     if (entries.length === 0) continue
     if (!(await flow.send(codec.encode({ entries })))) return
-    next += entries.length
   }
 }
 

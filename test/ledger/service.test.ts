@@ -174,6 +174,19 @@ describe('reading', () => {
     expect(reading.texts).toEqual(['1:a', '2:b', '3:c', '4:d'])
   })
 
+  test('a reader that follows from a time to come gets nothing from before it', async () => {
+    const one = await Case.start()
+    await one.unary('CreateLedger', { name: 'l' })
+    const fromTimeMs = (await one.append('l', ['a'])).appendedAtMs + 1_000
+    const reading = one.read({ ledger: 'l', follow: true, fromTimeMs, toIndex: 3 })
+    await one.sim.run(50)
+    await one.append('l', ['b'])
+    await one.sim.run(1_000)
+    await one.append('l', ['c'])
+    await one.sim.finish(reading.done)
+    expect(reading.texts).toEqual(['3:c'])
+  })
+
   test('a reader whose client goes ends', async () => {
     const one = await Case.start()
     await one.unary('CreateLedger', { name: 'l' })
