@@ -5,7 +5,8 @@
  * with one of the texts in their file or bug; `--simulator` asks the simulator's seeds alone, and only of what it runs.
  * `--note` writes down which test killed which, to ask it first from then on. With `--seconds` no mutant is begun after
  * that time, and each run draws others.
- * Exits with 1 when fewer than 95 of 100 are killed.
+ * Exits with 1 when fewer than 95 of 100 are killed. A test that runs out of time kills nothing; with `--seconds` that is
+ * told and not held against the run.
  */
 import { spawn } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -19,14 +20,13 @@ import { MUTANT_VARIABLE, SEEDS_ONLY_VARIABLE } from './chosen.ts'
 import { compileFaults } from './compile.ts'
 import { noteKillers } from './killers.ts'
 import type { Mutant } from './mutant.ts'
-import { type Verdict, verdictOf } from './verdict.ts'
+import { isEnough, type Verdict, verdictOf } from './verdict.ts'
 
 const AT_A_TIME = 2
 /** A mutant that makes the tests hang is given up. */
 const RUN_MS_MAX = 180_000
 /** Without a mutant every test runs to its end. */
 const SOUND_MS_MAX = 480_000
-const KILLED_SHARE_MIN = 0.95
 
 interface Options {
   readonly root: string
@@ -75,6 +75,7 @@ async function runAll(mutants: readonly Mutant[], options: Options): Promise<num
   const waiting = [...mutants]
   const endsAt = performance.now() + options.seconds * 1000
   let killed = 0
+  let timedOut = 0
   const killers: Record<string, string> = {}
   const work = async (): Promise<void> => {
     while (performance.now() < endsAt) {
@@ -89,15 +90,16 @@ async function runAll(mutants: readonly Mutant[], options: Options): Promise<num
         killed++
         killers[mutant.bug] = verdict.test.slice(0, verdict.test.indexOf(' > '))
       }
+      if (verdict.type === 'timedOut') timedOut++
       console.log(lineOf(mutant, verdict, seconds))
     }
   }
   await Promise.all(Array.from({ length: AT_A_TIME }, work))
   if (options.note) noteKillers(options.root, killers, new Set(MUTANTS.map(({ bug }) => bug)))
   const begun = mutants.length - waiting.length
-  const holds = begun > 0 && killed >= begun * KILLED_SHARE_MIN
+  const holds = isEnough({ begun, killed, timedOut }, Number.isFinite(options.seconds))
   const rest = waiting.length === 0 ? '' : `; ${waiting.length} more were not begun in time`
-  console.log(`${killed} of ${begun} mutants killed${rest}`)
+  console.log(`${killed} of ${begun} mutants killed, ${timedOut} timed out${rest}`)
   // Few survivors are allowed; one too many makes all of them failures.
   console.log(`${killed} passed, ${holds ? 0 : begun - killed} failed`)
   return holds ? 0 : 1
@@ -153,6 +155,8 @@ function howOf(verdict: Verdict): string {
   switch (verdict.type) {
     case 'killed':
       return `killed by ${verdict.test} [${verdict.promise}]`
+    case 'timedOut':
+      return `TIMED OUT: ${verdict.test}`
     case 'passed':
       return 'SURVIVED: every test passed'
     case 'broken':

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
 import { type Mutant, mutated } from './mutant.ts'
-import { verdictOf } from './verdict.ts'
+import { isEnough, verdictOf } from './verdict.ts'
 
-function reportOf(status: string, message = ''): string {
-  const test = { fullName: 'a vote is given once', status, failureMessages: ['AssertionError: 2\n  at x'] }
+function reportOf(status: string, message = '', failure = 'AssertionError: 2'): string {
+  const test = { fullName: 'a vote is given once', status, failureMessages: [`${failure}\n  at x`] }
   const testResults = [{ name: '/project/test/a.test.ts', message, assertionResults: [test] }]
   return JSON.stringify({ testResults })
 }
@@ -20,6 +20,25 @@ test('nothing else kills: not tests that pass, nor a file that does not load, no
   expect(verdictOf(reportOf('passed'), '/project').type).toBe('passed')
   expect(verdictOf(reportOf('skipped', 'SyntaxError'), '/project').type).toBe('broken')
   expect(verdictOf('', '/project').type).toBe('broken')
+})
+
+test.each(['Error: STACK_TRACE_ERROR', 'Error: Test timed out in 20000ms.', 'Error: Hook timed out in 5ms.'])(
+  'a test that ran out of time kills nothing: %s',
+  (failure) => {
+    expect(verdictOf(reportOf('failed', '', failure), '/project')).toEqual({
+      type: 'timedOut',
+      test: 'test/a.test.ts > a vote is given once',
+    })
+  },
+)
+
+test('timeouts count against a whole run, and not against a sample that killed most', () => {
+  expect(isEnough({ begun: 20, killed: 19, timedOut: 1 }, false)).toBe(true)
+  expect(isEnough({ begun: 20, killed: 17, timedOut: 3 }, false)).toBe(false)
+  expect(isEnough({ begun: 20, killed: 17, timedOut: 3 }, true)).toBe(true)
+  expect(isEnough({ begun: 20, killed: 17, timedOut: 1 }, true)).toBe(false)
+  expect(isEnough({ begun: 20, killed: 5, timedOut: 15 }, true)).toBe(false)
+  expect(isEnough({ begun: 0, killed: 0, timedOut: 0 }, true)).toBe(false)
 })
 
 test('a bug stands in one place of its file, or it is a mistake', () => {

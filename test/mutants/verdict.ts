@@ -1,11 +1,24 @@
 /** Reads what a run of the tests says about a mutant. */
 import { z } from 'zod'
 
-/** The tests' word on one mutant. Only a test that failed kills; whatever else goes wrong proves nothing. */
+/** The tests' word on one mutant. Only a test that failed in time kills; whatever else goes wrong proves nothing. */
 export type Verdict =
   | { readonly type: 'killed'; readonly test: string; readonly promise: string }
+  | { readonly type: 'timedOut'; readonly test: string }
   | { readonly type: 'passed' }
   | { readonly type: 'broken'; readonly reason: string }
+
+/** How many mutants were begun, and what became of them. */
+export interface Score {
+  readonly begun: number
+  readonly killed: number
+  readonly timedOut: number
+}
+
+const KILLED_SHARE_MIN = 0.95
+
+/** The report holds stacks, and vitest gives a timeout the stack of a stand-in error from where the test was declared. */
+const TIMEOUT = /^Error: (STACK_TRACE_ERROR$|(Test|Hook) timed out in )/
 
 const REPORT = z.object({
   testResults: z.array(
@@ -35,9 +48,19 @@ export function verdictOf(report: string, root: string): Verdict {
     if (failed === undefined) continue
     const file = name.startsWith(root) ? name.slice(root.length + 1) : name
     const [promise = ''] = (failed.failureMessages?.[0] ?? '').split('\n')
-    return { type: 'killed', test: `${file} > ${failed.fullName}`, promise }
+    const test = `${file} > ${failed.fullName}`
+    return TIMEOUT.test(promise) ? { type: 'timedOut', test } : { type: 'killed', test, promise }
   }
   const broken = testResults.find(({ message }) => message !== '')
   if (broken !== undefined) return { type: 'broken', reason: `no test ran: ${broken.message}` }
   return { type: 'passed' }
+}
+
+/**
+ * Whether 95 of 100 were killed. In a sample one or two timeouts of a busy machine would decide that, so there they are
+ * excused as long as they are fewer than the kills.
+ */
+export function isEnough({ begun, killed, timedOut }: Score, isSample: boolean): boolean {
+  const excused = isSample && timedOut < killed ? timedOut : 0
+  return begun > 0 && killed + excused >= begun * KILLED_SHARE_MIN
 }
