@@ -33,6 +33,8 @@ function strike(world: NodeWorld, prng: Prng, fault: NodeFault, end: number): vo
     world.tally.add(`${as}: ${what}`)
     world.note(one, 20, what)
   }
+  // One that cuts no link is part of the story, but no fault.
+  const toldPartition = (what: string, cuts: boolean): void => (cuts ? told(what) : world.note(one, 20, what))
   switch (fault) {
     case 'partition': {
       const side = new Set(members.filter(() => prng.chance(0.5)))
@@ -40,13 +42,13 @@ function strike(world: NodeWorld, prng: Prng, fault: NodeFault, end: number): vo
       for (const from of members) {
         for (const to of members) if (side.has(from) !== side.has(to)) world.links.cut(from.id, to.id)
       }
-      return told('partition')
+      return toldPartition('partition', side.size > 0 && side.size < members.length)
     }
     case 'oneWay': {
       const other = prng.pick(members)
       const whole = prng.chance(0.5)
       for (const member of members) if (whole || member === other) world.links.cut(one.id, member.id)
-      return told('one-way partition')
+      return toldPartition('one-way partition', whole ? members.length > 1 : other !== one)
     }
     case 'crash':
       return later(() => {

@@ -9,10 +9,8 @@ import { actOnce } from './operator.ts'
 import type { Fault } from './settings.ts'
 import type { World } from './world.ts'
 
-/** What strikes now. Other faults happen by chance as long as the weather is bad. */
+/** What counts whenever it is drawn. Other faults are counted where they take effect. */
 const STRIKES: Partial<Record<Fault, string>> = {
-  partition: 'partition',
-  oneWay: 'one-way partition',
   gone: 'wrong word that a member is gone',
   stuckDisk: 'disk that stands still',
 }
@@ -48,10 +46,12 @@ function strike<Reply, Machine extends StateMachine<Reply>>(
     for (const from of members) {
       for (const to of members) if (side.has(from) !== side.has(to)) world.network.cut(from.id, to.id)
     }
+    if (side.size > 0 && side.size < members.length) world.tally.add('fault: partition')
   } else if (fault === 'oneWay') {
     const other = prng.pick(members)
     const whole = prng.chance(0.5)
     for (const member of members) if (whole || member === other) world.network.cut(one.id, member.id)
+    if (whole ? members.length > 1 : other !== one) world.tally.add('fault: one-way partition')
   } else if (fault === 'crash') {
     const victims = prng.chance(0.15) ? members : [one]
     for (const victim of victims) {
