@@ -95,7 +95,8 @@ export class ApplyLane<Reply> {
         }
       }
     } catch (error) {
-      this.#fail(error)
+      // The owner has stopped by this; the end of a slice would let it serve again.
+      return this.#fail(error)
     }
     this.#events.sliceDone()
   }

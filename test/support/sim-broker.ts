@@ -54,6 +54,8 @@ export interface SimBrokerOptions {
   readonly transactions?: TransactionConfig
   readonly diskReserveBytes?: number
   readonly relay?: CheckRelay
+  /** Hears why the member stopped. Without it that is thrown. */
+  readonly failed?: (error: unknown) => void
   /** Goes on with what this one has on its disk and in its tables. */
   readonly after?: SimBroker
 }
@@ -83,6 +85,9 @@ export class SimBroker {
     transactions = CONFIG_DEFAULTS.transactions,
     diskReserveBytes = 0,
     relay = { check: () => Promise.resolve(false) },
+    failed = (error) => {
+      throw error
+    },
     after,
   }: SimBrokerOptions = {}): Promise<SimBroker> {
     const clock = after?.clock ?? new ManualClock()
@@ -126,9 +131,6 @@ export class SimBroker {
         sizeOf: (index) => log.sizeOf(index),
       },
     })
-    const failed = (error: unknown): void => {
-      throw error
-    }
     const nothing = (): void => undefined
     const broker = new Broker(
       {
