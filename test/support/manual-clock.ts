@@ -52,13 +52,17 @@ export async function settle(): Promise<void> {
   await new Promise<void>((resolve) => setImmediate(resolve))
 }
 
-/** Keeps the phrases of warnings and errors. */
+/** Keeps the phrases of warnings and errors, and events. */
 export class QuietLogger implements Logger {
   readonly phrases: string[] = []
+  /** What was told at `info`: the facts, and the phrase among them. */
+  readonly events: Readonly<Record<string, unknown>>[] = []
 
   debug(): void {}
 
-  info(): void {}
+  info(facts: Readonly<Record<string, unknown>>, phrase: string): void {
+    this.events.push({ ...facts, phrase })
+  }
 
   warn(_facts: Readonly<Record<string, unknown>>, phrase: string): void {
     this.phrases.push(phrase)
