@@ -119,9 +119,9 @@ export class QueueReads implements OffsetOperations {
   async pull(request: PullRequest): Promise<PullResult> {
     const { log, names, clock, arrivals } = this.#options
     if (!log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
+    await readBarrier(log)
     const found = await this.#find(request)
     requireReadable(found.topic)
-    await readBarrier(log)
     // Before the contact, which makes a group: what is refused changes nothing.
     this.#checkEnd(found, queueOffset(request.offset))
     await names.contact(request.group, null)
@@ -139,8 +139,10 @@ export class QueueReads implements OffsetOperations {
   }
 
   async updateOffset({ requestKey, group: name, offset, ...queue }: UpdateOffsetRequest): Promise<void> {
-    const { log, names } = this.#options
+    const { log, names, view } = this.#options
     if (!log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
+    // Only a refusal needs the barrier: what is accepted goes through the log.
+    if (view.topic(queue.topic)?.queues[queue.queueId] === undefined) await readBarrier(log)
     const found = await this.#find(queue)
     if (offset > this.#queue(found).nextOffset) await readBarrier(log)
     this.#checkEnd(found, queueOffset(offset))

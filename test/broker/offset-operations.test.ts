@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { millis } from '../../src/base/brand.ts'
+import { BrokerError } from '../../src/base/errors.ts'
 import type { PullRequest, PullResult } from '../../src/broker/offset-operations.ts'
 import { ALL_MESSAGES, parseTagFilter } from '../../src/broker/tag-filter.ts'
 import { bodyText, groupWish, requestKey, SimBroker } from '../support/sim-broker.ts'
@@ -140,4 +141,17 @@ describe('offsets', () => {
     await sim.finish(pull({ topic: 'x' }).catch(() => undefined))
     expect(sim.broker.ledger.status.lastIndex).toBe(before)
   })
+})
+
+test('a leader that is deposed and does not know it yet denies no queue and no permission', async () => {
+  await sim.finish(sim.admin.updateTopic({ name: 't', queueCount: 0, permission: 3 }))
+  const wish = { requestKey: requestKey(), group: 'puller', topic: 't', queueId: 1, offset: 0 }
+  const refusals = async () => {
+    const calls = [pull(), pull({ queueId: 1 }), sim.broker.queueReads.updateOffset(wish)]
+    return sim.finish(Promise.all(calls.map((call) => call.catch((error: BrokerError) => error.code))))
+  }
+  expect(await refusals()).toEqual(['FORBIDDEN', 'BAD_REQUEST', 'BAD_REQUEST'])
+  // The only member of a group cannot be deposed. This is all that one notices that is.
+  sim.broker.ledger.requests.readIndex = () => Promise.reject(new BrokerError('NOT_LEADER', 'another leads'))
+  expect(await refusals()).toEqual(['NOT_LEADER', 'NOT_LEADER', 'NOT_LEADER'])
 })
