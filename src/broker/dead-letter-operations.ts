@@ -163,8 +163,12 @@ export class DeadLetters {
   ): Promise<Receipt | undefined> {
     const { view, reader } = this.#options
     const topicId = view.topic(topic)?.id
+    if (topicId === undefined) return undefined
+    // What came back to the group is held in its retry topic, of which the client knows nothing.
+    const retryId = view.retryTopic(group.id, topicId)?.id ?? topicId
     for (const receipt of view.heldBy(clientHash(clientId), group.id, LOOKED_THROUGH_MAX)) {
-      if (view.queue(receipt.queue)?.topicId !== topicId) continue
+      const heldIn = view.queue(receipt.queue)?.topicId
+      if (heldIn !== topicId && heldIn !== retryId) continue
       const stored = await reader.read(receipt.queue, receipt.offset)
       if (stored !== undefined && messageIdOf(stored) === messageId) return receipt
     }

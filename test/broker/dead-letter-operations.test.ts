@@ -94,6 +94,13 @@ describe('a redrive', () => {
     expect(dead()).toBe(5)
   })
 
+  test('gives messages that can be given up again by their id alone', async () => {
+    await redrive()
+    await receive()
+    expect(await forward(undefined, 'm1')).toBe(true)
+    expect(dead()).toBe(1)
+  })
+
   test('gives the messages back to the group under the topic that it reads, and to no other group', async () => {
     const others = await receive('other')
     expect(others).toHaveLength(5)
