@@ -91,9 +91,11 @@ function orderedRound({ reader, busy, ...options }: RoundOptions): RoundPlanner 
   return (wish, rotation) => {
     if (busy.size > 0) return NOTHING
     const [first, second] = rotation % 2 === 0 ? sources : sources.toReversed()
-    const plan = first === undefined ? undefined : orderedPlan(first, options, wish, rotation)
+    // A source counts only the turns in which it is first, or it would always begin with the same kind of work.
+    const turn = Math.floor(rotation / sources.length)
+    const plan = first === undefined ? undefined : orderedPlan(first, options, wish, turn)
     const isDone = plan !== undefined && plan.queues.length + plan.missing.length > 0
-    return second === undefined || isDone ? (plan ?? NOTHING) : orderedPlan(second, options, wish, rotation)
+    return second === undefined || isDone ? (plan ?? NOTHING) : orderedPlan(second, options, wish, turn)
   }
 }
 
