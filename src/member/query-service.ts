@@ -77,7 +77,7 @@ export class QueryService {
           if (messageId === '') throw new BrokerError('BAD_REQUEST', 'give the id of a message')
           const found = await queries.byId(messageId, topic || null, signal)
           return found.length > 0
-            ? answer(found, withBody)
+            ? answer(queries.messages(found), withBody)
             : waitingAnswer(await waiting.byId(messageId, topic || null, signal), withBody)
         }),
       QueryMessages: (_context, { topic, key, beginMs, endMs, messagesMax, withBody }) =>
@@ -85,7 +85,7 @@ export class QueryService {
           if (key === '' || /\s/.test(key))
             throw new BrokerError('BAD_REQUEST', 'give one key without blanks')
           const query = { topic, key, beginMs, endMs: boundOf(endMs), messagesMax: countOf(messagesMax) }
-          return answer(await queries.byKey(query, signal), withBody)
+          return answer(queries.messages(await queries.byKey(query, signal)), withBody)
         }),
       BrowseMessages: (_context, request) => this.#read(() => this.#browse(request)),
       TraceMessage: (_context, request) => this.#read((signal) => this.#trace(request, signal)),
@@ -114,7 +114,7 @@ export class QueryService {
       filter: browseFilter(request),
       messagesMax: countOf(request.messagesMax),
     })
-    return { ...answer(found.messages, request.withBody), next: found.next }
+    return { ...(await answer(found.messages, request.withBody)), next: found.next }
   }
 
   async #trace(request: TraceMessageRequest, signal: AbortSignal): Promise<Draft<TraceMessageResponse>> {
@@ -171,7 +171,8 @@ export class QueryService {
     const all = await queries.byId(messageId, topic === '' ? null : topic, signal)
     // A dead letter is the end of the way of its message; a topic that another is forwarded to has it later.
     const byAge = all.toSorted((one, other) => one.storedAtMs - other.storedAtMs)
-    const found = byAge.find((one) => !holdsOldMessages(one.topic)) ?? byAge[0]
+    const first = byAge.find((one) => !holdsOldMessages(one.topic)) ?? byAge[0]
+    const found = first && (await queries.at(first.topic, first.queueId, first.offset))
     if (found !== undefined) return found
     const late = await waiting.byId(messageId, topic || null, signal)
     const text =
@@ -195,7 +196,9 @@ export class QueryService {
   ): Promise<Draft<StoredMessage> | null> {
     const { messageId } = storedMessage(found, false)
     if (topic === null || !messageId) return null
-    const [dead] = await this.#options.queries.byId(messageId, topic, signal)
+    const { queries } = this.#options
+    const [place] = await queries.byId(messageId, topic, signal)
+    const dead = place && (await queries.at(topic, place.queueId, place.offset))
     return dead === undefined ? null : storedMessage(dead, false)
   }
 }
@@ -226,15 +229,17 @@ function countOf(messagesMax: number): number {
 }
 
 /** Bodies as long as they fit an answer; what has none says how long its body is. */
-function answer(found: readonly FoundMessage[], withBody: boolean): Draft<MessagesResponse> {
+async function answer(
+  found: AsyncIterable<FoundMessage> | Iterable<FoundMessage>,
+  withBody: boolean,
+): Promise<Draft<MessagesResponse>> {
+  const shown: Draft<StoredMessage>[] = []
   let bytes = 0
-  return {
-    messages: found.map((one, i) => {
-      bytes += one.stored.byteLength
-      return storedMessage(one, withBody && (i === 0 || bytes <= QUERY_BYTES_MAX))
-    }),
-    next: [],
+  for await (const one of found) {
+    bytes += one.stored.byteLength
+    shown.push(storedMessage(one, withBody && (shown.length === 0 || bytes <= QUERY_BYTES_MAX)))
   }
+  return { messages: shown, next: [] }
 }
 
 function waitingAnswer({ found, unseen }: WaitingAnswer, withBody: boolean): Draft<MessagesResponse> {

@@ -1,7 +1,8 @@
-/** apache.rocketmq.v2.Admin of a group of one member, on the broker of `sim-broker.ts`. */
+/** The services for operators of a group of one member, on the broker of `sim-broker.ts`. */
 import { type NodeId, nodeId } from '../../src/base/brand.ts'
 import { MessageIndex } from '../../src/broker/query/message-index.ts'
 import { Queries } from '../../src/broker/query/queries.ts'
+import { WaitingMessages } from '../../src/broker/query/waiting-messages.ts'
 import { PeerTransport } from '../../src/dledger/peers/index.ts'
 import { AdminService } from '../../src/member/admin-service.ts'
 import { ApacheAdmin } from '../../src/member/apache-admin/service.ts'
@@ -9,6 +10,7 @@ import { AtLeader } from '../../src/member/at-leader.ts'
 import { MemberClients } from '../../src/member/clients.ts'
 import { GroupCluster } from '../../src/member/group-cluster.ts'
 import { InternalCalls } from '../../src/member/internal-calls.ts'
+import { QueryService } from '../../src/member/query-service.ts'
 import type { Method } from '../../src/rpc/service.ts'
 import { QuietLogger } from './manual-clock.ts'
 import type { SimBroker } from './sim-broker.ts'
@@ -50,11 +52,21 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
   })
   const stop = new AbortController()
   const running = index.run(stop.signal)
+  const queries = new Queries({ view, reader, index })
+  const queryService = new QueryService({
+    queries,
+    waiting: new WaitingMessages({ view, log: broker.ledger, reader, clock }),
+    view,
+    reader,
+    readIndex: () => adminService.readIndex(),
+    waitApplied: (applied, signal) => broker.ledger.waitApplied(applied, signal),
+    bodiesFrom: (position) => broker.ledger.kept.bodiesFrom(position),
+  })
   const service = new ApacheAdmin({
     broker,
     adminService,
     proxy: facade.proxy,
-    queries: new Queries({ view, reader, index }),
+    queries,
     clients: clients.service,
     setLogLevel: () => undefined,
     clock,
@@ -63,7 +75,7 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
     address: '127.0.0.1:8081',
   })
   return {
-    methods: service.methods(),
+    methods: [service, queryService].flatMap((one) => one.methods()),
     close: async () => {
       stop.abort()
       await sim.finish(running)

@@ -14,7 +14,7 @@ import type { MessageReader } from '../message-reader.ts'
 import { offsetByTime } from '../offset-by-time.ts'
 import { allQueuesOf, queueOf } from '../topic-queues.ts'
 import type { MessageIndex } from './message-index.ts'
-import type { MessagePlace } from './message-place.ts'
+import type { MessagePlace, Sighting } from './message-place.ts'
 import { hasId, hasKey, wordHash } from './message-words.ts'
 
 export interface QueriesOptions {
@@ -24,14 +24,9 @@ export interface QueriesOptions {
 }
 
 /** A message with its place. */
-export interface FoundMessage extends MessagePlace {
-  readonly topic: string
-  readonly queueId: number
+export interface FoundMessage extends Sighting {
   /** Header and raw bytes: a view of the log's memory. */
   readonly stored: Uint8Array
-  readonly storedAtMs: number
-  /** When it came into the queue: later than it was stored if it was delayed, committed or given up. */
-  readonly arrivedAtMs: number
 }
 
 export interface KeyQuery {
@@ -89,7 +84,7 @@ export class Queries {
   }
 
   /** Messages with this id, in all topics unless one is named: a dead letter has the id of its message. */
-  async byId(id: string, topic: string | null, signal: AbortSignal): Promise<readonly FoundMessage[]> {
+  async byId(id: string, topic: string | null, signal: AbortSignal): Promise<readonly Sighting[]> {
     const { view, index } = this.#options
     const topics = topic === null ? [...view.topics()] : [this.#topic(topic)]
     await index.caughtUp(
@@ -104,7 +99,7 @@ export class Queries {
   }
 
   /** Messages of a topic with this key, the newest first. Throws TOPIC_NOT_FOUND. */
-  async byKey(query: KeyQuery, signal: AbortSignal): Promise<readonly FoundMessage[]> {
+  async byKey(query: KeyQuery, signal: AbortSignal): Promise<readonly Sighting[]> {
     const { view, index } = this.#options
     const topic = this.#topic(query.topic)
     await index.caughtUp([...allQueuesOf(view, topic)], signal)
@@ -113,6 +108,14 @@ export class Queries {
       return storedAtMs >= query.beginMs && storedAtMs <= query.endMs && hasKey(stored, query.key)
     })
     return found.sort((a, b) => b.storedAtMs - a.storedAtMs).slice(0, countOf(query.messagesMax))
+  }
+
+  /** Reads one message after the other, so that the caller decides how many are in memory. Leaves out what is gone. */
+  async *messages(places: readonly MessagePlace[]): AsyncGenerator<FoundMessage> {
+    for (const place of places) {
+      const found = await this.#read(place)
+      if (found !== undefined) yield found
+    }
   }
 
   /** The message at a place; `undefined` when it is not there or not any more. Throws TOPIC_NOT_FOUND. */
@@ -210,11 +213,10 @@ export class Queries {
     places: readonly MessagePlace[],
     isMeant: (stored: Uint8Array, storedAtMs: number) => boolean,
     max = Number.POSITIVE_INFINITY,
-  ): Promise<FoundMessage[]> {
-    const messages: FoundMessage[] = []
-    for (const place of places) {
-      const found = await this.#read(place)
-      if (found !== undefined && isMeant(found.stored, found.storedAtMs)) messages.push(found)
+  ): Promise<Sighting[]> {
+    const messages: Sighting[] = []
+    for await (const { stored, ...found } of this.messages(places)) {
+      if (isMeant(stored, found.storedAtMs)) messages.push(found)
       if (messages.length >= max) break
     }
     return messages

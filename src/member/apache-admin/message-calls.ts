@@ -1,8 +1,9 @@
 /** The calls of apache.rocketmq.v2.Admin about messages: looking them up and sending one. */
 import { randomBytes } from 'node:crypto'
 import { BrokerError } from '../../base/errors.ts'
-import { QUERY_MESSAGES_MAX } from '../../base/limits.ts'
+import { QUERY_BYTES_MAX, QUERY_MESSAGES_MAX } from '../../base/limits.ts'
 import { isDeadLetterTopic } from '../../broker/machine/topics.ts'
+import type { MessagePlace } from '../../broker/query/message-place.ts'
 import type { BrowseStart, FoundMessage, Queries, QueuePlace } from '../../broker/query/queries.ts'
 import { deliveredMessage } from '../../proxy/deliver-message.ts'
 import { filterOf } from '../../proxy/filter-expression.ts'
@@ -34,7 +35,7 @@ export async function listMessages(
   const asMessage = (found: FoundMessage): Message => messages.decode(bytesOf(found, storeHost))
   if (request.messageId !== undefined) {
     const found = await queries.byId(request.messageId, topic === '' ? null : topic, signal)
-    return { messages: found.map(asMessage), scrollId: '' }
+    return whatFits(queries, found, passedBy(request) ?? 0, asMessage)
   }
   const { skip, count } = pageOf(request)
   const beginMs = durationMs(request.beginTimestamp) ?? 0
@@ -42,7 +43,7 @@ export async function listMessages(
   if (request.messageKey !== undefined) {
     const wish = { topic, key: request.messageKey, beginMs, endMs, messagesMax: skip + count }
     const found = await queries.byKey(wish, signal)
-    return { messages: found.slice(skip).map(asMessage), scrollId: '' }
+    return whatFits(queries, found, passedBy(request) ?? skip, asMessage)
   }
   const start: BrowseStart = request.scrollId
     ? { from: 'places', places: placesOf(request.scrollId) }
@@ -56,6 +57,31 @@ export async function listMessages(
   const scrollId =
     answer.next.length === 0 ? '' : Buffer.from(JSON.stringify(answer.next)).toString('base64url')
   return { messages: answer.messages.slice(skip).map(asMessage), scrollId }
+}
+
+/** The messages from `start` on that fit an answer, at least one. The scroll id says how many are passed then. */
+async function whatFits(
+  queries: Queries,
+  places: readonly MessagePlace[],
+  start: number,
+  asMessage: (found: FoundMessage) => Message,
+): Promise<Draft<ListMessageResponse>> {
+  const page: Message[] = []
+  let bytes = 0
+  for await (const found of queries.messages(places.slice(start))) {
+    bytes += found.stored.byteLength
+    if (page.length > 0 && bytes > QUERY_BYTES_MAX)
+      return { messages: page, scrollId: String(start + page.length) }
+    page.push(asMessage(found))
+  }
+  return { messages: page, scrollId: '' }
+}
+
+/** What the scroll id of a query by id or key says. Throws BAD_REQUEST for one that is none of ours. */
+function passedBy({ scrollId }: ListMessageRequest): number | undefined {
+  if (!scrollId) return undefined
+  if (/^\d+$/.test(scrollId)) return Number(scrollId)
+  throw new BrokerError('BAD_REQUEST', 'the scroll id is not one that was answered')
 }
 
 function bytesOf({ stored, topic, queueId, offset }: FoundMessage, storeHost: string): Uint8Array {

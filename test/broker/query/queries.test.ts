@@ -2,7 +2,8 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { LogPosition } from '../../../src/base/brand.ts'
 import { MessageReader } from '../../../src/broker/message-reader.ts'
 import { MessageIndex } from '../../../src/broker/query/message-index.ts'
-import { type BrowseQuery, type FoundMessage, Queries } from '../../../src/broker/query/queries.ts'
+import type { Sighting } from '../../../src/broker/query/message-place.ts'
+import { type BrowseQuery, Queries } from '../../../src/broker/query/queries.ts'
 import { standsOf, traceLog } from '../../../src/broker/query/trace.ts'
 import { sqlFilterOf } from '../../../src/broker/sql/sql-filter.ts'
 import { ALL_MESSAGES } from '../../../src/broker/tag-filter.ts'
@@ -26,7 +27,7 @@ beforeEach(async () => {
   const reader = new MessageReader(view, ledger)
   const applied = (): typeof view.appliedIndex => view.appliedIndex
   const shared = { view, reader, applied, clock: sim.clock, logger: new QuietLogger() }
-  const index = await MessageIndex.open({ ...shared, kv: new SimKv() })
+  const index = await MessageIndex.open({ ...shared, kv: new SimKv(), runWords: 64 })
   stop = new AbortController()
   running = index.run(stop.signal)
   queries = new Queries({ view, reader, index })
@@ -49,7 +50,7 @@ async function send(count: number): Promise<void> {
   }
 }
 
-function numbersOf(found: readonly FoundMessage[]): number[] {
+function numbersOf(found: readonly Sighting[]): number[] {
   return found.map(({ storedAtMs }) => storedAtMs - STORED_MS)
 }
 
@@ -84,6 +85,18 @@ describe('messages are found', () => {
     const some = { ...query, beginMs: STORED_MS + 4, endMs: STORED_MS + 7, messagesMax: 1 }
     expect(numbersOf(await sim.finish(queries.byKey(some, FOREVER)))).toEqual([7])
     expect(await sim.finish(queries.byKey({ ...query, key: 'k' }, FOREVER))).toEqual([])
+  })
+
+  test('without their bytes, which are read one after the other', async () => {
+    await send(4)
+    const query = { topic: 'orders', key: 'k0', beginMs: 0, endMs: Number.POSITIVE_INFINITY, messagesMax: 64 }
+    const byKey = await sim.finish(queries.byKey(query, FOREVER))
+    const found = [...byKey, ...(await sim.finish(queries.byId('id-1', null, FOREVER)))]
+    expect(found.map((one) => 'stored' in one)).toEqual([false, false, false])
+    const ends: string[] = []
+    for await (const { stored } of queries.messages(found))
+      ends.push(Buffer.from(stored).toString().slice(-1))
+    expect(ends).toEqual(['3', '0', '1'])
   })
 
   test('by place, if there is one', async () => {
