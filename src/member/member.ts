@@ -253,7 +253,7 @@ class Member implements RunningMember {
           ...this.#membersService.methods(),
           ...this.#clients.methods(),
           ...this.#ledgers.service.methods(),
-          ...queries.methods,
+          ...queries.service.methods(),
           ...this.#apacheAdmin(queries).methods(),
           ...snapshotMethods({
             freeze: () => this.#broker.ledger.states.freeze(),
@@ -293,13 +293,14 @@ class Member implements RunningMember {
     await this.#storage.lock.release()
   }
 
-  #apacheAdmin({ queries }: MemberQueries): ApacheAdmin {
+  #apacheAdmin({ queries, service }: MemberQueries): ApacheAdmin {
     const { cluster, group } = this.#config
     return new ApacheAdmin({
       broker: this.#broker,
       adminService: this.#adminService,
       proxy: this.#proxy,
       queries,
+      queryService: service,
       clients: this.#clients.service,
       setLogLevel: (level) => this.#events.setLogLevel(level),
       clock: this.#clock,

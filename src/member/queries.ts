@@ -9,7 +9,6 @@ import { MessageReader } from '../broker/message-reader.ts'
 import { MessageIndex } from '../broker/query/message-index.ts'
 import { Queries } from '../broker/query/queries.ts'
 import { WaitingMessages } from '../broker/query/waiting-messages.ts'
-import type { Method } from '../rpc/service.ts'
 import { LevelKv } from '../store/level-kv.ts'
 import { QueryService } from './query-service.ts'
 
@@ -27,7 +26,7 @@ export interface MemberQueriesOptions {
 
 export class MemberQueries {
   readonly index: MessageIndex
-  readonly methods: readonly Method[]
+  readonly service: QueryService
   readonly queries: Queries
   readonly #kv: Kv
   readonly #stop = new AbortController()
@@ -38,7 +37,7 @@ export class MemberQueries {
     this.index = index
     const { machine, ledger } = options.broker
     this.queries = new Queries({ view: machine, reader, index })
-    this.methods = new QueryService({
+    this.service = new QueryService({
       queries: this.queries,
       waiting: new WaitingMessages({ view: machine, log: ledger, reader, clock: options.clock }),
       view: machine,
@@ -46,7 +45,7 @@ export class MemberQueries {
       readIndex: options.readIndex,
       waitApplied: (applied, signal) => ledger.waitApplied(applied, signal),
       bodiesFrom: (position) => ledger.kept.bodiesFrom(position),
-    }).methods()
+    })
     this.#running = index.run(this.#stop.signal)
   }
 

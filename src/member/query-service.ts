@@ -73,7 +73,7 @@ export class QueryService {
     const { queries, waiting } = this.#options
     const handlers: TypedHandlers<QueryCalls> = {
       GetMessage: (_context, { messageId, topic, withBody }) =>
-        this.#read(async (signal) => {
+        this.read(async (signal) => {
           if (messageId === '') throw new BrokerError('BAD_REQUEST', 'give the id of a message')
           const found = await queries.byId(messageId, topic || null, signal)
           return found.length > 0
@@ -81,20 +81,20 @@ export class QueryService {
             : waitingAnswer(await waiting.byId(messageId, topic || null, signal), withBody)
         }),
       QueryMessages: (_context, { topic, key, beginMs, endMs, messagesMax, withBody }) =>
-        this.#read(async (signal) => {
+        this.read(async (signal) => {
           if (key === '' || /\s/.test(key))
             throw new BrokerError('BAD_REQUEST', 'give one key without blanks')
           const query = { topic, key, beginMs, endMs: boundOf(endMs), messagesMax: countOf(messagesMax) }
           return answer(queries.messages(await queries.byKey(query, signal)), withBody)
         }),
-      BrowseMessages: (_context, request) => this.#read(() => this.#browse(request)),
-      TraceMessage: (_context, request) => this.#read((signal) => this.#trace(request, signal)),
+      BrowseMessages: (_context, request) => this.read(() => this.#browse(request)),
+      TraceMessage: (_context, request) => this.read((signal) => this.#trace(request, signal)),
     }
     return typedService<QueryCalls>('dledger.v1.Query', handlers)
   }
 
-  /** Runs a query once this member holds all that was acknowledged before it. */
-  async #read<T>(query: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  /** Runs a query once this member holds all that was acknowledged before it. Throws BUSY when too many run. */
+  async read<T>(query: (signal: AbortSignal) => Promise<T>): Promise<T> {
     this.#admission.enter(0)
     try {
       const signal = AbortSignal.timeout(WAIT_MS_MAX)

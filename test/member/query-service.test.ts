@@ -73,3 +73,10 @@ test('the Admin service answers with the messages that fit, and goes on by scrol
   const forged = await sim.finish(apacheQuery({ messageKey: 'k', scrollId: '-1' }))
   expect(forged.status?.code).toBe(Code.BAD_REQUEST)
 })
+
+test('queries of the Admin service count among those that run at once', async () => {
+  const running = Array.from({ length: QUERIES_MAX }, () => query('QueryMessages', { key: 'k' }))
+  expect((await sim.finish(apacheQuery({ messageKey: 'k' }))).status?.code).toBe(Code.TOO_MANY_REQUESTS)
+  await sim.finish(Promise.all(running))
+  expect((await sim.finish(apacheQuery({ messageKey: 'k' }))).status?.code).toBe(Code.OK)
+})

@@ -67,6 +67,7 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
     adminService,
     proxy: facade.proxy,
     queries,
+    queryService,
     clients: clients.service,
     setLogLevel: () => undefined,
     clock,

@@ -31,6 +31,7 @@ import { typedService } from '../../rpc/typed-service.ts'
 import type { AdminService } from '../admin-service.ts'
 import { type ClientsService, EVERYBODY } from '../clients-service.ts'
 import { resetOffsets } from '../consume-calls.ts'
+import type { QueryService } from '../query-service.ts'
 import { describeAccumulation, runningInfo, timeSpan } from './group-calls.ts'
 import { listMessages, sendRequestOf } from './message-calls.ts'
 import { clientInfo, describeSubscription, listSubscription } from './subscription-calls.ts'
@@ -50,6 +51,7 @@ export interface ApacheAdminOptions {
   readonly adminService: AdminService
   readonly proxy: Proxy
   readonly queries: Queries
+  readonly queryService: QueryService
   readonly clients: ClientsService
   readonly setLogLevel: (level: LogLevel) => void
   readonly clock: Clock
@@ -70,7 +72,7 @@ export class ApacheAdmin {
 
   /** The methods for the client port. */
   methods(): readonly Method[] {
-    const { broker, adminService, queries, clients, address } = this.#options
+    const { broker, adminService, queries, queryService, clients, address } = this.#options
     const { admin } = adminService
     const { machine: view, reader } = broker
     return typedService<ApacheAdminCalls>('apache.rocketmq.v2.Admin', {
@@ -127,7 +129,7 @@ export class ApacheAdmin {
         answered(async () => ({ threadStackTrace: (await clients.stack(clientId)).text })),
       VerifyMessage: (_context, request) => this.#read((signal) => this.#verify(request, signal)),
       QueryMessage: (_context, request) =>
-        this.#read((signal) => listMessages(queries, request, address, signal)),
+        answered(() => queryService.read((signal) => listMessages(queries, request, address, signal))),
       AdminSendMessage: (context, request) => answered(() => this.#send(context, request)),
       GetProxyRuntimeStats: () =>
         answered(async () => {
