@@ -44,6 +44,8 @@ const APART_MS = 20
 /** It works so long at a time, and then rests so many times as long, while nobody waits. */
 const SLICE_MS = 1
 const REST_FACTOR = 9
+/** After so many places a look lets others run. */
+const SLICE_PLACES = 2_048
 /** How often somebody who waits looks again. */
 const LOOK_MS = 5
 /** Messages of one queue that are indexed before it is the next one's turn. */
@@ -170,18 +172,33 @@ export class MessageIndex {
 
   /** Messages that may have this id (`topic` `null`) or key, by its hash. About INDEX_CANDIDATES_MAX, of the newest. */
   async find(topic: TopicId | null, wordHash: number): Promise<MessagePlace[]> {
-    const hash = topic === null ? wordHash : topicHash(topic, wordHash)
     const places = new Map<string, MessagePlace>()
-    const add = (found: readonly MessagePlace[]): void => {
-      // A run may be stored between the two looks: then its places come twice.
-      for (const place of found) if (this.#isThere(place)) places.set(`${place.queue}:${place.offset}`, place)
-    }
-    add(this.#words.find(hash))
-    for await (const rows of this.#options.kv.scan(...wordsRange(hash))) {
-      for (const [, value] of rows) add(known(placesIn(value, hash)))
+    for await (const found of this.runsWith(topic, wordHash)) {
+      for (const place of found) places.set(`${place.queue}:${place.offset}`, place)
       if (places.size >= INDEX_CANDIDATES_MAX) break
     }
     return [...places.values()]
+  }
+
+  /**
+   * As `find`, but all of them, run by run, those of each queue from its end backwards. The newest run may be stored
+   * meanwhile: then its places come twice.
+   */
+  async *runsWith(topic: TopicId | null, wordHash: number): AsyncGenerator<readonly MessagePlace[]> {
+    const { kv, clock } = this.#options
+    const hash = topic === null ? wordHash : topicHash(topic, wordHash)
+    yield this.#words.find(hash).filter((place) => this.#isThere(place))
+    let inSlice = 0
+    for await (const rows of kv.scan(...wordsRange(hash))) {
+      for (const [, value] of rows) {
+        const places = known(placesIn(value, hash))
+        if (places.length > 0) yield places.filter((place) => this.#isThere(place))
+        inSlice += places.length
+        if (inSlice < SLICE_PLACES) continue
+        inSlice = 0
+        await new Promise<void>((resolve) => clock.timer(0, resolve))
+      }
+    }
   }
 
   #isThere({ queue, offset }: MessagePlace): boolean {

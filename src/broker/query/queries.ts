@@ -13,9 +13,10 @@ import type { MessageFilter } from '../message-filter.ts'
 import type { MessageReader } from '../message-reader.ts'
 import { offsetByTime } from '../offset-by-time.ts'
 import { allQueuesOf, queueOf } from '../topic-queues.ts'
+import { KeySearch } from './key-search.ts'
 import type { MessageIndex } from './message-index.ts'
 import type { MessagePlace, Sighting } from './message-place.ts'
-import { hasId, hasKey, wordHash } from './message-words.ts'
+import { hasId, wordHash } from './message-words.ts'
 
 export interface QueriesOptions {
   readonly view: MachineView
@@ -95,19 +96,22 @@ export class Queries {
     const inTopic = places.filter(
       ({ queue }) => topic === null || view.queue(queue)?.topicId === topics[0]?.id,
     )
-    return this.#found(inTopic, (stored) => hasId(stored, id), QUERY_MESSAGES_MAX)
+    const meant: Sighting[] = []
+    for await (const { stored, ...sighting } of this.messages(inTopic)) {
+      if (hasId(stored, id)) meant.push(sighting)
+      if (meant.length >= QUERY_MESSAGES_MAX) break
+    }
+    return meant
   }
 
-  /** Messages of a topic with this key, the newest first. Throws TOPIC_NOT_FOUND. */
+  /** Messages of a topic with this key, the newest first. Throws TOPIC_NOT_FOUND and BUSY. */
   async byKey(query: KeyQuery, signal: AbortSignal): Promise<readonly Sighting[]> {
-    const { view, index } = this.#options
+    const { view, reader, index } = this.#options
     const topic = this.#topic(query.topic)
     await index.caughtUp([...allQueuesOf(view, topic)], signal)
-    const places = await index.find(topic.id, wordHash(query.key))
-    const found = await this.#found(places, (stored, storedAtMs) => {
-      return storedAtMs >= query.beginMs && storedAtMs <= query.endMs && hasKey(stored, query.key)
-    })
-    return found.sort((a, b) => b.storedAtMs - a.storedAtMs).slice(0, countOf(query.messagesMax))
+    const messagesMax = countOf(query.messagesMax)
+    const search = new KeySearch({ ...query, messagesMax, view, reader, read: (place) => this.#read(place) })
+    return search.among(index.runsWith(topic.id, wordHash(query.key)), signal)
   }
 
   /** Reads one message after the other, so that the caller decides how many are in memory. Leaves out what is gone. */
@@ -206,20 +210,6 @@ export class Queries {
     const topic = this.#options.view.topic(name)
     if (topic === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(name))
     return topic
-  }
-
-  /** Reads the places and keeps what is really meant. */
-  async #found(
-    places: readonly MessagePlace[],
-    isMeant: (stored: Uint8Array, storedAtMs: number) => boolean,
-    max = Number.POSITIVE_INFINITY,
-  ): Promise<Sighting[]> {
-    const messages: Sighting[] = []
-    for await (const { stored, ...found } of this.messages(places)) {
-      if (isMeant(stored, found.storedAtMs)) messages.push(found)
-      if (messages.length >= max) break
-    }
-    return messages
   }
 
   async #read(place: MessagePlace): Promise<FoundMessage | undefined> {

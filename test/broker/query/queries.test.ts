@@ -3,10 +3,11 @@ import type { LogPosition } from '../../../src/base/brand.ts'
 import { MessageReader } from '../../../src/broker/message-reader.ts'
 import { MessageIndex } from '../../../src/broker/query/message-index.ts'
 import type { Sighting } from '../../../src/broker/query/message-place.ts'
-import { type BrowseQuery, Queries } from '../../../src/broker/query/queries.ts'
+import { type BrowseQuery, type KeyQuery, Queries } from '../../../src/broker/query/queries.ts'
 import { standsOf, traceLog } from '../../../src/broker/query/trace.ts'
 import { sqlFilterOf } from '../../../src/broker/sql/sql-filter.ts'
 import { ALL_MESSAGES } from '../../../src/broker/tag-filter.ts'
+import { durationOf } from '../../../src/rpc/durations.ts'
 import { QuietLogger } from '../../support/manual-clock.ts'
 import { delayed, message, requestKey, SimBroker } from '../../support/sim-broker.ts'
 import { SimKv } from '../../support/sim-kv.ts'
@@ -97,6 +98,32 @@ describe('messages are found', () => {
     for await (const { stored } of queries.messages(found))
       ends.push(Buffer.from(stored).toString().slice(-1))
     expect(ends).toEqual(['3', '0', '1'])
+  })
+
+  test('by key between two times, however many have the key since, also one that came late', async () => {
+    const sendAt = (ms: number, system = {}) => {
+      const stored = storedFor({ messageId: `id-${ms}`, keys: ['hot'], ...system })
+      new DataView(stored.buffer, stored.byteOffset).setBigUint64(40, BigInt(ms))
+      const request = { ...message('orders', ''), messages: [stored], bytes: stored.byteLength }
+      return sim.broker.operations.send(request)
+    }
+    const first = sim.broker.now()
+    const deliveryTimestamp = durationOf(first + 50_000)
+    await sim.finish(sendAt(first - 1, { messageType: 3, deliveryTimestamp }))
+    for (let n = 0; n < 20_000; n += 1_000) {
+      await sim.finish(Promise.all(Array.from({ length: 1_000 }, (_, i) => sendAt(first + n + i))))
+    }
+    await sim.run(60_000, 100)
+    await sim.finish(Promise.all(Array.from({ length: 100 }, (_, i) => sendAt(first + 60_000 + i))))
+    const times = async (query: KeyQuery) =>
+      (await sim.finish(queries.byKey(query, FOREVER))).map(({ storedAtMs }) => storedAtMs - first)
+    const query = { topic: 'orders', key: 'hot', beginMs: 0, endMs: first + 2, messagesMax: 64 }
+    expect(await times(query)).toEqual([2, 1, 0, -1])
+    const newest = { ...query, endMs: Number.POSITIVE_INFINITY, messagesMax: 2 }
+    expect(await times(newest)).toEqual([60_099, 60_098])
+    await expect(sim.finish(queries.byKey(query, AbortSignal.abort()))).rejects.toMatchObject({
+      code: 'BUSY',
+    })
   })
 
   test('by place, if there is one', async () => {

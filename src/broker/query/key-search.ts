@@ -1,0 +1,113 @@
+/**
+ * Chooses the newest messages between two times among those that the index names for a key. The index knows no times,
+ * but a queue is in the order in which its messages came: so what is far too new or too old is not read.
+ */
+import { millis } from '../../base/brand.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { INDEX_CANDIDATES_MAX } from '../../base/limits.ts'
+import type { QueueNumber } from '../machine/commands.ts'
+import type { MachineView } from '../machine/view.ts'
+import type { MessageReader } from '../message-reader.ts'
+import { offsetByTime } from '../offset-by-time.ts'
+import type { MessagePlace, Sighting } from './message-place.ts'
+import { hasKey } from './message-words.ts'
+
+/** So far times may be out of order in a queue: of a message that came late, only the second is known. */
+const DISORDER_MS = 2_000
+/** After so many messages of a queue that were too new, halving is cheaper than reading on. */
+const TOO_NEW_MAX = 32
+
+/** What is looked for, and where. */
+export interface KeySearchOptions {
+  readonly view: MachineView
+  readonly reader: MessageReader
+  readonly read: (place: MessagePlace) => Promise<(Sighting & { readonly stored: Uint8Array }) | undefined>
+  readonly key: string
+  /** Stored from here to there, both included. */
+  readonly beginMs: number
+  readonly endMs: number
+  readonly messagesMax: number
+}
+
+/** What the search has learned of a queue. */
+interface Searched {
+  /** Only offsets before it are still of interest. */
+  end: number
+  /** What stands here or behind came after the time that is asked for. */
+  firstTooNew: number
+  tooNewCount: number
+}
+
+/** One search. */
+export class KeySearch {
+  readonly #options: KeySearchOptions
+  readonly #queues = new Map<QueueNumber, Searched>()
+  // Rule: the newest first, at most messagesMax.
+  readonly #newest: Sighting[] = []
+
+  constructor(options: KeySearchOptions) {
+    this.#options = options
+  }
+
+  /**
+   * `runs` has the places of each queue from its end backwards. With fewer than `messagesMax` the answer is all there
+   * is. Throws BUSY when the signal aborts before.
+   */
+  async among(
+    runs: AsyncIterable<readonly MessagePlace[]>,
+    signal: AbortSignal,
+  ): Promise<readonly Sighting[]> {
+    // Queues are indexed in turns, so newer messages of others may follow when there are enough already.
+    let beyondEnough = 0
+    for await (const places of runs) {
+      for (const place of places) {
+        if (signal.aborted)
+          throw new BrokerError(
+            'BUSY',
+            'too many messages have this key to look at all in time; browse by time',
+          )
+        await this.#look(place)
+        if (this.#newest.length === this.#options.messagesMax) beyondEnough++
+        if (beyondEnough >= INDEX_CANDIDATES_MAX) return this.#newest
+      }
+    }
+    return this.#newest
+  }
+
+  async #look(place: MessagePlace): Promise<void> {
+    const { view, reader, read, key, beginMs, endMs, messagesMax } = this.#options
+    const searched = this.#searched(place.queue)
+    if (place.offset >= searched.end) return
+    searched.end = place.offset
+    if (place.offset >= searched.firstTooNew && !(await this.#cameLate(place))) return
+    const found = await read(place)
+    const queue = view.queue(place.queue)
+    if (found === undefined || queue === undefined) return
+    const { stored, ...sighting } = found
+    if (found.storedAtMs >= beginMs && found.storedAtMs <= endMs && hasKey(stored, key)) this.#keep(sighting)
+    const oldestWantedMs = this.#newest[messagesMax - 1]?.storedAtMs ?? beginMs
+    if (found.arrivedAtMs + DISORDER_MS < oldestWantedMs) searched.end = 0
+    if (found.storedAtMs > endMs && ++searched.tooNewCount === TOO_NEW_MAX) {
+      searched.firstTooNew = await offsetByTime(reader, queue, millis(Math.max(endMs, 0) + DISORDER_MS))
+    }
+  }
+
+  /** Such a message may have been stored at any time before it came. */
+  async #cameLate({ queue, offset }: MessagePlace): Promise<boolean> {
+    const { reader } = this.#options
+    const entry = reader.cachedEntry(queue, offset) ?? (await reader.entry(queue, offset))
+    return entry !== undefined && entry.sinceSeconds > 0
+  }
+
+  #keep(sighting: Sighting): void {
+    const at = this.#newest.findLastIndex(({ storedAtMs }) => storedAtMs >= sighting.storedAtMs) + 1
+    this.#newest.splice(at, 0, sighting)
+    this.#newest.splice(this.#options.messagesMax)
+  }
+
+  #searched(queue: QueueNumber): Searched {
+    const searched = this.#queues.get(queue) ?? { end: Infinity, firstTooNew: Infinity, tooNewCount: 0 }
+    this.#queues.set(queue, searched)
+    return searched
+  }
+}
