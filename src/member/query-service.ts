@@ -4,14 +4,15 @@
  */
 import type { LogIndex, LogPosition } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
-import { QUERIES_MAX, QUERY_BYTES_MAX } from '../base/limits.ts'
+import { QUERIES_MAX, QUERY_BYTES_MAX, QUERY_MESSAGES_MAX } from '../base/limits.ts'
 import { readStoredHeader } from '../broker/machine/stored-message.ts'
 import type { MachineView } from '../broker/machine/view.ts'
 import type { MessageFilter } from '../broker/message-filter.ts'
 import type { MessageReader } from '../broker/message-reader.ts'
+import type { MessagePlace } from '../broker/query/message-place.ts'
 import type { BrowseStart, FoundMessage, Queries } from '../broker/query/queries.ts'
 import { holdsOldMessages } from '../broker/machine/topics.ts'
-import { standsNow, traceLog } from '../broker/query/trace.ts'
+import { retryTopicsOf, standsNow, traceLog } from '../broker/query/trace.ts'
 import type { WaitingAnswer, WaitingMessages } from '../broker/query/waiting-messages.ts'
 import { Admission } from '../proxy/admission.ts'
 import { filterOf } from '../proxy/filter-expression.ts'
@@ -120,17 +121,18 @@ export class QueryService {
   async #trace(request: TraceMessageRequest, signal: AbortSignal): Promise<Draft<TraceMessageResponse>> {
     const { view, bodiesFrom } = this.#options
     const found = await this.#traced(request, signal)
-    const { queue, offset } = found
     const { messageId } = storedMessage(found, false)
-    const stands = await standsNow(view, found, async (retryTopic) =>
-      messageId ? this.#options.queries.byId(messageId, retryTopic, signal) : [],
-    )
+    const find = async (retryTopic: string): Promise<readonly MessagePlace[]> =>
+      messageId ? this.#options.queries.byId(messageId, retryTopic, signal) : []
+    const stands = await standsNow(view, found, find)
+    const returned: MessagePlace[] = []
+    for (const retryTopic of retryTopicsOf(view, stands)) returned.push(...(await find(retryTopic)))
+    const others = returned.filter(({ queue, offset }) => queue !== found.queue || offset !== found.offset)
     const position = await this.#positionOf(found)
     const { events, bytesRead, complete } = await traceLog(
       bodiesFrom,
       position,
-      queue,
-      offset,
+      [found, ...others.slice(0, QUERY_MESSAGES_MAX)],
       AbortSignal.timeout(TRACE_MS_MAX),
     )
     const groups: Draft<TraceGroup>[] = []
@@ -152,7 +154,7 @@ export class QueryService {
         group: view.groupById(groupId)?.name ?? `deleted group ${groupId}`,
         visibleMs: visibleAtMs,
       })),
-      eventsComplete: complete,
+      eventsComplete: complete && returned.length < QUERY_MESSAGES_MAX,
       logBytesRead: bytesRead,
     }
   }

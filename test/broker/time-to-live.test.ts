@@ -51,7 +51,12 @@ test('a message is given out within its time to live and not after it, and that 
   expect(sim.broker.machine.consumer(group, queue)).toMatchObject({ inFlight: 2, committed: 1 })
   const bodies = (position: LogPosition) => sim.broker.ledger.kept.bodiesFrom(position)
   const start = 0 as LogPosition
-  const trace = await traceLog(bodies, start, queue, 0 as QueueOffset, new AbortController().signal)
+  const trace = await traceLog(
+    bodies,
+    start,
+    [{ queue, offset: 0 as QueueOffset }],
+    new AbortController().signal,
+  )
   expect(trace.events.map(({ type, groupId }) => [type, groupId === group])).toEqual([
     ['delivered', false],
     ['expired', true],

@@ -3,9 +3,9 @@ import { QUERIES_MAX } from '../../src/base/limits.ts'
 import type { ListMessageResponse } from '../../src/rpc/apache-admin-types.ts'
 import { Code } from '../../src/rpc/apache-enums.ts'
 import { callsOf } from '../../src/rpc/protos.ts'
-import type { MessagesResponse } from '../../src/rpc/query-types.ts'
+import type { MessagesResponse, TraceMessageResponse } from '../../src/rpc/query-types.ts'
 import { type SimAdmin, simAdmin } from '../support/sim-admin.ts'
-import { message, SimBroker } from '../support/sim-broker.ts'
+import { message, requestKey, SimBroker } from '../support/sim-broker.ts'
 import { SimFacade } from '../support/sim-facade.ts'
 import { storedFor } from '../support/stored.ts'
 
@@ -79,4 +79,27 @@ test('queries of the Admin service count among those that run at once', async ()
   expect((await sim.finish(apacheQuery({ messageKey: 'k' }))).status?.code).toBe(Code.TOO_MANY_REQUESTS)
   await sim.finish(Promise.all(running))
   expect((await sim.finish(apacheQuery({ messageKey: 'k' }))).status?.code).toBe(Code.OK)
+})
+
+test.each(['orders', 'other'])('a trace goes on after a dead letter came back through %s', async (to) => {
+  const { deadLetters } = sim.broker
+  await sim.finish(sim.admin.createTopic('other', 0, 1))
+  await send(1, 'body')
+  for (const topic of ['orders', to]) {
+    const [got] = await sim.finish(sim.receive({ topic }))
+    const who = { clientId: 'client', group: 'g', topic, messageId: '' }
+    await sim.finish(deadLetters.forward({ requestKey: requestKey(), ...who, receipt: got?.receipt }))
+    const until = await sim.finish(deadLetters.planRedrive('g', 1))
+    await sim.finish(deadLetters.redrive({ group: 'g', to, until }))
+  }
+  await sim.finish(sim.receive({ topic: to }))
+  const trace = await sim.finish(query<TraceMessageResponse>('TraceMessage', { messageId: 'm0' }))
+  expect(trace.events.map(({ type }) => type)).toEqual([
+    'delivered',
+    'dead',
+    'delivered',
+    'dead',
+    'delivered',
+  ])
+  expect(trace.eventsComplete).toBe(true)
 })

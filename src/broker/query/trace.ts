@@ -107,23 +107,49 @@ export async function standsNow(
   return stands
 }
 
-/** Reads entries of the log one after the other until nothing more can be told or a limit is met. */
+/** The retry topics in which the groups may have got a dead letter back: it can be sent through any topic they read. */
+export function retryTopicsOf(view: MachineView, stands: readonly GroupStand[]): string[] {
+  return stands.flatMap(({ groupId }) =>
+    (view.groupById(groupId)?.topics ?? []).flatMap((id) => view.retryTopic(groupId, id)?.name ?? []),
+  )
+}
+
+/**
+ * Reads entries of the log one after the other until nothing more can be told or a limit is met. `places` are that of
+ * the message, and then those where it came back to a group.
+ */
 export async function traceLog(
   bodies: (position: LogPosition) => AsyncIterable<Uint8Array>,
   position: LogPosition,
-  queue: QueueNumber,
-  offset: QueueOffset,
+  places: readonly MessagePlace[],
   signal: AbortSignal,
 ): Promise<LogTrace> {
-  const tracer = new Tracer(queue, offset)
+  const events: TraceEvent[] = []
+  const tracers = places.map((place, at) => new Tracer(place, at > 0, events))
   let bytesRead = 0
   for await (const body of bodies(position)) {
-    const isOver = bytesRead >= TRACE_BYTES_MAX || tracer.events.length >= TRACE_EVENTS_MAX
-    if (isOver || signal.aborted) return { events: tracer.events, bytesRead, complete: false }
+    const isOver = bytesRead >= TRACE_BYTES_MAX || events.length >= TRACE_EVENTS_MAX
+    if (isOver || signal.aborted) return { events, bytesRead, complete: false }
     bytesRead += body.byteLength
-    if (body.byteLength > 0) tracer.entry(body)
+    if (body.byteLength > 0) tell(tracers, body)
   }
-  return { events: tracer.events, bytesRead, complete: true }
+  return { events, bytesRead, complete: true }
+}
+
+function tell(tracers: readonly Tracer[], body: Uint8Array): void {
+  const view = viewOf(body)
+  const times = timesOf(body)
+  if (times === undefined) return
+  for (const tracer of tracers) tracer.advance(times.stampMs, times.pausedMs)
+  let end: number | undefined = times.size
+  while (end < body.byteLength) {
+    const at: number = end
+    end = commandEnd(view, at)
+    if (end === undefined) return
+    if (!TELLING_KINDS.has(view.getUint8(at))) continue
+    const command = decoded(body.subarray(at, end))
+    if (command !== undefined) for (const tracer of tracers) tracer.command(command)
+  }
 }
 
 /** Commands that may be about a message in a queue. */
@@ -155,9 +181,10 @@ interface Held {
 
 type Claiming = Pick<Claim, 'groupId' | 'request' | 'client' | 'invisibleMs'>
 
-/** Follows one message through the log. */
+/** Follows one place of a message through the log, and adds to the events of all its places. */
 class Tracer {
-  readonly events: TraceEvent[] = []
+  readonly #events: TraceEvent[]
+  readonly #cameBack: boolean
   readonly #queue: QueueNumber
   readonly #offset: QueueOffset
   readonly #held = new Map<GroupId, Held>()
@@ -167,7 +194,9 @@ class Tracer {
   /** How much of log time nobody led: it does not count for claims. */
   #pausedMs = 0
 
-  constructor(queue: QueueNumber, offset: QueueOffset) {
+  constructor({ queue, offset }: MessagePlace, cameBack: boolean, events: TraceEvent[]) {
+    this.#events = events
+    this.#cameBack = cameBack
     this.#queue = queue
     this.#offset = offset
   }
@@ -176,26 +205,13 @@ class Tracer {
     return this.#nowMs - this.#pausedMs
   }
 
-  entry(body: Uint8Array): void {
-    const view = viewOf(body)
-    const times = timesOf(body)
-    if (times === undefined) return
-    if (times.stampMs > this.#nowMs) {
-      this.#nowMs = times.stampMs
-      this.#pausedMs = Math.max(this.#pausedMs, times.pausedMs)
-    }
-    let end: number | undefined = times.size
-    while (end < body.byteLength) {
-      const at: number = end
-      end = commandEnd(view, at)
-      if (end === undefined) return
-      if (!TELLING_KINDS.has(view.getUint8(at))) continue
-      const command = decoded(body.subarray(at, end))
-      if (command !== undefined) this.#command(command)
-    }
+  advance(stampMs: number, pausedMs: number): void {
+    if (stampMs <= this.#nowMs) return
+    this.#nowMs = stampMs
+    this.#pausedMs = Math.max(this.#pausedMs, pausedMs)
   }
 
-  #command(command: Telling): void {
+  command(command: Telling): void {
     switch (command.type) {
       case 'claim': {
         const part = command.parts.find(({ queue }) => queue === this.#queue)
@@ -279,8 +295,8 @@ class Tracer {
 
   /** The claim before it was no delivery: the message never left. */
   #expired({ groupId }: Delivery): void {
-    const claimed = this.events.findLastIndex((event) => event.groupId === groupId)
-    if (this.events[claimed]?.type === 'delivered') this.events.splice(claimed, 1)
+    const claimed = this.#events.findLastIndex((event) => event.groupId === groupId)
+    if (this.#events[claimed]?.type === 'delivered') this.#events.splice(claimed, 1)
     this.#event('expired', groupId, 0)
     this.#held.delete(groupId)
   }
@@ -295,7 +311,9 @@ class Tracer {
 
   /** Places before the message make it new to the group, places behind it pass it over. */
   #reset(groupId: GroupId): void {
-    this.#event('reset', groupId, 0)
+    // A retry topic may have been reset long before the message came there.
+    const isKnown = !this.#cameBack || this.#held.has(groupId) || this.#acked.has(groupId)
+    if (isKnown) this.#event('reset', groupId, 0)
     this.#held.delete(groupId)
     this.#acked.delete(groupId)
   }
@@ -327,7 +345,7 @@ class Tracer {
     const held = this.#held.get(groupId)
     const { attempt = 0, client = '' } = held ?? {}
     const visibleAtMs = endMs === 0 ? 0 : endMs + this.#pausedMs
-    this.events.push({ type, atMs: this.#nowMs, groupId, attempt, client, visibleAtMs })
+    this.#events.push({ type, atMs: this.#nowMs, groupId, attempt, client, visibleAtMs })
   }
 }
 
