@@ -10,6 +10,7 @@ import type { MachineView } from '../broker/machine/view.ts'
 import type { MessageFilter } from '../broker/message-filter.ts'
 import type { MessageReader } from '../broker/message-reader.ts'
 import type { MessagePlace } from '../broker/query/message-place.ts'
+import { positionByTime } from '../broker/query/position-by-time.ts'
 import type { BrowseStart, FoundMessage, Queries } from '../broker/query/queries.ts'
 import { holdsOldMessages } from '../broker/machine/topics.ts'
 import { retryTopicsOf, standsNow, traceLog } from '../broker/query/trace.ts'
@@ -184,9 +185,11 @@ export class QueryService {
     throw new BrokerError('OFFSET_NOT_FOUND', text)
   }
 
-  /** Where the message stands in the log. */
+  /** Where in the log the message came into its queue. The bytes of one that came late may stand anywhere. */
   async #positionOf({ queue, offset }: FoundMessage): Promise<LogPosition> {
-    const { reader, view } = this.#options
+    const { reader, view, bodiesFrom } = this.#options
+    const { sinceSeconds = 0 } = (await reader.entry(queue, offset)) ?? {}
+    if (sinceSeconds > 0) return positionByTime(bodiesFrom, view.floors.position, 1_000 * sinceSeconds)
     const pointer = await reader.pointer(queue, offset)
     return pointer?.position ?? view.floors.position
   }

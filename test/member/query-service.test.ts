@@ -5,7 +5,7 @@ import { Code } from '../../src/rpc/apache-enums.ts'
 import { callsOf } from '../../src/rpc/protos.ts'
 import type { MessagesResponse, TraceMessageResponse } from '../../src/rpc/query-types.ts'
 import { type SimAdmin, simAdmin } from '../support/sim-admin.ts'
-import { message, requestKey, SimBroker } from '../support/sim-broker.ts'
+import { delayed, message, requestKey, SimBroker } from '../support/sim-broker.ts'
 import { SimFacade } from '../support/sim-facade.ts'
 import { storedFor } from '../support/stored.ts'
 
@@ -102,4 +102,14 @@ test.each(['orders', 'other'])('a trace goes on after a dead letter came back th
     'delivered',
   ])
   expect(trace.eventsComplete).toBe(true)
+})
+
+test('a trace of a delayed message reads the log from when it was due', async () => {
+  await sim.finish(sim.admin.createTopic('later', 3, 1))
+  await sim.finish(sim.broker.operations.send(delayed('later', 'a', sim.broker.now() + 5_000)))
+  await send(2, LARGE)
+  await sim.finish(sim.receive({ topic: 'later', pollUntilMono: sim.clock.mono() + 10_000 }))
+  const trace = await sim.finish(query<TraceMessageResponse>('TraceMessage', { topic: 'later', queueId: 0 }))
+  expect(trace.events.map(({ type }) => type)).toEqual(['delivered'])
+  expect(trace.logBytesRead).toBeLessThan(LARGE.length)
 })
