@@ -111,10 +111,21 @@ function liteRound(options: RoundOptions): RoundPlanner {
     return { queues, chosen, missing, command: (head) => commandOf(plan, group, topic, head) }
   }
   return (receiver, rotation) => {
-    const first = rotation % 2 === 0 ? ofLite(receiver) : again(receiver)
+    const isLiteFirst = hasEvenBits(rotation)
+    const first = isLiteFirst ? ofLite(receiver) : again(receiver)
     if (first.queues.length + first.missing.length > 0) return first
-    return rotation % 2 === 0 ? again(receiver) : ofLite(receiver)
+    return isLiteFirst ? again(receiver) : ofLite(receiver)
   }
+}
+
+/**
+ * True for half of all turns, without a period (the Thue-Morse sequence). All clients count in one rotation: of two
+ * that ask in turns, one would get all the even numbers.
+ */
+function hasEvenBits(rotation: number): boolean {
+  let isEven = true
+  for (let bits = rotation; bits !== 0; bits &= bits - 1) isEven = !isEven
+  return isEven
 }
 
 function returnedRound(

@@ -360,3 +360,21 @@ test('a group reads the lite topics of one parent, or ordinary topics', async ()
     code: 'ILLEGAL_TOPIC',
   })
 })
+
+test('clients that ask in turns each get both new messages and those that came back', async () => {
+  const world = await LiteWorld.start()
+  const taken = { a: new Set<string>(), b: new Set<string>() }
+  for (const name of Object.keys(taken)) {
+    await world.sync(name, [name])
+    await world.send(name, ['old1', 'old2', 'old3', 'old4'])
+    await world.bury(await world.receive(name))
+    await world.send(name, ['new1', 'new2', 'new3', 'new4'])
+  }
+  await world.redrive()
+  for (let turn = 0; turn < 4; turn++) {
+    for (const [name, kinds] of Object.entries(taken)) {
+      for (const body of await world.take(name, { messagesMax: 1 })) kinds.add(body.slice(0, 3))
+    }
+  }
+  expect(taken).toEqual({ a: new Set(['old', 'new']), b: new Set(['old', 'new']) })
+})
