@@ -6,7 +6,6 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { allQueuesOf } from '../../src/broker/topic-queues.ts'
 import { Code } from '../../src/rpc/apache-enums.ts'
 import { callsOf, codecOf } from '../../src/rpc/protos.ts'
 import { GrpcCode, GrpcFailure } from '../../src/rpc/service.ts'
@@ -16,6 +15,7 @@ import { SimFacade } from '../support/sim-facade.ts'
 import { FakeStream } from '../proxy/support/fake-stream.ts'
 import { likelyCalls, receiveFrom, sendTo, TOPICS } from './likely.ts'
 import { fuzzedCalls } from './requests.ts'
+import { stateOf } from './state-of.ts'
 
 const REQUESTS = Number(process.env['FUZZ_REQUESTS'] ?? 100_000)
 const STREAMS = REQUESTS / 10
@@ -35,29 +35,6 @@ const CALLS = new Map(
     .flatMap((service) => Object.values(callsOf(service)))
     .map((call) => [call.path, call]),
 )
-
-/**
- * What a refused request must not change. Meanwhile messages come due and become dead letters: what waits, what is in
- * flight and what stands in queues is counted together, and topics of dead letters are not counted.
- */
-function stateOf({ broker: { machine } }: SimBroker): string {
-  const groups = [...machine.groups()]
-  const topics = [...machine.topics()]
-  let messages = machine.timers?.count ?? 0
-  for (const topic of topics) {
-    for (const queue of allQueuesOf(machine, topic)) {
-      messages += machine.queue(queue)?.nextOffset ?? 0
-      for (const group of groups) messages += machine.consumer(group.id, queue)?.inFlight ?? 0
-    }
-  }
-  const named = topics.filter(({ name }) => !name.startsWith('%DLQ%')).length
-  const offsets = groups.flatMap(({ id }) =>
-    [...machine.pullQueues(id)].map((queue) => [id, queue, machine.pullOffset(id, queue)?.offset]),
-  )
-  const lite = [...machine.liteSubscriptions()].map(({ groupId, queues }) => [groupId, ...queues])
-  const transactions = machine.transactionCounts.open
-  return JSON.stringify({ topics: named, groups: groups.length, messages, offsets, lite, transactions })
-}
 
 interface Answer {
   readonly status?: { readonly code: number } | null
@@ -161,7 +138,7 @@ test(`${REQUESTS} requests made up get an answer each, and refused ones change n
       for (let at = 0; at < requests.length; at += size) {
         // A claim may follow the answer of a receive whose time was over, and is given back.
         if (alone) await sim.run(100, 50)
-        const before = stateOf(sim)
+        const before = alone ? stateOf(sim) : ''
         const some = requests.slice(at, at + size)
         const answers = some.map(({ path, request }) =>
           codeOf(path, facade.call(path, request, 'client', 2_000)),
