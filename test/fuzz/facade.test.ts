@@ -9,6 +9,7 @@ import { expect, test } from 'vitest'
 import { Code } from '../../src/rpc/apache-enums.ts'
 import { callsOf, codecOf } from '../../src/rpc/protos.ts'
 import { GrpcCode, GrpcFailure } from '../../src/rpc/service.ts'
+import { OUTCOME_KEY } from '../../src/rpc/status.ts'
 import { groupWish, SimBroker } from '../support/sim-broker.ts'
 import { simAdmin } from '../support/sim-admin.ts'
 import { SimFacade } from '../support/sim-facade.ts'
@@ -113,7 +114,9 @@ test(`${REQUESTS} requests made up get an answer each, and refused ones change n
   timeout: 600_000,
 }, async () => {
   const { sim, facade, words, transactions } = await world()
-  const calls = fuzzedCalls('MessagingService', words).filter(({ path }) => path !== TELEMETRY)
+  const calls = fuzzedCalls('apache.rocketmq.v2.MessagingService', words).filter(
+    ({ path }) => path !== TELEMETRY,
+  )
   const one = fc.oneof(
     {
       weight: LIKELY_EVERY - 1,
@@ -172,7 +175,9 @@ test('telemetry streams with made-up commands end well or with INVALID_ARGUMENT,
   timeout: 300_000,
 }, async () => {
   const { sim, facade, words } = await world()
-  const requests = fuzzedCalls('MessagingService', words).find(({ path }) => path === TELEMETRY)?.requests
+  const requests = fuzzedCalls('apache.rocketmq.v2.MessagingService', words).find(
+    ({ path }) => path === TELEMETRY,
+  )?.requests
   if (requests === undefined) throw new Error('the service has telemetry')
   const ends = new Map<string, number>()
   const round = fc.asyncProperty(fc.array(requests, { minLength: 1, maxLength: 3 }), async (commands) => {
@@ -203,7 +208,7 @@ test('made-up requests to the Admin service get an answer each, and refused ones
   const { sim, facade, words } = await world()
   const admin = await simAdmin(sim, facade)
   facade.add(admin.methods)
-  const calls = fuzzedCalls('Admin', words)
+  const calls = fuzzedCalls('apache.rocketmq.v2.Admin', words)
   const one = fc.oneof(...calls.map(({ path, requests }) => requests.map((request) => ({ path, request }))))
   const codes = new Map<string, number>()
   const round = fc.asyncProperty(one, async ({ path, request }) => {
@@ -219,3 +224,37 @@ test('made-up requests to the Admin service get an answer each, and refused ones
   await admin.close()
   await facade.proxy.close()
 })
+
+test.for(['Admin', 'Query', 'Transactions', 'Clients', 'Members', 'Ledger'])(
+  'made-up requests to dledger.v1.%s get an answer each, and refused ones change nothing',
+  { timeout: 300_000 },
+  async (service) => {
+    const { sim, facade, words, transactions } = await world()
+    const admin = await simAdmin(sim, facade)
+    facade.add(admin.methods)
+    const unary = new Set(admin.methods.filter(({ type }) => type === 'unary').map(({ path }) => path))
+    const ids = transactions.slice(0, 3).map(([, id]) => id)
+    const known = [...words, ...ids, 'half-0', 'earliest', 'latest', 'time', 'offset', '127.0.0.1:1']
+    const calls = fuzzedCalls(`dledger.v1.${service}`, known).filter(({ path }) => unary.has(path))
+    const one = fc.oneof(...calls.map(({ path, requests }) => requests.map((request) => ({ path, request }))))
+    let answered = 0
+    const round = fc.asyncProperty(one, async ({ path, request }) => {
+      const before = stateOf(sim)
+      try {
+        await sim.finish(facade.call(path, request))
+        answered++
+        // A forward that was begun copies messages for a while.
+        if (path.endsWith('/StartForward')) await sim.run(5_000, 50)
+      } catch (error) {
+        if (!(error instanceof GrpcFailure)) throw error
+        expect([GrpcCode.INTERNAL, GrpcCode.DATA_LOSS], error.message).not.toContain(error.code)
+        if (error.metadata[OUTCOME_KEY] !== 'unknown') expect(stateOf(sim), error.message).toBe(before)
+      }
+    })
+    await fc.assert(round, { numRuns: ADMIN_REQUESTS, seed: SEED, endOnFailure: true })
+    expect(answered).toBeGreaterThan(0)
+    expect(sim.broker.machine.faults()).toEqual([])
+    await admin.close()
+    await facade.proxy.close()
+  },
+)

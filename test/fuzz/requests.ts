@@ -16,10 +16,21 @@ interface MessageShape {
   readonly nestedType: readonly (MessageShape & { readonly name: string })[]
 }
 
-const PACKAGE = 'apache.rocketmq.v2'
+/** What is the same for all requests of a service. */
+interface Scope {
+  readonly packageName: string
+  readonly words: readonly string[]
+}
+
+const FILES = [
+  ...['service', 'admin'].map((name) => `apache/rocketmq/v2/${name}.proto`),
+  ...['admin', 'clients', 'ledger', 'members', 'query', 'transactions'].map(
+    (name) => `dledger/v1/${name}.proto`,
+  ),
+]
 const DEPTH_MAX = 4
 
-const loaded = loadSync(['apache/rocketmq/v2/service.proto', 'apache/rocketmq/v2/admin.proto'], {
+const loaded = loadSync(FILES, {
   includeDirs: [PROTO_FOLDER],
   longs: Number,
   enums: Number,
@@ -32,12 +43,13 @@ export interface FuzzedCall {
   readonly requests: fc.Arbitrary<Uint8Array>
 }
 
-/** Every call of a service. `words` are texts that mean something where the requests go: names, ids, handles. */
+/** Every call of a service, by its full name. `words` are texts that mean something there: names, ids, handles. */
 export function fuzzedCalls(service: string, words: readonly string[]): readonly FuzzedCall[] {
-  const methods = Object.values(loaded[`${PACKAGE}.${service}`] as ServiceDefinition)
+  const methods = Object.values(loaded[service] as ServiceDefinition)
+  const scope = { packageName: service.slice(0, service.lastIndexOf('.')), words }
   return methods.map(({ path, requestType, requestSerialize }) => {
     const shape = requestType.type as MessageShape
-    const whole = messageOf(shape, shape, 0, words).map((message) => toBytes(requestSerialize, message))
+    const whole = messageOf(shape, shape, 0, scope).map((message) => toBytes(requestSerialize, message))
     return { path, requests: fc.oneof({ weight: 6, arbitrary: whole }, broken(whole), fc.uint8Array()) }
   })
 }
@@ -68,11 +80,11 @@ function messageOf(
   shape: MessageShape,
   outer: MessageShape,
   depth: number,
-  words: readonly string[],
+  scope: Scope,
 ): fc.Arbitrary<object> {
   const fields: Record<string, fc.Arbitrary<unknown>> = {}
   for (const field of shape.field) {
-    const value = valueOf(field, shape, outer, depth, words)
+    const value = valueOf(field, shape, outer, depth, scope)
     if (value === undefined) continue
     const many = field.label === 'LABEL_REPEATED'
     if (many && isMap(field, shape))
@@ -91,17 +103,17 @@ function valueOf(
   shape: MessageShape,
   outer: MessageShape,
   depth: number,
-  words: readonly string[],
+  scope: Scope,
 ): fc.Arbitrary<unknown> | undefined {
   switch (field.type) {
     case 'TYPE_MESSAGE': {
       if (depth >= DEPTH_MAX) return undefined
-      const inner = shapeOf(field.typeName, shape, outer)
-      return inner === undefined ? undefined : messageOf(inner, outer, depth + 1, words)
+      const inner = shapeOf(field.typeName, shape, outer, scope)
+      return inner === undefined ? undefined : messageOf(inner, outer, depth + 1, scope)
     }
     case 'TYPE_STRING':
       return fc.oneof(
-        { weight: 5, arbitrary: fc.constantFrom(...words) },
+        { weight: 5, arbitrary: fc.constantFrom(...scope.words) },
         fc.string({ maxLength: 20 }),
         fc.string({ unit: 'binary', maxLength: 5 }),
         fc.nat(300).map((length) => 'n'.repeat(length)),
@@ -123,8 +135,13 @@ function valueOf(
   }
 }
 
-function shapeOf(typeName: string, shape: MessageShape, outer: MessageShape): MessageShape | undefined {
+function shapeOf(
+  typeName: string,
+  shape: MessageShape,
+  outer: MessageShape,
+  scope: Scope,
+): MessageShape | undefined {
   const nested = [...shape.nestedType, ...outer.nestedType].find(({ name }) => name === typeName)
-  const full = typeName.startsWith('google.') ? typeName : `${PACKAGE}.${typeName}`
+  const full = typeName.startsWith('google.') ? typeName : `${scope.packageName}.${typeName}`
   return nested ?? ((loaded[full] as MessageTypeDefinition<object, object> | undefined)?.type as MessageShape)
 }

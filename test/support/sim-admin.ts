@@ -1,8 +1,10 @@
 /** The services for operators of a group of one member, on the broker of `sim-broker.ts`. */
 import { type NodeId, nodeId } from '../../src/base/brand.ts'
+import { BrokerError } from '../../src/base/errors.ts'
 import { MessageIndex } from '../../src/broker/query/message-index.ts'
 import { Queries } from '../../src/broker/query/queries.ts'
 import { WaitingMessages } from '../../src/broker/query/waiting-messages.ts'
+import { KnownMembers } from '../../src/dledger/known-members.ts'
 import { PeerTransport } from '../../src/dledger/peers/index.ts'
 import { AdminService } from '../../src/member/admin-service.ts'
 import { ApacheAdmin } from '../../src/member/apache-admin/service.ts'
@@ -10,6 +12,9 @@ import { AtLeader } from '../../src/member/at-leader.ts'
 import { MemberClients } from '../../src/member/clients.ts'
 import { GroupCluster } from '../../src/member/group-cluster.ts'
 import { InternalCalls } from '../../src/member/internal-calls.ts'
+import { openLedgers } from '../../src/member/ledgers.ts'
+import { MemberChanges } from '../../src/member/member-changes.ts'
+import { MembersService } from '../../src/member/members-service.ts'
 import { QueryService } from '../../src/member/query-service.ts'
 import type { Method } from '../../src/rpc/service.ts'
 import { QuietLogger } from './manual-clock.ts'
@@ -36,11 +41,22 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
     cluster,
     calls,
     leader: () => OWN,
-    run: (call) => (clients.knows(call) ? clients.run(call) : adminService.runAny(call)),
+    run: (call) =>
+      [clients, membersService].find((one) => one.knows(call))?.run(call) ?? adminService.runAny(call),
   })
   const shared = { ownId: OWN, members, broker, calls, atLeader }
   const adminService = new AdminService({ ...shared, admin, describeMember: () => ({}) })
   const clients = new MemberClients({ ...shared, proxy: facade.proxy, clock, logger })
+  const membersService = membersOf(sim, atLeader)
+  const ledgers = openLedgers({
+    view: sim.ledgers,
+    broker,
+    cluster,
+    calls,
+    members: membersService,
+    clock,
+    logger,
+  })
   const { machine: view, reader } = broker
   const index = await MessageIndex.open({
     kv: new SimKv(),
@@ -76,12 +92,32 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
     address: '127.0.0.1:8081',
   })
   return {
-    methods: [service, queryService].flatMap((one) => one.methods()),
+    methods: [service, queryService, adminService, clients, membersService, ledgers.service].flatMap((one) =>
+      one.methods(),
+    ),
     close: async () => {
       stop.abort()
       await sim.finish(running)
     },
   }
+}
+
+/** Nobody who is to be added answers, and there is no data folder to tell of in a list. */
+function membersOf({ broker, clock, logger }: SimBroker, atLeader: AtLeader): MembersService {
+  const changes = new MemberChanges({
+    ownId: OWN,
+    ledger: broker.ledger,
+    members: new KnownMembers(MEMBERS, []),
+    meet: () => Promise.reject(new BrokerError('PEER_REFUSED', 'there are no others')),
+    folderOf: () => '',
+    silentTicks: 10,
+    clock,
+    logger,
+  })
+  const facts = (): never => {
+    throw new BrokerError('NOT_IMPLEMENTED', 'a simulated member has no data folder')
+  }
+  return new MembersService({ changes, atLeader, facts })
 }
 
 /** The way to other members, of whom there are none. It is never started. */
