@@ -42,9 +42,10 @@ export class OffsetReset {
     const { log, names, view } = this.#options
     const topic = await names.topic(wish.topic)
     const known = await names.group(wish.group)
+    // Before the contact, which fixes where the group starts: what is refused changes nothing.
+    const places = await this.#places(wish, topic, known)
     const keepsOwn = topic.queues.some((queue) => view.pullOffset(known.id, queue) !== undefined)
     const group = keepsOwn ? known : await names.contact(wish.group, topic)
-    const places = await this.#places(wish, topic, group)
     const { reply } = await log.propose(
       encodeCommand({ type: 'resetOffsets', request: wish.requestKey, groupId: group.id, queues: places }),
     )

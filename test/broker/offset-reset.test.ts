@@ -104,3 +104,9 @@ test('what cannot be meant is refused', async () => {
     code: 'TOPIC_NOT_FOUND',
   })
 })
+
+test('a reset that is refused does not make the group a reader of the topic', async () => {
+  await expect(reset('nowhere')).rejects.toMatchObject({ code: 'BAD_REQUEST' })
+  await expect(reset('latest', 0, 9)).rejects.toMatchObject({ code: 'BAD_REQUEST' })
+  expect(sim.broker.machine.group('g')?.topics).toEqual([])
+})
