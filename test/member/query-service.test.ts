@@ -93,14 +93,10 @@ test.each(['orders', 'other'])('a trace goes on after a dead letter came back th
     await sim.finish(deadLetters.redrive({ group: 'g', to, until }))
   }
   await sim.finish(sim.receive({ topic: to }))
+  const skip = { group: 'g', topic: to, to: 'latest', value: 0, queueId: undefined }
+  await sim.finish(sim.broker.offsetReset.reset({ requestKey: requestKey(), ...skip }))
   const trace = await sim.finish(query<TraceMessageResponse>('TraceMessage', { messageId: 'm0' }))
-  expect(trace.events.map(({ type }) => type)).toEqual([
-    'delivered',
-    'dead',
-    'delivered',
-    'dead',
-    'delivered',
-  ])
+  expect(trace.events.map(({ type }) => type).join(' ')).toBe('delivered dead delivered dead delivered reset')
   expect(trace.eventsComplete).toBe(true)
 })
 

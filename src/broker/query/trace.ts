@@ -313,7 +313,10 @@ class Tracer {
   #reset(groupId: GroupId): void {
     // A retry topic may have been reset long before the message came there.
     const isKnown = !this.#cameBack || this.#held.has(groupId) || this.#acked.has(groupId)
-    if (isKnown) this.#event('reset', groupId, 0)
+    // One command may reset several places of the message.
+    const last = this.#events.at(-1)
+    const isTold = last?.type === 'reset' && last.groupId === groupId && last.atMs === this.#nowMs
+    if (isKnown && !isTold) this.#event('reset', groupId, 0)
     this.#held.delete(groupId)
     this.#acked.delete(groupId)
   }
