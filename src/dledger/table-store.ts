@@ -8,7 +8,7 @@ import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Clock, Kv, KvSnapshot, KvWrite } from '../base/ports.ts'
 
 /**
- * Changed rows are written about this often. What comes and goes in between is never written, as most claims do, and
+ * Changed rows are written at most this often. What comes and goes in between is never written, as most claims do, and
  * a row that changes all the time is written once; after a crash so much more of the log is applied again.
  */
 const FLUSH_EVERY_MS = 1_000
@@ -17,9 +17,6 @@ const REST_FACTOR = 20
 const REST_MS_MAX = 10_000
 /** But what changes fast is not gathered to more than about so much: LevelDB keeps a batch several times in memory. */
 const BATCH_BYTES = 16 * 1024 * 1024
-/** Or to so many rows: each is some hundred bytes of objects until it is written, however small it is. */
-const BATCH_ROWS = 32_768
-const REST_MS_MIN = 100
 /** And made durable at most this often: after a power cut so much more of the log is applied again. */
 const SYNC_EVERY_MS = 5_000
 /** Pages kept in memory after a read. */
@@ -82,8 +79,8 @@ export class TableStore {
     const bytes = rows.reduce((sum, { key, value }) => sum + key.byteLength + (value?.byteLength ?? 0), 0)
     await this.#begin(rows)
     const restMs = REST_FACTOR * (this.#clock.mono() - began)
-    const fullMs = gatheredMs * Math.min(BATCH_BYTES / bytes, BATCH_ROWS / rows.length)
-    this.#restMs = Math.max(REST_MS_MIN, Math.min(Math.max(FLUSH_EVERY_MS, restMs), REST_MS_MAX, fullMs))
+    const fullMs = (gatheredMs * BATCH_BYTES) / bytes
+    this.#restMs = Math.max(FLUSH_EVERY_MS, Math.min(restMs, REST_MS_MAX, fullMs))
   }
 
   /**

@@ -258,23 +258,3 @@ test('rows that are frozen are those of one moment, whatever is written while th
   change(4)
   await expect(store.freeze(() => 0)).rejects.toThrow('no space')
 })
-
-test('small rows that change fast are written more often than once a second, some 32,000 at a time', async () => {
-  const clock = new ManualClock()
-  const counts: number[] = []
-  const row = { key: new Uint8Array([1]), value: null }
-  let drainedAt = 0
-  const drain = (): (typeof row)[] => {
-    const length = 100 * (clock.mono() - drainedAt)
-    drainedAt = clock.mono()
-    counts.push(length)
-    return Array.from({ length }, () => row)
-  }
-  const store = new TableStore(new SimKv(), clock, drain, () => undefined)
-  while (counts.length < 3) {
-    store.markDirty()
-    clock.advance(10)
-    await settle()
-  }
-  expect(counts.at(-1)).toBeLessThan(35_000)
-})

@@ -2,8 +2,6 @@
  * Requests that no client would send, to the facade on a real broker. Whatever comes: an answer or a gRPC error,
  * no crash, nothing left behind, and no change of the state by what was refused.
  */
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Code } from '../../src/rpc/apache-enums.ts'
@@ -13,6 +11,7 @@ import { OUTCOME_KEY } from '../../src/rpc/status.ts'
 import { groupWish, SimBroker } from '../support/sim-broker.ts'
 import { simAdmin } from '../support/sim-admin.ts'
 import { SimFacade } from '../support/sim-facade.ts'
+import { neededBytes } from '../support/needed-bytes.ts'
 import { FakeStream } from '../proxy/support/fake-stream.ts'
 import { likelyCalls, receiveFrom, sendTo, TOPICS } from './likely.ts'
 import { fuzzedCalls } from './requests.ts'
@@ -102,14 +101,6 @@ async function openTransactions(sim: SimBroker, facade: SimFacade): Promise<Worl
   return opened
 }
 
-/** Bytes on the heap that something still needs. */
-function heapBytes(): number {
-  setFlagsFromString('--expose-gc')
-  const collect = runInNewContext('gc') as () => void
-  collect()
-  return process.memoryUsage().heapUsed + process.memoryUsage().arrayBuffers
-}
-
 test(`${REQUESTS} requests made up get an answer each, and refused ones change nothing`, {
   timeout: 600_000,
 }, async () => {
@@ -135,7 +126,7 @@ test(`${REQUESTS} requests made up get an answer each, and refused ones change n
     async (requests) => {
       // One at a time now and then, when nothing else is under way: what was refused then must have changed nothing.
       const alone = rounds++ % 4 === 0
-      if (rounds === Math.ceil(REQUESTS / AT_ONCE / 5)) warmBytes = heapBytes()
+      if (rounds === Math.ceil(REQUESTS / AT_ONCE / 5)) warmBytes = neededBytes()
       if (alone) await sim.run(1_000, 50)
       const size = alone ? 1 : AT_ONCE
       for (let at = 0; at < requests.length; at += size) {
@@ -165,7 +156,7 @@ test(`${REQUESTS} requests made up get an answer each, and refused ones change n
     expect(codes.get(`${call} ${Code.OK}`), call).toBeGreaterThan(0)
   }
   await sim.run(40_000, 1_000)
-  expect(heapBytes() - warmBytes).toBeLessThan(GROWTH_BYTES_MAX)
+  expect(neededBytes() - warmBytes).toBeLessThan(GROWTH_BYTES_MAX)
   expect(facade.proxy.load).toMatchObject({ calls: 0, receives: 0 })
   expect(sim.broker.machine.faults()).toEqual([])
   await facade.proxy.close()
