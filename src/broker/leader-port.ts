@@ -55,7 +55,7 @@ export interface ReceiveRequest {
 }
 
 export interface ReceivedMessage {
-  /** The stored message: header and raw bytes. A view of the log's memory, not to be kept. */
+  /** The stored message: header and raw bytes. */
   readonly stored: Uint8Array
   readonly queueId: number
   readonly offset: number

@@ -75,7 +75,7 @@ export class MessageReader {
     return this.#log.bytes.glance(pointer.position, pointer.size)
   }
 
-  /** The stored message: a view of the log's memory, or bytes read from the disk. */
+  /** A copy of the stored message, from memory or from the disk. */
   async message(pointer: Pointer): Promise<Uint8Array> {
     const { position, size } = pointer
     return this.#log.bytes.cached(position, size) ?? (await this.#log.bytes.read(position, size))

@@ -42,7 +42,7 @@ export interface PullRequest extends QueueName {
 }
 
 export interface PulledMessage {
-  /** The stored message: header and raw bytes. A view of the log's memory, not to be kept. */
+  /** The stored message: header and raw bytes. */
   readonly stored: Uint8Array
   readonly queueId: number
   readonly offset: number

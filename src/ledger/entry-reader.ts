@@ -6,7 +6,7 @@ import { pointerAt, pointersIn } from './machine/index.ts'
 import type { LedgerId } from './machine/commands.ts'
 import type { LedgerPageView, LedgersView } from './machine/view.ts'
 
-/** An entry. `body` is a view of the log's memory, not to be kept. */
+/** An entry with a copy of its bytes. */
 export interface StoredEntry {
   readonly index: LedgerIndex
   readonly appendedAtMs: Millis

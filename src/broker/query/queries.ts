@@ -26,7 +26,7 @@ export interface QueriesOptions {
 
 /** A message with its place. */
 export interface FoundMessage extends Sighting {
-  /** Header and raw bytes: a view of the log's memory. */
+  /** Header and raw bytes. */
   readonly stored: Uint8Array
 }
 
