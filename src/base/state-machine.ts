@@ -21,6 +21,8 @@ export interface StateMachine<Reply> {
   readonly appliedIndex: LogIndex
   /** Below this position the machine reads nothing of the log any more. Never goes back; 0 at the start. */
   readonly floor: LogPosition
+  /** Many rows have changed that gain nothing by waiting: all at once, later, they would hold up everything else. */
+  readonly isDrainDue?: boolean
   /** Applies the next entry. Returns one reply for each command in it, in order; none for an empty entry. */
   apply(meta: EntryMeta, data: Uint8Array): readonly Reply[]
   /**

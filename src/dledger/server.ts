@@ -367,7 +367,7 @@ export class DLedgerServer<Reply> {
   #sliceDone(): void {
     const applied = this.#options.machine.appliedIndex
     this.metrics.appliedTo(applied, this.#options.clock.mono())
-    this.#tables.markDirty()
+    this.#tables.markDirty(this.#options.machine.isDrainDue)
     this.kept.look()
     if (this.#serveFrom !== null && !this.#leading && applied >= this.#serveFrom) this.#setLeading(true)
     this.#appliedWaiters.advanced(applied)

@@ -8,7 +8,7 @@ import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Clock, Kv, KvSnapshot, KvWrite } from '../base/ports.ts'
 
 /**
- * Changed rows are written at most this often. What comes and goes in between is never written, as most claims do, and
+ * Changed rows are written this often, as a rule. What comes and goes in between is never written, as most claims do, and
  * a row that changes all the time is written once; after a crash so much more of the log is applied again.
  */
 const FLUSH_EVERY_MS = 1_000
@@ -55,8 +55,9 @@ export class TableStore {
     this.#drainedMono = clock.mono()
   }
 
-  /** Says that the machine has changed rows. */
-  markDirty(): void {
+  /** Says that the machine has changed rows. `isUrgent`: they are written at once, unless others are being written. */
+  markDirty(isUrgent = false): void {
+    if (isUrgent && this.#writing === null && !this.#closed) void this.flush()
     if (this.#timer !== null || this.#closed) return
     this.#timer = this.#clock.timer(this.#restMs, () => {
       this.#timer = null

@@ -41,6 +41,23 @@ function recall(timer: TimerName | undefined, topicId = 1, topic = 't', broker =
   return broker.finish(broker.broker.operations.recall({ requestKey: requestKey(), topic, topicId, timer }))
 }
 
+test('thousands of timers are written to the table as they come, so that no mass of them holds the leader up', async () => {
+  await sim.run(2_000, 100)
+  let batches = 0
+  sim.kv.hook = async (call) => {
+    if (call === 'batch') batches++
+  }
+  const [began, due] = [sim.clock.mono(), sim.broker.now() + HOUR_MS]
+  for (let round = 0; round < 18; round++) {
+    const sends = Array.from({ length: 500 }, (_, n) =>
+      sim.broker.operations.send(delayed('t', `${round}.${n}`, due)),
+    )
+    await sim.finish(Promise.all(sends))
+  }
+  expect(sim.clock.mono() - began).toBeLessThan(1_000)
+  expect(batches).toBe(2)
+})
+
 describe('a delayed message', () => {
   test('comes when it is due: never before, and at most 100 ms later', async () => {
     const start = sim.broker.now()

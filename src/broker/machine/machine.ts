@@ -99,6 +99,10 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
     return this.state.floor
   }
 
+  get isDrainDue(): boolean {
+    return this.state.timers.isDrainDue
+  }
+
   apply(meta: EntryMeta, data: Uint8Array): readonly Reply[] {
     const { state } = this
     assert(meta.index === state.appliedIndex + 1, 'entries are applied in order', {

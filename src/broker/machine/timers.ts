@@ -19,6 +19,8 @@ import { TimerSums } from './timer-sums.ts'
 const KEY_BYTES = 18
 const VALUE_BYTES = 21
 const ROW_BYTES = KEY_BYTES + VALUE_BYTES
+/** Each timer is a row of its own, and a busy second has tens of thousands: so many are written together. */
+const CHANGES_PER_DRAIN = 4_096
 const TWO_32 = 0x1_0000_0000
 const UINT64_HIGH_MAX = 0x1f_ffff
 
@@ -71,6 +73,8 @@ export class Timers {
   readonly #fresh = new Map<number, TimerRow>()
   readonly #ends = new TimerEnds()
   #made: Timer[] = []
+  /** Timers that were made, moved or ended since rows were last handed out. */
+  #changes = 0
 
   constructor(rows: RowLedger) {
     this.#rows = rows
@@ -86,9 +90,14 @@ export class Timers {
     return this.#ends.nextId
   }
 
+  get isDrainDue(): boolean {
+    return this.#changes >= CHANGES_PER_DRAIN
+  }
+
   /** Makes a timer. */
   add(dueMs: Millis, topicId: TopicId, { position, size, tagHash }: Pointer): Timer {
     const id = this.#ends.nextId++
+    this.#changes++
     this.#rows.touch(this.#ends)
     const timer: Timer = { id, dueMs, topicId, position, size, tagHash }
     const row = new TimerRow(timer)
@@ -143,6 +152,7 @@ export class Timers {
   /** All changed rows were handed out: what they hold can be read from the table. */
   drained(): void {
     this.#fresh.clear()
+    this.#changes = 0
   }
 
   /**
@@ -177,6 +187,7 @@ export class Timers {
   /** The object of a timer that waits; one that is in the table only gets it back. */
   #row(timer: Timer): TimerRow {
     assert(this.holds(timer), 'a timer that changes is known as it was', { id: timer.id })
+    this.#changes++
     const known = this.#fresh.get(timer.id)
     if (known !== undefined) return known
     const row = new TimerRow(timer)
