@@ -3,8 +3,6 @@
  * again would be far cheaper, since the system has their memory and their room on the disk already.
  */
 import type { DiskFile } from '../src/base/ports.ts'
-import { paddedToBlock } from '../src/dledger/block-padding.ts'
-import { RECORD_HEADER_BYTES } from '../src/dledger/record-codec.ts'
 import { NodeDisk } from '../src/store/node-disk.ts'
 
 const SEGMENT_BYTES = 256 * 1024 * 1024
@@ -24,14 +22,11 @@ export class GrowingFile {
     this.#name = name
   }
 
-  /** Resolves when the chunks are on the disk, large ones past the page cache as those of ledgers. One call at a time. */
+  /** Resolves when the chunks are on the disk. One call at a time. */
   async append(chunks: readonly Uint8Array[]): Promise<void> {
     if (this.#position >= SEGMENT_BYTES) await this.#roll()
-    const size = chunks.reduce((bytes, chunk) => bytes + chunk.byteLength, 0)
-    // No header stands before them here.
-    const padded = paddedToBlock({ size, chunks }, this.#position - RECORD_HEADER_BYTES)
-    await this.#segments.at(-1)?.write(padded.chunks, this.#position)
-    this.#position += padded.size
+    await this.#segments.at(-1)?.write(chunks, this.#position)
+    for (const chunk of chunks) this.#position += chunk.byteLength
   }
 
   async close(): Promise<void> {
