@@ -25,8 +25,8 @@ const DUE_SECONDS = 20 * 3_600
 const ATTEMPTS = 20
 const LOOKUPS = 100
 const RECEIVERS = 64
-/** However much the group holds: what any bench allows a member. */
-const MEGABYTES_MAX = 400
+/** Memory is bounded when twice the backlog takes no more than so many times as much. */
+const GROWTH_MAX = 1.15
 
 const { values } = parseArgs({
   options: {
@@ -122,12 +122,10 @@ await step(
   () => lookUp(address),
   (times) => `${short(median(times))} ms each, once all are in the index`,
 )
-await step(
-  cluster,
-  `${counts.backlog} small messages`,
-  () => fill(address, counts.backlog, { topic: 'backlog' }),
-  rate,
-)
+const half = counts.backlog / 2
+await step(cluster, `${half} small messages`, () => fill(address, half, { topic: 'backlog' }), rate)
+const megabytesAtHalf = Math.max(...peaks)
+await step(cluster, `${half} more`, () => fill(address, half, { topic: 'backlog' }), rate)
 const drained = await step(
   cluster,
   'all of them consumed',
@@ -151,10 +149,9 @@ printAims([
     bound: 0.9,
   },
   {
-    what: 'most memory of a member in all steps',
-    value: Math.max(...peaks),
-    rule: 'under',
-    bound: MEGABYTES_MAX,
-    unit: 'MB',
+    what: 'most memory of a member, of that until half of the backlog was sent',
+    value: Math.max(...peaks) / megabytesAtHalf,
+    rule: 'at most',
+    bound: GROWTH_MAX,
   },
 ])
