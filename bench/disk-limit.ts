@@ -1,4 +1,5 @@
 /** What the disk alone allows: writing and fdatasyncing, one round after the other. */
+import { randomUUID } from 'node:crypto'
 import { performance } from 'node:perf_hooks'
 import { GrowingFile } from './growing-file.ts'
 
@@ -9,14 +10,16 @@ export async function diskBytesPerSecond(
   roundBytes: number,
   seconds: number,
 ): Promise<number> {
-  const written = Array.from({ length: files }, (_, n) => new GrowingFile(folder, `disk-${n}`))
   const bytes = Buffer.alloc(roundBytes, 'abcdefghijklmnop')
   const startedAt = performance.now()
   let rounds = 0
-  for (; performance.now() - startedAt < seconds * 1_000; rounds++) {
-    await Promise.all(written.map((file) => file.append([bytes])))
+  // None waits for the others, as no member does, and none writes over what an earlier call has left.
+  const write = async (): Promise<void> => {
+    const file = new GrowingFile(folder, `disk-${randomUUID()}`)
+    for (; performance.now() - startedAt < seconds * 1_000; rounds++) await file.append([bytes])
+    await file.close()
   }
+  await Promise.all(Array.from({ length: files }, write))
   const elapsed = (performance.now() - startedAt) / 1_000
-  await Promise.all(written.map((file) => file.close()))
-  return (rounds * roundBytes) / elapsed
+  return (rounds * roundBytes) / files / elapsed
 }

@@ -17,7 +17,7 @@ const ENTRY_BYTES = 1_024
 const BATCH = 64
 const BATCHES_UNDER_WAY = 128
 const SINGLES_UNDER_WAY = 1_024
-const DISK_ROUND_BYTES = 1024 * 1024
+const DISK_ROUND_BYTES = 4 * 1024 * 1024
 /** Entries a second that are aimed at: in batches, and one by one. */
 const BATCHES_AIM = 100_000
 const SINGLES_AIM = 20_000
@@ -120,7 +120,7 @@ function tell(
     subject.processes.map(({ name }, n) => `${name} ${short(cpuOf(subject, n))}`).join(', '),
   ])
   console.log(
-    `the disk alone, three files side by side, 1 MiB a round: ${short(diskPerSecond)} entries/s each`,
+    `the disk alone, three files side by side, 4 MiB a round: ${short(diskPerSecond)} entries/s each`,
   )
   printTable(
     ['1 KiB entries', 'entries/s', 'of ceiling', 'of disk', 'p50 ms', 'p99 ms', 'CPU us an entry'],
