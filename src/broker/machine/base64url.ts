@@ -1,6 +1,5 @@
 /** base64url without padding, for ids whose length is a multiple of three bytes: each value has exactly one text. */
 import { assert } from '../../base/assert.ts'
-import { viewOf } from '../../base/bytes.ts'
 import { smallBytes } from '../../base/small-bytes.ts'
 
 const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
@@ -9,23 +8,16 @@ const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789
 const SIX_BITS = new Uint8Array(128).fill(64)
 for (let i = 0; i < 64; i++) SIX_BITS[ALPHABET.charCodeAt(i)] = i
 
-/** The two characters of each 12 bits. */
-const PAIRS = Array.from({ length: 1 << 12 }, (_, bits) => character(bits >> 6) + character(bits))
-
 /** The text of bytes whose length is a multiple of three. */
 export function encodeBase64Url(bytes: Uint8Array): string {
   assert(bytes.byteLength % 3 === 0, 'a text has no spare bits')
-  const view = viewOf(bytes)
-  let text = ''
+  // Made at once: a text that is joined piece by piece has to be put together again by whoever reads it.
+  const codes: number[] = []
   for (let at = 0; at < bytes.byteLength; at += 3) {
-    const bits = (view.getUint16(at) << 8) | view.getUint8(at + 2)
-    text += (PAIRS[bits >> 12] ?? '') + (PAIRS[bits & 0xfff] ?? '')
+    const bits = ((bytes[at] as number) << 16) | ((bytes[at + 1] as number) << 8) | (bytes[at + 2] as number)
+    for (let shift = 18; shift >= 0; shift -= 6) codes.push(ALPHABET.charCodeAt((bits >> shift) & 63))
   }
-  return text
-}
-
-function character(bits: number): string {
-  return ALPHABET.charAt(bits & 63)
+  return String.fromCharCode(...codes)
 }
 
 /** The bytes of a text, if it is one of exactly `length` bytes. */
