@@ -30,7 +30,7 @@ import { isRetryTopic } from './machine/topics.ts'
 import type { MachineView } from './machine/view.ts'
 import type { MessageReader } from './message-reader.ts'
 import type { ReplicatedLog } from './replicated-log.ts'
-import { NOTHING_FETCHED, type Room, Rooms, type Waiting } from './rooms.ts'
+import { type Caller, NOTHING_FETCHED, type Room, Rooms, type Waiting } from './rooms.ts'
 import { receiverOf, type RoundPlan, roundPlanner } from './round.ts'
 import { isExpired } from './time-to-live.ts'
 import { isReadable } from './topic-rules.ts'
@@ -89,11 +89,9 @@ export class Receivers {
       const waiting: Waiting = {
         request,
         receiver: receiverOf(request),
-        resolve,
-        reject,
+        caller: { resolve, reject },
         key: request.requestKey,
         claiming: false,
-        ended: false,
         cancelTimer: () => undefined,
       }
       const giveUp = (): void => {
@@ -367,26 +365,27 @@ export class Receivers {
   }
 
   #end(room: Room, waiting: Waiting, messages: readonly ReceivedMessage[]): void {
-    if (this.#leave(room, waiting)) waiting.resolve(messages)
+    this.#leave(room, waiting)?.resolve(messages)
   }
 
   #fail(room: Room, waiting: Waiting, error: unknown): void {
-    if (this.#leave(room, waiting)) waiting.reject(error)
+    this.#leave(room, waiting)?.reject(error)
   }
 
   #failRoom(room: Room, error: BrokerError): void {
     for (const waiting of room.waiting) if (!waiting.claiming) this.#fail(room, waiting, error)
   }
 
-  #leave(room: Room, waiting: Waiting): boolean {
-    if (waiting.ended) return false
-    waiting.ended = true
+  #leave(room: Room, waiting: Waiting): Caller | undefined {
+    const { caller } = waiting
+    if (caller === undefined) return undefined
+    waiting.caller = undefined
     waiting.cancelTimer()
     room.waiting.delete(waiting)
     room.lite?.remove(waiting)
     this.#parked--
     this.#rooms.closeIfEmpty(room)
-    return true
+    return caller
   }
 }
 

@@ -9,17 +9,25 @@ const ROTATIONS_MAX = 10_000
 
 export const NOTHING_FETCHED: ReadonlyMap<number, Uint8Array> = new Map()
 
+/** Who hears how a call ends. */
+export interface Caller {
+  readonly resolve: (messages: readonly ReceivedMessage[]) => void
+  readonly reject: (error: unknown) => void
+}
+
 /** One waiting call. */
 export interface Waiting {
   readonly request: ReceiveRequest
   readonly receiver: Receiver
-  readonly resolve: (messages: readonly ReceivedMessage[]) => void
-  readonly reject: (error: unknown) => void
+  /**
+   * `undefined` once it has ended. What stood in a busy set lives until the next full collection (`base/number-map.ts`), and
+   * by this all the messages of its answer would.
+   */
+  caller: Caller | undefined
   /** The request's key, until a claim under it was answered empty: then one that is used for nothing else. */
   key: Uint8Array
   /** A claim for it is under way: its end decides. */
   claiming: boolean
-  ended: boolean
   cancelTimer: () => void
 }
 
