@@ -1,6 +1,6 @@
 /**
  * Writes whole blocks past the page cache (O_DIRECT). A log that grows by 50 MB a second takes as much new memory from the
- * system otherwise, which costs more than the writing does and now and then lets it stand still
+ * system otherwise, which may cost more than the writing does
  * (docs/decisions/0031-large-appends-pass-the-page-cache.md).
  *
  * It is only ever a faster way: what it does not write, its caller writes as usual.
