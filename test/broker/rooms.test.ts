@@ -17,11 +17,9 @@ const request = {
 const receiver: Waiting = {
   request,
   receiver: { ...request, client: new Uint8Array(8) },
-  resolve: () => undefined,
-  reject: () => undefined,
+  caller: undefined,
   key: new Uint8Array(16),
   claiming: false,
-  ended: false,
   cancelTimer: () => undefined,
 }
 
