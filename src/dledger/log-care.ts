@@ -48,7 +48,6 @@ export class LogCare {
     this.#repair = new RecordRepair({
       ...log,
       source: options.repair?.source ?? NOBODY,
-      committedIndex: () => this.#committedIndex(),
       segmentBytes: log.shape.segmentBytes,
       clock: options.clock,
       logger,
@@ -71,7 +70,7 @@ export class LogCare {
     }
   }
 
-  /** From now on `read` tells what is committed: only that is repaired, and peers are told it. */
+  /** From now on `read` tells what is committed: only that is scrubbed, and peers are told it. */
   knowCommitted(read: () => LogIndex): void {
     this.#committedIndex = read
   }

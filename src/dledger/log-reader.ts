@@ -77,11 +77,14 @@ export class LogReader {
 
   /** Fills `into` with the records `first` to `last`, all of them on the disk. */
   async readInto(first: number, last: number, into: Uint8Array): Promise<void> {
+    const lastCrc = this.#index.headerCrcOf(last)
     try {
       await this.readAsIs(first, last, into)
     } catch (error) {
       if (!isDamage(error) || this.#mend === undefined) throw error
       if (!(await this.#mend(first, last))) throw error
+      const isThere = first > this.#index.base.index && last <= this.#index.lastIndex
+      if (!isThere || this.#index.headerCrcOf(last) !== lastCrc) throw cutMeanwhile(error)
       await this.readAsIs(first, last, into)
     }
   }
@@ -99,9 +102,7 @@ export class LogReader {
       }
       this.#check(known, into)
     } catch (error) {
-      if (this.#cutCount !== cutsBefore) {
-        throw new BrokerError('CANCELLED', 'The log was cut while it was read.', { cause: error })
-      }
+      if (this.#cutCount !== cutsBefore) throw cutMeanwhile(error)
       if (error instanceof BrokerError || error instanceof InvariantError) throw error
       throw new BrokerError('STORAGE_FAILED', 'The log could not be read.', { cause: error })
     } finally {
@@ -203,6 +204,10 @@ export class LogReader {
       throw new BrokerError('DATA_DAMAGED', `${where}, where index ${wanted.index} stands: ${reason}.`)
     }
   }
+}
+
+function cutMeanwhile(cause: unknown): BrokerError {
+  return new BrokerError('CANCELLED', 'The log was cut while it was read.', { cause })
 }
 
 /** Whether an error says that the disk no longer holds what was written to it. */

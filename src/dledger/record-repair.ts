@@ -1,7 +1,10 @@
 /**
- * Repair while the log is in use: a committed record that the disk gives back wrong, short or not at all is
+ * Repair while the log is in use: a durable record that the disk gives back wrong, short or not at all is
  * fetched from a peer, compared to what memory knows of it, written in its place, made durable and read again.
  * The header checksum that memory keeps stands for the record and all before it, so nothing else is ever taken.
+ *
+ * A record that is not committed may be cut meanwhile. So its write begins in the same turn in which it was compared for the
+ * last time, and a cut of the files waits for that write (segment.ts).
  */
 import type { LogIndex, NodeId } from '../base/brand.ts'
 import { BytesError } from '../base/bytes.ts'
@@ -23,8 +26,8 @@ export interface RecordRepairOptions {
   readonly index: RecordIndex
   readonly reader: LogReader
   readonly source: LogSource
-  /** Only what is committed is repaired: nothing ever cuts it while it is being written. */
-  readonly committedIndex: () => LogIndex
+  /** The last record that the disk should hold as memory knows it. Goes down as soon as a cut is decided. */
+  readonly durableIndex: () => number
   readonly segmentBytes: number
   readonly failStop: FailStop
   readonly clock: Clock
@@ -76,9 +79,9 @@ export class RecordRepair {
     return work
   }
 
-  /** The record stands below the start of the log: nobody needs it. */
+  /** The record stands below the start of the log, or was cut: nobody needs it. */
   #isGone(index: number): boolean {
-    return index <= this.#options.index.base.index
+    return index <= this.#options.index.base.index || index > this.#options.durableIndex()
   }
 
   async #work(index: number, rounds: number): Promise<boolean> {
@@ -98,13 +101,12 @@ export class RecordRepair {
     }
     let isGoneThere = false
     for (let round = 0; round < rounds; round++) {
-      const isPossible = index <= this.#options.committedIndex() && this.#options.source.peers.length > 0
-      if (!isPossible || this.#isGone(index)) break
+      if (this.#options.source.peers.length === 0 || this.#isGone(index)) break
       for (const peer of this.#options.source.peers) {
         const record = await this.#fetch(peer, index)
         if (record === 'gone') isGoneThere = true
         if (record === undefined || record === 'gone') continue
-        if (!(await this.#write(record, position, index))) break
+        if (!(await this.#write(record, index))) break
         this.#repaired++
         this.#open.delete(index)
         logger.info({ peer, firstIndex: index, count: 1 }, 'log repaired')
@@ -173,12 +175,13 @@ export class RecordRepair {
     return check.type === 'ok' && check.header.headerCrc === known.headerCrcOf(index)
   }
 
-  /** False when the disk still does not give the record back. */
-  async #write(record: Uint8Array, position: number, index: number): Promise<boolean> {
+  /** False when it was cut, or the disk still does not give the record back. */
+  async #write(record: Uint8Array, index: number): Promise<boolean> {
     const { files, failStop } = this.#options
     failStop.check()
+    if (!this.#isRecord(record, index)) return false
     try {
-      await files.mend(record, position)
+      await files.mend(record, this.#options.index.positionOf(index))
     } catch (error) {
       throw failStop.fail('a repair', error)
     }

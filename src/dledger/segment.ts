@@ -251,6 +251,8 @@ export class SegmentFiles {
    * takes for torn.
    */
   async truncate(end: number): Promise<void> {
+    // What is being mended may be what is cut.
+    while (this.#mends.size > 0) await Promise.allSettled(this.#mends)
     const keep = Math.ceil(end / this.#shape.segmentBytes)
     while (this.count > keep && this.#files.length > 0) {
       const file = this.#files.pop()

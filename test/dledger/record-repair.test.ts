@@ -125,13 +125,31 @@ test('a record that no peer can give stays an error, and the next read tries aga
   expect(again.care.damage).toEqual({ found: 1, repaired: 1, open: 0 })
 })
 
-test('what is not committed is not repaired: a cut may come at any time', async () => {
+test('what is not committed is repaired too: a leader could never commit what it cannot read', async () => {
   const { disk, log } = await pair()
   log.care.knowCommitted(() => logIndex(1))
   flip(disk, 1000)
-  await expect(log.readBody(logIndex(2))).rejects.toMatchObject({ code: 'DATA_DAMAGED' })
-  flip(disk, 100)
-  expect(utf8Text(await log.readBody(logIndex(1)))).toBe('m0'.padEnd(800, '.'))
+  expect(utf8Text(await log.readBody(logIndex(2)))).toBe('m1'.padEnd(800, '.'))
+})
+
+test('a record that is cut at any moment of its repair is not written into the log that follows', async () => {
+  for (let turns = 0; turns < 120; turns++) {
+    const { disk, log, clock } = await pair()
+    log.care.knowCommitted(() => logIndex(1))
+    flip(disk, 1000)
+    // The repair opens the file for itself: there it is slow.
+    const open = disk.open.bind(disk)
+    disk.open = (path, options) => settle().then(() => open(path, options))
+    const read = log
+      .readBody(logIndex(2))
+      .catch((error: unknown) => expect(error).toBeInstanceOf(BrokerError))
+    for (let turn = 0; turn < turns; turn++) await Promise.resolve()
+    await log.write([{ cut: log.adopt([], logIndex(2)), records: [] }])
+    await settle()
+    clock.advance(200)
+    await read
+    expect(await (await open(FIRST, { create: false })).size()).toBe(log.end)
+  }
 })
 
 test('a repair that the disk does not take stops the log for good', async () => {

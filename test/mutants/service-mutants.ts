@@ -55,7 +55,7 @@ export const SERVICE_MUTANTS = [
       "check.type === 'ok' && check.header.headerCrc === known.headerCrcOf(index)",
       "check.type !== 'torn'",
     ],
-    ['repairs what may be cut meanwhile', 'index <= this.#options.committedIndex() && ', ''],
+    ['repairs what may be cut meanwhile', 'if (!this.#isRecord(record, index)) return false', ''],
     [
       'does not read again what it repaired',
       'return (await this.#damageOf(index)) === undefined',

@@ -29,3 +29,7 @@ test('a rotten last record that nobody else has, and that was never committed, k
 test('a member gets its state though a record of it is damaged at the leader', async () => {
   expect((await runLong('node', 471)).failure).toBeNull()
 })
+
+test('a leader whose own record rots before it is committed gets it from a follower and goes on', async () => {
+  expect((await runLong('node', 742)).failure).toBeNull()
+})
