@@ -7,7 +7,8 @@ import type { NodeId } from '../base/brand.ts'
 import { bufferPool } from '../base/buffer-pool.ts'
 import { messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/ports.ts'
-import type { AppendOut, PlainMessage } from '../raft/types.ts'
+import type { AppendOut, Input, PlainMessage } from '../raft/types.ts'
+import { isDamage } from './log-reader.ts'
 import type { LogStore } from './log-store.ts'
 import { encodeAppend, encodeMessage } from './peers/index.ts'
 
@@ -40,20 +41,20 @@ export class PeerSender {
   readonly #log: LogStore
   readonly #logger: Logger
   readonly #spares: (peer: NodeId) => boolean
-  readonly #unread: (peer: NodeId) => void
+  readonly #input: (input: Input) => void
   /** Peers with an append that waits for the disk, and what waits behind it. */
   readonly #behind = new Map<NodeId, SentMessage[]>()
 
   /**
-   * `unread` hears of a peer whose append could not be read. An append that the link does not take is simply
+   * `input` tells the core of an append that could not be read. An append that the link does not take is simply
    * lost: the link says by itself when a connection ends, and a later heartbeat finds the gap.
    */
-  constructor({ link, log, logger, spares }: PeerSenderOptions, unread: (peer: NodeId) => void) {
+  constructor({ link, log, logger, spares }: PeerSenderOptions, input: (input: Input) => void) {
     this.#link = link
     this.#log = log
     this.#logger = logger
     this.#spares = spares ?? (() => false)
-    this.#unread = unread
+    this.#input = input
   }
 
   send(to: NodeId, message: SentMessage): void {
@@ -92,7 +93,8 @@ export class PeerSender {
       this.#sendAppend(to, message, [records])
     } catch (error) {
       this.#logger.warn({ peer: to, error: messageOf(error) }, 'append could not be read')
-      this.#unread(to)
+      this.#input({ type: 'unreachable', peer: to })
+      if (isDamage(error)) this.#input({ type: 'damaged', term: message.term, last: message.last })
     }
     const waiting = this.#behind.get(to) ?? []
     this.#behind.delete(to)

@@ -38,8 +38,8 @@ export interface RecordRepairOptions {
 export class RecordRepair {
   readonly #options: RecordRepairOptions
   readonly #underWay = new Map<number, Promise<boolean>>()
-  /** Records that could not be repaired when they were last read. */
-  readonly #open = new Set<number>()
+  /** Records that could not be repaired when they were last read, each with its header checksum. */
+  readonly #open = new Map<number, number>()
   #found = 0
   #repaired = 0
 
@@ -52,8 +52,9 @@ export class RecordRepair {
     return this.#found
   }
 
+  /** How many of those that could not be repaired are still in the log. */
   get open(): number {
-    return this.#open.size
+    return [...this.#open.keys()].filter((index) => this.#isOpen(index)).length
   }
 
   get repaired(): number {
@@ -84,6 +85,10 @@ export class RecordRepair {
     return index <= this.#options.index.base.index || index > this.#options.durableIndex()
   }
 
+  #isOpen(index: number): boolean {
+    return !this.#isGone(index) && this.#open.get(index) === this.#options.index.headerCrcOf(index)
+  }
+
   async #work(index: number, rounds: number): Promise<boolean> {
     const { logger, segmentBytes } = this.#options
     if (this.#isGone(index)) return false
@@ -95,7 +100,9 @@ export class RecordRepair {
     if (this.#isGone(index)) return false
     const position = this.#options.index.positionOf(index)
     const file = segmentPath(segmentStart(position, segmentBytes))
-    if (!this.#open.has(index)) {
+    const headerCrc = this.#options.index.headerCrcOf(index)
+    const isNew = !this.#isOpen(index)
+    if (isNew) {
       this.#found++
       logger.warn({ index, file, offset: position % segmentBytes, reason: damage }, 'record damaged')
     }
@@ -115,8 +122,8 @@ export class RecordRepair {
       if (this.#options.signal.aborted) break
       await this.#options.clock.sleep(PAUSE_MS, this.#options.signal).catch(() => undefined)
     }
-    if (!this.#open.has(index)) logger.error({ index, file }, 'record not repaired')
-    this.#open.add(index)
+    if (isNew) logger.error({ index, file }, 'record not repaired')
+    this.#open.set(index, headerCrc)
     if (isGoneThere) await this.#leaveToStart(position)
     return false
   }

@@ -116,7 +116,7 @@ export class DLedgerServer<Reply> {
       report: (peer, index, ok) => this.#input({ type: 'snapshotReported', peer, index, ok }),
     })
     this.#pace = new GatherPace(options.clock, () => this.#wake(), CatchUpBrake.of(options))
-    this.#sender = new PeerSender(options, (peer) => this.unreachable(peer))
+    this.#sender = new PeerSender(options, (input) => this.#input(input))
   }
 
   /** Begins to tick, to vote and to answer. */

@@ -99,6 +99,8 @@ export class Core {
   isStopping = false
   /** Its machine has much to apply before this node could serve. */
   isBehind = false
+  /** Before this tick it does not ask to lead. */
+  standsBackUntil = 0
   /** All ticks since the start. */
   ticks = 0
   /** Ticks since the leader was heard, a vote was granted or an election began. */
@@ -161,7 +163,7 @@ export class Core {
    */
   get mayStand(): boolean {
     const { latest, current, previous } = this.membership
-    if (this.isStopping || current.voters.length === 0) return false
+    if (this.isStopping || this.ticks < this.standsBackUntil || current.voters.length === 0) return false
     if (this.isVoter) return true
     return latest.index > this.#commitIndex && previous !== null && isVoterOf(previous, this.id)
   }

@@ -159,6 +159,8 @@ export function describeInput(input: Input): string {
       return `persisted #${input.write}`
     case 'unreachable':
       return `unreachable ${input.peer}`
+    case 'damaged':
+      return `damaged up to ${input.last} in term ${input.term}`
     case 'gone':
       return `gone ${input.peer}`
     case 'stopping':

@@ -3,7 +3,7 @@
  * own disk stands still. What it sends, and when, is in `replication.ts`.
  */
 import { assert } from '../base/assert.ts'
-import { logIndex, type NodeId } from '../base/brand.ts'
+import { type LogIndex, logIndex, type NodeId, type Term } from '../base/brand.ts'
 import type { Core, Leading } from './core.ts'
 import { votersOf } from './membership.ts'
 import { NOOP } from './noop.ts'
@@ -12,6 +12,9 @@ import { quorumReached } from './quorum.ts'
 import { Rounds } from './rounds.ts'
 import { meetingPoint } from './replication.ts'
 import type { AppendReply, Payload } from './types.ts'
+
+/** For so many of the longest election timeouts a leader that gave up over damage lets the others go first. */
+const STAND_BACK_TIMEOUTS = 4
 
 /** A majority voted. The first entry of the term is empty: by it, earlier terms' entries commit (6.4). */
 export function becomeLeader(core: Core): void {
@@ -56,6 +59,17 @@ export function tickLeader(core: Core, leading: Leading): void {
   } else if (leading.progress.size > 0 && core.isDiskStalled(options.electionTicksMax)) {
     core.becomeFollower(core.term, 0, 'the disk stood still for an election timeout')
   }
+}
+
+/**
+ * A leader that cannot read entries which are not committed would commit nothing ever after. It gives up, and since its log
+ * is the longest, it stands back: the log of the next leader replaces them. Not for good, for it may be the only one that
+ * can be elected, and a peer with a copy may return.
+ */
+export function onDamaged(core: Core, term: Term, last: LogIndex): void {
+  if (core.leading === null || term !== core.term || last <= core.commitIndex) return
+  core.standsBackUntil = core.ticks + STAND_BACK_TIMEOUTS * core.options.electionTicksMax
+  core.becomeFollower(core.term, 0, 'entries that are not committed cannot be read')
 }
 
 /** The answer to an append. One of another term, or one that no append of this term can have, says nothing. */

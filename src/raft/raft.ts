@@ -24,7 +24,7 @@ import {
 } from './election.ts'
 import { answerLeader, isWellFormed, onAppend, onFollowerPersisted } from './follower.ts'
 import { checkInvariants, markOf, type Mark } from './invariants.ts'
-import { advanceCommit, onAppendReply, onPropose, tickLeader } from './leader.ts'
+import { advanceCommit, onAppendReply, onDamaged, onPropose, tickLeader } from './leader.ts'
 import { advanceReads, onReadIndex } from './read-index.ts'
 import { replicate } from './replication.ts'
 import { isPossible, onInstallSnapshot, onSnapshotReported } from './snapshot.ts'
@@ -133,6 +133,8 @@ function take(core: Core, input: Input): void {
       return takePersisted(core, input.write)
     case 'unreachable':
       return core.leading?.progress.get(input.peer)?.lost()
+    case 'damaged':
+      return onDamaged(core, input.term, input.last)
     case 'gone':
       return onGone(core, input.peer)
     case 'stopping':

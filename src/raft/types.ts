@@ -211,6 +211,8 @@ export type Input =
   | { readonly type: 'persisted'; readonly write: number }
   /** What was sent to this peer may be lost: its connection broke, or an append could not be built. */
   | { readonly type: 'unreachable'; readonly peer: NodeId }
+  /** An append of this term with the entries up to `last` cannot be sent: one is damaged, and no peer gave a copy. */
+  | { readonly type: 'damaged'; readonly term: Term; readonly last: LogIndex }
   /**
    * This peer's process is gone: its connections closed and a new one is refused. Never said because of
    * silence. If it is the leader, an election begins soon instead of after a timeout.

@@ -4,7 +4,7 @@ import { bufferPool } from '../../src/base/buffer-pool.ts'
 import { decodeRaft } from '../../src/dledger/peers/index.ts'
 import type { LogStore } from '../../src/dledger/log-store.ts'
 import { PeerSender } from '../../src/dledger/peer-sender.ts'
-import type { OutMessage } from '../../src/raft/types.ts'
+import type { Input, OutMessage } from '../../src/raft/types.ts'
 import { append, bodyOf, openLog } from '../support/log-harness.ts'
 import { QuietLogger, settle } from '../support/manual-clock.ts'
 import { SimDisk } from '../support/sim-disk.ts'
@@ -18,7 +18,7 @@ type SentMessage = Exclude<OutMessage, { readonly type: 'installSnapshot' }>
 let log: LogStore
 let sender: PeerSender
 let sent: string[] = []
-let unread: number[] = []
+let told: Input[] = []
 let spared: Set<number>
 let isFull: boolean
 /** Called when what was sent has left. */
@@ -30,7 +30,7 @@ beforeEach(async () => {
   // So many that the first ones are on the disk only.
   for (let n = 0; n < 8; n++) await append(log, 1, [bodyOf(`body ${n}`, 500)])
   sent = []
-  unread = []
+  told = []
   spared = new Set()
   isFull = false
   leaving = []
@@ -50,7 +50,7 @@ beforeEach(async () => {
   }
   sender = new PeerSender(
     { link, log, logger: new QuietLogger(), spares: (peer) => spared.has(peer) },
-    (peer) => unread.push(peer),
+    (input) => told.push(input),
   )
 })
 
@@ -83,7 +83,7 @@ describe('what goes to one peer', () => {
     expect(sent).toEqual(['3 voteReply'])
     await settled()
     expect(sent).toEqual(['3 voteReply', '2 append after 0, 2', '2 voteReply', '2 append after 7, 1'])
-    expect(unread).toEqual([])
+    expect(told).toEqual([])
   })
 
   test('is never an append whose records could not be read: the core hears that the peer has a gap', async () => {
@@ -94,7 +94,10 @@ describe('what goes to one peer', () => {
     sender.send(PEER, VOTE)
     await settled()
     expect(sent).toEqual(['2 voteReply'])
-    expect(unread).toEqual([PEER])
+    expect(told).toEqual([
+      { type: 'unreachable', peer: PEER },
+      { type: 'damaged', term: 1, last: 2 },
+    ])
   })
 
   test('is no entry while the peer is spared, but its heartbeats', () => {

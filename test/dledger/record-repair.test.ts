@@ -81,8 +81,10 @@ test('a record that is whole but another one is not written: the next peer is as
   const again = await openRepairing(disk, sourceOf(other, serveOf(peer)))
   again.care.knowCommitted(() => again.lastIndex)
   flip(disk, 100)
-  expect(utf8Text(await again.readBody(logIndex(1)))).toBe('m0'.padEnd(800, '.'))
+  const body = again.readBody(logIndex(1))
+  await settle()
   expect(segmentsOf(disk)).toEqual(sound)
+  expect(utf8Text(await body)).toBe('m0'.padEnd(800, '.'))
 })
 
 test('a repair that the disk does not give back is made again', async () => {

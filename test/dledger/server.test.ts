@@ -70,6 +70,8 @@ test('a leader that is cut off acknowledges nothing and ends what waits as unkno
   await group.until('another one leads', () =>
     group.members.some((member) => member !== old && member.server?.leading === true),
   )
+  await group.run(500)
+  expect(old.server?.leading).toBe(false)
   expect(await lost).toMatchObject({ code: 'NOT_LEADER', outcome: 'unknown' })
   const leader = group.members.find((member) => member !== old && member.server?.leading === true)
   await settled(group, [group.propose(leader as SimMember, 'kept')])
@@ -155,6 +157,27 @@ test('a failed write stops the member and the others go on', async () => {
   const answers = await settled(group, [group.propose(next, 'y')])
   expect(answers.map((answer) => answer.reply)).toEqual(['did y'])
 })
+
+test.each([1, 2, 3, 4, 5])(
+  'a leader whose only copy of an uncommitted record rots makes way, and takes the log of the next (seed %i)',
+  async (seed) => {
+    const group = await SimGroup.start(3, seed, { ...TINY, tailCacheBytesMax: 100 })
+    const old = await group.leader()
+    await settled(group, [group.propose(old, 'before')])
+    group.isolate(old, true)
+    const lost = group.propose(old, 'lost'.padEnd(500, '.')).catch((error: unknown) => error)
+    await group.run(50)
+    old.disk.edit('log/00000000000000000000.segment', (bytes) => bytes.fill(0, -10))
+    group.isolate(old, false)
+    await group.run(6_000)
+    expect(old.server?.role.role).toBe('follower')
+    expect(await lost).toMatchObject({ code: 'NOT_LEADER', outcome: 'unknown' })
+    await settled(group, [group.propose(await group.leader(), 'after')])
+    await group.converge()
+    for (const member of group.members) expect(member.machine.texts).toEqual(['before', 'after'])
+    expect(old.log?.care.damage).toEqual({ found: 1, repaired: 0, open: 0 })
+  },
+)
 
 test('a member that was away catches up from the disk of the leader', async () => {
   const group = await SimGroup.start(3)

@@ -3,6 +3,8 @@ import { mutantsOf } from './mutant.ts'
 
 export const RAFT_MUTANTS = [
   ...mutantsOf('raft/leader.ts', 'log', [
+    ['gives up over damage of what is committed', ' || last <= core.commitIndex', ''],
+    ['stands again at once with a damaged log', 'STAND_BACK_TIMEOUTS = 4', 'STAND_BACK_TIMEOUTS = 0'],
     ['commits an older term by counting', '&& core.log.termAt(logIndex(index)) === core.term', '', 26],
     [
       'counts itself before its disk',

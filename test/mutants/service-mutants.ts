@@ -179,7 +179,12 @@ export const SERVICE_MUTANTS = [
     ],
   ]),
   ...mutantsOf('dledger/peer-sender.ts', null, [
-    ['says nothing of an append that it could not read', 'this.#unread(to)', '', 31],
+    [
+      'says nothing of an append that it could not read',
+      "this.#input({ type: 'unreachable', peer: to })",
+      '',
+      31,
+    ],
     [
       'lets messages overtake an append that is being read',
       'if (behind === undefined) this.#sendNow(to, message)',

@@ -325,6 +325,28 @@ describe('check-quorum', () => {
   })
 })
 
+describe('a leader that cannot read its entries', () => {
+  test('gives up, lets the others go first, and stands again when none of them did', () => {
+    const node = solo().lead()
+    node.propose(100)
+    node.persist()
+    node.step({ type: 'damaged', term: term(1), last: logIndex(2) })
+    node.tick(3 * ELECTION_TICKS_MAX)
+    expect(node.status).toMatchObject({ role: 'follower', term: 1, leader: 0 })
+    node.tick(ELECTION_TICKS_MAX)
+    expect(node.status.role).toBe('preCandidate')
+  })
+
+  test('leads on when they are committed, or when the read was of an earlier term', () => {
+    const node = solo({ log: [1], term: 1 }).lead()
+    node.answer(2)
+    node.propose(100)
+    node.step({ type: 'damaged', term: term(2), last: logIndex(2) })
+    node.step({ type: 'damaged', term: term(1), last: logIndex(3) })
+    expect(node.status).toMatchObject({ role: 'leader', commitIndex: 2 })
+  })
+})
+
 test('a later term ends a leader, whatever message shows it', () => {
   for (const message of [matched(9, 1), rejected(9, 1, [0, 0]), voteReply(9, false), append({ term: 9 })]) {
     const node = solo().lead()
