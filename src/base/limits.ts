@@ -117,6 +117,9 @@ export const GROUPS_MAX = 10_000
 export const QUEUES_PER_TOPIC_MAX = 64
 export const QUEUES_PER_TOPIC_DEFAULT = 8
 export const IN_FLIGHT_PER_GROUP_QUEUE_MAX = 20_000
+/** With so many in flight for all groups together, each gets only the few in a queue that keep a sound consumer going. */
+export const IN_FLIGHT_CROWD = 1 << 19
+export const IN_FLIGHT_PER_GROUP_QUEUE_CROWDED_MAX = 256
 /** The most deliveries that a group can ask for. */
 export const ATTEMPTS_MAX = 10_000
 export const DELIVERY_ATTEMPTS_DEFAULT = 17

@@ -4,7 +4,7 @@
  * the claims checks again that the choice still holds.
  */
 import type { Millis, QueueOffset } from '../base/brand.ts'
-import { IN_FLIGHT_PER_GROUP_QUEUE_MAX, RECEIVE_BYTES_MAX } from '../base/limits.ts'
+import { RECEIVE_BYTES_MAX } from '../base/limits.ts'
 import { FilterReads, type MessageLookup, type Missing, type PointerLookup } from './filter-reads.ts'
 import type { ClaimPart, Pointer, QueueNumber } from './machine/commands.ts'
 import { attemptOf } from './machine/delivery-number.ts'
@@ -110,7 +110,7 @@ export class ClaimPlanner {
   /** Whether messages are left in the queue that no filter has been asked about. */
   #hasUnseen(queue: QueueNumber): boolean {
     const tentative = this.#tentative.get(queue)
-    if (tentative === undefined || tentative.inFlight >= IN_FLIGHT_PER_GROUP_QUEUE_MAX) return false
+    if (tentative === undefined || tentative.inFlight >= this.#view.inFlightMax) return false
     return tentative.cursor < (this.#view.queue(queue)?.nextOffset ?? 0)
   }
 
@@ -162,7 +162,7 @@ export class ClaimPlanner {
     const end = this.#view.queue(queue)?.nextOffset ?? 0
     const scanEnd = Math.min(end, tentative.cursor + SCAN_MAX)
     while (tentative.cursor < scanEnd && !draft.full) {
-      if (tentative.inFlight >= IN_FLIGHT_PER_GROUP_QUEUE_MAX) break
+      if (tentative.inFlight >= this.#view.inFlightMax) break
       const offset = tentative.cursor
       const pointer = this.#pointer(queue, offset)
       if (pointer === undefined) {

@@ -4,12 +4,7 @@
  * has grown and its messages stand in two of them. What is not handed out, because it is not its turn, is parked.
  */
 import type { Millis, QueueOffset } from '../base/brand.ts'
-import {
-  IN_FLIGHT_PER_GROUP_QUEUE_MAX,
-  LANES_PER_GROUP_TOPIC_MAX,
-  PARKED_MAX,
-  PARKED_PER_GROUP_TOPIC_MAX,
-} from '../base/limits.ts'
+import { LANES_PER_GROUP_TOPIC_MAX, PARKED_MAX, PARKED_PER_GROUP_TOPIC_MAX } from '../base/limits.ts'
 import { type Chosen, Draft, type Wish } from './claim-planner.ts'
 import { FilterReads, type MessageLookup, type Missing } from './filter-reads.ts'
 import type { ClaimInOrder, NextMessage, Pointer, QueueEntry, QueueNumber } from './machine/commands.ts'
@@ -133,7 +128,7 @@ export class OrderPlanner {
       const tentative = this.#queues.find((one) => one.queue === queue)
       const isParked = messages.length >= lane.opened
       if (tentative === undefined) break
-      if (isParked && tentative.inFlight >= IN_FLIGHT_PER_GROUP_QUEUE_MAX) break
+      if (isParked && tentative.inFlight >= this.#options.view.inFlightMax) break
       const pointer = this.#options.reader.cachedPointer(queue, offset)
       if (pointer === undefined) {
         draft.missing.push({ queue, offset, pointer })
@@ -200,7 +195,7 @@ export class OrderPlanner {
     const owner = this.#ownerOf(key)
     const handedOut = owner === undefined || owner === draft
     if (handedOut) {
-      if (from.inFlight >= IN_FLIGHT_PER_GROUP_QUEUE_MAX) return false
+      if (from.inFlight >= this.#options.view.inFlightMax) return false
       if (owner === undefined && this.#lanesRoom <= 0) return false
       if (!draft.choose(queue, offset, head)) return false
       from.inFlight++

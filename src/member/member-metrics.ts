@@ -188,6 +188,11 @@ function consumeFamilies({ broker }: MemberFacts): readonly Family[] {
   const passed = broker.queueReads.passedMessages
   return [
     gauge(
+      'in_flight_messages',
+      'Messages with consumers or waiting for a retry.',
+      broker.machine.inFlightInAll,
+    ),
+    gauge(
       'missed_messages',
       'Messages that retention took before groups were given them.',
       broker.machine.missedInAll,

@@ -4,7 +4,7 @@
  */
 import { assert } from '../../base/assert.ts'
 import type { Millis, QueueOffset } from '../../base/brand.ts'
-import { IN_FLIGHT_PER_GROUP_QUEUE_MAX, LANES_PER_GROUP_TOPIC_MAX } from '../../base/limits.ts'
+import { LANES_PER_GROUP_TOPIC_MAX } from '../../base/limits.ts'
 import { ClaimHeap } from './claim-heap.ts'
 import { Claim, type ClaimBatch, type ClientClaims, type Consumer } from './consumer.ts'
 import type { Lane } from './lane.ts'
@@ -19,6 +19,7 @@ export function addClaim(state: MachineState, consumer: Consumer, offset: QueueO
   assert(offset < consumer.cursor, 'a message in flight is before the cursor')
   const claim = new Claim(consumer, offset, 1, state.ledNow)
   consumer.inFlight.set(offset, claim)
+  state.inFlight++
   return claim
 }
 
@@ -103,9 +104,10 @@ export function endClaim(state: MachineState, claim: Claim): void {
 function dropClaim(state: MachineState, claim: Claim): void {
   const { consumer } = claim
   assert(consumer.inFlight.get(claim.offset) === claim, 'a claim that ends is in flight')
-  if (consumer.inFlight.size >= IN_FLIGHT_PER_GROUP_QUEUE_MAX) state.arrived.add(consumer.queue.topicId)
+  if (consumer.inFlight.size >= state.inFlightMax) state.arrived.add(consumer.queue.topicId)
   leaveBatch(state, claim)
   consumer.inFlight.delete(claim.offset)
+  state.inFlight--
   state.rows.remove(claim)
   noteWork(consumer)
   forgetMoved(state, consumer.queue, [claim.offset])
@@ -154,6 +156,7 @@ export function endConsumer(state: MachineState, consumer: Consumer): void {
     leaveBatch(state, claim)
     state.rows.remove(claim)
   }
+  state.inFlight -= inFlight.size
   inFlight.clear()
   stranded.clear()
   forgetMoved(state, queue, offsets)

@@ -15,6 +15,9 @@ export function stateFaults(state: MachineState): string[] {
   let parked = 0
   for (const group of state.groups.byId.values()) for (const book of group.books()) parked += book.parked
   rule(faults, parked === state.parked, 'what is parked is counted')
+  const consumers = [...state.groups.byId.values()].flatMap((group) => [...group.consumers.values()])
+  const inFlight = consumers.reduce((sum, consumer) => sum + consumer.inFlight.size, 0)
+  rule(faults, inFlight === state.inFlight, 'what is in flight is counted')
   for (const topic of state.topics.byId.values()) topicFaults(state, topic, faults)
   for (const group of state.groups.byId.values()) groupFaults(state, group, faults)
   faults.push(...liteFaults(state))

@@ -157,6 +157,7 @@ export function readClaim({ state }: RowSink, row: FoundRow): void {
   claim.autoRenew = (flags & CLAIM_AUTO_RENEW) !== 0
   if ((flags & CLAIM_HELD) !== 0) joinBatch(state, claim, openBatch(state, request, client))
   consumer.restore(claim)
+  state.inFlight++
   if (book !== undefined && laneKey !== undefined) {
     claim.lane = book.lane(laneKey)
     claim.place = place

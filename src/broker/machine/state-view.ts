@@ -62,6 +62,14 @@ export class StateView implements MachineView {
     return this.state.pausedMs
   }
 
+  get inFlightInAll(): number {
+    return this.state.inFlight
+  }
+
+  get inFlightMax(): number {
+    return this.state.inFlightMax
+  }
+
   get level(): number {
     return this.state.level
   }

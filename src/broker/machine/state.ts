@@ -3,7 +3,12 @@
  * holds a reference to it.
  */
 import type { LogIndex, LogPosition, Millis } from '../../base/brand.ts'
-import { PARKED_PER_GROUP_TOPIC_MAX } from '../../base/limits.ts'
+import {
+  IN_FLIGHT_CROWD,
+  IN_FLIGHT_PER_GROUP_QUEUE_CROWDED_MAX,
+  IN_FLIGHT_PER_GROUP_QUEUE_MAX,
+  PARKED_PER_GROUP_TOPIC_MAX,
+} from '../../base/limits.ts'
 import { ClaimHeap } from './claim-heap.ts'
 import type { Refused, TopicId } from './commands.ts'
 import type { ErrorCode } from '../../base/errors.ts'
@@ -51,6 +56,7 @@ export class MachineState {
 
   /** Messages that may be parked for a group in a topic. */
   readonly parkedMax: number
+  readonly #inFlightCrowd: number
 
   /** The lowest position that another machine in the same log still needs; `undefined`: none. */
   neededByPart: () => LogPosition | undefined = () => undefined
@@ -62,6 +68,8 @@ export class MachineState {
   movedBytes = 0
   /** Messages parked for all groups. */
   parked = 0
+  /** Messages in flight for all groups. */
+  inFlight = 0
   readonly deadlines = new Deadlines()
   readonly exhausted = new ClaimHeap<Claim>()
   /** Who holds what, by client hash as text of a character a byte. */
@@ -81,6 +89,13 @@ export class MachineState {
     this.requests = new RequestWindow(this.rows, sizes.requestsMax)
     this.ended = new EndedTransactions(this.rows, sizes.endedTransactionsMax)
     this.parkedMax = sizes.parkedMax ?? PARKED_PER_GROUP_TOPIC_MAX
+    this.#inFlightCrowd = sizes.inFlightCrowd ?? IN_FLIGHT_CROWD
+  }
+
+  /** See `MachineView.inFlightMax`. */
+  get inFlightMax(): number {
+    const isCrowded = this.inFlight >= this.#inFlightCrowd
+    return isCrowded ? IN_FLIGHT_PER_GROUP_QUEUE_CROWDED_MAX : IN_FLIGHT_PER_GROUP_QUEUE_MAX
   }
 
   /** The level of formats that the members have agreed on. */
@@ -142,6 +157,7 @@ export interface WindowSizes {
   readonly requestsMax?: number
   readonly endedTransactionsMax?: number
   readonly parkedMax?: number
+  readonly inFlightCrowd?: number
 }
 
 /** The answer of a command that changed nothing. */
