@@ -167,6 +167,10 @@ export const DELAY_MS_MAX = 40 * 24 * 3600_000
 /** Topics that are forwarded to others at a time. */
 export const FORWARDS_MAX = 256
 
+// Priorities
+/** The priority factor is a share of so many receives, and without one all of them go by priority. */
+export const PRIORITY_FACTOR_MAX = 100
+
 // Lite topics
 /** RocketMQ: maxLiteTopicSize. */
 export const LITE_TOPIC_NAME_BYTES_MAX = 64
@@ -176,6 +180,8 @@ export const LITE_TOPICS_MAX = 1 << 17
 /** What a client is told that it may subscribe to (RocketMQ: lite.sub.client.quota), and how far it may be over. */
 export const LITE_SUBSCRIPTION_QUOTA = 2_000
 export const LITE_SUBSCRIPTION_SLACK = 300
+/** The highest quota that a group can have instead: each client's whole set goes into the log twice a minute. */
+export const LITE_SUBSCRIPTION_QUOTA_MAX = 10_000
 /** The places of all groups in lite topics, and the subscriptions of all clients, a number each. */
 export const LITE_PLACES_MAX = 1 << 18
 export const LITE_SUBSCRIBED_MAX = 1 << 20

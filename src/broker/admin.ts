@@ -68,16 +68,9 @@ export interface TopicDescription {
   readonly liteTopicCount: number
 }
 
-export interface GroupSummary {
+export interface GroupSummary extends PolicyWish {
   readonly name: string
   readonly start: string
-  readonly attemptsMax: number
-  readonly fifo: boolean
-  readonly backoffDelaysMs: readonly number[]
-  readonly backoffInitialMs: number
-  readonly backoffMaxMs: number
-  readonly backoffMultiplier: number
-  readonly liteExclusive?: boolean
   readonly createdMs: number
   readonly lag: number
   readonly inFlight: number

@@ -8,9 +8,10 @@ import { RECEIVE_BYTES_MAX } from '../base/limits.ts'
 import { FilterReads, type MessageLookup, type Missing, type PointerLookup } from './filter-reads.ts'
 import type { ClaimPart, Pointer, QueueNumber } from './machine/commands.ts'
 import { attemptOf } from './machine/delivery-number.ts'
-import { MESSAGE_TYPE_PRIORITY } from './machine/index.ts'
+import { attributesOf, MESSAGE_TYPE_PRIORITY } from './machine/index.ts'
 import type { ClaimView, ConsumerView, GroupView, MachineView, TopicView } from './machine/view.ts'
 import type { MessageFilter } from './message-filter.ts'
+import { priorityTurn } from './priority-turn.ts'
 
 /** New messages that one plan looks at in one queue before it claims what it has. */
 const SCAN_MAX = 2048
@@ -52,6 +53,8 @@ export class ClaimPlanner {
   readonly #view: MachineView
   readonly #group: GroupView
   readonly #byPriority: boolean
+  /** 0 for a topic without priorities. */
+  readonly #priorityFactor: number
   /** Of what comes back to the group, then those of the topic; of priorities the highest first. */
   readonly #queues: readonly QueueNumber[]
   readonly #returned: number
@@ -79,6 +82,7 @@ export class ClaimPlanner {
     this.#isBusy = options.isBusy
     const { queues, messageType } = options.topic
     this.#byPriority = messageType === MESSAGE_TYPE_PRIORITY
+    this.#priorityFactor = this.#byPriority ? attributesOf(options.group.policy).priorityFactor : 0
     const inOrder = this.#byPriority ? queues.toReversed() : queues
     const retry = options.view.retryTopic(options.group.id, options.topic.id)
     this.#returned = retry?.queues.length ?? 0
@@ -87,14 +91,16 @@ export class ClaimPlanner {
 
   /**
    * Chooses for one receiver, beginning with the queue at `rotation`, so that no queue starves. Of a topic with
-   * priorities always the highest first, and turn by turn before or after all of them what came back to the group.
+   * priorities the highest first, as often as the group says, and then turn by turn before or after all of them
+   * what came back to the group.
    */
   plan(wish: Wish, rotation: number): Plan {
     const draft = new Draft(wish.messagesMax)
     const queues = this.#queues
-    const first = this.#byPriority ? (rotation % 2 === 0 ? this.#returned : 0) : rotation
+    const { byPriority, turn } = priorityTurn(rotation, this.#priorityFactor)
+    const first = byPriority ? (turn % 2 === 0 ? this.#returned : 0) : turn
     // Turn by turn new messages or those that come again are first, so that neither starves.
-    const newFirst = Math.floor(rotation / queues.length) % 2 === 1
+    const newFirst = Math.floor(turn / queues.length) % 2 === 1
     for (let i = 0; i < queues.length && !draft.full; i++) {
       const queue = queues[(first + i) % queues.length] as QueueNumber
       const isBusy = this.#isBusy(queue)
@@ -102,6 +108,7 @@ export class ClaimPlanner {
       const consumer = isBusy ? undefined : this.#view.consumer(this.#group.id, queue)
       if (consumer !== undefined) this.#planQueue(draft, queue, consumer, wish.filter, newFirst)
       // What is not known yet may be of a higher priority than all that follows: the next round looks there again.
+      // Nor does a low priority lose its rare turn because it must be read from the disk.
       if (this.#byPriority && (isBusy || draft.missing.length > 0 || this.#hasUnseen(queue))) break
     }
     return draft

@@ -7,7 +7,15 @@
 import { millis } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import { DELIVERY_ATTEMPTS_DEFAULT } from '../base/limits.ts'
-import { backoffFault, DEFAULT_BACKOFF, type GroupPolicy, type RetryBackoff } from './machine/index.ts'
+import {
+  attributesFault,
+  attributesOf,
+  backoffFault,
+  DEFAULT_BACKOFF,
+  type GroupPolicy,
+  type RetryBackoff,
+  withoutDefaults,
+} from './machine/index.ts'
 
 export interface PolicyWish {
   readonly attemptsMax: number
@@ -19,18 +27,24 @@ export interface PolicyWish {
   readonly backoffMaxMs: number
   readonly backoffMultiplier: number
   readonly liteExclusive?: boolean
+  /** Here 0 is a value. */
+  readonly priorityFactor?: number
+  readonly liteSubscriptionQuota?: number
 }
 
 /** The policy with what was not given by default. Throws BAD_REQUEST. */
 export function groupPolicy(wish: PolicyWish): GroupPolicy {
   const backoff = backoffOf(wish)
-  const fault = backoffFault(backoff)
+  const { liteSubscriptionQuota, ...withoutQuota } = wish
+  const attributes = withoutDefaults(liteSubscriptionQuota === 0 ? withoutQuota : wish)
+  const fault = backoffFault(backoff) ?? attributesFault(attributes)
   if (fault !== undefined) throw new BrokerError('BAD_REQUEST', fault)
   return {
     attemptsMax: wish.attemptsMax === 0 ? DELIVERY_ATTEMPTS_DEFAULT : wish.attemptsMax,
     fifo: wish.fifo,
     backoff,
     ...(wish.liteExclusive === true && { exclusive: true }),
+    ...attributes,
   }
 }
 
@@ -53,7 +67,13 @@ function backoffOf(wish: PolicyWish): RetryBackoff {
 }
 
 /** What was asked for, from the policy that came of it. */
-export function policyWish({ attemptsMax, fifo, backoff, exclusive = false }: GroupPolicy): PolicyWish {
+export function policyWish({
+  attemptsMax,
+  fifo,
+  backoff,
+  exclusive = false,
+  ...rest
+}: GroupPolicy): PolicyWish {
   const exponential = backoff.kind === 'exponential' ? backoff : undefined
   return {
     attemptsMax,
@@ -63,5 +83,6 @@ export function policyWish({ attemptsMax, fifo, backoff, exclusive = false }: Gr
     backoffMaxMs: exponential?.maxMs ?? 0,
     backoffMultiplier: (exponential?.multiplierThousandths ?? 0) / 1000,
     ...(exclusive && { liteExclusive: true }),
+    ...attributesOf(rest),
   }
 }

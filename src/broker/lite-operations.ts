@@ -1,10 +1,11 @@
 /** Lite topics on the leader: made when something is sent to them or somebody subscribes, and who reads which. */
 import { millis, type Millis } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
+import { LITE_SUBSCRIPTION_SLACK } from '../base/limits.ts'
 import { clientHash } from './client-liveness.ts'
 import { expectReply, type KnownNames } from './known-names.ts'
 import type { Command, QueueNumber, Reply, RequestKey, TopicId } from './machine/commands.ts'
-import { encodeCommand, MESSAGE_TYPE_LITE } from './machine/index.ts'
+import { attributesOf, encodeCommand, MESSAGE_TYPE_LITE, overQuotaText } from './machine/index.ts'
 import type { LiteAction, LiteStart } from './machine/lite-commands.ts'
 import type { MachineView } from './machine/view.ts'
 import type { MessageReader } from './message-reader.ts'
@@ -78,6 +79,7 @@ export class LiteOperations {
       throw new BrokerError('ILLEGAL_TOPIC', `topic ${topic.name} is not of type LITE: it has no lite topics`)
     }
     const adds = request.action === 'add' || request.action === 'replace'
+    if (adds) this.#requireQuota(request)
     const group = await (adds ? names.contact(request.group, topic) : names.group(request.group))
     const client = clientHash(request.clientId)
     await this.withOpen(topic.id, adds ? request.names : [], async () => {
@@ -96,6 +98,17 @@ export class LiteOperations {
       return reply.type === 'changedMeanwhile' ? undefined : expectReply(reply, 'done')
     })
     if (adds) this.#options.receivers.subscribed(group.id, topic.id, client)
+  }
+
+  /** A set that is too large by itself is refused before its lite topics are made. What a client has it may name again. */
+  #requireQuota(request: SyncLiteRequest): void {
+    const { view } = this.#options
+    const group = view.group(request.group)
+    const quota = attributesOf(group?.policy).liteSubscriptionQuota
+    const known = group && view.liteSubscription(group.id, clientHash(request.clientId))
+    if (request.names.length > Math.max(quota + LITE_SUBSCRIPTION_SLACK, known?.queues.size ?? 0)) {
+      throw new BrokerError('LITE_SUBSCRIPTION_QUOTA', overQuotaText(quota))
+    }
   }
 
   async #start({ start }: SyncLiteRequest, queues: readonly QueueNumber[]): Promise<LiteStart | null> {

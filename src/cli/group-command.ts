@@ -4,6 +4,12 @@ import type { GroupDescription, GroupSummary } from '../rpc/admin-types.ts'
 import { withAdmin, withGroupHint } from './admin-client.ts'
 import { type BackoffWish, backoffOf, NO_BACKOFF, parseBackoff } from './backoff-option.ts'
 import { type CommonOptions, withCommonOptions } from './cli-options.ts'
+import {
+  type AttributeOptions,
+  attributeText,
+  attributeWish,
+  withAttributeOptions,
+} from './group-attributes.ts'
 import { addGroupReset } from './group-reset.ts'
 import { say, terminalWidth } from './terminal.ts'
 import { tableText } from './text-table.ts'
@@ -15,6 +21,7 @@ const EXAMPLES = `Examples:
   npm run cli -- group create billing --fifo                        keeps the order in message groups
   npm run cli -- group create billing --attempts 5 --backoff 1s,10s,1m
   npm run cli -- group update billing --attempts 20
+  npm run cli -- group update billing --priority-factor 80          low priorities get a turn, too
   npm run cli -- group list
   npm run cli -- group describe billing                             how far it is in each queue
   npm run cli -- group reset billing --topic orders --to-time 2026-11-01T12:00:00Z
@@ -27,7 +34,7 @@ export interface GroupStart {
   readonly startTimeMs: number
 }
 
-interface CreateOptions extends CommonOptions {
+interface CreateOptions extends CommonOptions, AttributeOptions {
   readonly from: GroupStart
   readonly attempts: number
   readonly fifo: boolean
@@ -41,7 +48,7 @@ export function addGroupCommand(program: Command): void {
     .command('group')
     .description('make, change, list, describe and delete consumer groups')
   group.addHelpText('before', EXAMPLES)
-  withCommonOptions(group.command('create <NAME>'))
+  withAttributeOptions(withCommonOptions(group.command('create <NAME>')))
     .description('make a consumer group')
     .addOption(
       new Option('--from <PLACE>', 'earliest, latest or a time (ISO 8601)')
@@ -62,7 +69,7 @@ export function addGroupCommand(program: Command): void {
     )
     .addHelpText('before', EXAMPLES)
     .action(create)
-  withCommonOptions(group.command('update <NAME>'))
+  withAttributeOptions(withCommonOptions(group.command('update <NAME>')))
     .description('change how a group in use is delivered to')
     .option('--attempts <N>', 'deliveries before a message is a dead letter', attemptCount)
     .option('--backoff <DELAYS>', 'between deliveries: 1s,5s,30s or 1s..10m x2', parseBackoff)
@@ -93,12 +100,20 @@ function attemptCount(text: string): number {
 
 async function create(name: string, options: CreateOptions): Promise<void> {
   const { from, attempts, fifo, liteExclusive, backoff } = options
-  const request = { name, ...from, attemptsMax: attempts, fifo, liteExclusive, ...backoff }
+  const request = {
+    name,
+    ...from,
+    attemptsMax: attempts,
+    fifo,
+    liteExclusive,
+    ...backoff,
+    ...attributeWish(options, null),
+  }
   await withAdmin(options, (client) => client.call('CreateGroup', request))
   say(options.json === true ? JSON.stringify({ created: name }) : `Consumer group ${name} is ready.`)
 }
 
-interface UpdateOptions extends CommonOptions {
+interface UpdateOptions extends CommonOptions, AttributeOptions {
   readonly attempts?: number
   readonly backoff?: BackoffWish
 }
@@ -116,6 +131,7 @@ async function update(name: string, options: UpdateOptions): Promise<void> {
         fifo: summary?.fifo ?? false,
         liteExclusive: summary?.liteExclusive ?? false,
         ...backoff,
+        ...attributeWish(options, summary),
       })
     }),
   )
@@ -124,10 +140,15 @@ async function update(name: string, options: UpdateOptions): Promise<void> {
 
 async function list(options: CommonOptions): Promise<void> {
   const { groups } = await withAdmin(options, (client) => client.call('ListGroups', {}))
-  if (options.json === true) say(JSON.stringify({ groups }))
+  if (options.json === true) say(jsonOf({ groups }))
   else if (groups.length === 0)
     say('There is no consumer group yet. One is made when a consumer first connects.')
   else say(groupTable([...groups].sort((a, b) => (a.name < b.name ? -1 : 1))))
+}
+
+/** Without the marks, such as `_priorityFactor`, that the decoder puts beside optional fields. */
+function jsonOf(answer: object): string {
+  return JSON.stringify(answer, (key, value: unknown) => (key.startsWith('_') ? undefined : value))
 }
 
 function groupTable(groups: readonly GroupSummary[]): string {
@@ -150,12 +171,12 @@ async function describe(name: string, options: CommonOptions): Promise<void> {
   const group = await withAdmin(options, (client) =>
     withGroupHint(client, name, () => client.call('DescribeGroup', { name })),
   )
-  say(options.json === true ? JSON.stringify(group) : groupText(name, group))
+  say(options.json === true ? jsonOf(group) : groupText(name, group))
 }
 
 function groupText(name: string, { summary, queues }: GroupDescription): string {
   const order = summary?.fifo === true ? 'in order, ' : ''
-  const rules = `It is delivered to ${order}${summary?.attemptsMax ?? 0} times at most.`
+  const rules = `It is delivered to ${order}${summary?.attemptsMax ?? 0} times at most.${attributeText(summary)}`
   const head = `Consumer group ${name}: ${summary?.lag ?? 0} messages to go, ${summary?.inFlight ?? 0} in flight. ${rules}`
   if (queues.length === 0) return `${head} It has not read any topic yet.`
   const rows = tableText(

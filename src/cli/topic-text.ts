@@ -15,7 +15,7 @@ import { tableText } from './text-table.ts'
 const LITE_TOPICS_SHOWN_MAX = 50
 
 const LITE_MAX = LITE_TOPICS_PER_TOPIC_MAX.toLocaleString('en')
-const LITE_RULES = `A client subscribes to ${LITE_SUBSCRIPTION_QUOTA.toLocaleString('en')} of them at most. One that is empty and without subscribers ends after ${durationText(LITE_EMPTY_MS)}, or ${durationText(LITE_IDLE_MS)} if a group read it.`
+const LITE_RULES = `A client subscribes to ${LITE_SUBSCRIPTION_QUOTA.toLocaleString('en')} of them at most, unless its group says otherwise. One that is empty and without subscribers ends after ${durationText(LITE_EMPTY_MS)}, or ${durationText(LITE_IDLE_MS)} if a group read it.`
 
 /** In the order of apache.rocketmq.v2.Permission. */
 export const PERMISSIONS = ['none', 'read', 'write', 'read-write'] as const

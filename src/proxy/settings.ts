@@ -6,13 +6,12 @@
  */
 import {
   DELIVERY_ATTEMPTS_DEFAULT,
-  LITE_SUBSCRIPTION_QUOTA,
   LITE_TOPIC_NAME_BYTES_MAX,
   MESSAGE_BODY_BYTES_MAX,
   POLLING_MS_DEFAULT,
   RECEIVE_MESSAGES_MAX,
 } from '../base/limits.ts'
-import { type GroupPolicy, plainPolicy, type RetryBackoff } from '../broker/machine/index.ts'
+import { attributesOf, type GroupPolicy, plainPolicy, type RetryBackoff } from '../broker/machine/index.ts'
 import type { Metric, RetryPolicy, Settings, Subscription } from '../rpc/apache-definition.ts'
 import { ClientType, Language } from '../rpc/apache-enums.ts'
 import type { Draft } from '../rpc/draft.ts'
@@ -52,19 +51,19 @@ export function mergeSettings(settings: Settings, group: GroupPolicy | undefined
   return {
     ...settings,
     backoffPolicy: consumerBackoff(settings, group ?? DEFAULT_POLICY),
-    subscription: mergeSubscription(subscription, group?.fifo ?? false),
+    subscription: mergeSubscription(subscription, group ?? DEFAULT_POLICY),
     metric,
   }
 }
 
-function mergeSubscription(subscription: Subscription, fifo: boolean): Subscription {
+function mergeSubscription(subscription: Subscription, group: GroupPolicy): Subscription {
   return {
     ...subscription,
-    fifo,
+    fifo: group.fifo,
     receiveBatchSize: RECEIVE_MESSAGES_MAX,
     longPollingTimeout: durationOf(POLLING_MS_DEFAULT),
     // Without these two the lite consumers of some languages fail or never start; others do not read them.
-    liteSubscriptionQuota: LITE_SUBSCRIPTION_QUOTA,
+    liteSubscriptionQuota: attributesOf(group).liteSubscriptionQuota,
     maxLiteTopicSize: LITE_TOPIC_NAME_BYTES_MAX,
   }
 }

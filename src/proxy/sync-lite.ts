@@ -1,6 +1,6 @@
 /** SyncLiteSubscription at the leader (grpc-contract 7.7): which lite topics of a topic a client reads. */
 import { millis } from '../base/brand.ts'
-import { LITE_SUBSCRIPTION_QUOTA, LITE_SUBSCRIPTION_SLACK } from '../base/limits.ts'
+import { LITE_SUBSCRIPTION_QUOTA_MAX, LITE_SUBSCRIPTION_SLACK } from '../base/limits.ts'
 import type { SyncLiteRequest } from '../broker/lite-operations.ts'
 import type { LiteAction } from '../broker/machine/lite-commands.ts'
 import type { OffsetOption } from '../rpc/apache-definition.ts'
@@ -29,8 +29,8 @@ export const syncLite: LeaderPart = async ({ lite }, head, request) => {
   const topic = checkTopic(wish.topic?.name)
   const group = checkGroup(wish.group?.name)
   const action = ACTIONS.get(wish.action) ?? refuse(Code.BAD_REQUEST, `there is no action ${wish.action}`)
-  if (liteTopicSet.length > LITE_SUBSCRIPTION_QUOTA + LITE_SUBSCRIPTION_SLACK) {
-    const text = `a client reads at most ${LITE_SUBSCRIPTION_QUOTA} lite topics`
+  if (liteTopicSet.length > LITE_SUBSCRIPTION_QUOTA_MAX + LITE_SUBSCRIPTION_SLACK) {
+    const text = `no group lets a client read more than ${LITE_SUBSCRIPTION_QUOTA_MAX} lite topics`
     refuse(Code.LITE_SUBSCRIPTION_QUOTA_EXCEEDED, text)
   }
   const names = [...new Set(liteTopicSet.map(checkLiteTopic))]

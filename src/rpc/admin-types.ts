@@ -194,6 +194,8 @@ export interface CreateGroupRequest {
   readonly backoffMultiplier: number
   /** One client at a time subscribes to a lite topic: a new one takes it over. */
   readonly liteExclusive: boolean
+  readonly priorityFactor?: number
+  readonly liteSubscriptionQuota: number
 }
 
 /** As in the definition file. */
@@ -210,6 +212,8 @@ export interface UpdateGroupRequest {
   readonly backoffMultiplier: number
   /** One client at a time subscribes to a lite topic: a new one takes it over. */
   readonly liteExclusive: boolean
+  readonly priorityFactor?: number
+  readonly liteSubscriptionQuota: number
 }
 
 /** As in the definition file. */
@@ -238,6 +242,8 @@ export interface GroupSummary {
   readonly backoffMultiplier: number
   /** One client at a time subscribes to a lite topic: a new one takes it over. */
   readonly liteExclusive: boolean
+  readonly priorityFactor?: number
+  readonly liteSubscriptionQuota: number
 }
 
 /** As in the definition file. */

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { nodeId } from '../../src/base/brand.ts'
 import type { PeerLevels } from '../../src/broker/activation.ts'
 import { encodeCommand, NEWEST_LEVEL } from '../../src/broker/machine/index.ts'
-import { SimBroker } from '../support/sim-broker.ts'
+import { groupWish, SimBroker } from '../support/sim-broker.ts'
 
 /** A group of whose other members the programs know these levels, or which are away. */
 function others(...levels: readonly (number | undefined)[]): PeerLevels & { known: (number | undefined)[] } {
@@ -50,4 +50,20 @@ test('a command of a higher level does not go into the log, and is refused with 
 test('members that know more than this program bring the group no higher than it knows', async () => {
   const sim = await SimBroker.start({ peerLevels: others(99, 100) })
   expect(sim.broker.machine.level).toBe(NEWEST_LEVEL)
+})
+
+test('attributes are refused until all members know them, and their defaults never are', async () => {
+  const peerLevels = others(3)
+  const sim = await SimBroker.start({ peerLevels })
+  const group = { ...groupWish('g', '', 0, 0), priorityFactor: 100, liteSubscriptionQuota: 2_000 }
+  await sim.finish(sim.admin.createGroup(group))
+  await sim.finish(sim.admin.updateGroup(group))
+  const changes = [
+    () => sim.admin.createGroup({ ...group, name: 'h', priorityFactor: 0 }),
+    () => sim.admin.updateGroup({ ...group, liteSubscriptionQuota: 5 }),
+  ]
+  for (const change of changes) await expect(sim.finish(change())).rejects.toThrow('needs formats of level 4')
+  peerLevels.known[0] = 4
+  await sim.run(1_500)
+  for (const change of changes) await sim.finish(change())
 })

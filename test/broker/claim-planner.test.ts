@@ -7,6 +7,7 @@ import { type Chosen, ClaimPlanner } from '../../src/broker/claim-planner.ts'
 import type { Command, QueueNumber, Receipt } from '../../src/broker/machine/commands.ts'
 import { plainPolicy } from '../../src/broker/machine/group-policy.ts'
 import { MESSAGE_TYPE_PRIORITY } from '../../src/broker/machine/index.ts'
+import { priorityTurn } from '../../src/broker/priority-turn.ts'
 import { ALL_MESSAGES } from '../../src/broker/tag-filter.ts'
 import { Harness } from './machine/support/harness.ts'
 import { clientHash, requestKey, sendOf, storedMessage } from './machine/support/messages.ts'
@@ -36,12 +37,12 @@ class Run extends Harness {
   #requests = 0
   #rotation = 0
 
-  constructor(seed: number) {
+  constructor(seed: number, priorityFactor: number) {
     super()
     this.#random = new Prng(seed)
     this.apply([
       { type: 'createTopic', name: 'p', messageType: MESSAGE_TYPE_PRIORITY, queueCount: PRIORITIES },
-      { type: 'createGroup', name: 'g', start: { from: 'default' }, ...plainPolicy(1_000) },
+      { type: 'createGroup', name: 'g', start: { from: 'default' }, ...plainPolicy(1_000), priorityFactor },
       { type: 'contact', group: 'g', topicId: 1, timeOffsets: [] },
     ])
   }
@@ -110,7 +111,7 @@ class Run extends Harness {
     if (claims.length > 0) this.#rounds.push({ queues, claims })
   }
 
-  /** What was chosen is free, nothing free is higher, and nobody goes without when all is known. */
+  /** What was chosen is free, in a turn by priority nothing free is higher, and nobody goes without when all is known. */
   #judge(chosen: readonly Chosen[], messagesMax: number): void {
     const isFree = ({ heldUntil }: Sent): boolean => heldUntil <= this.nowMs
     const free = [...this.#waiting.values()].filter(isFree).map(({ priority }) => priority)
@@ -121,7 +122,8 @@ class Run extends Harness {
       return sent?.priority
     })
     const highest = free.toSorted((one, other) => other - one).slice(0, messagesMax)
-    expect(got).toEqual(highest.slice(0, got.length))
+    const factor = this.machine.groupById(1)?.policy.priorityFactor ?? 100
+    if (priorityTurn(this.#rotation, factor).byPriority) expect(got).toEqual(highest.slice(0, got.length))
     if (this.#rounds.length === 0) expect(got).toHaveLength(highest.length)
   }
 
@@ -157,9 +159,10 @@ function keyOf(queue: QueueNumber | undefined, offset: number): string {
 }
 
 test('the highest priority that is free comes first, whatever is under way, and in the end all is consumed', () => {
+  const factors = fc.oneof(fc.constant(100), fc.nat(100))
   fc.assert(
-    fc.property(fc.nat(), fc.integer({ min: 5, max: 120 }), (seed, steps) => {
-      const run = new Run(seed)
+    fc.property(fc.nat(), fc.integer({ min: 5, max: 120 }), factors, (seed, steps, factor) => {
+      const run = new Run(seed, factor)
       for (let step = 0; step < steps; step++) run.step()
       for (let round = 0; round < 1_000 && run.left > 0; round++) {
         run.land()
@@ -170,6 +173,6 @@ test('the highest priority that is free comes first, whatever is under way, and 
       expect(run.left).toBe(0)
       expect(run.machine.faults()).toEqual([])
     }),
-    { numRuns: 50 },
+    { numRuns: 100 },
   )
 })

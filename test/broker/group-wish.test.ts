@@ -20,8 +20,13 @@ describe('what a person wishes of a group', () => {
     { ...NOTHING, attemptsMax: 3, backoffDelaysMs: [1, 1000] },
     { ...NOTHING, attemptsMax: 3, backoffInitialMs: 10, backoffMaxMs: 1000, backoffMultiplier: 1.5 },
     { ...NOTHING, attemptsMax: 3, liteExclusive: true },
+    { ...NOTHING, attemptsMax: 3, priorityFactor: 0, liteSubscriptionQuota: 10_000 },
   ])('comes back from the policy that it became', (wish) => {
-    expect(policyWish(groupPolicy(wish))).toEqual(wish)
+    expect(policyWish(groupPolicy(wish))).toEqual({
+      priorityFactor: 100,
+      liteSubscriptionQuota: 2_000,
+      ...wish,
+    })
   })
 
   test.each([
@@ -30,6 +35,9 @@ describe('what a person wishes of a group', () => {
     [{ backoffDelaysMs: [1], backoffMaxMs: 1 }, 'not both'],
     [{ backoffInitialMs: 2, backoffMaxMs: 1, backoffMultiplier: 2 }, 'at most the longest'],
     [{ backoffInitialMs: 1, backoffMaxMs: 2, backoffMultiplier: 0.5 }, 'between 1 and 100'],
+    [{ priorityFactor: 101 }, 'priority.factor is 0 to 100'],
+    [{ priorityFactor: 256 }, 'priority.factor is 0 to 100'],
+    [{ liteSubscriptionQuota: 10_001 }, 'lite.sub.client.quota is 1 to 10000'],
   ])('that makes no sense is refused with its reason', (change, reason) => {
     expect(() => groupPolicy({ ...NOTHING, ...change })).toThrow(reason)
   })

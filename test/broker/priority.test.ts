@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { Prng } from '../../src/base/prng.ts'
 import { bodyText, groupWish, SimBroker, typed } from '../support/sim-broker.ts'
 
 const PRIORITY = 6
@@ -81,4 +82,36 @@ test('what a redrive brought back does not wait until nothing of a higher priori
     got.push(...(await sim.finish(sim.receive(wish))).map(bodyText))
   }
   expect(got.toSorted()).toEqual(['0-0', '2-0'])
+})
+
+/** A backlog of six messages in each of three priorities, for a group with this factor. */
+async function backlog(priorityFactor: number): Promise<SimBroker> {
+  const sim = await start(3)
+  await sim.finish(sim.admin.updateGroup({ ...groupWish('g', '', 0, 0), priorityFactor }))
+  await send(
+    sim,
+    Array.from({ length: 18 }, (_, n) => n % 3),
+  )
+  return sim
+}
+
+function priorities(bodies: readonly string[]): string {
+  return bodies.map((body) => body.charAt(0)).join('')
+}
+
+test.each([
+  [100, '222222111111000000'],
+  [50, '222120221110110000'],
+  [0, '210210210210210210'],
+])('with a priority factor of %i the priorities come as %s, after a restart too', async (factor, order) => {
+  const sim = await backlog(factor)
+  sim.crash(new Prng(1))
+  expect(priorities(await receiveAll(await SimBroker.start({ after: sim }), 1))).toBe(order)
+})
+
+test('the priority factor holds among receivers that ask at the same time', async () => {
+  const sim = await backlog(50)
+  const waiting = Array.from({ length: 6 }, () => sim.receive({ topic: 'p', messagesMax: 1 }))
+  const got = (await sim.finish(Promise.all(waiting))).flat().map(bodyText)
+  expect(priorities(got.toSorted())).toBe('012222')
 })

@@ -24,7 +24,7 @@ test('a topic of type LITE is described with its lite topics and what bounds the
   const lite = { name: 'session-1', queueId: 70, minOffset: 1, nextOffset: 7, subscribers: 2, createdMs: 0 }
   const text = topicText('s', described(MessageType.LITE, { liteTopics: [lite], liteTopicCount: 3 }))
   expect(text).toContain('Topic s (LITE): 6 messages in 3 lite topics, of 65,536 at most.')
-  expect(text).toContain('A client subscribes to 2,000 of them at most.')
+  expect(text).toContain('A client subscribes to 2,000 of them at most, unless its group says otherwise.')
   expect(text).toContain(
     'One that is empty and without subscribers ends after 10m, or 30d if a group read it.',
   )

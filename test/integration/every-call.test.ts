@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ADMIN_STORIES } from './calls/admin-stories.ts'
+import { ATTRIBUTE_STORIES } from './calls/attribute-stories.ts'
 import { CALLS, Caller } from './calls/caller.ts'
 import { CLIENT_STORIES } from './calls/client-stories.ts'
 import { GROUP_STORIES } from './calls/group-stories.ts'
@@ -19,6 +20,7 @@ import { NameServerProcess } from './programs.ts'
 const STORIES: readonly Story[] = [
   ...MESSAGING_STORIES,
   ...LITE_STORIES,
+  ...ATTRIBUTE_STORIES,
   ...ADMIN_STORIES,
   ...CLIENT_STORIES,
   ...GROUP_STORIES,

@@ -6,7 +6,7 @@ export const LITE_MUTANTS = [
     ['takes an older set of lite topics', 'command.version < known.version', 'command.version < 0'],
     [
       'lets a client subscribe to any number',
-      'queues.size > LITE_SUBSCRIPTION_QUOTA + LITE_SUBSCRIPTION_SLACK',
+      'queues.size > quota + LITE_SUBSCRIPTION_SLACK',
       'queues.size < 0',
     ],
     ['ends a subscription that was renewed', 'subscription?.renewedAt === renewedAt && ', ''],

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { LITE_SUBSCRIPTION_QUOTA, LITE_SUBSCRIPTION_SLACK } from '../../src/base/limits.ts'
+import { LITE_SUBSCRIPTION_QUOTA_MAX, LITE_SUBSCRIPTION_SLACK } from '../../src/base/limits.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import { runLeaderCall } from '../../src/proxy/leader-calls.ts'
 import { Code, LiteSubscriptionAction, OffsetOptionPolicy } from '../../src/rpc/apache-enums.ts'
@@ -72,7 +72,7 @@ test('every way to say where to begin is understood; the last place is the one t
 test('what no client may ask is refused with its code and changes nothing', async () => {
   const at = world()
   const many = Array.from(
-    { length: LITE_SUBSCRIPTION_QUOTA + LITE_SUBSCRIPTION_SLACK + 1 },
+    { length: LITE_SUBSCRIPTION_QUOTA_MAX + LITE_SUBSCRIPTION_SLACK + 1 },
     (_, i) => `s${i}`,
   )
   expect(await sync(at, { liteTopicSet: ['a b'] })).toBe(Code.ILLEGAL_LITE_TOPIC)

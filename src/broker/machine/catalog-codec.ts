@@ -1,11 +1,24 @@
 /** The commands about topics and groups that are more than names, as bytes. Layouts: `command-encode.ts`. */
 import type { Millis } from '../../base/brand.ts'
 import { BytesError, type Reader, type Writer } from '../../base/bytes.ts'
-import type { CreateGroup, StartPolicy, UpdateTopic } from './commands.ts'
+import type { Command, CreateGroup, StartPolicy, UpdateGroup, UpdateTopic } from './commands.ts'
+import { hasAttributes, readAttributes } from './group-attributes.ts'
 import { isPlainPolicy, plainPolicy, readOrder, writeOrder } from './group-policy.ts'
 
 /** The starts of a group in the order of their numbers. */
 export const START_KINDS = ['default', 'earliest', 'latest', 'time'] as const
+
+/** The oldest version that can say a command about a topic or a group; `undefined` for a kind that is not told here. */
+export function catalogVersionOf(command: Command): number | undefined {
+  if (command.type === 'updateGroup') {
+    if (hasAttributes(command)) return 3
+    return command.exclusive === true ? 2 : 1
+  }
+  if (command.type !== 'createGroup') return undefined
+  if (hasAttributes(command)) return 4
+  if (command.exclusive === true) return 3
+  return isPlainPolicy(command) ? 1 : 2
+}
 
 export function writeCreateGroup(into: Writer, command: CreateGroup): void {
   into.text16(command.name).uint8(START_KINDS.indexOf(command.start.from))
@@ -21,7 +34,14 @@ export function readCreateGroup(version: number, body: Reader): CreateGroup {
   if (from === undefined) throw new BytesError('a start policy is not known')
   const start: StartPolicy = from === 'time' ? { from, time } : { from }
   const policy = version === 1 ? plainPolicy(attemptsMax) : readOrder(body, attemptsMax)
-  return { type: 'createGroup', name, start, ...policy }
+  return { type: 'createGroup', name, start, ...policy, ...(version >= 4 && readAttributes(body)) }
+}
+
+/** Throws `BytesError`. */
+export function readUpdateGroup(version: number, body: Reader): UpdateGroup {
+  const name = body.text16()
+  const policy = readOrder(body, body.uint32())
+  return { type: 'updateGroup', name, ...policy, ...(version >= 3 && readAttributes(body)) }
 }
 
 export function writeUpdateTopic(

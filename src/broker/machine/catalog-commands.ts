@@ -22,6 +22,7 @@ import type {
 } from './commands.ts'
 import type { Queue } from './consume-queue.ts'
 import { Consumer } from './consumer.ts'
+import { attributesFault, withoutDefaults } from './group-attributes.ts'
 import { backoffFault, type GroupPolicy, isSamePolicy, plainPolicy } from './group-policy.ts'
 import { Group } from './groups.ts'
 import { endConsumer } from './holding.ts'
@@ -124,14 +125,20 @@ function addGroup(
 }
 
 /** What is wrong with a policy, in words; `undefined` when nothing is. */
-export function policyFault({ attemptsMax, backoff }: GroupPolicy): string | undefined {
+export function policyFault({ attemptsMax, backoff, ...rest }: GroupPolicy): string | undefined {
   if (attemptsMax < 1 || attemptsMax > ATTEMPTS_MAX) return `a group has 1 to ${ATTEMPTS_MAX} attempts`
-  return backoffFault(backoff)
+  return backoffFault(backoff) ?? attributesFault(rest)
 }
 
 /** The policy alone, out of a command. */
-export function policyOf({ attemptsMax, fifo, backoff, exclusive = false }: GroupPolicy): GroupPolicy {
-  return { attemptsMax, fifo, backoff, ...(exclusive && { exclusive }) }
+export function policyOf({
+  attemptsMax,
+  fifo,
+  backoff,
+  exclusive = false,
+  ...rest
+}: GroupPolicy): GroupPolicy {
+  return { attemptsMax, fifo, backoff, ...(exclusive && { exclusive }), ...withoutDefaults(rest) }
 }
 
 function isSameStart(one: StartPolicy, other: StartPolicy): boolean {

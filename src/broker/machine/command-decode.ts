@@ -4,7 +4,7 @@
  * or kind that is not known throws `UnknownVersionError`.
  */
 import type { LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
-import { readCreateGroup, readUpdateTopic } from './catalog-codec.ts'
+import { readCreateGroup, readUpdateGroup, readUpdateTopic } from './catalog-codec.ts'
 import { BytesError, Reader } from '../../base/bytes.ts'
 import { UnknownVersionError } from '../../base/state-machine.ts'
 import { CLIENT_HASH_BYTES, COMMAND_KINDS, MOVED_ITEM_BYTES, REQUEST_KEY_BYTES } from './command-encode.ts'
@@ -12,7 +12,6 @@ import type { Claim, ClaimInOrder, ClaimPart, Command, Contact, DeadLetter } fro
 import type { Delivery, MoveUp, Receipt } from './commands.ts'
 import { readConsume } from './consume-codec.ts'
 import { readForward } from './forward-codec.ts'
-import { readOrder } from './group-policy.ts'
 import { readLite } from './lite-codec.ts'
 import { readStoredHeader } from './stored-message.ts'
 import { readMoveTimers, readTimerOf, readTimers } from './timer-codec.ts'
@@ -43,10 +42,8 @@ function readCommand(kind: number, version: number, body: Reader): Command {
       return { type: 'deleteGroup', name: body.text16() }
     case COMMAND_KINDS.updateTopic:
       return readUpdateTopic(body)
-    case COMMAND_KINDS.updateGroup: {
-      const name = body.text16()
-      return { type: 'updateGroup', name, ...readOrder(body, body.uint32()) }
-    }
+    case COMMAND_KINDS.updateGroup:
+      return readUpdateGroup(version, body)
     case COMMAND_KINDS.leaveTopic:
       return { type: 'leaveTopic', group: body.text16(), topic: body.text16() }
     case COMMAND_KINDS.contact:

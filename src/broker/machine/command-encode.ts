@@ -5,7 +5,8 @@
  *   1 createTopic      name, u8 message type, u32 queue count
  *   2 deleteTopic      name
  *   3 createGroup      name, u8 start (0 default, 1 earliest, 2 latest, 3 time), u64 time, u32 attempts max;
- *                      version 2, for a group that says so, also order and back-off (`group-policy.ts`)
+ *                      version 2, for a group that says so, also order and back-off (`group-policy.ts`);
+ *                      in version 4 then attributes (`group-attributes.ts`)
  *   4 deleteGroup      name
  *   5 contact          name, u8 has topic, u32 topic id, list of u64 offsets
  *   6 send             u32 topic id, u32 count, stored messages (`stored-message.ts`)
@@ -25,7 +26,7 @@
  *  19 activate         nothing; its version is the level
  *  20 updateTopic      name, u8 given (1 queue count, 2 permission, 4 retention), u32 queue count,
  *                      u8 permission, u64 retention ms
- *  21 updateGroup      name, u32 attempts max, order and back-off
+ *  21 updateGroup      name, u32 attempts max, order and back-off; in version 3 then attributes
  *  22 leaveTopic       name of the group, name of the topic
  *  24 claimInOrder     16 request, 8 client, u32 group id, u32 topic id, u64 invisible ms, u8 auto renew,
  *                      list of lanes: u64 lane, list of: u32 queue, u64 offset;
@@ -40,7 +41,7 @@
  * delivery: u32 group id, u32 queue, u64 offset, u32 attempt. receipt: a delivery, u64 deadline.
  */
 import { assert, unreachable } from '../../base/assert.ts'
-import { writeCreateGroup, writeUpdateTopic } from './catalog-codec.ts'
+import { catalogVersionOf, writeCreateGroup, writeUpdateTopic } from './catalog-codec.ts'
 import type { Millis } from '../../base/brand.ts'
 import { viewOf, Writer } from '../../base/bytes.ts'
 import { smallBytes } from '../../base/small-bytes.ts'
@@ -62,7 +63,7 @@ import type { ConsumeCommand } from './consume-commands.ts'
 import { CONSUME_KINDS, isConsumeCommand, writeConsume } from './consume-codec.ts'
 import { FORWARD_KINDS, isForwardCommand, writeForward } from './forward-codec.ts'
 import type { ForwardCommand } from './forward-commands.ts'
-import { isPlainPolicy, writeOrder } from './group-policy.ts'
+import { writeOrder } from './group-policy.ts'
 import { NEWEST_LEVEL } from './levels.ts'
 import type { LiteCommand } from './lite-commands.ts'
 import { isLiteCommand, LITE_KINDS, writeLite } from './lite-codec.ts'
@@ -77,7 +78,7 @@ import type { MovedHalf, MoveTransactions } from './transaction-commands.ts'
 
 export const COMMAND_VERSION = 1
 /** The newest version of the kinds that have more than one. */
-const NEWEST_VERSIONS: Readonly<Record<number, number>> = { 3: 3, 9: 2, 10: 2, 19: NEWEST_LEVEL, 21: 2 }
+const NEWEST_VERSIONS: Readonly<Record<number, number>> = { 3: 4, 9: 2, 10: 2, 19: NEWEST_LEVEL, 21: 3 }
 /** Before the body of each command: u8 kind, u8 version, u16 0, u32 length of the body. */
 export const COMMAND_HEADER_BYTES = 8
 export const REQUEST_KEY_BYTES = 16
@@ -143,10 +144,7 @@ function versionOf(command: Command): number {
   if (command.type === 'activate') return command.level
   if (command.type === 'changeInvisible') return command.suspend === true ? 2 : COMMAND_VERSION
   if (command.type === 'release') return hasDeadlines(command) ? 2 : COMMAND_VERSION
-  if (command.type === 'updateGroup') return command.exclusive === true ? 2 : COMMAND_VERSION
-  if (command.type !== 'createGroup') return COMMAND_VERSION
-  if (command.exclusive === true) return 3
-  return isPlainPolicy(command) ? COMMAND_VERSION : 2
+  return catalogVersionOf(command) ?? COMMAND_VERSION
 }
 
 function hasDeadlines({ deliveries }: Release): boolean {

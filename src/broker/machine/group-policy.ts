@@ -8,6 +8,7 @@
 import { unreachable } from '../../base/assert.ts'
 import type { Millis } from '../../base/brand.ts'
 import { BytesError, type Reader, type Writer } from '../../base/bytes.ts'
+import { attributesOf, type GroupAttributes, hasAttributes, writeAttributes } from './group-attributes.ts'
 
 /** How long a message stays away after a delivery that failed. `default`: RocketMQ's table. */
 export type RetryBackoff =
@@ -21,7 +22,7 @@ export type RetryBackoff =
       readonly multiplierThousandths: number
     }
 
-export interface GroupPolicy {
+export interface GroupPolicy extends GroupAttributes {
   /** Deliveries before a message becomes a dead letter (RocketMQ: retryMaxTimes + 1). */
   readonly attemptsMax: number
   /** Messages of one message group are delivered one after the other (RocketMQ: consumeMessageOrderly). */
@@ -46,8 +47,9 @@ export function plainPolicy(attemptsMax: number): GroupPolicy {
 }
 
 /** Whether it says nothing that the first version of the format could not say. */
-export function isPlainPolicy({ fifo, backoff, exclusive = false }: GroupPolicy): boolean {
-  return !fifo && !exclusive && backoff.kind === 'default'
+export function isPlainPolicy(policy: GroupPolicy): boolean {
+  const { fifo, backoff, exclusive = false } = policy
+  return !fifo && !exclusive && backoff.kind === 'default' && !hasAttributes(policy)
 }
 
 export function isSamePolicy(one: GroupPolicy, other: GroupPolicy): boolean {
@@ -55,6 +57,7 @@ export function isSamePolicy(one: GroupPolicy, other: GroupPolicy): boolean {
     one.attemptsMax === other.attemptsMax &&
     one.fifo === other.fifo &&
     (one.exclusive ?? false) === (other.exclusive ?? false) &&
+    JSON.stringify(attributesOf(one)) === JSON.stringify(attributesOf(other)) &&
     JSON.stringify(one.backoff) === JSON.stringify(other.backoff)
   )
 }
@@ -80,8 +83,9 @@ export function backoffFault(backoff: RetryBackoff): string | undefined {
   }
 }
 
-/** Writes order and back-off; the attempts stand where they always stood. */
-export function writeOrder(into: Writer, { fifo, backoff, exclusive = false }: GroupPolicy): void {
+/** Writes order and back-off, then attributes if there are any; the attempts stand where they always stood. */
+export function writeOrder(into: Writer, policy: GroupPolicy): void {
+  const { fifo, backoff, exclusive = false } = policy
   into.uint8((fifo ? FIFO : 0) | (exclusive ? EXCLUSIVE : 0)).uint8(BACKOFF_KINDS.indexOf(backoff.kind))
   if (backoff.kind === 'list') {
     into.uint32(backoff.delaysMs.length)
@@ -89,9 +93,10 @@ export function writeOrder(into: Writer, { fifo, backoff, exclusive = false }: G
   } else if (backoff.kind === 'exponential') {
     into.uint64(backoff.initialMs).uint64(backoff.maxMs).uint32(backoff.multiplierThousandths)
   }
+  if (hasAttributes(policy)) writeAttributes(into, policy)
 }
 
-/** Reads what `writeOrder` wrote. Throws `BytesError`. */
+/** Reads what `writeOrder` wrote, up to the attributes: only the version says whether they follow. Throws `BytesError`. */
 export function readOrder(from: Reader, attemptsMax: number): GroupPolicy {
   const flags = from.uint8()
   if (flags > FIFO + EXCLUSIVE) throw new BytesError('a flag of a group is not known')

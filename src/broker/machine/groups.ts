@@ -2,18 +2,26 @@
  * The consumer groups: settings, the topics that each one reads, and its place in each of their queues.
  *
  * Group row: u8 version, u8 start, u16 0, u32 attempts max, u64 start time, u64 created at, name,
- * u32 count of topics, u32 topic id each; in version 2 then order and back-off (`group-policy.ts`).
+ * u32 count of topics, u32 topic id each; in version 2 then order and back-off (`group-policy.ts`), in version 3 also
+ * attributes (`group-attributes.ts`).
  */
 import type { Millis } from '../../base/brand.ts'
 import type { Writer } from '../../base/bytes.ts'
 import { START_KINDS } from './catalog-codec.ts'
 import type { GroupId, QueueNumber, StartPolicy, TopicId } from './commands.ts'
 import type { Claim, Consumer } from './consumer.ts'
+import { hasAttributes } from './group-attributes.ts'
 import { type GroupPolicy, isPlainPolicy, writeOrder } from './group-policy.ts'
 import { OrderBook } from './lane.ts'
 import type { PullOffset } from './pull-offset.ts'
 import { Row } from './rows.ts'
-import { GROUP_POLICY_VERSION, ROW_VERSION, startKey, TABLE_GROUP } from './tables.ts'
+import {
+  GROUP_ATTRIBUTES_VERSION,
+  GROUP_POLICY_VERSION,
+  ROW_VERSION,
+  startKey,
+  TABLE_GROUP,
+} from './tables.ts'
 import type { GroupView } from './view.ts'
 
 /** One group. */
@@ -68,7 +76,7 @@ export class Group extends Row implements GroupView {
   override sizeHint(): number {
     const { backoff } = this.policy
     const delays = backoff.kind === 'list' ? backoff.delaysMs.length : 0
-    return 60 + this.name.length + 4 * this.topics.length + 8 * delays
+    return 65 + this.name.length + 4 * this.topics.length + 8 * delays
   }
 
   override writeKey(into: Writer): void {
@@ -77,7 +85,8 @@ export class Group extends Row implements GroupView {
 
   override writeValue(into: Writer): void {
     const plain = isPlainPolicy(this.policy)
-    into.uint8(plain ? ROW_VERSION : GROUP_POLICY_VERSION)
+    const version = hasAttributes(this.policy) ? GROUP_ATTRIBUTES_VERSION : GROUP_POLICY_VERSION
+    into.uint8(plain ? ROW_VERSION : version)
     into.uint8(START_KINDS.indexOf(this.start.from)).uint16(0).uint32(this.attemptsMax)
     into.uint64(this.start.from === 'time' ? this.start.time : 0)
     into.uint64(this.createdAt).text16(this.name).uint32(this.topics.length)

@@ -3,6 +3,7 @@ export { COMMAND_HEADER_BYTES, type EncodedCommand, encodeCommand, encodeSend } 
 export { ENTRY_HEADER_BYTES, ENTRY_VERSION, type EncodedEntry, encodeEntry, isOfPart } from './entry-codec.ts'
 export { forwardedType } from './forwards.ts'
 export { freesRoom } from './frees-room.ts'
+export { attributesFault, attributesOf, overQuotaText, withoutDefaults } from './group-attributes.ts'
 export {
   backoffFault,
   DEFAULT_BACKOFF,

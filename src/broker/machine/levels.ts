@@ -10,7 +10,7 @@ import { LITE_KINDS } from './lite-codec.ts'
 /** What every program knows. A group begins here. */
 export const FIRST_LEVEL = 1
 /** The highest level that this program knows: one more with each release that brings new kinds or versions. */
-export const NEWEST_LEVEL = 3
+export const NEWEST_LEVEL = 4
 
 /** From here on there are topics of type LITE. */
 export const LITE_LEVEL = 2
@@ -35,9 +35,9 @@ export const ORDER_LEVEL = 3
 /** Of the kinds that came later: the level of each version, from version 1 on. */
 const LEVELS: Readonly<Record<number, readonly number[]>> = {
   // createGroup, changeInvisible and updateGroup, whose numbers are in a file that needs this one.
-  3: [1, 1, 2],
+  3: [1, 1, 2, 4],
   9: [1, 2],
-  21: [1, 2],
+  21: [1, 2, 4],
   [CONSUME_KINDS.expire]: [2],
   [FORWARD_KINDS.startForward]: [2],
   [FORWARD_KINDS.forward]: [2],

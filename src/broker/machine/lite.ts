@@ -4,7 +4,6 @@ import {
   LITE_LEASE_MS,
   LITE_PLACES_MAX,
   LITE_SUBSCRIBED_MAX,
-  LITE_SUBSCRIPTION_QUOTA,
   LITE_SUBSCRIPTION_SLACK,
   LITE_TOPICS_MAX,
   LITE_TOPICS_PER_TOPIC_MAX,
@@ -15,6 +14,7 @@ import { COMMAND_KINDS } from './command-encode.ts'
 import type { Refused, Reply } from './commands.ts'
 import { Queue } from './consume-queue.ts'
 import { isRoomForQueues } from './catalog-commands.ts'
+import { attributesOf, overQuotaText } from './group-attributes.ts'
 import type { Group } from './groups.ts'
 import type { DropLite, LiteStart, OpenLite, SyncLite } from './lite-commands.ts'
 import { changeQueues, isUnused } from './lite-idle.ts'
@@ -91,7 +91,8 @@ export function syncLite(state: MachineState, command: SyncLite): Reply {
   }
   const queues = queuesAfter(known, command.action, topics)
   const added = command.action === 'remove' ? [] : topics
-  const full = quotaFault(state, known, queues, added.filter(({ places }) => !places.has(group.id)).length)
+  const newPlaces = added.filter(({ places }) => !places.has(group.id)).length
+  const full = quotaFault(state, group, known, queues, newPlaces)
   if (full !== undefined) return full
   const subscription =
     known ?? new LiteSubscription(group.id, command.topicId, new Uint8Array(command.client))
@@ -143,6 +144,7 @@ function queuesAfter(
 
 function quotaFault(
   state: MachineState,
+  group: Group,
   known: LiteSubscription | undefined,
   queues: ReadonlySet<QueueNumber>,
   newPlaces: number,
@@ -151,8 +153,9 @@ function quotaFault(
   const before = known?.queues.size ?? 0
   // Fewer than before are always fine.
   if (queues.size <= before && newPlaces === 0) return undefined
-  if (queues.size > LITE_SUBSCRIPTION_QUOTA + LITE_SUBSCRIPTION_SLACK) {
-    return refused('LITE_SUBSCRIPTION_QUOTA', `a client reads at most ${LITE_SUBSCRIPTION_QUOTA} lite topics`)
+  const quota = attributesOf(group.policy).liteSubscriptionQuota
+  if (queues.size > quota + LITE_SUBSCRIPTION_SLACK) {
+    return refused('LITE_SUBSCRIPTION_QUOTA', overQuotaText(quota))
   }
   const subscribed = lite.subscribed - before + queues.size
   if (subscribed > LITE_SUBSCRIBED_MAX || lite.places + newPlaces > LITE_PLACES_MAX) {

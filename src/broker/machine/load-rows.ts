@@ -18,6 +18,7 @@ import {
   CLAIM_SUSPENDED,
   Consumer,
 } from './consumer.ts'
+import { readAttributes } from './group-attributes.ts'
 import { plainPolicy, readOrder } from './group-policy.ts'
 import { Group } from './groups.ts'
 import { joinBatch, listClaim, openBatch } from './holding.ts'
@@ -26,7 +27,7 @@ import { ParkedPage } from './parked.ts'
 import { PullOffset } from './pull-offset.ts'
 import type { MachineState } from './state.ts'
 import { strand } from './stranded.ts'
-import { CLAIM_LANE_VERSION, ROW_VERSION } from './tables.ts'
+import { CLAIM_LANE_VERSION, GROUP_ATTRIBUTES_VERSION, ROW_VERSION } from './tables.ts'
 import { Topic } from './topics.ts'
 
 const KEY_START = 2
@@ -101,7 +102,8 @@ export function readGroup({ state }: RowSink, row: FoundRow): void {
   const name = value.text16()
   const topics: number[] = []
   for (let left = value.uint32(); left > 0; left--) topics.push(value.uint32())
-  const policy = version === ROW_VERSION ? plainPolicy(attemptsMax) : readOrder(value, attemptsMax)
+  const order = version === ROW_VERSION ? plainPolicy(attemptsMax) : readOrder(value, attemptsMax)
+  const policy = { ...order, ...(version >= GROUP_ATTRIBUTES_VERSION && readAttributes(value)) }
   check(key, value, attemptsMax > 0, 'a group has no attempts')
   if (from === undefined) throw new BytesError('a start policy is not known')
   if (topics.some((topic) => !state.topics.byId.has(topic))) throw new BytesError('a group lacks a topic')

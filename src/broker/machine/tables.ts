@@ -81,6 +81,8 @@ export const META_PAUSES_VERSION = 4
 export const TOPIC_RULES_VERSION = 2
 /** The version of a group row that holds order and back-off. */
 export const GROUP_POLICY_VERSION = 2
+/** The version of a group row that holds attributes as well. */
+export const GROUP_ATTRIBUTES_VERSION = 3
 /** The version of a page that holds a FIFO message. */
 export const PAGE_ORDER_VERSION = 2
 /** The version of a claim row of a fifo group, which knows its place in the order. */
@@ -95,7 +97,7 @@ export const LITE_IDLE_VERSION = 2
 const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   [TABLE_META]: META_PAUSES_VERSION,
   [TABLE_TOPIC]: TOPIC_RULES_VERSION,
-  [TABLE_GROUP]: GROUP_POLICY_VERSION,
+  [TABLE_GROUP]: GROUP_ATTRIBUTES_VERSION,
   [TABLE_PAGE]: PAGE_ORDER_VERSION,
   [TABLE_CLAIM]: CLAIM_LANE_VERSION,
   [TABLE_CONSUMER]: CONSUMER_HISTORY_VERSION,

@@ -62,6 +62,8 @@ export const SAMPLES: readonly Command[] = [
   { type: 'updateTopic', name: 't', queueCount: 9, permission: null, retentionMs: null },
   { type: 'updateTopic', name: 't', queueCount: null, permission: 2, retentionMs: FAR as Millis },
   { type: 'updateGroup', name: 'g', ...plainPolicy(3) },
+  { type: 'createGroup', name: 'g', start: { from: 'latest' }, ...plainPolicy(3), priorityFactor: 0 },
+  { type: 'updateGroup', name: 'g', ...plainPolicy(3), exclusive: true, liteSubscriptionQuota: 0xffff_ffff },
   { type: 'leaveTopic', group: 'g', topic: 't' },
   { type: 'deleteGroup', name: 'g' },
   { type: 'contact', group: 'g', topicId: null, timeOffsets: [] },
