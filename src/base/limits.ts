@@ -197,6 +197,9 @@ export const LITE_EMPTY_MS = 600_000
  */
 export const LITE_IDLE_MS = 30 * 86_400_000
 export const LITE_IDLE_CROWDED_MS = 86_400_000
+/** A topic may name its own time instead, in minutes (RocketMQ: lite.topic.expiration). */
+export const LITE_EXPIRATION_UNIT_MS = 60_000
+export const LITE_EXPIRATION_MS_MAX = 43_200 * LITE_EXPIRATION_UNIT_MS
 
 // Members of a group
 /** Voters and learners together. */

@@ -44,6 +44,7 @@ export interface TopicUpdate {
   /** As in apache.rocketmq.v2: 1 NONE, 2 READ, 3 WRITE, 4 READ_WRITE. */
   readonly permission: number
   readonly retentionMs?: number
+  readonly liteExpirationMs?: number
 }
 
 export interface TopicSummary {
@@ -54,6 +55,7 @@ export interface TopicSummary {
   readonly createdMs: number
   readonly permission: number
   readonly retentionMs: number
+  readonly liteExpirationMs: number
 }
 
 export interface TopicDescription {
@@ -111,7 +113,12 @@ export class Admin {
   }
 
   /** Returns the index of the entry from which on a member serves the topic. */
-  async createTopic(name: string, messageType: number, queueCount: number): Promise<LogIndex> {
+  async createTopic(
+    name: string,
+    messageType: number,
+    queueCount: number,
+    liteExpirationMs = 0,
+  ): Promise<LogIndex> {
     checkName(name, TOPIC_NAME_LENGTH_MAX, 'ILLEGAL_TOPIC', 'topic')
     const type = messageType === 0 ? MESSAGE_TYPE_NORMAL : messageType
     if (!isTopicType(type)) throw new BrokerError('BAD_REQUEST', `there is no topic type ${type}`)
@@ -125,14 +132,24 @@ export class Admin {
     if (queues > QUEUES_PER_TOPIC_MAX) {
       throw new BrokerError('BAD_REQUEST', `a topic has at most ${QUEUES_PER_TOPIC_MAX} queues`)
     }
-    return this.#change({ type: 'createTopic', name, messageType: type, queueCount: queues }, 'topic')
+    const expiration = liteExpirationMs !== 0 && expirationOf(liteExpirationMs)
+    return this.#change(
+      { type: 'createTopic', name, messageType: type, queueCount: queues, ...expiration },
+      'topic',
+    )
   }
 
   /**
    * Changes what is given: 0 and `undefined` leave as it is. Returns the index of the entry. Throws BAD_REQUEST for a
    * retention beyond that of the log: messages go with the log that they stand in.
    */
-  async updateTopic({ name, queueCount, permission, retentionMs }: TopicUpdate): Promise<LogIndex> {
+  async updateTopic({
+    name,
+    queueCount,
+    permission,
+    retentionMs,
+    liteExpirationMs,
+  }: TopicUpdate): Promise<LogIndex> {
     if (retentionMs !== undefined && retentionMs > this.#logHours * HOUR_MS) {
       const text = `the log keeps messages for ${this.#logHours} hours (retention.hours), and no topic keeps them longer`
       throw new BrokerError('BAD_REQUEST', text)
@@ -143,6 +160,7 @@ export class Admin {
       queueCount: queueCount === 0 ? null : queueCount,
       permission: permission === 0 ? null : permission,
       retentionMs: retentionMs === undefined ? null : millis(retentionMs),
+      ...(liteExpirationMs !== undefined && expirationOf(liteExpirationMs)),
     } as const
     return this.#change(command, 'topic')
   }
@@ -222,9 +240,10 @@ export class Admin {
       const queue = this.#view.queue(number)
       if (queue !== undefined) messageCount += queue.nextOffset - queue.minOffset
     }
-    const { name, messageType, queues, createdAt, permission, retentionMs } = topic
+    const { name, messageType, queues, createdAt, permission, retentionMs, liteExpirationMs } = topic
     const queueCount = queues.length
-    return { name, messageType, queueCount, messageCount, createdMs: createdAt, permission, retentionMs }
+    const rules = { permission, retentionMs, liteExpirationMs }
+    return { name, messageType, queueCount, messageCount, createdMs: createdAt, ...rules }
   }
 
   /** Where the group receives, and where it keeps an offset itself. */
@@ -291,6 +310,11 @@ function checkName(
       `no client can use a ${what} of the name "${name}": RocketMQ keeps it for itself`,
     )
   }
+}
+
+/** A number that is too large for the log is refused by the machine like any that is too large. */
+function expirationOf(ms: number): { readonly liteExpirationMs: Millis } {
+  return { liteExpirationMs: millis(Math.min(ms, Number.MAX_SAFE_INTEGER)) }
 }
 
 function startPolicy(start: string, timeMs: number): StartPolicy {

@@ -21,6 +21,7 @@ const EXAMPLES = `Examples:
   npm run cli -- topic create sessions --type LITE   many light topics by name in one
   npm run cli -- topic update orders --queues 16   queues can be added while it is used
   npm run cli -- topic update orders --permission read --retention 12h
+  npm run cli -- topic update sessions --lite-expiration 2h   idle lite topics end after that time
   npm run cli -- topic list
   npm run cli -- topic describe orders             its queues and who reads it
   npm run cli -- topic forward orders orders2      what comes into one also comes into the other
@@ -32,6 +33,7 @@ const TYPES = ['NORMAL', 'FIFO', 'DELAY', 'TRANSACTION', 'PRIORITY', 'LITE', 'MI
 interface CreateOptions extends CommonOptions {
   readonly type: (typeof TYPES)[number]
   readonly queues?: number
+  readonly liteExpiration?: number
 }
 
 /** Adds the command with its verbs. */
@@ -48,6 +50,7 @@ export function addTopicCommand(program: Command): void {
       `1 to ${QUEUES_PER_TOPIC_MAX}, else ${QUEUES_PER_TOPIC_DEFAULT}; LITE: 1`,
       queueCount,
     )
+    .addOption(expirationOption())
     .addHelpText('before', EXAMPLES)
     .action(create)
   withCommonOptions(topic.command('update <NAME>'))
@@ -59,6 +62,7 @@ export function addTopicCommand(program: Command): void {
       'how long messages stay, such as 12h, or log: as long as the log, the longest',
       retention,
     )
+    .addOption(expirationOption())
     .action(update)
   withCommonOptions(topic.command('list')).description('all topics').action(list)
   withCommonOptions(topic.command('describe <NAME>')).description('one topic and its queues').action(describe)
@@ -66,6 +70,15 @@ export function addTopicCommand(program: Command): void {
     .description('delete a topic with its messages')
     .action(remove)
   addForwardCommands(topic)
+}
+
+function expirationOption(): Option {
+  const help = 'give whole minutes such as 30m, 12h or 30d, or default.'
+  const option = new Option(
+    '--lite-expiration <TIME>',
+    'LITE: when idle lite topics end, 1m to 30d, or default',
+  )
+  return option.argParser((text) => (text === 'default' ? 0 : durationMs(text, help)))
 }
 
 function queueCount(text: string): number {
@@ -78,7 +91,7 @@ async function create(name: string, options: CreateOptions): Promise<void> {
   const messageType = options.type === 'MIXED' ? TOPIC_TYPE_MIXED : MessageType[options.type]
   // Each lite topic has a queue of its own.
   const { queues = options.type === 'LITE' ? 1 : QUEUES_PER_TOPIC_DEFAULT } = options
-  const request = { name, messageType, queueCount: queues }
+  const request = { name, messageType, queueCount: queues, liteExpirationMs: options.liteExpiration ?? 0 }
   const made = await withAdmin(options, (client) => client.call('CreateTopic', request))
   if (options.json === true) {
     say(JSON.stringify({ name, type: options.type, queues, ...made }))
@@ -96,6 +109,7 @@ interface UpdateOptions extends CommonOptions {
   readonly queues?: number
   readonly permission?: (typeof PERMISSIONS)[number]
   readonly retention?: number
+  readonly liteExpiration?: number
 }
 
 function retention(text: string): number {
@@ -103,13 +117,14 @@ function retention(text: string): number {
 }
 
 async function update(name: string, options: UpdateOptions): Promise<void> {
-  const { queues = 0, permission, retention: retentionMs } = options
+  const { queues = 0, permission, retention: retentionMs, liteExpiration: liteExpirationMs } = options
   const request = {
     name,
     queueCount: queues,
     // The enum begins with 1.
     permission: permission === undefined ? 0 : PERMISSIONS.indexOf(permission) + 1,
     ...(retentionMs === undefined ? {} : { retentionMs }),
+    ...(liteExpirationMs === undefined ? {} : { liteExpirationMs }),
   }
   const made = await withAdmin(options, (client) =>
     withTopicHint(client, name, () => client.call('UpdateTopic', request)),

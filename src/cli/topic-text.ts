@@ -15,7 +15,8 @@ import { tableText } from './text-table.ts'
 const LITE_TOPICS_SHOWN_MAX = 50
 
 const LITE_MAX = LITE_TOPICS_PER_TOPIC_MAX.toLocaleString('en')
-const LITE_RULES = `A client subscribes to ${LITE_SUBSCRIPTION_QUOTA.toLocaleString('en')} of them at most, unless its group says otherwise. One that is empty and without subscribers ends after ${durationText(LITE_EMPTY_MS)}, or ${durationText(LITE_IDLE_MS)} if a group read it.`
+const LITE_RULES = `A client subscribes to ${LITE_SUBSCRIPTION_QUOTA.toLocaleString('en')} of them at most, unless its group says otherwise. One that is empty and without subscribers ends after`
+const USUAL_TIMES = `${durationText(LITE_EMPTY_MS)}, or ${durationText(LITE_IDLE_MS)} if a group read it`
 
 /** In the order of apache.rocketmq.v2.Permission. */
 export const PERMISSIONS = ['none', 'read', 'write', 'read-write'] as const
@@ -43,7 +44,9 @@ export function topicText(name: string, description: TopicDescription): string {
   const readers = groups.length === 0 ? 'No consumer group reads it.' : `Read by ${listText(groups)}.`
   if (type === MESSAGE_TYPE_LITE) {
     const count = countText(description.liteTopicCount, 'lite topic')
-    return `${head} ${count}, of ${LITE_MAX} at most. ${rules}${readers}\n${LITE_RULES}${liteText(description)}`
+    const expirationMs = summary?.liteExpirationMs ?? 0
+    const time = expirationMs === 0 ? USUAL_TIMES : durationText(expirationMs)
+    return `${head} ${count}, of ${LITE_MAX} at most. ${rules}${readers}\n${LITE_RULES} ${time}.${liteText(description)}`
   }
   const queues = countText(description.queues.length, 'queue')
   return `${head} ${queues}. ${rules}${readers}\n\n${queueTable(description.queues, type === MESSAGE_TYPE_PRIORITY)}`

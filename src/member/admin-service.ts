@@ -131,8 +131,8 @@ export class AdminService {
         if (!broker.ledger.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
         return broker.ledger.requests.readIndex()
       case 'createTopic': {
-        const { name, messageType, queueCount } = call.request as CreateTopicRequest
-        return admin.createTopic(name, messageType, queueCount)
+        const { name, messageType, queueCount, liteExpirationMs } = call.request as CreateTopicRequest
+        return admin.createTopic(name, messageType, queueCount, liteExpirationMs)
       }
       case 'updateTopic':
         return admin.updateTopic(call.request as UpdateTopicRequest)

@@ -95,6 +95,7 @@ export interface CreateTopicRequest {
   readonly messageType: number
   /** 0 is the default, 8. */
   readonly queueCount: number
+  readonly liteExpirationMs: number
 }
 
 /** As in the definition file. */
@@ -113,6 +114,7 @@ export interface UpdateTopicRequest {
   readonly permission: number
   /** How long messages stay; 0: as long as the log keeps them. Left out: as it is. */
   readonly retentionMs?: number
+  readonly liteExpirationMs?: number
 }
 
 /** As in the definition file. */
@@ -137,6 +139,7 @@ export interface TopicSummary {
   readonly permission: number
   /** 0: as long as the log keeps them. */
   readonly retentionMs: number
+  readonly liteExpirationMs: number
 }
 
 /** As in the definition file. */

@@ -52,7 +52,7 @@ test('members that know more than this program bring the group no higher than it
   expect(sim.broker.machine.level).toBe(NEWEST_LEVEL)
 })
 
-test('attributes are refused until all members know them, and their defaults never are', async () => {
+test('attributes are refused until all members know them, and a group with the defaults is not', async () => {
   const peerLevels = others(3)
   const sim = await SimBroker.start({ peerLevels })
   const group = { ...groupWish('g', '', 0, 0), priorityFactor: 100, liteSubscriptionQuota: 2_000 }
@@ -61,6 +61,8 @@ test('attributes are refused until all members know them, and their defaults nev
   const changes = [
     () => sim.admin.createGroup({ ...group, name: 'h', priorityFactor: 0 }),
     () => sim.admin.updateGroup({ ...group, liteSubscriptionQuota: 5 }),
+    () => sim.admin.createTopic('t', 5, 0, 60_000),
+    () => sim.admin.updateTopic({ name: 't', queueCount: 0, permission: 0, liteExpirationMs: 120_000 }),
   ]
   for (const change of changes) await expect(sim.finish(change())).rejects.toThrow('needs formats of level 4')
   peerLevels.known[0] = 4

@@ -8,7 +8,14 @@ const { NORMAL, FIFO, DELAY, TRANSACTION, LITE, PRIORITY } = MessageType
 const ALL = [NORMAL, FIFO, DELAY, TRANSACTION, LITE, PRIORITY]
 
 function takenBy(messageType: number, name = 't'): number[] {
-  const rest = { id: 1, queues: [1], createdAt: millis(0), permission: 4, retentionMs: millis(0) }
+  const rest = {
+    id: 1,
+    queues: [1],
+    createdAt: millis(0),
+    permission: 4,
+    retentionMs: millis(0),
+    liteExpirationMs: millis(0),
+  }
   return ALL.filter((type) => {
     try {
       requireTypes({ ...rest, name, messageType }, new Set([type]))

@@ -3,7 +3,15 @@ import { readyText, topicText } from '../../src/cli/topic-text.ts'
 import type { TopicDescription } from '../../src/rpc/admin-types.ts'
 import { MessageType } from '../../src/rpc/apache-enums.ts'
 
-const SUMMARY = { name: 't', queueCount: 3, messageCount: 6, createdMs: 0, permission: 4, retentionMs: 0 }
+const SUMMARY = {
+  name: 't',
+  queueCount: 3,
+  messageCount: 6,
+  createdMs: 0,
+  permission: 4,
+  retentionMs: 0,
+  liteExpirationMs: 0,
+}
 
 function described(messageType: number, changes: Partial<TopicDescription> = {}): TopicDescription {
   const queues = [0, 1, 2].map((queueId) => ({ queueId, minOffset: 0, nextOffset: queueId + 1 }))
@@ -44,4 +52,9 @@ test('who makes a topic is told what its queues stand for', () => {
   expect(readyText('t', 'LITE', 1)).toBe(
     'Topic t (LITE) is ready: up to 65,536 lite topics by name, each made by its first message or subscriber.',
   )
+})
+
+test('a topic with an expiration is described with that in place of the usual times', () => {
+  const summary = { ...SUMMARY, messageType: MessageType.LITE, liteExpirationMs: 7_200_000 }
+  expect(topicText('s', described(MessageType.LITE, { summary }))).toMatch(/subscribers ends after 2h\.$/)
 })

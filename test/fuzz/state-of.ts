@@ -28,7 +28,14 @@ export function stateOf({ broker: { machine }, ledgers }: SimBroker): string {
   return JSON.stringify({
     topics: topics
       .filter(({ name }) => !isDeadLetterTopic(name))
-      .map((one) => [one.name, one.messageType, one.queues, one.permission, one.retentionMs]),
+      .map((one) => [
+        one.name,
+        one.messageType,
+        one.queues,
+        one.permission,
+        one.retentionMs,
+        one.liteExpirationMs,
+      ]),
     groups: groups.map((one) => [one.name, one.start, one.policy, one.topics]),
     messages,
     places,

@@ -43,6 +43,15 @@ test('topics and groups are as they were made and changed', async () => {
   })
 })
 
+test('the expiration of lite topics is set and taken back', async () => {
+  await json('topic', 'create', 'visits', '--type', 'LITE', '--lite-expiration', '2h')
+  expect(await json('topic', 'describe', 'visits')).toMatchObject({
+    summary: { liteExpirationMs: 7_200_000 },
+  })
+  await json('topic', 'update', 'visits', '--lite-expiration', 'default')
+  expect(await json('topic', 'describe', 'visits')).toMatchObject({ summary: { liteExpirationMs: 0 } })
+})
+
 test('a dead letter is listed, shown, traced and given back, and a group is set back', async () => {
   await json('topic', 'create', 'orders', '--queues', '1')
   await json('group', 'create', 'shop', '--attempts', '1', '--from', 'earliest')

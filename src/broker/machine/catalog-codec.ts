@@ -1,7 +1,7 @@
 /** The commands about topics and groups that are more than names, as bytes. Layouts: `command-encode.ts`. */
 import type { Millis } from '../../base/brand.ts'
 import { BytesError, type Reader, type Writer } from '../../base/bytes.ts'
-import type { Command, CreateGroup, StartPolicy, UpdateGroup, UpdateTopic } from './commands.ts'
+import type { Command, CreateGroup, CreateTopic, StartPolicy, UpdateGroup, UpdateTopic } from './commands.ts'
 import { hasAttributes, readAttributes } from './group-attributes.ts'
 import { isPlainPolicy, plainPolicy, readOrder, writeOrder } from './group-policy.ts'
 
@@ -10,6 +10,9 @@ export const START_KINDS = ['default', 'earliest', 'latest', 'time'] as const
 
 /** The oldest version that can say a command about a topic or a group; `undefined` for a kind that is not told here. */
 export function catalogVersionOf(command: Command): number | undefined {
+  if (command.type === 'createTopic' || command.type === 'updateTopic') {
+    return command.liteExpirationMs === undefined ? 1 : 2
+  }
   if (command.type === 'updateGroup') {
     if (hasAttributes(command)) return 3
     return command.exclusive === true ? 2 : 1
@@ -44,9 +47,26 @@ export function readUpdateGroup(version: number, body: Reader): UpdateGroup {
   return { type: 'updateGroup', name, ...policy, ...(version >= 3 && readAttributes(body)) }
 }
 
+/** In the version that `catalogVersionOf` names. */
+export function writeCreateTopic(into: Writer, command: CreateTopic): void {
+  into.text16(command.name).uint8(command.messageType).uint32(command.queueCount)
+  if (command.liteExpirationMs !== undefined) into.uint64(command.liteExpirationMs)
+}
+
+/** Throws `BytesError`. */
+export function readCreateTopic(version: number, body: Reader): CreateTopic {
+  return {
+    type: 'createTopic',
+    name: body.text16(),
+    messageType: body.uint8(),
+    queueCount: body.uint32(),
+    ...(version >= 2 && { liteExpirationMs: body.uint64() as Millis }),
+  }
+}
+
 export function writeUpdateTopic(
   into: Writer,
-  { name, queueCount, permission, retentionMs }: UpdateTopic,
+  { name, queueCount, permission, retentionMs, liteExpirationMs }: UpdateTopic,
 ): void {
   const given = (queueCount === null ? 0 : 1) | (permission === null ? 0 : 2) | (retentionMs === null ? 0 : 4)
   into
@@ -54,9 +74,10 @@ export function writeUpdateTopic(
     .uint8(given)
     .uint32(queueCount ?? 0)
   into.uint8(permission ?? 0).uint64(retentionMs ?? 0)
+  if (liteExpirationMs !== undefined) into.uint64(liteExpirationMs)
 }
 
-export function readUpdateTopic(body: Reader): UpdateTopic {
+export function readUpdateTopic(version: number, body: Reader): UpdateTopic {
   const name = body.text16()
   const given = body.uint8()
   const queueCount = body.uint32()
@@ -68,5 +89,6 @@ export function readUpdateTopic(body: Reader): UpdateTopic {
     queueCount: (given & 1) === 0 ? null : queueCount,
     permission: (given & 2) === 0 ? null : permission,
     retentionMs: (given & 4) === 0 ? null : retentionMs,
+    ...(version >= 2 && { liteExpirationMs: body.uint64() as Millis }),
   }
 }

@@ -1,5 +1,5 @@
 /** Commands that make and delete topics and groups, and the first contact of a group with a topic. */
-import type { QueueOffset } from '../../base/brand.ts'
+import { millis, type QueueOffset } from '../../base/brand.ts'
 import {
   ATTEMPTS_MAX,
   DELIVERY_ATTEMPTS_DEFAULT,
@@ -34,6 +34,7 @@ import { endRetryTopics, endRetryTopicsOf } from './retry-topics.ts'
 import { type MachineState, refused } from './state.ts'
 import {
   DEAD_LETTER_PREFIX,
+  expirationFault,
   firstTopicOf,
   isTopicType,
   MESSAGE_TYPE_LITE,
@@ -51,14 +52,17 @@ const DEFAULT_POLICY = plainPolicy(DELIVERY_ATTEMPTS_DEFAULT)
 
 /** Makes a topic. Equal settings give the topic that is there. */
 export function createTopic(state: MachineState, command: CreateTopic): Reply {
-  const { name, messageType, queueCount } = command
+  const { name, messageType, queueCount, liteExpirationMs = millis(0) } = command
+  const fault = expirationFault(messageType, liteExpirationMs)
+  if (fault !== undefined) return refused('BAD_REQUEST', fault)
   const existing = state.topics.named(name)
   if (existing !== undefined) {
     const same = existing.messageType === messageType && existing.queues.length === queueCount
-    if (same) return { type: 'topic', topicId: existing.id }
+    if (same && existing.liteExpirationMs === liteExpirationMs) return { type: 'topic', topicId: existing.id }
+    const what = same ? 'another lite.topic.expiration' : `${existing.queues.length} queues`
     return refused(
       'TOPIC_EXISTS',
-      `topic ${name} is there, of type ${messageTypeName(existing.messageType)} with ${existing.queues.length} queues; update it instead`,
+      `topic ${name} is there, of type ${messageTypeName(existing.messageType)} with ${what}; update it instead`,
     )
   }
   const lengthMax = name.startsWith(DEAD_LETTER_PREFIX)
@@ -73,7 +77,9 @@ export function createTopic(state: MachineState, command: CreateTopic): Reply {
   if (state.topics.byId.size >= TOPICS_MAX || !isRoomForQueues(state)) {
     return refused('LIMIT_REACHED', 'there are too many topics')
   }
-  return { type: 'topic', topicId: addTopic(state, name, messageType, queueCount).id }
+  const topic = addTopic(state, name, messageType, queueCount)
+  topic.liteExpirationMs = liteExpirationMs
+  return { type: 'topic', topicId: topic.id }
 }
 
 /** Whether a topic can have all its queues: their numbers are never given out twice. */

@@ -11,13 +11,13 @@ import type { GroupPolicy } from './group-policy.ts'
 import { listClaim } from './holding.ts'
 import { addQueues, forgetTopic } from './make-topic.ts'
 import { type MachineState, refused } from './state.ts'
-import { isPermission, isRetryTopic, type Topic } from './topics.ts'
+import { expirationFault, isPermission, isRetryTopic, type Topic } from './topics.ts'
 
 const RETENTION_MS_MAX = 10 * 365 * 24 * 3600_000
 
 /** Changes what is given of a topic. A topic never loses queues: their messages would be lost. */
 export function updateTopic(state: MachineState, command: UpdateTopic): Reply {
-  const { name, queueCount, permission, retentionMs } = command
+  const { name, queueCount, permission, retentionMs, liteExpirationMs } = command
   const topic = state.topics.named(name)
   if (topic === undefined) return refused('TOPIC_NOT_FOUND', `topic ${name} does not exist`)
   if (queueCount !== null && (queueCount < topic.queues.length || queueCount > QUEUES_PER_TOPIC_MAX)) {
@@ -30,11 +30,14 @@ export function updateTopic(state: MachineState, command: UpdateTopic): Reply {
   if (retentionMs !== null && retentionMs > RETENTION_MS_MAX) {
     return refused('BAD_REQUEST', 'messages stay for ten years at most')
   }
+  const fault = expirationFault(topic.messageType, liteExpirationMs)
+  if (fault !== undefined) return refused('BAD_REQUEST', fault)
   if (queueCount !== null && !isRoomForQueues(state))
     return refused('LIMIT_REACHED', 'there are too many queues')
   if (queueCount !== null) grow(state, topic, queueCount)
   topic.permission = permission ?? topic.permission
   topic.retentionMs = retentionMs ?? topic.retentionMs
+  topic.liteExpirationMs = liteExpirationMs ?? topic.liteExpirationMs
   state.rows.touch(topic)
   state.catalogMoved()
   return { type: 'topic', topicId: topic.id }

@@ -4,7 +4,7 @@
  * or kind that is not known throws `UnknownVersionError`.
  */
 import type { LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
-import { readCreateGroup, readUpdateGroup, readUpdateTopic } from './catalog-codec.ts'
+import { readCreateGroup, readCreateTopic, readUpdateGroup, readUpdateTopic } from './catalog-codec.ts'
 import { BytesError, Reader } from '../../base/bytes.ts'
 import { UnknownVersionError } from '../../base/state-machine.ts'
 import { CLIENT_HASH_BYTES, COMMAND_KINDS, MOVED_ITEM_BYTES, REQUEST_KEY_BYTES } from './command-encode.ts'
@@ -28,12 +28,7 @@ export function decodeCommand(kind: number, version: number, body: Uint8Array): 
 function readCommand(kind: number, version: number, body: Reader): Command {
   switch (kind) {
     case COMMAND_KINDS.createTopic:
-      return {
-        type: 'createTopic',
-        name: body.text16(),
-        messageType: body.uint8(),
-        queueCount: body.uint32(),
-      }
+      return readCreateTopic(version, body)
     case COMMAND_KINDS.deleteTopic:
       return { type: 'deleteTopic', name: body.text16() }
     case COMMAND_KINDS.createGroup:
@@ -41,7 +36,7 @@ function readCommand(kind: number, version: number, body: Reader): Command {
     case COMMAND_KINDS.deleteGroup:
       return { type: 'deleteGroup', name: body.text16() }
     case COMMAND_KINDS.updateTopic:
-      return readUpdateTopic(body)
+      return readUpdateTopic(version, body)
     case COMMAND_KINDS.updateGroup:
       return readUpdateGroup(version, body)
     case COMMAND_KINDS.leaveTopic:

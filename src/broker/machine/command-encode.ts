@@ -2,7 +2,7 @@
  * Commands as bytes. `command-decode.ts` reads them. Kinds and bodies (all numbers big-endian; "name" is
  * UTF-8 with a u16 length before it; a list has a u32 count before it; version 1 unless another is said):
  *
- *   1 createTopic      name, u8 message type, u32 queue count
+ *   1 createTopic      name, u8 message type, u32 queue count; in version 2 then u64 lite expiration ms
  *   2 deleteTopic      name
  *   3 createGroup      name, u8 start (0 default, 1 earliest, 2 latest, 3 time), u64 time, u32 attempts max;
  *                      version 2, for a group that says so, also order and back-off (`group-policy.ts`);
@@ -25,7 +25,7 @@
  *  18 dropPages        u32 queue, u64 end page
  *  19 activate         nothing; its version is the level
  *  20 updateTopic      name, u8 given (1 queue count, 2 permission, 4 retention), u32 queue count,
- *                      u8 permission, u64 retention ms
+ *                      u8 permission, u64 retention ms; in version 2 then u64 lite expiration ms
  *  21 updateGroup      name, u32 attempts max, order and back-off; in version 3 then attributes
  *  22 leaveTopic       name of the group, name of the topic
  *  24 claimInOrder     16 request, 8 client, u32 group id, u32 topic id, u64 invisible ms, u8 auto renew,
@@ -41,7 +41,7 @@
  * delivery: u32 group id, u32 queue, u64 offset, u32 attempt. receipt: a delivery, u64 deadline.
  */
 import { assert, unreachable } from '../../base/assert.ts'
-import { catalogVersionOf, writeCreateGroup, writeUpdateTopic } from './catalog-codec.ts'
+import { catalogVersionOf, writeCreateGroup, writeCreateTopic, writeUpdateTopic } from './catalog-codec.ts'
 import type { Millis } from '../../base/brand.ts'
 import { viewOf, Writer } from '../../base/bytes.ts'
 import { smallBytes } from '../../base/small-bytes.ts'
@@ -64,7 +64,7 @@ import { CONSUME_KINDS, isConsumeCommand, writeConsume } from './consume-codec.t
 import { FORWARD_KINDS, isForwardCommand, writeForward } from './forward-codec.ts'
 import type { ForwardCommand } from './forward-commands.ts'
 import { writeOrder } from './group-policy.ts'
-import { NEWEST_LEVEL } from './levels.ts'
+import { NEWEST_VERSIONS } from './levels.ts'
 import type { LiteCommand } from './lite-commands.ts'
 import { isLiteCommand, LITE_KINDS, writeLite } from './lite-codec.ts'
 import { TIMER_BYTES, writeTimer, writeTimers } from './timer-codec.ts'
@@ -77,8 +77,6 @@ import {
 import type { MovedHalf, MoveTransactions } from './transaction-commands.ts'
 
 export const COMMAND_VERSION = 1
-/** The newest version of the kinds that have more than one. */
-const NEWEST_VERSIONS: Readonly<Record<number, number>> = { 3: 4, 9: 2, 10: 2, 19: NEWEST_LEVEL, 21: 3 }
 /** Before the body of each command: u8 kind, u8 version, u16 0, u32 length of the body. */
 export const COMMAND_HEADER_BYTES = 8
 export const REQUEST_KEY_BYTES = 16
@@ -240,7 +238,7 @@ function writeBody(
 ): void {
   switch (command.type) {
     case 'createTopic':
-      into.text16(command.name).uint8(command.messageType).uint32(command.queueCount)
+      writeCreateTopic(into, command)
       return
     case 'deleteTopic':
     case 'deleteGroup':

@@ -22,6 +22,7 @@ import type { ConsumeCommand, QueuePlace } from './consume-commands.ts'
 import type { ForwardCommand } from './forward-commands.ts'
 import type { GroupPolicy } from './group-policy.ts'
 import type { LiteCommand } from './lite-commands.ts'
+import type { CreateTopic, DeleteTopic, UpdateTopic } from './topic-commands.ts'
 import type { EndReply, TransactionCommand, TransactionNumber } from './transaction-commands.ts'
 
 export type {
@@ -36,35 +37,12 @@ export type {
   TopicId,
 } from './basics.ts'
 export type { QueuePlace, RedriveItem } from './consume-commands.ts'
+export type { CreateTopic, DeleteTopic, UpdateTopic } from './topic-commands.ts'
 
 /** Where a new group starts to read a topic. `default`: 0 if nothing was ever removed, else the end. */
 export type StartPolicy =
   | { readonly from: 'default' | 'earliest' | 'latest' }
   | { readonly from: 'time'; readonly time: Millis }
-
-export interface CreateTopic {
-  readonly type: 'createTopic'
-  readonly name: string
-  /** What the topic takes, see `topics.ts`: as in apache.rocketmq.v2, or `TOPIC_TYPE_MIXED`. */
-  readonly messageType: number
-  readonly queueCount: number
-}
-
-/** Changes a topic in use. `null` leaves as it is. */
-export interface UpdateTopic {
-  readonly type: 'updateTopic'
-  readonly name: string
-  readonly queueCount: number | null
-  /** As in apache.rocketmq.v2: 1 NONE, 2 READ, 3 WRITE, 4 READ_WRITE. */
-  readonly permission: number | null
-  /** How long its messages stay; 0: as long as the log keeps them. */
-  readonly retentionMs: Millis | null
-}
-
-export interface DeleteTopic {
-  readonly type: 'deleteTopic'
-  readonly name: string
-}
 
 export interface CreateGroup extends GroupPolicy {
   readonly type: 'createGroup'

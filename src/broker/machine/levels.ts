@@ -32,11 +32,24 @@ export const PART_MOVES_LEVEL = 3
  */
 export const ORDER_LEVEL = 3
 
+/** The newest version of the kinds that have more than one. */
+export const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
+  1: 2,
+  3: 4,
+  9: 2,
+  10: 2,
+  19: NEWEST_LEVEL,
+  20: 2,
+  21: 3,
+}
+
 /** Of the kinds that came later: the level of each version, from version 1 on. */
 const LEVELS: Readonly<Record<number, readonly number[]>> = {
-  // createGroup, changeInvisible and updateGroup, whose numbers are in a file that needs this one.
+  // createTopic, createGroup, changeInvisible, updateTopic and updateGroup: their numbers are in a file that needs this one.
+  1: [1, 4],
   3: [1, 1, 2, 4],
   9: [1, 2],
+  20: [1, 4],
   21: [1, 2, 4],
   [CONSUME_KINDS.expire]: [2],
   [FORWARD_KINDS.startForward]: [2],

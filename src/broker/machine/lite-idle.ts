@@ -1,6 +1,6 @@
 /**
  * Since when nobody needs a lite topic, and when it can go. A group's place goes with it: a message that comes later is
- * behind the place that the group gets then, so lite topics with places stay for long.
+ * behind the place that the group gets then, so lite topics with places stay for long, unless their parent names a time.
  */
 import type { Millis } from '../../base/brand.ts'
 import {
@@ -66,11 +66,13 @@ function isEmpty({ source, subscribers }: LiteTopic): boolean {
   return subscribers === 0 && source.minOffset === source.nextOffset
 }
 
-function keptMs({ lite }: MachineState, { places, topicId }: LiteTopic): number {
-  if (places.size === 0) return LITE_EMPTY_MS
+function keptMs({ lite, topics }: MachineState, { places, topicId }: LiteTopic): number {
+  const expirationMs = topics.byId.get(topicId)?.liteExpirationMs ?? 0
+  if (expirationMs === 0 && places.size === 0) return LITE_EMPTY_MS
   const isCrowded =
     lite.of(topicId).size > LITE_TOPICS_PER_TOPIC_MAX / 2 ||
     lite.byQueue.size > LITE_TOPICS_MAX / 2 ||
     lite.places > LITE_PLACES_MAX / 2
-  return isCrowded ? LITE_IDLE_CROWDED_MS : LITE_IDLE_MS
+  const idleMs = expirationMs === 0 ? LITE_IDLE_MS : expirationMs
+  return isCrowded ? Math.min(idleMs, LITE_IDLE_CROWDED_MS) : idleMs
 }

@@ -27,7 +27,12 @@ import { ParkedPage } from './parked.ts'
 import { PullOffset } from './pull-offset.ts'
 import type { MachineState } from './state.ts'
 import { strand } from './stranded.ts'
-import { CLAIM_LANE_VERSION, GROUP_ATTRIBUTES_VERSION, ROW_VERSION } from './tables.ts'
+import {
+  CLAIM_LANE_VERSION,
+  GROUP_ATTRIBUTES_VERSION,
+  ROW_VERSION,
+  TOPIC_EXPIRATION_VERSION,
+} from './tables.ts'
 import { Topic } from './topics.ts'
 
 const KEY_START = 2
@@ -82,6 +87,7 @@ export function readTopic(sink: RowSink, row: FoundRow): void {
     topic.permission = value.uint8()
     topic.retentionMs = value.uint64() as Millis
   }
+  if (version >= TOPIC_EXPIRATION_VERSION) topic.liteExpirationMs = value.uint64() as Millis
   check(key, value, nextQueue < list.length, 'a topic has no such next queue')
   topic.nextQueue = nextQueue
   state.topics.add(topic)

@@ -79,6 +79,8 @@ export const META_LEVEL_VERSION = 3
 export const META_PAUSES_VERSION = 4
 /** The version of a topic row that holds permission and retention. */
 export const TOPIC_RULES_VERSION = 2
+/** The version of a topic row that holds the expiration of its lite topics as well. */
+export const TOPIC_EXPIRATION_VERSION = 3
 /** The version of a group row that holds order and back-off. */
 export const GROUP_POLICY_VERSION = 2
 /** The version of a group row that holds attributes as well. */
@@ -96,7 +98,7 @@ export const LITE_IDLE_VERSION = 2
 /** The newest version of the rows that have more than one. */
 const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   [TABLE_META]: META_PAUSES_VERSION,
-  [TABLE_TOPIC]: TOPIC_RULES_VERSION,
+  [TABLE_TOPIC]: TOPIC_EXPIRATION_VERSION,
   [TABLE_GROUP]: GROUP_ATTRIBUTES_VERSION,
   [TABLE_PAGE]: PAGE_ORDER_VERSION,
   [TABLE_CLAIM]: CLAIM_LANE_VERSION,

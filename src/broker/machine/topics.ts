@@ -2,14 +2,22 @@
  * The topics and their queues. Topic ids and queue numbers are given out once and never again.
  *
  * Topic row: u8 version, u8 message type, u16 0, u32 next queue (round robin), u64 created at, name,
- * u32 count of queues, u32 queue number each; in version 2 then u8 permission, u64 retention ms.
+ * u32 count of queues, u32 queue number each; in version 2 then u8 permission, u64 retention ms; in version 3
+ * also u64 lite expiration ms.
  */
 import type { Millis } from '../../base/brand.ts'
 import type { Writer } from '../../base/bytes.ts'
+import { LITE_EXPIRATION_MS_MAX, LITE_EXPIRATION_UNIT_MS } from '../../base/limits.ts'
 import type { QueueNumber, TopicId } from './commands.ts'
 import type { Queue } from './consume-queue.ts'
 import { Row } from './rows.ts'
-import { ROW_VERSION, startKey, TABLE_TOPIC, TOPIC_RULES_VERSION } from './tables.ts'
+import {
+  ROW_VERSION,
+  startKey,
+  TABLE_TOPIC,
+  TOPIC_EXPIRATION_VERSION,
+  TOPIC_RULES_VERSION,
+} from './tables.ts'
 import type { TopicView } from './view.ts'
 
 /** The types of messages, and of topics that take only such (apache.rocketmq.v2: MessageType). */
@@ -51,6 +59,14 @@ export function isPermission(permission: number): boolean {
 /** Whether a topic can be of this type. */
 export function isTopicType(type: number): boolean {
   return (type >= MESSAGE_TYPE_NORMAL && type <= MESSAGE_TYPE_PRIORITY) || type === TOPIC_TYPE_MIXED
+}
+
+/** What is wrong with an expiration of lite topics, in words; `undefined` when nothing is, or there is none. */
+export function expirationFault(topicType: number, ms = 0): string | undefined {
+  if (ms === 0) return undefined
+  if (topicType !== MESSAGE_TYPE_LITE) return 'lite.topic.expiration is for topics of type LITE'
+  if (ms <= LITE_EXPIRATION_MS_MAX && ms % LITE_EXPIRATION_UNIT_MS === 0) return undefined
+  return 'lite.topic.expiration is whole minutes, from one minute to 30 days'
 }
 
 /** The types of messages that a topic of this type takes. */
@@ -114,6 +130,8 @@ export class Topic extends Row implements TopicView {
   permission: number = PERMISSION_READ_WRITE
   /** 0: as long as the log keeps them. */
   retentionMs = 0 as Millis
+  /** Rule: 0 unless it is of type LITE. */
+  liteExpirationMs = 0 as Millis
   /** Which queue the next message goes to. Rule: below the number of queues. */
   nextQueue = 0
 
@@ -145,7 +163,7 @@ export class Topic extends Row implements TopicView {
   }
 
   override sizeHint(): number {
-    return 39 + this.name.length + 4 * this.queues.length
+    return 47 + this.name.length + 4 * this.queues.length
   }
 
   override writeKey(into: Writer): void {
@@ -153,15 +171,18 @@ export class Topic extends Row implements TopicView {
   }
 
   override writeValue(into: Writer): void {
-    const plain = this.permission === PERMISSION_READ_WRITE && this.retentionMs === 0
+    const expires = this.liteExpirationMs > 0
+    const version = expires ? TOPIC_EXPIRATION_VERSION : TOPIC_RULES_VERSION
+    const plain = !expires && this.permission === PERMISSION_READ_WRITE && this.retentionMs === 0
     into
-      .uint8(plain ? ROW_VERSION : TOPIC_RULES_VERSION)
+      .uint8(plain ? ROW_VERSION : version)
       .uint8(this.messageType)
       .uint16(0)
       .uint32(this.nextQueue)
     into.uint64(this.createdAt).text16(this.name).uint32(this.queues.length)
     for (const queue of this.queues) into.uint32(queue)
     if (!plain) into.uint8(this.permission).uint64(this.retentionMs)
+    if (expires) into.uint64(this.liteExpirationMs)
   }
 }
 

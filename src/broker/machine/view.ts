@@ -33,6 +33,8 @@ export interface TopicView {
   readonly permission: number
   /** 0: as long as the log keeps them. */
   readonly retentionMs: Millis
+  /** After what time its idle lite topics end (RocketMQ: lite.topic.expiration); 0: after the usual times. */
+  readonly liteExpirationMs: Millis
 }
 
 export interface GroupView {

@@ -1,5 +1,6 @@
 /** The calls of apache.rocketmq.v2.Admin about topics: what a topic is, and its route in RocketMQ's older form. */
 import { BrokerError } from '../../base/errors.ts'
+import { LITE_EXPIRATION_UNIT_MS } from '../../base/limits.ts'
 import {
   messageTypeName,
   PERMISSION_READ,
@@ -30,7 +31,7 @@ export function topicOf(view: MachineView, topic: Resource | null | undefined): 
 
 /** The attributes as `mqadmin` names them. */
 export function describeTopicStatus(topic: TopicView): Draft<DescribeTopicStatusResponse> {
-  const { createdAt, messageType, queues, retentionMs } = topic
+  const { createdAt, messageType, queues, retentionMs, liteExpirationMs } = topic
   return {
     topicMessageType: messageType,
     createTimestamp: durationOf(createdAt),
@@ -40,6 +41,9 @@ export function describeTopicStatus(topic: TopicView): Draft<DescribeTopicStatus
       'cleanup.policy': 'DELETE',
       'reserve.time': String(retentionMs === 0 ? -1 : retentionMs),
       'queue.count': String(queues.length),
+      ...(liteExpirationMs > 0 && {
+        'lite.topic.expiration': String(liteExpirationMs / LITE_EXPIRATION_UNIT_MS),
+      }),
     },
   }
 }

@@ -2,7 +2,17 @@
 import { expect } from 'vitest'
 import { Code, ClientType, MessageType } from '../../../src/rpc/apache-enums.ts'
 import { Stream } from './client-stories.ts'
-import { ADMIN, bodies, MESSAGING, newGroup, newTopic, received, type Story, send } from './story.ts'
+import {
+  ADMIN,
+  APACHE_ADMIN,
+  bodies,
+  MESSAGING,
+  newGroup,
+  newTopic,
+  received,
+  type Story,
+  send,
+} from './story.ts'
 
 const factor: Story = {
   claim: 'with a priority factor of 0 each priority is first in turn',
@@ -45,4 +55,16 @@ const quota: Story = {
   },
 }
 
-export const ATTRIBUTE_STORIES: readonly Story[] = [factor, quota]
+const expiration: Story = {
+  claim: 'the expiration of lite topics is told in minutes among the attributes of their parent',
+  covers: [],
+  act: async (calls) => {
+    await newTopic(calls, 'visits', { messageType: MessageType.LITE, liteExpirationMs: 120_000 })
+    return async (after) => {
+      const { tags } = await after.ask(`${APACHE_ADMIN}/DescribeTopicStatus`, { topic: { name: 'visits' } })
+      expect(tags).toMatchObject({ 'lite.topic.expiration': '2' })
+    }
+  },
+}
+
+export const ATTRIBUTE_STORIES: readonly Story[] = [factor, quota, expiration]

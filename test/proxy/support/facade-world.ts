@@ -50,6 +50,7 @@ export const TOPIC: TopicView = {
   createdAt: millis(1),
   permission: 4,
   retentionMs: millis(0),
+  liteExpirationMs: millis(0),
 }
 
 export const GROUP: GroupView = {

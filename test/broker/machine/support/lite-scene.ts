@@ -28,6 +28,12 @@ export class LiteScene extends Harness {
     return this.one({ type: 'openLite', topicId: 1, names })
   }
 
+  /** Sets after what time idle lite topics end; 0 takes that back. */
+  expireAfter(ms: number): Reply {
+    const rest = { queueCount: null, permission: null, retentionMs: null }
+    return this.one({ type: 'updateTopic', name: 'parent', ...rest, liteExpirationMs: ms as Millis })
+  }
+
   /** The queue of a lite topic. */
   queueOf(name: string): number {
     const lite = this.machine.liteTopic(1, name)
