@@ -120,6 +120,20 @@ test('a folder of the third level of formats opens, and knows how long nobody le
   await closed(storage)
 })
 
+test('a folder of the fourth level of formats opens with its attributes and its digest', async () => {
+  rmSync(folder, { recursive: true })
+  cpSync(join(FORMATS, 'folder-5'), folder, { recursive: true })
+  const storage = await opened([1])
+  const { machine } = storage
+  expect(storage.problems).toEqual([])
+  expect(machine.level).toBe(4)
+  expect(machine.digests().applied).toEqual({ index: 31, digest: 'e7deba7f0cf55dbf' })
+  expect(machine.topic('visits')?.liteExpirationMs).toBe(7_200_000)
+  expect(machine.group('billing')?.policy.priorityFactor).toBe(80)
+  expect(machine.group('desks')?.policy.liteSubscriptionQuota).toBe(50)
+  await closed(storage)
+})
+
 test('a file that names other members than the founders is refused as long as there was no change', async () => {
   await expect(opened([1, 2])).rejects.toThrow('belongs to members 1, not to members 1, 2')
 })
