@@ -37,6 +37,19 @@ describe('a message group', () => {
     expect(scene.machine.faults()).toEqual([])
   })
 
+  test('keeps its order when a claim would hand out a new message before one that waits', () => {
+    const scene = new OrderScene()
+    scene.send('a1', 'a2')
+    const first = scene.receive({ max: 1 })
+    expect(scene.receive()).toEqual([])
+    scene.ack(first)
+    scene.send('a3')
+    const planned = scene.claimFor(scene.planner())
+    const messages = planned.messages.map((message) => ({ ...message, handedOut: true }))
+    expect(scene.claim({ ...planned, lanes: [], messages })).toEqual([])
+    expect(textsOf(scene.receive())).toEqual(['a2', 'a3'])
+  })
+
   test('goes on with the next messages only when all of a batch are acked, in whatever order', () => {
     const scene = new OrderScene()
     scene.send('a1', 'a2', 'a3', 'a4')
