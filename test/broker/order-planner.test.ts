@@ -101,6 +101,18 @@ describe('a message group', () => {
     expect(scene.machine.faults()).toEqual([])
   })
 
+  test('makes no dead letter of a message that was acked in its last attempt and is owed again', () => {
+    const scene = new OrderScene({ attemptsMax: 1 })
+    scene.send('a1', 'a2')
+    const first = scene.receive()
+    scene.ack(first.slice(1))
+    scene.one({ type: 'release', deliveries: first.slice(0, 1).map((a1) => ({ groupId: 1, ...a1 })) })
+    scene.ack(scene.receive({ max: 1 }))
+    scene.later(INVISIBLE_MS)
+    scene.bury()
+    expect(textsOf(scene.receive())).toEqual(['a2'])
+  })
+
   test('waits for all that a receiver still holds before it begins again', () => {
     const scene = new OrderScene()
     scene.send('a1', 'a2')
