@@ -14,6 +14,8 @@ import type { Clock, Kv, KvSnapshot, KvWrite } from '../base/ports.ts'
 const FLUSH_EVERY_MS = 1_000
 /** Where many rows change, with thousands of queues in use, writing them rests so many times as long as it took. */
 const REST_FACTOR = 20
+/** With fewer rows it was the disk that took the time, and resting would only make the next batch larger. */
+const REST_ROWS_MIN = 4_096
 const REST_MS_MAX = 10_000
 /** But what changes fast is not gathered to more than about so much: LevelDB keeps a batch several times in memory. */
 const BATCH_BYTES = 16 * 1024 * 1024
@@ -79,7 +81,7 @@ export class TableStore {
     if (rows.length === 0) return
     const bytes = rows.reduce((sum, { key, value }) => sum + key.byteLength + (value?.byteLength ?? 0), 0)
     await this.#begin(rows)
-    const restMs = REST_FACTOR * (this.#clock.mono() - began)
+    const restMs = rows.length < REST_ROWS_MIN ? 0 : REST_FACTOR * (this.#clock.mono() - began)
     const fullMs = (gatheredMs * BATCH_BYTES) / bytes
     this.#restMs = Math.max(FLUSH_EVERY_MS, Math.min(restMs, REST_MS_MAX, fullMs))
   }

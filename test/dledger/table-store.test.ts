@@ -6,6 +6,10 @@ import { ManualClock, settle } from '../support/manual-clock.ts'
 import { SimKv } from '../support/sim-kv.ts'
 
 const KEYS = [1, 2, 3].map((byte) => new Uint8Array([byte]))
+const MANY_ROWS: KvWrite[] = Array.from({ length: 5_000 }, (_, n) => ({
+  key: Uint8Array.of(n >> 8, n),
+  value: null,
+}))
 
 function rowsOf(value: number): KvWrite[] {
   return KEYS.map((key) => ({ key, value: new Uint8Array([value]) }))
@@ -45,9 +49,18 @@ describe('rows that changed together', () => {
   })
 })
 
-test('rows are written once a second, and less often where that takes long: many rows change then', async () => {
+test.each([
+  ['many rows that take long to write are written less often than once a second', MANY_ROWS, 2_000],
+  ['few rows are written once a second, also on a slow disk', rowsOf(1), 1_000],
+])('%s', async (_, rows, restMs) => {
   const kv = new SimKv()
-  const { store, clock, change } = storeOf(kv)
+  const clock = new ManualClock()
+  const store = new TableStore(
+    kv,
+    clock,
+    () => rows,
+    () => undefined,
+  )
   let batches = 0
   kv.hook = async (call) => {
     if (call !== 'batch') return
@@ -58,10 +71,9 @@ test('rows are written once a second, and less often where that takes long: many
   for (const [wait, written] of [
     [999, 0],
     [1, 1],
-    [1_999, 1],
+    [restMs - 1, 1],
     [1, 2],
   ] as const) {
-    change(batches)
     store.markDirty()
     clock.advance(wait)
     await settle()
@@ -83,7 +95,7 @@ test('rows that change fast are written more often, so that no batch is much lar
       const value = new Uint8Array((8 * 1024 * 1024 * (clock.mono() - drainedAt)) / 1_000)
       drainedAt = clock.mono()
       sizes.push(value.byteLength)
-      return [{ key: new Uint8Array([1]), value }]
+      return [{ key: new Uint8Array([1]), value }, ...MANY_ROWS]
     },
     () => undefined,
   )
