@@ -44,6 +44,9 @@ export async function serveLog(log: ServedLog, first: LogIndex, bytesMax: number
 async function soundPrefix(log: ServedLog, first: number, end: number): Promise<Uint8Array> {
   const records: Uint8Array[] = []
   for (let index = first; index < end; index++) {
+    if (index <= log.index.base.index || index > log.durableIndex()) {
+      throw new BrokerError('CANCELLED', 'the record was removed while those before it were read')
+    }
     const record = Buffer.allocUnsafe(log.index.sizeOf(index))
     try {
       await log.reader.readAsIs(index, index, record)

@@ -33,3 +33,7 @@ test('a member gets its state though a record of it is damaged at the leader', a
 test('a leader whose own record rots before it is committed gets it from a follower and goes on', async () => {
   expect((await runLong('node', 742)).failure).toBeNull()
 })
+
+test('a member goes on when its floor passes damaged records that it is reading for a peer', async () => {
+  expect((await runLong('node', 1903)).failure).toBeNull()
+})
