@@ -21,12 +21,17 @@ let folder: string
 
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'dledger-old-'))
-  cpSync(join(FORMATS, 'folder-1'), folder, { recursive: true })
+  useFolder('folder-1')
 })
 
 afterEach(() => {
   rmSync(folder, { recursive: true, force: true })
 })
+
+function useFolder(name: string): void {
+  rmSync(folder, { recursive: true })
+  cpSync(join(FORMATS, name), folder, { recursive: true })
+}
 
 function config(ids: readonly number[], group: string): BrokerConfig {
   const members = ids.map((id) => `{ id: ${id}, client: 'a:${id}', peer: 'b:${id}' }`).join(', ')
@@ -68,8 +73,7 @@ test('a folder of the first format opens: its founders are the group until its l
 })
 
 test('a folder of the second level of formats opens with all that is in it', async () => {
-  rmSync(folder, { recursive: true })
-  cpSync(join(FORMATS, 'folder-2'), folder, { recursive: true })
+  useFolder('folder-2')
   const storage = await opened([1])
   const { machine, ledgers } = storage
   expect(storage.problems).toEqual([])
@@ -82,8 +86,7 @@ test('a folder of the second level of formats opens with all that is in it', asy
 })
 
 test('a folder of format 2 opens: its log says who belongs to the group, and it knows where they are', async () => {
-  rmSync(folder, { recursive: true })
-  cpSync(join(FORMATS, 'folder-3'), folder, { recursive: true })
+  useFolder('folder-3')
   const storage = await opened([1, 2, 3], 'broker-test')
   const { identity } = storage.identity
   expect(identity).toMatchObject({ formatVersion: 2, members: [1], known: [{ id: 1 }] })
@@ -107,8 +110,7 @@ test('a saved group of the first format is restored with the digest that it says
 })
 
 test('a folder of the third level of formats opens, and knows how long nobody led', async () => {
-  rmSync(folder, { recursive: true })
-  cpSync(join(FORMATS, 'folder-4'), folder, { recursive: true })
+  useFolder('folder-4')
   const storage = await opened([1])
   const { machine } = storage
   expect(storage.problems).toEqual([])
@@ -121,8 +123,7 @@ test('a folder of the third level of formats opens, and knows how long nobody le
 })
 
 test('a folder of the fourth level of formats opens with its attributes and its digest', async () => {
-  rmSync(folder, { recursive: true })
-  cpSync(join(FORMATS, 'folder-5'), folder, { recursive: true })
+  useFolder('folder-5')
   const storage = await opened([1])
   const { machine } = storage
   expect(storage.problems).toEqual([])
