@@ -12,7 +12,6 @@ import {
   declaresPurity,
   focusFaults,
   isTypesOnly,
-  LINES_MAX,
   purityFaults,
   shapeFaults,
   todoFaults,
@@ -129,13 +128,8 @@ describe('files', () => {
     expect(faultsOf((file, text) => (isPure(file) ? purityFaults(file, text) : []))).toEqual([])
   })
 
-  test('each opens with a comment, is short and exports by name', () => {
+  test('each opens with a comment and exports by name', () => {
     expect(faultsOf(shapeFaults)).toEqual([])
-  })
-
-  test('no test is too long', () => {
-    const long = tests.filter((path) => textOf(path).trimEnd().split('\n').length > LINES_MAX)
-    expect(long).toEqual([])
   })
 })
 

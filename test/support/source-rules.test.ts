@@ -5,7 +5,6 @@ import {
   declaresPurity,
   focusFaults,
   isTypesOnly,
-  LINES_MAX,
   openingComment,
   purityFaults,
   shapeFaults,
@@ -48,11 +47,6 @@ describe('shape', () => {
   test('a file opens with a comment', () => {
     expect(openingComment('#!/usr/bin/env node\n/** A. */\n')).toBe('/** A. */')
     expect(shapeFaults('a.ts', "import 'x'\n/** Late. */")).toEqual(['a.ts does not open with a comment'])
-  })
-
-  test('a file is not too long', () => {
-    expect(shapeFaults('a.ts', `// A.\n${'\n'.repeat(LINES_MAX - 2)}x\n`)).toEqual([])
-    expect(shapeFaults('a.ts', `// A.\n${'\n'.repeat(LINES_MAX - 1)}x\n`)).toHaveLength(1)
   })
 
   test('exports have names, one by one', () => {

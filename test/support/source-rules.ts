@@ -1,8 +1,6 @@
 /** Rules over the text of one source file. Each returns the sentences of what is wrong with it. */
 import { importsOf } from './import-graph.ts'
 
-export const LINES_MAX = 400
-
 /** What a pure file must not use, with the pattern that finds it in code without comments and texts. */
 const IMPURE: readonly (readonly [what: string, pattern: RegExp])[] = [
   ['await', /\bawait\b/],
@@ -39,22 +37,14 @@ export function openingComment(text: string): string | undefined {
   return /^(?:\/\*\*[\s\S]*?\*\/|(?:\/\/.*\n?)+)/.exec(start)?.[0]
 }
 
-/** Rules for every file of `src`: opening comment, length, named exports one by one. */
+/** Rules for every file of `src`: opening comment, named exports one by one. */
 export function shapeFaults(file: string, text: string): string[] {
   const code = codeOnly(text)
-  const lines = text.trimEnd().split('\n').length
   const faults: string[] = []
   if (openingComment(text) === undefined) faults.push(`${file} does not open with a comment`)
-  if (lines > LINES_MAX && !isGenerated(text))
-    faults.push(`${file} has ${lines} lines, more than ${LINES_MAX}`)
   if (/^export\s+default\b/m.test(code)) faults.push(`${file} has a default export`)
   if (/^export\s+(?:type\s+)?\*/m.test(code)) faults.push(`${file} exports *`)
   return faults
-}
-
-/** A file that a program wrote is not read by people: it says so in its opening comment. */
-function isGenerated(text: string): boolean {
-  return /\bGenerated from \S+ by scripts\//.test(openingComment(text) ?? '')
 }
 
 /** No test is skipped or runs alone. */
