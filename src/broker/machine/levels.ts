@@ -10,7 +10,7 @@ import { LITE_KINDS } from './lite-codec.ts'
 /** What every program knows. A group begins here. */
 export const FIRST_LEVEL = 1
 /** The highest level that this program knows: one more with each release that brings new kinds or versions. */
-export const NEWEST_LEVEL = 4
+export const NEWEST_LEVEL = 5
 
 /** From here on there are topics of type LITE. */
 export const LITE_LEVEL = 2

@@ -19,6 +19,7 @@ const LATER: Readonly<Record<number, readonly string[]>> = {
   2: ['3.3', '9.2', '21.2', '45.1', '48.1', '49.1', '50.1', '52.1', '53.1', '54.1'],
   3: ['69.1'],
   4: ['1.2', '3.4', '20.2', '21.3'],
+  5: [],
 }
 
 /** The meta row with another level, and the checksum that belongs to it. */
@@ -84,7 +85,7 @@ describe('levels of formats', () => {
       row.key[1] === TABLE_META ? withLevel(row, 9) : row,
     )
     expect(() => load(rows, {})).toThrow(
-      /uses formats of level 9, this program knows 4: run the newer version/,
+      /uses formats of level 9, this program knows 5: run the newer version/,
     )
   })
 })
