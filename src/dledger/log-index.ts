@@ -186,7 +186,7 @@ export class RecordIndex {
     let low = this.#base.index + 1
     let high = this.#lastIndex + 1
     while (low < high) {
-      const middle = (low + high) >>> 1
+      const middle = low + Math.floor((high - low) / 2)
       if (this.positionOf(middle) >= position) high = middle
       else low = middle + 1
     }

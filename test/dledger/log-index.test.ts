@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { type LogPosition, term } from '../../src/base/brand.ts'
+import { logIndex, type LogPosition, logPosition, term } from '../../src/base/brand.ts'
 import { RecordIndex } from '../../src/dledger/log-index.ts'
 import { placeRecord } from '../../src/dledger/segment.ts'
 
@@ -121,4 +121,21 @@ test('an index that forgot its oldest segments answers as before for the rest', 
       }
     }),
   )
+})
+
+test.each([2 ** 30, 2 ** 31, 2 ** 32, 2 ** 52])('indexes, terms and positions cross %d', (boundary) => {
+  const start = (Math.floor(boundary / SEGMENT) - 1) * SEGMENT
+  const base = { position: logPosition(start), index: logIndex(boundary - 20), term: term(boundary - 20) }
+  const index = new RecordIndex(SEGMENT, { ...base, chain: 1, configuration: null })
+  for (let i = 0; i < 40; i++) index.append(term(base.term + i), start + 100 * i, 100, i)
+  for (let i = 0; i < 40; i++) {
+    const wanted = base.index + 1 + i
+    expect(index.firstFrom(start + 100 * i)).toBe(wanted)
+    expect(index.firstFrom(start + 100 * i + 1)).toBe(wanted + 1)
+    expect(index.indexAt(start + 100 * i + 99)).toBe(wanted)
+    expect(index.positionOf(wanted)).toBe(start + 100 * i)
+    expect(index.termOf(wanted)).toBe(base.term + i)
+  }
+  index.dropBelow(index.baseAt(start + 3 * SEGMENT))
+  expect(index.firstFrom(0)).toBe(base.index + 31)
 })
