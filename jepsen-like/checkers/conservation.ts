@@ -1,0 +1,147 @@
+/**
+ * Checks conservation: every acknowledged message is delivered to each subscribed group, or is read from that group's
+ * dead-letter queue, or had expired. The evidence is what clients saw, the configured retention and the contents of the
+ * log files. No counter, offset or floor that the broker reports is used. Pure.
+ *
+ * All times are milliseconds on the harness's clock.
+ */
+import type { Verdict } from '../verdict.ts'
+
+/** A message that must reach consumers: its send was acknowledged, and it was neither recalled nor rolled back. */
+export interface OwedMessage {
+  readonly key: string
+  readonly topic: string
+  /** When its send was first invoked. */
+  readonly sentMs: number
+  /** The earliest time at which it can have become deliverable, if later: its due time, or the invocation of its commit. */
+  readonly availableMs?: number
+  /** The time by which it was certainly deliverable: the last of acknowledgment, due time and acknowledged commit. */
+  readonly owedMs: number
+}
+
+/** A consumer group's subscription to a topic. */
+export interface Subscription {
+  readonly group: string
+  readonly topic: string
+  /** Only messages sent from this time on are owed, as for a group that starts at `latest`. Default: all. */
+  readonly fromMs?: number
+  /**
+   * The drains of this subscription: periods without faults in which its consumers polled for longer than the invisible
+   * time and stopped only when nothing more came. A message owed before a drain began is delivered by its end.
+   */
+  readonly drains: readonly Period[]
+}
+
+/** A period of time. */
+export interface Period {
+  readonly startMs: number
+  readonly endMs: number
+}
+
+/** A client of `group` received the message, from the topic or from the group's dead-letter queue. */
+export interface Delivery {
+  readonly key: string
+  readonly group: string
+  readonly deadLetter?: boolean
+}
+
+/** The first inspection of the log files that no longer found any copy of a message. */
+export interface Removal {
+  readonly key: string
+  readonly atMs: number
+  /** Bytes from the start of the segment that held its last copy to the end of the log, at that inspection. */
+  readonly logBytes: number
+}
+
+/** What the harness observed. */
+export interface ConservationHistory {
+  readonly messages: readonly OwedMessage[]
+  readonly subscriptions: readonly Subscription[]
+  readonly deliveries: readonly Delivery[]
+  /** A message without a removal is still in the log, so retention cannot have taken it. */
+  readonly removals: readonly Removal[]
+}
+
+/** The configured retention, and how much a run must show. */
+export interface ConservationRules {
+  readonly retentionMs: number
+  /** Omitted if the size of the log is not limited. */
+  readonly retentionBytes?: number
+  /** How far the broker's time can be ahead of the harness's over the life of a message. */
+  readonly clockErrorMs: number
+  /** With fewer deliveries owed and judged, the verdict is `unknown`. */
+  readonly judgedMin: number
+}
+
+/** A message that a group never received although it had not expired. */
+export interface Loss {
+  readonly key: string
+  readonly group: string
+  /** The evidence, as a sentence. */
+  readonly story: string
+}
+
+/** The counts are of pairs of a message and a group to which it is owed. Each pair is counted once. */
+export interface ConservationFindings {
+  readonly verdict: Verdict
+  readonly delivered: number
+  readonly deadLettered: number
+  readonly expired: number
+  /** Not delivered, but no drain followed. One is enough for the verdict `unknown`. */
+  readonly undrained: number
+  readonly lost: readonly Loss[]
+}
+
+/** Accounts for each message in each group that is subscribed to its topic. */
+export function checkConservation(
+  history: ConservationHistory,
+  rules: ConservationRules,
+): ConservationFindings {
+  const removals = new Map(history.removals.map((removal) => [removal.key, removal]))
+  const counts = { delivered: 0, deadLettered: 0, expired: 0, undrained: 0 }
+  const lost: Loss[] = []
+  for (const { group, topic, fromMs = Number.NEGATIVE_INFINITY, drains } of history.subscriptions) {
+    const own = history.deliveries.filter((delivery) => delivery.group === group)
+    const delivered = new Set(own.filter(({ deadLetter }) => deadLetter !== true).map(({ key }) => key))
+    const deadLettered = new Set(own.filter(({ deadLetter }) => deadLetter === true).map(({ key }) => key))
+    for (const message of history.messages) {
+      if (message.topic !== topic || message.sentMs < fromMs) continue
+      const { key } = message
+      const drainedMs = firstDrainEnd(drains, message.owedMs)
+      if (deadLettered.has(key)) counts.deadLettered++
+      else if (delivered.has(key)) counts.delivered++
+      else if (drainedMs === undefined) counts.undrained++
+      else {
+        const reason = whyNotExpired(message, removals.get(key), drainedMs, rules)
+        if (reason === undefined) counts.expired++
+        else lost.push({ key, group, story: `${key} of ${topic} never reached ${group}: ${reason}` })
+      }
+    }
+  }
+  const isEnough = counts.undrained === 0 && counts.delivered + counts.deadLettered >= rules.judgedMin
+  return { verdict: lost.length > 0 ? false : isEnough || 'unknown', ...counts, lost }
+}
+
+function firstDrainEnd(drains: readonly Period[], owedMs: number): number | undefined {
+  const ends = drains.filter(({ startMs }) => startMs >= owedMs).map(({ endMs }) => endMs)
+  return ends.length === 0 ? undefined : Math.min(...ends)
+}
+
+/**
+ * Returns undefined if the message had expired. Its age is taken at the first evidence that it was gone, so a message that
+ * was dropped young is not excused by growing old before the run ends.
+ */
+function whyNotExpired(
+  message: OwedMessage,
+  removal: Removal | undefined,
+  drainedMs: number,
+  { retentionMs, retentionBytes = Number.POSITIVE_INFINITY, clockErrorMs }: ConservationRules,
+): string | undefined {
+  if (removal === undefined) return 'it is still in the log'
+  const availableMs = Math.max(message.sentMs, message.availableMs ?? message.sentMs)
+  const ageMs = Math.round(Math.min(removal.atMs, drainedMs) - availableMs)
+  if (ageMs + clockErrorMs >= retentionMs) return undefined
+  const age = `it was gone at an age of ${ageMs} ms, with a retention of ${retentionMs} ms`
+  if (removal.atMs > drainedMs) return `${age}, while the log still held it`
+  return removal.logBytes > retentionBytes ? undefined : `${age}, from a log of ${removal.logBytes} bytes`
+}
