@@ -9,6 +9,9 @@ import { compileAt, copySources } from '../../test/mutants/compile.ts'
 import { type Mutant, mutated } from '../../test/mutants/mutant.ts'
 import type { RunOptions } from '../options.ts'
 
+/** The last released commit: a group must upgrade from it one member at a time. */
+export const RELEASED_COMMIT = 'f31595fe631f58eff3e87683b654d98d1bf2e3bb'
+
 /** The fault that needs an older build. */
 const UPGRADE = 'rolling-upgrade'
 const FOLDERS = ['bin', 'proto']

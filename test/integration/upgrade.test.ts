@@ -1,0 +1,157 @@
+/**
+ * A rolling upgrade from the released commit to this build while the official Node client sends and consumes every kind
+ * of message. The released build is compiled from the git history, so a shallow clone cannot run this test.
+ */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { projectFolder } from '../../bench/children.ts'
+import { type Cluster, loopbackPlaces, type Member, startMembers } from '../../bench/cluster.ts'
+import { buildCommit, programOf, RELEASED_COMMIT } from '../../jepsen-like/builds/build.ts'
+import { checkDigests } from '../../jepsen-like/checkers/digests.ts'
+import { transferTo } from '../../jepsen-like/clients/admin.ts'
+import { History } from '../../jepsen-like/history.ts'
+import { OFFICIAL_WORKLOADS } from '../../jepsen-like/workloads/official.ts'
+import { until } from '../../jepsen-like/workloads/official-client.ts'
+import { NEWEST_LEVEL } from '../../src/broker/machine/levels.ts'
+import type { AdminCalls } from '../../src/rpc/admin-types.ts'
+import { openClient } from '../../src/rpc/client.ts'
+
+const RELEASED_LEVEL = 4
+const SENDS_PER_SECOND = 100
+/** Messages of each kind that are sent, and that are consumed, in each step of the upgrade. */
+const MESSAGES_PER_STEP = 8
+const WAIT_MS_MAX = 60_000
+const TEST_MS_MAX = 300_000
+const INCOMPLETE = /^not everything acknowledged was received/
+
+type Status = AdminCalls['DescribeMember']['response']
+
+const upgraded = new Set<number>()
+let folder: string
+let cluster: Cluster
+
+beforeAll(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'dledger-upgrade-'))
+  const released = join(folder, 'released')
+  buildCommit(projectFolder(), released, RELEASED_COMMIT)
+  cluster = await startMembers(await loopbackPlaces(3), join(folder, 'cluster'), {
+    config: { transactions: { checkAfterMs: 2_000, checkIntervalMs: 2_000, checksMax: 1_000 } },
+    program: (id) => [programOf(upgraded.has(id) ? projectFolder() : released)],
+  })
+}, TEST_MS_MAX)
+
+afterAll(async () => {
+  await cluster.close()
+  rmSync(folder, { recursive: true, force: true })
+})
+
+test(
+  'the official client loses nothing in a rolling upgrade from the release, and mixed members agree',
+  async () => {
+    const [first, second, third] = cluster.members as readonly [Member, Member, Member]
+    await levelBecomes(RELEASED_LEVEL)
+    const clients = await Promise.all(
+      OFFICIAL_WORKLOADS.map(async ({ name, start }) => {
+        const history = new History(() => performance.now())
+        const run = await start({ addresses: cluster.addresses(), history, rate: SENDS_PER_SECOND })
+        return { name, history, run }
+      }),
+    )
+    const serveUnder = async (leader: Member, level: number): Promise<void> => {
+      await lead(leader)
+      await Promise.all(clients.map(({ name, history }) => progress(name, history)))
+      await digestsAgree()
+      expect((await statuses()).map(({ formatLevel }) => formatLevel)).toEqual([level, level, level])
+    }
+
+    await serveUnder(third, RELEASED_LEVEL)
+    for (const member of [first, second]) {
+      await upgrade(member)
+      await serveUnder(third, RELEASED_LEVEL)
+      await serveUnder(member, RELEASED_LEVEL)
+    }
+    await upgrade(third)
+    await levelBecomes(NEWEST_LEVEL)
+    await serveUnder(third, NEWEST_LEVEL)
+
+    await Promise.all(clients.map(({ run }) => run.stopSending()))
+    await Promise.all(clients.map(({ run }) => run.drain()))
+    await Promise.all(clients.map(({ run }) => run.end()))
+    for (const { name, history, run } of clients) {
+      // Judged as on a busy machine, where lateness is no violation. An incomplete drain is one here.
+      const violations = run
+        .judge(history.events, true)
+        .flatMap(({ verdict, stories }) =>
+          stories.filter((story) => verdict === false || INCOMPLETE.test(story)),
+        )
+      expect(violations, name).toEqual([])
+    }
+    await digestsAgree()
+  },
+  TEST_MS_MAX,
+)
+
+/** Stops the member as a service manager does, and starts this build on its data. */
+async function upgrade(member: Member): Promise<void> {
+  expect((await statusOf(member)).formatLevelKnown).toBe(RELEASED_LEVEL)
+  const exitCode = new Promise((resolve) => member.process.once('exit', resolve))
+  member.process.kill('SIGTERM')
+  expect(await exitCode).toBe(0)
+  upgraded.add(member.id)
+  cluster.restart(member)
+  await cluster.healthy()
+  expect((await statusOf(member)).formatLevelKnown).toBe(NEWEST_LEVEL)
+}
+
+async function lead(member: Member): Promise<void> {
+  await until(`member ${member.id} leads`, WAIT_MS_MAX, async () => {
+    const leader = await cluster.healthy()
+    // A transfer can time out on a busy machine, and is then requested again.
+    if (leader !== member) await transferTo(leader.clientAddress, member.id).catch(() => undefined)
+    return leader === member
+  })
+}
+
+async function levelBecomes(level: number): Promise<void> {
+  await until(`all members use level ${level}`, WAIT_MS_MAX, async () =>
+    (await statuses()).every(({ formatLevel }) => formatLevel === level),
+  )
+}
+
+/** Waits until more messages were both sent and consumed. */
+async function progress(name: string, history: History): Promise<void> {
+  const start = history.events.length
+  await until(`${name} sends and consumes`, WAIT_MS_MAX, () => {
+    const { events } = history
+    const succeeded = events.slice(start).flatMap((event) => {
+      const invoked = event.t === 'ok' ? events[event.ref] : undefined
+      return invoked?.t === 'invoke' ? [invoked.v.f] : []
+    })
+    const sent = succeeded.filter((f) => f === 'send' || f === 'half').length
+    return Math.min(sent, succeeded.filter((f) => f === 'ack').length) >= MESSAGES_PER_STEP
+  })
+}
+
+/** All members report the same digest at one index that is not below what is committed now. */
+async function digestsAgree(): Promise<void> {
+  const committed = Math.max(...(await statuses()).map(({ commitIndex }) => commitIndex))
+  const members = cluster.members.map(({ id }) => ({ id, digests: [] as Status['digests'][number][] }))
+  await until('all members report a digest at one index', WAIT_MS_MAX, async () => {
+    for (const [n, { digests }] of (await statuses()).entries()) {
+      members[n]?.digests.push(...digests.filter(({ index }) => index >= committed))
+    }
+    return checkDigests(members).verdict !== 'unknown'
+  })
+  expect(checkDigests(members)).toMatchObject({ verdict: true, stories: [] })
+}
+
+function statuses(): Promise<Status[]> {
+  return Promise.all(cluster.members.map(statusOf))
+}
+
+async function statusOf({ clientAddress: address }: Member): Promise<Status> {
+  await using admin = openClient<AdminCalls>({ service: 'dledger.v1.Admin', address })
+  return await admin.call('DescribeMember', {}, { timeoutMs: WAIT_MS_MAX })
+}
