@@ -14,6 +14,7 @@ export const LONG_TESTS = [
   'rot',
   'retention',
   'catch-up',
+  'upgrade',
   'partitions',
   'jepsen',
   'delay',
