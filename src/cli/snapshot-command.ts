@@ -1,7 +1,7 @@
 /** `snapshot save|inspect|restore`: a group in a file, from a member that runs or is stopped, and new data folders from it. */
 import { randomUUID } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { mkdir, open, rename, rm } from 'node:fs/promises'
+import { open, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Command } from 'commander'
 import { nodeId } from '../base/brand.ts'
@@ -11,12 +11,20 @@ import { UsageError } from './exit-codes.ts'
 import { ENTRY_BYTES_MAX, WRITE_BYTES_MAX } from '../base/limits.ts'
 import { IdentityStore } from '../dledger/identity-store.ts'
 import { RECORD_HEADER_BYTES } from '../dledger/record-codec.ts'
-import { readSnapshot, type SnapshotFrame, type SnapshotManifest } from '../dledger/snapshot-frames.ts'
+import {
+  readSnapshot,
+  type SnapshotFrame,
+  type SnapshotManifest,
+  tailOf,
+} from '../dledger/snapshot-frames.ts'
 import { openLogger } from '../observe/logger.ts'
 import { restoreSnapshot } from '../member/snapshot-restore.ts'
 import { saveSnapshot } from '../member/snapshot-save.ts'
+import { verifySnapshot } from '../member/snapshot-verify.ts'
+import { installState } from '../dledger/state/state-install.ts'
 import { openClient } from '../rpc/client.ts'
 import type { SnapshotCalls } from '../rpc/snapshot-types.ts'
+import { makeDirectoryDurably, renameDurably } from '../store/durable-files.ts'
 import { FolderLock } from '../store/folder-lock.ts'
 import { LevelKv } from '../store/level-kv.ts'
 import { NodeDisk } from '../store/node-disk.ts'
@@ -40,6 +48,7 @@ const SAVE_MS_MAX = 6 * 3600_000
 interface SaveOptions {
   readonly endpoint?: string
   readonly config?: string
+  readonly allowIncomplete?: true
   readonly json?: true
 }
 
@@ -59,6 +68,7 @@ export function addSnapshotCommand(program: Command): void {
     .description('save what a member holds')
     .option('-e, --endpoint <HOST:PORT>', 'a member that runs')
     .option('-c, --config <FILE>', 'the configuration (YAML) of a member that is stopped')
+    .option('--allow-incomplete', 'with --config: save a damaged log up to the damage')
     .option('--json', 'print JSON')
     .action(save)
   snapshot
@@ -85,10 +95,8 @@ async function save(path: string, options: SaveOptions): Promise<void> {
 async function saveRunning(path: string, address: string, options: { readonly json?: true }): Promise<void> {
   const client = openClient<SnapshotCalls>({ service: 'dledger.v1.Snapshots', address })
   try {
-    const manifest = await writeWhole(
-      path,
-      (write) => client.each('Save', {}, { timeoutMs: SAVE_MS_MAX }, ({ data }) => write([data])),
-      (part) => manifestOf(part),
+    const manifest = await writeWhole(path, (write) =>
+      client.each('Save', {}, { timeoutMs: SAVE_MS_MAX }, ({ data }) => write([data])),
     )
     tell('Saved', manifest, options)
   } finally {
@@ -96,33 +104,24 @@ async function saveRunning(path: string, address: string, options: { readonly js
   }
 }
 
-async function saveStopped(path: string, options: ConfigOptions): Promise<void> {
+async function saveStopped(path: string, options: SaveOptions & ConfigOptions): Promise<void> {
   const config = loadBrokerConfig(options.config)
   const manifest = await withFolder(config, async (disk, kv) => {
     const identity = await IdentityStore.load(disk, expectedOf(config, undefined))
     if (identity === undefined)
       throw new BrokerError('FOLDER_REFUSED', `${config.dataFolder} holds no member.`)
+    // A crash may have interrupted the installation of a state, which leaves tables and log half replaced.
+    await installState(disk, kv, openLogger({ level: 'warn', file: undefined, fields: {} }).logger)
     const clock = new RealClock()
-    const folder = { disk, kv, identity: identity.identity, clock, limits: LIMITS }
-    return writeWhole(
-      path,
-      (write) => saveSnapshot(folder, write),
-      (_part, saved) => Promise.resolve(saved),
-    )
+    const allowIncomplete = options.allowIncomplete === true
+    const folder = { disk, kv, identity: identity.identity, clock, limits: LIMITS, allowIncomplete }
+    return writeWhole(path, (write) => saveSnapshot(folder, write))
   })
   tell('Saved', manifest, options)
 }
 
 async function inspect(path: string, options: { readonly json?: true }): Promise<void> {
-  tell('Whole:', await manifestOf(path), options)
-}
-
-/** What a file says that it is, after every byte of it was checked. */
-async function manifestOf(path: string): Promise<SnapshotManifest> {
-  let manifest: SnapshotManifest | undefined
-  for await (const frame of framesOf(path)) if (frame.type === 'manifest') manifest = frame.manifest
-  if (manifest === undefined) throw new BrokerError('DATA_DAMAGED', `${path} does not say what it is.`)
-  return manifest
+  tell('Whole:', await verifySnapshot(framesOf(path)), options)
 }
 
 async function restore(path: string, options: ConfigOptions): Promise<void> {
@@ -139,7 +138,7 @@ async function restore(path: string, options: ConfigOptions): Promise<void> {
     const shape = { ...LIMITS, segmentBytes: config.log.segmentBytes }
     const frames = ofAnotherCluster(framesOf(path), config)
     const restored = await restoreSnapshot(frames, { disk, kv, clock: new RealClock(), logger, shape })
-    const foundedAt = restored.appliedIndex
+    const foundedAt = tailOf(restored).lastIndex
     await IdentityStore.create(disk, { ...expectedOf(config, config.bootstrap), foundedAt }, randomUUID())
     return restored
   })
@@ -167,7 +166,7 @@ async function withFolder<T>(
   config: BrokerConfig,
   use: (disk: NodeDisk, kv: LevelKv) => Promise<T>,
 ): Promise<T> {
-  await mkdir(config.dataFolder, { recursive: true, mode: 0o700 })
+  await makeDirectoryDurably(config.dataFolder)
   const lock = await FolderLock.take(config.dataFolder)
   try {
     const kv = await LevelKv.open(join(config.dataFolder, 'tables'))
@@ -189,26 +188,24 @@ function expectedOf(
   return { clusterId, group: config.group, memberId: nodeId(config.id), members }
 }
 
-/** Writes a file that is there whole, durable and checked, or not at all. `check` gets the path that it has meanwhile. */
-async function writeWhole<Filled, Checked>(
+/** Writes a file that is there whole, durable and checked, or not at all. */
+async function writeWhole(
   path: string,
-  fill: (write: (chunks: readonly Uint8Array[]) => Promise<void>) => Promise<Filled>,
-  check: (part: string, filled: Filled) => Promise<Checked>,
-): Promise<Checked> {
+  fill: (write: (chunks: readonly Uint8Array[]) => Promise<void>) => Promise<unknown>,
+): Promise<SnapshotManifest> {
   const part = `${path}.part`
   try {
     const file = await open(part, 'w', 0o600)
-    let filled: Filled
     try {
-      filled = await fill(async (chunks) => {
+      await fill(async (chunks) => {
         for (const chunk of chunks) await file.writeFile(chunk)
       })
       await file.sync()
     } finally {
       await file.close()
     }
-    const checked = await check(part, filled)
-    await rename(part, path)
+    const checked = await verifySnapshot(framesOf(part))
+    await renameDurably(part, path)
     return checked
   } catch (error) {
     await rm(part, { force: true })
@@ -231,12 +228,22 @@ async function* framesOf(path: string): AsyncGenerator<SnapshotFrame> {
 }
 
 function tell(done: string, manifest: SnapshotManifest, options: { readonly json?: true }): void {
+  const tail = tailOf(manifest)
   if (options.json === true) {
-    say(JSON.stringify(manifest))
+    say(JSON.stringify({ ...manifest, tail }))
     return
   }
   const { group, clusterId, members, appliedIndex, digest, base, end, savedAtMs } = manifest
   say(`${done} group ${group} of cluster ${clusterId} (members ${listText(members.map(String))}).`)
   say(`State at entry ${appliedIndex}, digest ${digest}, ${bytesText(end - base.position)} of log.`)
+  const unapplied = tail.lastIndex - appliedIndex
+  const commits =
+    unapplied === 0 ? '' : ` A restored group commits the ${unapplied} entries after that state.`
+  say(`The log ends at entry ${tail.lastIndex} of term ${tail.lastTerm}.${commits}`)
+  say(
+    tail.inDoubt
+      ? 'WARNING: the end of this log was damaged, so acknowledged entries may be missing. Prefer a backup of another member.'
+      : 'It holds everything that the member had, but nothing that the group committed without that member.',
+  )
   say(`Saved ${new Date(savedAtMs).toISOString()}.`)
 }

@@ -1,10 +1,12 @@
 /**
- * The bytes of a saved group: the tables at one applied index and the log up to it. A stream of frames that is
- * written and read from front to end; nothing of it is ever whole in memory.
+ * The bytes of a saved group: the tables at one applied index, the log up to it, and the log tail after it. A stream
+ * of frames that is written and read from front to end; nothing of it is ever whole in memory.
+ *
+ * Version 2 adds `tail` to the manifest. A backup without a tail is written as version 1, which older binaries restore.
  *
  * ```
  *  0  u32  magic "DLSS"
- *  4  u32  format version, 1
+ *  4  u32  format version, 1 or 2
  *  8       frames: u32 kind, u32 length of the body, body, u32 CRC-32
  * ```
  *
@@ -25,7 +27,7 @@ import { BrokerError } from '../base/errors.ts'
 
 /** "DLSS". */
 export const SNAPSHOT_MAGIC = 0x444c5353
-const VERSION = 1
+const VERSION = 2
 const START_BYTES = 8
 const HEAD_BYTES = 8
 const CRC_BYTES = 4
@@ -40,7 +42,7 @@ export interface SnapshotManifest {
   readonly group: string
   readonly members: readonly number[]
   readonly savedAtMs: number
-  /** The tables hold everything up to this entry, which is the last one of the log too. */
+  /** The tables hold everything up to this entry. Without `tail` it is also the last entry of the log. */
   readonly appliedIndex: number
   /** The term of that entry. */
   readonly term: number
@@ -55,6 +57,31 @@ export interface SnapshotManifest {
     readonly chain: number
   }
   readonly end: number
+  /** Present exactly in version 2. */
+  readonly tail?: SnapshotTail | undefined
+}
+
+/** The log after the applied index. Any entry in it may have been acknowledged, so a restored group commits them all. */
+export interface SnapshotTail {
+  /** Rule: lastIndex >= appliedIndex. */
+  readonly lastIndex: number
+  readonly lastTerm: number
+  /** The member's log was damaged after `lastIndex`: entries that it acknowledged may be missing. */
+  readonly inDoubt: boolean
+}
+
+/** The fields of a manifest that describe how the log ends, in the oldest version that can express it. */
+export function tailFields(
+  appliedIndex: number,
+  tail: SnapshotTail,
+): Pick<SnapshotManifest, 'formatVersion' | 'tail'> {
+  assert(tail.lastIndex >= appliedIndex, 'the log reaches the applied index', { appliedIndex })
+  return tail.lastIndex > appliedIndex || tail.inDoubt ? { formatVersion: 2, tail } : { formatVersion: 1 }
+}
+
+/** How the log of a backup of any version ends. */
+export function tailOf({ tail, appliedIndex, term: lastTerm }: SnapshotManifest): SnapshotTail {
+  return tail ?? { lastIndex: appliedIndex, lastTerm, inDoubt: false }
 }
 
 export type SnapshotRow = readonly [key: Uint8Array, value: Uint8Array]
@@ -67,7 +94,7 @@ export type SnapshotFrame =
 
 const WHOLE = z.int().min(0)
 const MANIFEST_SCHEMA = z.strictObject({
-  formatVersion: z.literal(VERSION),
+  formatVersion: z.literal([1, VERSION]),
   clusterId: z.string(),
   group: z.string(),
   members: z.array(WHOLE.transform(nodeId)),
@@ -78,15 +105,17 @@ const MANIFEST_SCHEMA = z.strictObject({
   segmentBytes: z.int().min(1),
   base: z.strictObject({ position: WHOLE, index: WHOLE, term: WHOLE, chain: WHOLE }),
   end: WHOLE,
+  tail: z.strictObject({ lastIndex: WHOLE, lastTerm: WHOLE, inDoubt: z.boolean() }).optional(),
 })
 
 /** Makes the bytes of one file, frame by frame. */
 export class SnapshotEncoder {
   #crc = 0
 
-  /** What the file starts with. */
-  start(): Uint8Array {
-    return new Writer(START_BYTES).uint32(SNAPSHOT_MAGIC).uint32(VERSION).done()
+  /** What the file starts with, the manifest included. */
+  start(manifest: SnapshotManifest): readonly Uint8Array[] {
+    const start = new Writer(START_BYTES).uint32(SNAPSHOT_MAGIC).uint32(manifest.formatVersion).done()
+    return [start, ...this.frame({ type: 'manifest', manifest })]
   }
 
   frame(frame: SnapshotFrame): readonly Uint8Array[] {
@@ -108,7 +137,7 @@ export async function* readSnapshot(chunks: AsyncIterable<Uint8Array>): AsyncGen
   const start = new Reader(await bytes.take(START_BYTES))
   if (start.uint32() !== SNAPSHOT_MAGIC) throw damaged('it does not start like one')
   const version = start.uint32()
-  if (version !== VERSION) {
+  if (version < 1 || version > VERSION) {
     const message = `The saved group has format ${version}, this program knows formats up to ${VERSION}.`
     throw new BrokerError('FOLDER_REFUSED', message)
   }
@@ -123,6 +152,9 @@ export async function* readSnapshot(chunks: AsyncIterable<Uint8Array>): AsyncGen
     crc = crc32(body, crc32(head, crc))
     if (new Reader(await bytes.take(CRC_BYTES)).uint32() !== crc) throw damaged('a checksum in it is wrong')
     frame = parse(kind, body)
+    if (frame.type === 'manifest' && frame.manifest.formatVersion !== version) {
+      throw damaged('its header and its manifest name different versions')
+    }
     yield frame
   }
   if (!(await bytes.isAtEnd())) throw damaged('something stands behind its end')

@@ -1,7 +1,7 @@
 /**
  * Makes a new data folder from a saved group. What was written is read back and compared: the tables must give
  * the digest that was saved, and every record of the log must be sound and the last one be the one that was
- * saved. The caller writes the identity afterwards, the last step of a folder's making.
+ * saved. The log tail stays unapplied until the first leader of the new group commits it. The caller writes the identity afterwards, the last step of a folder's making.
  */
 import { logIndex, logPosition, term } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
@@ -13,7 +13,7 @@ import { checkSegmentBytes, refuseExisting } from '../dledger/log-options.ts'
 import { LogScan } from '../dledger/log-scan.ts'
 import { MetaStore } from '../dledger/meta-store.ts'
 import { LOG_FOLDER, type LogShape, SegmentFiles, segmentPath, segmentStart } from '../dledger/segment.ts'
-import type { SnapshotFrame, SnapshotManifest } from '../dledger/snapshot-frames.ts'
+import { type SnapshotFrame, type SnapshotManifest, tailOf } from '../dledger/snapshot-frames.ts'
 import { SyncedMark } from '../dledger/synced-mark.ts'
 import { loadMachine } from './load-machine.ts'
 
@@ -122,7 +122,7 @@ async function finishLog(folder: NewFolder, manifest: SnapshotManifest): Promise
   await mark.set(logPosition(manifest.end))
   await mark.close()
   const meta = await MetaStore.open(disk, { create: true }, logger)
-  await meta.save({ term: term(manifest.term), votedFor: 0 })
+  await meta.save({ term: term(tailOf(manifest).lastTerm), votedFor: 0 })
   await meta.close()
 }
 
@@ -138,8 +138,9 @@ async function checkLog(
     const fault = await new LogScan(files, index, shape, () => Promise.resolve(undefined)).toFault()
     if (fault !== undefined)
       throw damaged(`the record at position ${fault.position} is wrong: ${fault.reason}`)
-    if (index.lastIndex === manifest.appliedIndex && index.end === manifest.end) return
-    throw damaged(`its log ends with entry ${index.lastIndex} instead of ${manifest.appliedIndex}`)
+    const { lastIndex } = tailOf(manifest)
+    if (index.lastIndex === lastIndex && index.end === manifest.end) return
+    throw damaged(`its log ends with entry ${index.lastIndex} instead of ${lastIndex}`)
   } finally {
     await files.close()
   }

@@ -1,21 +1,18 @@
 /**
- * Saves what a member holds: its tables, and the log up to the entry that they know. The member does not run
- * meanwhile; its group goes on without it. Every record is checked before it is written.
+ * Saves a stopped member: its tables and its whole log. After a crash the tables are behind the log, and the entries
+ * between them may have been acknowledged. Every record is checked before it is written.
  */
-import { logIndex, logPosition } from '../base/brand.ts'
+import { logPosition } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
-import type { Clock, Disk, Kv } from '../base/ports.ts'
-import { type BrokerMachine, MACHINE_ROWS_END, MACHINE_ROWS_START } from '../broker/machine/index.ts'
-import { FailStop } from '../dledger/fail-stop.ts'
+import type { Clock, Disk, Kv, KvRows } from '../base/ports.ts'
+import { MACHINE_ROWS_END, MACHINE_ROWS_START } from '../broker/machine/index.ts'
 import type { Identity } from '../dledger/identity-store.ts'
-import { readLogBase } from '../dledger/log-base.ts'
-import { RecordIndex } from '../dledger/log-index.ts'
-import { LogScan } from '../dledger/log-scan.ts'
-import { type LogShape, SegmentFiles, segmentStart } from '../dledger/segment.ts'
-import { SnapshotEncoder, type SnapshotManifest } from '../dledger/snapshot-frames.ts'
-import { SyncedMark } from '../dledger/synced-mark.ts'
+import type { LogBase } from '../dledger/log-base.ts'
+import { openOfflineLog } from '../dledger/offline-log.ts'
+import { type LogShape, type SegmentFiles, segmentStart } from '../dledger/segment.ts'
+import { SnapshotEncoder, type SnapshotManifest, tailFields } from '../dledger/snapshot-frames.ts'
 import { readFully } from '../store/read-fully.ts'
-import { loadMachine } from './load-machine.ts'
+import { examineRows } from './load-machine.ts'
 
 /** How much of the log a frame holds. */
 const LOG_FRAME_BYTES = 1024 * 1024
@@ -27,49 +24,51 @@ export interface SavedFolder {
   readonly clock: Clock
   /** Limits of the log, without the size of its segments, which the folder tells. */
   readonly limits: Omit<LogShape, 'segmentBytes'>
+  /** Saves a log that is damaged after the applied index up to the damage, instead of refusing it. */
+  readonly allowIncomplete?: boolean
 }
 
 /**
- * Hands the bytes of the saved group to `write`, one after the other. Throws DATA_DAMAGED when tables or log are
- * not whole: then another member is saved.
+ * Hands the bytes of the saved group to `write`, one after the other. Throws DATA_DAMAGED when the log is damaged
+ * where it was durable, or when no verified tables reach its start: then another member is saved.
  */
 export async function saveSnapshot(
   folder: SavedFolder,
   write: (chunks: readonly Uint8Array[]) => Promise<void>,
 ): Promise<SnapshotManifest> {
   const { disk, kv, identity, clock, limits } = folder
-  const { machine, rowCount } = await loadTables(kv)
-  const mark = await SyncedMark.open(disk, clock, new FailStop('the log'))
-  const { segmentBytes } = mark
-  await mark.close()
-  const shape = { ...limits, segmentBytes }
-  const base = await readLogBase(disk)
-  const files = await SegmentFiles.open(disk, shape, base.position)
+  const { files, index, shape, damage, inDoubt } = await openOfflineLog(disk, clock, limits)
   try {
-    const index = new RecordIndex(segmentBytes, base)
-    const fault = await new LogScan(files, index, shape, () => Promise.resolve(undefined)).toFault()
-    const { applied } = machine.digests()
-    if (index.lastIndex < applied.index) {
-      const reason = fault?.reason ?? 'it ends there'
-      throw damaged(`the log is sound only up to entry ${index.lastIndex} of ${applied.index}: ${reason}`)
+    const { base, lastIndex, end } = index
+    const { applied, rows: tableRows } = await verifiedTables(kv, base)
+    if (lastIndex < applied.index) {
+      throw damaged(
+        `the log is intact only up to entry ${lastIndex} of ${applied.index}: ${damage ?? 'it ends there'}`,
+      )
     }
-    const end = index.endOf(applied.index)
+    if (damage !== undefined && folder.allowIncomplete !== true) {
+      throw damaged(
+        `the log is damaged after entry ${lastIndex}: ${damage} (--allow-incomplete saves it up to there)`,
+      )
+    }
     const manifest: SnapshotManifest = {
-      formatVersion: 1,
+      ...tailFields(applied.index, { lastIndex, lastTerm: index.termOf(lastIndex), inDoubt }),
       clusterId: identity.clusterId,
       group: identity.group,
       members: identity.members,
       savedAtMs: clock.wall(),
       appliedIndex: applied.index,
-      term: index.termOf(logIndex(applied.index)),
+      term: index.termOf(applied.index),
       digest: applied.digest,
-      segmentBytes,
+      segmentBytes: shape.segmentBytes,
       base: { position: base.position, index: base.index, term: base.term, chain: base.chain },
       end,
     }
     const encoder = new SnapshotEncoder()
-    await write([encoder.start(), ...encoder.frame({ type: 'manifest', manifest })])
-    for await (const rows of kv.scan(MACHINE_ROWS_START, MACHINE_ROWS_END)) {
+    await write(encoder.start(manifest))
+    let rowCount = 0
+    for await (const rows of tableRows()) {
+      rowCount += rows.length
       await write(encoder.frame({ type: 'rows', rows }))
     }
     const logBytes = await saveLog(files, shape, base.position, end, async (position, bytes) => {
@@ -82,11 +81,27 @@ export async function saveSnapshot(
   }
 }
 
-async function loadTables(kv: Kv): Promise<{ readonly machine: BrokerMachine; readonly rowCount: number }> {
-  const { machine, problems, rowCount } = await loadMachine(kv)
-  if (problems.length > 0) throw damaged(`its tables are damaged: ${problems[0] ?? ''}`)
-  return { machine, rowCount }
+interface VerifiedTables {
+  readonly applied: Awaited<ReturnType<typeof examineRows>>
+  readonly rows: () => KvRows
 }
+
+/** The first source of rows that matches its digest and from which the log can be replayed. */
+async function verifiedTables(kv: Kv, base: LogBase): Promise<VerifiedTables> {
+  const sources = [(): KvRows => kv.scan(MACHINE_ROWS_START, MACHINE_ROWS_END), noRows]
+  for (const rows of sources) {
+    try {
+      const applied = await examineRows(rows())
+      if (applied.index >= base.index) return { applied, rows }
+    } catch (error) {
+      if (!(error instanceof BrokerError && error.code === 'DATA_DAMAGED')) throw error
+    }
+  }
+  throw damaged(`its tables are damaged or missing, and its log starts after entry ${base.index}`)
+}
+
+/** The tables before the first entry. */
+async function* noRows(): KvRows {}
 
 /** The raw bytes of [start, end) of all segments, without the gaps at their ends. Returns how many there were. */
 async function saveLog(

@@ -166,7 +166,7 @@ describe('a saved group', () => {
 
   test('of a newer version is refused as such', async () => {
     const newer = file.slice()
-    newer[7] = 2
+    newer[7] = 3
     await expect(framesOf(newer)).rejects.toMatchObject({ code: 'FOLDER_REFUSED' })
   })
 })
