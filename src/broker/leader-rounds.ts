@@ -1,8 +1,10 @@
-/** Work that the leader does every so often, one round at a time: a round that fails is said and done again later. */
-import { messageOf } from '../base/errors.ts'
+/** Work that the leader does every so often, one round at a time. A failed round is recorded and retried. */
+import { JobHealth } from '../base/job-health.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 
 export interface LeaderRoundsOptions {
+  /** The name of the job in `status` and in the metrics. */
+  readonly name: string
   /** From the end of one round to the next. */
   readonly everyMs: number
   readonly round: () => Promise<void>
@@ -13,6 +15,7 @@ export interface LeaderRoundsOptions {
 }
 
 export class LeaderRounds {
+  readonly health: JobHealth
   readonly #options: LeaderRoundsOptions
   #cancelTimer: () => void = () => undefined
   #running = false
@@ -20,6 +23,7 @@ export class LeaderRounds {
 
   constructor(options: LeaderRoundsOptions) {
     this.#options = options
+    this.health = new JobHealth(options.name, options.phrase, options)
   }
 
   /** This member leads from now on. */
@@ -37,6 +41,7 @@ export class LeaderRounds {
   /** A round that is under way ends by itself. */
   stop(): void {
     this.#running = false
+    this.health.clear()
     this.#cancelTimer()
   }
 
@@ -49,12 +54,20 @@ export class LeaderRounds {
   #wake(): void {
     if (this.#working) return
     this.#working = true
-    const { round, logger, phrase } = this.#options
-    round()
-      .catch((error: unknown) => logger.warn({ error: messageOf(error) }, phrase))
-      .finally(() => {
-        this.#working = false
-        this.#sleep()
-      })
+    void this.#run()
+  }
+
+  /** Rejects only with an `InvariantError`, which ends the process. */
+  async #run(): Promise<void> {
+    try {
+      await this.#options.round()
+      this.health.clear()
+    } catch (error) {
+      this.health.failed(error)
+    }
+    // A round can outlive the leadership, and no later round would clear its failure.
+    if (!this.#running) this.health.clear()
+    this.#working = false
+    this.#sleep()
   }
 }
