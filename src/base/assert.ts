@@ -28,6 +28,11 @@ export function assert(
   if (!holds) broken(rule, facts)
 }
 
+/** For a `catch` that tolerates any other failure: an `InvariantError` is thrown again. */
+export function rethrowInvariant(error: unknown): void {
+  if (error instanceof InvariantError) throw error
+}
+
 /** Closes a `switch` over a union: the compiler refuses it when a case is missing. */
 export function unreachable(value: never): never {
   return broken('a case that the types exclude was reached', { value })

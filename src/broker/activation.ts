@@ -4,6 +4,7 @@
  */
 import type { NodeId } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
+import type { JobHealth } from '../base/job-health.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import { LeaderRounds } from './leader-rounds.ts'
 import { encodeCommand, levelOf, NEWEST_LEVEL } from './machine/index.ts'
@@ -37,12 +38,17 @@ export class Activation {
     const { clock, logger } = options
     const phrase = 'level of formats not raised'
     this.#rounds = new LeaderRounds({
+      name: 'activation',
       everyMs: LOOK_EVERY_MS,
       round: () => this.#look(),
       phrase,
       clock,
       logger,
     })
+  }
+
+  get health(): JobHealth {
+    return this.#rounds.health
   }
 
   /** This member leads from now on. */

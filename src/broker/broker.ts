@@ -4,6 +4,7 @@
  */
 import { millis, type Millis, type NodeId } from '../base/brand.ts'
 import type { RetentionConfig, TransactionConfig } from '../base/config.ts'
+import type { JobHealth } from '../base/job-health.ts'
 import type { Clock, Disk, Kv, Logger } from '../base/ports.ts'
 import { clockInTurns, Turns } from '../base/turns.ts'
 import { paddedToBlock } from '../dledger/block-padding.ts'
@@ -238,6 +239,21 @@ export class Broker {
       delays: new Delays({ view: machine, log, metrics: this.timerMetrics }),
       room: this.room,
     })
+  }
+
+  /** The broker's background jobs. */
+  get jobs(): readonly JobHealth[] {
+    return [
+      this.retention,
+      this.#timers,
+      this.#driver,
+      this.#checker,
+      this.#liteCare,
+      this.#forwarder,
+      this.activation,
+      this.diskGuard,
+      this.ledger.kept,
+    ].map(({ health }) => health)
   }
 
   /** Log time now, on the leader; on others the stamp of the last entry applied. */

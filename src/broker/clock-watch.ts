@@ -3,6 +3,7 @@
  * The others' readings are kept against the monotonic clock, so that a jump of this member's own clock shows as what it
  * is and moves nothing.
  */
+import { rethrowInvariant } from '../base/assert.ts'
 import type { Millis, NodeId } from '../base/brand.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import { agreedReading, CLOCKS_AGREE_MS } from './agreed-time.ts'
@@ -121,7 +122,8 @@ export class ClockWatch {
     let wall: Millis
     try {
       wall = await this.#clocks.ask(peer)
-    } catch {
+    } catch (error) {
+      rethrowInvariant(error)
       // A member that does not answer has no say until its last reading is too old.
       return
     }

@@ -5,9 +5,9 @@
  * where the old one was.
  */
 import { millis, type Millis } from '../base/brand.ts'
+import { JobHealth } from '../base/job-health.ts'
 import { RENEW_BELOW_MS, RENEW_MS } from '../base/limits.ts'
 import type { Clock, Logger } from '../base/ports.ts'
-import { messageOf } from '../base/errors.ts'
 import type { ClientLiveness } from './client-liveness.ts'
 import type { GroupSpace } from './group-space.ts'
 import type { DeadLetter, GroupId, QueueNumber } from './machine/commands.ts'
@@ -36,6 +36,7 @@ export interface DeadlineDriverOptions {
 }
 
 export class DeadlineDriver {
+  readonly health: JobHealth
   readonly #options: DeadlineDriverOptions
   #cancelTimer: (() => void) | null = null
   #wakeAt = Number.POSITIVE_INFINITY
@@ -46,6 +47,7 @@ export class DeadlineDriver {
 
   constructor(options: DeadlineDriverOptions) {
     this.#options = options
+    this.health = new JobHealth('deadlines', 'deadlines could not be worked off', options)
   }
 
   /** This member leads from now on. */
@@ -55,6 +57,7 @@ export class DeadlineDriver {
   }
 
   stop(): void {
+    this.health.clear()
     this.#running = false
     this.#sleepUntil(Number.POSITIVE_INFINITY)
   }
@@ -94,9 +97,8 @@ export class DeadlineDriver {
     this.#working = true
     const ahead = this.#options.view.nextDeadline(this.#options.now())
     this.#work()
-      .catch((error: unknown) => {
-        this.#options.logger.warn({ error: messageOf(error) }, 'deadlines could not be worked off')
-      })
+      .then(() => this.health.clear())
+      .catch((error: unknown) => this.health.failed(error))
       .finally(() => {
         this.#working = false
         this.#again(ahead)

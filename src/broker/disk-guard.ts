@@ -3,7 +3,8 @@
  * the reserve leaves; sends are taken again when retention has made room. A follower takes no more of the log when
  * nearly nothing of the reserve is left, since a write that fails would end it.
  */
-import { BrokerError, messageOf } from '../base/errors.ts'
+import { BrokerError } from '../base/errors.ts'
+import { JobHealth } from '../base/job-health.ts'
 import type { Clock, Disk, Logger } from '../base/ports.ts'
 
 const CHECK_EVERY_MS = 1_000
@@ -11,6 +12,7 @@ const CHECK_EVERY_MS = 1_000
 const LAST_SHARE = 1 / 16
 
 export class DiskGuard {
+  readonly health: JobHealth
   readonly #disk: Disk
   readonly #reserveBytes: number
   readonly #logger: Logger
@@ -24,6 +26,7 @@ export class DiskGuard {
     this.#reserveBytes = reserveBytes
     this.#clock = clock
     this.#logger = logger
+    this.health = new JobHealth('disk_space', 'free space could not be read', { clock, logger })
   }
 
   get space(): { readonly freeBytes: number; readonly totalBytes: number; readonly reserveBytes: number } {
@@ -68,8 +71,9 @@ export class DiskGuard {
       const { freeBytes, totalBytes } = await this.#disk.space()
       this.#freeBytes = freeBytes
       this.#totalBytes = totalBytes
+      this.health.clear()
     } catch (error) {
-      this.#logger.warn({ error: messageOf(error) }, 'free space could not be read')
+      this.health.failed(error)
     }
     if (this.low && !wasLow) this.#logger.warn({ freeBytes: this.#freeBytes }, 'disk is nearly full')
     if (!this.low && wasLow) this.#logger.info({ freeBytes: this.#freeBytes }, 'disk has space again')

@@ -3,7 +3,7 @@
  * the place of its forward, so that a new leader goes on where the log says, and nothing is sent twice.
  */
 import type { Millis } from '../base/brand.ts'
-import { BrokerError, type ErrorCode, messageOf } from '../base/errors.ts'
+import { JobHealth } from '../base/job-health.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { GroupSpace } from './group-space.ts'
 import { readForwardBatch } from './forward-reader.ts'
@@ -17,8 +17,6 @@ import { isReadable, isWritable } from './topic-rules.ts'
 
 /** What did not work is tried again after this long. */
 const AGAIN_MS = 1_000
-/** These are said elsewhere, or pass by themselves. */
-const USUAL: ReadonlySet<ErrorCode> = new Set(['BUSY', 'NOT_LEADER', 'DISK_FULL', 'CLOSED'])
 
 export interface ForwarderOptions {
   readonly view: MachineView
@@ -32,6 +30,7 @@ export interface ForwarderOptions {
 }
 
 export class Forwarder {
+  readonly health: JobHealth
   readonly #options: ForwarderOptions
   #running = false
   #working = false
@@ -40,6 +39,7 @@ export class Forwarder {
 
   constructor(options: ForwarderOptions) {
     this.#options = options
+    this.health = new JobHealth('forwards', 'topics could not be forwarded', options)
   }
 
   /** This member leads from now on. */
@@ -50,6 +50,7 @@ export class Forwarder {
 
   /** A part that is under way ends by itself. */
   stop(): void {
+    this.health.clear()
     this.#running = false
     this.#cancelTimer()
   }
@@ -73,11 +74,11 @@ export class Forwarder {
   async #work(): Promise<void> {
     let failed = false
     try {
-      while (await this.#turn());
+      while (await this.#turn()) this.health.clear()
+      this.health.clear()
     } catch (error) {
       failed = true
-      const isUsual = error instanceof BrokerError && USUAL.has(error.code)
-      if (!isUsual) this.#options.logger.warn({ error: messageOf(error) }, 'topics could not be forwarded')
+      this.health.failed(error)
     } finally {
       this.#working = false
     }

@@ -5,6 +5,7 @@
  * the last part of the reserve is kept for what frees room: a follower without it takes no entries (`disk-guard.ts`), and
  * then not even retention could go on.
  */
+import { rethrowInvariant } from '../base/assert.ts'
 import type { NodeId } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { Clock } from '../base/ports.ts'
@@ -135,6 +136,7 @@ export class GroupSpace {
 }
 
 function untold(error: unknown): DiskSpace | undefined {
+  rethrowInvariant(error)
   return error instanceof BrokerError && error.code === 'NOT_IMPLEMENTED' ? UNTOLD : undefined
 }
 

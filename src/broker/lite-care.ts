@@ -3,6 +3,7 @@
  * that are empty and that nobody subscribes to. Applying looks again, so that what was used meanwhile stays.
  */
 import type { Millis } from '../base/brand.ts'
+import type { JobHealth } from '../base/job-health.ts'
 import { LITE_CHECK_MS, LITE_LEASE_MS } from '../base/limits.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { ClientLiveness } from './client-liveness.ts'
@@ -37,7 +38,18 @@ export class LiteCare {
     const { clock, logger } = options
     const round = (): Promise<void> => this.#round()
     const phrase = 'lite topics could not be looked after'
-    this.#rounds = new LeaderRounds({ everyMs: LITE_CHECK_MS, round, phrase, clock, logger })
+    this.#rounds = new LeaderRounds({
+      name: 'lite_topics',
+      everyMs: LITE_CHECK_MS,
+      round,
+      phrase,
+      clock,
+      logger,
+    })
+  }
+
+  get health(): JobHealth {
+    return this.#rounds.health
   }
 
   /** This member leads from now on. */

@@ -7,6 +7,7 @@
  * together, and all their claims of a turn stand in one entry of the log.
  */
 import { randomBytes } from 'node:crypto'
+import { rethrowInvariant } from '../base/assert.ts'
 import type { Millis, QueueOffset } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import { RECEIVERS_PARKED_MAX } from '../base/limits.ts'
@@ -342,9 +343,10 @@ export class Receivers {
     this.#expired += messages.length
     const receipts = messages.map((message) => message.receipt)
     // A group with an older program does not know the command yet.
-    this.#options.log
-      .propose(encodeCommand({ type: 'expire', receipts }))
-      .catch(() => this.#passOver(messages))
+    this.#options.log.propose(encodeCommand({ type: 'expire', receipts })).catch((error: unknown) => {
+      rethrowInvariant(error)
+      this.#passOver(messages)
+    })
   }
 
   /** Gives deliveries back that never left for a client. */
@@ -361,7 +363,7 @@ export class Receivers {
 
   /** If it fails the claims simply end by time, or the new leader knows them by their request. */
   #proposeQuietly(command: ReturnType<typeof encodeCommand>): void {
-    this.#options.log.propose(command).catch(() => undefined)
+    this.#options.log.propose(command).catch(rethrowInvariant)
   }
 
   #end(room: Room, waiting: Waiting, messages: readonly ReceivedMessage[]): void {

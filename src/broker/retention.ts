@@ -7,6 +7,7 @@
  */
 import { millis, type LogPosition, type Millis } from '../base/brand.ts'
 import type { RetentionConfig } from '../base/config.ts'
+import type { JobHealth } from '../base/job-health.ts'
 import { RETENTION_CHECK_MS } from '../base/limits.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { KeptLog } from '../dledger/kept-log.ts'
@@ -61,7 +62,18 @@ export class Retention {
       while (await this.#round());
     }
     const phrase = 'retention could not go on'
-    this.#rounds = new LeaderRounds({ everyMs: RETENTION_CHECK_MS, round, phrase, clock, logger })
+    this.#rounds = new LeaderRounds({
+      name: 'retention',
+      everyMs: RETENTION_CHECK_MS,
+      round,
+      phrase,
+      clock,
+      logger,
+    })
+  }
+
+  get health(): JobHealth {
+    return this.#rounds.health
   }
 
   /** Without it the floor stays below what ledgers hold. */

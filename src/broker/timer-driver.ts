@@ -4,7 +4,7 @@
  * and nothing else happens it moves log time on now and then.
  */
 import type { Millis } from '../base/brand.ts'
-import { BrokerError, messageOf } from '../base/errors.ts'
+import { JobHealth } from '../base/job-health.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { GroupSpace } from './group-space.ts'
 import type { Timer } from './machine/commands.ts'
@@ -38,6 +38,7 @@ export interface TimerDriverOptions {
 }
 
 export class TimerDriver {
+  readonly health: JobHealth
   readonly #options: TimerDriverOptions
   #window = new TimerWindow()
   /** What was made while rows are read from the table; `null` while none are. */
@@ -49,6 +50,7 @@ export class TimerDriver {
 
   constructor(options: TimerDriverOptions) {
     this.#options = options
+    this.health = new JobHealth('timers', 'timers could not be worked off', options)
   }
 
   /** This member leads from now on. */
@@ -59,6 +61,7 @@ export class TimerDriver {
   }
 
   stop(): void {
+    this.health.clear()
     this.#running = false
     this.#window = new TimerWindow()
     this.#sleepUntil(Number.POSITIVE_INFINITY)
@@ -102,9 +105,9 @@ export class TimerDriver {
     let pauseMs = AGAIN_MS
     try {
       pauseMs = await this.#work()
+      this.health.clear()
     } catch (error) {
-      const isUsual = error instanceof BrokerError && (error.code === 'BUSY' || error.code === 'NOT_LEADER')
-      if (!isUsual) this.#options.logger.warn({ error: messageOf(error) }, 'timers could not be worked off')
+      this.health.failed(error)
     } finally {
       this.#working = false
     }

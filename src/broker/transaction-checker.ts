@@ -5,6 +5,7 @@
  */
 import { millis, type Millis } from '../base/brand.ts'
 import type { TransactionConfig } from '../base/config.ts'
+import type { JobHealth } from '../base/job-health.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { GroupSpace } from './group-space.ts'
 import type { TopicId } from './machine/commands.ts'
@@ -66,7 +67,18 @@ export class TransactionChecker {
     const { clock, logger } = options
     const round = (): Promise<void> => this.#round()
     const phrase = 'transactions could not be checked'
-    this.#rounds = new LeaderRounds({ everyMs: LOOK_EVERY_MS, round, phrase, clock, logger })
+    this.#rounds = new LeaderRounds({
+      name: 'transaction_checks',
+      everyMs: LOOK_EVERY_MS,
+      round,
+      phrase,
+      clock,
+      logger,
+    })
+  }
+
+  get health(): JobHealth {
+    return this.#rounds.health
   }
 
   /** This member leads from now on. */

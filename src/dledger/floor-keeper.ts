@@ -2,9 +2,9 @@
  * Removes the segments that the machine reads no more. What the machine did with the entries in them must be on
  * the disk first, with a sync: those entries can never be applied again.
  */
+import { JobHealth } from '../base/job-health.ts'
 import { hasCode } from '../store/has-code.ts'
 import { type LogIndex, type LogPosition, logPosition } from '../base/brand.ts'
-import { messageOf } from '../base/errors.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { LogStore } from './log-store.ts'
 import type { TableStore } from './table-store.ts'
@@ -26,6 +26,7 @@ export interface FloorKeeperOptions {
 }
 
 export class FloorKeeper {
+  readonly health: JobHealth
   readonly #options: FloorKeeperOptions
   /** The floor that was tried last: after a full disk only a higher one is tried before `#retryMono`. */
   #tried = 0
@@ -34,6 +35,7 @@ export class FloorKeeper {
 
   constructor(options: FloorKeeperOptions) {
     this.#options = options
+    this.health = new JobHealth('segment_removal', 'segments not removed', options)
   }
 
   /** Entries were applied: the floor may have moved. */
@@ -69,10 +71,11 @@ export class FloorKeeper {
       await tables.flushDurably()
       await log.start.dropBelow(floor)
       dropped(log.base.index)
+      this.health.clear()
       logger.info({ floor, start: log.start.span.start }, 'segments below the floor removed')
     } catch (error) {
       if (!hasCode(error, 'ENOSPC')) return failed(error)
-      logger.warn({ floor, error: messageOf(error) }, 'segments not removed')
+      this.health.failed(error, { floor })
       this.#retryMono = clock.mono() + RETRY_MS
     }
   }

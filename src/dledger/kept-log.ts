@@ -1,5 +1,6 @@
 /** What a member keeps of the log, as whoever decides about retention sees it, and what it removes of it. */
 import type { LogIndex, LogPosition } from '../base/brand.ts'
+import type { JobHealth } from '../base/job-health.ts'
 import type { PeerProgress } from '../raft/types.ts'
 import { FloorKeeper, type FloorKeeperOptions } from './floor-keeper.ts'
 import type { LogStore } from './log-store.ts'
@@ -19,6 +20,10 @@ export class KeptLog {
     this.#log = options.log
     this.#options = options
     this.#floor = new FloorKeeper(options)
+  }
+
+  get health(): JobHealth {
+    return this.#floor.health
   }
 
   /** From where to where this member has the log, and the size of its segments. */

@@ -87,7 +87,12 @@ export class LogStore {
     const safeEnd = (): number => this.#safeEnd()
     const { start } = this
     this.bytes = new LogBytes({ ...opened, start, cache: this.#cache, reader: this.#reader, safeEnd })
-    this.indexer = new SegmentIndexer({ ...opened, segmentBytes: shape.segmentBytes, logger })
+    this.indexer = new SegmentIndexer({
+      ...opened,
+      segmentBytes: shape.segmentBytes,
+      clock: options.clock,
+      logger,
+    })
     const durableIndex = (): number => this.#durableIndex()
     this.care = new LogCare({ ...opened, reader: this.#reader, durableIndex }, options, logger)
   }

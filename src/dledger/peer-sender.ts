@@ -3,6 +3,7 @@
  * for a peer that is behind, from the disk. What goes to one peer keeps its order: behind an append that
  * waits for the disk, everything else for that peer waits too, but for what may overtake.
  */
+import { rethrowInvariant } from '../base/assert.ts'
 import type { NodeId } from '../base/brand.ts'
 import { bufferPool } from '../base/buffer-pool.ts'
 import { messageOf } from '../base/errors.ts'
@@ -74,6 +75,8 @@ export class PeerSender {
       return
     }
     if (this.#spares(to)) return
+    // The append waited behind a disk read, and meanwhile another leader truncated this log.
+    if (message.last > this.#log.lastIndex) return
     const records = this.#log.cachedRecords(message.first, message.last)
     if (records !== undefined) this.#sendAppend(to, message, records)
     else void this.#sendFromDisk(to, message)
@@ -92,6 +95,7 @@ export class PeerSender {
       const records = await this.#log.readRecords(message.first, message.last, Number.MAX_SAFE_INTEGER)
       this.#sendAppend(to, message, [records])
     } catch (error) {
+      rethrowInvariant(error)
       this.#logger.warn({ peer: to, error: messageOf(error) }, 'append could not be read')
       this.#input({ type: 'unreachable', peer: to })
       if (isDamage(error)) this.#input({ type: 'damaged', term: message.term, last: message.last })

@@ -4,8 +4,9 @@
  * where it was when the member starts again, and ahead of the floor: of what the log holds at any time, the pass has read
  * as large a share as has passed of its period. What is damaged is repaired like by any other read (record-repair.ts).
  */
+import { rethrowInvariant } from '../base/assert.ts'
 import { type LogIndex, logIndex } from '../base/brand.ts'
-import { messageOf } from '../base/errors.ts'
+import { JobHealth } from '../base/job-health.ts'
 import { SCRUB_BYTES_PER_SECOND_MAX, SCRUB_CHUNK_BYTES } from '../base/limits.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { ScrubFile } from './scrub-file.ts'
@@ -53,6 +54,7 @@ export interface ScrubOptions {
 }
 
 export class Scrub {
+  readonly health: JobHealth
   readonly #options: ScrubOptions
   #passes = 0
   /** Reads of this pass that found what could not be repaired. */
@@ -64,6 +66,7 @@ export class Scrub {
 
   constructor(options: ScrubOptions) {
     this.#options = options
+    this.health = new JobHealth('scrub', 'scrub could not read the log', options)
     this.#startedAt = options.clock.mono()
     this.#savedAt = this.#startedAt
   }
@@ -89,10 +92,10 @@ export class Scrub {
   async #trying(signal: AbortSignal, act: () => Promise<void>): Promise<void> {
     try {
       await act()
+      this.health.clear()
     } catch (error) {
-      if (signal.aborted) return
-      const { logger } = this.#options
-      logger.warn({ index: this.#next, error: messageOf(error) }, 'scrub could not read the log')
+      if (signal.aborted) return rethrowInvariant(error)
+      this.health.failed(error, { index: this.#next })
     }
   }
 

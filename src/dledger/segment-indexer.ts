@@ -3,8 +3,8 @@
  * other, in the background. Nothing depends on them but how long the next start takes.
  */
 import type { LogIndex } from '../base/brand.ts'
-import { messageOf } from '../base/errors.ts'
-import type { Disk, Logger } from '../base/ports.ts'
+import { JobHealth } from '../base/job-health.ts'
+import type { Clock, Disk, Logger } from '../base/ports.ts'
 import type { RecordIndex } from './log-index.ts'
 import { segmentIndexPath, LOG_FOLDER, segmentStart } from './segment.ts'
 import { writeSegmentIndex } from './segment-index.ts'
@@ -13,10 +13,12 @@ export interface SegmentIndexerOptions {
   readonly disk: Disk
   readonly index: RecordIndex
   readonly segmentBytes: number
+  readonly clock: Clock
   readonly logger: Logger
 }
 
 export class SegmentIndexer {
+  readonly health: JobHealth
   readonly #options: SegmentIndexerOptions
   /** The start of the next segment to look at. */
   #next = 0
@@ -26,6 +28,7 @@ export class SegmentIndexer {
 
   constructor(options: SegmentIndexerOptions) {
     this.#options = options
+    this.health = new JobHealth('segment_index', 'segment index not written', options)
   }
 
   /** Everything up to `applied` was applied: a segment may be complete. */
@@ -50,14 +53,15 @@ export class SegmentIndexer {
 
   /** A disk that cannot hold the file loses nothing but time at the next start. */
   async #write(start: number): Promise<void> {
-    const { disk, index, logger } = this.#options
+    const { disk, index } = this.#options
     try {
       this.#found ??= new Set((await disk.list(LOG_FOLDER)).map((name) => `${LOG_FOLDER}/${name}`))
       if (this.#found.has(segmentIndexPath(start))) return
       if (segmentStart(index.base.position, this.#options.segmentBytes) > start) return
       await writeSegmentIndex(disk, index.recordsOf(start))
+      this.health.clear()
     } catch (error) {
-      logger.warn({ start, error: messageOf(error) }, 'segment index not written')
+      this.health.failed(error, { start })
     }
   }
 }

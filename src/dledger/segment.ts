@@ -4,7 +4,7 @@
  * that does not fit into the rest starts at the next segment. So the files follow from the records alone and
  * are equal on every member. Files are not preallocated.
  */
-import { assert } from '../base/assert.ts'
+import { assert, rethrowInvariant } from '../base/assert.ts'
 import type { Disk, DiskFile } from '../base/ports.ts'
 import { hasCode } from '../store/has-code.ts'
 
@@ -148,7 +148,7 @@ export class SegmentFiles {
 
   /** Nobody waits for it, also no end of the log, and it may fail: the system frees what is left when the process ends. */
   #discard(file: DiskFile): void {
-    this.#discarding = this.#discarding.then(() => file.discard()).catch(() => undefined)
+    this.#discarding = this.#discarding.then(() => file.discard()).catch(rethrowInvariant)
   }
 
   /** Others may remove it at the same time, and it may just be written under its first name (segment-index.ts). */

@@ -1,6 +1,7 @@
 /** Lets entries go that are over by age, also in ledgers that nobody appends to: by a command of the leader. */
 import type { Millis } from '../base/brand.ts'
-import { BrokerError, messageOf } from '../base/errors.ts'
+import { BrokerError } from '../base/errors.ts'
+import { JobHealth } from '../base/job-health.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { LedgerLog } from './ledger-log.ts'
 import { encodeLedgerCommand } from './machine/index.ts'
@@ -18,12 +19,14 @@ export interface SweeperOptions {
 }
 
 export class Sweeper {
+  readonly health: JobHealth
   readonly #options: SweeperOptions
   #cancelTimer: () => void = () => undefined
   #stopped = false
 
   constructor(options: SweeperOptions) {
     this.#options = options
+    this.health = new JobHealth('ledger_sweeper', 'ledgers were not swept', options)
   }
 
   /** Looks once and then every second. */
@@ -39,13 +42,14 @@ export class Sweeper {
   }
 
   async #look(): Promise<void> {
-    const { view, log, now, logger } = this.#options
-    if (!log.leading || !view.isExpiryDue(now())) return
+    const { view, log, now } = this.#options
+    if (!log.leading || !view.isExpiryDue(now())) return this.health.clear()
     try {
       await log.propose(encodeLedgerCommand({ type: 'expireLedgers' }))
+      this.health.clear()
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error
-      logger.debug({ error: messageOf(error) }, 'ledgers were not swept')
+      this.health.failed(error)
     }
   }
 }

@@ -2,6 +2,7 @@
  * `dledger.v1.Admin` on every member: describing is answered here, once what was acknowledged before is here, changing
  * goes to the leader, and a topic counts as made when every member that can be reached serves it.
  */
+import { rethrowInvariant } from '../base/assert.ts'
 import type { LogIndex, NodeId } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { Admin } from '../broker/admin.ts'
@@ -177,7 +178,8 @@ export class AdminService {
           if (id === ownId) await broker.ledger.waitApplied(index, AbortSignal.timeout(SERVING_MS_MAX))
           else await calls.waitApplied(id, index, SERVING_MS_MAX)
           serving.push(id)
-        } catch {
+        } catch (error) {
+          rethrowInvariant(error)
           unreachable.push(id)
         }
       }),

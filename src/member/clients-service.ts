@@ -2,6 +2,7 @@
  * `dledger.v1.Clients` on every member: lists and asks clients wherever their streams are. The leader looks every
  * minute whether the members of a group subscribe to the same, and says so when they do not.
  */
+import { rethrowInvariant } from '../base/assert.ts'
 import type { NodeId } from '../base/brand.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Clock, Logger } from '../base/ports.ts'
@@ -166,9 +167,10 @@ export class ClientsService {
       })),
     }
     for (const member of members()) {
-      this.#runAt(member, { method: `${PREFIX}liteTaken`, request }, LIST_MS_MAX).catch((error: unknown) =>
-        logger.debug({ member, error: messageOf(error) }, 'clients not told of lite topics that others took'),
-      )
+      this.#runAt(member, { method: `${PREFIX}liteTaken`, request }, LIST_MS_MAX).catch((error: unknown) => {
+        rethrowInvariant(error)
+        logger.debug({ member, error: messageOf(error) }, 'clients not told of lite topics that others took')
+      })
     }
   }
 

@@ -1,6 +1,7 @@
 /** A member's own state in one answer, for `dledger-cli status` and tests. */
 import type { NodeId } from '../base/brand.ts'
 import type { BrokerConfig } from '../base/config.ts'
+import type { JobHealth } from '../base/job-health.ts'
 import type { Clock } from '../base/ports.ts'
 import type { Broker } from '../broker/broker.ts'
 import { NEWEST_LEVEL } from '../broker/machine/index.ts'
@@ -21,6 +22,7 @@ export interface MemberFacts {
   readonly scrub: ScrubState
   /** Messages that the message index lacks yet. */
   readonly indexBehind: number
+  readonly jobs: readonly JobHealth[]
   readonly members: KnownMembers
   readonly connected: (peer: NodeId) => boolean
   /** Why a peer is refused or refuses this member, by peer. */
@@ -143,6 +145,7 @@ function problemsOf(facts: MemberFacts): string[] {
     )
   }
   problems.push(...diskProblems(facts.broker))
+  problems.push(...facts.jobs.flatMap(({ problem }) => problem ?? []))
   return problems
 }
 

@@ -4,6 +4,7 @@
  *
  * Rule: an id is given once. A member with an empty folder under an id that has voted could vote twice.
  */
+import { rethrowInvariant } from '../base/assert.ts'
 import { type NodeId, nodeId } from '../base/brand.ts'
 import { splitEndpoint } from '../base/config.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
@@ -195,6 +196,7 @@ export class MemberChanges {
   #lookLater(): void {
     this.#cancelLook = this.#options.clock.timer(LOOK_MS, () => {
       this.#look().catch((error: unknown) => {
+        rethrowInvariant(error)
         this.#options.logger.debug({ error: messageOf(error) }, 'learner not made a voter yet')
       })
       this.#lookLater()

@@ -14,6 +14,7 @@ export function memberMetrics(facts: MemberFacts): readonly Family[] {
     ...logFamilies(facts),
     ...queueGauges(facts),
     ...conditionFamilies(facts),
+    ...jobFamilies(facts),
     ...timeFamilies(facts),
     ...repeatFamilies(facts),
     ...consumeFamilies(facts),
@@ -146,6 +147,26 @@ function conditionFamilies({ storage, broker, scrub }: MemberFacts): readonly Fa
     gauge('open_records', 'Damaged records that no other member could give so far.', open),
     counter('scrub_passes_total', 'Whole readings of the log in the background.', scrub.passes),
     gauge('scrubbed_bytes', 'How far the present reading of the log is.', scrub.bytes),
+  ]
+}
+
+/** The label is not `job`, which Prometheus sets on every series that it scrapes. */
+function jobFamilies({ jobs }: MemberFacts): readonly Family[] {
+  const samples = (value: (job: (typeof jobs)[number]) => number) =>
+    jobs.map((job) => ({ labels: { job_name: job.name }, value: value(job) }))
+  return [
+    {
+      type: 'gauge',
+      name: `${PREFIX}job_failing`,
+      help: 'Whether a background job keeps failing.',
+      samples: samples(({ problem }) => (problem === undefined ? 0 : 1)),
+    },
+    {
+      type: 'counter',
+      name: `${PREFIX}job_failures_total`,
+      help: 'Failed runs of a background job.',
+      samples: samples(({ failuresTotal }) => failuresTotal),
+    },
   ]
 }
 

@@ -391,6 +391,13 @@ class Member implements RunningMember {
       startedMono: this.#startedMono,
       scrub: this.#scrub.state,
       indexBehind: this.#queries?.index.behind ?? 0,
+      jobs: [
+        ...this.#broker.jobs,
+        this.#scrub.health,
+        this.#storage.log.indexer.health,
+        this.#ledgers.sweeper.health,
+        ...(this.#queries === null ? [] : [this.#queries.index.health]),
+      ],
       connected: (peer) => this.#link.transport.connected(peer, 'raft'),
       members: this.#link.members,
       refusals: this.#connections.refusals,

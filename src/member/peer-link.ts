@@ -5,7 +5,7 @@
  * their log are answered.
  */
 import { randomInt, randomUUID } from 'node:crypto'
-import { assert } from '../base/assert.ts'
+import { assert, rethrowInvariant } from '../base/assert.ts'
 import { type LogIndex, nodeId, type NodeId } from '../base/brand.ts'
 import { BytesError } from '../base/bytes.ts'
 import { type BrokerConfig, splitEndpoint } from '../base/config.ts'
@@ -118,6 +118,7 @@ export class PeerLink {
     if (logged.latest.index === 0) return
     const known = members.members.map(({ id, peer, client }) => ({ id, peer, client }))
     identity.rememberMembers(known).catch((error: unknown) => {
+      rethrowInvariant(error)
       this.#logger.warn({ error: messageOf(error) }, 'addresses of the members not remembered')
     })
   }

@@ -100,6 +100,15 @@ describe('what goes to one peer', () => {
     ])
   })
 
+  test('is no append whose entries were truncated while it waited', async () => {
+    sender.send(PEER, appendOf(1, 2))
+    sender.send(PEER, appendOf(8, 9))
+    sender.send(PEER, VOTE)
+    await settled()
+    expect(sent).toEqual(['2 append after 0, 2', '2 voteReply'])
+    expect(told).toEqual([])
+  })
+
   test('is no entry while the peer is spared, but its heartbeats', () => {
     spared.add(PEER)
     for (const peer of [PEER, OTHER]) {

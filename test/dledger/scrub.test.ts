@@ -1,5 +1,6 @@
 /** The scrub: a whole pass in a period, at a bounded rate, with what is damaged repaired and told. */
 import { expect, test } from 'vitest'
+import { InvariantError } from '../../src/base/assert.ts'
 import { type LogIndex, logIndex } from '../../src/base/brand.ts'
 import { SCRUB_BYTES_PER_SECOND_MAX } from '../../src/base/limits.ts'
 import type { LogStore } from '../../src/dledger/log-store.ts'
@@ -242,4 +243,24 @@ test('a member without others finds damage, tells it, and goes on behind it', as
   for (const [path] of segmentsOf(whole)) whole.edit(path, () => disk.bytesOf(path))
   await scrubOnce(made)
   expect(made.care.damage).toEqual({ found: 12, repaired: 0, open: 12 })
+})
+
+function failingScrub(clock: ManualClock, error: Error): Scrub {
+  const log = Object.assign(new CountedLog(100, clock), { check: () => Promise.reject(error) })
+  const file = new ScrubFile(new SimDisk())
+  return new Scrub({ log, file, periodMs: PERIOD_MS, clock, logger: new QuietLogger() })
+}
+
+test('a scrub that keeps failing is reported', async () => {
+  const clock = new ManualClock()
+  const scrub = failingScrub(clock, new Error('EIO'))
+  void scrub.run(new AbortController().signal)
+  await run(clock, 10_000)
+  expect(scrub.health.problem).toContain('EIO')
+})
+
+test('a broken invariant ends the scrub', async () => {
+  const clock = new ManualClock()
+  const running = failingScrub(clock, new InvariantError('a rule')).run(new AbortController().signal)
+  await Promise.all([expect(running).rejects.toThrow(InvariantError), run(clock, 5_000)])
 })

@@ -26,6 +26,9 @@ test('a member tells Prometheus what its log does', async () => {
       expect(value(after, `${PREFIX}${name}`), name).toBe(0)
     }
     expect(value(after, `${PREFIX}dedupe_window_milliseconds`)).toBe(120_000)
+    for (const job of ['retention', 'timers', 'scrub', 'ledger_sweeper', 'message_index']) {
+      expect(after).toMatch(new RegExp(`job_failing\\{[^}]*job_name="${job}"[^}]*\\} 0`))
+    }
     expect(after).toContain('peer_id="1"')
     for (const name of ['waiting_commands', 'waiting_bytes', 'unanswered_bytes', 'uncommitted_bytes']) {
       expect(value(after, `${PREFIX}${name}`), name).toBe(0)

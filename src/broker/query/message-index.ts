@@ -9,7 +9,8 @@
  * words that waited: their messages are read again.
  */
 import type { LogIndex, QueueOffset } from '../../base/brand.ts'
-import { BrokerError, messageOf } from '../../base/errors.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { JobHealth } from '../../base/job-health.ts'
 import { INDEX_CANDIDATES_MAX } from '../../base/limits.ts'
 import type { Clock, Kv, KvWrite, Logger } from '../../base/ports.ts'
 import type { QueueNumber, TopicId } from '../machine/commands.ts'
@@ -67,6 +68,7 @@ export interface MessageIndexOptions {
 }
 
 export class MessageIndex {
+  readonly health: JobHealth
   readonly #options: MessageIndexOptions
   /** The offset before which a queue is indexed. */
   readonly #progress: Map<QueueNumber, number>
@@ -81,14 +83,17 @@ export class MessageIndex {
   #waiting = 0
   #wake: () => void = () => undefined
   #sliceBegan = 0
-  /** What did not work the last time: a queue, or "runs". Said once. */
-  readonly #failing = new Set<QueueNumber | 'runs'>()
 
   private constructor(
     options: MessageIndexOptions,
     stored: { readonly progress: Map<QueueNumber, number>; readonly lastRun: number; readonly reach: number },
   ) {
     this.#options = options
+    this.health = new JobHealth(
+      'message_index',
+      'the message index could not go on with a queue or its runs',
+      options,
+    )
     this.#progress = stored.progress
     this.#lastRun = stored.lastRun
     this.#reach = stored.reach
@@ -122,7 +127,9 @@ export class MessageIndex {
     const { clock } = this.#options
     while (!signal.aborted) {
       this.#sliceBegan = clock.mono()
+      const { failuresTotal } = this.health
       const did = await this.#pass(signal)
+      if (this.health.failuresTotal === failuresTotal) this.health.clear()
       await this.#rest(did ? this.#restAfter(APART_MS) : IDLE_MS, signal)
     }
     await this.#tried('runs', () => this.#store())
@@ -243,14 +250,9 @@ export class MessageIndex {
   async #tried(what: QueueNumber | 'runs', work: () => Promise<void>): Promise<boolean> {
     try {
       await work()
-      this.#failing.delete(what)
       return true
     } catch (error) {
-      if (!this.#failing.has(what)) {
-        const failed = { what, error: messageOf(error) }
-        this.#options.logger.warn(failed, 'the message index could not go on with a queue or its runs')
-      }
-      this.#failing.add(what)
+      this.health.failed(error, { what })
       return false
     }
   }

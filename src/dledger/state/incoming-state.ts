@@ -3,7 +3,7 @@
  * (side-files.ts). Nothing of it counts before `commit`, a rename; from then on every start finishes what is left to
  * do (state-install.ts). After a crash or a broken connection it goes on with what is whole.
  */
-import { assert } from '../../base/assert.ts'
+import { assert, rethrowInvariant } from '../../base/assert.ts'
 import type { LogIndex } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock, Disk, Logger } from '../../base/ports.ts'
@@ -161,7 +161,7 @@ export class IncomingState {
 
   async close(): Promise<void> {
     await this.#rows.close()
-    await this.#log?.close().catch(() => undefined)
+    await this.#log?.close().catch(rethrowInvariant)
     this.#log = null
   }
 

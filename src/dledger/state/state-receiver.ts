@@ -3,7 +3,7 @@
  * the member goes on as it is. When the whole was checked and is durable, the core hears of it with the next offer
  * and decides.
  */
-import { assert } from '../../base/assert.ts'
+import { assert, rethrowInvariant } from '../../base/assert.ts'
 import type { LogIndex, NodeId } from '../../base/brand.ts'
 import { BytesError } from '../../base/bytes.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
@@ -151,7 +151,7 @@ export class StateReceiver {
       log.adopt(wanted, null)
       coming = log.lastIndex < head.index ? this.#fetch(log.lastIndex) : null
       // It is awaited in the next round, which may not come.
-      coming?.catch(() => undefined)
+      coming?.catch(rethrowInvariant)
       await log.write([{ cut: null, records: wanted }])
       log.indexer.look(log.lastIndex)
       await this.#paced(records.byteLength)
@@ -195,6 +195,7 @@ export class StateReceiver {
 
   /** What came in stays, unless it may be what is wrong: then the next offer begins anew. */
   async #broke(error: unknown): Promise<void> {
+    rethrowInvariant(error)
     const { logger, signal } = this.#options
     if (signal.aborted) return
     const isOfLink = error instanceof BrokerError && LINK_CODES.has(error.code)
@@ -203,6 +204,7 @@ export class StateReceiver {
     try {
       await this.#discard()
     } catch (cause) {
+      rethrowInvariant(cause)
       logger.warn({ error: messageOf(cause) }, 'received state could not be removed')
     }
   }
