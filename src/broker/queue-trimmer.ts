@@ -15,6 +15,12 @@ import { allQueuesOf } from './topic-queues.ts'
 /** Each queue of a command costs a look at every group. */
 const QUEUES_PER_COMMAND = 32
 
+/** A floor: its position, and the log time of the first entry at or after it. */
+export interface FloorMark {
+  readonly position: LogPosition
+  readonly stampMs: Millis
+}
+
 export class QueueTrimmer {
   readonly #view: MachineView
   readonly #log: ReplicatedLog
@@ -29,22 +35,18 @@ export class QueueTrimmer {
   }
 
   /**
-   * Lets every queue begin with its first message at or above `target`, or that came at `targetTime` or later, and a dead letter topic with what came
-   * into it at `deadSince` or later.
+   * Lets every queue begin with the first message that entered it after `floor`, and a dead letter or retry topic with
+   * the first that entered it at `deadSince` or later.
    */
-  async trim(target: LogPosition, targetTime: Millis, deadSince: Millis): Promise<void> {
-    let queues: Trim['queues'][number][] = []
+  async trim(floor: FloorMark, deadSince: Millis): Promise<void> {
+    const queues: Trim['queues'][number][] = []
     for (const [topic, queue] of this.#queues()) {
       const minOffset = holdsOldMessages(topic.name)
         ? await offsetByTime(this.#reader, queue, deadSince)
-        : await this.#firstFrom(queue, target, targetTime)
-      if (minOffset <= queue.minOffset) continue
-      queues.push({ queue: queue.queue, minOffset })
-      if (queues.length < QUEUES_PER_COMMAND) continue
-      await this.#propose(queues)
-      queues = []
+        : await firstAfterFloor(this.#reader, queue, floor)
+      if (minOffset > queue.minOffset) queues.push({ queue: queue.queue, minOffset })
     }
-    if (queues.length > 0) await this.#propose(queues)
+    await this.trimTo(queues)
   }
 
   /** Lets the queues of topics with a retention of their own begin with what was stored within it. */
@@ -56,9 +58,13 @@ export class QueueTrimmer {
       const minOffset = await offsetByTime(this.#reader, queue, since)
       if (minOffset > queue.minOffset) queues.push({ queue: queue.queue, minOffset })
     }
+    await this.trimTo(queues)
+  }
+
+  /** Raises the minimum offsets of the given queues. */
+  async trimTo(queues: Trim['queues']): Promise<void> {
     for (let at = 0; at < queues.length; at += QUEUES_PER_COMMAND) {
-      const some = queues.slice(at, at + QUEUES_PER_COMMAND)
-      await this.#propose(some)
+      await this.#propose(queues.slice(at, at + QUEUES_PER_COMMAND))
     }
   }
 
@@ -101,15 +107,6 @@ export class QueueTrimmer {
     }
   }
 
-  /** Messages come into a queue in the order of the log: by their place if they were sent then, by time if before. */
-  async #firstFrom(queue: QueueView, target: LogPosition, targetTime: Millis): Promise<QueueOffset> {
-    return firstWhere(queue.minOffset, queue.nextOffset, async (offset) => {
-      const entry = await this.#reader.entry(queue.queue, offset)
-      if (entry === undefined) return false
-      return entry.sinceSeconds > 0 ? cameSince(entry, targetTime) : entry.position >= target
-    })
-  }
-
   /** A picture of all queues, since topics may come and go while it is walked. */
   #queues(): [TopicView, QueueView][] {
     const found: [TopicView, QueueView][] = []
@@ -124,6 +121,22 @@ export class QueueTrimmer {
     }
     return found
   }
+}
+
+/**
+ * The offset of the first message that entered the queue after the floor; every message before it entered earlier.
+ * A message is compared by its position if it entered when it was sent, and otherwise by the time at which it entered.
+ */
+export function firstAfterFloor(
+  reader: MessageReader,
+  queue: QueueView,
+  floor: FloorMark,
+): Promise<QueueOffset> {
+  return firstWhere(queue.minOffset, queue.nextOffset, async (offset) => {
+    const entry = await reader.entry(queue.queue, offset)
+    if (entry === undefined) return false
+    return entry.sinceSeconds > 0 ? cameSince(entry, floor.stampMs) : entry.position >= floor.position
+  })
 }
 
 /** Whether a message whose bytes are older came at or after a time; one of the same second did. */

@@ -8,7 +8,7 @@
 import { millis, type LogPosition, type Millis } from '../base/brand.ts'
 import type { RetentionConfig } from '../base/config.ts'
 import type { JobHealth } from '../base/job-health.ts'
-import { RETENTION_CHECK_MS } from '../base/limits.ts'
+import { RETENTION_CHECK_MS, STRANDED_MAX } from '../base/limits.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { KeptLog } from '../dledger/kept-log.ts'
 import { encodeCommand, PART_MOVES_LEVEL } from './machine/index.ts'
@@ -113,14 +113,16 @@ export class Retention {
     await transactions.expireParked(since, logger)
     const isMoving = target > floor && (await this.#isFreeOfLedgers(target))
     if (isMoving) {
-      const mover = new MessageMover(view, log, reader, this.#liveBytesMax)
+      const mark = { position: target, stampMs: (await this.#stampFrom(target)) ?? view.now }
+      const budget = { bytes: this.#budgetBytes, count: STRANDED_MAX }
+      const mover = new MessageMover(view, log, reader, mark)
       // Before the floor rises, since from then on nothing fires from below.
       await new TimerMover(view, log, reader).move(target)
       await log.propose(encodeCommand({ type: 'floor', rising: target, position: floor }))
-      await trimmer.trim(target, (await this.#stampFrom(target)) ?? this.#options.now(), since)
+      await trimmer.trim(mark, since)
       this.#sayLeft(since)
-      await mover.moveStranded(target, since)
-      await mover.moveOlder(target)
+      await mover.moveUnexpired()
+      await mover.moveNeeded(since, budget, trimmer)
       await transactions.moveAll(target)
       const missed = view.missedInAll
       const left = this.#countLeftBelow(target, since)
@@ -173,14 +175,21 @@ export class Retention {
   }
 
   /**
-   * What is moved up, what waits for its time, open transactions and ledgers may take half of what is kept. More of the
-   * last three is refused beyond (`live-room.ts`); when they hold all of it, an eighth is left for what is moved up.
+   * The move budget for expired messages that groups still need: what pinned data leaves of half the retention size,
+   * and at least an eighth of that size. Without a size it is half of the log, and never less than is in use.
    */
-  get #liveBytesMax(): number {
+  get #budgetBytes(): number {
     const { config, kept, view } = this.#options
-    if (config.bytes === undefined) return Math.floor((kept.span.end - kept.span.start) / 2)
-    const others = view.timers.bytes + view.transactionCounts.bytes + view.keptByPart
-    return Math.max(Math.floor(config.bytes / 8), Math.floor(config.bytes / 2) - others)
+    const { bytes } = config
+    if (bytes === undefined)
+      return Math.max(view.movedBytes, Math.floor((kept.span.end - kept.span.start) / 2))
+    return Math.max(Math.floor(bytes / 8), Math.floor(bytes / 2) - this.#pinnedBytes)
+  }
+
+  /** Pending delayed messages, open transactions and ledgers: admission limits them (`live-room.ts`), retention never. */
+  get #pinnedBytes(): number {
+    const { view } = this.#options
+    return view.timers.bytes + view.transactionCounts.bytes + view.keptByPart
   }
 
   /**
@@ -235,11 +244,12 @@ export class Retention {
   /**
    * The size that the log may have. Twice what is kept whatever its age, if that is more, so that of what goes half at
    * most is appended again: it may be more than was admitted when the configuration was changed.
+   * Copies beyond the move budget come on top, so that they do not push other messages out of the log.
    */
   #bytesMax(configured: number): number {
-    const { view } = this.#options
-    const kept = view.timers.bytes + view.transactionCounts.bytes + view.movedBytes + view.keptByPart
-    return Math.max(configured, 2 * kept)
+    const { movedBytes } = this.#options.view
+    const budgeted = Math.min(movedBytes, this.#budgetBytes)
+    return Math.max(configured, 2 * (this.#pinnedBytes + budgeted)) + movedBytes - budgeted
   }
 
   /** Log time of the first entry at or behind a position that has one. Everything before is as old or older. */

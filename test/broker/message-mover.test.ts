@@ -1,54 +1,62 @@
 import { expect, test } from 'vitest'
 import { millis, queueOffset } from '../../src/base/brand.ts'
-import { encodeCommand } from '../../src/broker/machine/index.ts'
 import { MessageMover } from '../../src/broker/message-mover.ts'
-import { MessageReader } from '../../src/broker/message-reader.ts'
+import { QueueTrimmer } from '../../src/broker/queue-trimmer.ts'
 import { groupWish, message, SimBroker } from '../support/sim-broker.ts'
 
 const MESSAGE_BYTES = message('t', 'a').bytes
+const BODIES = ['a', 'b', 'c', 'd', 'e', 'f']
 
-/** A group has three messages in flight in queue 1, and three in queue 2. All are of one size. */
+/** Group g has six messages in flight in queue 1, and group h six in queue 2. All are of one size. */
 async function start(): Promise<SimBroker> {
   const sim = await SimBroker.start()
-  await sim.finish(sim.admin.createGroup(groupWish('g', 'earliest', 0, 2)))
-  for (const topic of ['t', 'u']) {
+  for (const [group, topic] of [
+    ['g', 't'],
+    ['h', 'u'],
+  ] as const) {
+    await sim.finish(sim.admin.createGroup(groupWish(group, 'earliest', 0, 2)))
     await sim.finish(sim.admin.createTopic(topic, 0, 1))
-    await sim.send(topic, ['a', 'b', 'c'])
-    await sim.finish(sim.receive({ topic }))
+    await sim.send(topic, BODIES)
+    await sim.finish(sim.receive({ group, topic }))
   }
   return sim
 }
 
-/** Trims a queue to its end and moves with bytes for `room` messages. Gives the queue of each that was moved. */
-async function move(sim: SimBroker, trimmed: number, room: number, countMax?: number): Promise<number[]> {
-  const { machine, ledger } = sim.broker
-  const queues = [{ queue: trimmed, minOffset: queueOffset(3) }]
-  await sim.finish(ledger.propose(encodeCommand({ type: 'trim', queues })))
-  const target = ledger.kept.span.end
-  const mover = new MessageMover(machine, ledger, new MessageReader(machine, ledger), room * MESSAGE_BYTES)
-  await sim.finish(mover.moveStranded(target, millis(0), countMax))
-  return [...machine.stranded()]
-    .filter(({ queue, offset }) => (machine.movedPointer(queue, offset)?.position ?? 0) >= target)
-    .map(({ queue }) => queue)
+/** Trims queue 1 and 2 to the given minimums and moves with bytes for `room` messages. Returns how many of each moved. */
+async function move(sim: SimBroker, minimums: number[], room: number, count = 100): Promise<number[]> {
+  const { machine, ledger, reader } = sim.broker
+  const trimmer = new QueueTrimmer(machine, ledger, reader, sim.logger)
+  await sim.finish(
+    trimmer.trimTo(minimums.map((min, at) => ({ queue: at + 1, minOffset: queueOffset(min) }))),
+  )
+  const floor = { position: ledger.kept.span.end, stampMs: machine.now }
+  const mover = new MessageMover(machine, ledger, reader, floor)
+  await sim.finish(mover.moveNeeded(millis(0), { bytes: room * MESSAGE_BYTES, count }, trimmer))
+  return [1, 2].map((queue) => {
+    const positions = BODIES.map(
+      (_, offset) => machine.movedPointer(queue, queueOffset(offset))?.position ?? 0,
+    )
+    return positions.filter((position) => position >= floor.position).length
+  })
 }
 
-test.each([3, 100])(
-  'what was moved before is moved again behind messages without room, %i at most',
-  async (countMax) => {
-    const sim = await start()
-    expect(await move(sim, 2, 3, countMax)).toEqual([2, 2, 2])
-    expect(await move(sim, 1, 3, countMax)).toEqual([2, 2, 2])
-  },
-)
-
-test('what is moved again takes its room once', async () => {
-  const sim = await start()
-  await move(sim, 1, 5)
-  expect(await move(sim, 2, 5)).toEqual([1, 1, 1, 2, 2])
+test('a group gets the budget that other groups do not need', async () => {
+  expect(await move(await start(), [6, 1], 6)).toEqual([5, 1])
 })
 
-test('no more messages are moved than memory is to hold, though bytes are to spare', async () => {
+test('a group gets its share although another group took the whole budget earlier', async () => {
   const sim = await start()
-  await move(sim, 2, 100, 4)
-  expect(await move(sim, 1, 100, 4)).toEqual([1, 1, 1, 2])
+  expect(await move(sim, [6, 0], 6)).toEqual([6, 0])
+  expect(await move(sim, [6, 6], 6)).toEqual([3, 3])
+})
+
+test('the limit on the number of moved messages is shared in the same way', async () => {
+  expect(await move(await start(), [6, 2], 100, 5)).toEqual([3, 2])
+})
+
+test('a message that two groups need is charged once', async () => {
+  const sim = await start()
+  await sim.finish(sim.receive({ group: 'h', topic: 't' }))
+  expect(await move(sim, [6, 0], 6)).toEqual([6, 0])
+  expect(sim.broker.machine.movedBytes).toBe(6 * MESSAGE_BYTES)
 })

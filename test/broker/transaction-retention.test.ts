@@ -103,33 +103,10 @@ test('of a topic of transactions only the beginning is looked at when the floor 
   for (let i = 0; i < 20; i++) await end(sim, await open(sim, `later ${i}`), 'commit')
   expect(machine.queue(machine.topic('t')?.queues[0] ?? 0)?.nextOffset).toBe(21)
   const reader = new CountingReader(machine, ledger)
-  await sim.finish(new MessageMover(machine, ledger, reader, 1e9).moveOlder(target))
+  await sim.finish(
+    new MessageMover(machine, ledger, reader, { position: target, stampMs: machine.now }).moveUnexpired(),
+  )
   expect(reader.looks).toBeLessThan(5)
-})
-
-test('committed messages without room when the floor rises go with one entry of the log', async () => {
-  const sim = await start()
-  for (let i = 0; i < 100; i++) await end(sim, await open(sim, `committed ${i}`), 'commit')
-  const { machine, ledger } = sim.broker
-  const target = logPosition(ledger.kept.span.end)
-  const { appliedIndex } = machine
-  const mover = new MessageMover(machine, ledger, new MessageReader(machine, ledger), 0)
-  await sim.finish(mover.moveOlder(target))
-  expect(machine.queue(1)).toMatchObject({ minOffset: 100, nextOffset: 100 })
-  expect(machine.appliedIndex - appliedIndex).toBe(1)
-})
-
-test('of committed messages the newest are kept when there is no room for all', async () => {
-  const sim = await start()
-  for (let i = 0; i < 10; i++) await end(sim, await open(sim, `committed ${i}`), 'commit')
-  const { machine, ledger } = sim.broker
-  const reader = new MessageReader(machine, ledger)
-  const size = (await sim.finish(reader.pointer(1, 0 as QueueOffset)))?.size ?? 0
-  const target = logPosition(ledger.kept.span.end)
-  await sim.finish(new MessageMover(machine, ledger, reader, 3 * size).moveOlder(target))
-  expect(machine.queue(1)).toMatchObject({ minOffset: 7, nextOffset: 10 })
-  expect(machine.movedBytes).toBe(3 * size)
-  expect(await received(sim)).toEqual(['committed 7', 'committed 8', 'committed 9'])
 })
 
 describe('a half message that is older than the retention time', () => {

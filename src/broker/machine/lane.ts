@@ -35,7 +35,10 @@ export class Lane<T extends Opened> implements LanePlace {
   /** What was handed out and is not consumed, in the order of sending. Rule: the first is not acked. */
   readonly open: T[] = []
   readonly parked: ParkedList
-  /** Since when nothing is open. */
+  /**
+   * Since when nothing is open. It is not stored: a lane that is created or loaded without an open message counts from
+   * that moment, so retention may overestimate how recently it was used, but never underestimates it.
+   */
   freeSince = 0 as Millis
   /** When everything open can be handed out again. */
   visibleAt = 0

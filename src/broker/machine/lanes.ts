@@ -12,6 +12,7 @@ const PAGES_PER_ENTRY = 2 ** 16
 /** Puts a message behind the others of its lane. The caller lists the lane. */
 export function park(state: MachineState, consumer: Consumer, lane: Lane<Claim>, offset: QueueOffset): void {
   const place = { queue: consumer.queue.queue, offset }
+  if (lane.size === 0) lane.freeSince = state.ledNow
   lane.parked.push(state.rows, place, state.appliedIndex * PAGES_PER_ENTRY)
   countParked(state, consumer, 1)
 }
