@@ -206,6 +206,7 @@ export function finishLanes({ state }: RowSink): void {
   for (const group of state.groups.byId.values()) {
     for (const book of group.books()) {
       for (const lane of book.lanes.values()) {
+        if (lane.open.length === 0) lane.freeSince = state.ledNow
         lane.open.sort((one, other) => one.place - other.place)
         for (const claim of lane.open) listClaim(state, claim)
         book.relist(lane)

@@ -304,8 +304,8 @@ export class StateView implements MachineView {
     return first !== undefined && first.visibleAt <= this.#led(now)
   }
 
-  stranded(since = 0 as Millis): Generator<QueuePlace> {
-    return neededPlaces(this.state, this.#led(since))
+  stranded(since = 0 as Millis, groupId?: GroupId): Generator<QueuePlace> {
+    return neededPlaces(this.state, this.#led(since), groupId)
   }
 
   *#consumers(): Generator<Consumer> {

@@ -251,7 +251,7 @@ export interface MachineView {
    * What groups need of what is in flight before the minimum of its queue, then of what is parked there: no page reaches
    * back to it for long. A message that several groups need comes several times. Without what nobody came for since a time.
    */
-  stranded(since?: Millis): Iterable<QueuePlace>
+  stranded(since?: Millis, groupId?: GroupId): Iterable<QueuePlace>
   /** The new place of a message that was moved up. */
   movedPointer(queue: QueueNumber, offset: QueueOffset): Pointer | undefined
   /** The pointer of a message that was moved up or whose page is in memory (the newest page always is). */
