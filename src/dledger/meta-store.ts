@@ -19,6 +19,8 @@ import { otherSlot, readSlots, type Slot, type SlotNumber, writeSlot } from './s
 export const META_PATH = 'meta'
 /** "DLMT". */
 export const META_MAGIC = 0x444c4d54
+/** A save syncs each of the two slots in turn. */
+export const SYNCS_PER_SAVE = 2
 
 /** How the file is opened. */
 export interface MetaStoreOptions {

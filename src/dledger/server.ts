@@ -12,6 +12,7 @@ import { AppliedWaiters } from './applied-waiters.ts'
 import { ApplyLane } from './apply-lane.ts'
 import { CatchUpBrake } from './catch-up-brake.ts'
 import { CoreRequests } from './core-requests.ts'
+import { DiskHealth } from './disk-health.ts'
 import { EntryBodies } from './entry-bodies.ts'
 import { GatherPace } from './gather-pace.ts'
 import { decodeIncoming } from './incoming.ts'
@@ -21,6 +22,7 @@ import { LogMetrics } from './log-metrics.ts'
 import type { LogBytes } from './log-bytes.ts'
 import type { LogChange, LogStore } from './log-store.ts'
 import { LogWatch } from './log-watch.ts'
+import { SYNCS_PER_SAVE } from './meta-store.ts'
 import { PeerSender } from './peer-sender.ts'
 import { type Applied, type EncodedCommand, Proposals } from './proposals.ts'
 import { RECORD_HEADER_BYTES } from './record-codec.ts'
@@ -38,6 +40,7 @@ export class DLedgerServer<Reply> {
   readonly #log: LogStore
   readonly #proposals = new Proposals<Reply>()
   readonly metrics = new LogMetrics(this.#proposals)
+  readonly diskHealth: DiskHealth
   readonly #changes: LogChanges<Reply>
   readonly #writeLane: WriteLane
   readonly #applyLane: ApplyLane<Reply>
@@ -72,10 +75,11 @@ export class DLedgerServer<Reply> {
     const status = options.raft.status()
     this.#role = { role: status.role, term: status.term, leader: 0, reason: 'started' }
     this.#changes = new LogChanges(options.log, this.#proposals, this.metrics, options.clock)
+    this.diskHealth = new DiskHealth(options.clock)
     this.#writeLane = new WriteLane(
       {
-        saveHardState: (state) => options.meta.save(state),
-        writeLog: (changes) => this.#writeLog(changes),
+        saveHardState: (state) => this.diskHealth.time(SYNCS_PER_SAVE, () => options.meta.save(state)),
+        writeLog: (changes) => this.diskHealth.time(1, () => this.#writeLog(changes)),
       },
       {
         persisted: (write) => this.#input({ type: 'persisted', write }),

@@ -92,6 +92,11 @@ export class Core {
   following: Following = freshFollowing()
   /** The votes for this node. Exists only while it is a pre-candidate or a candidate. */
   ballot: Ballot | null = null
+  /**
+   * The votes for this node in the current term. They outlast the election timeout, because a vote from a slow disk is
+   * still valid. Rule: `null` once a leader of the term is known.
+   */
+  votes: Ballot | null = null
   leading: Leading | null = null
   /** What this node acknowledged in terms up to this one may be lost (doubt.ts); `null`: nothing is. */
   doubtTerm: Term | null
@@ -107,6 +112,10 @@ export class Core {
   electionElapsed = 0
   /** The election begins after so many ticks. Drawn anew for each election. */
   electionTicks: number
+  /** `electionTicks` includes time for slow disks (slow-disks.ts). */
+  isElectionExtended = false
+  /** The tick since which term and vote have been waiting for the disk. */
+  hardStateChangedTick = 0
 
   #term: Term
   #votedFor: NodeId | 0
@@ -190,6 +199,7 @@ export class Core {
     assert(newTerm > this.#term, 'terms only grow', { newTerm, term: this.#term })
     this.#setHardState(newTerm, votedFor)
     this.leader = 0
+    this.votes = null
     this.following = freshFollowing()
     this.out.dropHeld()
   }
@@ -213,6 +223,7 @@ export class Core {
     this.leader = leader
     this.leading = null
     this.ballot = null
+    if (leader !== 0) this.votes = null
     if (led || leader !== 0) this.resetElection()
     if (before !== `follower ${this.#term} ${leader}`) this.noteRole(reason)
   }
@@ -226,6 +237,14 @@ export class Core {
   resetElection(): void {
     this.electionElapsed = 0
     this.electionTicks = this.#drawElectionTicks()
+    this.isElectionExtended = false
+  }
+
+  /** Restarts the election timeout and lengthens it by `ticks`. */
+  extendElection(ticks: number): void {
+    this.resetElection()
+    this.electionTicks += ticks
+    this.isElectionExtended = true
   }
 
   /**
@@ -317,6 +336,7 @@ export class Core {
   }
 
   #setHardState(newTerm: Term, votedFor: NodeId | 0): void {
+    if (this.hardStateDurable) this.hardStateChangedTick = this.ticks
     this.#term = newTerm
     this.#votedFor = votedFor
     this.#hardVersion++

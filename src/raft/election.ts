@@ -9,6 +9,7 @@ import { nextTerm, type Core } from './core.ts'
 import { becomeLeader } from './leader.ts'
 import { votersOf } from './membership.ts'
 import { Ballot } from './quorum.ts'
+import { extendSlowElection, isElectionPending } from './slow-disks.ts'
 import type { PreVote, PreVoteReply, Vote, VoteReply } from './types.ts'
 
 /**
@@ -48,8 +49,9 @@ export function onGone(core: Core, peer: NodeId): void {
 
 /** Would this node vote for the sender? Nothing here changes, whatever the answer (thesis 9.6). */
 export function onPreVote(core: Core, from: NodeId, message: PreVote): void {
+  const isFree = !isInContact(core) && !isElectionPending(core)
   const granted =
-    message.term > core.term && !isInContact(core) && core.log.isUpToDate(message.lastIndex, message.lastTerm)
+    message.term > core.term && isFree && core.log.isUpToDate(message.lastIndex, message.lastTerm)
   const term = granted ? message.term : core.term
   core.out.send(from, { type: 'preVoteReply', term, ...answer(core, granted) })
 }
@@ -80,16 +82,21 @@ export function onPreVoteReply(core: Core, from: NodeId, message: PreVoteReply):
   countVote(core, from, message)
 }
 
-/** An answer to a vote counts in its own term only. */
+/** An answer to a vote counts in its own term only, also after the election timeout. */
 export function onVoteReply(core: Core, from: NodeId, message: VoteReply): void {
-  if (core.role !== 'candidate' || message.term !== core.term) return
-  countVote(core, from, message)
+  if (core.votes === null || message.term !== core.term) return
+  if (core.role === 'candidate') return countVote(core, from, message)
+  core.votes.count(from, message.granted, message.inDoubt === true)
+  if (core.votes.tally !== 'won' || !core.mayStand) return
+  core.role = 'candidate'
+  becomeLeader(core)
 }
 
 /** Term and vote are on the disk: requests and answers leave, and a candidate has its own vote. */
 export function onHardStateDurable(core: Core): void {
   assert(core.hardStateDurable, 'term and vote are durable')
   core.out.releaseHeld()
+  extendSlowElection(core)
   if (core.role === 'candidate') countVote(core, core.id, answer(core, true))
 }
 
@@ -119,6 +126,7 @@ function startVote(core: Core, transfer: boolean, reason: string): void {
   core.role = 'candidate'
   core.resetElection()
   core.ballot = new Ballot(core.membership.current)
+  core.votes = core.ballot
   core.noteRole(reason)
   const { lastIndex, lastTerm } = core.log
   for (const peer of otherVoters(core)) {

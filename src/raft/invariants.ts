@@ -50,6 +50,10 @@ function checkRole(core: Core): void {
   }
   if (asks) assert(core.leader === 0, 'who asks for votes knows no leader', { leader: core.leader })
   if (core.role === 'candidate') assert(core.votedFor === core.id, 'a candidate votes for itself')
+  if (core.votes !== null) {
+    assert(core.votedFor === core.id, 'a node collects votes only in a term in which it voted for itself')
+    assert(core.leader === 0, 'a node collects votes only until a leader is known')
+  }
   if (core.leading !== null) checkLeader(core, core.leading)
 }
 

@@ -1,6 +1,6 @@
 /**
  * A leader: appends, commits what a majority has on its disks, and gives up when it hears no majority or its
- * own disk stands still. What it sends, and when, is in `replication.ts`.
+ * own disk is much slower than the others. What it sends, and when, is in `replication.ts`.
  */
 import { assert } from '../base/assert.ts'
 import { type LogIndex, logIndex, type NodeId, type Term } from '../base/brand.ts'
@@ -11,6 +11,7 @@ import { Progress } from './progress.ts'
 import { quorumReached } from './quorum.ts'
 import { Rounds } from './rounds.ts'
 import { meetingPoint } from './replication.ts'
+import { isLeaderDiskTooSlow } from './slow-disks.ts'
 import type { AppendReply, Payload } from './types.ts'
 
 /** For so many of the longest election timeouts a leader that gave up over damage lets the others go first. */
@@ -23,6 +24,7 @@ export function becomeLeader(core: Core): void {
   core.role = 'leader'
   core.leader = core.id
   core.ballot = null
+  core.votes = null
   core.leading = freshLeading(core)
   followMembership(core, core.leading)
   core.noteRole('a majority voted for this node')
@@ -56,7 +58,7 @@ export function tickLeader(core: Core, leading: Leading): void {
   }
   if (!hearsMajority(core, leading)) {
     core.becomeFollower(core.term, 0, 'no majority was heard for an election timeout')
-  } else if (leading.progress.size > 0 && core.isDiskStalled(options.electionTicksMax)) {
+  } else if (isLeaderDiskTooSlow(core, leading)) {
     core.becomeFollower(core.term, 0, 'the disk stood still for an election timeout')
   }
 }
@@ -79,8 +81,10 @@ export function onAppendReply(core: Core, from: NodeId, message: AppendReply): v
   if (leading === null || progress === undefined || message.term !== core.term) return
   if (message.round > leading.rounds.current || message.index > log.lastIndex) return
   progress.heard(message.round, leading.rounds.ticks)
-  if (message.result === 'matched') progress.matched(message.index, message.round)
-  else if (message.index === 0) return
+  if (message.result === 'matched') {
+    progress.matched(message.index, message.round)
+    progress.ackLatency.acknowledged(message.index, leading.rounds.ticks)
+  } else if (message.index === 0) return
   else if (progress.showsLoss(message.index, message.round)) beginAnew(core, leading, from, message)
   else progress.rejected(message.index, meetingPoint(log, message))
 }

@@ -8,12 +8,14 @@
  */
 import { assert } from '../base/assert.ts'
 import { logIndex, type LogIndex, type NodeId } from '../base/brand.ts'
+import { AckLatency } from './ack-latency.ts'
 import { Inflights } from './inflights.ts'
 import type { PeerProgress } from './types.ts'
 
 /** One peer, as the leader of one term sees it. */
 export class Progress {
   readonly peer: NodeId
+  readonly ackLatency = new AckLatency()
   readonly #inflights: Inflights
   #state: PeerProgress['state'] = 'probe'
   /** The peer has everything up to here on its disk, the same as here. Never goes down in a term. */
@@ -183,6 +185,7 @@ export class Progress {
     this.#paused = false
     this.#behindState = 0
     this.#inflights.clear()
+    this.ackLatency.abandon()
     this.#nextIndex = nextIndex
     assert(this.#matchIndex < this.#nextIndex, 'next is after match')
   }

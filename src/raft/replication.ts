@@ -52,6 +52,7 @@ function sendEntries(core: Core, leading: Leading, progress: Progress): void {
     if (!progress.maySend(batch.bytes)) return
     sendAppend(core, leading, progress, batch.last)
     progress.sent(batch.last, batch.bytes)
+    progress.ackLatency.sent(batch.last, leading.rounds.ticks)
   }
 }
 

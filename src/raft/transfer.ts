@@ -10,6 +10,7 @@ import type { Core, Leading } from './core.ts'
 import { startTransferVote } from './election.ts'
 import { isCaughtUp } from './leader.ts'
 import { isJoint } from './membership.ts'
+import { isFastEnoughToLead } from './slow-disks.ts'
 import type { TimeoutNow } from './types.ts'
 
 /**
@@ -62,7 +63,8 @@ function handToPreferred(core: Core, leading: Leading): void {
   let preferred: NodeId = core.id
   for (const voter of current.voters) {
     const isHigher = (priorities.get(voter) ?? 0) > (priorities.get(preferred) ?? 0)
-    if (isHigher && isCaughtUp(core, leading, voter)) preferred = voter
+    if (isHigher && isCaughtUp(core, leading, voter) && isFastEnoughToLead(core, leading, voter))
+      preferred = voter
   }
   if (preferred === core.id) return
   leading.transfer = { to: preferred, isOwn: true, sinceTick: core.ticks, isSent: false }

@@ -310,7 +310,7 @@ describe('check-quorum', () => {
     node.propose(100)
     for (let round = 1; round <= ELECTION_TICKS_MAX && node.status.role === 'leader'; round++) {
       node.tick()
-      if (node.status.role === 'leader') node.hear(3, matched(1, 1, round))
+      if (node.status.role === 'leader') node.answer(2, 3)
     }
     expect(node.status.role).toBe('follower')
     expect(node.told).toContain('the disk stood still')
