@@ -6,6 +6,7 @@ import type { Clock } from '../base/ports.ts'
 import type { Broker } from '../broker/broker.ts'
 import { NEWEST_LEVEL } from '../broker/machine/index.ts'
 import { unaskedTopics } from '../broker/transaction-checker.ts'
+import { diskHealthProblems } from '../dledger/disk-health.ts'
 import type { KnownMembers } from '../dledger/known-members.ts'
 import type { ScrubState } from '../dledger/scrub.ts'
 import { PROGRAM_VERSION } from '../observe/version.ts'
@@ -144,7 +145,7 @@ function problemsOf(facts: MemberFacts): string[] {
       `the clock of this member differs from the majority's by ${offsetMs} ms and is not followed`,
     )
   }
-  problems.push(...diskProblems(facts.broker))
+  problems.push(...diskProblems(facts.broker), ...diskHealthProblems(facts.broker.ledger.diskHealth))
   problems.push(...facts.jobs.flatMap(({ problem }) => problem ?? []))
   return problems
 }

@@ -71,7 +71,7 @@ function peerGauges({ broker, config }: MemberFacts): readonly Family[] {
 }
 
 function logFamilies({ broker }: MemberFacts): readonly Family[] {
-  const { metrics } = broker.ledger
+  const { metrics, diskHealth } = broker.ledger
   const timed = (name: string, help: string, value: (typeof metrics)['appendMs']): Family => ({
     type: 'histogram',
     name: `${PREFIX}${name}_latency_milliseconds`,
@@ -81,6 +81,12 @@ function logFamilies({ broker }: MemberFacts): readonly Family[] {
   return [
     timed('append', 'From making an entry to answering its commands.', metrics.appendMs),
     timed('fsync', 'One write of the log with its fdatasync.', metrics.syncMs),
+    gauge('disk_slow', 'Whether the disk is slow or hung.', diskHealth.condition.type === 'healthy' ? 0 : 1),
+    gauge(
+      'disk_write_pending_milliseconds',
+      'The age of the outstanding durable write.',
+      diskHealth.pendingMs,
+    ),
     timed('quorum_ack', 'From making an entry until a majority had it on disk.', metrics.quorumMs),
     timed('apply', 'From committing an entry to having applied it.', metrics.applyMs),
     counter('entries_total', 'Entries that this member made as a leader.', metrics.entriesMade.value),

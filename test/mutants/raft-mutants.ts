@@ -20,7 +20,7 @@ export const RAFT_MUTANTS = [
       28,
     ],
     ['leads on when nobody answers', 'if (!hearsMajority(core, leading))', 'if (false)', 14],
-    ['leads on while its disk stands still', 'core.isDiskStalled(options.electionTicksMax)', 'false', 15],
+    ['leads on while its disk stands still', 'isLeaderDiskTooSlow(core, leading)', 'false', 15],
     ['takes an answer about entries that are not there', '|| message.index > log.lastIndex', ''],
   ]),
   ...mutantsOf('raft/replication.ts', 'log', [

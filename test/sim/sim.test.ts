@@ -47,17 +47,10 @@ describe('seeds that failed once', () => {
 })
 
 describe('whole members', () => {
-  test.each([38, 103])('seed %i holds', async (seed) => {
+  test.each([38, 103, 130])('seed %i holds', async (seed) => {
     const verdict = await runOne('node', seed)
     expect(verdict.failure).toBeNull()
     expect(verdict.committed).toBeGreaterThan(0)
-  })
-
-  // A known limit: docs/storage-faults.md, "What this does not cover".
-  test('wait for a person when the only copy of a record rots before sound ones and another member is in doubt', async () => {
-    const verdict = await runOne('node', 130)
-    expect(verdict.failure).toMatch(/converges and serves.*1 preCandidate.*2 starting, 3 preCandidate/)
-    expect(verdict.tally['reached: repair waits for a peer that has the record']).toBeGreaterThan(0)
   })
 })
 
