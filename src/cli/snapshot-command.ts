@@ -24,7 +24,7 @@ import { verifySnapshot } from '../member/snapshot-verify.ts'
 import { installState } from '../dledger/state/state-install.ts'
 import { openClient } from '../rpc/client.ts'
 import type { SnapshotCalls } from '../rpc/snapshot-types.ts'
-import { makeDirectoryDurably, renameDurably } from '../store/durable-files.ts'
+import { renameDurably } from '../store/durable-files.ts'
 import { FolderLock } from '../store/folder-lock.ts'
 import { LevelKv } from '../store/level-kv.ts'
 import { NodeDisk } from '../store/node-disk.ts'
@@ -166,7 +166,6 @@ async function withFolder<T>(
   config: BrokerConfig,
   use: (disk: NodeDisk, kv: LevelKv) => Promise<T>,
 ): Promise<T> {
-  await makeDirectoryDurably(config.dataFolder)
   const lock = await FolderLock.take(config.dataFolder)
   try {
     const kv = await LevelKv.open(join(config.dataFolder, 'tables'))

@@ -1,7 +1,9 @@
 /**
- * One process a data folder. A file `lock.<number>` names the process that owns the folder: its pid, the time
- * when it started and the boot of the machine, so that a pid used again by another process is not mistaken
- * for the owner. Node has no flock; LevelDB's own lock on the tables, which the kernel keeps, stands behind.
+ * One process a data folder. The kernel lock `lock.kernel` decides, and is taken before any other write.
+ *
+ * Release 0.1.0 does not know that lock, so its protocol is followed too. A file `lock.<number>` names the owner by pid,
+ * start time and boot id, which means something only within one pid namespace. A member of that release in another
+ * namespace is detected by LevelDB's locks on its databases.
  *
  * Only the highest number counts, and it is never removed, only passed by the next one. To take the folder is
  * to make the next number, which the file system gives to one process only, and to find then that it is the
@@ -12,8 +14,13 @@ import { link, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { z } from 'zod'
 import { BrokerError } from '../base/errors.ts'
+import { makeDirectoryDurably } from './durable-files.ts'
 import { hasCode } from './has-code.ts'
+import { isOpenElsewhere, type KernelLock, tryKernelLock } from './kernel-lock.ts'
 
+const KERNEL_LOCK = 'lock.kernel'
+/** The LevelDB databases that a running member has open. */
+const DATABASES = ['tables', 'index']
 const LOCK_NAME = /^lock\.(\d{1,12})$/
 /** Each lost attempt means that another process took the folder or gave it free. */
 const ATTEMPTS_MAX = 10
@@ -24,33 +31,51 @@ type Owner = z.infer<typeof OWNER_SCHEMA>
 export class FolderLock {
   readonly #folder: string
   readonly #number: number
+  readonly #kernel: KernelLock
   #held = true
 
-  private constructor(folder: string, number: number) {
+  private constructor(folder: string, number: number, kernel: KernelLock) {
     this.#folder = folder
     this.#number = number
+    this.#kernel = kernel
   }
 
-  /** Takes the lock of an existing folder. Throws FOLDER_REFUSED while another process has it. */
+  /** Takes the lock, and creates the folder durably if it is missing. Throws FOLDER_REFUSED while any process has it. */
   static async take(folder: string): Promise<FolderLock> {
-    const text = `${JSON.stringify(await describeProcess(process.pid))}\n`
-    for (let i = 0; i < ATTEMPTS_MAX; i++) {
-      const highest = await highestLock(folder)
-      if (highest > 0) {
-        const owner = await ownerOf(lockPath(folder, highest))
-        if (owner !== undefined && (await lives(owner))) throw inUse(folder, owner)
-      }
-      if (await makeNext(folder, highest + 1, text)) return new FolderLock(folder, highest + 1)
+    await makeDirectoryDurably(folder)
+    const kernel = await tryKernelLock(join(folder, KERNEL_LOCK))
+    if (kernel === undefined) throw await inUse(folder)
+    try {
+      return new FolderLock(folder, await takeNextNumber(folder), kernel)
+    } catch (error) {
+      await kernel.release()
+      throw error
     }
-    throw new BrokerError('FOLDER_REFUSED', `The lock of data folder ${folder} could not be taken.`)
   }
 
   /** Gives the folder free. */
   async release(): Promise<void> {
     if (!this.#held) return
     this.#held = false
-    await makeNext(this.#folder, this.#number + 1, 'free\n')
+    try {
+      await makeNext(this.#folder, this.#number + 1, 'free\n')
+    } finally {
+      await this.#kernel.release()
+    }
   }
+}
+
+/** Excludes a process that takes no kernel lock on the folder. */
+async function takeNextNumber(folder: string): Promise<number> {
+  const text = `${JSON.stringify(await describeProcess(process.pid))}\n`
+  for (let i = 0; i < ATTEMPTS_MAX; i++) {
+    const highest = await highestLock(folder)
+    const owner = await ownerOf(lockPath(folder, highest))
+    if (owner !== undefined && (await lives(owner))) throw await inUse(folder)
+    for (const name of DATABASES) if (await isOpenElsewhere(join(folder, name))) throw await inUse(folder)
+    if (await makeNext(folder, highest + 1, text)) return highest + 1
+  }
+  throw new BrokerError('FOLDER_REFUSED', `The lock of data folder ${folder} could not be taken.`)
 }
 
 /** What tells a process from every other one. Empty texts where the machine has no /proc. */
@@ -108,8 +133,12 @@ async function highestLock(folder: string): Promise<number> {
   return Math.max(0, ...(await lockNumbers(folder)))
 }
 
-function inUse(folder: string, owner: Owner): BrokerError {
-  return new BrokerError('FOLDER_REFUSED', `The data folder ${folder} is in use by the process ${owner.pid}.`)
+/** Names the owner if this process can see it. */
+async function inUse(folder: string): Promise<BrokerError> {
+  const owner = await ownerOf(lockPath(folder, await highestLock(folder)))
+  const isVisible = owner !== undefined && (await lives(owner))
+  const who = isVisible ? `the process ${owner.pid}` : 'another process, which may run in another container'
+  return new BrokerError('FOLDER_REFUSED', `The data folder ${folder} is in use by ${who}.`)
 }
 
 async function lives(owner: Owner): Promise<boolean> {

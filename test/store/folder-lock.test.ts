@@ -1,8 +1,9 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Level } from 'level'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { describeProcess, FolderLock, makeNext } from '../../src/store/folder-lock.ts'
 
@@ -28,14 +29,76 @@ async function otherOwner(): Promise<number> {
   return pid
 }
 
+/** Another process that has a LevelDB database open and that no lock file names, as in another pid namespace. */
+async function invisibleOwner(database: string): Promise<ChildProcess> {
+  const script = `const db = new (require('level').Level)(process.argv[1])
+    db.open().then(() => { console.log('open'); setTimeout(() => db, 60_000) }, () => console.log('locked'))`
+  const owner = spawn(process.execPath, ['-e', script, join(folder, database)])
+  child = owner
+  const [said] = (await once(owner.stdout, 'data')) as [Buffer]
+  if (said.toString().trim() !== 'open') throw new Error('the database is locked')
+  return owner
+}
+
+describe('the kernel lock', () => {
+  test.each(['lock.kernel', 'tables', 'index'])(
+    'refuses a folder whose %s an invisible process holds, until that process is killed',
+    async (database) => {
+      const owner = await invisibleOwner(database)
+      await expect(FolderLock.take(folder)).rejects.toMatchObject({
+        code: 'FOLDER_REFUSED',
+        message: `The data folder ${folder} is in use by another process, which may run in another container.`,
+      })
+      expect(await readdir(folder)).not.toContain('lock.1')
+      owner.kill('SIGKILL')
+      await once(owner, 'exit')
+      await (await FolderLock.take(folder)).release()
+    },
+  )
+
+  test('survives a second attempt of its own process, by any path', async () => {
+    const lock = await FolderLock.take(folder)
+    await symlink(folder, join(folder, 'alias'))
+    for (const path of [folder, join(folder, 'alias')]) {
+      await expect(FolderLock.take(path)).rejects.toMatchObject({ code: 'FOLDER_REFUSED' })
+    }
+    await expect(invisibleOwner('lock.kernel')).rejects.toThrow('locked')
+    await lock.release()
+    await invisibleOwner('lock.kernel')
+  })
+
+  test.each(['CURRENT', 'MANIFEST-000002'])('is taken though its file %s is corrupt', async (name) => {
+    await (await FolderLock.take(folder)).release()
+    expect(await readdir(join(folder, 'lock.kernel'))).toContain(name)
+    await writeFile(join(folder, 'lock.kernel', name), 'noise')
+    await (await FolderLock.take(folder)).release()
+  })
+
+  test('leaves the data files of the tables as they are', async () => {
+    const tables = new Level(join(folder, 'tables'))
+    await tables.put('key', 'value')
+    await tables.close()
+    const dataFiles = async (): Promise<string[]> =>
+      (await readdir(tables.location)).filter((name) => !name.startsWith('LOG'))
+    const before = await dataFiles()
+    await (await FolderLock.take(folder)).release()
+    expect(await dataFiles()).toEqual(before)
+  })
+})
+
 describe('a folder', () => {
+  test('that is missing is created with its parents', async () => {
+    await (await FolderLock.take(join(folder, 'a', 'b'))).release()
+    expect(await readdir(join(folder, 'a'))).toEqual(['b'])
+  })
+
   test('in use by a living process is refused with its pid', async () => {
     const pid = await otherOwner()
     await expect(FolderLock.take(folder)).rejects.toMatchObject({
       code: 'FOLDER_REFUSED',
       message: `The data folder ${folder} is in use by the process ${pid}.`,
     })
-    expect(await readdir(folder)).toEqual(['lock.1'])
+    expect(await readdir(folder)).toEqual(['lock.1', 'lock.kernel'])
   })
 
   test('in use by this process is refused too', async () => {
@@ -43,7 +106,7 @@ describe('a folder', () => {
     await expect(FolderLock.take(folder)).rejects.toMatchObject({ code: 'FOLDER_REFUSED' })
     await lock.release()
     await (await FolderLock.take(folder)).release()
-    expect(await readdir(folder)).toEqual(['lock.4'])
+    expect(await readdir(folder)).toEqual(['lock.4', 'lock.kernel'])
   })
 
   test('of a process that was killed is taken over', async () => {
@@ -82,7 +145,7 @@ describe('a folder', () => {
       for (const take of takes) {
         if (take.status === 'rejected') expect(take.reason).toMatchObject({ code: 'FOLDER_REFUSED' })
       }
-      expect(await readdir(own)).toEqual(['lock.2'])
+      expect(await readdir(own)).toEqual(['lock.2', 'lock.kernel'])
     }
   })
 
