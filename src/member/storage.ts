@@ -5,7 +5,6 @@
  * cluster, or joins one under a new id; otherwise it is refused, since an empty folder may have held votes and messages.
  */
 import { randomUUID } from 'node:crypto'
-import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { nodeId, type NodeId } from '../base/brand.ts'
 import type { BrokerConfig } from '../base/config.ts'
@@ -62,7 +61,6 @@ export async function openStorage(
   onFailure: (error: BrokerError) => void,
   link: StorageLink,
 ): Promise<MemberStorage> {
-  await mkdir(config.dataFolder, { recursive: true, mode: 0o700 })
   const lock = await FolderLock.take(config.dataFolder)
   const disk = new NodeDisk(config.dataFolder)
   const file = config.members.map((member) => nodeId(member.id)).sort((a, b) => a - b)

@@ -3,7 +3,7 @@
  * here and kept in a folder, so that clients trust the authority once.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto'
-import { chmod, mkdir, readFile, rename, writeFile } from 'node:fs/promises'
+import { chmod, mkdir, open, readFile, rename, writeFile } from 'node:fs/promises'
 import { isIP } from 'node:net'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
@@ -134,11 +134,23 @@ async function store(folder: string, name: string, pair: CertificatePair): Promi
   await mkdir(folder, { recursive: true, mode: 0o700 })
   await replace(join(folder, `${name}.key`), pair.key, KEY_MODE)
   await replace(join(folder, `${name}.crt`), pair.cert, 0o644)
+  await syncDirectory(folder)
   return pair
 }
 
+/** Clients trust the authority, so a power failure must not replace it. Windows cannot sync a directory. */
+async function syncDirectory(path: string): Promise<void> {
+  if (process.platform === 'win32') return
+  const directory = await open(path, 'r')
+  try {
+    await directory.sync()
+  } finally {
+    await directory.close()
+  }
+}
+
 async function replace(path: string, text: string, mode: number): Promise<void> {
-  await writeFile(`${path}.new`, text, { mode })
+  await writeFile(`${path}.new`, text, { mode, flush: true })
   await chmod(`${path}.new`, mode)
   await rename(`${path}.new`, path)
 }
