@@ -1,12 +1,16 @@
 /**
  * Removes the segments that the machine reads no more. What the machine did with the entries in them must be on
- * the disk first, with a sync: those entries can never be applied again.
+ * the disk first, with a sync: those entries can never be applied again. A checkpoint behind them is written first too, so
+ * that the rest of the log can rebuild the tables.
  */
 import { JobHealth } from '../base/job-health.ts'
 import { hasCode } from '../store/has-code.ts'
-import { type LogIndex, type LogPosition, logPosition } from '../base/brand.ts'
-import type { Clock, Logger } from '../base/ports.ts'
+import { type LogIndex, logIndex, type LogPosition, logPosition } from '../base/brand.ts'
+import type { Clock, Disk, Logger } from '../base/ports.ts'
+import type { StateMachine } from '../base/state-machine.ts'
+import { CheckpointKeeper } from './checkpoint-keeper.ts'
 import type { LogStore } from './log-store.ts'
+import { segmentStart } from './segment.ts'
 import type { TableStore } from './table-store.ts'
 
 /** After a full disk the same floor is tried again so much later: each try syncs the tables and warns. */
@@ -15,7 +19,8 @@ const RETRY_MS = 5_000
 export interface FloorKeeperOptions {
   readonly log: LogStore
   readonly tables: TableStore
-  readonly machine: { readonly floor: LogPosition }
+  readonly disk: Disk
+  readonly machine: Pick<StateMachine<unknown>, 'appliedIndex' | 'floor' | 'digests'>
   readonly clock: Clock
   readonly logger: Logger
   readonly failed: (error: unknown) => void
@@ -27,6 +32,7 @@ export interface FloorKeeperOptions {
 
 export class FloorKeeper {
   readonly health: JobHealth
+  readonly checkpoint: CheckpointKeeper
   readonly #options: FloorKeeperOptions
   /** The floor that was tried last: after a full disk only a higher one is tried before `#retryMono`. */
   #tried = 0
@@ -36,11 +42,13 @@ export class FloorKeeper {
   constructor(options: FloorKeeperOptions) {
     this.#options = options
     this.health = new JobHealth('segment_removal', 'segments not removed', options)
+    this.checkpoint = new CheckpointKeeper(options)
   }
 
   /** Entries were applied: the floor may have moved. */
   look(): void {
     const { machine, log, heldFrom } = this.#options
+    if (this.checkpoint.isStopped) return
     const floor = logPosition(Math.min(machine.floor, heldFrom() ?? machine.floor))
     if (this.#working !== undefined || floor <= this.#tried || !log.start.canDropBelow(floor)) return
     this.#tried = floor
@@ -58,15 +66,20 @@ export class FloorKeeper {
       this.#tried = 0
     }
     this.look()
+    this.checkpoint.tick()
   }
 
   /** Resolves when nothing is under way. */
   async drained(): Promise<void> {
     while (this.#working !== undefined) await this.#working
+    await this.checkpoint.drained()
   }
 
-  async #drop(floor: LogPosition): Promise<void> {
+  async #drop(wanted: LogPosition): Promise<void> {
     const { log, tables, clock, logger, failed, dropped } = this.#options
+    const floor = await this.#checkpointed(wanted)
+    if (this.checkpoint.isStopped) return
+    this.#tried = floor
     try {
       await tables.flushDurably()
       await log.start.dropBelow(floor)
@@ -76,7 +89,21 @@ export class FloorKeeper {
     } catch (error) {
       if (!hasCode(error, 'ENOSPC')) return failed(error)
       this.health.failed(error, { floor })
+      this.#tried = wanted
       this.#retryMono = clock.mono() + RETRY_MS
     }
+  }
+
+  /**
+   * Takes a checkpoint if `floor` needs one, and returns how far segments go now. When that fails, those that the old
+   * checkpoint covers go first, which may free the space for the next attempt. Then the rest goes without a checkpoint.
+   */
+  async #checkpointed(floor: LogPosition): Promise<LogPosition> {
+    const { start } = this.#options.log
+    const firstKept = start.firstFrom(logPosition(segmentStart(floor, start.span.segmentBytes)))
+    await this.checkpoint.cover(logIndex(firstKept - 1))
+    if (this.checkpoint.index >= firstKept - 1) return floor
+    const covered = start.endOf(logIndex(this.checkpoint.index))
+    return start.canDropBelow(covered) ? covered : floor
   }
 }

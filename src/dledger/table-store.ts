@@ -2,10 +2,18 @@
  * The machine's tables on the disk: everything that changed goes out as one batch together with the applied
  * index, some time later, and nobody waits until it is durable, since the log is the truth and is replayed from that
  * index. Reads see what is still on its way.
+ *
+ * LevelDB does not verify its checksums on reads, so every row that it returns is verified here against the machine's
+ * `RowAudit`. After the first damage the store reports `TablesDamaged`, and nothing more is read or written.
  */
 import { broken } from '../base/assert.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
-import type { Clock, Kv, KvSnapshot, KvWrite } from '../base/ports.ts'
+import type { Clock, Kv, KvRows, KvSnapshot, KvWrite } from '../base/ports.ts'
+import type { IndexedDigest, RowAudit } from '../base/row-audit.ts'
+import type { StateMachine } from '../base/state-machine.ts'
+import type { Row } from './state/row-pages.ts'
+import { isCorruption, TablesDamaged } from './tables-damaged.ts'
+import { withCensus, withDigest } from './verified-scans.ts'
 
 /**
  * Changed rows are written this often, as a rule. What comes and goes in between is never written, as most claims do, and
@@ -27,11 +35,20 @@ const CACHED_ROWS_MAX = 2048
 /** Rows in chunks. */
 export type TableRows = AsyncGenerator<readonly (readonly [key: Uint8Array, value: Uint8Array])[]>
 
+/** A scan under way. Rule: `changed` holds every key in `(position, end)` that was written since its snapshot. */
+interface OpenScan {
+  position: string
+  readonly end: string
+  readonly changed: Set<string>
+}
+
 export class TableStore {
   readonly #kv: Kv
   readonly #clock: Clock
   readonly #drain: () => KvWrite[]
   readonly #failed: (error: unknown) => void
+  readonly #machine: Pick<StateMachine<unknown>, 'audit' | 'digests'> | undefined
+  readonly #scans = new Set<OpenScan>()
   /** Rows of the batch that is being written. */
   #overlay = new Map<string, Uint8Array | null>()
   readonly #cache = new Map<string, Uint8Array>()
@@ -47,8 +64,15 @@ export class TableStore {
   #closed = false
   #failure: Error | null = null
 
-  /** `drain` hands out the machine's changed rows; `failed` hears of a store that cannot be written. */
-  constructor(kv: Kv, clock: Clock, drain: () => KvWrite[], failed: (error: unknown) => void) {
+  /** `drain` hands out the machine's changed rows; `failed` hears of a store that is damaged or cannot be written. */
+  constructor(
+    kv: Kv,
+    clock: Clock,
+    drain: () => KvWrite[],
+    failed: (error: unknown) => void,
+    machine?: Pick<StateMachine<unknown>, 'audit' | 'digests'>,
+  ) {
+    this.#machine = machine
     this.#kv = kv
     this.#clock = clock
     this.#drain = drain
@@ -89,18 +113,43 @@ export class TableStore {
   /**
    * The rows as of one moment, with everything that changed before it and nothing that changed after. `told` is
    * what `tell` says of the machine at that moment. Rejects when the tables could not be written.
+   *
+   * A scan of all rows is verified against the digest when it ends. Whoever reads the rows in parts verifies them.
    */
   async freeze<Told>(tell: () => Told): Promise<{ readonly told: Told; readonly rows: KvSnapshot }> {
+    const frozen = await this.#snapshot(() => ({ told: tell(), digest: this.#machine?.digests().applied }))
+    const { told, digest } = frozen.told
+    const rows: KvSnapshot = {
+      scan: (start, end) => this.#guarded(this.#scanFrozen(frozen.rows, start, end, digest)),
+      close: () => frozen.rows.close(),
+    }
+    return { told, rows }
+  }
+
+  #scanFrozen(rows: KvSnapshot, start: Uint8Array, end: Uint8Array, digest?: IndexedDigest): KvRows {
+    const audit = this.#machine?.audit
+    const chunks = rows.scan(start, end)
+    if (audit === undefined || digest === undefined) return chunks
+    const isWhole = Buffer.compare(start, audit.keys.start) <= 0 && Buffer.compare(end, audit.keys.end) >= 0
+    return isWhole ? withDigest(chunks, audit.digester(), digest) : chunks
+  }
+
+  /** `taken` is called with the snapshot, before the next batch can begin. */
+  async #snapshot<Told>(
+    tell: () => Told,
+    taken?: () => void,
+  ): Promise<{ readonly told: Told; readonly rows: KvSnapshot }> {
     while (this.#writing !== null) await this.#writing
-    if (this.#failure !== null) throw this.#failure
+    this.#throwIfFailed()
     const changed = this.#take()
     const told = tell()
     let rows: KvSnapshot | undefined
     await this.#begin(changed, () => {
       rows = this.#kv.snapshot()
+      taken?.()
     })
-    if (rows === undefined) throw this.#failure ?? broken('what was written can be read')
-    return { told, rows }
+    if (rows === undefined) this.#throwIfFailed()
+    return { told, rows: rows ?? broken('what was written can be read') }
   }
 
   #take(): KvWrite[] {
@@ -114,6 +163,7 @@ export class TableStore {
       this.#overlay.set(key, row.value)
       this.#cache.delete(key)
       this.#reads.delete(key)
+      for (const scan of this.#scans) if (key > scan.position && key < scan.end) scan.changed.add(key)
     }
     this.#writing = this.#write(rows, written)
     await this.#writing
@@ -149,8 +199,34 @@ export class TableStore {
   #fail(error: unknown): void {
     if (this.#failure !== null) return
     const message = `the tables could not be written: ${messageOf(error)}`
-    this.#failure = new BrokerError('STORAGE_FAILED', message, { cause: error })
+    if (error instanceof TablesDamaged) this.#failure = error
+    else if (isCorruption(error)) this.#failure = new TablesDamaged(error.message, error)
+    else this.#failure = new BrokerError('STORAGE_FAILED', message, { cause: error })
     this.#failed(this.#failure)
+  }
+
+  /** Damage is reported to readers as CLOSED: another member can serve the same request. */
+  #throwIfFailed(): void {
+    const cause = this.#failure
+    if (cause instanceof TablesDamaged)
+      throw new BrokerError('CLOSED', 'this member rebuilds its damaged tables; try again', { cause })
+    if (cause !== null) throw cause
+  }
+
+  #readFailed(error: unknown): never {
+    if (isCorruption(error)) {
+      this.#fail(error)
+      this.#throwIfFailed()
+    }
+    throw error
+  }
+
+  async *#guarded(chunks: KvRows): TableRows {
+    try {
+      yield* chunks
+    } catch (error) {
+      this.#readFailed(error)
+    }
   }
 
   /** A row that is in memory: on its way to the disk, or read lately. `null`: it is being deleted. */
@@ -160,7 +236,7 @@ export class TableStore {
     return onItsWay === undefined ? this.#cache.get(text) : onItsWay
   }
 
-  /** A row, from memory or from the disk; `null` when there is none. */
+  /** A row, from memory or from the disk; `null` when there is none. Rejects with CLOSED when it is damaged. */
   async get(key: Uint8Array): Promise<Uint8Array | null> {
     const inMemory = this.cached(key)
     if (inMemory !== undefined) return inMemory
@@ -171,15 +247,25 @@ export class TableStore {
     return row ?? null
   }
 
-  /** Reads a row from the disk and keeps it, unless it changed meanwhile. */
+  /** Reads a row from the disk, verifies it and keeps it, unless it changed meanwhile. */
   #read(text: string, key: Uint8Array): Promise<Uint8Array | undefined> {
     const isNewest = (): boolean => this.#reads.get(text) === read
     const read: Promise<Uint8Array | undefined> = this.#kv
       .get(key)
-      .then((row) => {
-        if (row !== undefined && isNewest()) this.#keep(text, row)
-        return row
+      .then(async (row) => {
+        const verdict = this.#machine?.audit?.check(key, row) ?? 'intact'
+        if (verdict === 'obsolete') return undefined
+        if (verdict === 'intact') {
+          if (row !== undefined && isNewest()) this.#keep(text, row)
+          return row
+        }
+        // The machine may be ahead of the store. Then this flush, or one since the read began, writes the key.
+        await this.flush()
+        this.#throwIfFailed()
+        if (!isNewest()) return (await this.get(key)) ?? undefined
+        throw rowDamaged(key, row === undefined ? 'is missing' : 'does not match its checksum')
       })
+      .catch((error: unknown) => this.#readFailed(error))
       .finally(() => {
         if (isNewest()) this.#reads.delete(text)
       })
@@ -196,10 +282,50 @@ export class TableStore {
     }
   }
 
-  /** All rows with `start <= key < end` as they are at the call or later, in the order of their keys. */
+  /**
+   * All rows with `start <= key < end` as they are at the call or later, in the order of their keys. A row that changes
+   * during the scan may be left out. Rejects with CLOSED when one is damaged or missing.
+   */
   async *scan(start: Uint8Array, end: Uint8Array): TableRows {
-    await this.flush()
-    yield* this.#kv.scan(start, end)
+    const audit = this.#machine?.audit
+    if (audit === undefined) await this.flush()
+    yield* this.#guarded(
+      audit === undefined ? this.#kv.scan(start, end) : this.#scanVerified(audit, start, end),
+    )
+  }
+
+  async *#scanVerified(audit: RowAudit, start: Uint8Array, end: Uint8Array): TableRows {
+    const scan: OpenScan = { position: '', end: keyText(end), changed: new Set() }
+    const { told: census, rows: snapshot } = await this.#snapshot(
+      () => audit.census(start),
+      () => this.#scans.add(scan),
+    )
+    try {
+      for await (const rows of withCensus(snapshot, start, end, census)) {
+        yield await this.#intactRows(audit, scan, rows)
+      }
+    } finally {
+      this.#scans.delete(scan)
+      await snapshot.close()
+    }
+  }
+
+  /** A row that the machine does not have is damage, unless it changed after the snapshot of the scan. */
+  async #intactRows(audit: RowAudit, scan: OpenScan, rows: readonly Row[]): Promise<readonly Row[]> {
+    const intact: Row[] = []
+    const suspects: Uint8Array[] = []
+    for (const row of rows) {
+      if (audit.check(row[0], row[1]) === 'intact') intact.push(row)
+      else suspects.push(row[0])
+    }
+    const isUnexplained = (key: Uint8Array): boolean => !scan.changed.has(keyText(key))
+    if (suspects.some(isUnexplained)) await this.flush()
+    this.#throwIfFailed()
+    const damaged = suspects.find(isUnexplained)
+    if (damaged !== undefined) throw rowDamaged(damaged, 'does not match its checksum')
+    const last = rows.at(-1)
+    if (last !== undefined) scan.position = keyText(last[0])
+    return intact
   }
 
   /** Writes what is left and closes the store. */
@@ -211,6 +337,10 @@ export class TableStore {
     await this.#syncing
     await this.#kv.close()
   }
+}
+
+function rowDamaged(key: Uint8Array, what: string): TablesDamaged {
+  return new TablesDamaged(`row ${Buffer.from(key).toString('hex')} ${what}`)
 }
 
 function keyText(key: Uint8Array): string {

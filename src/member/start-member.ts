@@ -1,10 +1,13 @@
 /**
  * A member over its lives in one process. When it has taken a state from the others it is closed and opened again:
- * tables and log are put in place by the same steps that a crash in between would leave to the next start.
+ * tables and log are put in place by the same steps that a crash in between would leave to the next start. Damaged tables
+ * are rebuilt the same way.
  */
 import type { BrokerConfig } from '../base/config.ts'
 import type { Clock, Logger } from '../base/ports.ts'
+import { TablesDamaged } from '../dledger/tables-damaged.ts'
 import { type MemberEvents, openMember, type RunningMember } from './member.ts'
+import { Rebuilds } from './rebuilds.ts'
 
 /** Starts a member. Throws `BrokerError` with one sentence when it cannot start. */
 export async function startMember(
@@ -13,27 +16,37 @@ export async function startMember(
   logger: Logger,
   events: Omit<MemberEvents, 'stateTaken'>,
 ): Promise<RunningMember> {
-  const lives = new MemberLives((stateTaken) => openMember(config, clock, logger, { ...events, stateTaken }))
+  const rebuilds = new Rebuilds()
+  const lives = new MemberLives((reopen) => {
+    const failed = (error: unknown): void => {
+      if (!(error instanceof TablesDamaged)) return events.failed(error)
+      logger.error({ error: error.message }, 'tables damaged')
+      const fatal = rebuilds.found(error, clock.mono())
+      if (fatal === undefined) reopen()
+      else events.failed(fatal)
+    }
+    return openMember(config, clock, logger, { ...events, stateTaken: reopen, failed }, rebuilds)
+  })
   await lives.open()
   lives.onFailure = (error) => events.failed(error)
   return lives
 }
 
 class MemberLives implements RunningMember {
-  readonly #open: (stateTaken: () => void) => Promise<RunningMember>
+  readonly #open: (reopen: () => void) => Promise<RunningMember>
   /** Hears that a later life could not begin. */
   onFailure: (error: unknown) => void = () => undefined
   #life: Promise<RunningMember> | null = null
   #renewing: Promise<void> = Promise.resolve()
   #isClosed = false
 
-  constructor(open: (stateTaken: () => void) => Promise<RunningMember>) {
+  constructor(open: (reopen: () => void) => Promise<RunningMember>) {
     this.#open = open
   }
 
   async open(): Promise<void> {
     const life = this.#open(() => {
-      this.#renewing = this.#renew(life)
+      if (!this.#isClosed) this.#renewing = this.#renew(life)
     })
     this.#life = life
     await life

@@ -14,12 +14,13 @@ import type { BrokerMachine } from '../broker/machine/index.ts'
 import { IdentityStore } from '../dledger/identity-store.ts'
 import { type LogRepair, LogStore } from '../dledger/log-store.ts'
 import { MetaStore } from '../dledger/meta-store.ts'
-import { installState } from '../dledger/state/state-install.ts'
 import { openOrTakeState } from '../dledger/state/state-taker.ts'
 import type { StateOptions } from '../dledger/state/state-transfer.ts'
+import { recoverTables } from '../dledger/table-recovery.ts'
 import type { LedgerMachine } from '../ledger/machine/index.ts'
 import type { ConfigurationAt } from '../raft/types.ts'
-import { examineRows, loadMachine, type LoadedMachine } from './load-machine.ts'
+import { examineRows, type LoadedMachine, loadVerifiedMachine } from './load-machine.ts'
+import { Rebuilds } from './rebuilds.ts'
 import { FolderLock } from '../store/folder-lock.ts'
 import { LevelKv } from '../store/level-kv.ts'
 import { NodeDisk } from '../store/node-disk.ts'
@@ -37,8 +38,7 @@ export interface MemberStorage {
   readonly machine: BrokerMachine
   /** The ledgers, a part of the machine. */
   readonly ledgers: LedgerMachine
-  /** What is wrong with the tables, in sentences. */
-  readonly problems: readonly string[]
+  readonly rebuilds: Rebuilds
 }
 
 /** What storage needs of the link to the other members. */
@@ -52,7 +52,7 @@ export interface StorageLink {
 /**
  * Throws FOLDER_REFUSED, DATA_DAMAGED or STORAGE_FAILED with one sentence for a person. `onFailure` hears of
  * a failure of the disk under the log or the vote later on, after which the member must stop. A log that is
- * damaged is repaired over `link`, as long as that takes.
+ * damaged is repaired over `link`, as long as that takes. Tables that are damaged or missing are rebuilt.
  */
 export async function openStorage(
   config: BrokerConfig,
@@ -60,6 +60,7 @@ export async function openStorage(
   logger: Logger,
   onFailure: (error: BrokerError) => void,
   link: StorageLink,
+  rebuilds: Rebuilds = new Rebuilds(),
 ): Promise<MemberStorage> {
   const lock = await FolderLock.take(config.dataFolder)
   const disk = new NodeDisk(config.dataFolder)
@@ -72,19 +73,33 @@ export async function openStorage(
   if (!create) link.open(known)
   if (create && clusterId === undefined) throw emptyFolder(config)
   const meta = await MetaStore.open(disk, { create, onFailure }, logger)
-  const kv = await LevelKv.open(join(config.dataFolder, 'tables'))
+  const tablesPath = join(config.dataFolder, 'tables')
   const repair = link.repair()
   const { segmentBytes, catchUpBytesPerSecond } = config.log
   const options = { clock, create, onFailure, segmentBytes, term: meta.hardState.term, repair }
   const stateLogger = logger.child({ part: 'state' })
-  const open = async (): Promise<LoadedMachine & { readonly log: LogStore }> => {
-    await installState(disk, kv, stateLogger)
-    const loaded = await loadMachine(kv)
+  const open = async (): Promise<LoadedMachine & { readonly kv: Kv; readonly log: LogStore }> => {
+    const loaded = await recoverTables({
+      disk,
+      open: () => LevelKv.open(tablesPath),
+      destroy: () => LevelKv.destroy(tablesPath),
+      load: loadVerifiedMachine,
+      hasPeers: () => !create && repair.source.peers.length > 0,
+      knownDamage: rebuilds.pendingDamage,
+      rebuilding: () => rebuilds.tableCount++,
+      logger: stateLogger,
+    })
+    rebuilds.opened(clock.mono())
     const committedIndex = loaded.machine.appliedIndex
-    const log = await LogStore.open(disk, { ...options, committedIndex }, logger.child({ part: 'log' }))
-    return { ...loaded, log }
+    try {
+      const log = await LogStore.open(disk, { ...options, committedIndex }, logger.child({ part: 'log' }))
+      return { ...loaded, log }
+    } catch (error) {
+      await loaded.kv.close()
+      throw error
+    }
   }
-  const { machine, ledgers, problems, log } = await openOrTakeState(open, () => ({
+  const { kv, machine, ledgers, log } = await openOrTakeState(open, () => ({
     ...link.states(),
     disk,
     clock,
@@ -99,7 +114,7 @@ export async function openStorage(
   const configurations = log.configurations.filter(({ index }) => index > foundedAt)
   if (configurations.length === 0) checkFounders(founders, file)
   if (create) link.open(identity)
-  return { disk, lock, identity, meta, log, configurations, kv, machine, ledgers, problems }
+  return { disk, lock, identity, meta, log, configurations, kv, machine, ledgers, rebuilds }
 }
 
 /** A file that names others than the founders is meant for another group, or was to change this one. */

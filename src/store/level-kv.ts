@@ -2,11 +2,13 @@
  * The `Kv` port on LevelDB. Batches are atomic and not synced by themselves: after a crash the newest may be missing,
  * always as a whole suffix (level-log.ts), and the log is applied again from the index that the tables tell.
  */
-import { mkdir } from 'node:fs/promises'
+import { mkdir, readdir, rm } from 'node:fs/promises'
+import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { Level } from 'level'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Kv, KvRows, KvSnapshot, KvWrite } from '../base/ports.ts'
+import { hasCode } from './has-code.ts'
 import { cutAtGap, syncLogs } from './level-log.ts'
 import { Semaphore } from './semaphore.ts'
 
@@ -47,6 +49,23 @@ export class LevelKv implements Kv {
       return new LevelKv(path, level)
     } catch (error) {
       throw openError(path, error)
+    }
+  }
+
+  /** Deletes the store in the directory `path`, which must be closed. Throws STORAGE_FAILED. */
+  static async destroy(path: string): Promise<void> {
+    try {
+      // The directory stays, since it may be a mount point. Without CURRENT, a crash leaves no store with a part of the files.
+      const names = await readdir(path).catch((error: unknown) =>
+        hasCode(error, 'ENOENT') ? [] : Promise.reject(error),
+      )
+      for (const name of ['CURRENT', ...names]) await rm(join(path, name), { force: true, recursive: true })
+    } catch (cause) {
+      throw new BrokerError(
+        'STORAGE_FAILED',
+        `The tables in ${path} could not be deleted: ${messageOf(cause)}`,
+        { cause },
+      )
     }
   }
 
@@ -129,9 +148,18 @@ export class LevelKv implements Kv {
       return await this.#calls.run(work)
     } catch (error) {
       const message = `The tables could not be ${what}: ${messageOf(error)}`
-      throw new BrokerError('STORAGE_FAILED', message, { outcome: 'unknown', cause: error })
+      const isDamaged = isCorrupt(error) || (what === 'read' && /Input\/output error/.test(messageOf(error)))
+      throw new BrokerError(isDamaged ? 'DATA_DAMAGED' : 'STORAGE_FAILED', message, {
+        outcome: 'unknown',
+        cause: error,
+      })
     }
   }
+}
+
+/** LevelDB reports a file that is missing, or shorter than its manifest says, as an I/O error. */
+function isCorrupt(error: unknown): boolean {
+  return /Corruption:|Invalid argument|IO error: .*No such file or directory/.test(messageOf(error))
 }
 
 function openError(path: string, error: unknown): BrokerError {
@@ -141,7 +169,7 @@ function openError(path: string, error: unknown): BrokerError {
   if (code === 'LEVEL_LOCKED') {
     return new BrokerError('FOLDER_REFUSED', `The tables in ${path} are open in another process.`, { cause })
   }
-  const damaged = code === 'LEVEL_CORRUPTION'
+  const damaged = isCorrupt(cause)
   return new BrokerError(
     damaged ? 'DATA_DAMAGED' : 'STORAGE_FAILED',
     `The tables in ${path} do not open: ${message}`,

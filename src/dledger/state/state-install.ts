@@ -3,13 +3,14 @@
  * step can be done again, so a crash at any point leaves a folder in which the next start goes on:
  *
  * 1. `log/state.taken` is there: the tables are made those of the state, with a sync; then segments, their indexes
- *    and the start of the old log are removed, durably; then the file is renamed to `log/state.moving`.
+ *    and the start and the checkpoint of the old log are removed, durably; then the file is renamed to `log/state.moving`.
  * 2. `log/state.moving` is there: what was received gets its real name, durably; then the file goes.
  *
  * Term, vote and doubt stay as they are.
  */
 import { BrokerError } from '../../base/errors.ts'
 import type { Disk, Kv, KvWrite, Logger } from '../../base/ports.ts'
+import { removeCheckpoint } from '../checkpoint-file.ts'
 import { LOG_FOLDER, segmentStartOf } from '../segment.ts'
 import { IncomingState, TAKEN_PATH } from './incoming-state.ts'
 import { ALL_ROWS_END, ALL_ROWS_START } from './row-pages.ts'
@@ -34,8 +35,14 @@ export async function installState(disk: Disk, kv: Kv, logger: Logger): Promise<
   logger.info({}, 'state of the group installed')
 }
 
+/** Whether `installState` will replace the tables. */
+export async function isStateTaken(disk: Disk): Promise<boolean> {
+  return (await disk.list(LOG_FOLDER)).includes('state.taken')
+}
+
 async function makeRoom(disk: Disk, kv: Kv): Promise<void> {
   await replaceRows(disk, kv)
+  await removeCheckpoint(disk)
   for (const name of await disk.list(LOG_FOLDER)) {
     if (isOfLog(name) && name !== 'synced') await disk.remove(`${LOG_FOLDER}/${name}`)
   }

@@ -1,0 +1,91 @@
+/** A simulated one-member group whose tables can be damaged, deleted and recovered as a member does at its start. */
+import { type LogIndex, logPosition } from '../../src/base/brand.ts'
+import type { Kv } from '../../src/base/ports.ts'
+import { ALL_ROWS_END, ALL_ROWS_START, type Row } from '../../src/dledger/state/row-pages.ts'
+import { recoverTables, type TableRecoveryOptions } from '../../src/dledger/table-recovery.ts'
+import { type LoadedMachine, loadVerifiedMachine } from '../../src/member/load-machine.ts'
+import { QuietLogger } from './manual-clock.ts'
+import { groupWish, SimBroker, type SimBrokerOptions } from './sim-broker.ts'
+import type { SimDisk } from './sim-disk.ts'
+import { SimKv } from './sim-kv.ts'
+
+export const SEGMENT_BYTES = 1 << 17
+const SEGMENT_MESSAGES = 600
+const MIXED_TYPES = 127
+/** Retention keeps four segments. */
+export const SMALL_RETENTION: SimBrokerOptions = {
+  segmentBytes: SEGMENT_BYTES,
+  retention: { hours: 1_000, bytes: 4 * SEGMENT_BYTES, awayBytes: 0 },
+}
+
+/** Starts a broker with topic `t` of one queue and consumer group `g`. */
+export async function startWithTopic(options: SimBrokerOptions): Promise<SimBroker> {
+  const sim = await SimBroker.start(options)
+  await sim.finish(sim.admin.createTopic('t', MIXED_TYPES, 1))
+  await sim.finish(sim.admin.createGroup(groupWish('g', 'earliest', 0, 20)))
+  return sim
+}
+
+let sentCount = 0
+
+/** Sends about so many segments of messages, and gives retention the time to act. */
+export async function fill(sim: SimBroker, segments: number): Promise<void> {
+  for (let at = 0; at < segments * SEGMENT_MESSAGES; at += 200) {
+    await sim.send(
+      't',
+      Array.from({ length: 200 }, () => String(++sentCount).padEnd(100, '.')),
+    )
+  }
+  await sim.run(25_000, 500)
+}
+
+export async function allRows(kv: Kv): Promise<Row[]> {
+  const rows: Row[] = []
+  for await (const chunk of kv.scan(ALL_ROWS_START, ALL_ROWS_END)) rows.push(...chunk)
+  return rows
+}
+
+/** The data directory of a stopped member. */
+export interface Stopped {
+  disk: SimDisk
+  kv: SimKv
+}
+
+/** Recovers the tables of a stopped member. `kv` is replaced when they are rebuilt. */
+export async function recover(
+  stopped: Stopped,
+  options: Partial<TableRecoveryOptions<LoadedMachine>> = {},
+): Promise<{ readonly index: LogIndex; readonly isRebuilt: boolean }> {
+  let isRebuilt = false
+  const { machine } = await recoverTables({
+    disk: stopped.disk,
+    open: async () => stopped.kv,
+    destroy: async () => {
+      isRebuilt = true
+      stopped.kv = new SimKv()
+    },
+    load: loadVerifiedMachine,
+    hasPeers: () => false,
+    logger: new QuietLogger(),
+    ...options,
+  })
+  return { index: machine.appliedIndex, isRebuilt }
+}
+
+/** Deletes the tables of a closed broker, recovers them and starts it. Returns it with its digest at `index`. */
+export async function restartWithoutTables(
+  closed: SimBroker,
+  index: number,
+): Promise<{ readonly sim: SimBroker; readonly digest: string }> {
+  const stopped = Object.assign(closed, { kv: new SimKv() })
+  await recover(stopped)
+  const { machine } = await loadVerifiedMachine(stopped.kv)
+  const sim = await SimBroker.start({ ...SMALL_RETENTION, after: stopped })
+  while (machine.appliedIndex < index) {
+    const next = (machine.appliedIndex + 1) as LogIndex
+    const body = await sim.log.readBody(next)
+    const position = sim.log.start.endOf(next) - body.byteLength
+    machine.apply({ index: next, position: logPosition(position) }, body)
+  }
+  return { sim, digest: machine.digests().applied.digest }
+}
