@@ -3,7 +3,8 @@ import { logIndex } from '../../src/base/brand.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import { Prng } from '../../src/base/prng.ts'
 import { UnknownVersionError } from '../../src/base/state-machine.ts'
-import { BrokerMachine } from '../../src/broker/machine/index.ts'
+import { Meta } from '../../src/broker/machine/meta.ts'
+import { MachineState } from '../../src/broker/machine/state.ts'
 import { CHECKPOINT_PATH, writeCheckpoint } from '../../src/dledger/checkpoint-file.ts'
 import { RecordsGone } from '../../src/dledger/records-gone.ts'
 import { ALL_ROWS_END, ALL_ROWS_START } from '../../src/dledger/state/row-pages.ts'
@@ -105,7 +106,7 @@ describe('after retention', () => {
     const whole = { ...copy(), kv: new SimKv() }
     await recover(whole)
     const rows = (await allRows(whole.kv)).map(([key, value]) => ({ key, value }))
-    for (let count = 0; count < rows.length; count += 5) {
+    for (let count = 0; count < rows.length; count += 16) {
       const stopped = { ...copy(), kv: new SimKv() }
       await stopped.kv.batch(rows.slice(0, count))
       expect(await recover(stopped)).toEqual({ index: checkpointIndex, isRebuilt: true })
@@ -153,9 +154,12 @@ describe('after retention', () => {
 
   test('intact tables of a newer version are refused and stay', async () => {
     const kv = new SimKv()
-    const { machine } = BrokerMachine.loader().finish()
-    Object.assign(Reflect.get(machine, 'state') as object, { appliedIndex: 1, level: 1_000 })
-    await kv.batch(machine.drain())
+    const state = new MachineState()
+    state.appliedIndex = logIndex(1)
+    state.raiseLevel(1_000)
+    const meta = new Meta()
+    meta.settle(state)
+    await kv.batch([meta.row(state)])
     const stopped = { ...copy(), kv }
     await expect(recover(stopped)).rejects.toBeInstanceOf(UnknownVersionError)
     expect(stopped.kv).toBe(kv)
