@@ -4,6 +4,7 @@
  */
 import type { LogIndex, LogPosition, Millis } from './brand.ts'
 import type { KvWrite } from './ports.ts'
+import type { RowAudit } from './row-audit.ts'
 
 /** Where an entry stands. `position` is the byte position of `data[0]` in the log. */
 export interface EntryMeta {
@@ -23,6 +24,8 @@ export interface StateMachine<Reply> {
   readonly floor: LogPosition
   /** Many rows have changed that gain nothing by waiting: all at once, later, they would hold up everything else. */
   readonly isDrainDue?: boolean
+  /** Verifies rows that are read back from the table store. Needed by every machine whose rows are read at run time. */
+  readonly audit?: RowAudit
   /** Applies the next entry. Returns one reply for each command in it, in order; none for an empty entry. */
   apply(meta: EntryMeta, data: Uint8Array): readonly Reply[]
   /**
@@ -73,6 +76,8 @@ export interface MachinePart {
   ownsTable(table: number): boolean
   /** Takes a row of one of its tables, in any order. Throws `BytesError` and `UnknownVersionError`. */
   addRow(table: number, key: Uint8Array, value: Uint8Array): void
+  /** What a row that is read at run time adds to the first sum of the digest; `undefined` when there is no such row. */
+  rowSum(key: Uint8Array): number | undefined
   /** All rows were added. Returns what is wrong with them, in sentences. */
   finishRows(): readonly string[]
   /** The lowest log position whose bytes the part still needs; `undefined` when it needs none. */

@@ -2,11 +2,11 @@
 import type { LogIndex, LogPosition } from '../base/brand.ts'
 import type { JobHealth } from '../base/job-health.ts'
 import type { PeerProgress } from '../raft/types.ts'
+import type { CheckpointKeeper } from './checkpoint-keeper.ts'
 import { FloorKeeper, type FloorKeeperOptions } from './floor-keeper.ts'
 import type { LogStore } from './log-store.ts'
 
 export interface KeptLogOptions extends FloorKeeperOptions {
-  readonly machine: { readonly appliedIndex: LogIndex; readonly floor: LogPosition }
   /** What the leader knows of the others. */
   readonly peers: () => readonly PeerProgress[]
 }
@@ -24,6 +24,10 @@ export class KeptLog {
 
   get health(): JobHealth {
     return this.#floor.health
+  }
+
+  get checkpoint(): CheckpointKeeper {
+    return this.#floor.checkpoint
   }
 
   /** From where to where this member has the log, and the size of its segments. */

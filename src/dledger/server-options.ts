@@ -49,6 +49,6 @@ export interface DLedgerEvents {
   applied(): void
   /** A state takes the place of tables and log: the member is to be closed and opened again. */
   stateTaken(): void
-  /** The member cannot go on: the process must end. */
+  /** The member cannot go on. After `TablesDamaged` it is to be closed and opened again; otherwise the process must end. */
   failed(error: unknown): void
 }

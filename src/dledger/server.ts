@@ -29,6 +29,7 @@ import { RECORD_HEADER_BYTES } from './record-codec.ts'
 import type { DLedgerOptions } from './server-options.ts'
 import { StateTransfer } from './state/state-transfer.ts'
 import { type TableRows, TableStore } from './table-store.ts'
+import { TablesDamaged } from './tables-damaged.ts'
 import { WriteLane } from './write-lane.ts'
 
 export type { RaftCore, RoleChange }
@@ -91,6 +92,7 @@ export class DLedgerServer<Reply> {
       options.clock,
       () => options.machine.drain(),
       (error) => this.#fail(error),
+      options.machine,
     )
     this.#applyLane = new ApplyLane(
       options.machine,
@@ -105,6 +107,7 @@ export class DLedgerServer<Reply> {
     )
     this.kept = new KeptLog({
       ...options,
+      disk: options.states.disk,
       tables: this.#tables,
       peers: () => options.raft.status().peers,
       failed: (error) => this.#fail(error),
@@ -235,6 +238,7 @@ export class DLedgerServer<Reply> {
     this.#stopped = true
     this.#pace.stop()
     this.#applyLane.stop()
+    this.kept.checkpoint.stop()
     this.#leaveAll()
   }
 
@@ -388,7 +392,9 @@ export class DLedgerServer<Reply> {
   #fail(error: unknown): void {
     if (this.#stopped) return
     this.#halt()
-    this.#broke(error)
+    // The log is intact and must be closed in order, since the owner reopens the member.
+    if (error instanceof TablesDamaged) this.#options.events.failed(error)
+    else this.#broke(error)
   }
 
   #broke(error: unknown): void {

@@ -109,7 +109,13 @@ export function peerStates(facts: MemberFacts): PeerStatus[] {
 }
 
 function problemsOf(facts: MemberFacts): string[] {
-  const problems = [...facts.storage.problems]
+  const problems: string[] = []
+  const { failure } = facts.broker.ledger.kept.checkpoint
+  if (failure !== null) {
+    problems.push(
+      `no checkpoint could be written (${failure}), so this member cannot rebuild its tables from its own log: free space on its disk; it is retried automatically`,
+    )
+  }
   const { refusal } = facts.broker.ledger
   if (refusal !== null) problems.push(refusal)
   const { open } = facts.storage.log.care.damage

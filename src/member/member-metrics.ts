@@ -151,6 +151,13 @@ function conditionFamilies({ storage, broker, scrub }: MemberFacts): readonly Fa
     counter('damaged_records_total', 'Records that were found damaged on the disk.', found),
     counter('repaired_records_total', 'Repairs of damaged records from other members.', repaired),
     gauge('open_records', 'Damaged records that no other member could give so far.', open),
+    counter('table_rebuilds_total', 'Rebuilds of damaged or missing tables.', storage.rebuilds.tableCount),
+    counter('index_rebuilds_total', 'Rebuilds of a damaged message index.', storage.rebuilds.indexCount),
+    gauge(
+      'checkpoint_index',
+      'The entry of the checkpoint of the tables, 0 without one.',
+      broker.ledger.kept.checkpoint.index,
+    ),
     counter('scrub_passes_total', 'Whole readings of the log in the background.', scrub.passes),
     gauge('scrubbed_bytes', 'How far the present reading of the log is.', scrub.bytes),
   ]

@@ -36,6 +36,7 @@ import { memberMetrics } from './member-metrics.ts'
 import { openRaft } from './open-raft.ts'
 import { ownCertificate } from './own-certificate.ts'
 import { addressOf, PeerLink } from './peer-link.ts'
+import type { Rebuilds } from './rebuilds.ts'
 import { registration } from './registration.ts'
 import { MemberQueries } from './queries.ts'
 import { openScrub } from './scrubbing.ts'
@@ -55,7 +56,7 @@ export interface MemberEvents {
   stateTaken(): void
   /** An operator asks for more or fewer lines in the log. */
   setLogLevel(level: LogLevel): void
-  /** The member cannot go on; the process must end with a code other than 0. */
+  /** The member cannot go on. Unless this is `TablesDamaged`, the process must end with a code other than 0. */
   failed(error: unknown): void
 }
 
@@ -73,13 +74,16 @@ export async function openMember(
   clock: Clock,
   logger: Logger,
   events: MemberEvents,
+  rebuilds: Rebuilds,
 ): Promise<RunningMember> {
   const link = new PeerLink(config, clock, logger)
   const failed = (error: unknown): void => events.failed(error)
-  const storage = await openStorage(config, clock, logger, failed, link).catch(async (error: unknown) => {
-    await link.close()
-    throw error
-  })
+  const storage = await openStorage(config, clock, logger, failed, link, rebuilds).catch(
+    async (error: unknown) => {
+      await link.close()
+      throw error
+    },
+  )
   const member = new Member(config, clock, logger, events, storage, link)
   try {
     await member.start()

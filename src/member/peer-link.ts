@@ -257,7 +257,12 @@ export class PeerLink {
   /** How states travel between this member and the others. */
   states(): Pick<StateOptions, 'link' | 'source'> {
     return {
-      link: { call: (to, request) => this.calls.stateCall(to, request) },
+      link: {
+        call: async (to, request) => {
+          await this.start()
+          return this.calls.stateCall(to, request)
+        },
+      },
       source: this.repair().source,
     }
   }

@@ -66,7 +66,7 @@ test('a folder of the first format opens: its founders are the group until its l
   const storage = await opened([1])
   expect(storage.configurations).toEqual([])
   expect(storage.identity.identity).toMatchObject({ formatVersion: 1, members: [1], clusterId: 'format-1' })
-  expect(storage.problems).toEqual([])
+  expect(storage.rebuilds.tableCount).toBe(0)
   expect([...storage.machine.topics()].map(({ name }) => name)).toContain('orders')
   expect(storage.machine.level).toBe(1)
   await closed(storage)
@@ -76,7 +76,7 @@ test('a folder of the second level of formats opens with all that is in it', asy
   useFolder('folder-2')
   const storage = await opened([1])
   const { machine, ledgers } = storage
-  expect(storage.problems).toEqual([])
+  expect(storage.rebuilds.tableCount).toBe(0)
   expect(machine.level).toBe(2)
   expect([...machine.topics()].map(({ name }) => name)).toEqual(['later', 'orders', 'copy'])
   expect(machine.timers.count).toBe(1)
@@ -91,7 +91,7 @@ test('a folder of format 2 opens: its log says who belongs to the group, and it 
   const { identity } = storage.identity
   expect(identity).toMatchObject({ formatVersion: 2, members: [1], known: [{ id: 1 }] })
   expect(Object.keys(identity.peers)).toEqual(['2'])
-  expect(storage.problems).toEqual([])
+  expect(storage.rebuilds.tableCount).toBe(0)
   const last = storage.configurations.at(-1)?.configuration
   expect(last).toMatchObject({ voters: [1], votersOutgoing: [], learners: [] })
   expect([...storage.machine.topics()].map(({ name }) => name)).toEqual(['orders'])
@@ -113,7 +113,7 @@ test('a folder of the third level of formats opens, and knows how long nobody le
   useFolder('folder-4')
   const storage = await opened([1])
   const { machine } = storage
-  expect(storage.problems).toEqual([])
+  expect(storage.rebuilds.tableCount).toBe(0)
   expect(machine.level).toBe(3)
   expect(machine.pausedMs).toBeGreaterThan(5_000)
   expect(machine.topic('sessions')?.messageType).toBe(5)
@@ -126,7 +126,7 @@ test('a folder of the fourth level of formats opens with its attributes and its 
   useFolder('folder-5')
   const storage = await opened([1])
   const { machine } = storage
-  expect(storage.problems).toEqual([])
+  expect(storage.rebuilds.tableCount).toBe(0)
   expect(machine.level).toBe(4)
   expect(machine.digests().applied).toEqual({ index: 31, digest: 'e7deba7f0cf55dbf' })
   expect(machine.topic('visits')?.liteExpirationMs).toBe(7_200_000)

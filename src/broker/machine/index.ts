@@ -14,6 +14,7 @@ export {
 export { levelOf, LITE_LEVEL, NEWEST_LEVEL, PART_MOVES_LEVEL, PAUSES_LEVEL } from './levels.ts'
 export { laneKeyOf } from './lane.ts'
 export { BrokerMachine, type MachineLoader } from './machine.ts'
+export { MachineDigester } from './machine-audit.ts'
 export { encodeReceiptHandle, parseReceiptHandle } from './receipt-handle.ts'
 export { readTimer, TIMER_ROWS_END, timerRowKey } from './timers.ts'
 export { MACHINE_ROWS_END, MACHINE_ROWS_START } from './tables.ts'

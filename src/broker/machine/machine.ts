@@ -20,6 +20,7 @@ import { stateFaults } from './invariants.ts'
 import { forward, startForward, stopForward } from './forward.ts'
 import { StateLoader } from './loader.ts'
 import { dropLite, openLite, syncLite } from './lite.ts'
+import { MachineAudit } from './machine-audit.ts'
 import { Meta } from './meta.ts'
 import { moveUp } from './move-up.ts'
 import { claimInOrder } from './order.ts'
@@ -45,6 +46,7 @@ export interface MachineLoader {
 
 /** The broker as a state machine, and the view of it that the shell reads. */
 export class BrokerMachine extends StateView implements StateMachine<Reply> {
+  readonly audit: MachineAudit
   readonly #meta: Meta
   readonly #part: MachinePart | null
   #savedIndex: number
@@ -61,6 +63,7 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
     super(state)
     this.#meta = meta
     this.#part = part
+    this.audit = new MachineAudit(state, part)
     if (part !== null) {
       state.neededByPart = () => part.neededFrom()
       state.keptByPart = () => part.keptBytes

@@ -14,6 +14,11 @@ export class PageSums {
     return this.#sums.length === 0 ? undefined : this.#first
   }
 
+  /** What a page adds to the first sum; `undefined` when it is not kept. */
+  sumOf(page: number): number | undefined {
+    return this.#sums[page - this.#first]?.a
+  }
+
   /** The next page is there now; the first one may have any number. */
   add(page: number, sum = new DigestSum()): void {
     if (this.#sums.length === 0) this.#first = page

@@ -12,6 +12,7 @@ import { BytesError, Reader, Writer } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
 import type { Pointer, Timer, TimerName, TopicId } from './commands.ts'
 import { laneA, laneB } from './digest.ts'
+import { DueCounts } from './due-counts.ts'
 import { Row, type RowLedger } from './rows.ts'
 import { MACHINE_ROWS_START, ROW_VERSION, startKey, TABLE_TIMER, TABLE_TIMER_ENDS } from './tables.ts'
 import { TimerSums } from './timer-sums.ts'
@@ -67,6 +68,7 @@ class TimerEnds extends Row {
 export class Timers {
   /** Bytes in the log of the messages that wait. */
   bytes = 0
+  readonly dueCounts = new DueCounts()
   readonly #rows: RowLedger
   readonly #sums = new TimerSums()
   /** Rows that the table does not have as they are now, by timer id. */
@@ -104,6 +106,7 @@ export class Timers {
     this.#sums.set(id, crcOf(timer))
     this.#fresh.set(id, row)
     this.bytes += size
+    this.dueCounts.add(dueMs, 1)
     this.#rows.touch(row)
     this.#made.push(timer)
     return timer
@@ -137,6 +140,7 @@ export class Timers {
     this.#sums.delete(timer.id)
     this.#fresh.delete(timer.id)
     this.bytes -= timer.size
+    this.dueCounts.add(timer.dueMs, -1)
     this.#rows.remove(row)
   }
 
@@ -171,6 +175,7 @@ export class Timers {
     this.#sums.set(id, crc)
     this.#rows.digest.move(laneA(crc), laneB(crc, ROW_BYTES))
     this.bytes += uint32(value, 13)
+    this.dueCounts.add(uint32(key, 2) * TWO_32 + uint32(key, 6), 1)
     return true
   }
 

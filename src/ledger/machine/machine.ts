@@ -2,8 +2,9 @@
  * The ledger machine: what the commands of ledgers mean. It stands beside the broker machine in the same log and
  * shares its rows, its digest, its log time and its applied index (`MachinePart`).
  */
+import { assert } from '../../base/assert.ts'
 import type { LogPosition, Millis } from '../../base/brand.ts'
-import { BytesError, viewOf } from '../../base/bytes.ts'
+import { BytesError, Reader, viewOf } from '../../base/bytes.ts'
 import { LEDGER_POINTER_BYTES } from '../../base/limits.ts'
 import type { MachinePart } from '../../base/state-machine.ts'
 import type { RowLedger } from '../../broker/machine/rows.ts'
@@ -14,7 +15,7 @@ import { type LedgerCommand, type LedgerId, ledgerRefused, type LedgerReply } fr
 import { LedgerLoader } from './loader.ts'
 import { moveEntries } from './move.ts'
 import { LedgerState } from './state.ts'
-import { TABLE_LEDGER_KEY, TABLE_LEDGER_META } from './tables.ts'
+import { TABLE_LEDGER_KEY, TABLE_LEDGER_META, TABLE_LEDGER_PAGE } from './tables.ts'
 import type { LedgerPagePlace, LedgerPageView, LedgersView, LedgerView } from './view.ts'
 
 export class LedgerMachine implements MachinePart, LedgersView {
@@ -78,6 +79,15 @@ export class LedgerMachine implements MachinePart, LedgersView {
   addRow(table: number, key: Uint8Array, value: Uint8Array): void {
     this.#loader ??= new LedgerLoader(this.#state)
     this.#loader.add(table, key, value)
+  }
+
+  rowSum(key: Uint8Array): number | undefined {
+    assert(key[1] === TABLE_LEDGER_PAGE, 'only the pages of ledgers are read at run time')
+    const reader = new Reader(key, 2)
+    const ledger = this.#state.byId.get(reader.uint32())
+    const firstIndex = reader.uint64()
+    const page = ledger?.pageAt(Math.max(firstIndex, ledger.firstIndex))
+    return page?.firstIndex === firstIndex ? page.laneA : undefined
   }
 
   finishRows(): readonly string[] {
