@@ -5,16 +5,14 @@ import { parseReceiptHandle } from '../broker/machine/receipt-handle.ts'
 import { Code } from '../rpc/apache-enums.ts'
 import type { AckMessageRequest } from '../rpc/apache-service.ts'
 import { ackRequests, ackResponses, readable } from './codecs.ts'
+import { invalidHandle } from './invalid-handle.ts'
 import type { LeaderPart } from './leader-context.ts'
 import { checkGroup, checkTopic } from './names.ts'
 import { refuse } from './refusal.ts'
 import { commonStatus, OK, type ClientStatus } from './status.ts'
 import { statusReply } from './status-reply.ts'
 
-const INVALID: ClientStatus = {
-  code: Code.INVALID_RECEIPT_HANDLE,
-  message: 'the receipt handle is not of the current delivery, or has expired',
-}
+const INVALID = invalidHandle('expired')
 
 /** The leader part: one status for each entry, in order. Throws `Refusal` for what no ack may ask. */
 export const ackMessage: LeaderPart = async ({ operations, view }, head, request) => {

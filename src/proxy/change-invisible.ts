@@ -4,6 +4,7 @@ import { encodeReceiptHandle, parseReceiptHandle } from '../broker/machine/recei
 import { Code } from '../rpc/apache-enums.ts'
 import { changeRequests, changeResponses, readable } from './codecs.ts'
 import { durationMs } from '../rpc/durations.ts'
+import { refuseHandle } from './invalid-handle.ts'
 import type { LeaderPart } from './leader-context.ts'
 import { checkGroup, checkTopic } from './names.ts'
 import { tooLarge } from './receive-message.ts'
@@ -20,19 +21,19 @@ export const changeInvisible: LeaderPart = async ({ operations, view }, head, re
   if (invisibleMs < 0) refuse(Code.ILLEGAL_INVISIBLE_TIME, 'the invisibleTime is too small: at least 0 ms')
   if (invisibleMs > INVISIBLE_MS_MAX) refuse(Code.ILLEGAL_INVISIBLE_TIME, tooLarge(invisibleMs))
   const receipt = parseReceiptHandle(wish.receiptHandle)
-  if (receipt === undefined) return refuse(Code.INVALID_RECEIPT_HANDLE, 'the receipt handle is not readable')
+  if (receipt === undefined) return refuseHandle('unreadable')
   if (receipt.groupId !== view.group(group)?.id) {
     // A member that was deposed may not know the group: then this throws.
     await operations.confirmAbsent()
     if (receipt.groupId !== view.group(group)?.id) {
-      refuse(Code.INVALID_RECEIPT_HANDLE, 'the receipt handle is not one of this group')
+      refuseHandle('otherGroup')
     }
   }
   const { requestKey, clientId } = head
   const suspend = wish.suspend === true
   const changed = await operations.changeInvisible({ requestKey, clientId, receipt, invisibleMs, suspend })
   if (!changed.valid) {
-    refuse(Code.INVALID_RECEIPT_HANDLE, 'the receipt handle is not of the current delivery, or has expired')
+    refuseHandle('expired')
   }
   return [changeResponses.encode({ status: OK, receiptHandle: encodeReceiptHandle(changed.receipt) })]
 }

@@ -5,6 +5,7 @@
 import { parseReceiptHandle } from '../broker/machine/receipt-handle.ts'
 import { Code } from '../rpc/apache-enums.ts'
 import { forwardRequests } from './codecs.ts'
+import { refuseHandle } from './invalid-handle.ts'
 import type { LeaderPart } from './leader-context.ts'
 import { checkGroup, checkTopic } from './names.ts'
 import { refuse } from './refusal.ts'
@@ -21,7 +22,7 @@ export const forwardDead: LeaderPart = async ({ operations, deadLetters, view },
   const { receiptHandle, messageId } = wish
   const receipt = receiptHandle === '' ? undefined : parseReceiptHandle(receiptHandle)
   if (receiptHandle !== '' && receipt === undefined) {
-    refuse(Code.INVALID_RECEIPT_HANDLE, 'the receipt handle is not readable')
+    refuseHandle('unreadable')
   }
   if (receipt === undefined && messageId.trim() === '') {
     refuse(Code.ILLEGAL_MESSAGE_ID, 'the request names neither a receipt handle nor a message')
@@ -29,11 +30,11 @@ export const forwardDead: LeaderPart = async ({ operations, deadLetters, view },
   const isOfGroup = (): boolean => receipt === undefined || receipt.groupId === view.group(group)?.id
   // A member that was deposed may not know the group: then this throws.
   if (!isOfGroup() || view.group(group) === undefined) await operations.confirmAbsent()
-  if (!isOfGroup()) refuse(Code.INVALID_RECEIPT_HANDLE, 'the receipt handle is not one of this group')
+  if (!isOfGroup()) refuseHandle('otherGroup')
   const { requestKey, clientId } = head
   const valid = await deadLetters.forward({ requestKey, clientId, group, topic, receipt, messageId })
   if (!valid) {
-    refuse(Code.INVALID_RECEIPT_HANDLE, 'the receipt handle is not of the current delivery, or has expired')
+    refuseHandle('expired')
   }
   return [OK_REPLY]
 }
