@@ -11,7 +11,7 @@ import {
   withAttributeOptions,
 } from './group-attributes.ts'
 import { addGroupReset } from './group-reset.ts'
-import { say, terminalWidth } from './terminal.ts'
+import { note, say, terminalWidth } from './terminal.ts'
 import { tableText } from './text-table.ts'
 
 const EXAMPLES = `Examples:
@@ -200,8 +200,13 @@ function groupText(name: string, { summary, queues }: GroupDescription): string 
 }
 
 async function remove(name: string, options: CommonOptions): Promise<void> {
-  await withAdmin(options, (client) =>
+  const { warnings } = await withAdmin(options, (client) =>
     withGroupHint(client, name, () => client.call('DeleteGroup', { name })),
   )
-  say(options.json === true ? JSON.stringify({ deleted: name }) : `Deleted consumer group ${name}.`)
+  if (options.json === true) {
+    say(JSON.stringify(warnings.length === 0 ? { deleted: name } : { deleted: name, warnings }))
+    return
+  }
+  say(`Deleted consumer group ${name}.`)
+  for (const warning of warnings) note(`Warning: ${warning}`)
 }
