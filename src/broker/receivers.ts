@@ -10,7 +10,7 @@ import { randomBytes } from 'node:crypto'
 import { rethrowInvariant } from '../base/assert.ts'
 import type { Millis, QueueOffset } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
-import { RECEIVERS_PARKED_MAX } from '../base/limits.ts'
+import { RECEIVE_BYTES_MAX, RECEIVERS_PARKED_MAX } from '../base/limits.ts'
 import type { Clock } from '../base/ports.ts'
 import type { Chosen } from './claim-planner.ts'
 import { readClaimed } from './claimed-message.ts'
@@ -304,6 +304,8 @@ export class Receivers {
     waiting.claiming = true
     try {
       if (waiting.request.signal.aborted) throw new BrokerError('CANCELLED', 'the receiver is gone')
+      const { memory } = waiting.request
+      if (memory !== undefined) await memory.reserve(bytesOf(chosen))
       const messages: ReceivedMessage[] = []
       const passedOver: ReceivedMessage[] = []
       const expired: ReceivedMessage[] = []
@@ -323,6 +325,7 @@ export class Receivers {
       if (passedOver.length > 0) this.#passOver(passedOver)
       if (waiting.request.signal.aborted) throw new BrokerError('CANCELLED', 'the receiver is gone')
       waiting.claiming = false
+      if (messages.length === 0) memory?.release()
       if (messages.length > 0 || this.#isOver(waiting)) this.#end(room, waiting, messages)
       else this.#pump(room)
     } catch (error) {
@@ -394,6 +397,12 @@ export class Receivers {
 /** A try under the same key was still on its way when this one was planned, and it is answered with what that one got. */
 function isOfEarlierTry([first]: readonly ClaimedMessage[], chosen: readonly Chosen[]): boolean {
   return first !== undefined && pointerOf(chosen, first) === undefined
+}
+
+/** The size of a reply. A repeated receive has no plan, so it may be as large as any. */
+function bytesOf(chosen: readonly Chosen[]): number {
+  if (chosen.length === 0) return RECEIVE_BYTES_MAX
+  return chosen.reduce((bytes, { pointer }) => bytes + pointer.size, 0)
 }
 
 function pointerOf(chosen: readonly Chosen[], message: ClaimedMessage): Pointer | undefined {

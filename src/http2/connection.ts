@@ -199,6 +199,10 @@ export class Connection implements FrameSink, StreamHost {
     this.#giveBackTo(stream, bytes)
   }
 
+  closeIfBlocked(stream: Stream): void {
+    if (stream.queued && this.#socket.writableNeedDrain) this.destroy()
+  }
+
   forget(stream: Stream, heldBytes: number): void {
     this.#streams.take(stream.id)
     if (stream.queued) this.#outbox.remove(stream)

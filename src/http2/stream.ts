@@ -14,6 +14,8 @@ export interface StreamUser {
   inputEnded(): void
   /** What waited for the client was handed over, as far as `write` was told to wait for it. */
   drained(): void
+  /** Bytes arrived while the stream is paused: `heldBytes` grew. */
+  buffered?(): void
   /** Over in both directions, reset, or its connection is gone. */
   closed(): void
 }
@@ -26,6 +28,8 @@ export interface StreamHost {
   sendReset(stream: Stream, code: Http2Code): void
   /** The user took so many bytes: the client may send as many more. */
   consumed(stream: Stream, bytes: number): void
+  /** Closes the connection if the stream waits for a socket that its client does not read. */
+  closeIfBlocked(stream: Stream): void
   /** The stream is over. `heldBytes` of its request were taken by nobody. */
   forget(stream: Stream, heldBytes: number): void
 }
@@ -67,6 +71,7 @@ export class Stream {
   #wantsDrain = false
   #paused = false
   #held: Buffer[] = []
+  #heldBytes = 0
   #endHeld = false
 
   constructor(id: number, host: StreamHost, sendWindow: number, receiveWindow: number) {
@@ -89,6 +94,11 @@ export class Stream {
   /** Bytes that wait to be handed to the connection. */
   get pendingBytes(): number {
     return this.#outBytes
+  }
+
+  /** Bytes of the request that wait for `resume`. */
+  get heldBytes(): number {
+    return this.#heldBytes
   }
 
   /** Sends the headers of the response. `endsStream`: nothing follows. */
@@ -130,6 +140,16 @@ export class Stream {
     this.close()
   }
 
+  /** Ends the response at once with a last header block, which needs no window. What waits is lost. */
+  abort(block: Uint8Array): void {
+    if (this.#closed) return
+    this.#host.sendHeaders(this, block, true)
+    if (!this.inputEnded) this.#host.sendReset(this, Http2Code.noError)
+    // A blocked socket would deliver no status, and keeps views of the buffers that are to be freed.
+    this.#host.closeIfBlocked(this)
+    this.close()
+  }
+
   /** Nothing more of the request is handed to the user until `resume`. */
   pause(): void {
     this.#paused = true
@@ -139,6 +159,7 @@ export class Stream {
     this.#paused = false
     const held = this.#held
     this.#held = []
+    this.#heldBytes = 0
     for (const chunk of held) this.received(chunk)
     if (!this.#endHeld || this.#paused || this.#closed) return
     this.#endHeld = false
@@ -217,8 +238,9 @@ export class Stream {
     this.#closed = true
     this.#out = []
     this.#outBytes = 0
-    const heldBytes = this.#held.reduce((sum, chunk) => sum + chunk.byteLength, 0)
+    const heldBytes = this.#heldBytes
     this.#held = []
+    this.#heldBytes = 0
     this.#host.forget(this, heldBytes)
     this.user.closed()
   }
@@ -226,7 +248,9 @@ export class Stream {
   #deliver(chunk: Buffer): void {
     if (this.#paused) {
       this.#held.push(chunk)
+      this.#heldBytes += chunk.byteLength
       joinLast(this.#held)
+      this.user.buffered?.()
       return
     }
     this.user.data(chunk)

@@ -1,5 +1,7 @@
 /** Reading: entries from an index or a time on, in order, never beyond what is committed and applied here. */
 import { BrokerError } from '../base/errors.ts'
+import { LEDGER_ENTRY_BYTES_MAX } from '../base/limits.ts'
+import type { ReplyMemory } from '../base/memory-port.ts'
 import type { ReadRequest, ReadResponse } from '../rpc/ledger-types.ts'
 import type { MessageCodec } from '../rpc/protos.ts'
 import type { Flow } from '../rpc/service.ts'
@@ -8,7 +10,7 @@ import { ledgerMissing } from './leader-part.ts'
 import type { LedgersView, LedgerView } from './machine/view.ts'
 import type { TailWatch } from './tail-watch.ts'
 
-/** About the bytes of entries in one response message. */
+/** About the bytes of entries in one response message. A larger entry is sent alone. */
 const RESPONSE_BYTES = 512 * 1024
 
 export interface ReadOptions {
@@ -16,16 +18,17 @@ export interface ReadOptions {
   readonly reader: EntryReader
   readonly watch: TailWatch
   readonly codec: MessageCodec<ReadResponse>
+  readonly memory: ReplyMemory | undefined
 }
 
 /**
  * Sends what was asked for. Resolves when all of it was sent or nobody wants it any more. Throws LEDGER_NOT_FOUND
- * and INDEX_OUT_OF_RANGE, also when the ledger loses in the meantime what is to be read next.
+ * and INDEX_OUT_OF_RANGE, also when the ledger loses in the meantime what is to be read next, and BUSY
+ * when there is no memory for a response.
  */
 export async function readStream(options: ReadOptions, request: ReadRequest, flow: Flow): Promise<void> {
-  const { view, reader, watch, codec } = options
+  const { view, watch, memory } = options
   const { id, name, nextIndex } = view.ledger(request.ledger) ?? ledgerMissing(request.ledger)
-  const { fromTimeMs } = request
   const last = lastOf(request, nextIndex - 1)
   let next: number = await startOf(options, request, id)
   while (!flow.over.aborted && next <= last) {
@@ -35,13 +38,27 @@ export async function readStream(options: ReadOptions, request: ReadRequest, flo
       continue
     }
     requireHeld(ledger, next)
-    const found = await reader.entries(id, next, last, RESPONSE_BYTES)
-    next += found.length
-    // A time that is still to come starts at the end of the ledger, and more may be appended before it.
-    const entries = fromTimeMs === undefined ? found : found.filter((one) => one.appendedAtMs >= fromTimeMs)
-    if (entries.length === 0) continue
-    if (!(await flow.send(codec.encode({ entries })))) return
+    // The sizes are not known before the read, so the reservation is for the largest possible response.
+    await memory?.reserve(Math.min(ledger.bytes, LEDGER_ENTRY_BYTES_MAX))
+    const sending = sendEntries(options, request, flow, { id, first: next, last })
+    const { count, hasRoom } = await sending.finally(() => memory?.release())
+    next += count
+    if (!(await hasRoom)) return
   }
+}
+
+/** Reads and queues one response. Returns before the client takes it, so that only the queued copy stays in memory. */
+async function sendEntries(
+  { reader, codec }: ReadOptions,
+  { fromTimeMs }: ReadRequest,
+  flow: Flow,
+  { id, first, last }: { readonly id: number; readonly first: number; readonly last: number },
+): Promise<{ readonly count: number; readonly hasRoom: Promise<boolean> }> {
+  const found = await reader.entries(id, first, last, RESPONSE_BYTES)
+  // A time that is still to come starts at the end of the ledger, and more may be appended before it.
+  const entries = fromTimeMs === undefined ? found : found.filter((one) => one.appendedAtMs >= fromTimeMs)
+  const hasRoom = entries.length === 0 ? Promise.resolve(true) : flow.send(codec.encode({ entries }))
+  return { count: found.length, hasRoom }
 }
 
 /** The last index to send. */

@@ -17,6 +17,7 @@ import { dueMonoOf } from '../proxy/caller.ts'
 import type { Cluster } from '../proxy/cluster.ts'
 import { Patience } from '../proxy/patience.ts'
 import { Router } from '../proxy/router.ts'
+import type { ByteBudget } from '../rpc/byte-budget.ts'
 import type { Draft } from '../rpc/draft.ts'
 import {
   type AppendResponse,
@@ -63,6 +64,8 @@ export interface LedgerServiceOptions {
   /** Changes of the group under the ledgers. */
   readonly members: TypedHandlers<MembersCalls>
   readonly clock: Clock
+  /** Streamed appends and reads from the log are charged to it. Without one, reads are limited by count only. */
+  readonly budget?: ByteBudget
   /** Who leads, as this member knows it. */
   readonly leadership: () => { readonly leader: number; readonly term: number }
   /** Calls back at the end of this turn of the event loop. */
@@ -161,7 +164,7 @@ export class LedgerService {
   }
 
   #appendStream(stream: BidiStream): Promise<void> {
-    const { clock, cluster, schedule } = this.#options
+    const { clock, cluster, schedule, budget } = this.#options
     const streaming = new AppendStream(stream, {
       askOnce: (request, remainingMs, term) => this.#askOnce(request, remainingMs, term),
       term: () => this.#options.leadership().term,
@@ -171,8 +174,15 @@ export class LedgerService {
         await cluster.leaderChange(aborter.signal).catch(() => undefined)
         cancel()
       },
-      enter: (bytes) => this.#admission.enter(bytes),
-      leave: (bytes) => this.#admission.leave(bytes),
+      enter: (bytes) => {
+        this.#admission.enter(bytes)
+        // The stream was charged for these bytes until now.
+        budget?.overdraw(bytes)
+      },
+      leave: (bytes) => {
+        this.#admission.leave(bytes)
+        budget?.release(bytes)
+      },
       encode: (outcomes) => results.encode({ results: outcomes.map(resultOf) }),
       mono: () => clock.mono(),
       schedule: schedule ?? ((run) => void setImmediate(run)),
@@ -193,11 +203,16 @@ export class LedgerService {
 
   async #read(context: CallContext, bytes: Buffer, flow: Flow): Promise<void> {
     const request = requests.decode(bytes)
-    const { view } = this.#options
+    const { view, budget } = this.#options
+    const memory = budget?.replyMemory(flow.over)
     this.#reads.enter(bytes.byteLength)
     try {
       if (!request.stale) await this.#catchUp(context)
-      await readStream({ view, reader: this.#reader, watch: this.#watch, codec: reads }, request, flow)
+      await readStream(
+        { view, reader: this.#reader, watch: this.#watch, codec: reads, memory },
+        request,
+        flow,
+      )
     } finally {
       this.#reads.leave(bytes.byteLength)
     }

@@ -1,20 +1,26 @@
 /** `GET /metrics` over HTTP, for Prometheus. */
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import type { AddressInfo, Socket } from 'node:net'
 import { BrokerError, messageOf } from '../base/errors.ts'
 
 const CLOSE_WAIT_MS = 1000
+/** A further connection replaces the oldest one, so that idle connections cannot lock a scraper out. */
+export const METRICS_CONNECTIONS_MAX = 16
 
 export interface MetricsEndpoint {
   readonly port: number
   close(): Promise<void>
 }
 
-/** Listens. Rejects with `BrokerError` CONFIG_INVALID when the address cannot be used. `page` is read on demand. */
+/**
+ * Listens. Rejects with `BrokerError` CONFIG_INVALID when the address cannot be used. `page` is read on demand;
+ * `onRefused` is called for each connection that is closed because there are too many.
+ */
 export async function startMetricsEndpoint(
   address: { readonly host: string; readonly port: number },
   page: () => string,
+  onRefused: () => void = () => undefined,
 ): Promise<MetricsEndpoint> {
   const server = createServer({ requestTimeout: CLOSE_WAIT_MS }, (request, response) => {
     const found = request.method === 'GET' && (request.url ?? '').split('?')[0] === '/metrics'
@@ -23,13 +29,30 @@ export async function startMetricsEndpoint(
     response.statusCode = answer.statusCode
     response.end(answer.text)
   })
+  limitConnections(server, onRefused)
   try {
     server.listen(address)
     await once(server, 'listening')
   } catch (cause) {
     throw new BrokerError('CONFIG_INVALID', `cannot listen on ${address.host}:${address.port}`, { cause })
   }
+  // A failed accept, for example for lack of descriptors, must not end the process.
+  server.on('error', onRefused)
   return { port: (server.address() as AddressInfo).port, close: () => closed(server) }
+}
+
+function limitConnections(server: Server, onRefused: () => void): void {
+  const sockets = new Set<Socket>()
+  server.on('connection', (socket) => {
+    const [oldest] = sockets
+    if (oldest !== undefined && sockets.size >= METRICS_CONNECTIONS_MAX) {
+      sockets.delete(oldest)
+      oldest.destroy()
+      onRefused()
+    }
+    sockets.add(socket)
+    socket.once('close', () => sockets.delete(socket))
+  })
 }
 
 /** Who only looks must never end the process. */

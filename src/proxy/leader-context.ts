@@ -8,6 +8,7 @@ import type { LiteOperations } from '../broker/lite-operations.ts'
 import type { OffsetOperations } from '../broker/offset-operations.ts'
 import type { MachineView } from '../broker/machine/view.ts'
 import type { Endpoints } from '../rpc/apache-definition.ts'
+import type { ByteBudget } from '../rpc/byte-budget.ts'
 import type { CallHead } from './call-head.ts'
 
 /** This member's own parts. Made once and shared by all calls. */
@@ -18,6 +19,8 @@ export interface LeaderContext {
   readonly lite: Pick<LiteOperations, 'sync'>
   readonly view: MachineView
   readonly clock: Clock
+  /** Messages are charged to it before they are read from the log. Without one, reads are not limited. */
+  readonly budget?: ByteBudget
   /** Log time. Messages are stored with it, since their time to live and their retention end by it. */
   readonly now: () => Millis
   /** Where this member serves clients, `host:port`: delivered messages name it as the place they come from. */

@@ -18,13 +18,16 @@ import { statusReply } from './status-reply.ts'
 const OK_ITEM = statusReply(OK)
 
 /** What a pull asks for, checked. */
-export type PullWish = Omit<PullRequest, 'pollUntilMono' | 'signal'>
+export type PullWish = Omit<PullRequest, 'pollUntilMono' | 'signal' | 'memory'>
 
 /** Waits for a first message until the call's time is over. */
-export const pullMessage: LeaderPart = async ({ offsets, clock, storeHost }, head, request, signal) => {
+export const pullMessage: LeaderPart = async (context, head, request, signal) => {
+  const { offsets, clock, storeHost, budget } = context
   const wish = pullWishOf(pullRequests.decode(request))
   const pollUntilMono = clock.mono() + head.remainingMs
-  const { messages, nextOffset } = await offsets.pull({ ...wish, pollUntilMono, signal })
+  const memory = budget?.replyMemory(signal)
+  const pulling = offsets.pull({ ...wish, pollUntilMono, signal, memory })
+  const { messages, nextOffset } = await pulling.finally(() => memory?.release())
   const next = pullResponses.encode({ nextOffset })
   if (messages.length === 0) return [statusReply(NO_NEW_MESSAGE), next]
   return [OK_ITEM, ...messages.map((message) => itemOf(message, storeHost)), next]

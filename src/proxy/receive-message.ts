@@ -34,13 +34,21 @@ export interface ReceiveWish {
 export const receiveMessage: LeaderPart = async (context, head, request, signal) => {
   const { operations, clock } = context
   const wish = wishOf(receiveRequests.decode(request))
-  const messages = await operations.receive({
-    requestKey: head.requestKey,
-    clientId: head.clientId,
-    pollUntilMono: clock.mono() + head.remainingMs,
-    signal,
-    ...wish,
-  })
+  const memory = context.budget?.replyMemory(signal)
+  let messages: readonly ReceivedMessage[]
+  try {
+    messages = await operations.receive({
+      requestKey: head.requestKey,
+      clientId: head.clientId,
+      pollUntilMono: clock.mono() + head.remainingMs,
+      signal,
+      memory,
+      ...wish,
+    })
+  } finally {
+    // The transport charges the reply before the event loop turns.
+    memory?.release()
+  }
   if (signal.aborted && messages.length > 0) {
     await operations.release(messages.map(({ receipt }) => receipt))
     return emptyItems(clock.wall())

@@ -1,6 +1,6 @@
 /**
  * A call with messages in both directions. What comes in waits in a bounded queue; what goes out to a
- * client that does not read is cut off at a limit.
+ * client that does not read is cut off at a limit. Both are charged to the byte budget.
  */
 import type { HeaderList } from '../http2/header-field.ts'
 import { Http2Code } from '../http2/protocol.ts'
@@ -18,8 +18,9 @@ const PENDING_BYTES_MAX = 8 * 1024 * 1024
 /** Runs a bidirectional method on a stream. */
 export class BidiCall extends Call implements BidiStream {
   readonly #handle: BidiMethod
-  readonly #reader: MessageReader
+  #reader: MessageReader
   #waiting: Buffer[] = []
+  #waitingBytes = 0
   #wake: (() => void) | undefined
   #over = false
   readonly #onClose: (call: BidiCall) => void
@@ -61,7 +62,7 @@ export class BidiCall extends Call implements BidiStream {
   send(bytes: Uint8Array): boolean {
     if (this.ended) return false
     this.stream.write(framed(bytes))
-    if (this.stream.pendingBytes <= PENDING_BYTES_MAX) return true
+    if (this.stream.pendingBytes <= PENDING_BYTES_MAX) return this.#charge()
     this.stream.reset(Http2Code.enhanceYourCalm)
     return false
   }
@@ -71,8 +72,25 @@ export class BidiCall extends Call implements BidiStream {
     this.#stop()
   }
 
+  override drained(): void {
+    this.#charge()
+  }
+
+  buffered(): void {
+    this.#charge()
+  }
+
+  /** Messages that the handler has not taken are dropped: they are the last ones, so no gap arises. */
+  override evict(): void {
+    this.#waiting = []
+    this.#waitingBytes = 0
+    super.evict()
+  }
+
   override closed(): void {
     super.closed()
+    // The handler may outlive the stream; an incomplete message must not.
+    this.#reader = new MessageReader(0)
     this.#stop()
     this.#onClose(this)
   }
@@ -81,7 +99,10 @@ export class BidiCall extends Call implements BidiStream {
     for (;;) {
       const message = this.#waiting.shift()
       if (message !== undefined) {
+        this.#waitingBytes -= message.byteLength
         if (this.#waiting.length === 0) this.stream.resume()
+        this.#charge()
+        if (this.stream.pendingBytes === 0) this.held.progressed()
         yield message
       } else if (this.#over) {
         return
@@ -95,15 +116,28 @@ export class BidiCall extends Call implements BidiStream {
 
   protected take(chunk: Buffer): void {
     if (this.#over) return
-    this.#waiting.push(...this.#reader.push(chunk))
-    const bytes = this.#waiting.reduce((sum, message) => sum + message.byteLength, 0)
-    if (this.#waiting.length > WAITING_MESSAGES_MAX || bytes > WAITING_BYTES_MAX) this.stream.pause()
+    for (const message of this.#reader.push(chunk)) {
+      this.#waiting.push(message)
+      this.#waitingBytes += message.byteLength
+    }
+    if (!this.#charge()) return
+    if (this.#waiting.length > WAITING_MESSAGES_MAX || this.#waitingBytes > WAITING_BYTES_MAX)
+      this.stream.pause()
     this.#wake?.()
   }
 
   protected half(): void {
     this.#stop()
     if (!this.#reader.atBorder) throw new GrpcFailure(GrpcCode.INTERNAL, 'the stream ended inside a message')
+  }
+
+  /** Brings the budget up to date. False when the call is over, because it did not fit or for another reason. */
+  #charge(): boolean {
+    if (this.gone) return false
+    const { heldBytes, pendingBytes } = this.stream
+    if (this.held.resize(this.#reader.held + this.#waitingBytes + heldBytes + pendingBytes)) return true
+    this.evict()
+    return false
   }
 
   /** No more messages come: iterating ends after those that wait. */

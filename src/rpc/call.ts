@@ -1,6 +1,6 @@
 /**
  * One call on a stream: gathers the request, tells the handler about it and brings the outcome to the
- * client. Nothing is made before it is asked for: the usual call costs one object.
+ * client. Nothing is made before it is asked for: the usual call costs two objects.
  */
 import { InvariantError } from '../base/assert.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
@@ -9,16 +9,27 @@ import { Aborter, type Signal } from '../base/signal.ts'
 import type { HeaderList } from '../http2/header-field.ts'
 import { headerBlock } from '../http2/hpack-encoder.ts'
 import type { Stream, StreamUser } from '../http2/stream.ts'
+import {
+  BUDGET_EXHAUSTED,
+  type ByteBudget,
+  ClientBytes,
+  type Evictable,
+  SMALL_CALL_BYTES_MAX,
+} from './byte-budget.ts'
 import { apart, framed, MessageReader, onlyMessage } from './framing.ts'
 import { failureTrailers, OK_TRAILERS, RESPONSE_HEADERS, timeoutMs, trailersOnly } from './headers.ts'
 import { NotTaken } from './not-taken.ts'
 import { type CallContext, GrpcCode, GrpcFailure, type NotTakenReply } from './service.ts'
+import { failureOf } from './status.ts'
 
 /** A timer goes no further; a call that may last longer than these 24 days has no deadline. */
 const TIMER_MS_MAX = 2 ** 31 - 1
 
 /** So many requests may each keep a whole read of 64 KiB. */
 const VIEWS_MAX = 1_024
+
+/** A stream can last as long as its client likes, so a request above this size counts as waiting for the client. */
+const STREAM_REQUEST_BYTES_MAX = 4 * 1024
 
 /** What all calls of a server share. */
 export interface CallHost {
@@ -27,9 +38,7 @@ export interface CallHost {
   readonly requestBytesMax: number
   /** Requests whose handlers are at work. Changed by the calls. */
   handling: number
-  /** Takes room for an incomplete request; false when the server holds too much already. */
-  holdBytes(count: number): boolean
-  releaseBytes(count: number): void
+  readonly budget: ByteBudget
 }
 
 /** Where the two ends of a connection are, `host:port`. */
@@ -39,9 +48,11 @@ export interface Ends {
 }
 
 /** The part that all kinds of calls share. */
-export abstract class Call implements CallContext, StreamUser {
+export abstract class Call implements CallContext, StreamUser, Evictable {
   protected readonly stream: Stream
   protected readonly host: CallHost
+  /** What waits for the client, in either direction. Rule: nothing once the stream is closed. */
+  protected readonly held: ClientBytes
   readonly #ends: Ends
   readonly #headers: HeaderList
   readonly #arrivedMono: number
@@ -51,6 +62,7 @@ export abstract class Call implements CallContext, StreamUser {
 
   constructor(host: CallHost, ends: Ends, stream: Stream, headers: HeaderList) {
     this.host = host
+    this.held = new ClientBytes(host.budget, this)
     this.#ends = ends
     this.stream = stream
     this.#headers = headers
@@ -111,8 +123,25 @@ export abstract class Call implements CallContext, StreamUser {
   }
 
   closed(): void {
+    this.held.resize(0)
     this.#disarmDeadline?.()
     if (this.#aborter !== undefined) this.#abortUnlessDone(this.#aborter)
+  }
+
+  /** Ends the call with RESOURCE_EXHAUSTED. The outcome is unknown to the client: its handler has run. */
+  evict(): void {
+    const error = new BrokerError('BUSY', BUDGET_EXHAUSTED, { outcome: 'unknown' })
+    const trailers = failureTrailers(failureOf(error))
+    this.#ended = true
+    this.stream.abort(this.stream.headersSent ? headerBlock(trailers) : trailersOnly(trailers))
+  }
+
+  /** Charges a response until the stream closes. A small one always fits: the work that it reports is done. */
+  protected holdResponse(bytes: number): boolean {
+    if (bytes > SMALL_CALL_BYTES_MAX && !this.held.resize(this.held.bytes + bytes)) return false
+    if (bytes <= SMALL_CALL_BYTES_MAX) this.held.overdraw(bytes)
+    this.held.progressed()
+    return true
   }
 
   /** The stream takes no more bytes: cancelled, over, or its connection is closed. */
@@ -183,8 +212,10 @@ export abstract class Call implements CallContext, StreamUser {
 /** A call with one request. */
 export abstract class SingleRequestCall extends Call {
   #reader: MessageReader | undefined
-  #heldBytes = 0
   #request: Buffer | undefined
+  #hasRun = false
+  /** Charged to the budget while the handler runs. */
+  #handlingBytes = 0
   readonly #notTaken: NotTakenReply | undefined
 
   constructor(host: CallHost, ends: Ends, stream: Stream, headers: HeaderList, notTaken?: NotTakenReply) {
@@ -207,9 +238,14 @@ export abstract class SingleRequestCall extends Call {
     }
   }
 
-  override closed(): void {
-    this.#release()
-    super.closed()
+  /** Whether the client decides how long the handler runs. */
+  protected get isStream(): boolean {
+    return false
+  }
+
+  override evict(): void {
+    if (this.#hasRun) super.evict()
+    else this.fail(new NotTaken('busy', BUDGET_EXHAUSTED))
   }
 
   protected half(): void {
@@ -217,12 +253,18 @@ export abstract class SingleRequestCall extends Call {
     if (request === undefined || this.#reader?.atBorder === false) {
       throw new GrpcFailure(GrpcCode.INTERNAL, 'the request ended before its message did')
     }
-    this.#request = undefined
-    this.#release()
+    this.#dropRequest()
     if (this.ended) return
     // A copy costs a hundredth of a send: while few requests are at work, they may keep what was read with them.
     const own = this.host.handling < VIEWS_MAX ? request : apart(request)
     this.host.handling += 1
+    this.#hasRun = true
+    if (this.isStream && own.byteLength > STREAM_REQUEST_BYTES_MAX) {
+      this.held.overdraw(own.byteLength)
+    } else {
+      this.#handlingBytes = own.byteLength
+      this.host.budget.overdraw(own.byteLength)
+    }
     try {
       this.run(own)
     } catch (error) {
@@ -232,6 +274,7 @@ export abstract class SingleRequestCall extends Call {
   }
 
   protected override fail(error: unknown): void {
+    if (!this.#hasRun) this.#dropRequest()
     if (this.#notTaken === undefined || !(error instanceof NotTaken) || this.ended) {
       super.fail(error)
       return
@@ -243,6 +286,7 @@ export abstract class SingleRequestCall extends Call {
   /** The handler needs the request no more. Called once by who runs it. */
   protected handled(): void {
     this.host.handling -= 1
+    this.host.budget.release(this.#handlingBytes)
   }
 
   #keep(request: Buffer): void {
@@ -261,15 +305,12 @@ export abstract class SingleRequestCall extends Call {
   }
 
   #hold(bytes: number): void {
-    if (!this.host.holdBytes(bytes)) {
-      throw new NotTaken('busy', 'flow limit: too many requests are incomplete, try again later')
-    }
-    this.#heldBytes += bytes
+    if (!this.held.resize(this.held.bytes + bytes)) throw new NotTaken('busy', BUDGET_EXHAUSTED)
   }
 
-  #release(): void {
-    if (this.#heldBytes === 0) return
-    this.host.releaseBytes(this.#heldBytes)
-    this.#heldBytes = 0
+  #dropRequest(): void {
+    this.#request = undefined
+    this.#reader = undefined
+    this.held.resize(0)
   }
 }

@@ -17,6 +17,8 @@ export class FlowCall extends SingleRequestCall implements Flow {
   readonly #onClose: (call: FlowCall) => void
   /** Ends the wait for the client. */
   #wake: (() => void) | undefined
+  /** The part of `held` that is response. */
+  #unreadBytes = 0
 
   /** `onClose` is called when the stream is over. */
   constructor(
@@ -37,14 +39,13 @@ export class FlowCall extends SingleRequestCall implements Flow {
     return this.#over.signal
   }
 
-  async send(bytes: Uint8Array): Promise<boolean> {
-    if (this.ended) return false
-    if (!this.stream.write(framed(bytes))) {
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve
-      })
-    }
-    return !this.ended
+  /** Not `async`: a suspended function would keep `bytes` beside the framed copy. */
+  send(bytes: Uint8Array): Promise<boolean> {
+    if (this.ended) return Promise.resolve(false)
+    if (this.stream.write(framed(bytes))) return Promise.resolve(!this.ended)
+    this.#unreadBytes += bytes.byteLength
+    this.held.overdraw(bytes.byteLength)
+    return this.#whenRead()
   }
 
   /** The server stops: the response breaks off, which the client can tell from its end. */
@@ -54,6 +55,8 @@ export class FlowCall extends SingleRequestCall implements Flow {
   }
 
   override drained(): void {
+    this.held.resize(this.held.bytes - this.#unreadBytes)
+    this.#unreadBytes = 0
     this.#wake?.()
   }
 
@@ -63,11 +66,22 @@ export class FlowCall extends SingleRequestCall implements Flow {
     this.#onClose(this)
   }
 
+  protected override get isStream(): boolean {
+    return true
+  }
+
   protected run(request: Buffer): void {
     const { signal } = this
     signal.addEventListener('abort', () => this.#giveUp(signal.reason), { once: true })
     this.respond()
     void this.#serve(request)
+  }
+
+  async #whenRead(): Promise<boolean> {
+    await new Promise<void>((resolve) => {
+      this.#wake = resolve
+    })
+    return !this.ended
   }
 
   async #serve(request: Buffer): Promise<void> {

@@ -1,8 +1,10 @@
 /** A call with one request and a response of several messages, written no faster than the client reads. */
 import type { HeaderList } from '../http2/header-field.ts'
 import type { Stream } from '../http2/stream.ts'
+import { BUDGET_EXHAUSTED } from './byte-budget.ts'
 import { type CallHost, type Ends, SingleRequestCall } from './call.ts'
 import { chunksOf } from './framing.ts'
+import { NotTaken } from './not-taken.ts'
 import type { SingleRequestMethod, ServerStreamMethod, StreamReply } from './service.ts'
 
 /** Runs a server-streaming method on a stream. */
@@ -22,6 +24,10 @@ export class ServerStreamCall extends SingleRequestCall {
     this.#handle = method.handle
   }
 
+  protected override get isStream(): boolean {
+    return true
+  }
+
   protected run(request: Buffer): void {
     void this.#handle(this, request)
       .finally(() => this.handled())
@@ -38,6 +44,10 @@ export class ServerStreamCall extends SingleRequestCall {
   /** Resolves with `all` once everything was handed to the connection, or with the items until it broke. */
   async #write(items: readonly Uint8Array[]): Promise<'all' | number> {
     if (this.ended) return 0
+    if (!this.holdResponse(items.reduce((bytes, item) => bytes + item.byteLength, 0))) {
+      this.fail(new NotTaken('busy', BUDGET_EXHAUSTED))
+      return 0
+    }
     this.respond()
     let written = 0
     for (const chunk of chunksOf(items)) {

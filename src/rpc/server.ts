@@ -6,14 +6,18 @@ import { createServer, type AddressInfo, type Server, type Socket } from 'node:n
 import { once } from 'node:events'
 import { assert } from '../base/assert.ts'
 import { BrokerError } from '../base/errors.ts'
-import { REQUEST_BYTES_MAX, REQUEST_BYTES_WAITING_MAX } from '../base/limits.ts'
+import { CLIENT_MEMORY_BYTES_DEFAULT, REQUEST_BYTES_MAX } from '../base/limits.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import { Turns } from '../base/turns.ts'
+import { ByteBudget } from './byte-budget.ts'
+import { ConnectionLimit } from './connection-limit.ts'
+import { processDescriptors } from './descriptors.ts'
 import { type KeyAndCertificate, listenFirst, refuseHttp1, type Speech, TlsGate } from './port-gate.ts'
-import { Session, type SessionHost } from './session.ts'
+import { type Overflow, Session, type SessionHost } from './session.ts'
 import type { Method } from './service.ts'
 
-const CONNECTIONS_MAX = 10_000
+/** A connection beyond the limit is told to leave after this time, and closed after twice as long. */
+const OVERFLOW_MS = 2_000
 /** Each step of opening a connection may take so long: the first bytes, TLS, the settings of HTTP/2. */
 const PREFACE_MS_MAX = 10_000
 /** Connections are asked for a sign of life so often; one that gave none since the last time is closed. */
@@ -32,12 +36,17 @@ export interface RpcServerOptions {
   readonly certificate?: KeyAndCertificate
   /** False closes connections without TLS. Default true. */
   readonly plaintext?: boolean
+  /** Default: a limit of its own, from the descriptors of the process. The server starts and stops it. */
+  readonly connectionLimit?: ConnectionLimit
+  /** Of the default limit. */
   readonly connectionsMax?: number
+  /** The calls that are served beyond the connection limit, so that an operator can inspect a full server. */
+  readonly statusPaths?: ReadonlySet<string>
   readonly prefaceMsMax?: number
   readonly pingEveryMs?: number
   readonly requestBytesMax?: number
-  /** Of all incomplete requests together. */
-  readonly incompleteBytesMax?: number
+  /** Default: one of its own, of the default size. */
+  readonly budget?: ByteBudget
 }
 
 /** A server that listens. */
@@ -72,6 +81,7 @@ class Http2RpcServer implements RpcServer, SessionHost {
   readonly requestBytesMax: number
   readonly prefaceMsMax: number
   readonly turns: Turns
+  readonly budget: ByteBudget
   handling = 0
   readonly methods: ReadonlyMap<string, Method>
   readonly #options: RpcServerOptions
@@ -81,7 +91,9 @@ class Http2RpcServer implements RpcServer, SessionHost {
   readonly #silent = new Set<Socket>()
   readonly #sessions = new Set<Session>()
   readonly #tls: TlsGate | undefined
-  #heldBytes = 0
+  readonly #limit: ConnectionLimit
+  /** Connections beyond the limit, by `endsOf`: TLS wraps a socket in another one. */
+  readonly #overflow = new Set<string>()
   #closing = false
   #stopPings: () => void = () => undefined
 
@@ -90,6 +102,12 @@ class Http2RpcServer implements RpcServer, SessionHost {
     this.clock = options.clock
     this.turns = new Turns(() => options.clock.mono(), setImmediate)
     this.logger = options.logger
+    const { clock, logger, connectionsMax, statusPaths } = options
+    this.budget = options.budget ?? new ByteBudget(CLIENT_MEMORY_BYTES_DEFAULT, clock, logger)
+    const hasOverflow = statusPaths !== undefined
+    this.#limit =
+      options.connectionLimit ??
+      new ConnectionLimit({ descriptors: processDescriptors(), clock, logger, connectionsMax, hasOverflow })
     this.requestBytesMax = options.requestBytesMax ?? REQUEST_BYTES_MAX
     this.prefaceMsMax = options.prefaceMsMax ?? PREFACE_MS_MAX
     this.methods = new Map(options.methods.map((method) => [method.path, method]))
@@ -116,26 +134,16 @@ class Http2RpcServer implements RpcServer, SessionHost {
 
   async listen(): Promise<void> {
     const { host, port } = this.#options
+    await this.#limit.start()
     try {
       this.#listener.listen({ host, port, backlog: 1024 })
       await once(this.#listener, 'listening')
     } catch (cause) {
+      this.#limit.stop()
       throw new BrokerError('CONFIG_INVALID', `cannot listen on ${host}:${port}`, { cause })
     }
     this.#listener.on('error', (error) => this.logger.warn({ error: error.message }, 'accepting failed'))
     this.#pingLater()
-  }
-
-  holdBytes(count: number): boolean {
-    if (this.#heldBytes + count > (this.#options.incompleteBytesMax ?? REQUEST_BYTES_WAITING_MAX))
-      return false
-    this.#heldBytes += count
-    return true
-  }
-
-  releaseBytes(count: number): void {
-    this.#heldBytes -= count
-    assert(this.#heldBytes >= 0, 'no more bytes are released than were held')
   }
 
   sendAway(): void {
@@ -146,6 +154,7 @@ class Http2RpcServer implements RpcServer, SessionHost {
     if (!this.#closing) {
       this.#closing = true
       this.#stopPings()
+      this.#limit.stop()
       this.#listener.close()
     }
     const closed = Promise.all([...this.#sockets].map((socket) => whenClosed(socket)))
@@ -166,10 +175,12 @@ class Http2RpcServer implements RpcServer, SessionHost {
 
   #admit(socket: Socket): void {
     socket.on('error', () => socket.destroy())
-    if (this.#closing || this.#sockets.size >= (this.#options.connectionsMax ?? CONNECTIONS_MAX)) {
+    const verdict = this.#closing ? 'refused' : this.#limit.admit(socket)
+    if (verdict === 'refused') {
       socket.destroy()
       return
     }
+    if (verdict === 'overflow') this.#keepBriefly(socket)
     this.#sockets.add(socket)
     this.#silent.add(socket)
     const disarm = this.clock.timer(this.prefaceMsMax, () => socket.destroy())
@@ -187,6 +198,22 @@ class Http2RpcServer implements RpcServer, SessionHost {
     })
   }
 
+  #keepBriefly(socket: Socket): void {
+    const ends = endsOf(socket)
+    this.#overflow.add(ends)
+    const disarm = this.clock.timer(2 * OVERFLOW_MS, () => socket.destroy())
+    socket.once('close', () => {
+      this.#overflow.delete(ends)
+      disarm()
+    })
+  }
+
+  #overflowOf(socket: Socket): Overflow | undefined {
+    if (!this.#overflow.has(endsOf(socket))) return undefined
+    const host = socket.remoteAddress
+    return { paths: this.#options.statusPaths ?? new Set(), onOtherCall: () => this.#limit.redirect(host) }
+  }
+
   #route(socket: Socket, speech: Speech): void {
     if (speech === 'tls' && this.#tls !== undefined) this.#tls.take(socket)
     else if (speech === 'http2' && this.#options.plaintext !== false) this.#serve(socket)
@@ -195,9 +222,13 @@ class Http2RpcServer implements RpcServer, SessionHost {
   }
 
   #serve(socket: Socket): void {
-    const session = new Session(this, socket, (closed) => {
+    const overflow = this.#overflowOf(socket)
+    const disarm = overflow && this.clock.timer(OVERFLOW_MS, () => session.drain())
+    const onClose = (closed: Session): void => {
       this.#sessions.delete(closed)
-    })
+      disarm?.()
+    }
+    const session: Session = new Session(this, socket, onClose, overflow)
     this.#sessions.add(session)
     if (this.#closing) session.drain()
   }
@@ -208,6 +239,10 @@ class Http2RpcServer implements RpcServer, SessionHost {
       this.#pingLater()
     })
   }
+}
+
+function endsOf({ remoteAddress, remotePort, localAddress }: Socket): string {
+  return `${remoteAddress} ${remotePort} ${localAddress}`
 }
 
 async function whenClosed(socket: Socket): Promise<void> {

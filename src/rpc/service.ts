@@ -81,7 +81,10 @@ export type ServerStreamMethod = (context: CallContext, request: Buffer) => Prom
 export interface Flow {
   /** Aborts when nothing more can be sent: the client is gone, its deadline has passed, the server stops. */
   readonly over: AbortSignal
-  /** Writes a message and resolves when the client has room for more; to false when it gets nothing more. */
+  /**
+   * Writes a message and resolves when the client has room for more; to false when it gets nothing more. The message is
+   * charged to the byte budget but never refused: a handler that many clients can run reserves before it reads.
+   */
   send(bytes: Uint8Array): Promise<boolean>
 }
 
@@ -99,7 +102,7 @@ export interface BidiStream extends AsyncIterable<Buffer> {
 /** The call lasts until the promise settles; then the stream ends with OK or with what was thrown. */
 export type BidiMethod = (context: CallContext, stream: BidiStream) => Promise<void>
 
-/** Why the server took no request: it is larger than the limit, or too many are incomplete at the moment. */
+/** Why the server took no request: it is larger than the limit, or the byte budget is exhausted. */
 export type NotTakenReason = 'tooLarge' | 'busy'
 
 /**

@@ -12,6 +12,7 @@ import { BidiCall } from './bidi-call.ts'
 import type { CallHost, Ends } from './call.ts'
 import { FlowCall } from './flow-call.ts'
 import { failureTrailers, HEADERS_BYTES_MAX, refusalOf, statusOnly, trailersOnly } from './headers.ts'
+import { NotTaken } from './not-taken.ts'
 import { GrpcCode, GrpcFailure, type Method } from './service.ts'
 import { ServerStreamCall } from './server-stream-call.ts'
 import { UnaryCall } from './unary-call.ts'
@@ -35,6 +36,14 @@ export interface SessionHost extends CallHost {
   readonly turns: Turns
 }
 
+/** The terms of a connection beyond the server's limit. */
+export interface Overflow {
+  /** The only calls that are served. */
+  readonly paths: ReadonlySet<string>
+  /** Called once, at the first other call. */
+  readonly onOtherCall: () => void
+}
+
 /** Serves the calls of one connection until it closes. */
 export class Session implements ConnectionUser {
   readonly #host: SessionHost
@@ -45,12 +54,15 @@ export class Session implements ConnectionUser {
   /** Calls that do not end by themselves. */
   readonly #endless = new Set<BidiCall | FlowCall>()
   readonly #forget = (call: BidiCall | FlowCall): void => void this.#endless.delete(call)
+  readonly #overflow: Overflow | undefined
+  #sawOtherCall = false
   #pinging = false
   #isDraining = false
 
   /** Takes over a socket that begins with an HTTP/2 preface. `onClose` is called when it is closed. */
-  constructor(host: SessionHost, socket: Socket, onClose: (session: Session) => void) {
+  constructor(host: SessionHost, socket: Socket, onClose: (session: Session) => void, overflow?: Overflow) {
     this.#host = host
+    this.#overflow = overflow
     this.#onClose = () => onClose(this)
     this.#ends = {
       peer: `${hostText(socket.remoteAddress)}:${socket.remotePort ?? 0}`,
@@ -120,6 +132,10 @@ export class Session implements ConnectionUser {
       stream.respond(trailersOnly(failureTrailers(failure)), true)
       return
     }
+    if (this.#overflow?.paths.has(path) === false) {
+      this.#refuseOverflow(stream, this.#overflow)
+      return
+    }
     switch (method.type) {
       case 'unary':
         new UnaryCall(method, this.#host, this.#ends, stream, headers).start()
@@ -144,6 +160,14 @@ export class Session implements ConnectionUser {
       default:
         unreachable(method)
     }
+  }
+
+  #refuseOverflow(stream: Stream, overflow: Overflow): void {
+    const failure = new NotTaken('busy', 'the server has reached its limit of client connections')
+    stream.respond(trailersOnly(failureTrailers(failure)), true)
+    if (!this.#sawOtherCall) overflow.onOtherCall()
+    this.#sawOtherCall = true
+    this.drain()
   }
 }
 

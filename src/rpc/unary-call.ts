@@ -32,6 +32,8 @@ export class UnaryCall extends SingleRequestCall {
     if (this.ended) return
     this.respond()
     this.finish(framed(response))
+    // Usually the connection has taken all of it, and the stream is closed.
+    if (!this.gone && !this.holdResponse(response.byteLength)) this.evict()
   }
 
   #refuse(error: unknown): void {

@@ -5,6 +5,7 @@ import { GrpcFailure } from '../../src/rpc/service.ts'
 import { LeaderPart } from '../../src/ledger/leader-part.ts'
 import { LedgerService } from '../../src/ledger/service.ts'
 import { Sweeper } from '../../src/ledger/sweeper.ts'
+import { ByteBudget } from '../../src/rpc/byte-budget.ts'
 import type { Draft } from '../../src/rpc/draft.ts'
 import type { LedgerCalls } from '../../src/rpc/ledger-types.ts'
 import { callsOf } from '../../src/rpc/protos.ts'
@@ -18,16 +19,21 @@ const alone = (): Promise<never> =>
 /** Changes of the members are tried with real ones: test/integration/every-call.test.ts. */
 const ALONE = { List: alone, Add: alone, Replace: alone, Remove: alone, Transfer: alone }
 
+const MIB = 1024 * 1024
+
 /** The service of the only member of a group. */
 class Case {
   readonly sim: SimBroker
   readonly service: LedgerService
+  readonly budget: ByteBudget
 
   private constructor(sim: SimBroker) {
     this.sim = sim
     const { broker, ledgers, clock } = sim
     const common = { view: ledgers, log: broker.ledger, clock }
+    this.budget = new ByteBudget(64 * MIB, clock, sim.logger)
     this.service = new LedgerService({
+      budget: this.budget,
       ...common,
       leaderPart: new LeaderPart({
         ...common,
@@ -71,11 +77,12 @@ class Case {
     const method = this.service.methods().find((one) => one.path === call?.path)
     if (call === undefined || method?.type !== 'flow') throw new Error('Read')
     const over = new AbortController()
-    const reading: Reading = { texts: [], end: () => over.abort(), done: Promise.resolve() }
+    const reading: Reading = { texts: [], counts: [], end: () => over.abort(), done: Promise.resolve() }
     const flow: Flow = {
       over: over.signal,
       send: async (bytes) => {
         const { entries } = call.response.decode(bytes) as LedgerCalls['Read']['response']
+        reading.counts.push(entries.length)
         reading.texts.push(...entries.map(({ index, body }) => `${index}:${Buffer.from(body).toString()}`))
         return !over.signal.aborted
       },
@@ -94,6 +101,8 @@ class Case {
 
 interface Reading {
   readonly texts: string[]
+  /** The entries of each response. */
+  readonly counts: number[]
   readonly end: () => void
   done: Promise<void>
 }
@@ -122,6 +131,30 @@ async function codeOf(promise: Promise<unknown>): Promise<string | undefined> {
 }
 
 describe('reading', () => {
+  test('an entry of the largest size has a response to itself', async () => {
+    const one = await Case.start()
+    await one.unary('CreateLedger', { name: 'l' })
+    await one.append('l', ['a', 'b', 'x'.repeat(4 * MIB), '', 'c'])
+    const reading = one.read({ ledger: 'l' })
+    await one.sim.finish(reading.done)
+    expect(reading.counts).toEqual([2, 1, 2])
+    expect(one.budget.usedBytes).toBe(0)
+  })
+
+  test('nothing is read from the log until the byte budget has room, and the wait is bounded', async () => {
+    const one = await Case.start()
+    await one.unary('CreateLedger', { name: 'l' })
+    await one.append('l', ['x'.repeat(MIB)])
+    one.budget.overdraw(64 * MIB)
+    expect(await codeOf(one.readAll({ ledger: 'l' }))).toBe('BUSY')
+    const reading = one.read({ ledger: 'l' })
+    await one.sim.run(500)
+    expect(reading.counts).toEqual([])
+    one.budget.release(64 * MIB)
+    await one.sim.finish(reading.done)
+    expect(reading.counts).toEqual([1])
+  })
+
   test('entries of many pages come in order, from memory and from the table', async () => {
     const one = await Case.start()
     await one.unary('CreateLedger', { name: 'l' })

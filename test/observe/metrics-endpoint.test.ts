@@ -1,5 +1,21 @@
 import { expect, test } from 'vitest'
-import { startMetricsEndpoint } from '../../src/observe/metrics-endpoint.ts'
+import { METRICS_CONNECTIONS_MAX, startMetricsEndpoint } from '../../src/observe/metrics-endpoint.ts'
+import { plainSocket } from '../rpc/support/rpc-world.ts'
+
+test('idle connections beyond the limit are closed, the oldest first, and a scraper is still served', async () => {
+  let refused = 0
+  const endpoint = await startMetricsEndpoint(
+    { host: '127.0.0.1', port: 0 },
+    () => 'page',
+    () => refused++,
+  )
+  const idle = []
+  for (let n = 0; n < METRICS_CONNECTIONS_MAX + 4; n++) idle.push(await plainSocket(endpoint.port))
+  expect(await (await fetch(`http://127.0.0.1:${endpoint.port}/metrics`)).text()).toBe('page')
+  expect(refused).toBe(5)
+  await Promise.all(idle.slice(0, 5).map(({ closed }) => closed))
+  await endpoint.close()
+})
 
 test('the page is made anew for each request, and nothing else is there', async () => {
   let asked = 0

@@ -8,7 +8,7 @@ import { framed } from '../../src/rpc/framing.ts'
 import { UnaryCall } from '../../src/rpc/unary-call.ts'
 import { data, open, ping, resetStream } from '../http2/support/wire.ts'
 import { World } from '../http2/support/world.ts'
-import { Gate, grpcClient, serve, unary, until, clock, keepingLogger } from './support/rpc-world.ts'
+import { budgetOf, Gate, grpcClient, serve, unary, until, clock, keepingLogger } from './support/rpc-world.ts'
 import type { Signal } from '../../src/base/signal.ts'
 
 function answering(handle: (context: CallContext) => Promise<Uint8Array>): Method {
@@ -49,18 +49,13 @@ test('a deadline beyond what a timer can wait for does not abort', async () => {
 })
 
 test('a request counts for the server until it has ended, with all that it keeps', async () => {
-  let held = 0
+  const budget = budgetOf(100_000)
   const host: CallHost = {
     clock,
     logger: keepingLogger(),
     requestBytesMax: 1000,
     handling: 0,
-    holdBytes: (count) => {
-      const fits = held + count < 100_000
-      if (fits) held += count
-      return fits
-    },
-    releaseBytes: (count) => (held -= count),
+    budget,
   }
   const world = await World.opened()
   const ends = { peer: '', localAddress: '' }
@@ -68,10 +63,10 @@ test('a request counts for the server until it has ended, with all that it keeps
   const method = { type: 'unary', path: '', handle } as const
   world.onRequest = ({ stream, headers }) => new UnaryCall(method, host, ends, stream, headers).start()
   await world.send(open(1), data(1, framed(Buffer.from('whole'))))
-  expect(held).toBeGreaterThanOrEqual(10)
+  expect(budget.usedBytes).toBeGreaterThanOrEqual(10)
   await world.send(open(3), data(3, framed(Buffer.from('cut')).subarray(0, 7)))
   await world.send(data(1, '', Flag.endStream), resetStream(3))
-  expect(held).toBe(0)
+  expect(budget.usedBytes).toBe(0)
   // The message is a few bytes, what was read with it is not.
   const rest = ping()
   await world.send(open(5), data(5, framed(Buffer.alloc(1))), ...Array.from({ length: 6000 }, () => rest))
@@ -81,7 +76,7 @@ test('a request counts for the server until it has ended, with all that it keeps
       .filter((words) => words !== 'ping 0 ack')
       .at(-1),
   ).toBe(`resetStream 5 0`)
-  expect(held).toBe(0)
+  expect(budget.usedBytes).toBe(0)
 })
 
 test('among many that wait a request does not keep what was read with it', async () => {
@@ -90,8 +85,7 @@ test('among many that wait a request does not keep what was read with it', async
     logger: keepingLogger(),
     requestBytesMax: 1_000_000,
     handling: 0,
-    holdBytes: () => true,
-    releaseBytes: () => undefined,
+    budget: budgetOf(1_000_000),
   }
   const kept: Uint8Array[] = []
   const waits = new Gate<Uint8Array>()

@@ -8,7 +8,7 @@ import type { RpcServerOptions } from '../../src/rpc/server.ts'
 import { brokerErrorOf } from '../../src/rpc/status.ts'
 import { SimBroker } from '../support/sim-broker.ts'
 import { SimFacade } from '../support/sim-facade.ts'
-import { grpcClient, serve, unary } from './support/rpc-world.ts'
+import { budgetOf, grpcClient, serve, unary } from './support/rpc-world.ts'
 
 /** The status is field 1 of every response of apache.rocketmq.v2 with one request, streamed or not. */
 const responses = codecOf<AckMessageResponse>('apache.rocketmq.v2.AckMessageResponse')
@@ -38,12 +38,12 @@ test('every call of RocketMQ clients is answered PAYLOAD_TOO_LARGE when its requ
 })
 
 test('every call of RocketMQ clients is answered TOO_MANY_REQUESTS when too much is incomplete', async () => {
-  expect(await codes({ incompleteBytesMax: 500_000 })).toEqual(new Set([Code.TOO_MANY_REQUESTS]))
+  expect(await codes({ budget: budgetOf(500_000) })).toEqual(new Set([Code.TOO_MANY_REQUESTS]))
 })
 
 test.each([
   ['BAD_REQUEST', { requestBytesMax: 1_000 }],
-  ['BUSY', { incompleteBytesMax: 500_000 }],
+  ['BUSY', { budget: budgetOf(500_000) }],
 ] as const)('a call of our own services ends with %s, and nothing has happened', async (code, options) => {
   const path = '/t.T/Own'
   const handle = (): Promise<Uint8Array> => Promise.resolve(Buffer.alloc(0))

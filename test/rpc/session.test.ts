@@ -9,7 +9,7 @@ import { status } from '@grpc/grpc-js'
 import { expect, test } from 'vitest'
 import { framed } from '../../src/rpc/framing.ts'
 import type { Method } from '../../src/rpc/service.ts'
-import { grpcClient, plainSocket, serve, unary, until } from './support/rpc-world.ts'
+import { budgetOf, grpcClient, plainSocket, serve, unary, until } from './support/rpc-world.ts'
 
 const path = '/t.T/Echo'
 const echo: Method = { type: 'unary', path, handle: (_context, request) => Promise.resolve(request) }
@@ -162,7 +162,7 @@ test('a request that is left half sent is ended, and its connection lives on', a
 })
 
 test('incomplete requests beyond the limit of the server are refused', async () => {
-  await using server = await serve([echo], { incompleteBytesMax: 500_000 })
+  await using server = await serve([echo], { budget: budgetOf(500_000) })
   const client = grpcClient(server.port)
   const big = Buffer.alloc(1_000_000)
   await expect(unary(client, path, big)).rejects.toMatchObject({ code: status.RESOURCE_EXHAUSTED })

@@ -3,6 +3,7 @@ import { setTimeout as wait } from 'node:timers/promises'
 import { connect, type Socket } from 'node:net'
 import { ChannelCredentials, Client, type ClientOptions } from '@grpc/grpc-js'
 import type { Logger } from '../../../src/base/ports.ts'
+import { ByteBudget } from '../../../src/rpc/byte-budget.ts'
 import { type RpcServer, type RpcServerOptions, startRpcServer } from '../../../src/rpc/server.ts'
 import type { Method } from '../../../src/rpc/service.ts'
 import { RealClock } from '../../../src/store/real-clock.ts'
@@ -30,6 +31,11 @@ export function keepingLogger(): Logger & { readonly lines: LogLine[] } {
     child: (): Logger => logger,
   }
   return logger
+}
+
+/** A byte budget on the real clock. */
+export function budgetOf(limitBytes: number): ByteBudget {
+  return new ByteBudget(limitBytes, clock, keepingLogger())
 }
 
 /** A server on a free port of the loopback. */
