@@ -4,6 +4,7 @@
  */
 import {
   CATCH_UP_BYTES_PER_SECOND,
+  CLIENT_MEMORY_BYTES_DEFAULT,
   DELAY_MS_DEFAULT,
   DISK_RESERVE_BYTES,
   RETENTION_AWAY_BYTES,
@@ -125,6 +126,8 @@ export interface BrokerConfig {
   readonly tls: TlsFiles | undefined
   readonly topics: { readonly autoCreate: boolean }
   readonly groups: { readonly autoCreate: boolean }
+  /** `memoryBytes` bounds the bytes held for all client calls, inbound and outbound. */
+  readonly clients: { readonly memoryBytes: number }
   readonly messages: MessagesConfig
   readonly log: LogConfig
   readonly retention: RetentionConfig
@@ -167,6 +170,7 @@ export const CONFIG_DEFAULTS = {
   },
   topics: { autoCreate: false },
   groups: { autoCreate: true },
+  clients: { memoryBytes: CLIENT_MEMORY_BYTES_DEFAULT },
   logLevel: 'info',
 } as const satisfies {
   readonly raft: RaftConfig

@@ -4,7 +4,6 @@
  * the claims checks again that the choice still holds.
  */
 import type { Millis, QueueOffset } from '../base/brand.ts'
-import { RECEIVE_BYTES_MAX } from '../base/limits.ts'
 import { FilterReads, type MessageLookup, type Missing, type PointerLookup } from './filter-reads.ts'
 import type { ClaimPart, Pointer, QueueNumber } from './machine/commands.ts'
 import { attemptOf } from './machine/delivery-number.ts'
@@ -12,6 +11,7 @@ import { attributesOf, MESSAGE_TYPE_PRIORITY } from './machine/index.ts'
 import type { ClaimView, ConsumerView, GroupView, MachineView, TopicView } from './machine/view.ts'
 import type { MessageFilter } from './message-filter.ts'
 import { priorityTurn } from './priority-turn.ts'
+import { endsReply, fitsReply } from './reply-size.ts'
 
 /** New messages that one plan looks at in one queue before it claims what it has. */
 const SCAN_MAX = 2048
@@ -226,11 +226,12 @@ export class Draft implements Plan {
 
   /** False when the message would make the answer too large; the first one always fits. */
   choose(queue: QueueNumber, offset: QueueOffset, pointer: Pointer): boolean {
-    if (this.chosen.length > 0 && this.#bytes + pointer.size > RECEIVE_BYTES_MAX) {
+    if (this.#bytesFull || !fitsReply(this.#bytes, pointer.size)) {
       this.#bytesFull = true
       return false
     }
     this.#bytes += pointer.size
+    this.#bytesFull = endsReply(pointer.size)
     this.room--
     this.chosen.push({ queue, offset, pointer })
     return true

@@ -6,6 +6,7 @@ import type { Receipt, TimerName, TopicId } from './machine/commands.ts'
 import type { Resolution } from './machine/transaction-commands.ts'
 import type { TransactionId } from './machine/transaction-id.ts'
 import type { MessageFilter } from './message-filter.ts'
+import type { ReplyMemory } from '../base/memory-port.ts'
 import type { Signal } from '../base/signal.ts'
 
 export interface SendRequest {
@@ -52,6 +53,8 @@ export interface ReceiveRequest {
   readonly pollUntilMono: number
   /** Aborts when the client is gone. */
   readonly signal: Signal
+  /** Reserved before messages are read from the log; the caller releases it. */
+  readonly memory?: ReplyMemory | undefined
 }
 
 export interface ReceivedMessage {

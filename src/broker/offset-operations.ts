@@ -5,6 +5,7 @@
 import { type Millis, queueOffset, type QueueOffset } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import { RECEIVE_BYTES_MAX } from '../base/limits.ts'
+import type { ReplyMemory } from '../base/memory-port.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { Signal } from '../base/signal.ts'
 import type { Arrivals } from './arrivals.ts'
@@ -17,6 +18,7 @@ import type { MessageFilter } from './message-filter.ts'
 import type { MessageReader } from './message-reader.ts'
 import { offsetByTime } from './offset-by-time.ts'
 import { readBarrier, type ReplicatedLog } from './replicated-log.ts'
+import { endsReply, fitsReply } from './reply-size.ts'
 import { requireReadable } from './topic-rules.ts'
 import { isExpired } from './time-to-live.ts'
 
@@ -39,6 +41,8 @@ export interface PullRequest extends QueueName {
   readonly pollUntilMono: number
   /** Aborts when the client is gone. */
   readonly signal: Signal
+  /** Reserved before messages are read from the log; the caller releases it. */
+  readonly memory?: ReplyMemory | undefined
 }
 
 export interface PulledMessage {
@@ -130,9 +134,12 @@ export class QueueReads implements OffsetOperations {
     for (;;) {
       // It may have been closed while the pull waited.
       requireReadable(found.topic)
+      const hasMessages = scan.next < this.#queue(found).nextOffset
+      if (hasMessages && request.memory !== undefined) await request.memory.reserve(RECEIVE_BYTES_MAX)
       await this.#scan(found, request, scan)
       const { nextOffset } = this.#queue(found)
       if (scan.messages.length > 0 || isOver()) return { messages: scan.messages, nextOffset: scan.next }
+      request.memory?.release()
       if (scan.next < nextOffset) await clock.sleep(0, request.signal).catch(() => undefined)
       else await arrivals.wait(found.topic.id, request.pollUntilMono, request.signal)
     }
@@ -213,7 +220,7 @@ export class QueueReads implements OffsetOperations {
       if (offset >= this.#queue(found).nextOffset) return
       const pointer = reader.cachedPointer(queue, offset) ?? (await reader.pointer(queue, offset))
       const wanted = pointer !== undefined && request.filter.mayMatch(pointer.tagHash)
-      if (wanted && into.messages.length > 0 && bytes + pointer.size > RECEIVE_BYTES_MAX) return
+      if (wanted && !fitsReply(bytes, pointer.size)) return
       const stored = wanted ? await reader.read(queue, offset, pointer) : undefined
       into.next = queueOffset(offset + 1)
       if (stored === undefined || !request.filter.matches(stored)) continue
@@ -226,6 +233,7 @@ export class QueueReads implements OffsetOperations {
         topic: topic.name,
         deadLetter: isDead,
       })
+      if (endsReply(stored.byteLength)) return
     }
   }
 

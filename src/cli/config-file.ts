@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs'
 import { dirname, isAbsolute, resolve } from 'node:path'
 import { parseDocument, stringify } from 'yaml'
 import { z } from 'zod'
-import { DELAY_MS_MAX } from '../base/limits.ts'
+import { CLIENT_MEMORY_BYTES_MIN, DELAY_MS_MAX } from '../base/limits.ts'
 import { type BrokerConfig, CONFIG_DEFAULTS, type NamesrvConfig, splitEndpoint } from '../base/config.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import { faultText } from './config-faults.ts'
@@ -110,6 +110,11 @@ const brokerSchema = part({
   brokerRole: oneOf(BROKER_ROLES).optional(),
   topics: part({ autoCreate: flag.default(CONFIG_DEFAULTS.topics.autoCreate) }).prefault({}),
   groups: part({ autoCreate: flag.default(CONFIG_DEFAULTS.groups.autoCreate) }).prefault({}),
+  clients: part({
+    memoryBytes: whole(CLIENT_MEMORY_BYTES_MIN, 1024 * 1024 * MIB).default(
+      CONFIG_DEFAULTS.clients.memoryBytes,
+    ),
+  }).prefault({}),
   messages: part({
     delayMsMax: whole(0, DELAY_MS_MAX).default(CONFIG_DEFAULTS.messages.delayMsMax),
   }).prefault({}),

@@ -36,6 +36,8 @@ export interface AdminServiceOptions {
   readonly atLeader: AtLeader
   readonly calls: InternalCalls
   readonly describeMember: () => Draft<MemberStatus>
+  /** Logs and returns the warnings for a consumer group that was just deleted. */
+  readonly groupDeleted: (name: string) => Promise<readonly string[]>
 }
 
 export class AdminService {
@@ -88,7 +90,7 @@ export class AdminService {
       },
       DeleteGroup: async (_context, request) => {
         await this.#atLeader({ method: 'deleteGroup', request })
-        return {}
+        return { warnings: await this.#options.groupDeleted(request.name) }
       },
       ListGroups: async () => this.#read(() => ({ groups: admin.listGroups() })),
       DescribeGroup: async (_context, { name }) => this.#read(() => admin.describeGroup(name)),

@@ -21,6 +21,7 @@ import type {
 import type { Method } from '../rpc/service.ts'
 import { typedService } from '../rpc/typed-service.ts'
 import { connectedClient, isListed, subscriptionWarnings, withLiteTopics } from './client-list.ts'
+import { deletionWarnings } from './group-deletion.ts'
 import type { AdminCall, InternalCalls } from './internal-calls.ts'
 
 /** How these calls are named on their way to other members. */
@@ -155,6 +156,15 @@ export class ClientsService {
     const warned = clients.filter(({ group }) => wish.group === '' || group === wish.group)
     const warnings = subscriptionWarnings(warned)
     return { clients: listed, warnings, unreachable: unreachable.sort((a, b) => a - b) }
+  }
+
+  /** Logs and returns the warnings for a consumer group that was deleted while its clients are connected. */
+  async groupDeleted(group: string, autoCreate: boolean): Promise<readonly string[]> {
+    const warnings = deletionWarnings(group, await this.list({ ...EVERYBODY, group }), autoCreate)
+    for (const warning of warnings) {
+      this.#options.logger.warn({ consumerGroup: group, warning }, 'consumer group deleted while in use')
+    }
+    return warnings
   }
 
   /** Tells clients, wherever their streams are, that they read lite topics no more. Who is not told asks in vain. */

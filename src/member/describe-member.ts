@@ -12,6 +12,7 @@ import type { ScrubState } from '../dledger/scrub.ts'
 import { PROGRAM_VERSION } from '../observe/version.ts'
 import type { LogCondition, MemberStatus, PeerStatus } from '../rpc/admin-types.ts'
 import type { Draft } from '../rpc/draft.ts'
+import type { Overload } from './overload.ts'
 import type { MemberStorage } from './storage.ts'
 
 export interface MemberFacts {
@@ -25,6 +26,7 @@ export interface MemberFacts {
   readonly indexBehind: number
   readonly jobs: readonly JobHealth[]
   readonly members: KnownMembers
+  readonly overload: Overload
   readonly connected: (peer: NodeId) => boolean
   /** Why a peer is refused or refuses this member, by peer. */
   readonly refusals: ReadonlyMap<NodeId, string>
@@ -124,7 +126,7 @@ function problemsOf(facts: MemberFacts): string[] {
   if (facts.broker.ledger.status.doubtTerm !== null) {
     problems.push('the end of the log was damaged: its vote counts only where all members vote')
   }
-  problems.push(...ownStanding(facts), ...facts.clientWarnings)
+  problems.push(...ownStanding(facts), ...facts.clientWarnings, ...facts.overload.problems())
   const { lagging } = facts.broker.activation
   if (lagging !== null) problems.push(lagging)
   if (facts.broker.retention.isHeldByLedgers) {

@@ -3,12 +3,14 @@ import { assert } from '../base/assert.ts'
 import type { BrokerConfig } from '../base/config.ts'
 import type { Broker } from '../broker/broker.ts'
 import type { LeaderContext } from '../proxy/leader-context.ts'
+import type { ByteBudget } from '../rpc/byte-budget.ts'
 import { accessPoint } from './access-point.ts'
 import { addressOf } from './peer-link.ts'
 
 export interface LeaderContextOptions {
   readonly config: BrokerConfig
   readonly broker: Broker
+  readonly budget: ByteBudget
   /** Where clients reach the members, `host:port`. */
   readonly clientAddresses: () => readonly string[]
   /** Makes a topic with the defaults; resolves when the members serve it. */
@@ -25,6 +27,7 @@ export function leaderContextOf(options: LeaderContextOptions): LeaderContext {
     deadLetters: broker.deadLetters,
     lite: broker.lite,
     view: broker.machine,
+    budget: options.budget,
     clock: broker.clientClock,
     now: () => broker.storeTime(),
     storeHost: own.client,

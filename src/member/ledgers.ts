@@ -7,6 +7,7 @@ import { LeaderPart } from '../ledger/leader-part.ts'
 import type { LedgersView } from '../ledger/machine/view.ts'
 import { type LedgerCluster, LedgerService } from '../ledger/service.ts'
 import { Sweeper } from '../ledger/sweeper.ts'
+import type { ByteBudget } from '../rpc/byte-budget.ts'
 import type { GroupCluster } from './group-cluster.ts'
 import type { MembersService } from './members-service.ts'
 import type { InternalCalls } from './internal-calls.ts'
@@ -17,6 +18,7 @@ export interface MemberLedgersOptions {
   readonly cluster: GroupCluster
   readonly calls: InternalCalls
   readonly members: MembersService
+  readonly budget: ByteBudget
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -42,6 +44,7 @@ export function openLedgers(options: MemberLedgersOptions): MemberLedgers {
     ...shared,
     leaderPart,
     members: members.calls,
+    budget: options.budget,
     cluster: clusterOf(options),
     leadership: () => broker.ledger.role,
   })

@@ -19,6 +19,7 @@ export function memberMetrics(facts: MemberFacts): readonly Family[] {
     ...repeatFamilies(facts),
     ...consumeFamilies(facts),
     ...lagGauges(facts),
+    ...facts.overload.metrics(),
     ...processGauges(facts),
   ]
 }

@@ -34,6 +34,7 @@ import { MemberChanges } from './member-changes.ts'
 import { MembersService } from './members-service.ts'
 import { memberMetrics } from './member-metrics.ts'
 import { openRaft } from './open-raft.ts'
+import { Overload, STATUS_PATHS } from './overload.ts'
 import { ownCertificate } from './own-certificate.ts'
 import { addressOf, PeerLink } from './peer-link.ts'
 import type { Rebuilds } from './rebuilds.ts'
@@ -103,6 +104,7 @@ class Member implements RunningMember {
   readonly #ownId: NodeId
   readonly #startedMono: number
   readonly #link: PeerLink
+  readonly #overload: Overload
   readonly #broker: Broker
   readonly #cluster: GroupCluster
   readonly #adminService: AdminService
@@ -140,6 +142,8 @@ class Member implements RunningMember {
     this.#ownId = nodeId(config.id)
     this.#startedMono = clock.mono()
     this.#link = link
+    this.#overload = new Overload(config.clients.memoryBytes, clock, logger.child({ part: 'overload' }))
+    link.onCrowded = () => this.#overload.peerRefusals.add()
     const { calls } = link
     this.#broker = this.#openBroker()
     this.#connections = new ConnectionWatch(this.#broker.ledger)
@@ -173,12 +177,14 @@ class Member implements RunningMember {
       atLeader,
       calls,
       describeMember: () => describeMember(this.#facts()),
+      groupDeleted: (name) => this.#clients.service.groupDeleted(name, config.groups.autoCreate),
     })
     this.#context = leaderContextOf({
       config,
       broker: this.#broker,
       clientAddresses: () => this.#link.members.members.map(({ client }) => client),
       createTopic: (name) => this.#adminService.createDefaultTopic(name),
+      budget: this.#overload.budget,
     })
     this.#proxy = new Proxy({
       cluster: this.#cluster,
@@ -202,6 +208,7 @@ class Member implements RunningMember {
       cluster: this.#cluster,
       calls,
       members: this.#membersService,
+      budget: this.#overload.budget,
       clock,
       logger: logger.child({ part: 'ledger' }),
     })
@@ -235,7 +242,8 @@ class Member implements RunningMember {
     await this.#ledgers.sweeper.start()
     const { metrics } = this.#config.listen
     if (metrics !== undefined) {
-      this.#metrics = await startMetricsEndpoint(addressOf(metrics), () => this.#metricsPage())
+      const onRefused = (): void => this.#overload.metricsRefusals.add()
+      this.#metrics = await startMetricsEndpoint(addressOf(metrics), () => this.#metricsPage(), onRefused)
     }
     this.#clients.start()
     this.#registering = this.#registrar.run(this.#stop.signal)
@@ -249,6 +257,9 @@ class Member implements RunningMember {
     return startRpcServer({
       ...addressOf(this.#config.listen.client),
       certificate: await ownCertificate(this.#config, this.#clock, this.#logger),
+      budget: this.#overload.budget,
+      connectionLimit: this.#overload.connections,
+      statusPaths: STATUS_PATHS,
       methods: clientPortMethods({
         cluster: this.#cluster,
         served: [
@@ -357,8 +368,10 @@ class Member implements RunningMember {
 
   /** What this member does for the others. */
   #handlers(): InternalHandlers {
+    const { budget } = this.#overload
     return {
-      clientCall: (head, request, aborted) => runLeaderCall(this.#context, head, request, aborted),
+      clientCall: (head, request, aborted) =>
+        budget.during(request.byteLength, () => runLeaderCall(this.#context, head, request, aborted)),
       adminCall: (call) => this.#adminCall(call),
       waitApplied: (index, aborted) => this.#broker.ledger.waitApplied(index, aborted),
       clock: () => this.#clock.wall(),
@@ -366,7 +379,8 @@ class Member implements RunningMember {
       fetchLog: (first, bytesMax) => this.#storage.log.care.serve(first, bytesMax),
       stateCall: (from, request) => this.#broker.ledger.states.answer(from, request),
       check: async (topic, id, stored) => this.#proxy.commands.check(topic, id, stored),
-      ledgerCall: ({ request, term }) => this.#ledgers.leaderPart.run(request, term),
+      ledgerCall: ({ request, term }) =>
+        budget.during(request.byteLength, () => this.#ledgers.leaderPart.run(request, term)),
     }
   }
 
@@ -404,6 +418,7 @@ class Member implements RunningMember {
       ],
       connected: (peer) => this.#link.transport.connected(peer, 'raft'),
       members: this.#link.members,
+      overload: this.#overload,
       refusals: this.#connections.refusals,
       clientWarnings: this.#clients.warnings,
     }

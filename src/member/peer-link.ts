@@ -59,6 +59,8 @@ const MEET_MS_MAX = 5_000
 type Serve = (first: LogIndex, bytesMax: number) => Promise<FetchedLog>
 
 export class PeerLink {
+  /** Called when the peer port closes a connection because too many have not greeted. */
+  onCrowded: () => void = () => undefined
   readonly #config: BrokerConfig
   readonly #clock: Clock
   readonly #logger: Logger
@@ -89,7 +91,8 @@ export class PeerLink {
     const members = new KnownMembers(founders, withNewer(file, known ?? []))
     const own = { folderId, startCount, processId: randomUUID(), level: NEWEST_LEVEL }
     const judge = new PeersJudge(identity, own, members, () => this.#user?.groupLevel() ?? 0)
-    const transport = openTransport(this.#config, { identity, own }, this.#clock, this.#logger, {
+    const onCrowded = (): void => this.onCrowded()
+    const transport = openTransport(this.#config, { identity, own, onCrowded }, this.#clock, this.#logger, {
       judgePeer: (greeting) => judge.judge(greeting),
       onRaft: (from, body) => {
         if (this.#reach.has(from)) this.#user?.onRaft(from, body)
@@ -293,7 +296,11 @@ export class PeerLink {
 
 function openTransport(
   config: BrokerConfig,
-  { identity, own }: { readonly identity: IdentityStore; readonly own: PeerIdentity },
+  {
+    identity,
+    own,
+    onCrowded,
+  }: { readonly identity: IdentityStore; readonly own: PeerIdentity; readonly onCrowded: () => void },
   clock: Clock,
   logger: Logger,
   handlers: PeerHandlers,
@@ -316,6 +323,7 @@ function openTransport(
       redialMs: { min: 50, max: 1_000 },
       connectTimeoutMs: electionMs,
       silenceMs: electionMs,
+      onCrowded,
     },
     handlers,
   )

@@ -18,7 +18,9 @@ export async function startNameServer(
 ): Promise<RpcServer> {
   const place = splitEndpoint(config.listen)
   if (place === undefined) throw new BrokerError('CONFIG_INVALID', `"${config.listen}" is not host:port`)
-  const server = await startRpcServer({ ...place, ...dependencies, methods: nameService(dependencies) })
+  const statusPaths = new Set(['/dledger.v1.NameServer/DescribeCluster'])
+  const methods = nameService(dependencies)
+  const server = await startRpcServer({ ...place, ...dependencies, methods, statusPaths })
   dependencies.logger.info({ listen: config.listen }, 'name server ready')
   return server
 }

@@ -225,7 +225,9 @@ export interface DeleteGroupRequest {
 }
 
 /** As in the definition file. */
-export type DeleteGroupResponse = Readonly<Record<string, never>>
+export interface DeleteGroupResponse {
+  readonly warnings: readonly string[]
+}
 
 /** As in the definition file. */
 export type ListGroupsRequest = Readonly<Record<string, never>>

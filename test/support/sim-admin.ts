@@ -1,6 +1,7 @@
 /** The services for operators of a group of one member, on the broker of `sim-broker.ts`. */
 import { type NodeId, nodeId } from '../../src/base/brand.ts'
 import { BrokerError } from '../../src/base/errors.ts'
+import { CLIENT_MEMORY_BYTES_DEFAULT } from '../../src/base/limits.ts'
 import { MessageIndex } from '../../src/broker/query/message-index.ts'
 import { Queries } from '../../src/broker/query/queries.ts'
 import { WaitingMessages } from '../../src/broker/query/waiting-messages.ts'
@@ -16,6 +17,7 @@ import { openLedgers } from '../../src/member/ledgers.ts'
 import { MemberChanges } from '../../src/member/member-changes.ts'
 import { MembersService } from '../../src/member/members-service.ts'
 import { QueryService } from '../../src/member/query-service.ts'
+import { ByteBudget } from '../../src/rpc/byte-budget.ts'
 import type { Method } from '../../src/rpc/service.ts'
 import { QuietLogger } from './manual-clock.ts'
 import type { SimBroker } from './sim-broker.ts'
@@ -45,7 +47,12 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
       [clients, membersService].find((one) => one.knows(call))?.run(call) ?? adminService.runAny(call),
   })
   const shared = { ownId: OWN, members, broker, calls, atLeader }
-  const adminService = new AdminService({ ...shared, admin, describeMember: () => ({}) })
+  const adminService: AdminService = new AdminService({
+    ...shared,
+    admin,
+    describeMember: () => ({}),
+    groupDeleted: (name) => clients.service.groupDeleted(name, true),
+  })
   const clients = new MemberClients({ ...shared, proxy: facade.proxy, clock, logger })
   const membersService = membersOf(sim, atLeader)
   const ledgers = openLedgers({
@@ -54,6 +61,7 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
     cluster,
     calls,
     members: membersService,
+    budget: new ByteBudget(CLIENT_MEMORY_BYTES_DEFAULT, clock, logger),
     clock,
     logger,
   })

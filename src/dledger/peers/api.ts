@@ -138,6 +138,8 @@ export interface PeerTransportOptions {
   readonly connectTimeoutMs: number
   /** A connection on which nothing comes in for so long is destroyed and dialled again. About one election. */
   readonly silenceMs: number
+  /** Called when a connection that has not greeted is closed because there are too many of them. */
+  readonly onCrowded?: () => void
 }
 
 /** How a call is limited, and which way it goes. */

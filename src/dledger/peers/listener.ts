@@ -78,6 +78,7 @@ export class Listener {
     if (oldest !== undefined && this.#strangers.size >= STRANGERS_MAX) {
       this.#strangers.delete(oldest)
       oldest.end('local', 'too many connections have not greeted')
+      this.#options.onCrowded?.()
     }
     const connection = new Connection(socket, {
       frame: (kind, body, link) => this.#greeted(connection, serial, kind, body, link),

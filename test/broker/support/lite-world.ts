@@ -23,7 +23,11 @@ export class LiteWorld {
   async send(lite: string, bodies: readonly string[]): Promise<readonly SendResult[]> {
     const results: SendResult[] = []
     for (const body of bodies) {
-      const stored = storedFor({ messageId: `${lite}-${body}`, messageType: LITE, liteTopic: lite }, {}, body)
+      const stored = storedFor(
+        { messageId: `${lite}-${body}`.slice(0, 256), messageType: LITE, liteTopic: lite },
+        {},
+        body,
+      )
       new DataView(stored.buffer, stored.byteOffset).setBigUint64(40, BigInt(this.sim.broker.storeTime()))
       const request = { ...message('parent', ''), messages: [stored], bytes: stored.byteLength }
       const kind = { messageTypes: new Set([LITE]), liteTopics: new Set([lite]) }
