@@ -37,6 +37,11 @@ async function runBroker(options: BrokerOptions): Promise<void> {
   const { startMember } = await import('../member/start-member.ts')
   const fields = { node: config.id, group: config.group }
   const { logger, flush, setLevel } = openLogger({ level: config.logLevel, file: config.logFile, fields })
+  if (config.bootstrap !== undefined) {
+    const remedy =
+      'remove "bootstrap" from the configuration once the group runs; found new groups with "member init" (docs/recovery.md)'
+    logger.warn({ remedy }, 'bootstrap can found an empty group after data loss')
+  }
   const clock = new RealClock()
   await runServer(logger, flush, (failed) =>
     startMember(config, clock, logger, {

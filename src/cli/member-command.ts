@@ -1,4 +1,4 @@
-/** `member list|add|remove|replace|transfer`. */
+/** `member list|add|remove|replace|transfer`. The verbs for a stopped member are in member-offline-commands.ts. */
 import { type Command, InvalidArgumentError } from 'commander'
 import { splitEndpoint } from '../base/config.ts'
 import { BrokerError } from '../base/errors.ts'
@@ -6,6 +6,7 @@ import { FailoverClient } from '../client/failover-client.ts'
 import type { Draft } from '../rpc/draft.ts'
 import type { ListedMember, MemberList, MembersCalls } from '../rpc/members-types.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from './cli-options.ts'
+import { addOfflineMemberCommands } from './member-offline-commands.ts'
 import { whole } from './whole-option.ts'
 import { note, say, terminalWidth } from './terminal.ts'
 import { tableText } from './text-table.ts'
@@ -16,6 +17,8 @@ const EXAMPLES = `Examples:
   npm run cli -- member add --id 4 --peer 10.0.0.4:40911 --client 10.0.0.4:8081
   npm run cli -- member remove 2
   npm run cli -- member transfer 1
+  npm run cli -- member init -c n1.yaml --cluster-id prod-1    found a group: once for each member
+  npm run cli -- member recover -c n1.yaml                     the majority is lost for good
 
 To replace a member whose data folder is lost: start a new one with an empty folder, a new id and in its
 configuration "join: CLUSTER" (member list shows the cluster id) instead of "bootstrap"; then member replace.
@@ -69,6 +72,7 @@ export function addMemberCommand(program: Command): void {
     .argument('[ID]', 'who is to lead, whoever is ready if not given', id)
     .description('let another member lead')
     .action(transfer)
+  addOfflineMemberCommands(member)
 }
 
 function withNew(command: Command): Command {

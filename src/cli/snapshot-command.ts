@@ -4,43 +4,43 @@ import { createReadStream } from 'node:fs'
 import { open, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Command } from 'commander'
-import { nodeId } from '../base/brand.ts'
-import type { BrokerConfig } from '../base/config.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import { UsageError } from './exit-codes.ts'
-import { ENTRY_BYTES_MAX, WRITE_BYTES_MAX } from '../base/limits.ts'
-import { IdentityStore } from '../dledger/identity-store.ts'
-import { RECORD_HEADER_BYTES } from '../dledger/record-codec.ts'
+import { supersedes } from '../dledger/cluster-lineage.ts'
+import { IDENTITY_PATH, IdentityStore } from '../dledger/identity-store.ts'
 import {
   readSnapshot,
   type SnapshotFrame,
   type SnapshotManifest,
   tailOf,
 } from '../dledger/snapshot-frames.ts'
-import { openLogger } from '../observe/logger.ts'
 import { restoreSnapshot } from '../member/snapshot-restore.ts'
 import { saveSnapshot } from '../member/snapshot-save.ts'
 import { verifySnapshot } from '../member/snapshot-verify.ts'
-import { installState } from '../dledger/state/state-install.ts'
 import { openClient } from '../rpc/client.ts'
 import type { SnapshotCalls } from '../rpc/snapshot-types.ts'
 import { renameDurably } from '../store/durable-files.ts'
-import { FolderLock } from '../store/folder-lock.ts'
 import { LevelKv } from '../store/level-kv.ts'
-import { NodeDisk } from '../store/node-disk.ts'
-import { RealClock } from '../store/real-clock.ts'
 import { loadBrokerConfig } from './config-file.ts'
 import { bytesText, listText } from './format.ts'
+import {
+  clusterIdOption,
+  expectedIdentity,
+  LOG_LIMITS,
+  refuseSelfFounding,
+  withDirectory,
+  withStoppedMember,
+  withTables,
+} from './offline-member.ts'
 import { say } from './terminal.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- snapshot save orders.dls -e HOST:PORT     what that member holds at this moment; it runs on
   npm run cli -- snapshot save orders.dls -c n2.yaml       member 2 is stopped; its group goes on
   npm run cli -- snapshot inspect orders.dls               what it is, and whether it is whole
-  npm run cli -- snapshot restore orders.dls -c new1.yaml  once for each member of the new group, then start them
+  npm run cli -- snapshot restore orders.dls -c new1.yaml --cluster-id prod-2
+                                                           once for each member of the new group, then start them
 `
-
-const LIMITS = { recordBytesMax: ENTRY_BYTES_MAX + RECORD_HEADER_BYTES, writeBytesMax: WRITE_BYTES_MAX }
 
 /** A backup may take long; a member lets go of what it holds for one when this is over. */
 const SAVE_MS_MAX = 6 * 3600_000
@@ -79,7 +79,12 @@ export function addSnapshotCommand(program: Command): void {
   snapshot
     .command('restore <FILE>')
     .description('make the data folder of a member of a new group')
-    .requiredOption('-c, --config <FILE>', 'its configuration (YAML), with a new id under bootstrap')
+    .requiredOption('-c, --config <FILE>', 'its configuration (YAML)')
+    .option(
+      '--cluster-id <ID>',
+      'a new id, the same for all members; else the one under bootstrap',
+      clusterIdOption,
+    )
     .option('--json', 'print JSON')
     .action(restore)
 }
@@ -106,17 +111,14 @@ async function saveRunning(path: string, address: string, options: { readonly js
 
 async function saveStopped(path: string, options: SaveOptions & ConfigOptions): Promise<void> {
   const config = loadBrokerConfig(options.config)
-  const manifest = await withFolder(config, async (disk, kv) => {
-    const identity = await IdentityStore.load(disk, expectedOf(config, undefined))
-    if (identity === undefined)
-      throw new BrokerError('FOLDER_REFUSED', `${config.dataFolder} holds no member.`)
-    // A crash may have interrupted the installation of a state, which leaves tables and log half replaced.
-    await installState(disk, kv, openLogger({ level: 'warn', file: undefined, fields: {} }).logger)
-    const clock = new RealClock()
-    const allowIncomplete = options.allowIncomplete === true
-    const folder = { disk, kv, identity: identity.identity, clock, limits: LIMITS, allowIncomplete }
-    return writeWhole(path, (write) => saveSnapshot(folder, write))
-  })
+  const allowIncomplete = options.allowIncomplete === true
+  const manifest = await withStoppedMember(config, (member) =>
+    withTables(member, (kv) =>
+      writeWhole(path, (write) =>
+        saveSnapshot({ ...member, kv, limits: LOG_LIMITS, allowIncomplete }, write),
+      ),
+    ),
+  )
   tell('Saved', manifest, options)
 }
 
@@ -124,67 +126,53 @@ async function inspect(path: string, options: { readonly json?: true }): Promise
   tell('Whole:', await verifySnapshot(framesOf(path)), options)
 }
 
-async function restore(path: string, options: ConfigOptions): Promise<void> {
+async function restore(
+  path: string,
+  options: ConfigOptions & { readonly clusterId?: string },
+): Promise<void> {
   const config = loadBrokerConfig(options.config)
-  const manifest = await withFolder(config, async (disk, kv) => {
-    const names = await disk.list('.')
-    if (names.includes('identity.json')) {
+  if (options.clusterId !== undefined) refuseSelfFounding(config)
+  const clusterId = options.clusterId ?? config.bootstrap
+  const manifest = await withDirectory(config, async (directory) => {
+    const { disk } = directory
+    if ((await disk.list('.')).includes(IDENTITY_PATH)) {
       throw new BrokerError(
         'FOLDER_REFUSED',
         `${config.dataFolder} holds a member already; give an empty folder.`,
       )
     }
-    const { logger } = openLogger({ level: 'warn', file: undefined, fields: {} })
-    const shape = { ...LIMITS, segmentBytes: config.log.segmentBytes }
-    const frames = ofAnotherCluster(framesOf(path), config)
-    const restored = await restoreSnapshot(frames, { disk, kv, clock: new RealClock(), logger, shape })
-    const foundedAt = tailOf(restored).lastIndex
-    await IdentityStore.create(disk, { ...expectedOf(config, config.bootstrap), foundedAt }, randomUUID())
-    return restored
+    const shape = { ...LOG_LIMITS, segmentBytes: config.log.segmentBytes }
+    const kv = await LevelKv.open(join(config.dataFolder, 'tables'))
+    try {
+      const frames = ofAnotherCluster(framesOf(path), clusterId)
+      const restored = await restoreSnapshot(frames, { ...directory, kv, shape })
+      const foundedAt = tailOf(restored).lastIndex
+      await IdentityStore.create(disk, { ...expectedIdentity(config, clusterId), foundedAt }, randomUUID())
+      return restored
+    } finally {
+      await kv.close()
+    }
   })
   tell('Restored', manifest, options)
-  if (options.json !== true)
-    say(`It is member ${config.id} of the new cluster ${config.bootstrap}: start it.`)
+  if (options.json !== true) say(`It is member ${config.id} of the new cluster ${clusterId}: start it.`)
 }
 
 /** Members of the saved group must never meet those of the new one: a restored group is another cluster. */
 async function* ofAnotherCluster(
   frames: AsyncIterable<SnapshotFrame>,
-  { bootstrap }: BrokerConfig,
+  clusterId: string | undefined,
 ): AsyncGenerator<SnapshotFrame> {
   for await (const frame of frames) {
-    if (frame.type === 'manifest' && (bootstrap === undefined || bootstrap === frame.manifest.clusterId)) {
-      const message = `a restored group is a new cluster: give "bootstrap" an id that is not ${frame.manifest.clusterId}, the same for all its members`
+    const saved = frame.type === 'manifest' ? frame.manifest.clusterId : undefined
+    if (
+      saved !== undefined &&
+      (clusterId === undefined || clusterId === saved || supersedes(saved, clusterId))
+    ) {
+      const message = `a restored group is a new cluster: give --cluster-id, or "bootstrap", an id that is not ${saved} and was never used, the same for all its members`
       throw new BrokerError('CONFIG_INVALID', message)
     }
     yield frame
   }
-}
-
-/** Runs `use` on the data folder of a member that does not run. */
-async function withFolder<T>(
-  config: BrokerConfig,
-  use: (disk: NodeDisk, kv: LevelKv) => Promise<T>,
-): Promise<T> {
-  const lock = await FolderLock.take(config.dataFolder)
-  try {
-    const kv = await LevelKv.open(join(config.dataFolder, 'tables'))
-    try {
-      return await use(new NodeDisk(config.dataFolder), kv)
-    } finally {
-      await kv.close()
-    }
-  } finally {
-    await lock.release()
-  }
-}
-
-function expectedOf(
-  config: BrokerConfig,
-  clusterId: string | undefined,
-): Parameters<typeof IdentityStore.load>[1] {
-  const members = config.members.map((member) => nodeId(member.id))
-  return { clusterId, group: config.group, memberId: nodeId(config.id), members }
 }
 
 /** Writes a file that is there whole, durable and checked, or not at all. */

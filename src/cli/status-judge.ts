@@ -123,7 +123,7 @@ function findingsOf(
 ): Finding[] {
   return [
     ...(lead.missing === '' ? [] : [noLeader(voters, lead.missing)]),
-    ...facts.members.flatMap((member) => ownFindings(member, lead)),
+    ...facts.members.flatMap((member) => ownFindings(member, lead, answering)),
     ...refusals(answering),
     ...laggards(answering),
     ...digests(answering),
@@ -132,21 +132,35 @@ function findingsOf(
 }
 
 function noLeader(voters: readonly MemberFacts[], missing: string): Finding {
-  const count = voters.length
-  const answering = voters.filter((member) => member.status !== undefined).length
-  const needed = majorityOf(count)
-  const advice =
-    answering < needed
-      ? `start at least ${needed - answering} more of the ${count} members: ${needed} are needed to elect a leader`
-      : 'wait: an election takes about a second; if it takes longer, read the log files of the members'
-  return { reason: `${missing}: nothing can be written now`, advice }
+  return { reason: `${missing}: nothing can be written now`, advice: electionAdvice(voters) }
 }
 
-function ownFindings(member: MemberFacts, lead: Leadership): Finding[] {
+function electionAdvice(voters: readonly MemberFacts[]): string {
+  const count = voters.length
+  const needed = majorityOf(count)
+  const voting = voters.filter(({ status }) => status !== undefined && status.role !== 'refused')
+  if (voting.length < needed) {
+    return `start at least ${needed - voting.length} more of the ${count} members: ${needed} are needed to elect a leader. If their data is lost for good, stop a survivor and run: npm run cli -- member recover -c ITS.yaml (docs/recovery.md)`
+  }
+  const inDoubt = voting.filter(({ status }) => status?.logCondition?.inDoubt === true)
+  const lacking = needed - (voting.length - inDoubt.length)
+  if (lacking <= 0 || voting.length === count) {
+    return 'wait: an election takes about a second; if it takes longer, read the log files of the members'
+  }
+  const absent = voters.filter((member) => !voting.includes(member)).map(memberName)
+  const cleared = inDoubt.slice(0, lacking).map(memberName)
+  return `a vote in doubt counts only when all members vote, so the election needs ${absent.join(' and ')}. If that member is lost, or keeps logging "repair waits for a peer that has the record", waiting does not help: stop ${cleared.join(' and ')} and run there: npm run cli -- member clear-doubt -c ITS.yaml. It says what may be lost before it removes log/doubt (docs/recovery.md)`
+}
+
+function ownFindings(member: MemberFacts, lead: Leadership, answering: readonly MemberFacts[]): Finding[] {
   const who = memberName(member)
   const state = member.status
   if (state === undefined) {
-    const advice = `start ${who} again, or see why it does not answer; it catches up by itself. If its data folder is lost: npm run cli -- member replace ${member.id === 0 ? 'ID' : member.id}`
+    const isConnected = answering.some(({ status }) => status !== undefined && hears(status, member.id))
+    const advice =
+      isConnected && lead.missing !== ''
+        ? `${who} is connected to its peers, so it runs: read its log file. It opens its client port only after it has repaired its log`
+        : `start ${who} again, or see why it does not answer; it catches up by itself. If its data folder is lost: npm run cli -- member replace ${member.id === 0 ? 'ID' : member.id}`
     return [{ reason: `${who} does not answer: ${member.error}`, advice }]
   }
   const found: Finding[] = state.problems.map((problem) => ({ reason: `${who}: ${problem}` }))

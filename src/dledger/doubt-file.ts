@@ -3,12 +3,13 @@
  * which. It holds the highest term in which they can have been acknowledged. One slot of slot-pair.ts, first
  * value the term.
  *
- * Rule: the file is durable before the log is cut in doubt, and goes only when the doubt is over. A file that
- * does not read well means doubt too, up to the term that the member has now.
+ * Rule: the file is durable before the log is cut in doubt, and goes only when the doubt is over or an operator
+ * abandons it. A file that does not read well means doubt too, up to the term that the member has now.
  */
 import { type Term, term } from '../base/brand.ts'
-import type { Disk } from '../base/ports.ts'
+import type { Disk, Logger } from '../base/ports.ts'
 import { readIfReadable } from '../store/read-fully.ts'
+import { MetaStore } from './meta-store.ts'
 import { LOG_FOLDER } from './segment.ts'
 import { decodeSlot, SLOT_BYTES, writeSlot } from './slot-pair.ts'
 
@@ -64,5 +65,29 @@ export class DoubtFile {
     await this.#disk.remove(DOUBT_PATH)
     await this.#disk.syncFolder(LOG_FOLDER)
     this.#term = null
+  }
+}
+
+/** The term up to which a stopped member is in doubt; `null` when it is not. */
+export async function readDoubt(disk: Disk, logger: Logger): Promise<Term | null> {
+  const meta = await MetaStore.open(disk, { create: false }, logger)
+  await meta.close()
+  return (await DoubtFile.open(disk, meta.hardState.term)).term
+}
+
+/**
+ * Ends the doubt of a stopped member on an operator's word, so that its vote counts again. Its term first moves past
+ * the doubt: a leader of that term may still count acknowledgements that are lost (raft/doubt.ts).
+ */
+export async function abandonDoubt(disk: Disk, logger: Logger): Promise<void> {
+  const meta = await MetaStore.open(disk, { create: false }, logger)
+  try {
+    const doubt = await DoubtFile.open(disk, meta.hardState.term)
+    if (doubt.term !== null && meta.hardState.term <= doubt.term) {
+      await meta.save({ term: term(doubt.term + 1), votedFor: 0 })
+    }
+    await doubt.clear()
+  } finally {
+    await meta.close()
   }
 }

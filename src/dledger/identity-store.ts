@@ -10,12 +10,15 @@ import { utf8, utf8Text } from '../base/bytes.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Disk } from '../base/ports.ts'
 import { readFully } from '../store/read-fully.ts'
+import { supersedes } from './cluster-lineage.ts'
 import type { MemberAddresses } from './member-details.ts'
 
 /** The path of the file below the data folder. */
 export const IDENTITY_PATH = 'identity.json'
-/** The newest version of a data folder that is known here. 2: the log may hold configurations of the group. */
-export const FORMAT_VERSION = 2
+/** The newest version of a data folder that is known here. Only a fenced folder has it. */
+export const FORMAT_VERSION = 3
+/** The log may hold configurations of the group. */
+const CONFIGURATIONS_VERSION = 2
 const FIRST_VERSION = 1
 
 /** One start of one data folder. A member whose folder is lost comes back with another `folderId`. */
@@ -42,13 +45,15 @@ export interface Identity extends FolderStart {
   readonly foundedAt?: number | undefined
   /** Where the members were reached when this one last heard of a change; not there before the first one. */
   readonly known?: readonly MemberAddresses[] | undefined
+  /** Why the group refused this folder for good. A member does not start on it. */
+  readonly fenced?: string | undefined
   /** The last start of each peer that was met, by member id. */
   readonly peers: Readonly<Record<string, PeerStart>>
 }
 
 /** What the configuration says that the folder is. */
 export interface IdentityExpected {
-  /** `undefined`: any cluster will do, for a folder that exists. */
+  /** `undefined`: any cluster will do, for a folder that exists. So does one that supersedes this id. */
   readonly clusterId?: string | undefined
   readonly group: string
   readonly memberId: NodeId
@@ -73,6 +78,7 @@ const IDENTITY_SCHEMA = z.strictObject({
   members: z.array(ID_SCHEMA),
   foundedAt: z.int().min(1).optional(),
   known: z.array(z.strictObject({ id: ID_SCHEMA, peer: z.string(), client: z.string() })).optional(),
+  fenced: z.string().optional(),
   peers: z.record(z.string().regex(/^[1-9]\d*$/), z.strictObject(PEER_START)),
 })
 
@@ -93,15 +99,36 @@ export class IdentityStore {
   /**
    * Reads the identity and counts this start durably. `undefined` when the folder has none: then make the
    * log and the meta file, and after them call `create`. Throws FOLDER_REFUSED when the folder belongs to
-   * another cluster, group, member or newer program, DATA_DAMAGED when it is not readable.
+   * another cluster, group, member or newer program or is fenced, DATA_DAMAGED when it is not readable.
    */
   static async load(disk: Disk, expected: IdentityExpected): Promise<IdentityStore | undefined> {
-    if (!(await disk.list('.')).includes(IDENTITY_PATH)) return undefined
-    const identity = parseIdentity(await readText(disk))
-    checkIdentity(identity, expected)
+    const identity = await IdentityStore.read(disk, expected)
+    if (identity === undefined) return undefined
+    if (identity.fenced !== undefined) {
+      throw new BrokerError('FOLDER_REFUSED', `The data folder is fenced. ${identity.fenced}.`)
+    }
     const started = { ...identity, startCount: identity.startCount + 1 }
     await replaceFile(disk, started)
     return new IdentityStore(disk, started)
+  }
+
+  /** As `load`, for a member that does not start: writes nothing, and accepts a fenced folder. */
+  static async read(disk: Disk, expected: IdentityExpected): Promise<Identity | undefined> {
+    if (!(await disk.list('.')).includes(IDENTITY_PATH)) return undefined
+    const identity = parseIdentity(await readText(disk))
+    checkIdentity(identity, expected)
+    return identity
+  }
+
+  /** Moves the folder of a stopped member to the successor of its cluster, atomically. Lifts a fence. */
+  static async succeed(disk: Disk, identity: Identity, clusterId: string): Promise<void> {
+    assert(supersedes(clusterId, identity.clusterId), 'a folder moves only to a successor', { clusterId })
+    await replaceFile(disk, {
+      ...identity,
+      formatVersion: CONFIGURATIONS_VERSION,
+      clusterId,
+      fenced: undefined,
+    })
   }
 
   /** Writes the identity of a new folder, the last step of its making. `folderId` must be unique for ever. */
@@ -113,7 +140,7 @@ export class IdentityStore {
     const { clusterId, group, memberId, foundedAt = 0 } = expected
     assert(clusterId !== undefined, 'a new folder belongs to a cluster')
     const identity: Identity = {
-      formatVersion: foundedAt === 0 ? FIRST_VERSION : FORMAT_VERSION,
+      formatVersion: foundedAt === 0 ? FIRST_VERSION : CONFIGURATIONS_VERSION,
       clusterId,
       group,
       memberId,
@@ -159,7 +186,17 @@ export class IdentityStore {
   /** Remembers durably where the members are reached, from the first change on. Throws STORAGE_FAILED. */
   async rememberMembers(known: readonly MemberAddresses[]): Promise<void> {
     if (JSON.stringify(known) !== JSON.stringify(this.#identity.known)) {
-      this.#identity = { ...this.#identity, formatVersion: FORMAT_VERSION, known }
+      const formatVersion = Math.max(this.#identity.formatVersion, CONFIGURATIONS_VERSION)
+      this.#identity = { ...this.#identity, formatVersion, known }
+    }
+    this.#replacing = this.#replaceAfter(this.#replacing)
+    await this.#replacing
+  }
+
+  /** Durably keeps any member from starting on this folder again. The first reason stays. Throws STORAGE_FAILED. */
+  async fence(reason: string): Promise<void> {
+    if (this.#identity.fenced === undefined) {
+      this.#identity = { ...this.#identity, formatVersion: FORMAT_VERSION, fenced: reason }
     }
     this.#replacing = this.#replaceAfter(this.#replacing)
     await this.#replacing
@@ -209,8 +246,9 @@ async function replaceFile(disk: Disk, identity: Identity): Promise<void> {
 }
 
 function checkIdentity(found: Identity, expected: IdentityExpected): void {
+  const { clusterId = found.clusterId } = expected
   const pairs = [
-    ['cluster', found.clusterId, expected.clusterId ?? found.clusterId],
+    ['cluster', found.clusterId, supersedes(found.clusterId, clusterId) ? found.clusterId : clusterId],
     ['group', found.group, expected.group],
     ['member', found.memberId, expected.memberId],
   ] as const

@@ -7,7 +7,7 @@ import { BrokerError } from '../base/errors.ts'
 import type { Clock, Disk, Kv, KvRows } from '../base/ports.ts'
 import { MACHINE_ROWS_END, MACHINE_ROWS_START } from '../broker/machine/index.ts'
 import type { Identity } from '../dledger/identity-store.ts'
-import type { LogBase } from '../dledger/log-base.ts'
+import { readLogBase } from '../dledger/log-base.ts'
 import { openOfflineLog } from '../dledger/offline-log.ts'
 import { type LogShape, type SegmentFiles, segmentStart } from '../dledger/segment.ts'
 import { SnapshotEncoder, type SnapshotManifest, tailFields } from '../dledger/snapshot-frames.ts'
@@ -40,7 +40,7 @@ export async function saveSnapshot(
   const { files, index, shape, damage, inDoubt } = await openOfflineLog(disk, clock, limits)
   try {
     const { base, lastIndex, end } = index
-    const { applied, rows: tableRows } = await verifiedTables(kv, base)
+    const { applied, rows: tableRows } = await verifiedTables(disk, kv)
     if (lastIndex < applied.index) {
       throw damaged(
         `the log is intact only up to entry ${lastIndex} of ${applied.index}: ${damage ?? 'it ends there'}`,
@@ -81,13 +81,15 @@ export async function saveSnapshot(
   }
 }
 
-interface VerifiedTables {
+/** Rows that were checked against their digest, and the entry up to which they hold the log. */
+export interface VerifiedTables {
   readonly applied: Awaited<ReturnType<typeof examineRows>>
   readonly rows: () => KvRows
 }
 
-/** The first source of rows that matches its digest and from which the log can be replayed. */
-async function verifiedTables(kv: Kv, base: LogBase): Promise<VerifiedTables> {
+/** The first source of rows that matches its digest and from which the log can be replayed. Throws DATA_DAMAGED. */
+export async function verifiedTables(disk: Disk, kv: Kv): Promise<VerifiedTables> {
+  const base = await readLogBase(disk)
   const sources = [(): KvRows => kv.scan(MACHINE_ROWS_START, MACHINE_ROWS_END), noRows]
   for (const rows of sources) {
     try {
@@ -97,7 +99,8 @@ async function verifiedTables(kv: Kv, base: LogBase): Promise<VerifiedTables> {
       if (!(error instanceof BrokerError && error.code === 'DATA_DAMAGED')) throw error
     }
   }
-  throw damaged(`its tables are damaged or missing, and its log starts after entry ${base.index}`)
+  const message = `The tables of this member are damaged or missing, and its log starts after entry ${base.index}. Use another member.`
+  throw new BrokerError('DATA_DAMAGED', message)
 }
 
 /** The tables before the first entry. */

@@ -1,8 +1,9 @@
 /** Whole members whose logs end in damage: nobody leads without what may be lost, and all together start. */
 import { expect, test } from 'vitest'
+import { abandonDoubt, readDoubt } from '../../src/dledger/doubt-file.ts'
 import { encodeSlot } from '../../src/dledger/slot-pair.ts'
 import { SYNCED_MARK_MAGIC, SYNCED_MARK_PATH } from '../../src/dledger/synced-mark.ts'
-import { settle } from '../support/manual-clock.ts'
+import { QuietLogger, settle } from '../support/manual-clock.ts'
 import { SimGroup, type SimMember } from '../support/sim-group.ts'
 
 const SEGMENT_BYTES = 1 << 25
@@ -185,8 +186,11 @@ test('sound records behind one that nobody has any more wait for a person, who m
 
   group.crash(other)
   for (let i = 0; i < 10; i++) await settle()
-  other.disk.lose('log/doubt')
+  const doubtTerm = await readDoubt(other.disk, new QuietLogger())
+  await abandonDoubt(other.disk, new QuietLogger())
+  expect(await readDoubt(other.disk, new QuietLogger())).toBeNull()
   await group.startMember(other)
+  expect(other.server?.status.term).toBe((doubtTerm ?? Number.NaN) + 1)
   await group.leader()
   await group.until('the damaged one has started', () => left() === 0)
   expect(await group.converge()).toBe(before)

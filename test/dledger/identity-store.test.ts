@@ -104,7 +104,7 @@ describe('an identity', () => {
 
   test('of a newer format is refused, whatever else it says', async () => {
     const disk = await made()
-    rewrite(disk, () => ({ formatVersion: 3, everything: 'else' }))
+    rewrite(disk, () => ({ formatVersion: 4, everything: 'else' }))
     await expect(IdentityStore.load(disk, EXPECTED)).rejects.toMatchObject({ code: 'FOLDER_REFUSED' })
   })
 
