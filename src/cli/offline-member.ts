@@ -9,7 +9,9 @@ import { ENTRY_BYTES_MAX, WRITE_BYTES_MAX } from '../base/limits.ts'
 import type { Clock, Disk, Kv, Logger } from '../base/ports.ts'
 import { type Identity, type IdentityExpected, IdentityStore } from '../dledger/identity-store.ts'
 import { RECORD_HEADER_BYTES } from '../dledger/record-codec.ts'
+import { LOG_FOLDER } from '../dledger/segment.ts'
 import { installState } from '../dledger/state/state-install.ts'
+import { isCorruption } from '../dledger/tables-damaged.ts'
 import { openLogger } from '../observe/logger.ts'
 import { FolderLock } from '../store/folder-lock.ts'
 import { LevelKv } from '../store/level-kv.ts'
@@ -61,15 +63,30 @@ export async function withStoppedMember<T>(
   })
 }
 
-/** Runs `use` on the tables of a stopped member, after finishing the installation of a state that a crash interrupted. */
-export async function withTables<T>(member: StoppedMember, use: (kv: Kv) => Promise<T>): Promise<T> {
-  const kv = await LevelKv.open(join(member.config.dataFolder, 'tables'))
+/**
+ * Runs `use` on the tables of a stopped member, `undefined` when they are too damaged to open. First finishes the
+ * installation of a state that a crash interrupted, which leaves tables and log half replaced.
+ */
+export async function withTables<T>(
+  { config, disk, logger }: StoppedMember,
+  use: (kv: Kv | undefined) => Promise<T>,
+): Promise<T> {
+  const path = join(config.dataFolder, 'tables')
+  const isInstalling = await isStateInstalling(disk)
+  const kv = await LevelKv.open(path).catch((error: unknown) => {
+    if (isInstalling || !isCorruption(error)) throw error
+    return undefined
+  })
   try {
-    await installState(member.disk, kv, member.logger)
+    if (kv !== undefined && isInstalling) await installState(disk, kv, logger)
     return await use(kv)
   } finally {
-    await kv.close()
+    await kv?.close()
   }
+}
+
+async function isStateInstalling(disk: Disk): Promise<boolean> {
+  return (await disk.list(LOG_FOLDER)).some((name) => name === 'state.taken' || name === 'state.moving')
 }
 
 /** The identity that the configuration describes; any cluster if `clusterId` is `undefined`. */

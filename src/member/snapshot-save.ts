@@ -3,9 +3,10 @@
  * between them may have been acknowledged. Every record is checked before it is written.
  */
 import { logPosition } from '../base/brand.ts'
-import { BrokerError } from '../base/errors.ts'
+import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Clock, Disk, Kv, KvRows } from '../base/ports.ts'
 import { MACHINE_ROWS_END, MACHINE_ROWS_START } from '../broker/machine/index.ts'
+import { readCheckpointIndex, readCheckpointRows } from '../dledger/checkpoint-file.ts'
 import type { Identity } from '../dledger/identity-store.ts'
 import { readLogBase } from '../dledger/log-base.ts'
 import { openOfflineLog } from '../dledger/offline-log.ts'
@@ -19,7 +20,8 @@ const LOG_FRAME_BYTES = 1024 * 1024
 
 export interface SavedFolder {
   readonly disk: Disk
-  readonly kv: Kv
+  /** `undefined` when the tables are too damaged to open. */
+  readonly kv: Kv | undefined
   readonly identity: Pick<Identity, 'clusterId' | 'group' | 'members'>
   readonly clock: Clock
   /** Limits of the log, without the size of its segments, which the folder tells. */
@@ -87,20 +89,28 @@ export interface VerifiedTables {
   readonly rows: () => KvRows
 }
 
-/** The first source of rows that matches its digest and from which the log can be replayed. Throws DATA_DAMAGED. */
-export async function verifiedTables(disk: Disk, kv: Kv): Promise<VerifiedTables> {
+/**
+ * The first source of rows that matches its digest and from which the log can be replayed: the tables, the checkpoint, or
+ * no rows at all. Changes nothing. Throws DATA_DAMAGED when there is none.
+ */
+export async function verifiedTables(disk: Disk, kv: Kv | undefined): Promise<VerifiedTables> {
   const base = await readLogBase(disk)
-  const sources = [(): KvRows => kv.scan(MACHINE_ROWS_START, MACHINE_ROWS_END), noRows]
-  for (const rows of sources) {
+  const sources: (() => KvRows)[] = []
+  if (kv !== undefined) sources.push(() => kv.scan(MACHINE_ROWS_START, MACHINE_ROWS_END))
+  if ((await readCheckpointIndex(disk)) !== undefined) sources.push(() => readCheckpointRows(disk))
+  let cause: unknown
+  for (const rows of [...sources, noRows]) {
     try {
       const applied = await examineRows(rows())
       if (applied.index >= base.index) return { applied, rows }
     } catch (error) {
-      if (!(error instanceof BrokerError && error.code === 'DATA_DAMAGED')) throw error
+      // A corrupt row can make the loader fail in any way.
+      cause ??= error
     }
   }
-  const message = `The tables of this member are damaged or missing, and its log starts after entry ${base.index}. Use another member.`
-  throw new BrokerError('DATA_DAMAGED', message)
+  const why = cause === undefined ? '' : ` (${messageOf(cause)})`
+  const message = `Neither the tables nor the checkpoint of this member are usable${why}, and its log starts after entry ${base.index}. Use another member.`
+  throw new BrokerError('DATA_DAMAGED', message, { cause })
 }
 
 /** The tables before the first entry. */

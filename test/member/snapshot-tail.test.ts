@@ -48,7 +48,7 @@ async function loadedBroker(): Promise<{ readonly sim: SimBroker; readonly stale
   return { sim, staleKv }
 }
 
-async function crashedFolder(): Promise<SavedFolder & { readonly disk: SimDisk }> {
+async function crashedFolder(): Promise<SavedFolder & { readonly disk: SimDisk; readonly kv: SimKv }> {
   const { sim, staleKv } = await loadedBroker()
   sim.crash(new Prng(1))
   return { disk: sim.disk, kv: staleKv, identity: IDENTITY, clock: sim.clock, limits: SMALL_LOG }
@@ -93,8 +93,10 @@ describe('the backup of a crashed member', () => {
   })
 
   test('needs no tables', async () => {
-    const file = await saved({ ...(await crashedFolder()), kv: new SimKv() })
-    expect(await delivered(file.frames())).toEqual(BODIES)
+    for (const kv of [new SimKv(), undefined]) {
+      const file = await saved({ ...(await crashedFolder()), kv })
+      expect(await delivered(file.frames())).toEqual(BODIES)
+    }
   })
 
   test('contains no corrupt row, whichever row is corrupt', async () => {

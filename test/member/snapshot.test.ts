@@ -1,6 +1,7 @@
 import { beforeAll, describe, expect, test } from 'vitest'
 import { nodeId } from '../../src/base/brand.ts'
 import type { Kv } from '../../src/base/ports.ts'
+import { CHECKPOINT_PATH } from '../../src/dledger/checkpoint-file.ts'
 import { readSnapshot, type SnapshotFrame, type SnapshotManifest } from '../../src/dledger/snapshot-frames.ts'
 import { restoreSnapshot } from '../../src/member/snapshot-restore.ts'
 import { saveRunning } from '../../src/member/snapshot-online.ts'
@@ -129,6 +130,23 @@ test('a group that was saved while it ran is that of one moment, and is restored
   const sim = await SimBroker.start({ segmentBytes: SEGMENT_BYTES, retention: RETENTION, after })
   expect(sim.broker.machine.faults()).toEqual([])
   expect(sim.broker.machine.appliedIndex).toBeGreaterThanOrEqual(online.index)
+})
+
+test('without tables, a member whose first segments are gone is saved from its checkpoint', async () => {
+  const withoutTables = Object.assign(Object.create(saved) as SimBroker, { kv: new SimKv() })
+  const kv = new SimKv()
+  const { disk } = await restored(await bytesOf(withoutTables), kv)
+  expect(manifest.tail?.lastIndex).toBe(saved.broker.machine.appliedIndex)
+  const after = Object.assign(Object.create(saved) as SimBroker, { disk, kv })
+  const sim = await SimBroker.start({ segmentBytes: SEGMENT_BYTES, retention: RETENTION, after })
+  expect(sim.broker.machine.faults()).toEqual([])
+  expect(sim.broker.machine.appliedIndex).toBeGreaterThan(saved.broker.machine.appliedIndex)
+
+  const bare = saved.disk.copy()
+  bare.lose(CHECKPOINT_PATH)
+  await expect(bytesOf(Object.assign(withoutTables, { disk: bare }))).rejects.toMatchObject({
+    code: 'DATA_DAMAGED',
+  })
 })
 
 test('saving the same at the same time gives the same bytes', async () => {
