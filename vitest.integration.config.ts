@@ -5,6 +5,7 @@ export const LONG_TESTS = [
   'facade',
   'namesrv',
   'snapshot',
+  'recovery',
   'topics',
   'push',
   'fifo',

@@ -30,6 +30,8 @@ export interface MemberFacts {
   readonly connected: (peer: NodeId) => boolean
   /** Why a peer is refused or refuses this member, by peer. */
   readonly refusals: ReadonlyMap<NodeId, string>
+  /** Why this member does not found its group yet, in sentences. */
+  readonly foundingProblems: readonly string[]
   /** What is odd about the clients, in sentences: known on the leader only. */
   readonly clientWarnings: readonly string[]
 }
@@ -119,7 +121,7 @@ function problemsOf(facts: MemberFacts): string[] {
     )
   }
   const { refusal } = facts.broker.ledger
-  if (refusal !== null) problems.push(refusal)
+  problems.push(...(refusal === null ? facts.foundingProblems : [refusal]))
   const { open } = facts.storage.log.care.damage
   if (open > 0)
     problems.push(`${open} records of the log are damaged and no other member could give them yet`)

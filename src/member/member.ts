@@ -26,6 +26,7 @@ import { clientPortMethods } from './client-port.ts'
 import { MemberClients } from './clients.ts'
 import { ConnectionWatch } from './connection-watch.ts'
 import { describeMember, type MemberFacts } from './describe-member.ts'
+import { FoundingGuard } from './founding-guard.ts'
 import { GroupCluster } from './group-cluster.ts'
 import type { AdminCall, InternalHandlers } from './internal-calls.ts'
 import { leaderContextOf } from './leader-context-of.ts'
@@ -116,6 +117,7 @@ class Member implements RunningMember {
   readonly #ledgers: MemberLedgers
   #queries: MemberQueries | null = null
   readonly #connections: ConnectionWatch
+  readonly #founding: FoundingGuard
   readonly #nameServers = new NameServerClients(() => this.#registrar.poke())
   readonly #registrar: Registrar
   readonly #stop = new AbortController()
@@ -147,6 +149,7 @@ class Member implements RunningMember {
     const { calls } = link
     this.#broker = this.#openBroker()
     this.#connections = new ConnectionWatch(this.#broker.ledger)
+    this.#founding = new FoundingGuard(storage, clock, (error) => events.failed(error))
     this.#cluster = new GroupCluster(this.#ownId, this.#broker.ledger, calls)
     const atLeader = new AtLeader({
       cluster: this.#cluster,
@@ -223,8 +226,13 @@ class Member implements RunningMember {
 
   async start(): Promise<void> {
     this.#link.attach({
-      onRaft: (from, body) => this.#broker.ledger.received(from, body),
-      onConnection: (event) => this.#connections.changed(event),
+      onRaft: (from, body) => {
+        if (this.#founding.admitsRaft()) this.#broker.ledger.received(from, body)
+      },
+      onConnection: (event) => {
+        this.#connections.changed(event)
+        this.#founding.connectionChanged(event)
+      },
       calls: this.#handlers(),
       groupLevel: () => this.#broker.machine.level,
     })
@@ -420,6 +428,7 @@ class Member implements RunningMember {
       members: this.#link.members,
       overload: this.#overload,
       refusals: this.#connections.refusals,
+      foundingProblems: this.#founding.problems(),
       clientWarnings: this.#clients.warnings,
     }
   }

@@ -6,6 +6,7 @@
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net'
 import type { NodeId } from '../../base/brand.ts'
 import { messageOf } from '../../base/errors.ts'
+import { supersededReason, supersedes } from '../cluster-lineage.ts'
 import {
   type ConnectionEvent,
   PEER_CHANNELS,
@@ -106,6 +107,11 @@ export class Listener {
     // The answer is bound to what the greeting claims, so that a refused peer can read why.
     connection.bindOut(linkHash(hello.clusterId, hello.group, hello.toId, hello.fromId))
     const { clusterId, group, ownId } = this.#options
+    if (hello.group === group && supersedes(clusterId, hello.clusterId)) {
+      const reason = supersededReason(clusterId, hello.clusterId)
+      this.#refuse(connection, hello, { accepted: false, reason, folderRefused: true })
+      return
+    }
     const isMember = (id: NodeId): boolean => this.#options.isOpen === true || this.#owner.isMember(id)
     const greeting = checkHello(hello, { clusterId, group, ownId, isMember })
     if (typeof greeting === 'string') {
