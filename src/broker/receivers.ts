@@ -77,6 +77,12 @@ export class Receivers {
     return this.#expired
   }
 
+  /** The clients whose receives of a group are under way. */
+  clientsOf(groupId: GroupId): string[] {
+    const rooms = [...this.#rooms.all()].filter((room) => room.groupId === groupId)
+    return [...new Set(rooms.flatMap((room) => Array.from(room.waiting, ({ request }) => request.clientId)))]
+  }
+
   /** Hands out messages of the topic to a group; empty when none came until the polling time. */
   async receive(
     groupId: GroupId,

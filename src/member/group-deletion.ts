@@ -1,5 +1,4 @@
 /** The warnings for deleting a consumer group that is still in use. Pure. */
-import type { ClientList } from '../rpc/clients-types.ts'
 
 const CLIENTS_NAMED_MAX = 3
 
@@ -9,7 +8,10 @@ const CLIENTS_NAMED_MAX = 3
  */
 export function deletionWarnings(
   group: string,
-  { clients, unreachable }: Pick<ClientList, 'clients' | 'unreachable'>,
+  {
+    clientIds,
+    unreachable,
+  }: { readonly clientIds: readonly string[]; readonly unreachable: readonly number[] },
   autoCreate: boolean,
 ): string[] {
   const effect = autoCreate
@@ -17,7 +19,7 @@ export function deletionWarnings(
     : 'A running consumer fails until the group is created again.'
   const remedy = 'Stop the consumers before you delete a group.'
   const warnings: string[] = []
-  const ids = [...new Set(clients.map(({ clientId }) => clientId))]
+  const ids = [...new Set(clientIds)]
   if (ids.length > 0) {
     const count = ids.length === 1 ? '1 connected client' : `${ids.length} connected clients`
     const named = ids.slice(0, CLIENTS_NAMED_MAX).join(', ') + (ids.length > CLIENTS_NAMED_MAX ? ', ...' : '')
