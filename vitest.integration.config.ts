@@ -29,6 +29,7 @@ export const LONG_TESTS = [
   'every-call',
   'forward',
   'overload',
+  'client-limits',
   'message-options',
   'dev',
   'jepsen-ends',

@@ -36,8 +36,8 @@ export interface AdminServiceOptions {
   readonly atLeader: AtLeader
   readonly calls: InternalCalls
   readonly describeMember: () => Draft<MemberStatus>
-  /** Logs and returns the warnings for a consumer group that was just deleted. */
-  readonly groupDeleted: (name: string) => Promise<readonly string[]>
+  /** Deletes a consumer group with `remove` and returns the warnings if it was in use. */
+  readonly deleteGroup: (name: string, remove: () => Promise<unknown>) => Promise<readonly string[]>
 }
 
 export class AdminService {
@@ -89,8 +89,8 @@ export class AdminService {
         return {}
       },
       DeleteGroup: async (_context, request) => {
-        await this.#atLeader({ method: 'deleteGroup', request })
-        return { warnings: await this.#options.groupDeleted(request.name) }
+        const remove = (): Promise<LogIndex> => this.#atLeader({ method: 'deleteGroup', request })
+        return { warnings: await this.#options.deleteGroup(request.name, remove) }
       },
       ListGroups: async () => this.#read(() => ({ groups: admin.listGroups() })),
       DescribeGroup: async (_context, { name }) => this.#read(() => admin.describeGroup(name)),

@@ -55,6 +55,8 @@ export interface ClientsServiceOptions {
   readonly message: (topic: string, queueId: number, offset: number) => Promise<Uint8Array | undefined>
   /** The lite topics that a client of a group subscribes to. */
   readonly liteTopics: (group: string, clientId: string) => readonly string[]
+  /** The clients whose receives of a group are under way on this member. */
+  readonly receivers: (group: string) => readonly string[]
   readonly leading: () => boolean
   readonly clock: Clock
   readonly logger: Logger
@@ -113,6 +115,8 @@ export class ClientsService {
     switch (method) {
       case `${PREFIX}list`:
         return Array.from(sessions.all(), (session) => connectedClient(session, ownId, clock.mono()))
+      case `${PREFIX}receivers`:
+        return this.#options.receivers((request as { readonly group: string }).group)
       case `${PREFIX}stack`:
         return { text: await commands.stack(clientId) }
       case `${PREFIX}verify`: {
@@ -158,13 +162,32 @@ export class ClientsService {
     return { clients: listed, warnings, unreachable: unreachable.sort((a, b) => a - b) }
   }
 
-  /** Logs and returns the warnings for a consumer group that was deleted while its clients are connected. */
-  async groupDeleted(group: string, autoCreate: boolean): Promise<readonly string[]> {
-    const warnings = deletionWarnings(group, await this.list({ ...EVERYBODY, group }), autoCreate)
+  /** Deletes a consumer group with `remove`, then logs and returns the warnings if the group was in use. */
+  async deleteGroup(
+    group: string,
+    autoCreate: boolean,
+    remove: () => Promise<unknown>,
+  ): Promise<readonly string[]> {
+    const [{ clients, unreachable }, receivers] = await Promise.all([
+      this.list({ ...EVERYBODY, group }),
+      this.#receivers(group),
+    ])
+    await remove()
+    const clientIds = [...clients.map(({ clientId }) => clientId), ...receivers]
+    const warnings = deletionWarnings(group, { clientIds, unreachable }, autoCreate)
     for (const warning of warnings) {
       this.#options.logger.warn({ consumerGroup: group, warning }, 'consumer group deleted while in use')
     }
     return warnings
+  }
+
+  /** Consumers without a telemetry stream show only by their receives, on the leader. An older one does not say. */
+  async #receivers(group: string): Promise<readonly string[]> {
+    const call = { method: `${PREFIX}receivers`, request: { group } }
+    const answers = await Promise.allSettled(
+      this.#options.members().map((member) => this.#runAt(member, call, LIST_MS_MAX)),
+    )
+    return answers.flatMap((answer) => (answer.status === 'fulfilled' ? (answer.value as string[]) : []))
   }
 
   /** Tells clients, wherever their streams are, that they read lite topics no more. Who is not told asks in vain. */

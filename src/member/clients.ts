@@ -44,6 +44,10 @@ export class MemberClients {
       calls,
       message: (topic, queueId, offset) => messageAt(broker, topic, queueId, offset),
       liteTopics: (group, clientId) => liteTopicsOf(machine, group, clientId),
+      receivers: (group) => {
+        const known = machine.group(group)
+        return known === undefined ? [] : broker.receivers.clientsOf(known.id)
+      },
       leading: () => ledger.leading,
       clock,
       logger,

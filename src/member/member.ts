@@ -180,7 +180,8 @@ class Member implements RunningMember {
       atLeader,
       calls,
       describeMember: () => describeMember(this.#facts()),
-      groupDeleted: (name) => this.#clients.service.groupDeleted(name, config.groups.autoCreate),
+      deleteGroup: (name, remove) =>
+        this.#clients.service.deleteGroup(name, config.groups.autoCreate, remove),
     })
     this.#context = leaderContextOf({
       config,

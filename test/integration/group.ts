@@ -2,7 +2,7 @@
  * A broker group of real processes for integration tests: real sockets, real files, real signals. Everything
  * that was started is ended again, by pid, when the group closes or the test process ends.
  */
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, spawn, type SpawnOptions } from 'node:child_process'
 import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -58,11 +58,19 @@ export class Member {
     return this.process !== null && this.process.exitCode === null && this.process.signalCode === null
   }
 
-  start(): void {
+  /** `openFilesMax` is the `ulimit -n` of the process. */
+  start(openFilesMax?: number): void {
     const log = openSync(this.logFile, 'a')
-    const child = spawn(process.execPath, [PROGRAM, 'broker', '-c', this.configFile], {
-      stdio: ['ignore', log, log],
-    })
+    const args = [PROGRAM, 'broker', '-c', this.configFile]
+    const options: SpawnOptions = { stdio: ['ignore', log, log] }
+    const child =
+      openFilesMax === undefined
+        ? spawn(process.execPath, args, options)
+        : spawn(
+            'sh',
+            ['-c', `ulimit -n ${openFilesMax} && exec "$@"`, 'sh', process.execPath, ...args],
+            options,
+          )
     closeSync(log)
     started.add(child)
     child.once('exit', () => started.delete(child))

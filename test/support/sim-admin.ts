@@ -51,7 +51,7 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
     ...shared,
     admin,
     describeMember: () => ({}),
-    groupDeleted: (name) => clients.service.groupDeleted(name, true),
+    deleteGroup: (name, remove) => clients.service.deleteGroup(name, true, remove),
   })
   const clients = new MemberClients({ ...shared, proxy: facade.proxy, clock, logger })
   const membersService = membersOf(sim, atLeader)
