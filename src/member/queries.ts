@@ -1,8 +1,7 @@
 /** The queries of one member: the folder of its message index, which may be lost at any time, and the service. */
-import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { LogIndex } from '../base/brand.ts'
-import { BrokerError, messageOf } from '../base/errors.ts'
+import { BrokerError } from '../base/errors.ts'
 import type { Clock, Kv, Logger } from '../base/ports.ts'
 import type { Broker } from '../broker/broker.ts'
 import { MessageReader } from '../broker/message-reader.ts'
@@ -11,6 +10,7 @@ import { Queries } from '../broker/query/queries.ts'
 import { WaitingMessages } from '../broker/query/waiting-messages.ts'
 import { LevelKv } from '../store/level-kv.ts'
 import { QueryService } from './query-service.ts'
+import type { Rebuilds } from './rebuilds.ts'
 
 /** The folder below the data folder. */
 const FOLDER = 'index'
@@ -20,6 +20,7 @@ export interface MemberQueriesOptions {
   readonly broker: Broker
   /** How far a read must see that begins now, as the leader says. */
   readonly readIndex: () => Promise<LogIndex>
+  readonly rebuilds: Rebuilds
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -28,12 +29,17 @@ export class MemberQueries {
   readonly index: MessageIndex
   readonly service: QueryService
   readonly queries: Queries
-  readonly #kv: Kv
+  readonly #directory: IndexDirectory
   readonly #stop = new AbortController()
   readonly #running: Promise<void>
 
-  private constructor(kv: Kv, index: MessageIndex, reader: MessageReader, options: MemberQueriesOptions) {
-    this.#kv = kv
+  private constructor(
+    directory: IndexDirectory,
+    index: MessageIndex,
+    reader: MessageReader,
+    options: MemberQueriesOptions,
+  ) {
+    this.#directory = directory
     this.index = index
     const { machine, ledger } = options.broker
     this.queries = new Queries({ view: machine, reader, index })
@@ -49,36 +55,59 @@ export class MemberQueries {
     this.#running = index.run(this.#stop.signal)
   }
 
-  /** An index that does not open is made anew. Throws STORAGE_FAILED when that does not work either. */
+  /** An index that does not open is rebuilt. Throws STORAGE_FAILED when that does not work either. */
   static async open(options: MemberQueriesOptions): Promise<MemberQueries> {
-    try {
-      return await MemberQueries.#open(options)
-    } catch (error) {
-      if (!(error instanceof BrokerError) || error.code !== 'DATA_DAMAGED') throw error
-      options.logger.warn({ error: messageOf(error) }, 'the message index is made anew')
-      await rm(join(options.dataFolder, FOLDER), { recursive: true, force: true })
-      return MemberQueries.#open(options)
-    }
-  }
-
-  static async #open(options: MemberQueriesOptions): Promise<MemberQueries> {
     const { broker, clock, logger } = options
-    const kv = await LevelKv.open(join(options.dataFolder, FOLDER))
+    const directory = new IndexDirectory(options)
     const reader = new MessageReader(broker.machine, broker.ledger)
     const applied = (): LogIndex => broker.machine.appliedIndex
+    const recreate = (reason: string): Promise<Kv> => directory.recreate(reason)
+    const openOn = (kv: Kv): Promise<MessageIndex> =>
+      MessageIndex.open({ kv, recreate, view: broker.machine, reader, applied, clock, logger })
+    let index: MessageIndex
     try {
-      const index = await MessageIndex.open({ kv, view: broker.machine, reader, applied, clock, logger })
-      return new MemberQueries(kv, index, reader, options)
+      index = await openOn(await directory.open())
     } catch (error) {
-      await kv.close()
-      throw error
+      if (!(error instanceof BrokerError) || error.code === 'FOLDER_REFUSED') throw error
+      index = await openOn(await recreate(error.message))
     }
+    return new MemberQueries(directory, index, reader, options)
   }
 
   /** Before the log closes. */
   async close(): Promise<void> {
     this.#stop.abort()
     await this.#running
-    await this.#kv.close()
+    await this.#directory.close()
+  }
+}
+
+/** The LevelDB store of the message index. */
+class IndexDirectory {
+  readonly #path: string
+  readonly #options: MemberQueriesOptions
+  #kv: Kv | undefined
+
+  constructor(options: MemberQueriesOptions) {
+    this.#path = join(options.dataFolder, FOLDER)
+    this.#options = options
+  }
+
+  async open(): Promise<Kv> {
+    this.#kv = await LevelKv.open(this.#path)
+    return this.#kv
+  }
+
+  async recreate(reason: string): Promise<Kv> {
+    this.#options.logger.warn({ error: reason }, 'the message index is made anew')
+    this.#options.rebuilds.indexCount++
+    await this.close()
+    await LevelKv.destroy(this.#path)
+    return this.open()
+  }
+
+  async close(): Promise<void> {
+    await this.#kv?.close()
+    this.#kv = undefined
   }
 }

@@ -1,12 +1,12 @@
 /**
  * The rows of the message index (RocketMQ: IndexFile). All numbers are big-endian; every value begins with u8
- * version, 2. Words are stored by the run: some thousand of them, in the order in which they were found. A run is
+ * version, 3, and is stored with a CRC-32 behind it (index-store.ts). Words are stored by the run: some thousand of them, in the order in which they were found. A run is
  * counted down from 2^53 - 1 in keys, so that the newest words come first.
  *
  *   1 words     u8 1, u8 highest byte of the hash, u64 run -> for each word: u32 hash, u32 queue, u48 offset
  *   2 progress  u8 2, u32 queue -> u64 offset before which everything is indexed
  *   3 run       u8 3, u64 run -> for each queue that it has words of: u32 queue, u64 end offset
- *   4 reach     u8 4 -> u64 applied index that the index has seen
+ *   4 summary   u8 4 -> u64 applied index that the index has seen, u64 last run, u32 sum over progress and run rows
  *
  * Pure.
  */
@@ -18,8 +18,8 @@ import type { MessagePlace } from './message-place.ts'
 const WORDS = 1
 const PROGRESS = 2
 const RUN = 3
-const REACH = 4
-const VERSION = 2
+const SUMMARY = 4
+const VERSION = 3
 const TWO_32 = 0x1_0000_0000
 /** Bytes of one word in a row. */
 const WORD_BYTES = 14
@@ -97,10 +97,9 @@ export function runKey(run: number): Uint8Array {
 
 export const RUN_RANGE = [Uint8Array.of(RUN), Uint8Array.of(RUN + 1)] as const
 
+/** The run of a words row or a run row. */
 export function runOf(key: Uint8Array): number {
-  const reader = new Reader(key)
-  reader.take(1)
-  return countedDown(reader.uint64())
+  return countedDown(new Reader(key, key[0] === WORDS ? 2 : 1).uint64())
 }
 
 export function encodeRun(ends: QueueEnds): Uint8Array {
@@ -118,9 +117,26 @@ export function decodeRun(value: Uint8Array): QueueEnds | undefined {
   return ends
 }
 
-export const REACH_KEY = Uint8Array.of(REACH)
+export const SUMMARY_KEY = Uint8Array.of(SUMMARY)
 
-/** A row that holds one number: a progress or the reach. */
+export interface IndexSummary {
+  readonly reach: number
+  readonly lastRun: number
+  readonly sum: number
+}
+
+export function encodeSummary({ reach, lastRun, sum }: IndexSummary): Uint8Array {
+  return new Writer(21).uint8(VERSION).uint64(reach).uint64(lastRun).uint32(sum).done()
+}
+
+/** `undefined` for a row of a version that this program does not know. */
+export function decodeSummary(value: Uint8Array): IndexSummary | undefined {
+  const reader = new Reader(value)
+  if (reader.uint8() !== VERSION) return undefined
+  return { reach: reader.uint64(), lastRun: reader.uint64(), sum: reader.uint32() }
+}
+
+/** The value of a progress row. */
 export function encodeNumber(value: number): Uint8Array {
   return new Writer(9).uint8(VERSION).uint64(value).done()
 }

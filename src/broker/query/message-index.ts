@@ -6,33 +6,18 @@
  * Promises: it works beside everything else, a part of a second in ten at most, unless somebody waits for it; memory
  * is a few bytes a queue and the words that wait to be stored; what retention took away is not found. An entry may
  * be wrong (two words with one hash), so whoever looks something up compares the message itself. A crash loses the
- * words that waited: their messages are read again.
+ * words that waited: their messages are read again. Damaged rows are never used: the index is then built again.
  */
 import type { LogIndex, QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { JobHealth } from '../../base/job-health.ts'
 import { INDEX_CANDIDATES_MAX } from '../../base/limits.ts'
-import type { Clock, Kv, KvWrite, Logger } from '../../base/ports.ts'
+import type { Clock, Kv, Logger } from '../../base/ports.ts'
 import type { QueueNumber, TopicId } from '../machine/commands.ts'
 import type { MachineView, QueueView } from '../machine/view.ts'
 import type { MessageReader } from '../message-reader.ts'
-import {
-  decodeNumber,
-  decodeRun,
-  encodeNumber,
-  placesIn,
-  PROGRESS_RANGE,
-  progressKey,
-  queueOfProgress,
-  type QueueEnds,
-  REACH_KEY,
-  RUN_RANGE,
-  runKey,
-  runOf,
-  WORD_ROWS,
-  wordsKey,
-  wordsRange,
-} from './index-rows.ts'
+import { placesIn, type QueueEnds } from './index-rows.ts'
+import { IndexDamaged, IndexStore, known } from './index-store.ts'
 import { allQueuesOf } from '../topic-queues.ts'
 import type { MessagePlace } from './message-place.ts'
 import { messageWords, topicHash } from './message-words.ts'
@@ -54,9 +39,14 @@ const BLOCK_MESSAGES_MAX = 32
 const BLOCK_BYTES_MAX = 1024 * 1024
 /** Words that are gathered before they are stored. */
 const RUN_WORDS = 16_384
+/** The pause between rebuilds doubles while damage recurs, so that a failing disk is not rewritten in a loop. */
+const REBUILD_PAUSE_MS_MIN = 1_000
+const REBUILD_PAUSE_MS_MAX = 3_600_000
 
 export interface MessageIndexOptions {
   readonly kv: Kv
+  /** Closes and deletes the store in use, and opens an empty one. */
+  readonly recreate: (reason: string) => Promise<Kv>
   readonly view: MachineView
   readonly reader: MessageReader
   /** What this member has applied. */
@@ -75,44 +65,35 @@ export class MessageIndex {
   /** Queues whose progress is not stored yet. */
   readonly #unstored = new Set<QueueNumber>()
   readonly #words: WordRun
-  #lastRun: number
+  #rows: IndexStore
+  /** Damage that was found. Until the store is replaced, nothing is indexed or looked up. */
+  #damage: IndexDamaged | undefined
+  #rebuiltMono = Number.NEGATIVE_INFINITY
+  #rebuildPauseMs = REBUILD_PAUSE_MS_MIN
   /** Before it, the queues of this member are older than what is indexed: its log is still being applied. */
-  readonly #reach: number
+  #reach: number
   /** Tells whether a queue came, went or was trimmed since runs were last looked through. */
   #floors = ''
   #waiting = 0
   #wake: () => void = () => undefined
   #sliceBegan = 0
 
-  private constructor(
-    options: MessageIndexOptions,
-    stored: { readonly progress: Map<QueueNumber, number>; readonly lastRun: number; readonly reach: number },
-  ) {
+  private constructor(options: MessageIndexOptions, rows: IndexStore) {
     this.#options = options
     this.health = new JobHealth(
       'message_index',
       'the message index could not go on with a queue or its runs',
       options,
     )
-    this.#progress = stored.progress
-    this.#lastRun = stored.lastRun
-    this.#reach = stored.reach
+    this.#rows = rows
+    this.#progress = new Map(rows.progress)
+    this.#reach = rows.reach
     this.#words = new WordRun(options.runWords ?? RUN_WORDS)
   }
 
-  /** Goes on with what `kv` holds. Throws DATA_DAMAGED for rows of another version: delete the folder then. */
+  /** Goes on with what `kv` holds. Throws DATA_DAMAGED for rows that are damaged or of another version. */
   static async open(options: MessageIndexOptions): Promise<MessageIndex> {
-    const { kv } = options
-    const progress = new Map<QueueNumber, number>()
-    for await (const rows of kv.scan(...PROGRESS_RANGE)) {
-      for (const [key, value] of rows) progress.set(queueOfProgress(key), known(decodeNumber(value)))
-    }
-    const reach = await kv.get(REACH_KEY)
-    return new MessageIndex(options, {
-      progress,
-      lastRun: await lastRunOf(kv),
-      reach: reach === undefined ? 0 : known(decodeNumber(reach)),
-    })
+    return new MessageIndex(options, await IndexStore.open(options.kv))
   }
 
   /** Messages of all queues that are not indexed yet. */
@@ -128,11 +109,32 @@ export class MessageIndex {
     while (!signal.aborted) {
       this.#sliceBegan = clock.mono()
       const { failuresTotal } = this.health
-      const did = await this.#pass(signal)
+      if (this.#damage !== undefined) await this.#rebuild(this.#damage)
+      const did = this.#damage === undefined && (await this.#pass(signal))
       if (this.health.failuresTotal === failuresTotal) this.health.clear()
       await this.#rest(did ? this.#restAfter(APART_MS) : IDLE_MS, signal)
     }
-    await this.#tried('runs', () => this.#store())
+    if (this.#damage === undefined) await this.#tried('runs', () => this.#store())
+  }
+
+  /** Starts again from an empty store, unless the last rebuild is too recent. */
+  async #rebuild(damage: IndexDamaged): Promise<void> {
+    const { clock, recreate } = this.#options
+    const sinceMs = clock.mono() - this.#rebuiltMono
+    if (sinceMs < this.#rebuildPauseMs) return this.health.failed(damage)
+    const isRepeat = sinceMs < 2 * REBUILD_PAUSE_MS_MAX
+    this.#rebuildPauseMs = isRepeat
+      ? Math.min(2 * this.#rebuildPauseMs, REBUILD_PAUSE_MS_MAX)
+      : REBUILD_PAUSE_MS_MIN
+    this.#rebuiltMono = clock.mono()
+    await this.#tried('runs', async () => {
+      this.#rows = await IndexStore.open(await recreate(damage.message))
+      this.#progress.clear()
+      this.#unstored.clear()
+      this.#words.clear()
+      this.#reach = 0
+      this.#damage = undefined
+    })
   }
 
   /** How long to rest after what was done since the slice began. */
@@ -166,7 +168,7 @@ export class MessageIndex {
     this.#waiting++
     this.#wake()
     try {
-      while (!queues.every(isDone)) await clock.sleep(LOOK_MS, signal)
+      while (this.#damage !== undefined || !queues.every(isDone)) await clock.sleep(LOOK_MS, signal)
     } catch (error) {
       if (!signal.aborted) throw error
       throw new BrokerError('BUSY', `the index is ${this.behind} messages behind; try again`, {
@@ -192,12 +194,14 @@ export class MessageIndex {
    * meanwhile: then its places come twice.
    */
   async *runsWith(topic: TopicId | null, wordHash: number): AsyncGenerator<readonly MessagePlace[]> {
-    const { kv, clock } = this.#options
+    const { clock } = this.#options
+    const rows = this.#rows
     const hash = topic === null ? wordHash : topicHash(topic, wordHash)
-    yield this.#words.find(hash).filter((place) => this.#isThere(place))
     let inSlice = 0
-    for await (const rows of kv.scan(...wordsRange(hash))) {
-      for (const [, value] of rows) {
+    try {
+      if (this.#damage !== undefined) throw this.#damage
+      yield this.#words.find(hash).filter((place) => this.#isThere(place))
+      for await (const value of rows.words(hash)) {
         const places = known(placesIn(value, hash))
         if (places.length > 0) yield places.filter((place) => this.#isThere(place))
         inSlice += places.length
@@ -205,6 +209,13 @@ export class MessageIndex {
         inSlice = 0
         await new Promise<void>((resolve) => clock.timer(0, resolve))
       }
+    } catch (error) {
+      if (rows === this.#rows && error instanceof IndexDamaged) this.#damage = error
+      // A rebuild closes the store under every lookup.
+      if (rows === this.#rows && this.#damage === undefined) throw error
+      throw new BrokerError('BUSY', 'the message index was damaged and is being rebuilt; try again', {
+        cause: error,
+      })
     }
   }
 
@@ -234,7 +245,7 @@ export class MessageIndex {
     let minOffsets = 0
     let queues = 0
     for (const queue of this.#queues()) {
-      if (signal.aborted) return false
+      if (signal.aborted || this.#damage !== undefined) return false
       minOffsets += queue.minOffset
       queues++
       if (this.#nextOf(queue) >= queue.nextOffset) continue
@@ -252,6 +263,7 @@ export class MessageIndex {
       await work()
       return true
     } catch (error) {
+      if (error instanceof IndexDamaged) this.#damage = error
       this.health.failed(error, { what })
       return false
     }
@@ -287,15 +299,12 @@ export class MessageIndex {
   /** Stores the words that wait as a run, with the progress that they stand for. */
   async #store(): Promise<void> {
     if (this.#unstored.size === 0) return
-    const run = this.#lastRun + 1
-    const writes = this.#words.size === 0 ? [] : this.#words.writes(run)
+    const progress = new Map<QueueNumber, number>()
     for (const queue of this.#unstored) {
       const next = this.#progress.get(queue)
-      if (next !== undefined) writes.push({ key: progressKey(queue), value: encodeNumber(next) })
+      if (next !== undefined) progress.set(queue, next)
     }
-    writes.push({ key: REACH_KEY, value: encodeNumber(this.#options.applied()) })
-    await this.#options.kv.batch(writes)
-    this.#lastRun = run
+    await this.#rows.append(this.#words, progress, this.#options.applied())
     this.#words.clear()
     this.#unstored.clear()
   }
@@ -304,14 +313,12 @@ export class MessageIndex {
   async #trim(floors: string): Promise<void> {
     if (floors === this.#floors) return
     const isDone = await this.#tried('runs', async () => {
-      for await (const rows of this.#options.kv.scan(...RUN_RANGE)) {
-        for (const [key, value] of rows) {
-          if (!this.#isNeeded(known(decodeRun(value)))) await this.#options.kv.batch(rowsOfRun(runOf(key)))
-        }
+      for await (const [run, ends] of this.#rows.runs()) {
+        if (!this.#isNeeded(ends)) await this.#rows.deleteRun(run)
       }
       for (const queue of this.#progress.keys()) {
         if (this.#options.view.queue(queue) !== undefined) continue
-        await this.#options.kv.batch([{ key: progressKey(queue), value: null }])
+        await this.#rows.deleteProgress(queue)
         this.#progress.delete(queue)
         this.#unstored.delete(queue)
       }
@@ -326,27 +333,4 @@ export class MessageIndex {
     }
     return false
   }
-}
-
-/** Takes a run out. */
-function rowsOfRun(run: number): KvWrite[] {
-  const writes: KvWrite[] = [{ key: runKey(run), value: null }]
-  for (let row = 0; row < WORD_ROWS; row++) writes.push({ key: wordsKey(row, run), value: null })
-  return writes
-}
-
-async function lastRunOf(kv: Kv): Promise<number> {
-  for await (const rows of kv.scan(...RUN_RANGE)) {
-    const newest = rows[0]
-    if (newest !== undefined) return runOf(newest[0])
-  }
-  return 0
-}
-
-function known<T>(row: T | undefined): T {
-  if (row !== undefined) return row
-  throw new BrokerError(
-    'DATA_DAMAGED',
-    'the message index is of another version; delete the folder "index" of the data folder',
-  )
 }

@@ -49,22 +49,20 @@ export class WordRun {
     return places
   }
 
-  /** What it takes to store the words as this run. */
+  /** What it takes to store the words as this run: the run row, then every words row, the empty ones too. */
   writes(run: number): KvWrite[] {
     const counts = new Uint32Array(WORD_ROWS)
     for (let i = 0; i < this.#size; i++) {
       const row = rowOf(this.#hashes[i] ?? 0)
       counts[row] = (counts[row] ?? 0) + 1
     }
-    const rows = Array.from(counts, (words) => (words === 0 ? undefined : new WordsWriter(words)))
+    const rows = Array.from(counts, (words) => new WordsWriter(words))
     for (let i = this.#size - 1; i >= 0; i--) {
       const hash = this.#hashes[i] ?? 0
       rows[rowOf(hash)]?.add(hash, this.#queues[i] ?? 0, this.#offsets[i] ?? 0)
     }
     const writes: KvWrite[] = [{ key: runKey(run), value: encodeRun(this.#ends) }]
-    for (const [row, words] of rows.entries()) {
-      if (words !== undefined) writes.push({ key: wordsKey(row, run), value: words.bytes })
-    }
+    for (const [row, words] of rows.entries()) writes.push({ key: wordsKey(row, run), value: words.bytes })
     return writes
   }
 

@@ -1,10 +1,15 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { QueueOffset } from '../../../src/base/brand.ts'
+import type { KvWrite } from '../../../src/base/ports.ts'
 import { encodeCommand } from '../../../src/broker/machine/index.ts'
 import type { QueueNumber } from '../../../src/broker/machine/commands.ts'
 import { MessageReader } from '../../../src/broker/message-reader.ts'
+import { rowOf } from '../../../src/broker/query/index-rows.ts'
+import { IndexStore } from '../../../src/broker/query/index-store.ts'
 import { MessageIndex } from '../../../src/broker/query/message-index.ts'
-import { wordHash } from '../../../src/broker/query/message-words.ts'
+import { topicHash, wordHash } from '../../../src/broker/query/message-words.ts'
+import { WordRun } from '../../../src/broker/query/word-run.ts'
+import { allRows } from '../../support/derived-data.ts'
 import { message, SimBroker } from '../../support/sim-broker.ts'
 import { SimKv } from '../../support/sim-kv.ts'
 import { storedFor } from '../../support/stored.ts'
@@ -14,10 +19,12 @@ let sim: SimBroker
 let kv: SimKv
 let stop: AbortController
 let running: Promise<void>
+let rebuildCount: number
 
 beforeEach(async () => {
   sim = await SimBroker.start()
   kv = new SimKv()
+  rebuildCount = 0
   stop = new AbortController()
   running = Promise.resolve()
   await sim.finish(sim.admin.createTopic('orders', 0, 2))
@@ -35,6 +42,11 @@ async function open(runWords?: number): Promise<MessageIndex> {
   const applied = (): typeof machine.appliedIndex => machine.appliedIndex
   return MessageIndex.open({
     kv,
+    recreate: async () => {
+      rebuildCount++
+      kv = new SimKv()
+      return kv
+    },
     view: machine,
     reader,
     applied,
@@ -195,7 +207,7 @@ describe('the message index', () => {
 
   test('waits while the queues of this member are older than what is indexed', async () => {
     await send('orders', 'id-1')
-    await kv.batch([{ key: Uint8Array.of(4), value: Uint8Array.of(2, 0, 0, 0, 0, 0, 0, 4, 0) }])
+    await (await IndexStore.open(kv)).append(new WordRun(1), new Map(), 1_024)
     const index = await started()
     await sim.run(1_000)
     expect(index.behind).toBe(1)
@@ -225,5 +237,81 @@ describe('the message index', () => {
     await caughtUp(index)
     expect(failures).toBeLessThan(0)
     expect(await index.find(idOf('other'), wordHash('all'))).toHaveLength(50)
+  })
+})
+
+describe('a damaged message index', () => {
+  const flipLast = (bytes: Uint8Array, back: number): Uint8Array =>
+    bytes.map((byte, at) => (at === bytes.byteLength - back ? byte ^ 0x40 : byte))
+  const FAULTS: [string, (key: Uint8Array, value: Uint8Array) => KvWrite[]][] = [
+    ['a changed value', (key, value) => [{ key, value: flipLast(value, 5) }]],
+    [
+      'a changed key',
+      (key, value) => [
+        { key, value: null },
+        { key: flipLast(key, 1), value },
+      ],
+    ],
+    ['a missing row', (key) => [{ key, value: null }]],
+  ]
+
+  async function indexed(count: number): Promise<MessageIndex> {
+    const index = await started(40)
+    for (let i = 0; i < count; i++) await send('other', `id-${i}`, ['all'])
+    await caughtUp(index)
+    return index
+  }
+
+  async function wordRows(): ReturnType<typeof allRows> {
+    const row = rowOf(topicHash(idOf('other'), wordHash('all')))
+    return (await allRows(kv)).filter(([key]) => key[0] === 1 && key[1] === row)
+  }
+
+  test.each(FAULTS)('is rebuilt when a lookup meets %s, and never answers in part', async (_, fault) => {
+    const index = await indexed(70)
+    for (const which of [0, 1, -1]) {
+      const [key, value] = (await wordRows()).at(which) ?? expect.unreachable()
+      await kv.batch(fault(key, value))
+      await expect(index.find(idOf('other'), wordHash('all'))).rejects.toMatchObject({ code: 'BUSY' })
+      await caughtUp(index)
+      expect(await index.find(idOf('other'), wordHash('all'))).toHaveLength(70)
+    }
+    expect(rebuildCount).toBe(3)
+  })
+
+  test.each(FAULTS)('does not open with %s among progress, runs and summary', async (_, fault) => {
+    await indexed(50)
+    stop.abort()
+    await running
+    kv.settle()
+    const intact = kv
+    const rows = (await allRows(intact)).filter(([key]) => key[0] !== 1)
+    expect(new Set(rows.map(([key]) => key[0]))).toEqual(new Set([2, 3, 4]))
+    for (const [key, value] of rows) {
+      kv = intact.durable()
+      await kv.batch(fault(key, value))
+      await expect(open()).rejects.toMatchObject({ code: 'DATA_DAMAGED' })
+    }
+  })
+
+  test('does not open with a stale progress row', async () => {
+    const index = await indexed(30)
+    const [key, value] = (await allRows(kv)).find(([one]) => one[0] === 2) ?? expect.unreachable()
+    for (let i = 0; i < 30; i++) await send('other', `more-${i}`, ['all'])
+    await caughtUp(index)
+    await kv.batch([{ key, value }])
+    await expect(open()).rejects.toMatchObject({ code: 'DATA_DAMAGED' })
+  })
+
+  test('is rebuilt ever more rarely while the damage recurs, and status says so', async () => {
+    const index = await indexed(30)
+    for (let round = 0; round < 120; round++) {
+      await kv.batch((await wordRows()).map(([key]) => ({ key, value: null })))
+      await index.find(idOf('other'), wordHash('all')).catch(() => undefined)
+      await sim.run(1_000, 250)
+    }
+    expect(rebuildCount).toBeGreaterThan(3)
+    expect(rebuildCount).toBeLessThan(9)
+    expect(index.health.problem).toContain('The message index is damaged')
   })
 })

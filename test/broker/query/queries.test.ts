@@ -28,7 +28,12 @@ beforeEach(async () => {
   const reader = new MessageReader(view, ledger)
   const applied = (): typeof view.appliedIndex => view.appliedIndex
   const shared = { view, reader, applied, clock: sim.clock, logger: new QuietLogger() }
-  const index = await MessageIndex.open({ ...shared, kv: new SimKv(), runWords: 64 })
+  const index = await MessageIndex.open({
+    ...shared,
+    kv: new SimKv(),
+    recreate: async () => new SimKv(),
+    runWords: 64,
+  })
   stop = new AbortController()
   running = index.run(stop.signal)
   queries = new Queries({ view, reader, index })
