@@ -10,6 +10,7 @@ import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Kv, KvRows, KvSnapshot, KvWrite } from '../base/ports.ts'
 import { hasCode } from './has-code.ts'
 import { cutAtGap, syncLogs } from './level-log.ts'
+import { findDamagedTable } from './level-tables.ts'
 import { Semaphore } from './semaphore.ts'
 
 /** Calls to LevelDB at the same time: each takes a thread of libuv. */
@@ -37,11 +38,13 @@ export class LevelKv implements Kv {
 
   /**
    * Opens or makes the tables in the folder `path`. Throws FOLDER_REFUSED when another process has them open,
-   * DATA_DAMAGED when LevelDB finds them damaged, STORAGE_FAILED otherwise.
+   * DATA_DAMAGED when a file is damaged or missing, STORAGE_FAILED otherwise.
    */
   static async open(path: string): Promise<LevelKv> {
     try {
       await mkdir(path, { recursive: true })
+      const damaged = await findDamagedTable(path)
+      if (damaged !== undefined) throw new Error(`Corruption: table file ${damaged} is damaged or missing`)
       await cutAtGap(path)
       // Made only now: it begins to open by itself.
       const level = new Level<Uint8Array, Uint8Array>(path, BINARY)
@@ -159,7 +162,10 @@ export class LevelKv implements Kv {
 
 /** LevelDB reports a file that is missing, or shorter than its manifest says, as an I/O error. */
 function isCorrupt(error: unknown): boolean {
-  return /Corruption:|Invalid argument|IO error: .*No such file or directory/.test(messageOf(error))
+  return (
+    hasCode(error, 'ENOENT') ||
+    /Corruption:|Invalid argument|IO error: .*No such file or directory/.test(messageOf(error))
+  )
 }
 
 function openError(path: string, error: unknown): BrokerError {
@@ -169,7 +175,7 @@ function openError(path: string, error: unknown): BrokerError {
   if (code === 'LEVEL_LOCKED') {
     return new BrokerError('FOLDER_REFUSED', `The tables in ${path} are open in another process.`, { cause })
   }
-  const damaged = isCorrupt(cause)
+  const damaged = isCorrupt(cause) || hasCode(cause, 'EIO')
   return new BrokerError(
     damaged ? 'DATA_DAMAGED' : 'STORAGE_FAILED',
     `The tables in ${path} do not open: ${message}`,

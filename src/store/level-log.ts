@@ -16,6 +16,7 @@
 import { open, readdir, readFile, rm, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 import { hasCode } from './has-code.ts'
+import { maskedCrc } from './level-crc.ts'
 import { NodeDisk } from './node-disk.ts'
 
 const BLOCK_BYTES = 32_768
@@ -27,8 +28,6 @@ const LAST = 4
 const BATCH_HEAD_BYTES = 12
 const SEQUENCE_BYTES = 6
 const COUNT_AT = 8
-const POLYNOMIAL = 0x82f63b78
-const MASK_DELTA = 0xa282ead8
 
 /** The batches at the begin of a log that follow each other. */
 interface Sound {
@@ -74,6 +73,22 @@ export async function syncLogs(folder: string): Promise<void> {
   await new NodeDisk(folder).syncFolder('')
 }
 
+/** The records of a file in the log format, up to the first that is torn or damaged. */
+export function* recordsOf(log: Buffer): Generator<Buffer> {
+  let fragments: Buffer[] = []
+  for (let at = 0; at + HEAD_BYTES <= log.byteLength; ) {
+    const end = at + HEAD_BYTES + log.readUInt16LE(at + 4)
+    if (end > log.byteLength || log.readUInt32LE(at) !== maskedCrc(log.subarray(at + 6, end))) return
+    fragments.push(log.subarray(at + HEAD_BYTES, end))
+    if (log[at + 6] === WHOLE || log[at + 6] === LAST) {
+      yield Buffer.concat(fragments)
+      fragments = []
+    }
+    const room = BLOCK_BYTES - (end % BLOCK_BYTES)
+    at = room < HEAD_BYTES ? end + room : end
+  }
+}
+
 /** Oldest first. */
 async function logsIn(folder: string): Promise<string[]> {
   return (await readdir(folder)).filter((name) => name.endsWith('.log')).sort()
@@ -108,18 +123,4 @@ function soundPart(log: Buffer, next = -1): Sound {
     head = undefined
     end = at
   }
-}
-
-const TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
-  let crc = byte
-  for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ POLYNOMIAL : crc >>> 1
-  return crc
-})
-
-/** CRC-32C as LevelDB stores it. */
-function maskedCrc(bytes: Uint8Array): number {
-  let crc = 0xffffffff
-  for (const byte of bytes) crc = (TABLE[(crc ^ byte) & 0xff] ?? 0) ^ (crc >>> 8)
-  crc = ~crc
-  return (((crc >>> 15) | (crc << 17)) + MASK_DELTA) >>> 0
 }
