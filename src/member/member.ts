@@ -240,6 +240,7 @@ class Member implements RunningMember {
     await this.#link.start()
     this.#queries = await MemberQueries.open({
       dataFolder: this.#config.dataFolder,
+      rebuilds: this.#storage.rebuilds,
       broker: this.#broker,
       readIndex: () => this.#adminService.readIndex(),
       clock: this.#clock,

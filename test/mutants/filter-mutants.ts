@@ -26,9 +26,11 @@ export const FILTER_MUTANTS = [
       'if (this.#options.applied() < this.#reach) return false',
       '',
     ],
-    ['keeps runs of which nothing is left', 'if (!this.#isNeeded(known(decodeRun(value))))', 'if (false)'],
-    ['stores a run over the one before', 'const run = this.#lastRun + 1', 'const run = this.#lastRun'],
+    ['keeps runs of which nothing is left', 'if (!this.#isNeeded(ends))', 'if (false)'],
     ['finds what retention took away', 'offset >= live.minOffset', 'offset >= 0'],
+  ]),
+  ...mutantsOf('broker/query/index-store.ts', null, [
+    ['stores a run over the one before', 'this.#summary.lastRun + 1', 'this.#summary.lastRun'],
   ]),
   ...mutantsOf('broker/query/word-run.ts', null, [
     [

@@ -67,6 +67,7 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
   })
   const { machine: view, reader } = broker
   const index = await MessageIndex.open({
+    recreate: async () => new SimKv(),
     kv: new SimKv(),
     view,
     reader,
