@@ -59,6 +59,7 @@ export class ClaimPlanner {
   readonly #queues: readonly QueueNumber[]
   readonly #returned: number
   readonly #now: Millis
+  readonly #inFlightMax: number
   readonly #pointer: PointerLookup
   readonly #reads: FilterReads
   readonly #isBusy: (queue: QueueNumber) => boolean
@@ -77,6 +78,7 @@ export class ClaimPlanner {
     this.#view = options.view
     this.#group = options.group
     this.#now = options.now
+    this.#inFlightMax = options.view.inFlightMax(options.group.id)
     this.#pointer = options.pointer
     this.#reads = new FilterReads(options.view, options.pointer, options.stored)
     this.#isBusy = options.isBusy
@@ -117,7 +119,7 @@ export class ClaimPlanner {
   /** Whether messages are left in the queue that no filter has been asked about. */
   #hasUnseen(queue: QueueNumber): boolean {
     const tentative = this.#tentative.get(queue)
-    if (tentative === undefined || tentative.inFlight >= this.#view.inFlightMax) return false
+    if (tentative === undefined || tentative.inFlight >= this.#inFlightMax) return false
     return tentative.cursor < (this.#view.queue(queue)?.nextOffset ?? 0)
   }
 
@@ -169,7 +171,7 @@ export class ClaimPlanner {
     const end = this.#view.queue(queue)?.nextOffset ?? 0
     const scanEnd = Math.min(end, tentative.cursor + SCAN_MAX)
     while (tentative.cursor < scanEnd && !draft.full) {
-      if (tentative.inFlight >= this.#view.inFlightMax) break
+      if (tentative.inFlight >= this.#inFlightMax) break
       const offset = tentative.cursor
       const pointer = this.#pointer(queue, offset)
       if (pointer === undefined) {

@@ -53,7 +53,9 @@ export class LiveRoom {
       throw new BrokerError('LIMIT_REACHED', `at most ${TIMERS_MAX} delayed messages can wait`)
     }
     const bytesMax = this.#bytesMax()
-    const kept = timers.bytes + transactionCounts.bytes + movedBytes + keptByPart
+    // Only the guaranteed move budget, an eighth of the retention size, counts: a stuck group must not block all senders.
+    const reservedBytes = Math.min(movedBytes, bytesMax / 4)
+    const kept = timers.bytes + transactionCounts.bytes + reservedBytes + keptByPart
     if (kept + this.#bytes + bytes <= bytesMax) return
     const text = `delayed messages, open transactions, entries of ledgers and what else is kept would take more than half of the retention size, ${bytesMax} bytes`
     throw new BrokerError('LIMIT_REACHED', text)

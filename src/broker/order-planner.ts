@@ -4,7 +4,7 @@
  * has grown and its messages stand in two of them. What is not handed out, because it is not its turn, is parked.
  */
 import type { Millis, QueueOffset } from '../base/brand.ts'
-import { LANES_PER_GROUP_TOPIC_MAX, PARKED_MAX, PARKED_PER_GROUP_TOPIC_MAX } from '../base/limits.ts'
+import { LANES_PER_GROUP_TOPIC_MAX, PARKED_PER_GROUP_TOPIC_MAX } from '../base/limits.ts'
 import { type Chosen, Draft, type Wish } from './claim-planner.ts'
 import { FilterReads, type MessageLookup, type Missing } from './filter-reads.ts'
 import type { ClaimInOrder, NextMessage, Pointer, QueueEntry, QueueNumber } from './machine/commands.ts'
@@ -68,6 +68,7 @@ export class OrderPlanner {
   readonly #owners = new Map<number, Draft | null>()
   readonly #readsPages: boolean
   readonly #reads: FilterReads
+  readonly #inFlightMax: number
   #parkedRoom: number
   #lanesRoom: number
 
@@ -84,9 +85,10 @@ export class OrderPlanner {
       const { cursor, inFlight } = consumer
       return [{ queue, end, begin: cursor, cursor, inFlight, head: undefined }]
     })
-    const { parked, parkedInAll, lanes } = view.orderLoad(group.id, topic.id)
+    const { parked, lanes } = view.orderLoad(group.id, topic.id)
     const { lanesMax = LANES_PER_GROUP_TOPIC_MAX, parkedMax = PARKED_PER_GROUP_TOPIC_MAX } = options
-    this.#parkedRoom = Math.min(parkedMax - parked, PARKED_MAX - parkedInAll)
+    this.#parkedRoom = Math.min(parkedMax - parked, view.parkedRoom(group.id))
+    this.#inFlightMax = view.inFlightMax(group.id)
     this.#lanesRoom = lanesMax - lanes
   }
 
@@ -128,7 +130,7 @@ export class OrderPlanner {
       const tentative = this.#queues.find((one) => one.queue === queue)
       const isParked = messages.length >= lane.opened
       if (tentative === undefined) break
-      if (isParked && tentative.inFlight >= this.#options.view.inFlightMax) break
+      if (isParked && tentative.inFlight >= this.#inFlightMax) break
       const pointer = this.#options.reader.cachedPointer(queue, offset)
       if (pointer === undefined) {
         draft.missing.push({ queue, offset, pointer })
@@ -195,7 +197,7 @@ export class OrderPlanner {
     const owner = this.#ownerOf(key)
     const handedOut = owner === undefined || owner === draft
     if (handedOut) {
-      if (from.inFlight >= this.#options.view.inFlightMax) return false
+      if (from.inFlight >= this.#inFlightMax) return false
       if (owner === undefined && this.#lanesRoom <= 0) return false
       if (!draft.choose(queue, offset, head)) return false
       from.inFlight++

@@ -15,6 +15,8 @@ import { encodeCommand, PART_MOVES_LEVEL } from './machine/index.ts'
 import { timesOf } from './machine/entry-codec.ts'
 import { floorTarget } from './floor-target.ts'
 import { LeaderRounds } from './leader-rounds.ts'
+import type { GroupId } from './machine/commands.ts'
+import { ALL_GROUPS, type Losses, NO_LOSSES } from './machine/losses.ts'
 import type { MachineView } from './machine/view.ts'
 import type { MessageReader } from './message-reader.ts'
 import { MessageMover } from './message-mover.ts'
@@ -33,8 +35,8 @@ export interface RetentionOptions {
   readonly reader: MessageReader
   readonly clock: Clock
   readonly logger: Logger
-  /** Log time now. */
-  readonly now: () => Millis
+  /** The time against which ages are measured: log time, or 0 during a grace period. */
+  readonly expiryTime: () => Millis
   /** The floor was passed: what waited for it can go on. */
   readonly passed: () => void
 }
@@ -58,8 +60,13 @@ export class Retention {
     this.#options = options
     const { clock, logger } = options
     const round = async (): Promise<void> => {
-      // A step at a time, so that what was moved up needs room beside no more than a segment of what goes.
-      while (await this.#round());
+      const before = options.view.losses()
+      try {
+        // A step at a time, so that what was moved up needs room beside no more than a segment of what goes.
+        while (await this.#round());
+      } finally {
+        this.#logLosses(before)
+      }
     }
     const phrase = 'retention could not go on'
     this.#rounds = new LeaderRounds({
@@ -107,7 +114,7 @@ export class Retention {
     this.#isStep = false
     const { position: floor, rising } = view.floors
     const target = rising > floor ? rising : await this.#target(floor)
-    const since = millis(Math.max(0, this.#options.now() - this.#retentionMs))
+    const since = millis(Math.max(0, this.#options.expiryTime() - this.#retentionMs))
     const trimmer = new QueueTrimmer(view, log, reader, logger)
     const transactions = new TransactionMover(view, log, reader)
     await transactions.expireParked(since, logger)
@@ -133,9 +140,29 @@ export class Retention {
       logger.info({ floor: target, movedBytes: view.movedBytes }, 'retention floor moved')
       passed()
     }
-    await trimmer.trimTopics(this.#options.now())
+    await trimmer.trimTopics(this.#options.expiryTime())
     await trimmer.dropPages()
     return isMoving && this.#isStep
+  }
+
+  /** Logs for each group what it has lost since the snapshot `before`. */
+  #logLosses(before: ReadonlyMap<GroupId, Losses>): void {
+    const { view, logger } = this.#options
+    for (const [id, losses] of view.losses()) {
+      const known = before.get(id) ?? NO_LOSSES
+      if (losses === known) continue
+      const counts = {
+        undelivered: losses.undelivered - known.undelivered,
+        unacknowledged: losses.unacknowledged - known.unacknowledged,
+        deadLetters: losses.deadLetters - known.deadLetters,
+      }
+      if (id === ALL_GROUPS) logger.warn(counts, 'retention removed unconsumed messages')
+      else
+        logger.warn(
+          { consumerGroup: view.groupById(id)?.name, ...counts },
+          'a consumer group lost messages to retention',
+        )
+    }
   }
 
   /** What groups need and would lose if the floor were passed now. An ack that is on its way is not seen. */
@@ -223,7 +250,7 @@ export class Retention {
 
   /** The same, if all members had everything. */
   async #ownTarget(floor: LogPosition): Promise<number> {
-    const { config, kept, now, view } = this.#options
+    const { config, kept, expiryTime, view } = this.#options
     const { start, end, segmentBytes } = kept.span
     const canMove = this.#ledgers !== null && view.level >= PART_MOVES_LEVEL
     const needed = canMove ? end : (view.neededByPart ?? end)
@@ -233,7 +260,7 @@ export class Retention {
     const isOver = async (position: number): Promise<boolean> => {
       if (end - position > bytesMax) return true
       const stamp = await this.#stampFrom(position + segmentBytes)
-      return stamp !== undefined && now() - stamp >= this.#retentionMs
+      return stamp !== undefined && expiryTime() - stamp >= this.#retentionMs
     }
     let target: number = Math.max(floor, start)
     while (target < limit && (await isOver(target))) target += segmentBytes

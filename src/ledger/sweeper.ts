@@ -14,7 +14,7 @@ export interface SweeperOptions {
   readonly log: LedgerLog
   readonly clock: Clock
   readonly logger: Logger
-  /** Log time. */
+  /** The time against which ages are measured: `RetentionGrace.expiryTime`. */
   readonly now: () => Millis
 }
 

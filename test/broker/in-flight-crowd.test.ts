@@ -8,9 +8,9 @@ import { INVISIBLE_MS, OrderScene } from './support/order-scene.ts'
 
 const CROWD = 1_000
 
-/** Group 2 holds a crowd of messages; group 1 reads in order and group 3 in any, and both have got nothing yet. */
+/** Group 2 holds its whole part, half of the capacity; group 1 reads in order and group 3 in any, and both have got nothing yet. */
 function crowded(): OrderScene {
-  const scene = new OrderScene({ inFlightCrowd: CROWD })
+  const scene = new OrderScene({ inFlightCrowd: 2 * CROWD })
   for (const [name, fifo] of [
     ['failing', true],
     ['free', false],
@@ -43,21 +43,27 @@ test('a group that holds a crowd gets its retries and nothing new, also after a 
   expect(again.map(({ attempt }) => attempt)).toEqual(Array(CROWD).fill(2))
 })
 
-test('a group that acknowledges gets all its messages beside a crowd, a few at a time, and is woken for them', () => {
+test('other groups, in order or not, are not throttled by a group that holds a crowd', () => {
   const scene = crowded()
-  for (let left = 2 * CROWD; left > 0; left -= FEW) {
-    const got = scene.receive({ max: CROWD })
-    expect(got).toHaveLength(Math.min(left, FEW))
-    scene.machine.takeEffects()
-    scene.ack(got)
-    if (left > FEW) expect([...scene.machine.takeEffects().arrived]).toEqual([1])
-  }
+  expect(plannedInAnyOrder(scene)).toBe(CROWD)
+  expect(scene.receive({ max: CROWD })).toHaveLength(CROWD)
   expect(scene.machine.faults()).toEqual([])
 })
 
-test('a group that reads in any order is held back while there is a crowd, and no longer', () => {
+test('when several groups hold the whole capacity, another gets a few at a time, until they are gone', () => {
   const scene = crowded()
+  scene.receive({ max: CROWD })
   expect(plannedInAnyOrder(scene)).toBe(FEW)
   scene.one({ type: 'deleteGroup', name: 'failing' })
   expect(plannedInAnyOrder(scene)).toBe(CROWD)
+})
+
+test('a throttled group is woken when it acknowledges, and gets the rest', () => {
+  const scene = crowded()
+  const got = scene.receive({ max: CROWD })
+  expect(scene.receive()).toEqual([])
+  scene.machine.takeEffects()
+  scene.ack(got)
+  expect([...scene.machine.takeEffects().arrived]).toEqual([1])
+  expect(scene.receive({ max: CROWD })).toHaveLength(CROWD)
 })

@@ -195,6 +195,16 @@ describe('while another group exceeds the move budget', () => {
     expect((await drain(sim)).toSorted()).toEqual([...BODIES, 'young'])
   })
 
+  test('delayed messages are still accepted', async () => {
+    const { sim } = await startWithHog()
+    await create(sim, MESSAGE_TYPE_DELAY)
+    await raiseFloor(sim, 3 * SEGMENT_BYTES)
+    expect(sim.broker.machine.movedBytes).toBeGreaterThan(0.49 * OPTIONS.retention.bytes)
+    const dueMs = sim.broker.now() + HOUR_MS
+    for (const body of BODIES) await sim.finish(sim.broker.operations.send(delayed('t', body, dueMs)))
+    expect(sim.broker.machine.timers.count).toBe(BODIES.length)
+  })
+
   test('messages that were committed after the floor stay', async () => {
     const { sim } = await startWithHog()
     await create(sim, MESSAGE_TYPE_TRANSACTION)

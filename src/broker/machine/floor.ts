@@ -12,9 +12,11 @@ import { endClaim } from './holding.ts'
 import { noteWork } from './lanes.ts'
 import { ORDER_LEVEL } from './levels.ts'
 import { noteIdle } from './lite-idle.ts'
+import { ALL_GROUPS, countLoss, pruneLosses } from './losses.ts'
 import { consumersOf, forgetMoved } from './move-up.ts'
 import type { MachineState } from './state.ts'
 import { dropLeftBehind, dropStranded, strand } from './stranded.ts'
+import { DEAD_LETTER_PREFIX, isDeadLetterTopic } from './topics.ts'
 import { neededByTransactions } from './transactions.ts'
 
 const DONE: Reply = { type: 'done' }
@@ -35,11 +37,14 @@ export function floor(state: MachineState, command: Floor): Reply {
   ) as LogPosition
   if (passed <= state.floor) return DONE
   state.floor = passed
+  pruneLosses(state)
   for (const group of state.groups.byId.values()) {
     for (const consumer of group.consumers.values()) {
       for (const claim of claimsBefore(consumer, consumer.queue.minOffset)) {
         const moved = consumer.queue.moved.get(claim.offset)
-        if (moved === undefined || moved.position < state.floor) endClaim(state, claim)
+        if (moved !== undefined && moved.position >= state.floor) continue
+        if (!claim.acked) countLoss(state, group.id, 'unacknowledged', 1)
+        endClaim(state, claim)
       }
       dropLeftBehind(state, consumer)
     }
@@ -52,6 +57,7 @@ export function floor(state: MachineState, command: Floor): Reply {
  * missed. Before `ORDER_LEVEL` it lost what was parked, too.
  */
 export function trim(state: MachineState, command: Trim): Reply {
+  pruneLosses(state)
   for (const { queue: number, minOffset } of command.queues) {
     const queue = state.topics.queues.get(number)
     if (queue === undefined) continue
@@ -60,11 +66,27 @@ export function trim(state: MachineState, command: Trim): Reply {
     for (const consumer of consumersOf(state, queue)) {
       if (consumer.cursor < min) consumer.missed += min - consumer.cursor
     }
+    countTrimmed(state, queue, min)
     trimQueue(state, queue, min, state.level >= ORDER_LEVEL)
     const lite = state.lite.byQueue.get(number)
     if (lite !== undefined) noteIdle(state, lite)
   }
   return DONE
+}
+
+/** Counts what each group loses when a queue begins at `min`, and the dead letters that no group has reached. */
+function countTrimmed(state: MachineState, queue: Queue, min: QueueOffset): void {
+  let furthest: number = queue.minOffset
+  for (const { id, consumers, pullOffsets } of state.groups.byId.values()) {
+    const cursor = consumers.get(queue.queue)?.cursor ?? pullOffsets.get(queue.queue)?.offset
+    if (cursor === undefined) continue
+    countLoss(state, id, 'undelivered', min - Math.max(cursor, queue.minOffset))
+    furthest = Math.max(furthest, cursor)
+  }
+  const topic = state.topics.byId.get(queue.topicId)?.name ?? ''
+  if (!isDeadLetterTopic(topic)) return
+  const owner = state.groups.named(topic.slice(DEAD_LETTER_PREFIX.length))
+  countLoss(state, owner?.id ?? ALL_GROUPS, 'deadLetters', min - furthest)
 }
 
 /**

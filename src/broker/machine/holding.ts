@@ -20,6 +20,7 @@ export function addClaim(state: MachineState, consumer: Consumer, offset: QueueO
   const claim = new Claim(consumer, offset, 1, state.ledNow)
   consumer.inFlight.set(offset, claim)
   state.inFlight++
+  consumer.group.inFlight++
   return claim
 }
 
@@ -104,10 +105,12 @@ export function endClaim(state: MachineState, claim: Claim): void {
 function dropClaim(state: MachineState, claim: Claim): void {
   const { consumer } = claim
   assert(consumer.inFlight.get(claim.offset) === claim, 'a claim that ends is in flight')
-  if (consumer.inFlight.size >= state.inFlightMax) state.arrived.add(consumer.queue.topicId)
+  const wasThrottled = consumer.inFlight.size >= state.inFlightMax(consumer.group.inFlight)
+  if (wasThrottled) state.arrived.add(consumer.queue.topicId)
   leaveBatch(state, claim)
   consumer.inFlight.delete(claim.offset)
   state.inFlight--
+  consumer.group.inFlight--
   state.rows.remove(claim)
   noteWork(consumer)
   forgetMoved(state, consumer.queue, [claim.offset])
@@ -157,6 +160,7 @@ export function endConsumer(state: MachineState, consumer: Consumer): void {
     state.rows.remove(claim)
   }
   state.inFlight -= inFlight.size
+  consumer.group.inFlight -= inFlight.size
   inFlight.clear()
   stranded.clear()
   forgetMoved(state, queue, offsets)

@@ -5,6 +5,7 @@
 import type { QueueOffset } from '../../base/brand.ts'
 import type { Consumer } from './consumer.ts'
 import { countParked } from './lanes.ts'
+import { countLoss } from './losses.ts'
 import { forgetMoved } from './move-up.ts'
 import type { MachineState } from './state.ts'
 
@@ -45,6 +46,7 @@ export function dropLeftBehind(state: MachineState, consumer: Consumer): void {
   if (left.size === 0) return
   dropStranded(state, consumer, left)
   consumer.missed += left.size
+  countLoss(state, consumer.groupId, 'undelivered', left.size)
   state.rows.touch(consumer)
   // There may be room again to park what is new.
   state.arrived.add(consumer.queue.topicId)
