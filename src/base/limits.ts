@@ -99,6 +99,10 @@ export const MOVED_BYTES_TARGET = 64 * KIB
 export const STRANDED_MAX = 1 << 19
 /** As RocketMQ's fileReservedTime. */
 export const RETENTION_HOURS_DEFAULT = 72
+/** The grace period after an outage, unless the retention time is shorter. */
+export const RETENTION_GRACE_HOURS_DEFAULT = 24
+/** Less time without a leader starts no grace period. Applying depends on it: a change needs a new format level. */
+export const OUTAGE_MS_MIN = 10_000
 /** How much more of the log is kept for members that are behind. */
 export const RETENTION_AWAY_BYTES = 1024 * MIB
 /** At which rate a member that is too far behind fetches the state of the group. */
@@ -121,7 +125,7 @@ export const GROUPS_MAX = 10_000
 export const QUEUES_PER_TOPIC_MAX = 64
 export const QUEUES_PER_TOPIC_DEFAULT = 8
 export const IN_FLIGHT_PER_GROUP_QUEUE_MAX = 20_000
-/** With so many in flight for all groups together, each gets only the few in a queue that keep a sound consumer going. */
+/** Messages in flight that all groups share, and what a group without room still gets in a queue (`group-limits.ts`). */
 export const IN_FLIGHT_CROWD = 1 << 19
 export const IN_FLIGHT_PER_GROUP_QUEUE_CROWDED_MAX = 256
 /** The most deliveries that a group can ask for. */

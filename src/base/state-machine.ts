@@ -56,8 +56,8 @@ export interface PartReply {
 export interface MachinePart {
   /** Whether commands of this kind, in this version, are the part's. */
   knows(kind: number, version: number): boolean
-  /** An entry begins; `now` is its log time. */
-  begin(now: Millis): void
+  /** An entry begins; `now` is its log time. Ages are measured against `expiryTime`: `now`, or 0 in a grace period. */
+  begin(now: Millis, expiryTime: Millis): void
   /**
    * Applies one of its commands, whose body is `[start, end)` of an entry. `position` is the place of the
    * entry's first byte in the log.

@@ -23,6 +23,7 @@ import {
   MESSAGE_TYPE_LITE,
   MESSAGE_TYPE_NORMAL,
 } from './machine/index.ts'
+import { type Losses, NO_LOSSES } from './machine/losses.ts'
 import type { GroupView, MachineView, TopicView } from './machine/view.ts'
 import { expectReply, topicMissing } from './known-names.ts'
 import { type LiteTopicStatus, liteTopicStatuses, mostFirst } from './lite-status.ts'
@@ -98,6 +99,7 @@ export interface GroupQueueStatus {
 export interface GroupDescription {
   readonly summary: GroupSummary
   readonly queues: readonly GroupQueueStatus[]
+  readonly losses: Losses
 }
 
 /** Makes, describes and deletes topics and groups. Changing calls run on the leader only. */
@@ -225,7 +227,8 @@ export class Admin {
     const ofLite = all.filter(({ liteTopic }) => liteTopic !== undefined)
     const others = all.filter(({ liteTopic }) => liteTopic === undefined)
     const queues = [...others, ...mostFirst(ofLite, ({ lag }) => lag)]
-    return { summary: this.#groupSummary(group, all), queues }
+    const losses = this.#view.losses().get(group.id) ?? NO_LOSSES
+    return { summary: this.#groupSummary(group, all), queues, losses }
   }
 
   async #change(command: Command, wanted: Reply['type']): Promise<LogIndex> {

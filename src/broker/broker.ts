@@ -39,6 +39,7 @@ import { OffsetReset } from './offset-reset.ts'
 import { Operations } from './operations.ts'
 import { Receivers } from './receivers.ts'
 import { Retention } from './retention.ts'
+import { RetentionGrace } from './retention-grace.ts'
 import { TimerDriver } from './timer-driver.ts'
 import { TimerMetrics } from './timer-metrics.ts'
 import { type CheckRelay, TransactionChecker } from './transaction-checker.ts'
@@ -101,6 +102,7 @@ export class Broker {
   readonly offsetReset: OffsetReset
   readonly activation: Activation
   readonly retention: Retention
+  readonly grace: RetentionGrace
   readonly lite: LiteOperations
   readonly room: LiveRoom
   readonly timerMetrics = new TimerMetrics()
@@ -177,6 +179,16 @@ export class Broker {
       metrics: this.timerMetrics,
       now,
     })
+    this.grace = new RetentionGrace({
+      config: options.retention,
+      view: machine,
+      log,
+      clock,
+      logger,
+      now,
+      pausedMs: () => Math.max(machine.pausedMs, log.leading ? this.#logClock.pausedMs : 0),
+    })
+    const expiryTime = (): Millis => this.grace.expiryTime()
     this.retention = new Retention({
       config: options.retention,
       view: machine,
@@ -185,7 +197,7 @@ export class Broker {
       reader,
       clock,
       logger,
-      now,
+      expiryTime,
       passed: () => this.#driver.poke(),
     })
     this.#checker = new TransactionChecker({
@@ -207,6 +219,7 @@ export class Broker {
       clock,
       logger,
       now,
+      expiryTime,
     })
     this.#forwarder = new Forwarder({ view: machine, log, reader, space: groupSpace, clock, logger, now })
     this.activation = new Activation({ view: machine, log, levels: options.peerLevels, clock, logger })
@@ -245,6 +258,7 @@ export class Broker {
   get jobs(): readonly JobHealth[] {
     return [
       this.retention,
+      this.grace,
       this.#timers,
       this.#driver,
       this.#checker,
@@ -284,6 +298,7 @@ export class Broker {
     this.#driver.stop()
     this.#timers.stop()
     this.retention.stop()
+    this.grace.stop()
     this.clocks.stop()
     this.#checker.stop()
     this.#liteCare.stop()
@@ -307,6 +322,7 @@ export class Broker {
       this.#driver.start()
       this.#timers.start()
       this.retention.start()
+      this.grace.start()
       this.#checker.start()
       this.#liteCare.start()
       this.#forwarder.start()
@@ -317,6 +333,7 @@ export class Broker {
       this.#driver.stop()
       this.#timers.stop()
       this.retention.stop()
+      this.grace.stop()
       this.#checker.stop()
       this.#liteCare.stop()
       this.#forwarder.stop()

@@ -27,6 +27,8 @@ export interface LiteCareOptions {
   readonly logger: Logger
   /** Log time now. */
   readonly now: () => Millis
+  /** The time against which idleness is measured: log time, or 0 during a grace period. */
+  readonly expiryTime: () => Millis
 }
 
 export class LiteCare {
@@ -89,10 +91,11 @@ export class LiteCare {
   }
 
   #unused(): QueueNumber[] {
-    const { view, now } = this.#options
+    const { view, expiryTime } = this.#options
+    const now = expiryTime()
     const unused: QueueNumber[] = []
     for (const { id } of view.topics()) {
-      for (const { queue } of view.liteTopics(id)) if (view.isLiteUnused(queue, now())) unused.push(queue)
+      for (const { queue } of view.liteTopics(id)) if (view.isLiteUnused(queue, now)) unused.push(queue)
     }
     return unused
   }

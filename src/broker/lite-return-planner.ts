@@ -9,7 +9,6 @@ import { crc32 } from '../base/crc32.ts'
 import {
   IN_FLIGHT_PER_GROUP_QUEUE_MAX,
   LANES_PER_GROUP_TOPIC_MAX,
-  PARKED_MAX,
   PARKED_PER_GROUP_TOPIC_MAX,
 } from '../base/limits.ts'
 import { Draft, type Wish } from './claim-planner.ts'
@@ -122,10 +121,10 @@ export class LiteReturnPlanner {
     const { view, group, retry, pointer: pointerOf } = this.#options
     const start = view.consumer(group.id, queue)?.cursor
     if (start === undefined) return
-    const { lanes, parked, parkedInAll } = view.orderLoad(group.id, retry.id)
+    const { lanes, parked } = view.orderLoad(group.id, retry.id)
     const room = Math.min(
       PARKED_PER_GROUP_TOPIC_MAX - parked,
-      PARKED_MAX - parkedInAll,
+      view.parkedRoom(group.id),
       LANES_PER_GROUP_TOPIC_MAX - lanes,
     )
     const scanEnd = Math.min(view.queue(queue)?.nextOffset ?? 0, start + Math.min(SCAN_MAX, room))

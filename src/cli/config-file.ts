@@ -61,6 +61,7 @@ const retention = part({
   hours: whole(1, 1_000_000).default(CONFIG_DEFAULTS.retention.hours),
   bytes: whole(128 * MIB, Number.MAX_SAFE_INTEGER).optional(),
   awayBytes: whole(0, Number.MAX_SAFE_INTEGER).default(CONFIG_DEFAULTS.retention.awayBytes),
+  graceHours: whole(0, 1_000_000).optional(),
 })
 
 const transactions = part({

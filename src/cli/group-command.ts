@@ -12,6 +12,7 @@ import {
 } from './group-attributes.ts'
 import { addGroupReset } from './group-reset.ts'
 import { note, say, terminalWidth } from './terminal.ts'
+import { lossLines } from './retention-text.ts'
 import { tableText } from './text-table.ts'
 
 const EXAMPLES = `Examples:
@@ -174,11 +175,12 @@ async function describe(name: string, options: CommonOptions): Promise<void> {
   say(options.json === true ? jsonOf(group) : groupText(name, group))
 }
 
-function groupText(name: string, { summary, queues }: GroupDescription): string {
+function groupText(name: string, { summary, queues, losses }: GroupDescription): string {
   const order = summary?.fifo === true ? 'in order, ' : ''
   const rules = `It is delivered to ${order}${summary?.attemptsMax ?? 0} times at most.${attributeText(summary)}`
   const head = `Consumer group ${name}: ${summary?.lag ?? 0} messages to go, ${summary?.inFlight ?? 0} in flight. ${rules}`
-  if (queues.length === 0) return `${head} It has not read any topic yet.`
+  const lost = lossLines(losses)
+  if (queues.length === 0) return [`${head} It has not read any topic yet.`, ...lost].join('\n')
   const rows = tableText(
     [
       {
@@ -196,7 +198,7 @@ function groupText(name: string, { summary, queues }: GroupDescription): string 
     queues,
     terminalWidth(),
   )
-  return `${head}\n\n${rows}`
+  return [head, ...lost, '', rows].join('\n')
 }
 
 async function remove(name: string, options: CommonOptions): Promise<void> {

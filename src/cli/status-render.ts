@@ -1,5 +1,6 @@
 /** Shows what the judge found: for people the verdict first, then why, what to do and the members; or JSON. */
 import { bytesText, countText, durationText } from './format.ts'
+import { retentionLines } from './retention-text.ts'
 import {
   committedBy,
   type GroupVerdict,
@@ -31,12 +32,12 @@ function groupText(group: GroupVerdict, paint: Paint, width: number | undefined)
     tableText(columnsOf(group.members), group.members, width, (member) =>
       member.status === undefined ? { from: CELLS_BEFORE_ERROR, text: member.error } : undefined,
     ),
-    ...repeatsOf(group),
+    ...notesOf(group),
   ].join('\n')
 }
 
-/** How far back a message that is sent again is known: by the word of the leader, or of whoever answers. */
-function repeatsOf({ members, leaderId }: GroupVerdict): string[] {
+/** How far back a message that is sent again is known, and the state of retention: by the word of the leader, or of whoever answers. */
+function notesOf({ members, leaderId }: GroupVerdict): string[] {
   const states = members.flatMap(({ status }) => status ?? [])
   const state = states.find(({ id }) => id === leaderId) ?? states[0]
   if (state === undefined) return []
@@ -45,6 +46,7 @@ function repeatsOf({ members, leaderId }: GroupVerdict): string[] {
   return [
     '',
     `A message that is sent again within ${durationText(dedupeWindowMs)} is stored once (${held} known).`,
+    ...retentionLines(state.retention),
   ]
 }
 

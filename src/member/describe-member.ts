@@ -13,6 +13,7 @@ import { PROGRAM_VERSION } from '../observe/version.ts'
 import type { LogCondition, MemberStatus, PeerStatus } from '../rpc/admin-types.ts'
 import type { Draft } from '../rpc/draft.ts'
 import type { Overload } from './overload.ts'
+import { retentionStatus } from './retention-status.ts'
 import type { MemberStorage } from './storage.ts'
 
 export interface MemberFacts {
@@ -79,6 +80,7 @@ export function describeMember(facts: MemberFacts): Draft<MemberStatus> {
     formatLevel: broker.machine.level,
     formatLevelKnown: NEWEST_LEVEL,
     logCondition: logCondition(facts),
+    retention: retentionStatus(broker),
   }
 }
 

@@ -48,7 +48,11 @@ export function openLedgers(options: MemberLedgersOptions): MemberLedgers {
     cluster: clusterOf(options),
     leadership: () => broker.ledger.role,
   })
-  return { leaderPart, service, sweeper: new Sweeper({ ...shared, logger, now: () => broker.now() }) }
+  return {
+    leaderPart,
+    service,
+    sweeper: new Sweeper({ ...shared, logger, now: () => broker.grace.expiryTime() }),
+  }
 }
 
 /** Calls of ledgers go the way of all others, as a kind of their own. */

@@ -1,6 +1,7 @@
 /** A member's metrics, named as people of this field know them (prefix `rocketmq_dledger_`). */
 import { logIndex } from '../base/brand.ts'
 import { groupLags } from '../broker/group-lags.ts'
+import { ALL_GROUPS, NO_LOSSES } from '../broker/machine/losses.ts'
 import type { Family } from '../observe/prometheus.ts'
 import type { MemberFacts } from './describe-member.ts'
 
@@ -221,6 +222,7 @@ function repeatFamilies({ broker }: MemberFacts): readonly Family[] {
 
 function consumeFamilies({ broker }: MemberFacts): readonly Family[] {
   const passed = broker.queueReads.passedMessages
+  const losses = broker.machine.losses().get(ALL_GROUPS) ?? NO_LOSSES
   return [
     gauge(
       'in_flight_messages',
@@ -236,6 +238,21 @@ function consumeFamilies({ broker }: MemberFacts): readonly Family[] {
       'given_up_messages_total',
       'Messages in flight or parked that retention had no room to move up.',
       broker.retention.givenUp,
+    ),
+    {
+      type: 'counter',
+      name: `${PREFIX}retention_lost_messages_total`,
+      help: 'Messages that retention removed before they were consumed.',
+      samples: [
+        { labels: { kind: 'undelivered' }, value: losses.undelivered },
+        { labels: { kind: 'unacknowledged' }, value: losses.unacknowledged },
+        { labels: { kind: 'dead_letter' }, value: losses.deadLetters },
+      ],
+    },
+    gauge(
+      'retention_grace_remaining_seconds',
+      'How long deletion by age is still suspended after an outage.',
+      broker.grace.remainingMs / 1000,
     ),
     counter(
       'expired_messages_total',

@@ -73,6 +73,23 @@ export interface MemberStatus {
   readonly formatLevelKnown: number
   /** `null` from a member of an older version. */
   readonly logCondition: LogCondition | null
+  /** `null` from a member of an older version. */
+  readonly retention: RetentionStatus | null
+}
+
+/** As in the definition file. */
+export interface RetentionStatus {
+  readonly graceRemainingMs: number
+  readonly losses: RetentionLosses | null
+  readonly groups: readonly string[]
+}
+
+/** As in the definition file. */
+export interface RetentionLosses {
+  readonly undelivered: number
+  readonly unacknowledged: number
+  readonly deadLetters: number
+  readonly lastAtMs: number
 }
 
 /** As in the definition file. */
@@ -361,6 +378,8 @@ export interface RedriveDeadLettersResponse {
 export interface GroupDescription {
   readonly summary: GroupSummary | null
   readonly queues: readonly GroupQueueStatus[]
+  /** `null` from a member of an older version. */
+  readonly losses: RetentionLosses | null
 }
 
 /** The calls of the service: Admin. */

@@ -15,7 +15,10 @@ async function start(attempts: number, fifo = false, more: SimBrokerOptions = {}
   const sim = await SimBroker.start({ ...OPTIONS, ...more })
   for (const topic of ['t', 'bulk']) await sim.finish(sim.admin.createTopic(topic, 0, 1))
   await sim.finish(sim.admin.createGroup({ ...groupWish('g', 'earliest', 0, attempts), fifo }))
-  await sim.send('t', Array.from({ length: 10 }, (_, i) => String(i)))
+  await sim.send(
+    't',
+    Array.from({ length: 10 }, (_, i) => String(i)),
+  )
   await sim.finish(sim.receive({ messagesMax: 3, invisibleMs: 1_000 }))
   return sim
 }

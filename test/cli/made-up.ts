@@ -44,6 +44,7 @@ export function state(id: number, changes: Partial<MemberStatus> = {}): MemberSt
     logTimeMs: 1_700_000_000_000,
     formatLevel: 2,
     formatLevelKnown: 2,
+    retention: null,
     logCondition: {
       inDoubt: false,
       damagedRecords: 0,

@@ -96,6 +96,8 @@ function readCommand(kind: number, version: number, body: Reader): Command {
       }
     case COMMAND_KINDS.moveUp:
       return readMoveUp(body)
+    case COMMAND_KINDS.setGrace:
+      return { type: 'setGrace', reviewedPausedMs: body.uint64(), endsAt: body.uint64() }
     case COMMAND_KINDS.dropPages:
       return { type: 'dropPages', queue: body.uint32(), endPage: body.uint64() }
     case COMMAND_KINDS.fire:

@@ -37,6 +37,7 @@
  *  40 to 45            what groups have consumed: see `consume-codec.ts`
  *  48 to 50            of topics that are forwarded: see `forward-codec.ts`
  *  52 to 54            of lite topics: see `lite-codec.ts`
+ *  58 setGrace         u64 reviewed paused ms, u64 ends at
  *
  * delivery: u32 group id, u32 queue, u64 offset, u32 attempt. receipt: a delivery, u64 deadline.
  */
@@ -114,6 +115,7 @@ export const COMMAND_KINDS = {
   endTransaction: 34,
   checkTransactions: 35,
   moveTransactions: 36,
+  setGrace: 58,
   ...CONSUME_KINDS,
   ...LITE_KINDS,
   ...FORWARD_KINDS,
@@ -306,6 +308,9 @@ function writeBody(
     case 'trim':
       into.uint32(command.queues.length)
       for (const { queue, minOffset } of command.queues) into.uint32(queue).uint64(minOffset)
+      return
+    case 'setGrace':
+      into.uint64(command.reviewedPausedMs).uint64(command.endsAt)
       return
     case 'dropPages':
       into.uint32(command.queue).uint64(command.endPage)

@@ -21,6 +21,7 @@ import type {
 import type { ConsumeCommand, QueuePlace } from './consume-commands.ts'
 import type { ForwardCommand } from './forward-commands.ts'
 import type { GroupPolicy } from './group-policy.ts'
+import type { SetGrace } from './grace.ts'
 import type { LiteCommand } from './lite-commands.ts'
 import type { CreateTopic, DeleteTopic, UpdateTopic } from './topic-commands.ts'
 import type { EndReply, TransactionCommand, TransactionNumber } from './transaction-commands.ts'
@@ -310,6 +311,7 @@ export type Command =
   | Trim
   | MoveUp
   | DropPages
+  | SetGrace
   | Fire
   | Recall
   | MoveTimers

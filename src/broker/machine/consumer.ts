@@ -39,6 +39,8 @@ export interface ConsumerGroup {
   readonly id: GroupId
   readonly attemptsMax: number
   readonly fifo: boolean
+  /** Messages in flight in all queues. */
+  inFlight: number
   /** The order of a topic's messages; `undefined` unless the group is fifo. */
   book(topicId: TopicId): OrderBook<Claim> | undefined
 }

@@ -12,6 +12,8 @@ const FREEING: ReadonlySet<number> = new Set([
   COMMAND_KINDS.moveUp,
   COMMAND_KINDS.moveTimers,
   COMMAND_KINDS.moveTransactions,
+  // Deletion by age resumes only after the grace period is recorded.
+  COMMAND_KINDS.setGrace,
   // Retention rolls back what is parked too long, and ends timers whose topic is gone.
   COMMAND_KINDS.endTransaction,
   COMMAND_KINDS.fire,

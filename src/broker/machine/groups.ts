@@ -32,6 +32,8 @@ export class Group extends Row implements GroupView {
   policy: GroupPolicy
   readonly createdAt: Millis
   topics: TopicId[] = []
+  /** Messages in flight in all queues. Derived. */
+  inFlight = 0
   /** The group's place in each queue of its topics. */
   readonly consumers = new Map<QueueNumber, Consumer>()
   /** By the id of a topic: the topic in which it gets dead letters of that one back. Found by their names. */

@@ -18,6 +18,10 @@ export function stateFaults(state: MachineState): string[] {
   const consumers = [...state.groups.byId.values()].flatMap((group) => [...group.consumers.values()])
   const inFlight = consumers.reduce((sum, consumer) => sum + consumer.inFlight.size, 0)
   rule(faults, inFlight === state.inFlight, 'what is in flight is counted')
+  for (const group of state.groups.byId.values()) {
+    const own = [...group.consumers.values()].reduce((sum, consumer) => sum + consumer.inFlight.size, 0)
+    rule(faults, own === group.inFlight, 'what a group has in flight is counted')
+  }
   for (const topic of state.topics.byId.values()) topicFaults(state, topic, faults)
   for (const group of state.groups.byId.values()) groupFaults(state, group, faults)
   faults.push(...liteFaults(state))

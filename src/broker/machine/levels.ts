@@ -32,6 +32,9 @@ export const PART_MOVES_LEVEL = 3
  */
 export const ORDER_LEVEL = 3
 
+/** From here on the log holds the grace period after an outage (`grace.ts`) and counts what retention removes (`losses.ts`). */
+export const RETENTION_LEVEL = 5
+
 /** The newest version of the kinds that have more than one. */
 export const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   1: 2,
@@ -58,6 +61,8 @@ const LEVELS: Readonly<Record<number, readonly number[]>> = {
   [LITE_KINDS.openLite]: [2],
   [LITE_KINDS.syncLite]: [2],
   [LITE_KINDS.dropLite]: [2],
+  // setGrace.
+  58: [RETENTION_LEVEL],
   // moveEntries, of the ledgers.
   69: [PART_MOVES_LEVEL],
 }

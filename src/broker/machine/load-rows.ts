@@ -166,6 +166,7 @@ export function readClaim({ state }: RowSink, row: FoundRow): void {
   if ((flags & CLAIM_HELD) !== 0) joinBatch(state, claim, openBatch(state, request, client))
   consumer.restore(claim)
   state.inFlight++
+  consumer.group.inFlight++
   if (book !== undefined && laneKey !== undefined) {
     claim.lane = book.lane(laneKey)
     claim.place = place

@@ -21,6 +21,7 @@ import {
 import { readForwardRow } from './load-forwards.ts'
 import { finishLite, readLiteSubscription, readLiteTopic } from './load-lite.ts'
 import { PageLoader } from './load-pages.ts'
+import { readLossRow } from './losses.ts'
 import { Meta, type RingEnds, type SavedMeta } from './meta.ts'
 import { readEndedEnds, readTransaction } from './load-transactions.ts'
 import { findRetryTopics } from './retry-topics.ts'
@@ -35,9 +36,11 @@ import {
   TABLE_ENDED_ENDS,
   TABLE_ENDED_TRANSACTION,
   TABLE_FORWARD,
+  TABLE_GRACE,
   TABLE_GROUP,
   TABLE_LITE_SUBSCRIPTION,
   TABLE_LITE_TOPIC,
+  TABLE_LOSS,
   TABLE_META,
   TABLE_MOVED,
   TABLE_PAGE,
@@ -53,6 +56,8 @@ import {
 
 const TABLES: ReadonlySet<number> = new Set([
   TABLE_META,
+  TABLE_GRACE,
+  TABLE_LOSS,
   TABLE_TOPIC,
   TABLE_GROUP,
   TABLE_QUEUE,
@@ -157,6 +162,8 @@ export class StateLoader {
     finishLite(sink)
     this.#each(TABLE_TRANSACTION, (row) => readTransaction(state, row))
     this.#each(TABLE_FORWARD, (row) => readForwardRow(state, row))
+    this.#each(TABLE_GRACE, ({ key, value }) => state.grace.restore(state.rows, key, value))
+    this.#each(TABLE_LOSS, ({ key, value }) => readLossRow(state, key, value))
     this.#loadRings(meta)
     if (this.#part !== null) this.#problems.push(...this.#part.finishRows())
     this.#compareDigest(meta)

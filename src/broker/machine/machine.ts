@@ -168,7 +168,7 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
     state.dedupe.expire(state.ledNow)
     state.requests.expire(state.ledNow)
     state.ended.expire(state.ledNow)
-    this.#part?.begin(state.now)
+    this.#part?.begin(state.now, state.expiryTime)
     const view = viewOf(data)
     const replies: Reply[] = []
     let at = header.size
@@ -258,6 +258,9 @@ function applyCommand(state: MachineState, command: Command, position: number): 
       return trim(state, command)
     case 'moveUp':
       return moveUp(state, command, position)
+    case 'setGrace':
+      state.grace.set(state.rows, command)
+      return { type: 'done' }
     case 'dropPages':
       return dropPages(state, command)
     case 'fire':

@@ -1,6 +1,6 @@
 /** What the shell may read of the machine's state. Nothing here changes what any command will do. */
 import type { LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
-import { RENEW_MS, RENEW_TOTAL_MS_MAX } from '../../base/limits.ts'
+import { PARKED_MAX, RENEW_MS, RENEW_TOTAL_MS_MAX } from '../../base/limits.ts'
 import type {
   ClaimedMessage,
   ClientHash,
@@ -17,6 +17,9 @@ import type {
 import type { DedupeWindow } from './dedupe.ts'
 import { entryInPage, pageOf, pointerInPage } from './consume-queue.ts'
 import type { Claim, ClientClaims, Consumer } from './consumer.ts'
+import type { Grace } from './grace.ts'
+import { groupRoom } from './group-limits.ts'
+import type { Losses } from './losses.ts'
 import { heldDelivery, heldUnder } from './pop.ts'
 import { keyText, type MachineState } from './state.ts'
 import { pageRowKey } from './tables.ts'
@@ -66,8 +69,22 @@ export class StateView implements MachineView {
     return this.state.inFlight
   }
 
-  get inFlightMax(): number {
-    return this.state.inFlightMax
+  inFlightMax(groupId: GroupId): number {
+    return this.state.inFlightMax(this.state.groups.byId.get(groupId)?.inFlight ?? 0)
+  }
+
+  parkedRoom(groupId: GroupId): number {
+    let own = 0
+    for (const book of this.state.groups.byId.get(groupId)?.books() ?? []) own += book.parked
+    return groupRoom({ capacity: PARKED_MAX, total: this.state.parked, own })
+  }
+
+  get grace(): Grace {
+    return this.state.grace
+  }
+
+  losses(): ReadonlyMap<GroupId, Losses> {
+    return new Map([...this.state.losses].map(([id, { losses }]) => [id, losses]))
   }
 
   get level(): number {

@@ -3,23 +3,21 @@
  * holds a reference to it.
  */
 import type { LogIndex, LogPosition, Millis } from '../../base/brand.ts'
-import {
-  IN_FLIGHT_CROWD,
-  IN_FLIGHT_PER_GROUP_QUEUE_CROWDED_MAX,
-  IN_FLIGHT_PER_GROUP_QUEUE_MAX,
-  PARKED_PER_GROUP_TOPIC_MAX,
-} from '../../base/limits.ts'
+import { IN_FLIGHT_CROWD, PARKED_PER_GROUP_TOPIC_MAX } from '../../base/limits.ts'
 import { ClaimHeap } from './claim-heap.ts'
-import type { Refused, TopicId } from './commands.ts'
+import type { GroupId, Refused, TopicId } from './commands.ts'
 import type { ErrorCode } from '../../base/errors.ts'
 import type { Claim, ClaimBatch, ClientClaims } from './consumer.ts'
 import { Deadlines } from './deadlines.ts'
 import { Dedupe } from './dedupe.ts'
 import { EndedTransactions } from './ended-transactions.ts'
 import { Forwards } from './forwards.ts'
+import { GraceRow, isExpirySuspended } from './grace.ts'
+import { inFlightMaxOf } from './group-limits.ts'
 import { Groups } from './groups.ts'
-import { FIRST_LEVEL, WIDE_DEDUPE_LEVEL } from './levels.ts'
+import { FIRST_LEVEL, RETENTION_LEVEL, WIDE_DEDUPE_LEVEL } from './levels.ts'
 import { LiteTopics } from './lite-topics.ts'
+import type { LossRow } from './losses.ts'
 import { OpenTransactions } from './open-transactions.ts'
 import { RequestWindow } from './request-window.ts'
 import { RowLedger } from './rows.ts'
@@ -53,6 +51,9 @@ export class MachineState {
   readonly ended: EndedTransactions
   readonly lite = new LiteTopics()
   readonly forwards = new Forwards()
+  readonly grace = new GraceRow()
+  /** By group id, and the total under `ALL_GROUPS`. */
+  readonly losses = new Map<GroupId, LossRow>()
 
   /** Messages that may be parked for a group in a topic. */
   readonly parkedMax: number
@@ -92,10 +93,16 @@ export class MachineState {
     this.#inFlightCrowd = sizes.inFlightCrowd ?? IN_FLIGHT_CROWD
   }
 
-  /** See `MachineView.inFlightMax`. */
-  get inFlightMax(): number {
-    const isCrowded = this.inFlight >= this.#inFlightCrowd
-    return isCrowded ? IN_FLIGHT_PER_GROUP_QUEUE_CROWDED_MAX : IN_FLIGHT_PER_GROUP_QUEUE_MAX
+  /** See `MachineView.inFlightMax`. `own`: what the group has in flight. */
+  inFlightMax(own: number): number {
+    return inFlightMaxOf({ capacity: this.#inFlightCrowd, total: this.inFlight, own })
+  }
+
+  /** The time against which ages are measured: log time, or 0 during a grace period. */
+  get expiryTime(): Millis {
+    const isSuspended =
+      this.#level >= RETENTION_LEVEL && isExpirySuspended(this.grace, this.ledNow, this.pausedMs)
+    return isSuspended ? (0 as Millis) : this.now
   }
 
   /** The level of formats that the members have agreed on. */

@@ -23,6 +23,8 @@
  *    24 forward    u32 topic id, u32 topic id of the other   a topic that is forwarded to another
  *    28 lite topic    u32 topic id, u32 queue number      a light topic inside a topic of type LITE
  *    29 lite subscription  u32 group id, 8 client         the lite topics that a client reads
+ *    58 grace      nothing                              the grace period after an outage
+ *    59 loss       u32 group id                         what retention removed unconsumed
  *
  * Every value starts with a u8 version.
  */
@@ -56,6 +58,8 @@ export const TABLE_PULL_OFFSET = 21
 export const TABLE_FORWARD = 24
 export const TABLE_LITE_TOPIC = 28
 export const TABLE_LITE_SUBSCRIPTION = 29
+export const TABLE_GRACE = 58
+export const TABLE_LOSS = 59
 
 /** The first version of every row's value. */
 export const ROW_VERSION = 1

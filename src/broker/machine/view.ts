@@ -17,6 +17,8 @@ import type {
   Timer,
   TopicId,
 } from './commands.ts'
+import type { Grace } from './grace.ts'
+import type { Losses } from './losses.ts'
 import type { DedupeWindow } from './dedupe.ts'
 import type { GroupPolicy } from './group-policy.ts'
 import type { QueuePlace } from './parked.ts'
@@ -169,7 +171,13 @@ export interface MachineView {
   /** Messages in flight or waiting for a retry, of all groups. */
   readonly inFlightInAll: number
   /** With so many in flight in a queue a group is to get no new ones there. Planners heed it; no command is refused by it. */
-  readonly inFlightMax: number
+  inFlightMax(groupId: GroupId): number
+  /** How many more messages a group may park in all its topics together. Planners heed it. */
+  parkedRoom(groupId: GroupId): number
+  /** The recorded grace period. */
+  readonly grace: Grace
+  /** A snapshot of what retention removed unconsumed, by group id, and in total under `ALL_GROUPS`. */
+  losses(): ReadonlyMap<GroupId, Losses>
   /** The level of formats that the members have agreed on (`levels.ts`). */
   readonly level: number
   /** Nothing of the log below `position` is read; no new pointer leads below `rising`. */

@@ -31,7 +31,7 @@ export function append(
     const { firstIndex, count, stampMs } = known
     return { part: 'ledger', type: 'appended', firstIndex, count, stampMs, repeated: true }
   }
-  ledger.expire(now)
+  ledger.expire(state.expiryTime)
   const refusal = refusalOf(state, ledger, place)
   if (refusal !== undefined) return refusal
   return store(state, ledger, place, entry, start, position, now)
@@ -82,6 +82,6 @@ function store(
   if (place.hasKey) {
     state.keys.remember(ledger.id, entry, start + KEY_AT, { crc, count, firstIndex, stampMs: now })
   }
-  ledger.expire(now)
+  ledger.expire(state.expiryTime)
   return { part: 'ledger', type: 'appended', firstIndex, count, stampMs: now, repeated: false }
 }

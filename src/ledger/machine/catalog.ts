@@ -38,8 +38,8 @@ export function applyLedgerCommand(state: LedgerState, command: LedgerCommand, n
       return trimLedger(state, command)
     case 'expireLedgers':
       for (const ledger of state.byId.values()) {
-        if (!ledger.isOver(now)) continue
-        ledger.expire(now)
+        if (!ledger.isOver(state.expiryTime)) continue
+        ledger.expire(state.expiryTime)
         state.changed.add(ledger.id)
       }
       return DONE

@@ -38,7 +38,8 @@ export class LedgerMachine implements MachinePart, LedgersView {
     return table >= TABLE_LEDGER_META && table <= TABLE_LEDGER_KEY
   }
 
-  begin(now: Millis): void {
+  begin(now: Millis, expiryTime: Millis): void {
+    this.#state.expiryTime = expiryTime
     this.#now = now
     this.#state.keys.expire(now)
     this.#state.keysMoved()

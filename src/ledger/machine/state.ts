@@ -3,6 +3,7 @@
  *
  * Meta row: u8 version, u8 0, u16 0, u32 next ledger id, u64 head and u64 tail of the ring of keys.
  */
+import type { Millis } from '../../base/brand.ts'
 import { BytesError, Reader, type Writer } from '../../base/bytes.ts'
 import { Row, type RowLedger } from '../../broker/machine/rows.ts'
 import { ROW_VERSION, startKey } from '../../broker/machine/tables.ts'
@@ -51,6 +52,8 @@ export class LedgerState {
   readonly #byName = new Map<string, Ledger>()
   /** Ledgers that got entries or lost some, since they were last taken. */
   changed = new Set<LedgerId>()
+  /** What the ages of entries are measured against while an entry of the log is applied. */
+  expiryTime = 0 as Millis
 
   /** `keysMax` can be made small for tests; all members must have the same. */
   constructor(rows: RowLedger, keysMax?: number) {

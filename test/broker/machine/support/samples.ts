@@ -142,6 +142,7 @@ export const SAMPLES: readonly Command[] = [
     })),
   },
   { type: 'dropPages', queue: 4, endPage: FAR },
+  { type: 'setGrace', reviewedPausedMs: FAR - 1, endsAt: FAR },
   { type: 'endTransaction', transaction: FAR as LogPosition, topicId: 5, resolution: 'commit' },
   { type: 'endTransaction', transaction: 9 as LogPosition, topicId: 0xffff_ffff, resolution: 'rollback' },
   {
