@@ -1,20 +1,26 @@
-/** What a leader does for delayed messages beside sending them: it takes them back. */
+/** What a leader does for delayed messages beside storing them: it checks that they can wait, and recalls them. */
 import { BrokerError } from '../base/errors.ts'
-import type { RecallRequest } from './leader-port.ts'
+import { CLOCKS_AGREE_MS } from './agreed-time.ts'
+import type { LeaderClock } from './leader-clock.ts'
+import type { RecallRequest, SendRequest } from './leader-port.ts'
 import type { LogPosition } from '../base/brand.ts'
 import type { Timer } from './machine/commands.ts'
 import { acceptedTypes, encodeCommand, MESSAGE_TYPE_DELAY, readTimer, timerRowKey } from './machine/index.ts'
+import { readStoredHeader } from './machine/stored-message.ts'
 import type { MachineView, TopicView } from './machine/view.ts'
 import type { ReplicatedLog } from './replicated-log.ts'
 import type { TimerMetrics } from './timer-metrics.ts'
 
 /** A timer that moves each time it was read: never but when retention works on it. */
 const READS_MAX = 10
+/** Allowance for the time between the admission of a send and the stamp of its entry. */
+const STAMP_DELAY_MS_MAX = 60_000
 
 export interface DelaysOptions {
   readonly view: MachineView
   readonly log: ReplicatedLog
   readonly metrics: TimerMetrics
+  readonly time: Pick<LeaderClock, 'now' | 'dueTime' | 'verify'>
 }
 
 export class Delays {
@@ -22,6 +28,22 @@ export class Delays {
 
   constructor(options: DelaysOptions) {
     this.#options = options
+  }
+
+  /**
+   * Resolves when no message of the send would be delivered early. `apply` enqueues at once what is due by log time, so
+   * while log time is ahead of the clocks and cannot be set back, a message due between the two is refused with BUSY.
+   */
+  async admit({ messages }: SendRequest): Promise<void> {
+    const { time } = this.#options
+    await time.verify()
+    const [dueTime, now] = [time.dueTime(), time.now()]
+    if (now - dueTime <= 2 * CLOCKS_AGREE_MS) return
+    if (!hasDueBetween(Buffer.concat(messages), dueTime, now + STAMP_DELAY_MS_MAX)) return
+    throw new BrokerError(
+      'BUSY',
+      `log time is ${Math.round((now - dueTime) / 1000)} s ahead of the clocks, so the message would be delivered early: see dledger-cli status`,
+    )
   }
 
   /** Takes a waiting message back. Errors as in `LeaderOperations.recall`. */
@@ -54,4 +76,15 @@ export class Delays {
     const row = await log.readRow(key)
     return view.timerInMemory(timer.id) ?? (row === null ? undefined : readTimer(key, row))
   }
+}
+
+/** Is one of the stored messages a delayed one that is due after `afterMs` and by `lastMs`? */
+function hasDueBetween(stored: Uint8Array, afterMs: number, lastMs: number): boolean {
+  let at = 0
+  for (let header = readStoredHeader(stored); header !== undefined; header = readStoredHeader(stored, at)) {
+    if (header.messageType === MESSAGE_TYPE_DELAY && header.value > afterMs && header.value <= lastMs)
+      return true
+    at += header.headerBytes + header.rawLength
+  }
+  return false
 }

@@ -3,10 +3,10 @@
  * due next in memory, takes more from the table when they run out, and sleeps until the earliest. While messages wait
  * and nothing else happens it moves log time on now and then.
  */
-import type { Millis } from '../base/brand.ts'
 import { JobHealth } from '../base/job-health.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { GroupSpace } from './group-space.ts'
+import type { LeaderClock } from './leader-clock.ts'
 import type { Timer } from './machine/commands.ts'
 import { encodeCommand, readTimer, TIMER_ROWS_END, timerRowKey } from './machine/index.ts'
 import type { MachineView } from './machine/view.ts'
@@ -33,8 +33,7 @@ export interface TimerDriverOptions {
   readonly clock: Clock
   readonly logger: Logger
   readonly metrics: TimerMetrics
-  /** Log time now. */
-  readonly now: () => Millis
+  readonly time: Pick<LeaderClock, 'dueTime' | 'verify'>
 }
 
 export class TimerDriver {
@@ -81,7 +80,7 @@ export class TimerDriver {
     }
     const { nextDue } = this.#window
     if (nextDue === undefined || this.#working) return
-    const due = this.#options.clock.mono() + sleepMsTo(nextDue - this.#options.now())
+    const due = this.#options.clock.mono() + sleepMsTo(nextDue - this.#options.time.dueTime())
     if (due < this.#wakeAt) this.#sleepUntil(due)
   }
 
@@ -114,13 +113,14 @@ export class TimerDriver {
     this.#again(pauseMs)
   }
 
-  /** Fires all that is due. Returns for how long nothing is to be tried. */
+  /** Fires all that is due, one bounded command after the other. Returns for how long nothing is to be tried. */
   async #work(): Promise<number> {
-    const { now, log, space } = this.#options
+    const { time, log, space } = this.#options
     if (space.isAtEnd) return ADVANCE_MS
     while (this.#running && log.leading) {
       if (this.#window.size === 0 && !this.#window.isWhole) await this.#load()
-      const due = this.#window.takeDue(now(), FIRED_MAX)
+      await time.verify()
+      const due = this.#window.takeDue(time.dueTime(), FIRED_MAX)
       if (due.length === 0) {
         if (this.#window.size > 0 || this.#window.isWhole) break
         continue
@@ -133,21 +133,21 @@ export class TimerDriver {
 
   /** False when some of them still wait. */
   async #fire(due: readonly Timer[]): Promise<boolean> {
-    const { view, log, metrics, now } = this.#options
+    const { view, log, metrics, time } = this.#options
     const window = this.#window
     const timers = due.filter((timer) => view.isWaiting(timer))
     if (timers.length === 0) return true
     try {
       await log.propose(encodeCommand({ type: 'fire', timers }))
     } finally {
-      const time = now()
+      const now = time.dueTime()
       for (const timer of timers) {
         if (view.isWaiting(timer)) {
           window.add(timer)
           continue
         }
         metrics.fired.add()
-        metrics.latenessMs.observe(time - timer.dueMs)
+        metrics.latenessMs.observe(Math.max(0, now - timer.dueMs))
       }
     }
     return !timers.some((timer) => view.isWaiting(timer))
@@ -174,9 +174,9 @@ export class TimerDriver {
   }
 
   async #advance(): Promise<void> {
-    const { view, log, now } = this.#options
+    const { view, log } = this.#options
     if (view.timers.count === 0) return
-    const time = now()
+    const time = this.#options.time.dueTime()
     const isFar = (this.#window.nextDue ?? 0) - time > ADVANCE_FAR_MS
     if (time - view.now >= (isFar ? ADVANCE_FAR_MS : ADVANCE_MS)) {
       await log.propose(encodeCommand({ type: 'advance' }))
@@ -185,13 +185,15 @@ export class TimerDriver {
 
   #again(pauseMs: number): void {
     if (!this.#running) return
-    const { view, clock, now } = this.#options
+    const { view, clock, time } = this.#options
     const { nextDue } = this.#window
     if (pauseMs > 0) return this.#sleepUntil(clock.mono() + pauseMs)
     if (view.timers.count === 0) return
     // Some wait and none is known: the table is read from its beginning.
     if (nextDue === undefined) this.#window = new TimerWindow()
-    this.#sleepUntil(clock.mono() + (nextDue === undefined ? ADVANCE_MS : sleepMsTo(nextDue - now())))
+    this.#sleepUntil(
+      clock.mono() + (nextDue === undefined ? ADVANCE_MS : sleepMsTo(nextDue - time.dueTime())),
+    )
   }
 }
 

@@ -35,7 +35,8 @@ function now(): Millis {
 function lead(): void {
   driver?.stop()
   const space = { isAtEnd: false }
-  driver = new TimerDriver({ view: machine, log, space, clock, logger: new QuietLogger(), metrics, now })
+  const time = { dueTime: now, verify: () => null }
+  driver = new TimerDriver({ view: machine, log, space, clock, logger: new QuietLogger(), metrics, time })
   log.onEffects = ({ timersMade }) => driver.made(timersMade)
   driver.start()
 }

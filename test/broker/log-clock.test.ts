@@ -31,7 +31,7 @@ test('a new leader goes on from the time of the majority when nobody led for a w
   clock.start(millis(1_000_000), 0, 0, millis(1_000_000))
   expect(clock.now(100, undefined)).toBe(1_000_100)
   expect(clock.now(200, 1_000_200 + DAY)).toBe(1_000_200 + DAY)
-  expect(clock.now(1_200, 1_021_200 + DAY)).toBe(1_001_300 + DAY)
+  expect(clock.now(1_200, 1_002_100 + DAY)).toBe(1_001_300 + DAY)
 })
 
 test('a leader whose machine slept goes on from the time of the majority', () => {
@@ -45,7 +45,7 @@ test('the time in which nobody led is counted, beside what the log knows of befo
   expect(clock.pausedMs).toBe(7_000)
   clock.now(100, 1_030_100)
   expect(clock.pausedMs).toBe(37_000)
-  clock.now(10_000, 1_060_000)
+  clock.now(10_000, 1_040_900)
   expect(clock.pausedMs).toBe(37_000)
   clock.now(20_000, 1_050_000 + DAY)
   expect(clock.pausedMs).toBeGreaterThan(DAY)
@@ -58,9 +58,22 @@ test('the time in which nobody led is not counted as long as the log cannot say 
   expect(clock.pausedMs).toBe(0)
 })
 
-test('a majority less than a minute ahead makes log time at most 10 % faster', () => {
+test('a majority up to a second ahead makes log time at most 10 % faster, and one further ahead makes it step', () => {
   const clock = running(1_000_000)
-  expect(clock.now(10_000, 1_060_000)).toBe(1_011_000)
+  expect([clock.now(1_000, 1_002_000), clock.steps]).toEqual([1_001_100, 0])
+  expect([clock.now(2_000, 1_005_000), clock.steps]).toEqual([1_005_000, 1])
+})
+
+test('while the log cannot record pauses, a majority less than a minute ahead makes no step', () => {
+  const clock = running(1_000_000)
+  expect(clock.now(10_000, 1_060_000, false)).toBe(1_011_000)
+})
+
+test('steps back are added to those that the log knows', () => {
+  const clock = new LogClock()
+  clock.start(millis(2 * DAY), 0, 0, millis(DAY), 500)
+  clock.setBack(DAY)
+  expect([clock.now(100, DAY + 100), clock.setBackMs]).toEqual([DAY + 100, DAY + 500])
 })
 
 test('a majority a day behind makes log time at most 10 % slower, for a new leader too', () => {

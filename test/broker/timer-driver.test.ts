@@ -124,9 +124,9 @@ describe('a delayed message', () => {
       sim.broker.operations.send(delayed('t', `m${i}`, start + 60_000 + ((i * 7919) % 3_000))),
     )
     await sim.finish(Promise.all(sends))
-    await sim.run(60_000 - (sim.broker.now() - start), 100)
+    await sim.run(59_900 - (sim.broker.now() - start), 100)
     expect(sim.broker.machine.timers.count).toBe(count)
-    await sim.run(3_100)
+    await sim.run(3_200)
     expect(sim.broker.machine.timers.count).toBe(0)
     expect(sim.admin.describeTopic('t').summary.messageCount).toBe(count)
     expect(sim.broker.timerMetrics.latenessMs.cumulative().at(5)).toBe(count)
