@@ -2,7 +2,7 @@
  * One member of a broker group: the machine on top of the replicated log, and what only a leader does. Built
  * around ports, so that the simulator can run it as it is.
  */
-import { millis, type Millis, type NodeId } from '../base/brand.ts'
+import type { Millis, NodeId } from '../base/brand.ts'
 import type { RetentionConfig, TransactionConfig } from '../base/config.ts'
 import type { JobHealth } from '../base/job-health.ts'
 import type { Clock, Disk, Kv, Logger } from '../base/ports.ts'
@@ -26,11 +26,11 @@ import { DiskGuard } from './disk-guard.ts'
 import { Forwarder } from './forwarder.ts'
 import { GroupSpace, type PeerSpaces } from './group-space.ts'
 import { KnownNames } from './known-names.ts'
+import { LeaderClock } from './leader-clock.ts'
 import { LiveRoom } from './live-room.ts'
 import { LiteCare } from './lite-care.ts'
 import { LiteOperations } from './lite-operations.ts'
-import { LogClock } from './log-clock.ts'
-import { type BrokerMachine, encodeEntry, isOfPart, PAUSES_LEVEL } from './machine/index.ts'
+import { type BrokerMachine, isOfPart } from './machine/index.ts'
 import type { Reply } from './machine/commands.ts'
 import type { LiteTaken } from './machine/view.ts'
 import { MessageReader } from './message-reader.ts'
@@ -98,6 +98,7 @@ export class Broker {
   readonly arrivals: Arrivals
   readonly queueReads: QueueReads
   readonly clocks: ClockWatch
+  readonly time: LeaderClock
   readonly deadLetters: DeadLetters
   readonly offsetReset: OffsetReset
   readonly activation: Activation
@@ -110,7 +111,6 @@ export class Broker {
   /** For what clients wait for: many of them may be over at once. */
   readonly clientClock: Clock
   readonly #clock: Clock
-  readonly #logClock = new LogClock()
   readonly #liveness = new ClientLiveness()
   readonly #driver: DeadlineDriver
   readonly #timers: TimerDriver
@@ -128,7 +128,7 @@ export class Broker {
     this.ledger = new DLedgerServer<Reply>({
       ...options,
       encodeBatch: (commands: readonly EncodedCommand[], position: number) => {
-        const entry = encodeEntry(this.now(), commands, this.#logClock.pausedMs)
+        const entry = this.time.encodeEntry(commands)
         // Messages are to stay in the page cache: the index and consumers read each of them soon.
         return commands.every(isOfPart) ? paddedToBlock(entry, position) : entry
       },
@@ -146,6 +146,11 @@ export class Broker {
     })
     this.clocks = new ClockWatch(options.peerClocks, clock, logger)
     const log = this.ledger
+    const stepped = (): void => {
+      this.#driver.poke()
+      this.#timers.poke()
+    }
+    this.time = new LeaderClock({ view: machine, log, clocks: this.clocks, clock, logger, stepped })
     const reader = new MessageReader(machine, log)
     this.reader = reader
     const now = (): Millis => this.now()
@@ -177,7 +182,7 @@ export class Broker {
       clock,
       logger,
       metrics: this.timerMetrics,
-      now,
+      time: this.time,
     })
     this.grace = new RetentionGrace({
       config: options.retention,
@@ -186,7 +191,8 @@ export class Broker {
       clock,
       logger,
       now,
-      pausedMs: () => Math.max(machine.pausedMs, log.leading ? this.#logClock.pausedMs : 0),
+      pausedMs: () => this.time.pausedMs,
+      setBackMs: () => this.time.setBackMs,
     })
     const expiryTime = (): Millis => this.grace.expiryTime()
     this.retention = new Retention({
@@ -249,7 +255,7 @@ export class Broker {
       liveness: this.#liveness,
       space: groupSpace,
       clock,
-      delays: new Delays({ view: machine, log, metrics: this.timerMetrics }),
+      delays: new Delays({ view: machine, log, metrics: this.timerMetrics, time: this.time }),
       room: this.room,
     })
   }
@@ -259,6 +265,7 @@ export class Broker {
     return [
       this.retention,
       this.grace,
+      this.time,
       this.#timers,
       this.#driver,
       this.#checker,
@@ -272,20 +279,12 @@ export class Broker {
 
   /** Log time now, on the leader; on others the stamp of the last entry applied. */
   now(): Millis {
-    if (!this.ledger.leading) return this.machine.now
-    const countsPauses = this.machine.level >= PAUSES_LEVEL
-    const time = this.#logClock.now(this.#clock.mono(), this.clocks.now(), countsPauses)
-    return millis(Math.max(this.machine.now, time))
+    return this.time.now()
   }
 
-  /**
-   * What messages are stored with: log time. Until a new leader knows the time of a majority its own clock counts if it
-   * is ahead, or messages that come right after an outage would be as old as that was long.
-   */
+  /** The store timestamp of new messages. */
   storeTime(): Millis {
-    const now = this.now()
-    if (!this.ledger.leading || !this.#logClock.isFresh) return now
-    return millis(Math.max(now, this.#clock.wall()))
+    return this.time.storeTime()
   }
 
   async start(): Promise<void> {
@@ -300,6 +299,7 @@ export class Broker {
     this.retention.stop()
     this.grace.stop()
     this.clocks.stop()
+    this.time.stop()
     this.#checker.stop()
     this.#liteCare.stop()
     this.#forwarder.stop()
@@ -315,9 +315,7 @@ export class Broker {
 
   #leadingChanged(leading: boolean): void {
     if (leading) {
-      const { now, pausedMs } = this.machine
-      this.#logClock.start(now, pausedMs, this.#clock.mono(), this.#clock.wall())
-      void this.#lookAtClocks()
+      this.time.start()
       this.#liveness.start(this.#clock.mono())
       this.#driver.start()
       this.#timers.start()
@@ -330,6 +328,7 @@ export class Broker {
       this.groupSpace.start()
       this.receivers.pumpAll()
     } else {
+      this.time.stop()
       this.#driver.stop()
       this.#timers.stop()
       this.retention.stop()
@@ -343,13 +342,6 @@ export class Broker {
       this.arrivals.leadershipLost()
     }
     this.#events.leadingChanged(leading)
-  }
-
-  /** A new leader may be behind: what is due comes up when it knows. */
-  async #lookAtClocks(): Promise<void> {
-    await this.clocks.measure()
-    this.#driver.poke()
-    this.#timers.poke()
   }
 
   #applied(): void {

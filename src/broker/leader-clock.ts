@@ -75,6 +75,18 @@ export class LeaderClock {
     return millis(Math.max(view.now - unappliedSetBackMs, time))
   }
 
+  /** How much of the latest `now()` nobody led. A new leader knows this before the log does. */
+  get pausedMs(): number {
+    const { view, log } = this.#options
+    return Math.max(view.pausedMs, log.leading ? this.#logClock.pausedMs : 0)
+  }
+
+  /** The sum of all steps back that `now()` reflects. */
+  get setBackMs(): number {
+    const { view, log } = this.#options
+    return log.leading ? this.#logClock.setBackMs : view.setBackMs
+  }
+
   /** Delayed messages are due up to this time: log time, but never later than the majority's time. */
   dueTime(): Millis {
     return millis(Math.min(this.now(), this.#agreed() ?? Number.POSITIVE_INFINITY))

@@ -23,6 +23,7 @@ import {
   encodeCommand,
   encodeSend,
   encodeTransactionId,
+  MESSAGE_TYPE_DELAY,
   MESSAGE_TYPE_LITE,
   MESSAGE_TYPE_TRANSACTION,
 } from './machine/index.ts'
@@ -67,6 +68,7 @@ export class Operations implements LeaderOperations {
     const topic = await this.#names.topic(request.topic)
     requireWritable(topic)
     requireTypes(topic, request.messageTypes)
+    if (request.messageTypes.has(MESSAGE_TYPE_DELAY)) await this.#options.delays.admit(request)
     if (topic.messageType === MESSAGE_TYPE_LITE) return this.#storeLite(topic, request)
     return this.#options.room.admit(request, () => this.#store(topic, request))
   }

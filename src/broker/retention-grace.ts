@@ -30,6 +30,8 @@ export interface RetentionGraceOptions {
   readonly now: () => Millis
   /** How much of the latest `now()` nobody led. A new leader knows this before the log does. */
   readonly pausedMs: () => number
+  /** The sum of all steps back of log time. They neither shorten nor prolong a grace period. */
+  readonly setBackMs: () => number
 }
 
 /** Runs on every member; only the leader decides. */
@@ -81,7 +83,7 @@ export class RetentionGrace {
   #times(): { readonly now: Millis; readonly ledNow: number; readonly pausedMs: number } {
     const now = this.#options.now()
     const pausedMs = this.#options.pausedMs()
-    return { now, ledNow: now - pausedMs, pausedMs }
+    return { now, ledNow: now + this.#options.setBackMs() - pausedMs, pausedMs }
   }
 
   get #recorded(): Grace {

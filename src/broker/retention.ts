@@ -14,6 +14,7 @@ import type { KeptLog } from '../dledger/kept-log.ts'
 import { encodeCommand, PART_MOVES_LEVEL } from './machine/index.ts'
 import { timesOf } from './machine/entry-codec.ts'
 import { floorTarget } from './floor-target.ts'
+import { earliestStamp } from './earliest-stamp.ts'
 import { LeaderRounds } from './leader-rounds.ts'
 import type { GroupId } from './machine/commands.ts'
 import { ALL_GROUPS, type Losses, NO_LOSSES } from './machine/losses.ts'
@@ -120,7 +121,10 @@ export class Retention {
     await transactions.expireParked(since, logger)
     const isMoving = target > floor && (await this.#isFreeOfLedgers(target))
     if (isMoving) {
-      const mark = { position: target, stampMs: (await this.#stampFrom(target)) ?? view.now }
+      const mark = {
+        position: target,
+        stampMs: await earliestStamp(this.#options.kept.bodiesFrom(target), view),
+      }
       const budget = { bytes: this.#budgetBytes, count: STRANDED_MAX }
       const mover = new MessageMover(view, log, reader, mark)
       // Before the floor rises, since from then on nothing fires from below.

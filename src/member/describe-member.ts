@@ -77,6 +77,7 @@ export function describeMember(facts: MemberFacts): Draft<MemberStatus> {
     memoryBytes: process.memoryUsage.rss(),
     dataFolder: config.dataFolder,
     logTimeMs: broker.now(),
+    logTimeSkewMs: broker.time.skewMs,
     formatLevel: broker.machine.level,
     formatLevelKnown: NEWEST_LEVEL,
     logCondition: logCondition(facts),
@@ -151,6 +152,7 @@ function problemsOf(facts: MemberFacts): string[] {
       )
     }
   }
+  problems.push(...facts.broker.time.problems)
   const { isOff, offsetMs } = facts.broker.clocks.state
   if (isOff) {
     problems.push(

@@ -195,6 +195,12 @@ function timeFamilies({ broker, clock }: MemberFacts): readonly Family[] {
     gauge('clock_offset_milliseconds', "This member's clock minus the majority's time.", offsetMs),
     gauge('clock_off', "Whether this member's clock is not followed.", isOff ? 1 : 0),
     gauge('log_time_behind_milliseconds', 'How far log time is behind the time. 0 but on a leader.', behind),
+    gauge(
+      'log_time_skew_milliseconds',
+      "Log time minus the majority's time. On a leader only.",
+      broker.time.skewMs,
+    ),
+    counter('log_time_set_back_milliseconds_total', 'How far log time was set back.', machine.setBackMs),
     gauge('transactions_open', 'Transactions that nobody has ended, parked ones too.', transactions.open),
     gauge('transactions_parked', 'Those that were checked as often as they may be.', transactions.parked),
     gauge('transactions_open_bytes', 'The bytes of their half messages.', transactions.bytes),

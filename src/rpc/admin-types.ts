@@ -67,6 +67,8 @@ export interface MemberStatus {
   readonly memoryBytes: number
   readonly dataFolder: string
   readonly logTimeMs: number
+  /** On the leader: log time minus the majority's time, or minus its own clock while no majority agrees. */
+  readonly logTimeSkewMs: number
   /** The level of formats that the group has agreed on; 0 from a member of an older version. */
   readonly formatLevel: number
   /** The highest one that the member's program knows; 0 likewise. */

@@ -42,6 +42,7 @@ export function state(id: number, changes: Partial<MemberStatus> = {}): MemberSt
     memoryBytes: 80_000_000,
     dataFolder: `/data/${id}`,
     logTimeMs: 1_700_000_000_000,
+    logTimeSkewMs: 0,
     formatLevel: 2,
     formatLevelKnown: 2,
     retention: null,

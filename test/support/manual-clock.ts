@@ -5,6 +5,8 @@ import type { Signal } from '../../src/base/signal.ts'
 import { sleepOn } from '../../src/store/sleep.ts'
 
 export class ManualClock implements Clock {
+  /** How far the wall clock is wrong. */
+  wallOffsetMs = 0
   #now = 0
   #timers: { readonly at: number; readonly run: () => void }[] = []
 
@@ -13,7 +15,7 @@ export class ManualClock implements Clock {
   }
 
   wall(): Millis {
-    return millis(1_700_000_000_000 + this.#now)
+    return millis(1_700_000_000_000 + this.#now + this.wallOffsetMs)
   }
 
   sleep(ms: number, signal: Signal): Promise<void> {

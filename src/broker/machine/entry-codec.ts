@@ -1,12 +1,13 @@
 /**
  * The bytes of one log entry of the broker: a stamp and the commands of one turn.
  *
- *   0  u8   version: 1, 2 once nobody led for a while
+ *   0  u8   version: 1, 2 once nobody led for a while, 3 once log time was set back
  *   1  u8   0
  *   2  u16  0
  *   4  u32  how many commands follow
  *   8  u64  stamp, milliseconds of log time
  *  16  u64  time without a leader in all log time so far, milliseconds: from version 2 on
+ *  24  u64  how far log time was set back so far, milliseconds: from version 3 on
  *   .       commands, one after the other:
  *             0  u8   kind
  *             1  u8   version of this kind
@@ -29,6 +30,9 @@ export const ENTRY_HEADER_BYTES = 16
 /** An entry that says how long nobody led. It may stand in the log from `PAUSES_LEVEL` on. */
 const ENTRY_PAUSES_VERSION = 2
 const ENTRY_PAUSES_HEADER_BYTES = 24
+/** An entry that says how far log time was set back. It may stand in the log from `SET_BACK_LEVEL` on. */
+const ENTRY_SET_BACK_VERSION = 3
+const ENTRY_SET_BACK_HEADER_BYTES = 32
 /** Stamps end here (the year 10889), so that no sum of a stamp and a duration leaves the whole numbers. */
 export const STAMP_MS_MAX = 2 ** 48
 const UINT64_HIGH_MAX = 0x1f_ffff
@@ -41,21 +45,31 @@ export interface EncodedEntry {
 
 /**
  * Puts commands of one turn into one entry. `stampMs` is log time as the leader has it, `pausedMs` how much of it
- * nobody led.
+ * nobody led, `setBackMs` the sum of its steps back.
  */
 export function encodeEntry(
   stampMs: Millis,
   commands: readonly EncodedCommand[],
   pausedMs = 0,
+  setBackMs = 0,
 ): EncodedEntry {
-  assert(stampMs <= STAMP_MS_MAX && pausedMs <= stampMs, 'a stamp is in range', { stampMs, pausedMs })
-  const header = smallBytes(pausedMs > 0 ? ENTRY_PAUSES_HEADER_BYTES : ENTRY_HEADER_BYTES)
+  assert(stampMs <= STAMP_MS_MAX && pausedMs <= stampMs + setBackMs, 'a stamp is in range', {
+    stampMs,
+    pausedMs,
+  })
+  let version = pausedMs > 0 ? ENTRY_PAUSES_VERSION : ENTRY_VERSION
+  let size = pausedMs > 0 ? ENTRY_PAUSES_HEADER_BYTES : ENTRY_HEADER_BYTES
+  if (setBackMs > 0) {
+    version = ENTRY_SET_BACK_VERSION
+    size = ENTRY_SET_BACK_HEADER_BYTES
+  }
+  const header = smallBytes(size)
   const view = viewOf(header)
-  view.setUint8(0, pausedMs > 0 ? ENTRY_PAUSES_VERSION : ENTRY_VERSION)
+  view.setUint8(0, version)
   view.setUint32(4, commands.length)
   setUint64(view, 8, stampMs)
-  if (pausedMs > 0) setUint64(view, 16, pausedMs)
-  let size = header.byteLength
+  if (version >= ENTRY_PAUSES_VERSION) setUint64(view, 16, pausedMs)
+  if (version >= ENTRY_SET_BACK_VERSION) setUint64(view, 24, setBackMs)
   const chunks: Uint8Array[] = [header]
   for (const command of commands) {
     size += command.size
@@ -69,11 +83,17 @@ export function isOfPart({ chunks: [head] }: EncodedCommand): boolean {
   return !isKnownKind(head?.[0] ?? 0)
 }
 
-/** What stands before the commands of an entry. */
-export interface EntryHeader {
+/** The times in the header of an entry. */
+export interface EntryTimes {
   readonly stampMs: Millis
   /** How much of log time nobody led, as the leader knows it. */
   readonly pausedMs: number
+  /** The sum of all steps back. Rule: `stampMs + setBackMs` never decreases along the log. */
+  readonly setBackMs: number
+}
+
+/** What stands before the commands of an entry. */
+export interface EntryHeader extends EntryTimes {
   readonly commandCount: number
   /** Where the first command starts. */
   readonly size: number
@@ -109,12 +129,14 @@ export function timesOf(data: Uint8Array): Omit<EntryHeader, 'commandCount'> | u
   if (size === undefined || data.byteLength < size) return undefined
   const stampMs = readTime(view, 8)
   const pausedMs = size === ENTRY_HEADER_BYTES ? 0 : readTime(view, 16)
-  if (stampMs === undefined || pausedMs === undefined) return undefined
-  return { stampMs: stampMs as Millis, pausedMs, size }
+  const setBackMs = size === ENTRY_SET_BACK_HEADER_BYTES ? readTime(view, 24) : 0
+  if (stampMs === undefined || pausedMs === undefined || setBackMs === undefined) return undefined
+  return { stampMs: stampMs as Millis, pausedMs, setBackMs, size }
 }
 
 function headerBytes(view: DataView): number | undefined {
   const version = view.getUint8(0)
+  if (version === ENTRY_SET_BACK_VERSION) return ENTRY_SET_BACK_HEADER_BYTES
   if (version === ENTRY_PAUSES_VERSION) return ENTRY_PAUSES_HEADER_BYTES
   return version === ENTRY_VERSION ? ENTRY_HEADER_BYTES : undefined
 }

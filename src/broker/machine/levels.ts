@@ -34,6 +34,8 @@ export const ORDER_LEVEL = 3
 
 /** From here on the log holds the grace period after an outage (`grace.ts`) and counts what retention removes (`losses.ts`). */
 export const RETENTION_LEVEL = 5
+/** From here on entries can set log time back (`set-back.ts`). */
+export const SET_BACK_LEVEL = 5
 
 /** The newest version of the kinds that have more than one. */
 export const NEWEST_VERSIONS: Readonly<Record<number, number>> = {

@@ -28,6 +28,8 @@ import { ack, changeInvisible, claim, claimRepeat, expire, release, releaseClien
 import { updateOffset } from './pull-offsets.ts'
 import { redrive } from './redrive.ts'
 import { resetOffsets } from './reset-offsets.ts'
+import { SET_BACK_LEVEL } from './levels.ts'
+import { setTimeBack } from './set-back.ts'
 import { send } from './send.ts'
 import type { RowLedger } from './rows.ts'
 import { fire, moveTimers, recall } from './timer-commands.ts'
@@ -161,6 +163,7 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
     const { state } = this
     const header = readEntryHeader(data, this.#part)
     if (header === undefined) return [refused('BAD_REQUEST', 'the bytes are no entry')]
+    if (header.setBackMs > state.setBackMs && state.level >= SET_BACK_LEVEL) setTimeBack(state, header)
     if (header.stampMs > state.now) {
       state.passTime(header.stampMs, header.pausedMs)
       state.deadlines.pass(state.ledNow, state.arrived)

@@ -2,7 +2,8 @@
  * The one row about the machine as a whole. Its core counts for the digest like a row; the digest itself
  * and the checkpoints behind it do not, so that they have a checksum of their own.
  *
- *   0  u8   version: 1, 2 once a floor rises, 3 above the first level of formats, 4 once nobody led for a while
+ *   0  u8   version: 1, 2 once a floor rises, 3 above the first level of formats, 4 once nobody led for a while,
+ *           5 once log time was set back
  *   1  u8   0, u16 0
  *   4  u64  applied index
  *  12  u64  log time
@@ -16,7 +17,8 @@
  *  64  u64  request ring: tail
  *  72  u64  floor, u64 rising floor: from version 2 on
  *  88  u32  level of formats: from version 3 on
- *  92  u64  how much of log time nobody led: in version 4
+ *  92  u64  how much of log time nobody led: from version 4 on
+ * 100  u64  how far log time was set back, u64 its peak before, u64 the next timer id then: in version 5
  *   .       end of the core; u32 and u32: the digest's sums
  *   .  u32  count of checkpoints; each: u64 index, u32 and u32 sums
  *   .  u32  CRC-32 of all before
@@ -33,6 +35,7 @@ import {
   META_FLOOR_VERSION,
   META_LEVEL_VERSION,
   META_PAUSES_VERSION,
+  META_SET_BACK_VERSION,
   ROW_VERSION,
   startKey,
   TABLE_META,
@@ -42,7 +45,8 @@ const CORE_BYTES = 72
 const FLOOR_BYTES = 16
 const LEVEL_BYTES = 4
 const PAUSES_BYTES = 8
-const CORE_BYTES_MAX = CORE_BYTES + FLOOR_BYTES + LEVEL_BYTES + PAUSES_BYTES
+const SET_BACK_BYTES = 24
+const CORE_BYTES_MAX = CORE_BYTES + FLOOR_BYTES + LEVEL_BYTES + PAUSES_BYTES + SET_BACK_BYTES
 const CHECKPOINTS_MAX = 64
 
 /** The digest at one index. */
@@ -138,6 +142,10 @@ export class Meta {
     }
     if (version >= META_LEVEL_VERSION) state.raiseLevel(readLevel(reader))
     if (version >= META_PAUSES_VERSION) state.pausedMs = reader.uint64()
+    if (version >= META_SET_BACK_VERSION) {
+      state.setBackMs = reader.uint64()
+      state.peak = { timeMs: reader.uint64(), nextTimerId: reader.uint64() }
+    }
     const coreEnd = reader.at
     const a = reader.uint32()
     const b = reader.uint32()
@@ -163,10 +171,13 @@ function writeCore(into: Writer, state: MachineState): void {
   if (version >= META_FLOOR_VERSION) into.uint64(state.floor).uint64(state.rising)
   if (version >= META_LEVEL_VERSION) into.uint32(state.level)
   if (version >= META_PAUSES_VERSION) into.uint64(state.pausedMs)
+  if (version >= META_SET_BACK_VERSION)
+    into.uint64(state.setBackMs).uint64(state.peak.timeMs).uint64(state.peak.nextTimerId)
 }
 
 /** The oldest version that can say it. */
-function versionOf({ level, rising, pausedMs }: MachineState): number {
+function versionOf({ level, rising, pausedMs, setBackMs }: MachineState): number {
+  if (setBackMs > 0) return META_SET_BACK_VERSION
   if (pausedMs > 0) return META_PAUSES_VERSION
   if (level > FIRST_LEVEL) return META_LEVEL_VERSION
   return rising > 0 ? META_FLOOR_VERSION : ROW_VERSION

@@ -118,6 +118,12 @@ export class OpenTransactions {
     this.#list(open)
   }
 
+  /** Changes the time of the next check, or since when it is parked. */
+  reschedule(open: OpenTransaction, dueAt: Millis): void {
+    open.dueAt = dueAt
+    if (!open.parked) this.#list(open)
+  }
+
   park(open: OpenTransaction, now: Millis): void {
     assert(!open.parked, 'a transaction is parked once')
     open.parked = true

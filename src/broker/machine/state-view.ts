@@ -61,6 +61,10 @@ export class StateView implements MachineView {
     return this.state.now
   }
 
+  get setBackMs(): number {
+    return this.state.setBackMs
+  }
+
   get pausedMs(): number {
     return this.state.pausedMs
   }
@@ -394,12 +398,12 @@ export class StateView implements MachineView {
 
   /** A log time as claims count it: without the time in which nobody led. */
   #led(time: number): Millis {
-    return (time - this.state.pausedMs) as Millis
+    return (time + this.state.setBackMs - this.state.pausedMs) as Millis
   }
 
   /** The log time of a time that claims count. */
   #inLog(time: number): Millis {
-    return (time + this.state.pausedMs) as Millis
+    return (time - this.state.setBackMs + this.state.pausedMs) as Millis
   }
 }
 

@@ -33,6 +33,10 @@ export class MachineState {
   now = 0 as Millis
   /** How much of log time nobody led. Rule: it never grows more than log time does. */
   pausedMs = 0
+  /** The sum of all steps back of log time. */
+  setBackMs = 0
+  /** The latest log time before any step back, and the next timer id at the last one: those timers may have fired. */
+  peak: { readonly timeMs: number; readonly nextTimerId: number } = { timeMs: 0, nextTimerId: 0 }
   /** Below it nothing of the log is read. Rule: floor <= rising. */
   floor = 0 as LogPosition
   /** No new pointer leads below it. */
@@ -123,10 +127,10 @@ export class MachineState {
 
   /**
    * Log time without the time in which nobody led. Claims and the windows of repeats go by it: while nobody leads no
-   * client can acknowledge or repeat anything.
+   * client can acknowledge or repeat anything. It never goes back, even when log time does.
    */
   get ledNow(): Millis {
-    return (this.now - this.pausedMs) as Millis
+    return (this.now + this.setBackMs - this.pausedMs) as Millis
   }
 
   /** Log time is now `now`, and nobody led for `pausedMs` of it. */

@@ -81,6 +81,8 @@ export const META_FLOOR_VERSION = 2
 export const META_LEVEL_VERSION = 3
 /** The version of a meta row that also says how long nobody led. */
 export const META_PAUSES_VERSION = 4
+/** The meta row once log time was set back. */
+export const META_SET_BACK_VERSION = 5
 /** The version of a topic row that holds permission and retention. */
 export const TOPIC_RULES_VERSION = 2
 /** The version of a topic row that holds the expiration of its lite topics as well. */
@@ -101,7 +103,7 @@ export const LITE_IDLE_VERSION = 2
 
 /** The newest version of the rows that have more than one. */
 const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
-  [TABLE_META]: META_PAUSES_VERSION,
+  [TABLE_META]: META_SET_BACK_VERSION,
   [TABLE_TOPIC]: TOPIC_EXPIRATION_VERSION,
   [TABLE_GROUP]: GROUP_ATTRIBUTES_VERSION,
   [TABLE_PAGE]: PAGE_ORDER_VERSION,

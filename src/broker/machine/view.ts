@@ -168,6 +168,8 @@ export interface MachineView {
   readonly now: Millis
   /** How much of log time nobody led. Claims do not count it; the times of this view are log times all the same. */
   readonly pausedMs: number
+  /** The sum of all steps back of log time. */
+  readonly setBackMs: number
   /** Messages in flight or waiting for a retry, of all groups. */
   readonly inFlightInAll: number
   /** With so many in flight in a queue a group is to get no new ones there. Planners heed it; no command is refused by it. */

@@ -15,7 +15,7 @@ import type { Claim, Command, Delivery, GroupId, QueueNumber } from '../machine/
 import { attemptOf } from '../machine/delivery-number.ts'
 import { decodeCommand } from '../machine/command-decode.ts'
 import { COMMAND_HEADER_BYTES, COMMAND_KINDS } from '../machine/command-encode.ts'
-import { commandEnd, timesOf } from '../machine/entry-codec.ts'
+import { commandEnd, type EntryTimes, timesOf } from '../machine/entry-codec.ts'
 import { DEAD_LETTER_PREFIX } from '../machine/topics.ts'
 import type { MachineView, MessageStand } from '../machine/view.ts'
 import type { MessagePlace } from './message-place.ts'
@@ -140,7 +140,7 @@ function tell(tracers: readonly Tracer[], body: Uint8Array): void {
   const view = viewOf(body)
   const times = timesOf(body)
   if (times === undefined) return
-  for (const tracer of tracers) tracer.advance(times.stampMs, times.pausedMs)
+  for (const tracer of tracers) tracer.advance(times)
   let end: number | undefined = times.size
   while (end < body.byteLength) {
     const at: number = end
@@ -193,6 +193,7 @@ class Tracer {
   #nowMs = 0
   /** How much of log time nobody led: it does not count for claims. */
   #pausedMs = 0
+  #setBackMs = 0
 
   constructor({ queue, offset }: MessagePlace, cameBack: boolean, events: TraceEvent[]) {
     this.#events = events
@@ -202,13 +203,14 @@ class Tracer {
   }
 
   get #ledMs(): number {
-    return this.#nowMs - this.#pausedMs
+    return this.#nowMs + this.#setBackMs - this.#pausedMs
   }
 
-  advance(stampMs: number, pausedMs: number): void {
-    if (stampMs <= this.#nowMs) return
+  advance({ stampMs, pausedMs, setBackMs }: EntryTimes): void {
+    if (stampMs + setBackMs <= this.#nowMs + this.#setBackMs) return
     this.#nowMs = stampMs
     this.#pausedMs = Math.max(this.#pausedMs, pausedMs)
+    this.#setBackMs = setBackMs
   }
 
   command(command: Telling): void {
@@ -347,7 +349,7 @@ class Tracer {
   #event(type: TraceEventType, groupId: GroupId, endMs: number): void {
     const held = this.#held.get(groupId)
     const { attempt = 0, client = '' } = held ?? {}
-    const visibleAtMs = endMs === 0 ? 0 : endMs + this.#pausedMs
+    const visibleAtMs = endMs === 0 ? 0 : endMs + this.#pausedMs - this.#setBackMs
     this.#events.push({ type, atMs: this.#nowMs, groupId, attempt, client, visibleAtMs })
   }
 }

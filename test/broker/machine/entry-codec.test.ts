@@ -19,6 +19,7 @@ describe('an entry', () => {
     expect(readEntryHeader(data)).toEqual({
       stampMs: 123_456_789_012,
       pausedMs: 0,
+      setBackMs: 0,
       commandCount: 2,
       size: ENTRY_HEADER_BYTES,
     })
@@ -29,10 +30,28 @@ describe('an entry', () => {
     expect(commandEnd(view, data.byteLength)).toBeUndefined()
   })
 
+  test('tells how far log time was set back once it was', () => {
+    const data = Buffer.concat(encodeEntry(0x10 as Millis, [], 0x20, 0x30).chunks)
+    expect(data.toString('hex')).toBe('0300000000000000000000000000001000000000000000200000000000000030')
+    expect(readEntryHeader(data)).toEqual({
+      stampMs: 0x10,
+      pausedMs: 0x20,
+      setBackMs: 0x30,
+      commandCount: 0,
+      size: 32,
+    })
+  })
+
   test('tells how long nobody led once somebody did not', () => {
     const command = encodeCommand({ type: 'advance' })
     const data = Buffer.concat(encodeEntry(9_000 as Millis, [command], 700).chunks)
-    expect(readEntryHeader(data)).toEqual({ stampMs: 9_000, pausedMs: 700, commandCount: 1, size: 24 })
+    expect(readEntryHeader(data)).toEqual({
+      stampMs: 9_000,
+      pausedMs: 700,
+      setBackMs: 0,
+      commandCount: 1,
+      size: 24,
+    })
     const view = new DataView(data.buffer, data.byteOffset, data.byteLength)
     expect(commandEnd(view, 24)).toBe(data.byteLength)
     expect(readEntryHeader(data.subarray(0, 23))).toBeUndefined()
