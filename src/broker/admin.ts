@@ -13,16 +13,11 @@ import {
   TOPIC_NAME_LENGTH_MAX,
 } from '../base/limits.ts'
 import { isSystemGroup, isSystemTopic } from '../base/system-names.ts'
+import { proposeInSteps } from './bulk-driver.ts'
 import { queueLag } from './group-lags.ts'
 import { groupPolicy, type PolicyWish, policyWish } from './group-wish.ts'
 import type { Command, QueueNumber, Reply, StartPolicy } from './machine/commands.ts'
-import {
-  encodeCommand,
-  isTopicType,
-  LITE_LEVEL,
-  MESSAGE_TYPE_LITE,
-  MESSAGE_TYPE_NORMAL,
-} from './machine/index.ts'
+import { isTopicType, LITE_LEVEL, MESSAGE_TYPE_LITE, MESSAGE_TYPE_NORMAL } from './machine/index.ts'
 import { type Losses, NO_LOSSES } from './machine/losses.ts'
 import type { GroupView, MachineView, TopicView } from './machine/view.ts'
 import { expectReply, topicMissing } from './known-names.ts'
@@ -232,7 +227,7 @@ export class Admin {
   }
 
   async #change(command: Command, wanted: Reply['type']): Promise<LogIndex> {
-    const { index, reply } = await this.#log.propose(encodeCommand(command))
+    const { index, reply } = await proposeInSteps({ view: this.#view, log: this.#log }, command)
     expectReply(reply, wanted)
     return index
   }

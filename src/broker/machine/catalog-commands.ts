@@ -26,7 +26,7 @@ import { attributesFault, withoutDefaults } from './group-attributes.ts'
 import { backoffFault, type GroupPolicy, isSamePolicy, plainPolicy } from './group-policy.ts'
 import { Group } from './groups.ts'
 import { endConsumer } from './holding.ts'
-import { LITE_RETURN_LEVEL } from './levels.ts'
+import { COUNTER_LIMITS_LEVEL, LITE_RETURN_LEVEL } from './levels.ts'
 import { endLitePlaces } from './lite-places.ts'
 import { addTopic, removeTopic } from './make-topic.ts'
 import { forgetPullOffset } from './pull-offsets.ts'
@@ -45,6 +45,9 @@ import {
 /** RocketMQ: TopicValidator. Names of dead letter topics may be longer, by the prefix. */
 const NAME = /^[%|a-zA-Z0-9_-]+$/
 const NUMBERS_END = 2 ** 32 - QUEUES_PER_TOPIC_MAX
+/** Leaves room for the lite topics that one command opens, and for dead letter and retry topics, which are never refused. */
+const QUEUE_NUMBERS_END = 2 ** 32 - 2 ** 24
+const GROUP_IDS_END = 2 ** 32 - 1
 
 const DONE: Reply = { type: 'done' }
 const DEFAULT_START: StartPolicy = { from: 'default' }
@@ -74,9 +77,9 @@ export function createTopic(state: MachineState, command: CreateTopic): Reply {
   if (queueCount < 1 || queueCount > QUEUES_PER_TOPIC_MAX) {
     return refused('BAD_REQUEST', `a topic has 1 to ${QUEUES_PER_TOPIC_MAX} queues`)
   }
-  if (state.topics.byId.size >= TOPICS_MAX || !isRoomForQueues(state)) {
-    return refused('LIMIT_REACHED', 'there are too many topics')
-  }
+  if (state.topics.byId.size >= TOPICS_MAX) return refused('LIMIT_REACHED', 'there are too many topics')
+  if (!isRoomForQueues(state))
+    return refused('LIMIT_REACHED', 'all queue numbers of this broker group are used up')
   const topic = addTopic(state, name, messageType, queueCount)
   topic.liteExpirationMs = liteExpirationMs
   return { type: 'topic', topicId: topic.id }
@@ -84,7 +87,7 @@ export function createTopic(state: MachineState, command: CreateTopic): Reply {
 
 /** Whether a topic can have all its queues: their numbers are never given out twice. */
 export function isRoomForQueues(state: MachineState): boolean {
-  return state.nextQueue <= NUMBERS_END
+  return state.nextQueue <= (state.level < COUNTER_LIMITS_LEVEL ? NUMBERS_END : QUEUE_NUMBERS_END)
 }
 
 /** Deletes a topic with its queues and every group's place in them. The bytes in the log stay. */
@@ -123,6 +126,9 @@ function addGroup(
   const fault = policyFault(policy)
   if (fault !== undefined) return refused('BAD_REQUEST', fault)
   if (state.groups.byId.size >= GROUPS_MAX) return refused('LIMIT_REACHED', 'there are too many groups')
+  if (state.level >= COUNTER_LIMITS_LEVEL && state.nextGroupId >= GROUP_IDS_END) {
+    return refused('LIMIT_REACHED', 'all consumer group ids of this broker group are used up')
+  }
   const group = new Group(state.nextGroupId++, name, start, policy, state.now)
   state.groups.add(group)
   state.rows.touch(group)
@@ -163,6 +169,7 @@ export function deleteGroup(state: MachineState, command: DeleteGroup): Reply {
   for (const consumer of group.consumers.values()) endConsumer(state, consumer)
   for (const queue of group.pullOffsets.keys()) forgetPullOffset(state, group, queue)
   endRetryTopics(state, group)
+  state.deletedTopics.forgetGroup(group.id)
   state.groups.remove(group)
   state.rows.remove(group)
   state.catalogMoved()
@@ -221,9 +228,11 @@ function startReading(state: MachineState, group: Group, topic: Topic, command: 
   // Each lite topic is read in order, whatever was said of the group.
   if (topic.messageType === MESSAGE_TYPE_LITE) group.policy = { ...group.policy, fifo: true }
   state.rows.touch(group)
+  const isRecreated = state.deletedTopics.take(group.id, topic.name) && group.start.from !== 'time'
   for (const queue of topic.queueList) {
-    const start = startOffset(group.start, queue, command.timeOffsets[queue.queueId])
-    const consumer = new Consumer(group, queue, start)
+    const consumer = isRecreated
+      ? new Consumer(group, queue, queue.minOffset, { resets: 0, missed: queue.minOffset })
+      : new Consumer(group, queue, startOffset(group.start, queue, command.timeOffsets[queue.queueId]))
     group.consumers.set(queue.queue, consumer)
     state.rows.touch(consumer)
   }

@@ -74,11 +74,16 @@ export function updateGroup(state: MachineState, command: UpdateGroup): Reply {
     return refused('GROUP_EXISTS', `group ${group.name} has begun to read: its order stays as it is`)
   }
   const relist = attemptsMax !== group.attemptsMax
+  const [fewer, more] = [Math.min(attemptsMax, group.attemptsMax), Math.max(attemptsMax, group.attemptsMax)]
   group.policy = policy
   state.rows.touch(group)
   if (relist) {
     for (const consumer of group.consumers.values()) {
-      for (const claim of consumer.inFlight.values()) listClaim(state, claim)
+      for (const claim of consumer.inFlight.values()) {
+        // Only these claims become exhausted, or stop being so.
+        const counted = claim.attempt - claim.uncounted
+        if (counted >= fewer && counted < more) listClaim(state, claim)
+      }
       state.arrived.add(consumer.queue.topicId)
     }
   }
@@ -101,6 +106,7 @@ export function leaveTopic(state: MachineState, command: LeaveTopic): Reply {
   // Rows of places and of claims may come back under keys that are deleted here.
   state.rows.expectKeysAgain()
   forgetTopic(state, group, topic)
+  state.deletedTopics.take(group.id, topic.name)
   state.catalogMoved()
   return { type: 'done' }
 }

@@ -14,6 +14,8 @@ export interface Timed {
 }
 
 const COMPACT_AT_MIN = 64
+/** Popping this share of a heap costs about as much as rebuilding it. */
+const POPPED_SHARE_MAX = 1 / 32
 
 /** Smallest `visibleAt` first, among equal ones the smallest offset. */
 export class ClaimHeap<T extends Timed> {
@@ -57,17 +59,33 @@ export class ClaimHeap<T extends Timed> {
     return claims
   }
 
+  /** Takes out all claims that are visible at `time`, in any order. A flood of them costs one pass over the heap. */
+  takeUntil(time: number, taken: (claim: T) => void): void {
+    for (let left = this.#popsMax; left > 0; left--) {
+      const top = this.peek()
+      if (top === undefined || top.visibleAt > time) return
+      this.#removeTop()
+      taken(top)
+    }
+    this.#compact(time, taken)
+  }
+
+  get #popsMax(): number {
+    return COMPACT_AT_MIN + this.#keys.length * POPPED_SHARE_MAX
+  }
+
   /** Whether the claim can still come up: for checks only, it walks. */
   has(claim: T): boolean {
     return this.#claims.some((other, at) => other === claim && this.#turns[at] === claim.turn)
   }
 
   #dropOld(): void {
-    for (;;) {
+    for (let left = this.#popsMax; left > 0; left--) {
       const top = this.#claims[0]
       if (top === undefined || !isOld(top, this.#turns[0] as number)) return
       this.#removeTop()
     }
+    this.#compact()
   }
 
   #removeTop(): T | undefined {
@@ -79,8 +97,8 @@ export class ClaimHeap<T extends Timed> {
     return top
   }
 
-  /** Throws old entries away. Costs nothing on average: it runs when the heap has doubled. */
-  #compact(): void {
+  /** Rebuilds the heap without old entries, and without the claims visible at `time`, which go to `taken`. */
+  #compact(time = Number.NEGATIVE_INFINITY, taken?: (claim: T) => void): void {
     const claims = this.#claims
     const turns = this.#turns
     this.#claims = []
@@ -89,7 +107,9 @@ export class ClaimHeap<T extends Timed> {
     for (let at = 0; at < claims.length; at++) {
       const claim = claims[at] as T
       const turn = turns[at] as number
-      if (!isOld(claim, turn)) this.#rise(this.#keys.length, claim, turn, claim.visibleAt)
+      if (isOld(claim, turn)) continue
+      if (claim.visibleAt <= time) taken?.(claim)
+      else this.#rise(this.#keys.length, claim, turn, claim.visibleAt)
     }
     this.#compactAt = Math.max(COMPACT_AT_MIN, 2 * this.#keys.length)
   }

@@ -4,6 +4,7 @@
  * or kind that is not known throws `UnknownVersionError`.
  */
 import type { LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
+import { readBulkStep } from './bulk-codec.ts'
 import { readCreateGroup, readCreateTopic, readUpdateGroup, readUpdateTopic } from './catalog-codec.ts'
 import { BytesError, Reader } from '../../base/bytes.ts'
 import { UnknownVersionError } from '../../base/state-machine.ts'
@@ -112,6 +113,8 @@ function readCommand(kind: number, version: number, body: Reader): Command {
       return readCheckTransactions(body)
     case COMMAND_KINDS.moveTransactions:
       return readMoveTransactions(body)
+    case COMMAND_KINDS.bulkStep:
+      return readBulkStep(body)
     default:
       return readConsume(kind, body) ?? readLite(kind, body) ?? readForward(kind, body) ?? unknownKind(kind)
   }

@@ -37,11 +37,13 @@
  *  40 to 45            what groups have consumed: see `consume-codec.ts`
  *  48 to 50            of topics that are forwarded: see `forward-codec.ts`
  *  52 to 54            of lite topics: see `lite-codec.ts`
+ *  55 bulkStep         see `bulk-codec.ts`
  *  58 setGrace         u64 reviewed paused ms, u64 ends at
  *
  * delivery: u32 group id, u32 queue, u64 offset, u32 attempt. receipt: a delivery, u64 deadline.
  */
 import { assert, unreachable } from '../../base/assert.ts'
+import { BULK_KINDS, writeBulkStep } from './bulk-codec.ts'
 import { catalogVersionOf, writeCreateGroup, writeCreateTopic, writeUpdateTopic } from './catalog-codec.ts'
 import type { Millis } from '../../base/brand.ts'
 import { viewOf, Writer } from '../../base/bytes.ts'
@@ -119,6 +121,7 @@ export const COMMAND_KINDS = {
   ...CONSUME_KINDS,
   ...LITE_KINDS,
   ...FORWARD_KINDS,
+  ...BULK_KINDS,
 } as const satisfies Record<Command['type'], number>
 
 /** A command as bytes with its header. Large message bytes are a chunk of their own and are not copied. */
@@ -314,6 +317,9 @@ function writeBody(
       return
     case 'dropPages':
       into.uint32(command.queue).uint64(command.endPage)
+      return
+    case 'bulkStep':
+      writeBulkStep(into, command)
       return
     case 'fire':
       writeTimers(into, command.timers)

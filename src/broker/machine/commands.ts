@@ -18,6 +18,7 @@ import type {
   RequestKey,
   TopicId,
 } from './basics.ts'
+import type { BulkStep, InProgress } from './bulk-commands.ts'
 import type { ConsumeCommand, QueuePlace } from './consume-commands.ts'
 import type { ForwardCommand } from './forward-commands.ts'
 import type { GroupPolicy } from './group-policy.ts'
@@ -319,6 +320,7 @@ export type Command =
   | TransactionCommand
   | LiteCommand
   | ForwardCommand
+  | BulkStep
 
 /** The command was applied and changed nothing, for a reason that the caller is told. */
 export interface Refused {
@@ -373,5 +375,6 @@ export type Reply =
   | { readonly type: 'redriven'; readonly count: number; readonly next: QueueOffset }
   | { readonly type: 'changed'; readonly valid: boolean; readonly deadline: Millis }
   | EndReply
+  | InProgress
   /** The answer of a command that belongs to another machine in the same log. */
   | { readonly type: 'part'; readonly reply: PartReply }

@@ -27,7 +27,7 @@ import type { Pointer, QueueEntry, QueueNumber, TopicId } from './commands.ts'
 import type { Moved } from './moved.ts'
 import { PageSums } from './page-sums.ts'
 import { Row, type RowLedger } from './rows.ts'
-import { PAGE_ORDER_VERSION, pageRowKey, ROW_VERSION, startKey, TABLE_PAGE, TABLE_QUEUE } from './tables.ts'
+import { PAGE_ORDER_VERSION, pageRowKeys, ROW_VERSION, startKey, TABLE_PAGE, TABLE_QUEUE } from './tables.ts'
 import type { QueueView } from './view.ts'
 
 export const PAGE_HEADER_BYTES = 16
@@ -200,19 +200,21 @@ export class Queue extends Row implements QueueView {
 
   /** Deletes the pages before `endPage`; the newest one stays, since it is needed to go on. */
   dropPages(rows: RowLedger, endPage: number): void {
-    if (this.page !== undefined) this.#drop(rows, Math.min(endPage, this.page.number))
+    const end = Math.min(endPage, this.page?.number ?? 0)
+    this.#drop(rows, end, [...pageRowKeys(this.queue, this.pages.first ?? end, end)])
   }
 
-  /** Deletes the queue's row and all its pages. */
+  /** Deletes the queue. Its pages leave the digest at once, and the tables over the next drains (`load-pages.ts`). */
   remove(rows: RowLedger): void {
-    if (this.page !== undefined) this.#drop(rows, this.page.number + 1)
+    const { first, count } = this.pages
+    if (first !== undefined) {
+      this.#drop(rows, first + count, [])
+      rows.deleteLater(pageRowKeys(this.queue, first, first + count))
+    }
     rows.remove(this)
   }
 
-  #drop(rows: RowLedger, endPage: number): void {
-    const keys: Uint8Array[] = []
-    for (let page = this.pages.first ?? endPage; page < endPage; page++)
-      keys.push(pageRowKey(this.queue, page))
+  #drop(rows: RowLedger, endPage: number, keys: readonly Uint8Array[]): void {
     const inMemory = [...(this.full?.values() ?? []), ...(this.page === undefined ? [] : [this.page])]
     const dropped = inMemory.filter(({ number }) => number < endPage)
     for (const { number } of dropped) this.full?.delete(number)

@@ -21,42 +21,23 @@ export class Deadlines {
 
   /** Log time is now `now`: forgets claims that are visible, and adds their topics to `arrived`. */
   pass(now: Millis, arrived: Set<TopicId>): void {
-    passed(this.#due, now, arrived)
-    passed(this.#later, now, arrived)
+    const wake = (claim: Claim): void => void arrived.add(claim.consumer.queue.topicId)
+    this.#due.takeUntil(now, wake)
+    this.#later.takeUntil(now, wake)
   }
 
   /** The earliest deadline after `after`, which is not before log time. */
   next(after: Millis): Millis | undefined {
-    if (after < this.#askedAfter) this.#askAgain()
+    // Somebody asks for an earlier time than before, which a clock set back may cause.
+    if (after < this.#askedAfter)
+      this.#due.takeUntil(Number.POSITIVE_INFINITY, (claim) => this.#later.push(claim))
     this.#askedAfter = after
-    for (;;) {
-      const claim = this.#later.peek()
-      if (claim === undefined || claim.visibleAt > after) return claim?.visibleAt
-      this.#later.pop()
-      this.#due.push(claim)
-    }
-  }
-
-  /** Somebody asks for an earlier time than before, which a clock set back may cause. */
-  #askAgain(): void {
-    for (;;) {
-      const claim = this.#due.pop()
-      if (claim === undefined) return
-      this.#later.push(claim)
-    }
+    this.#later.takeUntil(after, (claim) => this.#due.push(claim))
+    return this.#later.peek()?.visibleAt
   }
 
   /** Whether the claim's deadline will be found: for checks only. */
   has(claim: Claim): boolean {
     return this.#later.has(claim) || this.#due.has(claim)
-  }
-}
-
-function passed(heap: ClaimHeap<Claim>, now: Millis, arrived: Set<TopicId>): void {
-  for (;;) {
-    const claim = heap.peek()
-    if (claim === undefined || claim.visibleAt > now) return
-    heap.pop()
-    arrived.add(claim.consumer.queue.topicId)
   }
 }

@@ -20,6 +20,7 @@ const FREEING: ReadonlySet<number> = new Set([
   // What is deleted need not be moved up.
   COMMAND_KINDS.deleteTopic,
   COMMAND_KINDS.deleteGroup,
+  COMMAND_KINDS.bulkStep,
   // Ledgers are moved up from a level on.
   COMMAND_KINDS.activate,
   // deleteLedger, trimLedger, expireLedgers and moveEntries, of the ledgers.

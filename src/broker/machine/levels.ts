@@ -3,6 +3,7 @@
  * member knows it: the group then goes up to the level that the command came with, by an `activate` in the log, and
  * never down again. `test/broker/machine/levels.test.ts` lists every kind and version with its level.
  */
+import { BULK_KINDS } from './bulk-codec.ts'
 import { CONSUME_KINDS } from './consume-codec.ts'
 import { FORWARD_KINDS } from './forward-codec.ts'
 import { LITE_KINDS } from './lite-codec.ts'
@@ -32,6 +33,12 @@ export const PART_MOVES_LEVEL = 3
  */
 export const ORDER_LEVEL = 3
 
+/** From here on a large deletion, offset reset or expiry of ledgers is applied in steps (`bulk-operation.ts`). */
+export const BULK_LEVEL = 5
+/** From here on a group reads a topic from the start that was deleted under it and created again (`deleted-topics.ts`). */
+export const RECREATED_TOPICS_LEVEL = 5
+/** From here on no 32-bit id is given out past its limit, and the page numbers of parked messages stay below 2^53. */
+export const COUNTER_LIMITS_LEVEL = 5
 /** From here on the log holds the grace period after an outage (`grace.ts`) and counts what retention removes (`losses.ts`). */
 export const RETENTION_LEVEL = 5
 /** From here on entries can set log time back (`set-back.ts`). */
@@ -63,6 +70,7 @@ const LEVELS: Readonly<Record<number, readonly number[]>> = {
   [LITE_KINDS.openLite]: [2],
   [LITE_KINDS.syncLite]: [2],
   [LITE_KINDS.dropLite]: [2],
+  [BULK_KINDS.bulkStep]: [BULK_LEVEL],
   // setGrace.
   58: [RETENTION_LEVEL],
   // moveEntries, of the ledgers.

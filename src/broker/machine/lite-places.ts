@@ -45,9 +45,19 @@ export function endLitePlace(state: MachineState, group: Group, lite: LiteTopic)
   state.lite.places--
 }
 
+/** The lite topics of a topic in which a group has a position or a stored offset. */
+export function* liteTopicsOfGroup(state: MachineState, group: Group, topic: Topic): Generator<LiteTopic> {
+  for (const queues of [group.consumers, group.pullOffsets]) {
+    for (const queue of queues.keys()) {
+      const lite = state.lite.byQueue.get(queue)
+      if (lite?.topicId === topic.id) yield lite
+    }
+  }
+}
+
 /** Ends what a group has in the lite topics of a topic. */
 export function endLitePlaces(state: MachineState, group: Group, topic: Topic): void {
-  for (const lite of state.lite.of(topic.id).values()) endLitePlace(state, group, lite)
+  for (const lite of liteTopicsOfGroup(state, group, topic)) endLitePlace(state, group, lite)
   for (const subscription of state.lite.subscriptions.get(group.id)?.values() ?? []) {
     endSubscription(state, subscription)
   }

@@ -1,15 +1,15 @@
 /**
  * Reads the pages of consume queues back: all count for the digest, only the newest of each queue stays in
- * memory.
+ * memory. The pages of a deleted queue are an exception: they count for nothing, and their deletion is resumed.
  */
-import { broken } from '../../base/assert.ts'
 import { BytesError, Reader, viewOf } from '../../base/bytes.ts'
 import { POINTER_BYTES, QUEUE_PAGE_POINTERS } from '../../base/limits.ts'
 import type { QueueNumber } from './commands.ts'
 import { ORDER_HASH_BYTES, Page, PAGE_HEADER_BYTES, pageOf, type Queue } from './consume-queue.ts'
 import { DigestSum } from './digest.ts'
+import { PageSums } from './page-sums.ts'
 import type { MachineState } from './state.ts'
-import { PAGE_ORDER_VERSION } from './tables.ts'
+import { PAGE_ORDER_VERSION, pageRowKeys } from './tables.ts'
 
 interface FoundPage {
   readonly number: number
@@ -19,8 +19,8 @@ interface FoundPage {
 
 /** The pages of one queue so far. */
 interface FoundPages {
-  /** What each page but the newest adds to the digest, by their numbers. */
-  readonly older: Map<number, DigestSum>
+  /** What each page but the newest adds to the digest, in runs of consecutive pages: one run, if rows come in key order. */
+  readonly older: PageSums[]
   olderFull: boolean
   first: number
   newest: FoundPage
@@ -45,7 +45,7 @@ export class PageLoader {
     const found = this.#found.get(queue)
     if (found === undefined) {
       const { number } = page
-      this.#found.set(queue, { older: new Map(), olderFull: true, first: number, newest: copy(page) })
+      this.#found.set(queue, { older: [], olderFull: true, first: number, newest: copy(page) })
       return
     }
     found.first = Math.min(found.first, page.number)
@@ -53,7 +53,9 @@ export class PageLoader {
     const older = isNewer ? found.newest : page
     const sum = new DigestSum()
     sum.addRow(older.key, older.value)
-    found.older.set(older.number, sum)
+    let run = found.older.at(-1)
+    if (run?.isNext(older.number) !== true) found.older.push((run = new PageSums()))
+    run.add(older.number, sum)
     if (pointerCount(older) !== QUEUE_PAGE_POINTERS) found.olderFull = false
     if (isNewer) found.newest = copy(page)
   }
@@ -65,9 +67,11 @@ export class PageLoader {
       const queue = queues.get(number)
       if (queue !== undefined && isWhole(queue, found)) {
         this.#restore(queue, found)
+      } else if (queue === undefined && number < this.#state.nextQueue && hasNoHoles(found)) {
+        this.#state.rows.deleteLater(pageRowKeys(number, found.first, found.newest.number + 1))
       } else {
         problems.push('the pages of a queue do not fit it')
-        for (const sum of found.older.values()) this.#state.rows.restoreSum(sum)
+        for (const { total } of found.older) this.#state.rows.restoreSum(total)
         this.#state.rows.digest.addRow(found.newest.key, found.newest.value)
       }
     }
@@ -83,10 +87,9 @@ export class PageLoader {
     const page = new Page(queue, newest.number)
     page.fill(newest.value, pointerCount(newest))
     queue.page = page
-    for (let number = found.first; number < newest.number; number++) {
-      const sum = older.get(number) ?? broken('pages have no holes', { number })
-      queue.pages.add(number, sum)
-      this.#state.rows.restoreSum(sum)
+    for (const run of older.toSorted((one, other) => (one.first ?? 0) - (other.first ?? 0))) {
+      queue.pages.addAll(run)
+      this.#state.rows.restoreSum(run.total)
     }
     queue.pages.add(newest.number)
     this.#state.rows.restore(page, newest.key, newest.value)
@@ -114,8 +117,11 @@ function checkPage(page: FoundPage): void {
 }
 
 function isWhole(queue: Queue, found: FoundPages): boolean {
-  const { first, newest, older, olderFull } = found
+  const { first, newest, olderFull } = found
   const end = newest.number * QUEUE_PAGE_POINTERS + pointerCount(newest)
-  const noHoles = older.size === newest.number - first && olderFull
-  return noHoles && first <= pageOf(queue.minOffset) && end === queue.nextOffset
+  return hasNoHoles(found) && olderFull && first <= pageOf(queue.minOffset) && end === queue.nextOffset
+}
+
+function hasNoHoles({ first, newest, older }: FoundPages): boolean {
+  return older.reduce((sum, { count }) => sum + count, 0) === newest.number - first
 }

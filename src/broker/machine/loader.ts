@@ -6,6 +6,7 @@
 import { BytesError, Reader } from '../../base/bytes.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { MachinePart } from '../../base/state-machine.ts'
+import { BulkOperation } from './bulk-row.ts'
 import {
   finishLanes,
   readClaim,
@@ -30,9 +31,11 @@ import { MachineState, type WindowSizes } from './state.ts'
 import {
   readRowVersion,
   readTable,
+  TABLE_BULK_OPERATION,
   TABLE_CLAIM,
   TABLE_CONSUMER,
   TABLE_DEDUPE,
+  TABLE_DELETED_TOPICS,
   TABLE_ENDED_ENDS,
   TABLE_ENDED_TRANSACTION,
   TABLE_FORWARD,
@@ -77,6 +80,8 @@ const TABLES: ReadonlySet<number> = new Set([
   TABLE_FORWARD,
   TABLE_LITE_TOPIC,
   TABLE_LITE_SUBSCRIPTION,
+  TABLE_BULK_OPERATION,
+  TABLE_DELETED_TOPICS,
 ])
 
 /** Problems beyond this many are not listed. */
@@ -162,6 +167,11 @@ export class StateLoader {
     finishLite(sink)
     this.#each(TABLE_TRANSACTION, (row) => readTransaction(state, row))
     this.#each(TABLE_FORWARD, (row) => readForwardRow(state, row))
+    this.#each(TABLE_DELETED_TOPICS, ({ key, value }) => state.deletedTopics.restore(key, value))
+    this.#each(TABLE_BULK_OPERATION, ({ key, value }) => {
+      state.bulk = BulkOperation.read(value)
+      state.rows.restore(state.bulk, key, value)
+    })
     this.#each(TABLE_GRACE, ({ key, value }) => state.grace.restore(state.rows, key, value))
     this.#each(TABLE_LOSS, ({ key, value }) => readLossRow(state, key, value))
     this.#loadRings(meta)

@@ -11,7 +11,14 @@ import type { MachinePart } from '../../base/state-machine.ts'
 import { DigestSum, digestText, laneA, rowCrc } from './digest.ts'
 import type { DueCount } from './due-counts.ts'
 import type { MachineState } from './state.ts'
-import { MACHINE_ROWS_END, MACHINE_ROWS_START, TABLE_META, TABLE_PAGE, TABLE_TIMER } from './tables.ts'
+import {
+  MACHINE_ROWS_END,
+  MACHINE_ROWS_START,
+  TABLE_META,
+  TABLE_PAGE,
+  TABLE_QUEUE,
+  TABLE_TIMER,
+} from './tables.ts'
 import { readTimer, timerRowKey } from './timers.ts'
 
 /** Behind the core of the meta row (meta.ts): two sums, a count, that many digests with their indexes, a CRC-32. */
@@ -66,14 +73,18 @@ function* rangesOf(counts: readonly DueCount[]): Generator<RangeCount, undefined
   for (const { startMs, endMs, count } of counts) yield { start: keyAt(startMs), end: keyAt(endMs), count }
 }
 
-/** The digest of the machine's rows, without building a machine. */
+/** The digest of the machine's rows, which come in key order, without building a machine. */
 export class MachineDigester implements RowDigester {
   readonly #sum = new DigestSum()
   #meta: { readonly key: Uint8Array; readonly value: Uint8Array } | undefined
   #count = 0
+  readonly #queues = new Set<number>()
 
   add(key: Uint8Array, value: Uint8Array): void {
     this.#count++
+    if (key[1] === TABLE_QUEUE) this.#queues.add(uint32At(key, 2))
+    // The page of a deleted queue awaits its deletion and does not count (`load-pages.ts`).
+    if (key[1] === TABLE_PAGE && !this.#queues.has(uint32At(key, 2))) return
     const isMeta = key.byteLength === 2 && key[1] === TABLE_META && this.#meta === undefined
     if (isMeta) this.#meta = { key: new Uint8Array(key), value: new Uint8Array(value) }
     else this.#sum.addRow(key, value)

@@ -8,6 +8,7 @@ import { BytesError, viewOf } from '../../base/bytes.ts'
 import { DIGEST_EVERY_ENTRIES } from '../../base/limits.ts'
 import type { KvWrite } from '../../base/ports.ts'
 import type { EntryMeta, MachineDigests, MachinePart, StateMachine } from '../../base/state-machine.ts'
+import { bulkStep, interceptForBulk } from './bulk-operation.ts'
 import { contact, createGroup, createTopic, deleteGroup, deleteTopic } from './catalog-commands.ts'
 import { leaveTopic, updateGroup, updateTopic } from './catalog-updates.ts'
 import { decodeCommand } from './command-decode.ts'
@@ -105,7 +106,11 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
   }
 
   get isDrainDue(): boolean {
-    return this.state.timers.isDrainDue
+    return this.state.timers.isDrainDue || this.state.rows.isDrainDue
+  }
+
+  get hasDeferredWrites(): boolean {
+    return this.state.rows.hasDeferredDeletes
   }
 
   apply(meta: EntryMeta, data: Uint8Array): readonly Reply[] {
@@ -171,7 +176,7 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
     state.dedupe.expire(state.ledNow)
     state.requests.expire(state.ledNow)
     state.ended.expire(state.ledNow)
-    this.#part?.begin(state.now, state.expiryTime)
+    this.#part?.begin(state.now, state.expiryTime, state.level)
     const view = viewOf(data)
     const replies: Reply[] = []
     let at = header.size
@@ -216,7 +221,7 @@ function applyBytes(
     if (error instanceof BytesError) return refused('BAD_REQUEST', error.message)
     throw error
   }
-  return applyCommand(state, command, position)
+  return interceptForBulk(state, command) ?? applyCommand(state, command, position)
 }
 
 /** `position` is where the command's body stands in the log. */
@@ -306,6 +311,8 @@ function applyCommand(state: MachineState, command: Command, position: number): 
       return forward(state, command, position)
     case 'stopForward':
       return stopForward(state, command)
+    case 'bulkStep':
+      return bulkStep(state, command, (stored) => applyCommand(state, stored, position))
     case 'send':
       return refused('BAD_REQUEST', 'a send is applied where it stands')
     default:

@@ -4,11 +4,12 @@ import { Queue } from './consume-queue.ts'
 import { endForwardsOf } from './forward.ts'
 import type { Group } from './groups.ts'
 import { endConsumer } from './holding.ts'
+import { RECREATED_TOPICS_LEVEL } from './levels.ts'
 import { endLitePlaces, endLiteTopic } from './lite-places.ts'
 import { forgetAllMoved } from './move-up.ts'
 import { forgetPullOffset } from './pull-offsets.ts'
 import type { MachineState } from './state.ts'
-import { DEAD_LETTER_PREFIX, MESSAGE_TYPE_LITE, MESSAGE_TYPE_NORMAL, Topic } from './topics.ts'
+import { DEAD_LETTER_PREFIX, isRetryTopic, MESSAGE_TYPE_LITE, MESSAGE_TYPE_NORMAL, Topic } from './topics.ts'
 import { forgetTransactions } from './transactions.ts'
 
 /** The dead letter topic of a group, made when it is missing. Groups are limited, so these are too. */
@@ -41,7 +42,7 @@ export function addQueues(state: MachineState, topicId: TopicId, start: number, 
 
 /** Deletes a topic with its queues and every group's place in them. The bytes in the log stay. */
 export function removeTopic(state: MachineState, topic: Topic): void {
-  for (const group of state.groups.byId.values()) forgetTopic(state, group, topic)
+  for (const group of state.groups.byId.values()) forgetDeletedTopic(state, group, topic)
   for (const queue of topic.queueList) {
     forgetAllMoved(state, queue)
     queue.remove(state.rows)
@@ -52,6 +53,13 @@ export function removeTopic(state: MachineState, topic: Topic): void {
   state.topics.remove(topic)
   state.rows.remove(topic)
   state.catalogMoved()
+}
+
+/** As `forgetTopic`, for a topic that is being deleted: a group that reads it remembers its name. */
+export function forgetDeletedTopic(state: MachineState, group: Group, topic: Topic): void {
+  const isReader = group.consumers.has(topic.queues[0] ?? 0) && !isRetryTopic(topic.name)
+  if (isReader && state.level >= RECREATED_TOPICS_LEVEL) state.deletedTopics.add(group.id, topic.name)
+  forgetTopic(state, group, topic)
 }
 
 /** Ends a group's places in a topic, also those that it keeps itself. */

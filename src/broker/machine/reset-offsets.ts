@@ -36,6 +36,14 @@ export function resetOffsets(state: MachineState, command: ResetOffsets): Reply 
   return { type: 'reset', queues: places.map(({ queue }) => placeNow(group, queue)) }
 }
 
+/** The positions that the command would replace: none if it would be refused or is a repeat. */
+export function consumersToReset(state: MachineState, command: ResetOffsets): Consumer[] {
+  const group = state.groups.byId.get(command.groupId)
+  if (group === undefined || (group.fifo && !areWhole(state, command))) return []
+  if (state.requests.find(command.request, COMMAND_KINDS.resetOffsets, state.ledNow) >= 0) return []
+  return placesOf(state, group, command).flatMap(({ queue }) => group.consumers.get(queue.queue) ?? [])
+}
+
 /** The order of a topic reaches over all its queues; each lite topic has an order of its own. */
 function areWhole(state: MachineState, { queues }: ResetOffsets): boolean {
   const named = new Set(queues.map(({ queue }) => queue))

@@ -7,6 +7,7 @@
  */
 import { Writer } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
+import { DEFERRED_DELETES_MAX } from '../../base/limits.ts'
 import type { KvWrite } from '../../base/ports.ts'
 import { DigestSum, laneA, laneB } from './digest.ts'
 
@@ -52,7 +53,24 @@ export class RowLedger {
   #changed: Row[] = []
   #pending: Pending[] = []
   #keysComeAgain = false
+  #isDrainDue = false
+  readonly #deferred = new Set<Iterator<Uint8Array, undefined>>()
   #writer = new Writer(BUFFER_BYTES)
+
+  /** Whether the next `take` should come at once. */
+  get isDrainDue(): boolean {
+    return this.#isDrainDue
+  }
+
+  /** Whether `take` has deletions to hand out even if no row changes. */
+  get hasDeferredDeletes(): boolean {
+    return this.#deferred.size > 0
+  }
+
+  /** Many rows have changed and more will follow: they should not accumulate into one write. */
+  requestDrain(): void {
+    this.#isDrainDue = true
+  }
 
   /** Until the next `take`, rows may come under the keys of rows that were removed. */
   expectKeysAgain(): void {
@@ -84,6 +102,14 @@ export class RowLedger {
       forget(row)
     }
     for (const key of keys) this.#pending.push({ row: undefined, write: { key, value: null } })
+  }
+
+  /**
+   * Deletes rows that no longer count for the digest, at most `DEFERRED_DELETES_MAX` in each `take`. Their keys are never
+   * used again. Whoever reads the tables must recognise such rows, and after a restart must pass them here again.
+   */
+  deleteLater(keys: Iterator<Uint8Array, undefined>): void {
+    this.#deferred.add(keys)
   }
 
   /** Encodes every changed row and brings the digest up to date. */
@@ -123,9 +149,21 @@ export class RowLedger {
       if (write !== undefined) writes.push(write)
     }
     this.#pending = []
+    this.#isDrainDue = false
+    this.#takeDeferred(writes)
     if (!this.#keysComeAgain) return writes
     this.#keysComeAgain = false
     return lastOfEachKey(writes)
+  }
+
+  #takeDeferred(writes: KvWrite[]): void {
+    const end = writes.length + DEFERRED_DELETES_MAX
+    for (const keys of this.#deferred) {
+      for (let key = keys.next().value; key !== undefined; key = keys.next().value) {
+        if (writes.push({ key, value: null }) === end) return
+      }
+      this.#deferred.delete(keys)
+    }
   }
 
   #settleValue(row: Row): void {

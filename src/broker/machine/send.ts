@@ -80,7 +80,7 @@ export function send(
     const type = typed ? entry.getUint8(at + 1) : MESSAGE_TYPE_NORMAL
     const dueMs = type === MESSAGE_TYPE_DELAY ? getUint64(entry, at + 48) : 0
     if (slot >= 0) {
-      messages.push(answered(dedupe, slot))
+      messages.push(answered(dedupe, slot, isLite && type === MESSAGE_TYPE_LITE))
     } else if (dueMs > now) {
       const pointer = { position: (position + at) as LogPosition, size, tagHash: entry.getUint32(at + 16) }
       const { id } = state.timers.add(dueMs as Millis, topicId, pointer)
@@ -147,8 +147,9 @@ function hasRoom(
 }
 
 /** What the first of two equal messages was answered. */
-function answered(dedupe: Dedupe, slot: number): SentMessage {
-  const timer = dedupe.timerOf(slot)
+function answered(dedupe: Dedupe, slot: number, isLite: boolean): SentMessage {
+  // From 2^31 on, the queue id of a lite topic has the bits that otherwise mark a timer.
+  const timer = isLite ? undefined : dedupe.timerOf(slot)
   if (timer !== undefined)
     return { queueId: 0, offset: NO_OFFSET, repeated: true, timer, transaction: undefined }
   const queueId = dedupe.queueIdOf(slot)

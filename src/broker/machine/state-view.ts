@@ -1,6 +1,8 @@
 /** What the shell may read of the machine's state. Nothing here changes what any command will do. */
-import type { LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
+import type { LogIndex, LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
 import { PARKED_MAX, RENEW_MS, RENEW_TOTAL_MS_MAX } from '../../base/limits.ts'
+import type { BulkItem } from './bulk-commands.ts'
+import { nextItems } from './bulk-items.ts'
 import type {
   ClaimedMessage,
   ClientHash,
@@ -355,6 +357,15 @@ export class StateView implements MachineView {
 
   entryInPage(page: Uint8Array, offset: QueueOffset): QueueEntry | undefined {
     return entryInPage(page, offset)
+  }
+
+  get bulkOperation(): LogIndex | undefined {
+    return this.state.bulk?.index
+  }
+
+  bulkItems(): readonly BulkItem[] {
+    const { bulk } = this.state
+    return bulk === undefined ? [] : nextItems(this.state, bulk.command)
   }
 
   forwards(): Iterable<ForwardView> {

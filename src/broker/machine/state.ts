@@ -3,13 +3,15 @@
  * holds a reference to it.
  */
 import type { LogIndex, LogPosition, Millis } from '../../base/brand.ts'
-import { IN_FLIGHT_CROWD, PARKED_PER_GROUP_TOPIC_MAX } from '../../base/limits.ts'
+import { BULK_STEP_COST_MAX, IN_FLIGHT_CROWD, PARKED_PER_GROUP_TOPIC_MAX } from '../../base/limits.ts'
+import type { BulkOperation } from './bulk-row.ts'
 import { ClaimHeap } from './claim-heap.ts'
 import type { GroupId, Refused, TopicId } from './commands.ts'
 import type { ErrorCode } from '../../base/errors.ts'
 import type { Claim, ClaimBatch, ClientClaims } from './consumer.ts'
 import { Deadlines } from './deadlines.ts'
 import { Dedupe } from './dedupe.ts'
+import { DeletedTopics } from './deleted-topics.ts'
 import { EndedTransactions } from './ended-transactions.ts'
 import { Forwards } from './forwards.ts'
 import { GraceRow, isExpirySuspended } from './grace.ts'
@@ -55,12 +57,16 @@ export class MachineState {
   readonly ended: EndedTransactions
   readonly lite = new LiteTopics()
   readonly forwards = new Forwards()
+  readonly deletedTopics = new DeletedTopics(this.rows)
+  /** The bulk operation that is running. */
+  bulk: BulkOperation | undefined
   readonly grace = new GraceRow()
   /** By group id, and the total under `ALL_GROUPS`. */
   readonly losses = new Map<GroupId, LossRow>()
 
   /** Messages that may be parked for a group in a topic. */
   readonly parkedMax: number
+  readonly bulkStepCostMax: number
   readonly #inFlightCrowd: number
 
   /** The lowest position that another machine in the same log still needs; `undefined`: none. */
@@ -94,6 +100,7 @@ export class MachineState {
     this.requests = new RequestWindow(this.rows, sizes.requestsMax)
     this.ended = new EndedTransactions(this.rows, sizes.endedTransactionsMax)
     this.parkedMax = sizes.parkedMax ?? PARKED_PER_GROUP_TOPIC_MAX
+    this.bulkStepCostMax = sizes.bulkStepCostMax ?? BULK_STEP_COST_MAX
     this.#inFlightCrowd = sizes.inFlightCrowd ?? IN_FLIGHT_CROWD
   }
 
@@ -169,6 +176,7 @@ export interface WindowSizes {
   readonly endedTransactionsMax?: number
   readonly parkedMax?: number
   readonly inFlightCrowd?: number
+  readonly bulkStepCostMax?: number
 }
 
 /** The answer of a command that changed nothing. */

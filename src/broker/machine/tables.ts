@@ -23,6 +23,8 @@
  *    24 forward    u32 topic id, u32 topic id of the other   a topic that is forwarded to another
  *    28 lite topic    u32 topic id, u32 queue number      a light topic inside a topic of type LITE
  *    29 lite subscription  u32 group id, 8 client         the lite topics that a client reads
+ *    55 bulk operation  nothing                          the deletion or offset reset that is running
+ *    56 deleted topics  u32 group id                     topics that were deleted while the group read them
  *    58 grace      nothing                              the grace period after an outage
  *    59 loss       u32 group id                         what retention removed unconsumed
  *
@@ -58,6 +60,8 @@ export const TABLE_PULL_OFFSET = 21
 export const TABLE_FORWARD = 24
 export const TABLE_LITE_TOPIC = 28
 export const TABLE_LITE_SUBSCRIPTION = 29
+export const TABLE_BULK_OPERATION = 55
+export const TABLE_DELETED_TOPICS = 56
 export const TABLE_GRACE = 58
 export const TABLE_LOSS = 59
 
@@ -126,4 +130,9 @@ export function readRowVersion(value: Reader, table: number): void {
 /** The key of a consume queue page. */
 export function pageRowKey(queue: number, page: number): Uint8Array {
   return startKey(new Writer(14), TABLE_PAGE).uint32(queue).uint64(page).done()
+}
+
+/** The keys of the pages `[start, end)` of a queue, in ascending order. */
+export function* pageRowKeys(queue: number, start: number, end: number): Generator<Uint8Array, undefined> {
+  for (let page = start; page < end; page++) yield pageRowKey(queue, page)
 }

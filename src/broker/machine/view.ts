@@ -2,7 +2,8 @@
  * What the broker's shell may read of the machine. Read-only and synchronous; the objects are the machine's
  * own and must not be changed or kept across an `await`.
  */
-import type { LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
+import type { LogIndex, LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
+import type { BulkItem } from './bulk-commands.ts'
 import type {
   ClaimedMessage,
   ClientHash,
@@ -279,6 +280,10 @@ export interface MachineView {
   isWaiting(timer: Timer): boolean
   /** All topics that are forwarded. */
   forwards(): Iterable<ForwardView>
+  /** The index of the entry that started the running bulk operation; `undefined` when none is running. */
+  readonly bulkOperation: LogIndex | undefined
+  /** What the next step of that operation should remove. */
+  bulkItems(): readonly BulkItem[]
   transaction(transaction: TransactionNumber): TransactionView | undefined
   /** All open transactions, parked ones too. */
   transactions(): Iterable<TransactionView>

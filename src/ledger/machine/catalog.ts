@@ -2,12 +2,14 @@
 import { unreachable } from '../../base/assert.ts'
 import type { Millis } from '../../base/brand.ts'
 import {
+  BULK_STEP_COST_MAX,
   LEDGER_BYTES_MAX,
   LEDGER_ENTRIES_MAX,
   LEDGER_NAME_LENGTH_MAX,
   LEDGERS_MAX,
   NAME_CHARACTERS,
 } from '../../base/limits.ts'
+import { BULK_LEVEL, COUNTER_LIMITS_LEVEL } from '../../broker/machine/levels.ts'
 import {
   type CreateLedger,
   type LedgerCommand,
@@ -20,6 +22,7 @@ import { Ledger } from './ledger.ts'
 import type { LedgerState } from './state.ts'
 
 const DONE: LedgerReply = { part: 'ledger', type: 'done' }
+const LEDGER_IDS_END = 2 ** 32 - 1
 
 /** Applies any command but an append. */
 export function applyLedgerCommand(state: LedgerState, command: LedgerCommand, now: Millis): LedgerReply {
@@ -37,15 +40,22 @@ export function applyLedgerCommand(state: LedgerState, command: LedgerCommand, n
     case 'trimLedger':
       return trimLedger(state, command)
     case 'expireLedgers':
-      for (const ledger of state.byId.values()) {
-        if (!ledger.isOver(state.expiryTime)) continue
-        ledger.expire(state.expiryTime)
-        state.changed.add(ledger.id)
-      }
-      return DONE
+      return expireLedgers(state)
     default:
       return unreachable(command)
   }
+}
+
+/** Stops after a bounded number of pages; the sweeper proposes the command again while any ledger is due. */
+function expireLedgers(state: LedgerState): LedgerReply {
+  const pagesBefore = state.book.count
+  for (const ledger of [...state.byId.values()].sort((one, other) => one.id - other.id)) {
+    if (state.level >= BULK_LEVEL && pagesBefore - state.book.count >= BULK_STEP_COST_MAX) break
+    if (!ledger.isOver(state.expiryTime)) continue
+    ledger.expire(state.expiryTime)
+    state.changed.add(ledger.id)
+  }
+  return DONE
 }
 
 /** Making a ledger that is there, with the same retention, answers the same. */
@@ -66,6 +76,9 @@ function createLedger(state: LedgerState, command: CreateLedger, now: Millis): L
   }
   if (state.byId.size >= LEDGERS_MAX) {
     return ledgerRefused('LIMIT_REACHED', `a group has at most ${LEDGERS_MAX} ledgers`)
+  }
+  if (state.level >= COUNTER_LIMITS_LEVEL && state.meta.nextId >= LEDGER_IDS_END) {
+    return ledgerRefused('LIMIT_REACHED', 'all ledger ids of this broker group are used up')
   }
   const ledger = new Ledger(state.meta.nextId++, name, retention, now, state.book)
   state.add(ledger)

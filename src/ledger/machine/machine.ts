@@ -38,8 +38,9 @@ export class LedgerMachine implements MachinePart, LedgersView {
     return table >= TABLE_LEDGER_META && table <= TABLE_LEDGER_KEY
   }
 
-  begin(now: Millis, expiryTime: Millis): void {
+  begin(now: Millis, expiryTime: Millis, level: number): void {
     this.#state.expiryTime = expiryTime
+    this.#state.level = level
     this.#now = now
     this.#state.keys.expire(now)
     this.#state.keysMoved()

@@ -5,6 +5,7 @@
  */
 import type { Millis } from '../../base/brand.ts'
 import { BytesError, Reader, type Writer } from '../../base/bytes.ts'
+import { FIRST_LEVEL } from '../../broker/machine/levels.ts'
 import { Row, type RowLedger } from '../../broker/machine/rows.ts'
 import { ROW_VERSION, startKey } from '../../broker/machine/tables.ts'
 import type { LedgerId } from './commands.ts'
@@ -50,6 +51,8 @@ export class LedgerState {
   readonly book: PageBook
   readonly byId = new Map<LedgerId, Ledger>()
   readonly #byName = new Map<string, Ledger>()
+  /** The format level before the entry that is being applied. */
+  level = FIRST_LEVEL
   /** Ledgers that got entries or lost some, since they were last taken. */
   changed = new Set<LedgerId>()
   /** What the ages of entries are measured against while an entry of the log is applied. */

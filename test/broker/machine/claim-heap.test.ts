@@ -69,3 +69,36 @@ test('old entries do not gather', () => {
   expect(heap.size).toBeLessThan(130)
   expect(all(heap)).toEqual([stays, claim])
 })
+
+describe('a flood', () => {
+  /** A heap of 10,000 claims with the times 0 to 9,999, and how often it has read their offsets to order them. */
+  function flooded(): { heap: ClaimHeap<Item>; items: Item[]; reads: () => number } {
+    let reads = 0
+    const heap = new ClaimHeap<Item>()
+    const items = Array.from({ length: 10_000 }, (_, at) => ({
+      ...item(at),
+      get offset(): number {
+        reads++
+        return at
+      },
+    }))
+    for (const one of items) heap.push(one)
+    reads = 0
+    return { heap, items, reads: () => reads }
+  }
+
+  test('of due claims is taken out in one pass', () => {
+    const { heap, reads } = flooded()
+    const taken = new Set<number>()
+    heap.takeUntil(8_999, ({ visibleAt }) => taken.add(visibleAt))
+    expect([taken.size, heap.size, heap.peek()?.visibleAt]).toEqual([9_000, 1_000, 9_000])
+    expect(reads()).toBeLessThan(20_000)
+  })
+
+  test('of ended claims is dropped in one pass', () => {
+    const { heap, items, reads } = flooded()
+    for (const one of items.slice(0, 9_000)) one.gone = true
+    expect([heap.peek()?.visibleAt, heap.size]).toEqual([9_000, 1_000])
+    expect(reads()).toBeLessThan(20_000)
+  })
+})

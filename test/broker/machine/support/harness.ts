@@ -41,6 +41,11 @@ export class Harness {
     this.machine = BrokerMachine.withWindows(sizes)
   }
 
+  /** The next entry stands at this position of the log. */
+  skipTo(position: number): void {
+    this.#position = position
+  }
+
   /** Applies commands as one entry, `laterMs` after the last one. */
   apply(commands: readonly Command[], laterMs = 0): readonly Reply[] {
     this.nowMs += laterMs

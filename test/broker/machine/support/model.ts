@@ -129,6 +129,7 @@ export class Model extends ModelCatalog implements ConsumeModel {
       case 'startForward':
       case 'forward':
       case 'stopForward':
+      case 'bulkStep':
       default:
         throw new Error(
           'retention, order, expiry, lite topics, forwards and changes of rules are not modelled here',

@@ -1,5 +1,6 @@
 /** One command or more of every type, with values at the ends of their ranges. */
-import type { LogPosition, Millis, QueueOffset } from '../../../../src/base/brand.ts'
+import type { LogIndex, LogPosition, Millis, QueueOffset } from '../../../../src/base/brand.ts'
+import { BULK_ITEM_KINDS } from '../../../../src/broker/machine/bulk-commands.ts'
 import type { Command, MoveTimers, Receipt, Timer } from '../../../../src/broker/machine/commands.ts'
 import { plainPolicy } from '../../../../src/broker/machine/group-policy.ts'
 import { clientHash, delayedMessage, requestKey, storedMessage } from './messages.ts'
@@ -225,6 +226,11 @@ export const SAMPLES: readonly Command[] = [
         queues: [1, 0xffff_ffff],
       }) as const,
   ),
+  {
+    type: 'bulkStep',
+    operation: FAR as LogIndex,
+    items: BULK_ITEM_KINDS.map((kind, id) => ({ kind, groupId: 0xffff_ffff, id, detail: FAR })),
+  },
   { type: 'dropLite', leases: [], queues: [0xffff_ffff] },
   {
     type: 'dropLite',

@@ -1,0 +1,85 @@
+/**
+ * Proposes the steps of bulk operations on the leader (`machine/bulk-operation.ts`). The caller of a deletion or reset
+ * drives the operation and waits for it. A background job completes an operation whose caller is gone.
+ */
+import type { LogIndex } from '../base/brand.ts'
+import { BrokerError } from '../base/errors.ts'
+import type { JobHealth } from '../base/job-health.ts'
+import type { Clock, Logger } from '../base/ports.ts'
+import type { Applied } from '../dledger/proposals.ts'
+import { LeaderRounds } from './leader-rounds.ts'
+import type { Command, Reply } from './machine/commands.ts'
+import { encodeCommand } from './machine/index.ts'
+import type { MachineView } from './machine/view.ts'
+import type { ReplicatedLog } from './replicated-log.ts'
+
+const LOOK_EVERY_MS = 1_000
+
+export interface BulkLog {
+  readonly view: Pick<MachineView, 'bulkOperation' | 'bulkItems'>
+  readonly log: Pick<ReplicatedLog, 'propose'>
+}
+
+/**
+ * Proposes a command and resolves once it has taken effect, however many steps it or an operation before it takes.
+ * Throws as `propose` does; an operation that has started completes even then.
+ */
+export async function proposeInSteps(options: BulkLog, command: Command): Promise<Applied<Reply>> {
+  for (;;) {
+    const applied = await options.log.propose(encodeCommand(command))
+    const { reply } = applied
+    if (reply.type !== 'inProgress') return applied
+    const lastStep = await complete(options, reply.operation).catch((error: unknown) => {
+      throw reply.isOwn ? withUnknownOutcome(error) : error
+    })
+    // A reset is proposed once more for its reply: as a repeat, it changes nothing.
+    if (reply.isOwn && command.type !== 'resetOffsets') return lastStep
+  }
+}
+
+async function complete({ view, log }: BulkLog, operation: LogIndex): Promise<Applied<Reply>> {
+  for (;;) {
+    const applied = await log.propose(encodeCommand({ type: 'bulkStep', operation, items: view.bulkItems() }))
+    if (applied.reply.type !== 'inProgress') return applied
+  }
+}
+
+/** A step that was refused says nothing about the operation, which the background job completes. */
+function withUnknownOutcome(error: unknown): unknown {
+  if (!(error instanceof BrokerError)) return error
+  const message = `the operation has started and completes in the background: ${error.message}`
+  return new BrokerError(error.code, message, { outcome: 'unknown', cause: error })
+}
+
+export class BulkDriver {
+  readonly #rounds: LeaderRounds
+
+  constructor(options: BulkLog & { readonly clock: Clock; readonly logger: Logger }) {
+    const { view, clock, logger } = options
+    const round = async (): Promise<void> => {
+      if (view.bulkOperation !== undefined) await complete(options, view.bulkOperation)
+    }
+    const phrase = 'a deletion or offset reset could not be completed'
+    this.#rounds = new LeaderRounds({
+      name: 'bulk_operations',
+      everyMs: LOOK_EVERY_MS,
+      round,
+      phrase,
+      clock,
+      logger,
+    })
+  }
+
+  get health(): JobHealth {
+    return this.#rounds.health
+  }
+
+  /** This member leads from now on. */
+  start(): void {
+    this.#rounds.start()
+  }
+
+  stop(): void {
+    this.#rounds.stop()
+  }
+}
