@@ -166,6 +166,12 @@ export const PARKED_PAGE_OFFSETS = 256
 export const LANES_PER_GROUP_TOPIC_MAX = 1 << 16
 /** Pages of a queue that one command deletes at most. */
 export const PAGES_DROPPED_MAX = 1024
+/** Rows that one step of a deletion or offset reset removes, or work that takes as long. */
+export const BULK_STEP_COST_MAX = 4_096
+/** Pages of deleted queues that one write of the tables deletes. */
+export const DEFERRED_DELETES_MAX = 8_192
+/** Deleted topics that a consumer group remembers, to read them from the start should they be created again. */
+export const DELETED_TOPICS_PER_GROUP_MAX = 256
 /** Delayed messages that wait at a time: each takes some 6 bytes of memory. */
 export const TIMERS_MAX = 1 << 23
 /** RocketMQ proxy: maxDelayTimeMills. */

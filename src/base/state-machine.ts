@@ -26,6 +26,8 @@ export interface StateMachine<Reply> {
   readonly isDrainDue?: boolean
   /** Verifies rows that are read back from the table store. Needed by every machine whose rows are read at run time. */
   readonly audit?: RowAudit
+  /** `drain` has more writes to hand out, even if nothing is applied. They do not affect the digest. */
+  readonly hasDeferredWrites?: boolean
   /** Applies the next entry. Returns one reply for each command in it, in order; none for an empty entry. */
   apply(meta: EntryMeta, data: Uint8Array): readonly Reply[]
   /**
@@ -56,8 +58,11 @@ export interface PartReply {
 export interface MachinePart {
   /** Whether commands of this kind, in this version, are the part's. */
   knows(kind: number, version: number): boolean
-  /** An entry begins; `now` is its log time. Ages are measured against `expiryTime`: `now`, or 0 in a grace period. */
-  begin(now: Millis, expiryTime: Millis): void
+  /**
+   * An entry begins; `now` is its log time. Ages are measured against `expiryTime`: `now`, or 0 in a grace period.
+   * `level` is the format level before the entry.
+   */
+  begin(now: Millis, expiryTime: Millis, level: number): void
   /**
    * Applies one of its commands, whose body is `[start, end)` of an entry. `position` is the place of the
    * entry's first byte in the log.

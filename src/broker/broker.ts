@@ -16,6 +16,7 @@ import type { RaftLink } from '../dledger/peer-sender.ts'
 import type { EncodedCommand } from '../dledger/proposals.ts'
 import { Activation, type PeerLevels } from './activation.ts'
 import { Arrivals } from './arrivals.ts'
+import { BulkDriver } from './bulk-driver.ts'
 import { ClockWatch, type PeerClocks } from './clock-watch.ts'
 import type { StateOptions } from '../dledger/state/state-transfer.ts'
 import { ClientLiveness } from './client-liveness.ts'
@@ -117,6 +118,7 @@ export class Broker {
   readonly #checker: TransactionChecker
   readonly #liteCare: LiteCare
   readonly #forwarder: Forwarder
+  readonly #bulk: BulkDriver
   readonly #events: BrokerEvents
 
   constructor(options: BrokerOptions, events: BrokerEvents) {
@@ -228,6 +230,7 @@ export class Broker {
       expiryTime,
     })
     this.#forwarder = new Forwarder({ view: machine, log, reader, space: groupSpace, clock, logger, now })
+    this.#bulk = new BulkDriver({ view: machine, log, clock, logger })
     this.activation = new Activation({ view: machine, log, levels: options.peerLevels, clock, logger })
     const names = new KnownNames({ view: machine, log, reader, autoCreateGroups: options.autoCreateGroups })
     this.arrivals = new Arrivals(clock)
@@ -271,6 +274,7 @@ export class Broker {
       this.#checker,
       this.#liteCare,
       this.#forwarder,
+      this.#bulk,
       this.activation,
       this.diskGuard,
       this.ledger.kept,
@@ -303,6 +307,7 @@ export class Broker {
     this.#checker.stop()
     this.#liteCare.stop()
     this.#forwarder.stop()
+    this.#bulk.stop()
     this.activation.stop()
     this.groupSpace.stop()
     this.diskGuard.stop()
@@ -324,6 +329,7 @@ export class Broker {
       this.#checker.start()
       this.#liteCare.start()
       this.#forwarder.start()
+      this.#bulk.start()
       this.activation.start()
       this.groupSpace.start()
       this.receivers.pumpAll()
@@ -336,6 +342,7 @@ export class Broker {
       this.#checker.stop()
       this.#liteCare.stop()
       this.#forwarder.stop()
+      this.#bulk.stop()
       this.activation.stop()
       this.groupSpace.stop()
       this.receivers.leadershipLost()

@@ -17,7 +17,10 @@ const SCAN_MAX = 2048
 /** Lite topics of which it is remembered when something was taken from them. */
 const TURNS_MAX = 1 << 16
 
-const QUEUE_NUMBERS = 2 ** 32
+/** Below 2^53. Groups whose ids are 2^21 apart share their turns, which affects only fairness. */
+function turnKey(groupId: GroupId, queue: QueueNumber): number {
+  return (groupId % 2 ** 21) * 2 ** 32 + queue
+}
 
 /** When groups took something last from which lite topic, in turns. */
 export class LiteTurns {
@@ -26,13 +29,13 @@ export class LiteTurns {
 
   taken(groupId: GroupId, queue: QueueNumber): void {
     if (this.#turns.size >= TURNS_MAX) this.#turns.clear()
-    this.#turns.set(groupId * QUEUE_NUMBERS + queue, ++this.#turn)
+    this.#turns.set(turnKey(groupId, queue), ++this.#turn)
   }
 
   /** Those first from which the group took nothing for longest. */
   inOrder(groupId: GroupId, queues: readonly QueueNumber[]): readonly QueueNumber[] {
     if (queues.length < 2) return queues
-    const turnOf = (queue: QueueNumber): number => this.#turns.get(groupId * QUEUE_NUMBERS + queue) ?? 0
+    const turnOf = (queue: QueueNumber): number => this.#turns.get(turnKey(groupId, queue)) ?? 0
     return queues.toSorted((one, other) => turnOf(one) - turnOf(other))
   }
 }

@@ -1,9 +1,9 @@
 /** Resets where a group goes on in a topic, on the leader: finds the offsets, then one command sets them all. */
 import { millis, queueOffset, type QueueOffset } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
+import { proposeInSteps } from './bulk-driver.ts'
 import { expectReply, type KnownNames } from './known-names.ts'
 import type { QueueNumber, QueuePlace } from './machine/commands.ts'
-import { encodeCommand } from './machine/index.ts'
 import type { GroupView, MachineView, TopicView } from './machine/view.ts'
 import type { MessageReader } from './message-reader.ts'
 import { offsetByTime } from './offset-by-time.ts'
@@ -39,16 +39,19 @@ export class OffsetReset {
 
   /** The offsets that the group goes on from, by queue ids. */
   async reset(wish: ResetWish): Promise<readonly { readonly queueId: number; readonly offset: number }[]> {
-    const { log, names, view } = this.#options
+    const { names, view } = this.#options
     const topic = await names.topic(wish.topic)
     const known = await names.group(wish.group)
     // Before the contact, which fixes where the group starts: what is refused changes nothing.
     const places = await this.#places(wish, topic, known)
     const keepsOwn = topic.queues.some((queue) => view.pullOffset(known.id, queue) !== undefined)
     const group = keepsOwn ? known : await names.contact(wish.group, topic)
-    const { reply } = await log.propose(
-      encodeCommand({ type: 'resetOffsets', request: wish.requestKey, groupId: group.id, queues: places }),
-    )
+    const { reply } = await proposeInSteps(this.#options, {
+      type: 'resetOffsets',
+      request: wish.requestKey,
+      groupId: group.id,
+      queues: places,
+    })
     const { queues } = expectReply(reply, 'reset')
     return queues
       .filter(({ queue }) => view.queue(queue)?.topicId === topic.id)

@@ -90,7 +90,11 @@ export class DLedgerServer<Reply> {
     this.#tables = new TableStore(
       options.kv,
       options.clock,
-      () => options.machine.drain(),
+      () => {
+        const rows = options.machine.drain()
+        if (options.machine.hasDeferredWrites === true) this.#tables.markDirty()
+        return rows
+      },
       (error) => this.#fail(error),
       options.machine,
     )

@@ -5,6 +5,9 @@ import type { Clock } from '../base/ports.ts'
 import type { Signal } from '../base/signal.ts'
 import { sleepOn } from './sleep.ts'
 
+/** `setTimeout` fires at once for a longer delay: 24.8 days. */
+const TIMEOUT_MS_MAX = 2 ** 31 - 1
+
 export class RealClock implements Clock {
   mono(): number {
     return performance.now()
@@ -19,7 +22,14 @@ export class RealClock implements Clock {
   }
 
   timer(ms: number, run: () => void): () => void {
-    const timeout = setTimeout(run, ms)
+    let timeout: NodeJS.Timeout
+    const arm = (leftMs: number): void => {
+      timeout =
+        leftMs > TIMEOUT_MS_MAX
+          ? setTimeout(arm, TIMEOUT_MS_MAX, leftMs - TIMEOUT_MS_MAX)
+          : setTimeout(run, leftMs)
+    }
+    arm(ms)
     return () => {
       clearTimeout(timeout)
     }

@@ -45,3 +45,17 @@ test('a timer runs once, a cancelled one never', async () => {
   await clock.sleep(20, never)
   expect(runs).toBe(1)
 })
+
+test('a timer beyond 2^31 ms runs at its time', () => {
+  vi.useFakeTimers()
+  try {
+    let runs = 0
+    clock.timer(2 ** 32 + 5, () => runs++)
+    vi.advanceTimersByTime(2 ** 32 + 4)
+    expect(runs).toBe(0)
+    vi.advanceTimersByTime(1)
+    expect(runs).toBe(1)
+  } finally {
+    vi.useRealTimers()
+  }
+})

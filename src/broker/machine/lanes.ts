@@ -2,18 +2,23 @@
 import type { QueueOffset } from '../../base/brand.ts'
 import type { Claim, Consumer } from './consumer.ts'
 import { type Lane, laneKeyOf, type OrderBook } from './lane.ts'
+import { COUNTER_LIMITS_LEVEL } from './levels.ts'
 import { isLiteQueueId } from './lite-topics.ts'
 import type { QueuePlace } from './parked.ts'
 import type { MachineState } from './state.ts'
 
 /** No entry makes so many pages in one lane without a page that is full. */
 const PAGES_PER_ENTRY = 2 ** 16
+/** Page numbers repeat after this many entries, which keeps them below 2^53. */
+const PAGE_CYCLE_ENTRIES = 2 ** 36
 
 /** Puts a message behind the others of its lane. The caller lists the lane. */
 export function park(state: MachineState, consumer: Consumer, lane: Lane<Claim>, offset: QueueOffset): void {
   const place = { queue: consumer.queue.queue, offset }
   if (lane.size === 0) lane.freeSince = state.ledNow
-  lane.parked.push(state.rows, place, state.appliedIndex * PAGES_PER_ENTRY)
+  const { appliedIndex, level } = state
+  const entry = level < COUNTER_LIMITS_LEVEL ? appliedIndex : appliedIndex % PAGE_CYCLE_ENTRIES
+  lane.parked.push(state.rows, place, entry * PAGES_PER_ENTRY)
   countParked(state, consumer, 1)
 }
 
