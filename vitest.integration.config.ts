@@ -15,6 +15,7 @@ export const LONG_TESTS = [
   'rot',
   'retention',
   'catch-up',
+  'derived-data',
   'upgrade',
   'partitions',
   'jepsen',

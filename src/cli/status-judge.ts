@@ -207,7 +207,7 @@ function digests(answering: readonly MemberFacts[]): Finding[] {
   }
   return names.map((who) => ({
     reason: `the state of ${who} differs from the majority at index ${fault.index}: its data is damaged`,
-    advice: `stop ${who} and move its folder "tables" away: it is rebuilt from the log at the next start`,
+    advice: `stop ${who} and move "tables" and "log/checkpoint" out of its data folder: at its next start it rebuilds them from its log or from another member. If it knows only format level 4 or lower, upgrade it before that start`,
   }))
 }
 

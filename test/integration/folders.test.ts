@@ -5,6 +5,10 @@ import { renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Level } from 'level'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { StateLoader } from '../../src/broker/machine/loader.ts'
+import { LedgerMachine } from '../../src/ledger/machine/index.ts'
+import { LevelKv } from '../../src/store/level-kv.ts'
+import { allRows } from '../support/derived-data.ts'
 import { Code } from '../../src/rpc/apache-enums.ts'
 import { until } from '../../jepsen-like/workloads/official-client.ts'
 import { Group, type Member } from './group.ts'
@@ -185,11 +189,22 @@ test('deleted tables come back from the log with the identical digest', async ()
   expect(await group.sameDigest()).toBe(before)
 })
 
-test('a changed byte in the tables of a member makes status degraded and names the member', async () => {
+test('a changed byte in the tables of a member is found at its start, and the tables are rebuilt', async () => {
+  const before = await group.sameDigest()
+  const member = await stoppedFollower()
+  await changeByte(join(member.dataFolder, 'tables'))
+  member.start()
+  await group.healthy()
+  expect(await group.sameDigest()).toBe(before)
+  expect(member.log()).toContain('tables are rebuilt from the log')
+})
+
+test('tables that verify but differ from the majority make status degraded, and its advice repairs them', async () => {
   const member = await stoppedFollower()
   const tables = join(member.dataFolder, 'tables')
   cpSync(tables, kept(member), { recursive: true })
   await changeByte(tables)
+  await recordDigest(tables)
   member.start()
   await group.healthy()
   const endpoints = group.endpoints.join(',')
@@ -223,6 +238,16 @@ test('a changed byte in the tables of a member makes status degraded and names t
 /** Sends one after the other, an entry each. */
 async function produceSingly(count: number): Promise<void> {
   for (let n = 0; n < count; n++) await client.send(TOPIC, [{ body: `s${n}` }])
+}
+
+/** Makes the meta row agree with the other rows, as a version that ran on with damaged tables left it. */
+async function recordDigest(tables: string): Promise<void> {
+  const kv = await LevelKv.open(tables)
+  const loader = new StateLoader({}, (rows) => new LedgerMachine(rows))
+  for (const [key, value] of await allRows(kv)) loader.add(key, value)
+  const { state, meta } = loader.finish()
+  await kv.batch([meta.row(state)])
+  await kv.close()
 }
 
 /** Changes the last byte of the first page of a consume queue. */
