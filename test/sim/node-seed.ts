@@ -7,6 +7,7 @@ import { messageOf } from '../../src/base/errors.ts'
 import { Prng } from '../../src/base/prng.ts'
 import { segmentPath } from '../../src/dledger/segment.ts'
 import { AppendWorkload } from './append-workload.ts'
+import { clearBlockingDoubts } from './doubt-operator.ts'
 import type { NodeMember } from './node-member.ts'
 import type { NodeSettings } from './node-settings.ts'
 import { currentMembers } from './node-operator.ts'
@@ -108,6 +109,7 @@ async function converge(world: NodeWorld, away: NodeMember | null): Promise<void
     if (leaders.length === 1 && served > before + 1 && target === 0) target = served
     if (target > 0 && here.every((member) => member.isUp && member.machine.appliedIndex >= target)) return
   }
+  if (await clearBlockingDoubts(world)) return converge(world, away)
   assert(false, 'a healed group converges and serves', { states: states(world), before })
 }
 
