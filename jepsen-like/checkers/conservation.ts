@@ -17,6 +17,8 @@ export interface OwedMessage {
   readonly availableMs?: number
   /** The time by which it was certainly deliverable: the last of acknowledgment, due time and acknowledged commit. */
   readonly owedMs: number
+  /** The start of the segment that it expires with, if known. With `Period.logEnd` it shows when the size limit passed it. */
+  readonly segmentStart?: number
 }
 
 /** A consumer group's subscription to a topic. */
@@ -30,12 +32,19 @@ export interface Subscription {
    * time and stopped only when nothing more came. A message owed before a drain began is delivered by its end.
    */
   readonly drains: readonly Period[]
+  /**
+   * Receives without faults that came back empty. A message owed before one was then in flight or parked, so retention must
+   * move it up and only its age can expire it. Omit them if the run can exhaust the budget for such moves.
+   */
+  readonly emptyPolls?: readonly Period[]
 }
 
 /** A period of time. */
 export interface Period {
   readonly startMs: number
   readonly endMs: number
+  /** Where the log files ended at `endMs`, if they were inspected. */
+  readonly logEnd?: number
 }
 
 /** A client of `group` received the message, from the topic or from the group's dead-letter queue. */
@@ -45,11 +54,11 @@ export interface Delivery {
   readonly deadLetter?: boolean
 }
 
-/** The first inspection of the log files that no longer found any copy of a message. */
+/** The first inspection of the log files that no longer found the segment that a message expires with. */
 export interface Removal {
   readonly key: string
   readonly atMs: number
-  /** Bytes from the start of the segment that held its last copy to the end of the log, at that inspection. */
+  /** Bytes from the start of that segment to the end of the log, at that inspection. */
   readonly logBytes: number
 }
 
@@ -60,6 +69,8 @@ export interface ConservationHistory {
   readonly deliveries: readonly Delivery[]
   /** A message without a removal is still in the log, so retention cannot have taken it. */
   readonly removals: readonly Removal[]
+  /** Each long outage up to the end of the grace period after it. No message reaches its retention time in one. */
+  readonly gracePeriods?: readonly Period[]
 }
 
 /** The configured retention, and how much a run must show. */
@@ -98,21 +109,31 @@ export function checkConservation(
   rules: ConservationRules,
 ): ConservationFindings {
   const removals = new Map(history.removals.map((removal) => [removal.key, removal]))
+  const { gracePeriods = [] } = history
   const counts = { delivered: 0, deadLettered: 0, expired: 0, undrained: 0 }
   const lost: Loss[] = []
-  for (const { group, topic, fromMs = Number.NEGATIVE_INFINITY, drains } of history.subscriptions) {
+  for (const subscription of history.subscriptions) {
+    const { group, topic, fromMs = Number.NEGATIVE_INFINITY, drains, emptyPolls = [] } = subscription
     const own = history.deliveries.filter((delivery) => delivery.group === group)
     const delivered = new Set(own.filter(({ deadLetter }) => deadLetter !== true).map(({ key }) => key))
     const deadLettered = new Set(own.filter(({ deadLetter }) => deadLetter === true).map(({ key }) => key))
     for (const message of history.messages) {
       if (message.topic !== topic || message.sentMs < fromMs) continue
       const { key } = message
-      const drainedMs = firstDrainEnd(drains, message.owedMs)
       if (deadLettered.has(key)) counts.deadLettered++
       else if (delivered.has(key)) counts.delivered++
-      else if (drainedMs === undefined) counts.undrained++
       else {
-        const reason = whyNotExpired(message, removals.get(key), drainedMs, rules)
+        const drain = firstAfter(drains, message.owedMs)
+        if (drain === undefined) {
+          counts.undrained++
+          continue
+        }
+        const reached = firstAfter([drain, ...emptyPolls], message.owedMs) ?? drain
+        const reason = whyNotExpired(
+          message,
+          { removal: removals.get(key), drain, reached, gracePeriods },
+          rules,
+        )
         if (reason === undefined) counts.expired++
         else lost.push({ key, group, story: `${key} of ${topic} never reached ${group}: ${reason}` })
       }
@@ -122,26 +143,43 @@ export function checkConservation(
   return { verdict: lost.length > 0 ? false : isEnough || 'unknown', ...counts, lost }
 }
 
-function firstDrainEnd(drains: readonly Period[], owedMs: number): number | undefined {
-  const ends = drains.filter(({ startMs }) => startMs >= owedMs).map(({ endMs }) => endMs)
-  return ends.length === 0 ? undefined : Math.min(...ends)
+/** What is known of a message that was never delivered. */
+interface Evidence {
+  readonly removal: Removal | undefined
+  /** The first drain that should have delivered it. */
+  readonly drain: Period
+  /** The first period in which the group read past it. */
+  readonly reached: Period
+  readonly gracePeriods: readonly Period[]
+}
+
+/** Of the periods that began at or after a time, the one that ended first. */
+function firstAfter(periods: readonly Period[], timeMs: number): Period | undefined {
+  const later = periods.filter(({ startMs }) => startMs >= timeMs)
+  return later.toSorted((a, b) => a.endMs - b.endMs)[0]
 }
 
 /**
- * Returns undefined if the message had expired. Its age is taken at the first evidence that it was gone, so a message that
- * was dropped young is not excused by growing old before the run ends.
+ * Returns undefined if the message had expired. It is judged at the first evidence that it was gone, so a message that was
+ * dropped young is not excused by growing old before the run ends.
  */
 function whyNotExpired(
-  message: OwedMessage,
-  removal: Removal | undefined,
-  drainedMs: number,
+  { sentMs, availableMs = sentMs, segmentStart }: OwedMessage,
+  { removal, drain, reached, gracePeriods }: Evidence,
   { retentionMs, retentionBytes = Number.POSITIVE_INFINITY, clockErrorMs }: ConservationRules,
 ): string | undefined {
   if (removal === undefined) return 'it is still in the log'
-  const availableMs = Math.max(message.sentMs, message.availableMs ?? message.sentMs)
-  const ageMs = Math.round(Math.min(removal.atMs, drainedMs) - availableMs)
+  const goneMs = Math.min(removal.atMs, drain.endMs)
+  const grace = gracePeriods.find(({ startMs, endMs }) => startMs <= goneMs && goneMs < endMs - clockErrorMs)
+  const ageMs = Math.round((grace?.startMs ?? goneMs) - Math.max(sentMs, availableMs))
   if (ageMs + clockErrorMs >= retentionMs) return undefined
   const age = `it was gone at an age of ${ageMs} ms, with a retention of ${retentionMs} ms`
-  if (removal.atMs > drainedMs) return `${age}, while the log still held it`
-  return removal.logBytes > retentionBytes ? undefined : `${age}, from a log of ${removal.logBytes} bytes`
+  if (removal.atMs <= reached.endMs) {
+    return removal.logBytes > retentionBytes ? undefined : `${age}, from a log of ${removal.logBytes} bytes`
+  }
+  // Queues are trimmed before files are deleted, so the size limit can have passed a segment that is still there.
+  const { logEnd } = reached
+  const isOverSize =
+    logEnd !== undefined && segmentStart !== undefined && logEnd - segmentStart > retentionBytes
+  return isOverSize ? undefined : `${age}, and the group read past it while the log still held it`
 }

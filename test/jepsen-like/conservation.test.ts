@@ -61,6 +61,13 @@ test('the age of a delayed message counts from its due time', () => {
   expect(check({ messages, ...removedAt(3_000) }).verdict).toBe(true)
 })
 
+test('a message that was young when an outage began does not expire until the grace period is over', () => {
+  const gracePeriods = [{ startMs: 500, endMs: 4_000 }]
+  expect(check({ gracePeriods, ...removedAt(3_999) }).verdict).toBe(false)
+  expect(check({ gracePeriods, ...removedAt(4_000) }).verdict).toBe(true)
+  expect(check({ gracePeriods: [{ startMs: 1_100, endMs: 4_000 }], ...removedAt(3_999) }).verdict).toBe(true)
+})
+
 test('a young message has expired if the log was over its size limit', () => {
   expect(check(removedAt(200, 4_097), { retentionBytes: 4_096 })).toMatchObject({ verdict: true, expired: 1 })
   expect(check(removedAt(200, 4_096), { retentionBytes: 4_096 }).verdict).toBe(false)
@@ -70,6 +77,26 @@ test('a message that a drain missed while it was young is lost, even if it expir
   const subscriptions = [{ ...GROUP, drains: [...GROUP.drains, { startMs: 200, endMs: 500 }] }]
   const findings = check({ subscriptions, ...removedAt(4_000, 9_000) }, { retentionBytes: 4_096 })
   expect(findings.lost[0]?.story).toContain('while the log still held it')
+})
+
+test('a message in a segment that is over the size limit but not yet deleted has expired', () => {
+  const history = (logEnd: number): Partial<ConservationHistory> => ({
+    messages: [{ ...MESSAGE, segmentStart: 1_000 }],
+    subscriptions: [{ ...GROUP, drains: [{ startMs: 200, endMs: 500, logEnd }] }],
+    ...removedAt(600, 9_000),
+  })
+  expect(check(history(5_097), { retentionBytes: 4_096 }).verdict).toBe(true)
+  expect(check(history(5_096), { retentionBytes: 4_096 }).verdict).toBe(false)
+})
+
+test('the size limit does not excuse a message that was already in flight or parked', () => {
+  const polled = (startMs: number): Partial<ConservationHistory> => ({
+    subscriptions: [{ ...GROUP, emptyPolls: [{ startMs, endMs: startMs + 50 }] }],
+    ...removedAt(600, 9_000),
+  })
+  expect(check(polled(200), { retentionBytes: 4_096 }).verdict).toBe(false)
+  expect(check(polled(100), { retentionBytes: 4_096 }).verdict).toBe(true)
+  expect(check(polled(700), { retentionBytes: 4_096 }).verdict).toBe(true)
 })
 
 test('a message that no drain followed makes the verdict unknown', () => {
