@@ -165,7 +165,7 @@ export function lacking({ rings, twice }: Sums): readonly Lack[] {
 
 /** How many faults struck. */
 export function struck(rings: Sums['rings']): number {
-  const counts = [rings.core, rings.node].flatMap((ring) => Object.entries(ring.counts))
+  const counts = Object.values(rings).flatMap((ring) => Object.entries(ring.counts))
   return counts.reduce((sum, [name, count]) => (name.startsWith('fault: ') ? sum + count : sum), 0)
 }
 

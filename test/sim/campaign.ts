@@ -6,11 +6,13 @@ import { hurry, stretch } from './long-run.ts'
 import { runNodeSeed, type NodeVerdict } from './node-seed.ts'
 import { drawNodeSettings, NODE_FAULTS, type NodeFault, type NodeSettings } from './node-settings.ts'
 import { runSeed, type Verdict } from './run-seed.ts'
+import { runServiceSeed, type ServiceVerdict } from './service/seed.ts'
+import { drawServiceSettings } from './service/settings.ts'
 import { drawSettings, FAULTS, type Fault, type Settings } from './settings.ts'
 
-/** `log`, `broker` and `ledger`: the core ring with a machine on top. `node`: whole members. */
-export type Kind = 'log' | 'broker' | 'ledger' | 'node'
-export type AnyVerdict = Verdict | NodeVerdict
+/** `log`, `broker` and `ledger`: the core ring with a machine on top. `node`: the log service. `service`: whole brokers. */
+export type Kind = 'log' | 'broker' | 'ledger' | 'node' | 'service'
+export type AnyVerdict = Verdict | NodeVerdict | ServiceVerdict
 
 export interface Smallest {
   readonly verdict: AnyVerdict
@@ -22,7 +24,7 @@ export interface Smallest {
 const TWICE_EVERY = 49
 
 /** How long the faults of a long run last on average. */
-const LONG_UNITS: Readonly<Record<Kind, number>> = {
+const LONG_UNITS: Readonly<Record<Exclude<Kind, 'service'>, number>> = {
   log: 68_000,
   broker: 12_000,
   ledger: 12_000,
@@ -42,13 +44,14 @@ export async function runOne(
   return run(kind, seed, without, keepLines, (settings) => settings)
 }
 
-/** As `runOne`, with the same faults for longer and more to do: what campaigns run. */
+/** As `runOne`, with the same faults for longer and more to do: what campaigns run. A service seed has one length. */
 export async function runLong(
   kind: Kind,
   seed: number,
   without: readonly string[] = [],
   keepLines = 0,
 ): Promise<AnyVerdict> {
+  if (kind === 'service') return runOne(kind, seed, without, keepLines)
   return run(kind, seed, without, keepLines, (settings) => stretch(settings, LONG_UNITS[kind]))
 }
 
@@ -59,6 +62,7 @@ async function run(
   keepLines: number,
   change: <S extends Settings | NodeSettings>(settings: S) => S,
 ): Promise<AnyVerdict> {
+  if (kind === 'service') return runServiceSeed(drawServiceSettings(seed, without), keepLines)
   if (kind === 'node') {
     return runNodeSeed(change(drawNodeSettings(seed, without.filter(isNodeFault))), keepLines)
   }
@@ -79,11 +83,11 @@ const MACHINES: Readonly<Record<string, readonly Kind[]>> = {
 
 /** Which kinds take turns. Of both rings every third seed is one of whole members; of long ones every sixth is one of the broker. */
 export function kindsOf(ring: string, machine: string, length: Length): readonly Kind[] {
-  if (!['core', 'node', 'both'].includes(ring)) throw new Error(`no such ring: ${ring}`)
+  if (!['core', 'node', 'service', 'both'].includes(ring)) throw new Error(`no such ring: ${ring}`)
   const core = MACHINES[machine]
   if (core === undefined) throw new Error(`no such machine: ${machine}`)
   if (ring === 'core') return core
-  if (ring === 'node') return ['node']
+  if (ring === 'node' || ring === 'service') return [ring]
   if (length === 'short') return [...core, 'node']
   const [log = 'log', other = log] = core
   return [log, 'node', other, log, 'node', log]

@@ -7,7 +7,6 @@
 import type { NodeId } from '../../src/base/brand.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import { taken } from '../support/taken.ts'
-import type { NodeSettings } from './node-settings.ts'
 import type { Scheduler } from './scheduler.ts'
 import type { Tally } from './tally.ts'
 
@@ -18,6 +17,12 @@ const RETRY_US = 200_000
 const REDIAL_US = 400_000
 /** Beyond all keys of pairs. */
 const BESIDE = 64 * 64
+
+/** What the links use of a seed's settings. */
+export interface LinkSettings {
+  readonly faults: ReadonlySet<string>
+  readonly linkUs: number
+}
 
 /** Who is at the ends of the links. */
 export interface LinkUsers {
@@ -44,7 +49,7 @@ interface Line {
 }
 
 export class Links {
-  readonly #settings: NodeSettings
+  readonly #settings: LinkSettings
   readonly #scheduler: Scheduler
   readonly #users: LinkUsers
   readonly #tally: Tally
@@ -55,7 +60,7 @@ export class Links {
   stormy = false
 
   constructor(
-    settings: NodeSettings,
+    settings: LinkSettings,
     ids: readonly NodeId[],
     scheduler: Scheduler,
     users: LinkUsers,

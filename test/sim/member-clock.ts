@@ -5,7 +5,8 @@ import type { Signal } from '../../src/base/signal.ts'
 import { sleepOn } from '../../src/store/sleep.ts'
 import type { Scheduler } from './scheduler.ts'
 
-const WALL_START_MS = 1_700_000_000_000
+/** The wall time at which every run starts. */
+export const WALL_START_MS = 1_700_000_000_000
 
 /** Ends with its life: no timer fires after that, and nobody who sleeps wakes. */
 export class MemberClock implements Clock {

@@ -42,7 +42,7 @@ export class NodeWorld {
   readonly founders: readonly NodeId[]
   readonly links: Links
   readonly ghost: Ghost
-  readonly #peerCalls: PeerCalls
+  readonly #peerCalls: PeerCalls<NodeMember>
   readonly tally = new Tally(() => this.#scheduler.now / 1000)
   readonly #trace: Trace
   readonly #workload: AppendWorkload

@@ -5,45 +5,52 @@ import { BrokerError } from '../../src/base/errors.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import type { FetchedLog } from '../../src/dledger/log-source.ts'
 import type { Links } from './links.ts'
-import type { NodeMember } from './node-member.ts'
 import type { Scheduler } from './scheduler.ts'
+import type { Serve } from './surroundings.ts'
 
 /** A call is given up after so long. */
 const CALL_US = 2_000_000
 
-interface PeerCallsOptions {
+/** What a member answers its peers with. */
+export interface Peer {
+  readonly isUp: boolean
+  readonly serve: Serve | null
+  readonly server: { readonly states: { answer(from: NodeId, request: Uint8Array): Promise<Uint8Array> } }
+}
+
+interface PeerCallsOptions<Member> {
   readonly settings: { readonly linkUs: number }
   readonly scheduler: Scheduler
   readonly links: Links
-  readonly members: ReadonlyMap<NodeId, NodeMember>
+  readonly members: ReadonlyMap<NodeId, Member>
   readonly prng: Prng
 }
 
-export class PeerCalls {
-  readonly #options: PeerCallsOptions
+export class PeerCalls<Member extends Peer> {
+  readonly #options: PeerCallsOptions<Member>
 
-  constructor(options: PeerCallsOptions) {
+  constructor(options: PeerCallsOptions<Member>) {
     this.#options = options
   }
 
   /** Asks a peer for a part of its log. */
   fetch(from: NodeId, to: NodeId, first: LogIndex, bytesMax: number): Promise<FetchedLog> {
-    return this.#call(from, to, (member) => member.serve?.(first, bytesMax))
+    return this.call(from, to, (member) => member.serve?.(first, bytesMax))
   }
 
   /** Offers a peer a state, or asks it for a part of one. */
   state(from: NodeId, to: NodeId, request: Uint8Array): Promise<Uint8Array> {
     const copy = request.slice()
-    return this.#call(from, to, (member) =>
+    return this.call(from, to, (member) =>
       member.isUp ? member.server.states.answer(from, copy) : undefined,
     )
   }
 
   /** `ask` gives nothing when the peer does not answer. */
-  #call<Answer>(
+  call<Answer>(
     from: NodeId,
     to: NodeId,
-    ask: (peer: NodeMember) => Promise<Answer> | undefined,
+    ask: (peer: Member) => Promise<Answer> | undefined,
   ): Promise<Answer> {
     const { settings, scheduler, links, members, prng } = this.#options
     return new Promise((resolve, reject) => {

@@ -26,7 +26,8 @@ const HELP = `npm run sim -- [options]
   --first F        the first seed (1)
   --aims           goes on until the run shows what it is to show (test/sim/aims.ts) or its time ends, and judges that
   --short          seeds last as long as in tests: a tenth of the time, and less to do
-  --ring R         core: consensus and machine, node: whole members with their files, both (both)
+  --ring R         core: consensus and machine, node: the log service with its files, both: these two (both),
+                   service: whole brokers with retention, clients and the conservation check
   --machine M      on top of the core: log, broker, ledger or both: the first two in turn (both)
   --workers W      how many processes (one a processor)
   --seed X         replays one seed and prints the end of its story
@@ -139,7 +140,7 @@ async function tell({ kind, seed, length }: Job): Promise<void> {
   for (const told of verdict.story.slice(-STORY_LINES)) console.log(`    ${told}`)
   console.log(`  ${verdict.failure ?? 'the smaller run holds'}`)
   const needless = without.length === 0 ? '' : ` --without ${without.join(',')}`
-  const ring = kind === 'node' ? '--ring node' : `--ring core --machine ${kind}`
+  const ring = kind === 'node' || kind === 'service' ? `--ring ${kind}` : `--ring core --machine ${kind}`
   const short = length === 'short' ? ' --short' : ''
   console.log(`  npm run sim -- ${ring} --seed ${seed}${short}${needless}`)
 }

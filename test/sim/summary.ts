@@ -1,9 +1,13 @@
 /** What a campaign really did: hours, operations, faults and rare states, summed over its seeds. */
-import { OPERATIONS_PER_SECOND_MIN, struck, type Ring, type Sums } from './aims.ts'
+import { OPERATIONS_PER_SECOND_MIN, struck, type Sums } from './aims.ts'
 import type { AnyVerdict, Kind } from './campaign.ts'
 import { Tally } from './tally.ts'
 
 const HOUR_MS = 3_600_000
+const RINGS = ['core', 'node', 'service'] as const
+
+/** The aims are about the first two rings. */
+type AnyRing = (typeof RINGS)[number]
 
 class RingSummary {
   seeds = 0
@@ -31,16 +35,16 @@ class RingSummary {
 
 export class Summary implements Sums {
   readonly #start = performance.now()
-  readonly rings: Readonly<Record<Ring, RingSummary>> = { core: new RingSummary(), node: new RingSummary() }
+  readonly rings: Readonly<Record<AnyRing, RingSummary>> = { core: new RingSummary(), node: new RingSummary(), service: new RingSummary() }
   twice = 0
 
   add(kind: Kind, verdict: AnyVerdict, twice: boolean): void {
-    this.rings[kind === 'node' ? 'node' : 'core'].add(verdict)
+    this.rings[kind === 'node' || kind === 'service' ? kind : 'core'].add(verdict)
     if (twice) this.twice++
   }
 
   get seeds(): number {
-    return this.rings.core.seeds + this.rings.node.seeds
+    return RINGS.reduce((sum, ring) => sum + this.rings[ring].seeds, 0)
   }
 
   /** Simulated hours that count (`aims.ts`). */
@@ -50,20 +54,20 @@ export class Summary implements Sums {
 
   /** One line a fault and a rare state, one a ring, and one for the whole. */
   get lines(): readonly string[] {
-    const { core, node } = this.rings
+    const rings = RINGS.filter((ring) => this.rings[ring].seeds > 0)
     const seconds = (performance.now() - this.#start) / 1000
-    const names = [...new Set([...Object.keys(core.counts), ...Object.keys(node.counts)])].sort()
-    const count = (ring: RingSummary, name: string): string => String(ring.counts[name] ?? '-').padStart(9)
+    const names = [...new Set(rings.flatMap((ring) => Object.keys(this.rings[ring].counts)))].sort()
+    const count = (ring: AnyRing, name: string): string => String(this.rings[ring].counts[name] ?? '-').padStart(9)
     return [
-      `${'core'.padStart(9)} ${'node'.padStart(9)}`,
-      ...names.map((name) => `${count(core, name)} ${count(node, name)} ${name}`),
-      ...(['core', 'node'] as const).map((ring) => ringLine(ring, this.rings[ring])),
+      rings.map((ring) => ring.padStart(9)).join(' '),
+      ...names.map((name) => `${rings.map((ring) => count(ring, name)).join(' ')} ${name}`),
+      ...rings.map((ring) => ringLine(ring, this.rings[ring])),
       `${this.seeds} seeds, ${this.twice} of them twice, ${this.hours.toFixed(1)} simulated hours that count and ${struck(this.rings)} faults in ${seconds.toFixed(0)} s`,
     ]
   }
 }
 
-function ringLine(ring: Ring, sums: RingSummary): string {
+function ringLine(ring: AnyRing, sums: RingSummary): string {
   const { seeds, simulatedMs, countedMs, answered, committed, events } = sums
   const hours = (simulatedMs / HOUR_MS).toFixed(1)
   const pace = (answered / Math.max(1, simulatedMs / 1000)).toFixed(1)

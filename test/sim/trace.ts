@@ -30,14 +30,14 @@ export class Trace {
     return this.#lines
   }
 
-  /** An event as a few numbers, and as text when somebody wants to read it. */
-  note(numbers: readonly number[], line: () => string): void {
+  /** An event as a few numbers, and as text when somebody wants to read it. Without `line` it only counts for the hash. */
+  note(numbers: readonly number[], line: (() => string) | null): void {
     this.#count++
     for (const value of numbers) {
       this.#a = Math.imul(this.#a ^ (value | 0), FNV_PRIME)
       this.#b = (Math.imul(this.#b, 31) + (this.#a >>> 5) + (value | 0)) | 0
     }
-    if (this.#keep === 0) return
+    if (this.#keep === 0 || line === null) return
     this.#lines.push(line())
     if (this.#lines.length > this.#keep * 2) this.#lines.splice(0, this.#keep)
   }

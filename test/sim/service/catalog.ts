@@ -1,0 +1,90 @@
+/** The topics, consumer groups and ledger of the service ring: one topic for each message type, and how each is used. */
+import {
+  DEAD_LETTER_PREFIX,
+  MESSAGE_TYPE_DELAY,
+  MESSAGE_TYPE_FIFO,
+  MESSAGE_TYPE_LITE,
+  MESSAGE_TYPE_NORMAL,
+  MESSAGE_TYPE_PRIORITY,
+  MESSAGE_TYPE_TRANSACTION,
+} from '../../../src/broker/machine/topics.ts'
+
+/** A topic and the load on it. */
+export interface TopicPlan {
+  readonly name: string
+  readonly messageType: number
+  readonly queueCount: number
+  /** The mean time between two sends. */
+  readonly everyMs: number
+  /** A send holds up to this many messages. */
+  readonly countMax: number
+  /** Body sizes to draw from. */
+  readonly sizes: readonly number[]
+}
+
+/** A consumer group and the behavior of its one consumer. */
+export interface GroupPlan {
+  readonly name: string
+  readonly topic: string
+  readonly invisibleMs: number
+  /** The consumer stays away for up to this long between two sessions. */
+  readonly pauseMsMax: number
+  /** The probability that it neither processes nor acknowledges a delivery. */
+  readonly failChance?: number
+  readonly attemptsMax?: number
+  readonly fifo?: boolean
+  readonly start?: 'latest'
+  /** It reads the dead-letter queue of this group. */
+  readonly deadLettersOf?: string
+}
+
+/** Fills the log, so that retention has work. */
+const BULK = { name: 'bulk', everyMs: 800, countMax: 8, sizes: [300, 2000, 4000, 6000] }
+const LIGHT = { queueCount: 1, everyMs: 1200, countMax: 3, sizes: [20, 100] }
+
+/** The parent of the lite topics. */
+export const LITE_TOPIC: TopicPlan = { ...LIGHT, name: 'lite', messageType: MESSAGE_TYPE_LITE }
+/** Its group turns messages into dead letters. */
+export const POISON_TOPIC: TopicPlan = { ...LIGHT, name: 'poison', messageType: MESSAGE_TYPE_NORMAL }
+/** Deleted and created again under its group. */
+export const RECREATED_TOPIC: TopicPlan = { ...LIGHT, name: 'recreated', messageType: MESSAGE_TYPE_NORMAL }
+
+/** The topics that producers send to. */
+export const TOPICS: readonly TopicPlan[] = [
+  { ...BULK, messageType: MESSAGE_TYPE_NORMAL, queueCount: 2 },
+  { ...LIGHT, name: 'fifo', messageType: MESSAGE_TYPE_FIFO },
+  { ...LIGHT, name: 'delay', messageType: MESSAGE_TYPE_DELAY, sizes: [20, 20, 20, 20, 3000] },
+  { ...LIGHT, name: 'transaction', messageType: MESSAGE_TYPE_TRANSACTION, countMax: 1, everyMs: 800 },
+  LITE_TOPIC,
+  { ...LIGHT, name: 'priority', messageType: MESSAGE_TYPE_PRIORITY, queueCount: 2 },
+  POISON_TOPIC,
+  RECREATED_TOPIC,
+]
+
+/** The message groups of the FIFO topic, and the lite topics of the lite topic. */
+export const LANES = ['a', 'b', 'c']
+
+/** The one ledger. */
+export const LEDGER = 'journal'
+/** It keeps this many entries, which reach back further than the log is kept. */
+export const LEDGER_ENTRIES_KEPT = 150
+
+/** The dead-letter queue of the group that fails deliveries. */
+export const DEAD_LETTER_TOPIC = `${DEAD_LETTER_PREFIX}failing`
+
+const BRIEF = { invisibleMs: 3000, pauseMsMax: 25_000 }
+
+/** The consumer groups. A pause of 90 s is longer than the log is kept. */
+export const GROUPS: readonly GroupPlan[] = [
+  { ...BRIEF, name: 'prompt', topic: 'bulk', pauseMsMax: 5000 },
+  { ...BRIEF, name: 'lagging', topic: 'bulk', pauseMsMax: 90_000 },
+  { ...BRIEF, name: 'ordered', topic: 'fifo', fifo: true, pauseMsMax: 90_000 },
+  { ...BRIEF, name: 'scheduled', topic: 'delay' },
+  { ...BRIEF, name: 'committed', topic: 'transaction' },
+  { ...BRIEF, name: 'chat', topic: 'lite', fifo: true, pauseMsMax: 60_000 },
+  // Keeps deliveries in flight until the floor passes them.
+  { ...BRIEF, name: 'holding', topic: 'priority', invisibleMs: 45_000, failChance: 0.2 },
+  { ...BRIEF, name: 'failing', topic: 'poison', attemptsMax: 1, failChance: 0.8, pauseMsMax: 5000 },
+  { ...BRIEF, name: 'latest', topic: 'recreated', start: 'latest' },
+  { ...BRIEF, name: 'auditor', topic: DEAD_LETTER_TOPIC, deadLettersOf: 'failing', pauseMsMax: 90_000 },
+]

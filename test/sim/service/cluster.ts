@@ -1,0 +1,179 @@
+/** The simulated group of the service ring: its members, links and time, and the way clients reach the leader. */
+import { assert } from '../../../src/base/assert.ts'
+import { nodeId, type NodeId } from '../../../src/base/brand.ts'
+import { utf8 } from '../../../src/base/bytes.ts'
+import { crc32 } from '../../../src/base/crc32.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
+import type { Logger } from '../../../src/base/ports.ts'
+import { Prng } from '../../../src/base/prng.ts'
+import type { SnapshotFrame } from '../../../src/dledger/snapshot-frames.ts'
+import { Links } from '../links.ts'
+import { MemberClock } from '../member-clock.ts'
+import { PeerCalls } from '../peer-calls.ts'
+import { Scheduler } from '../scheduler.ts'
+import { Tally } from '../tally.ts'
+import type { Trace } from '../trace.ts'
+import { DataDirectory } from './data-directory.ts'
+import { type Service, ServiceMember, type Surroundings } from './member.ts'
+import type { ServiceSettings } from './settings.ts'
+
+/** A client gives a call up after this time. */
+const CALL_TIMEOUT_MS = 15_000
+const RETRY_MS = 300
+
+export class Cluster implements Surroundings {
+  readonly settings: ServiceSettings
+  readonly ids = [1, 2, 3].map(nodeId)
+  readonly scheduler = new Scheduler()
+  readonly tally = new Tally(() => this.nowMs)
+  readonly links: Links
+  readonly calls: PeerCalls<ServiceMember>
+  readonly members: readonly ServiceMember[]
+  /** The clock of the operator's tools. */
+  readonly clock = new MemberClock(this.scheduler, 1)
+  /** Calls that were answered without an error. */
+  answered = 0
+  checkTransaction: Surroundings['checkTransaction'] = () => false
+  readonly #trace: Trace
+  readonly #prng: Prng
+  #faultsActive = 0
+  #disturbedMs = 0
+  #requestCount = 0
+
+  constructor(settings: ServiceSettings, trace: Trace) {
+    this.settings = settings
+    this.#trace = trace
+    this.#prng = new Prng(settings.seed)
+    this.members = this.ids.map((id) => new ServiceMember(id, this, this.#prng.split()))
+    const members = new Map(this.members.map((member) => [member.id, member]))
+    const serverOf = (id: NodeId): ServiceMember['server'] | undefined =>
+      members.get(id)?.service?.broker.ledger
+    const users = {
+      isUp: (id: NodeId) => serverOf(id) !== undefined,
+      deliver: (from: NodeId, to: NodeId, body: Uint8Array) => {
+        trace.note([this.scheduler.now, from, to, body.byteLength], null)
+        serverOf(to)?.received(from, body)
+      },
+      broke: (from: NodeId, to: NodeId) => serverOf(from)?.unreachable(to),
+    }
+    const { scheduler } = this
+    this.links = new Links(settings, this.ids, scheduler, users, this.tally, this.#prng.split())
+    this.calls = new PeerCalls({ settings, scheduler, links: this.links, members, prng: this.#prng.split() })
+  }
+
+  /** True time since the start of the run. */
+  get nowMs(): number {
+    return this.scheduler.now / 1000
+  }
+
+  /** The members that act as leader: more than one while a deposed leader has not noticed. */
+  get leaders(): readonly ServiceMember[] {
+    return this.members.filter((member) => member.isUp && member.server.leading)
+  }
+
+  /** Replaces the data directories of all members, which are stopped, with a restored backup. */
+  async restore(frames: readonly SnapshotFrame[]): Promise<void> {
+    for (const member of this.members) {
+      member.directory = await DataDirectory.restore(frames, this.clock, this.loggerOf(member.id))
+    }
+  }
+
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => this.scheduler.at(this.scheduler.now + ms * 1000, resolve))
+  }
+
+  /** Waits for a condition. The run fails with `promise` as its message if that takes longer than `limitMs`. */
+  async until(promise: string, limitMs: number, holds: () => boolean): Promise<void> {
+    const endMs = this.nowMs + limitMs
+    while (!holds()) {
+      assert(this.nowMs < endMs, promise, { limitMs, members: this.#describe() })
+      await this.sleep(200)
+    }
+  }
+
+  /** Runs a task beside the others. Its rejection fails the run. */
+  spawn(task: Promise<void>): void {
+    task.catch((error: unknown) => this.scheduler.fail(error))
+  }
+
+  /** Calls a leader once. Resolves to undefined, after a backoff, if there is none or the call fails or times out. */
+  async call<T>(run: (service: Service) => Promise<T>): Promise<{ readonly value: T } | undefined> {
+    const { leaders } = this
+    const service = leaders.length === 0 ? null : this.#prng.pick(leaders).service
+    const answer = service === null ? undefined : await this.callOn(service, run)
+    if (answer === undefined) await this.sleep(RETRY_MS)
+    return answer
+  }
+
+  /** Calls one member. An error that is not a `BrokerError` fails the run. */
+  async callOn<T>(
+    service: Service,
+    run: (service: Service) => Promise<T>,
+  ): Promise<{ readonly value: T } | undefined> {
+    try {
+      const answer = run(service).then((value) => ({ value }))
+      const first = await Promise.race([answer, this.sleep(CALL_TIMEOUT_MS).then(() => undefined)])
+      if (first !== undefined) this.answered++
+      return first
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error
+      this.tally.add(`reached: call refused with ${error.code}`)
+      return undefined
+    }
+  }
+
+  /** A request key that was never used. */
+  newRequestKey(): Uint8Array {
+    const key = Buffer.alloc(16)
+    key.writeUInt32BE(++this.#requestCount)
+    return key
+  }
+
+  /** Runs a fault. Until it ends, `isCalmSince` is false. */
+  async during(fault: string, run: () => Promise<void>): Promise<void> {
+    this.tally.add(`fault: ${fault}`)
+    this.note(`fault begins: ${fault}`)
+    this.#faultsActive++
+    await run()
+    this.#faultsActive--
+    this.disturbed()
+    this.note(`fault ends: ${fault}`)
+  }
+
+  disturbed(): void {
+    this.#disturbedMs = this.nowMs
+  }
+
+  /** Whether no fault was active and leadership did not change since a time. */
+  isCalmSince(timeMs: number): boolean {
+    return this.#faultsActive === 0 && this.#disturbedMs < timeMs
+  }
+
+  note(line: string): void {
+    this.#trace.note(
+      [this.scheduler.now, crc32(utf8(line))],
+      () => `${(this.nowMs / 1000).toFixed(3)} s ${line}`,
+    )
+  }
+
+  loggerOf(id: NodeId): Logger {
+    const log = (facts: Readonly<Record<string, unknown>>, phrase: string): void => {
+      this.tally.add(`reached: ${phrase}`)
+      // The facts stay out of the hash: digests depend on request keys that the broker draws at random.
+      const line = (): string =>
+        `${(this.nowMs / 1000).toFixed(3)} s member ${id}: ${phrase} ${JSON.stringify(facts)}`
+      this.#trace.note([this.scheduler.now, id, phrase.length], line)
+    }
+    const logger: Logger = { debug: () => undefined, info: log, warn: log, error: log, child: () => logger }
+    return logger
+  }
+
+  #describe(): string {
+    const states = this.members.map(({ id, service }) => {
+      if (service === null) return `${id} not up`
+      const { role, term, lastIndex, commitIndex } = service.broker.ledger.status
+      return `${id} ${role} t${term} ${lastIndex}/${commitIndex}/${service.broker.machine.appliedIndex}`
+    })
+    return states.join(', ')
+  }
+}

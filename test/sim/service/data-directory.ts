@@ -1,0 +1,174 @@
+/** The simulated data directory of one member, and the product's code that opens, saves and restores it. */
+import { assert } from '../../../src/base/assert.ts'
+import { nodeId } from '../../../src/base/brand.ts'
+import type { BrokerError } from '../../../src/base/errors.ts'
+import type { Clock, Kv, Logger } from '../../../src/base/ports.ts'
+import type { Prng } from '../../../src/base/prng.ts'
+import { TABLE_PAGE } from '../../../src/broker/machine/tables.ts'
+import { type LogRepair, LogStore } from '../../../src/dledger/log-store.ts'
+import { MetaStore } from '../../../src/dledger/meta-store.ts'
+import {
+  readSnapshot,
+  type SnapshotFrame,
+  type SnapshotManifest,
+} from '../../../src/dledger/snapshot-frames.ts'
+import { installState } from '../../../src/dledger/state/state-install.ts'
+import { openOrTakeState } from '../../../src/dledger/state/state-taker.ts'
+import type { StateOptions } from '../../../src/dledger/state/state-transfer.ts'
+import { recoverTables } from '../../../src/dledger/table-recovery.ts'
+import { type LoadedMachine, loadVerifiedMachine } from '../../../src/member/load-machine.ts'
+import type { Rebuilds } from '../../../src/member/rebuilds.ts'
+import { restoreSnapshot } from '../../../src/member/snapshot-restore.ts'
+import { saveSnapshot } from '../../../src/member/snapshot-save.ts'
+import { SimDisk } from '../../support/sim-disk.ts'
+import { SimKv } from '../../support/sim-kv.ts'
+import { LOG_SHAPE } from './settings.ts'
+
+/** What opening a directory needs. */
+export interface OpenOptions {
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly repair: LogRepair
+  readonly states: StateOptions
+  readonly rebuilds: Rebuilds
+  readonly tailCacheBytesMax: number
+  readonly onFailure: (error: BrokerError) => void
+}
+
+/** The storage of a member that is about to run. */
+export interface OpenedDirectory extends LoadedMachine {
+  readonly meta: MetaStore
+  readonly log: LogStore
+  readonly kv: Kv
+}
+
+/** A saved member. */
+export interface Backup {
+  readonly manifest: SnapshotManifest
+  readonly frames: readonly SnapshotFrame[]
+}
+
+/** A disk and tables. Each process gets its own objects, so the last steps of a dead one reach nothing. */
+export class DataDirectory {
+  readonly disk: SimDisk
+  kv: SimKv
+  /** A fault has damaged or deleted the tables at some time. Without it, a rebuild would be hiding a bug. */
+  wasDamaged = false
+
+  constructor(disk = new SimDisk(), kv = new SimKv()) {
+    this.disk = disk
+    this.kv = kv
+  }
+
+  /** What `dledger snapshot restore` makes of a backup. */
+  static async restore(
+    frames: readonly SnapshotFrame[],
+    clock: Clock,
+    logger: Logger,
+  ): Promise<DataDirectory> {
+    const directory = new DataDirectory()
+    const { disk, kv } = directory
+    await restoreSnapshot(streamOf(frames), { disk, kv: withBuffers(kv), clock, logger, shape: LOG_SHAPE })
+    return directory
+  }
+
+  /** What `dledger snapshot save` makes of a stopped member. */
+  async save(clock: Clock, logger: Logger): Promise<Backup> {
+    const { disk, kv } = this
+    await installState(disk, kv, logger)
+    const identity = { clusterId: 'simulated', group: 'simulated', members: [1, 2, 3].map(nodeId) }
+    const chunks: Uint8Array[] = []
+    const manifest = await saveSnapshot({ disk, kv, identity, clock, limits: LOG_SHAPE }, async (some) => {
+      chunks.push(Buffer.concat(some))
+    })
+    const frames: SnapshotFrame[] = []
+    for await (const frame of readSnapshot(streamOf(chunks))) frames.push(frame)
+    return { manifest, frames }
+  }
+
+  /** Opens storage in the order of `openStorage`, which cannot run here because it creates the real disk and LevelDB. */
+  async open({ logger, states, rebuilds, ...rest }: OpenOptions): Promise<OpenedDirectory> {
+    const { disk } = this
+    const { clock, onFailure, repair } = rest
+    const meta = await MetaStore.open(disk, { create: false, onFailure }, logger)
+    const options = { ...rest, ...LOG_SHAPE, create: false, term: meta.hardState.term }
+    const open = async (): Promise<OpenedDirectory> => {
+      const loaded = await recoverTables({
+        disk,
+        open: async () => withBuffers(this.kv),
+        destroy: async () => this.#deleteTables(),
+        load: loadVerifiedMachine,
+        hasPeers: () => true,
+        knownDamage: rebuilds.pendingDamage,
+        rebuilding: () => assert(this.wasDamaged, 'only damaged tables are rebuilt'),
+        logger,
+      })
+      rebuilds.opened(clock.mono())
+      const committedIndex = loaded.machine.appliedIndex
+      return { ...loaded, meta, log: await LogStore.open(disk, { ...options, committedIndex }, logger) }
+    }
+    return openOrTakeState(open, () => ({ ...states, clock, log: options, logger, signal: repair.signal }))
+  }
+
+  /** What the next process finds. With a generator, power was lost and it decides what survives of unsynced writes. */
+  afterStop(powerLoss: Prng | null): DataDirectory {
+    const disk = this.disk.copy()
+    if (powerLoss === null) this.kv.settle()
+    else {
+      disk.crash(powerLoss)
+      this.kv.crash(powerLoss)
+    }
+    return Object.assign(new DataDirectory(disk, this.kv.durable()), { wasDamaged: this.wasDamaged })
+  }
+
+  /** Deletes the tables of a stopped member. */
+  loseTables(): void {
+    this.wasDamaged = true
+    this.#deleteTables()
+  }
+
+  /** Flips one bit of one row, or drops the row, behind the member's back and without time passing. */
+  async corruptTables(prng: Prng): Promise<void> {
+    const { kv } = this
+    kv.settle()
+    const rows: (readonly [Uint8Array, Uint8Array])[] = []
+    for await (const some of kv.durable().scan(new Uint8Array(0), Uint8Array.of(0xff))) rows.push(...some)
+    if (rows.length === 0) return
+    // Queue pages are favored, because they are the rows that a running member reads.
+    const table = prng.chance(0.5) ? TABLE_PAGE : prng.pick([...new Set(rows.map(([key]) => key[1]))])
+    const inTable = rows.filter(([other]) => other[1] === table)
+    const [key, value] = prng.pick(inTable.length > 0 ? inTable : rows)
+    const at = prng.below(value.byteLength)
+    value[at] = (value[at] ?? 0) ^ (1 << prng.below(8))
+    this.wasDamaged = true
+    const { hook } = kv
+    kv.hook = undefined
+    await kv.batch([{ key, value: prng.chance(0.2) ? null : value }])
+    kv.hook = hook
+    kv.settle()
+  }
+
+  #deleteTables(): void {
+    this.kv = Object.assign(new SimKv(), { hook: this.kv.hook })
+  }
+}
+
+/** LevelDB returns each row as a `Buffer`, whose `slice` shares memory where that of a `Uint8Array` copies. */
+function withBuffers(kv: Kv): Kv {
+  return {
+    get: async (key) => {
+      const value = await kv.get(key)
+      return value && Buffer.from(value)
+    },
+    batch: (writes) =>
+      kv.batch(writes.map(({ key, value }) => ({ key, value: value && new Uint8Array(value) }))),
+    sync: () => kv.sync(),
+    scan: (start, end) => kv.scan(start, end),
+    snapshot: () => kv.snapshot(),
+    close: () => kv.close(),
+  }
+}
+
+async function* streamOf<T>(items: readonly T[]): AsyncGenerator<T> {
+  yield* items
+}

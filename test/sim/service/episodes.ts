@@ -1,0 +1,216 @@
+/** The faults of the service ring: one episode at a time, each followed by a calm period in which consumers can drain. */
+import { assert } from '../../../src/base/assert.ts'
+import { Prng } from '../../../src/base/prng.ts'
+import { tailOf } from '../../../src/dledger/snapshot-frames.ts'
+import { RECREATED_TOPIC } from './catalog.ts'
+import type { Clients } from './clients.ts'
+import type { Cluster } from './cluster.ts'
+import type { Backup } from './data-directory.ts'
+import type { ServiceMember } from './member.ts'
+import { HOUR_MS, RETENTION_MS, type ServiceFault } from './settings.ts'
+
+/** A group must acknowledge a send within this time after a fault has ended, and also while its disks are slow. */
+const RECOVERY_LIMIT_MS = 90_000
+/** Members compare their clocks every few seconds, so a correction takes this long to be known everywhere. */
+const CLOCKS_SETTLE_MS = 15_000
+const OUTAGE_MS = RETENTION_MS + 20_000
+
+interface Scene {
+  readonly cluster: Cluster
+  readonly clients: Clients
+  readonly prng: Prng
+}
+
+type Episode = (scene: Scene) => Promise<void>
+
+const EPISODES: Readonly<Record<ServiceFault, Episode | null>> = {
+  aged: null,
+  deadLetterFlood: null,
+  crash,
+  powerCut,
+  partition,
+  breaks,
+  slowDisks,
+  clockStep,
+  clockStepOfAll,
+  tableCorruption,
+  tableLoss,
+  outage,
+  restore,
+  topicRecreation,
+}
+
+/** Runs the episodes of a seed until its storm is over. After each one the group must serve again. */
+export async function runEpisodes(cluster: Cluster, clients: Clients): Promise<void> {
+  const { seed, faults, stormMs } = cluster.settings
+  const scene = { cluster, clients, prng: new Prng(seed + 1) }
+  const episodes = [...faults].flatMap((fault) => EPISODES[fault] ?? [])
+  for (;;) {
+    await cluster.sleep(scene.prng.below(25_000, 5000))
+    if (cluster.nowMs >= stormMs) return
+    if (episodes.length > 0) await scene.prng.pick(episodes)(scene)
+    await servesAgain(scene, 'the group serves after a fault')
+  }
+}
+
+function servesAgain({ cluster, clients }: Scene, promise: string): Promise<void> {
+  const sinceMs = cluster.nowMs
+  return cluster.until(promise, RECOVERY_LIMIT_MS, () => clients.producers.lastSentMs > sinceMs)
+}
+
+/** Any member, often the leader. */
+function pickMember({ cluster, prng }: Scene): ServiceMember {
+  const { leaders, members } = cluster
+  return prng.pick(leaders.length > 0 && prng.chance(0.5) ? leaders : members)
+}
+
+/** Stops members, runs `meanwhile`, starts them, and waits until they are up. */
+async function restart(
+  { cluster, prng }: Scene,
+  members: readonly ServiceMember[],
+  meanwhile: () => Promise<void>,
+): Promise<void> {
+  const losesPower = prng.chance(0.7)
+  for (const member of members) member.stop(losesPower)
+  await meanwhile()
+  for (const member of members) member.start()
+  await cluster.until('a member starts', RECOVERY_LIMIT_MS, () => members.every(({ isUp }) => isUp))
+}
+
+/** One member is down, sometimes until the floor has passed its log. */
+async function crash(scene: Scene): Promise<void> {
+  const { cluster, prng } = scene
+  const member = pickMember(scene)
+  const downMs = prng.pick([100, 3000, 10_000, 70_000])
+  await cluster.during('crash of one member', async () => member.stop(prng.chance(0.7)))
+  await cluster.sleep(downMs)
+  await restart(scene, [member], () => Promise.resolve())
+}
+
+function powerCut(scene: Scene): Promise<void> {
+  const { cluster, prng } = scene
+  return cluster.during('crash of all members', () =>
+    restart(scene, cluster.members, () => cluster.sleep(prng.below(3000))),
+  )
+}
+
+/** The whole group is down for longer than a retention by time, after which nothing expires by age for as long again. */
+function outage(scene: Scene): Promise<void> {
+  const { cluster, clients } = scene
+  const startMs = cluster.nowMs
+  clients.gracePeriods.push({ startMs, endMs: startMs + OUTAGE_MS + RETENTION_MS })
+  return cluster.during('long outage', () => restart(scene, cluster.members, () => cluster.sleep(OUTAGE_MS)))
+}
+
+function partition(scene: Scene): Promise<void> {
+  const { cluster, prng } = scene
+  const { id } = pickMember(scene)
+  return cluster.during('partition', async () => {
+    for (const other of cluster.ids) {
+      cluster.links.cut(id, other)
+      cluster.links.cut(other, id)
+    }
+    await cluster.sleep(prng.below(10_000, 500))
+    cluster.links.heal()
+  })
+}
+
+function breaks({ cluster, prng }: Scene): Promise<void> {
+  return cluster.during('unreliable links', async () => {
+    cluster.links.stormy = true
+    await cluster.sleep(prng.below(15_000, 5000))
+    cluster.links.stormy = false
+  })
+}
+
+/** Every sync of every member is slow, and the leader is killed: the group must elect another and acknowledge a send. */
+function slowDisks(scene: Scene): Promise<void> {
+  const { cluster, prng } = scene
+  const syncMs = prng.pick([100, 250, 500, 1000, 2000])
+  return cluster.during('slow disks on all members', async () => {
+    for (const member of cluster.members) member.syncFloorUs = syncMs * 1000
+    await cluster.sleep(prng.below(5000))
+    const { leaders } = cluster
+    for (const member of leaders) member.stop(false)
+    for (const member of leaders) member.start()
+    await servesAgain(scene, `the group serves while a sync takes ${syncMs} ms`)
+    for (const member of cluster.members) member.syncFloorUs = 0
+    await cluster.sleep(syncMs)
+  })
+}
+
+function clockStep(scene: Scene): Promise<void> {
+  const { cluster, prng } = scene
+  const member = pickMember(scene)
+  return cluster.during('clock step of one member', async () => {
+    member.setWallOffset(prng.pick([-HOUR_MS, -5000, 5000, HOUR_MS]))
+    await cluster.sleep(prng.below(15_000, 1000))
+    member.setWallOffset(0)
+  })
+}
+
+/** All clocks are an hour off for a while. */
+function clockStepOfAll({ cluster, clients, prng }: Scene): Promise<void> {
+  const offsetMs = prng.pick([-HOUR_MS, HOUR_MS, HOUR_MS])
+  const wrongMs = prng.below(20_000, 5000)
+  const startMs = cluster.nowMs
+  clients.wrongClocks.push({ startMs, endMs: startMs + wrongMs + CLOCKS_SETTLE_MS })
+  return cluster.during('clock step of all members', async () => {
+    for (const member of cluster.members) member.setWallOffset(offsetMs)
+    await cluster.sleep(wrongMs)
+    for (const member of cluster.members) member.setWallOffset(0)
+    await cluster.sleep(CLOCKS_SETTLE_MS)
+  })
+}
+
+/** Damages a row of one member or of all, while they run or while they are stopped. */
+function tableCorruption(scene: Scene): Promise<void> {
+  const { cluster, prng } = scene
+  const members = prng.chance(0.7) ? [pickMember(scene)] : cluster.members
+  const corrupt = async (): Promise<void> => {
+    for (const { directory } of members) await directory.corruptTables(prng)
+  }
+  if (prng.chance(0.4)) return cluster.during('corrupt tables of running members', corrupt)
+  return cluster.during('corrupt tables of stopped members', () => restart(scene, members, corrupt))
+}
+
+function tableLoss(scene: Scene): Promise<void> {
+  const { cluster, prng } = scene
+  const isAll = prng.chance(0.5)
+  const members = isAll ? cluster.members : [pickMember(scene)]
+  return cluster.during(`deleted tables of ${isAll ? 'all members' : 'one member'}`, () =>
+    restart(scene, members, async () => {
+      for (const { directory } of members) directory.loseTables()
+    }),
+  )
+}
+
+/** All members crash, each is saved, and a new group is restored from the backup with the most recent log. */
+function restore(scene: Scene): Promise<void> {
+  const { cluster, clients } = scene
+  return cluster.during('restore after a crash', () =>
+    restart(scene, cluster.members, async () => {
+      clients.inspector.inspect()
+      const backups: Backup[] = []
+      for (const { id, directory } of cluster.members)
+        backups.push(await directory.save(cluster.clock, cluster.loggerOf(id)))
+      const [newest] = backups
+        .map(({ manifest, frames }) => ({ ...tailOf(manifest), frames }))
+        .toSorted((a, b) => b.lastTerm - a.lastTerm || b.lastIndex - a.lastIndex)
+      assert(newest !== undefined, 'a group has members')
+      await cluster.restore(newest.frames)
+    }),
+  )
+}
+
+function topicRecreation({ cluster, clients }: Scene): Promise<void> {
+  const { name, messageType, queueCount } = RECREATED_TOPIC
+  return cluster.during('topic deleted and created again', async () => {
+    await cluster.call(({ admin }) => admin.deleteTopic(name))
+    let created: unknown
+    while (created === undefined) {
+      created = await cluster.call(({ admin }) => admin.createTopic(name, messageType, queueCount))
+    }
+    clients.recreatedMs = cluster.nowMs
+  })
+}

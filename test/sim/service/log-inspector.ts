@@ -1,0 +1,85 @@
+/** Watches the segment files of all members from outside: where each message was stored, and when each segment was deleted. */
+import type { Removal } from '../../../jepsen-like/checkers/conservation.ts'
+import { LOG_FOLDER, segmentStartOf } from '../../../src/dledger/segment.ts'
+import type { Cluster } from './cluster.ts'
+import { keysIn } from './messages.ts'
+import { LOG_SHAPE } from './settings.ts'
+
+const INSPECT_EVERY_MS = 1000
+
+/** The extent of the log at one inspection. */
+interface Extent {
+  readonly atMs: number
+  /** Some member has deleted everything below. */
+  readonly start: number
+  /** No member has ever had more. */
+  readonly end: number
+}
+
+export class LogInspector {
+  readonly #cluster: Cluster
+  readonly #extents: Extent[] = []
+  /** The segment of the first copy of each message. */
+  readonly #segments = new Map<string, number>()
+  /** The size of each file when it was last searched, by member and path. */
+  readonly #searched = new Map<string, number>()
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster
+  }
+
+  /** Inspects the files until the run ends. */
+  async run(): Promise<void> {
+    for (;;) {
+      this.inspect()
+      await this.#cluster.sleep(INSPECT_EVERY_MS)
+    }
+  }
+
+  /** Inspects the files now. */
+  inspect(): Extent {
+    let { start = 0, end = 0 } = this.#extents.at(-1) ?? {}
+    for (const { id, directory } of this.#cluster.members) {
+      let first: number | undefined
+      for (const path of directory.disk.paths()) {
+        const segment = path.startsWith(`${LOG_FOLDER}/`)
+          ? segmentStartOf(path.slice(LOG_FOLDER.length + 1))
+          : undefined
+        if (segment === undefined) continue
+        const bytes = directory.disk.durableBytes(path, 0, LOG_SHAPE.segmentBytes)
+        first ??= segment
+        end = Math.max(end, segment + bytes.byteLength)
+        if (this.#searched.get(`${id} ${path}`) !== bytes.byteLength) this.#search(segment, bytes)
+        this.#searched.set(`${id} ${path}`, bytes.byteLength)
+      }
+      start = Math.max(start, first ?? 0)
+    }
+    const extent = { atMs: this.#cluster.nowMs, start, end }
+    this.#extents.push(extent)
+    return extent
+  }
+
+  /** The start of the segment in which a message was first stored. */
+  segmentOf(key: string): number | undefined {
+    return this.#segments.get(key)
+  }
+
+  /** The start of a segment that was not newer than the one being written at a time. */
+  segmentAt(timeMs: number): number {
+    const { segmentBytes } = LOG_SHAPE
+    // One segment less, because the end may be that of a tail that was never committed.
+    const end = this.#extents.findLast(({ atMs }) => atMs <= timeMs)?.end ?? 0
+    return end - (end % segmentBytes) - segmentBytes
+  }
+
+  /** When a segment was first seen to be deleted. Undefined if every member still has it. */
+  removalOf(segment: number): Omit<Removal, 'key'> | undefined {
+    const extent = this.#extents.find(({ start }) => start > segment)
+    return extent && { atMs: extent.atMs, logBytes: extent.end - segment }
+  }
+
+  #search(segment: number, bytes: Uint8Array): void {
+    for (const key of keysIn(bytes))
+      this.#segments.set(key, Math.min(segment, this.#segments.get(key) ?? segment))
+  }
+}

@@ -1,0 +1,298 @@
+/**
+ * One member of the service ring across its restarts: the product's storage, log service and `Broker`, with all of the
+ * leader's background jobs, on a simulated disk, tables, links and clock.
+ */
+import { assert } from '../../../src/base/assert.ts'
+import type { NodeId } from '../../../src/base/brand.ts'
+import { CONFIG_DEFAULTS } from '../../../src/base/config.ts'
+import type { Logger } from '../../../src/base/ports.ts'
+import type { Prng } from '../../../src/base/prng.ts'
+import { Admin } from '../../../src/broker/admin.ts'
+import { Broker } from '../../../src/broker/broker.ts'
+import { NEWEST_LEVEL } from '../../../src/broker/machine/index.ts'
+import type { LogRepair } from '../../../src/dledger/log-store.ts'
+import type { StateOptions } from '../../../src/dledger/state/state-transfer.ts'
+import { TablesDamaged } from '../../../src/dledger/tables-damaged.ts'
+import { EntryMover } from '../../../src/ledger/entry-mover.ts'
+import { LeaderPart } from '../../../src/ledger/leader-part.ts'
+import type { LedgersView } from '../../../src/ledger/machine/view.ts'
+import { examineRows } from '../../../src/member/load-machine.ts'
+import { Rebuilds } from '../../../src/member/rebuilds.ts'
+import { Raft } from '../../../src/raft/index.ts'
+import type { DiskOperation } from '../../support/sim-disk.ts'
+import type { Links } from '../links.ts'
+import { MemberClock } from '../member-clock.ts'
+import type { PeerCalls } from '../peer-calls.ts'
+import type { Scheduler } from '../scheduler.ts'
+import type { Serve } from '../surroundings.ts'
+import type { Tally } from '../tally.ts'
+import { DataDirectory, type OpenedDirectory } from './data-directory.ts'
+import { RAFT_TIMES, type ServiceSettings } from './settings.ts'
+
+/** Operations that take time on a healthy disk. A write only goes to the page cache. */
+const SYNCS: ReadonlySet<DiskOperation['kind']> = new Set(['sync', 'syncFolder'])
+const NEVER = new Promise<void>(() => undefined)
+
+/** What clients can call on a running member. */
+export interface Service {
+  readonly broker: Broker
+  readonly admin: Admin
+  readonly ledgers: LedgersView
+  readonly ledgerLeader: LeaderPart
+  readonly clock: MemberClock
+}
+
+/** What a member uses of the cluster around it. */
+export interface Surroundings {
+  readonly settings: ServiceSettings
+  readonly ids: readonly NodeId[]
+  readonly scheduler: Scheduler
+  readonly links: Links
+  readonly calls: PeerCalls<ServiceMember>
+  readonly tally: Tally
+  loggerOf(id: NodeId): Logger
+  /** Adds a line to the trace. */
+  note(line: string): void
+  /** Leadership changed. */
+  disturbed(): void
+  /** Hands a check of a transaction to its producer. Returns whether one was reached. */
+  checkTransaction(id: string, stored: Uint8Array): boolean
+}
+
+/** One run of the member's process. */
+interface Process {
+  readonly clock: MemberClock
+  readonly rebuilds: Rebuilds
+  serve: Serve | null
+  service: Service | null
+}
+
+export class ServiceMember {
+  readonly id: NodeId
+  directory = new DataDirectory()
+  /** Every sync takes at least this long. */
+  syncFloorUs = 0
+  readonly #world: Surroundings
+  readonly #prng: Prng
+  readonly #logger: Logger
+  #process: Process | null = null
+  #wallOffsetMs = 0
+
+  constructor(id: NodeId, world: Surroundings, prng: Prng) {
+    this.id = id
+    this.#world = world
+    this.#prng = prng
+    this.#logger = world.loggerOf(id)
+  }
+
+  /** Null while the member is down or starting. */
+  get service(): Service | null {
+    return this.#process?.service ?? null
+  }
+
+  get isUp(): boolean {
+    return this.service !== null
+  }
+
+  get server(): Broker['ledger'] {
+    assert(this.service !== null, 'the member runs', { id: this.id })
+    return this.service.broker.ledger
+  }
+
+  get serve(): Serve | null {
+    return this.#process?.serve ?? null
+  }
+
+  /** Sets the error of the wall clock, which survives restarts. */
+  setWallOffset(ms: number): void {
+    this.#wallOffsetMs = ms
+    if (this.#process !== null) this.#process.clock.wallOffsetMs = ms
+  }
+
+  /** Starts the process unless it runs. */
+  start(rebuilds = new Rebuilds()): void {
+    if (this.#process !== null) return
+    const process: Process = {
+      clock: new MemberClock(this.#world.scheduler, 1),
+      rebuilds,
+      serve: null,
+      service: null,
+    }
+    this.#process = process
+    this.setWallOffset(this.#wallOffsetMs)
+    const { disk, kv } = this.directory
+    disk.hook = ({ kind }) => {
+      if (this.#process !== process) return NEVER
+      if (kind !== 'read' && !SYNCS.has(kind)) return undefined
+      const floorUs = SYNCS.has(kind) ? this.syncFloorUs : 0
+      return this.#pass(process, floorUs + this.#prng.below(this.#world.settings.syncUs, 50))
+    }
+    kv.hook = (call) =>
+      this.#pass(process, (call === 'sync' ? this.syncFloorUs : 0) + this.#prng.below(300, 20))
+    this.#open(process).catch((error: unknown) => this.#failed(process, error))
+  }
+
+  /** Ends the process. With `losesPower`, part of what was not synced is lost too. */
+  stop(losesPower: boolean): void {
+    if (this.#process === null) return
+    this.#process.clock.end()
+    this.#process = null
+    this.directory = this.directory.afterStop(losesPower ? this.#prng : null)
+    this.#world.links.ended(this.id, !losesPower)
+  }
+
+  /** Resolves after a delay, or never if the process has ended by then. */
+  #pass(process: Process, us: number): Promise<void> {
+    const { scheduler } = this.#world
+    return new Promise((resolve) => {
+      scheduler.at(scheduler.now + us, () => {
+        if (this.#process === process) resolve()
+      })
+    })
+  }
+
+  #failed(process: Process, error: unknown): void {
+    if (this.#process !== process) return
+    if (!(error instanceof TablesDamaged && this.directory.wasDamaged))
+      return this.#world.scheduler.fail(error)
+    this.#world.tally.add('reached: damage found by a running member')
+    // The limit on repeated rebuilds is ignored: a run damages tables more often than a real disk does.
+    process.rebuilds.found(error, process.clock.mono())
+    this.#soon(process, () => this.#reopen(process))
+  }
+
+  /** Runs `run` as the next event, unless the process has ended by then. */
+  #soon(process: Process, run: () => void): void {
+    const { scheduler } = this.#world
+    scheduler.at(scheduler.now, () => {
+      if (this.#process === process) run()
+    })
+  }
+
+  async #open(process: Process): Promise<void> {
+    const { settings, links, calls } = this.#world
+    const peers = this.#world.ids.filter((id) => id !== this.id)
+    const repair: LogRepair = {
+      source: { peers, fetch: (peer, first, bytesMax) => calls.fetch(this.id, peer, first, bytesMax) },
+      signal: new AbortController().signal,
+      recovering: (serve) => {
+        process.serve = serve
+      },
+    }
+    const states: StateOptions = {
+      disk: this.directory.disk,
+      link: { call: (to, request) => calls.state(this.id, to, request) },
+      source: repair.source,
+      examine: examineRows,
+      bytesPerSecond: 1 << 24,
+    }
+    const opened = await this.directory.open({
+      clock: process.clock,
+      logger: this.#logger,
+      repair,
+      states,
+      rebuilds: process.rebuilds,
+      tailCacheBytesMax: settings.tailCacheBytesMax,
+      onFailure: (error) => this.#failed(process, error),
+    })
+    if (this.#process !== process) return
+    const broker = this.#openBroker(process, opened, states)
+    const shared = { view: opened.ledgers, log: broker.ledger, clock: process.clock }
+    broker.retention.moveLedgersBy(new EntryMover(shared))
+    await broker.start()
+    if (this.#process !== process) return
+    process.serve = (first, bytesMax) => opened.log.care.serve(first, bytesMax)
+    process.service = {
+      broker,
+      admin: new Admin(broker.machine, broker.ledger, settings.retention),
+      ledgers: opened.ledgers,
+      ledgerLeader: new LeaderPart({
+        ...shared,
+        term: () => broker.ledger.role.term,
+        requireSpace: () => broker.groupSpace.requireSpace(),
+        room: broker.room,
+      }),
+      clock: process.clock,
+    }
+    links.started(this.id)
+  }
+
+  #openBroker(process: Process, opened: OpenedDirectory, states: StateOptions): Broker {
+    const { settings, links, calls } = this.#world
+    const peers = (): readonly NodeId[] => states.source.peers
+    const ask = <T>(peer: NodeId, read: (service: Service) => T): Promise<T> =>
+      calls.call(this.id, peer, ({ service }) =>
+        service === null ? undefined : Promise.resolve(read(service)),
+      )
+    const nothing = (): void => undefined
+    return new Broker(
+      {
+        ...opened,
+        id: this.id,
+        raft: this.#openRaft(opened),
+        link: {
+          sendRaft: (to, chunks, mayOvertake = false, sent = nothing) => {
+            const isSent = this.#process === process && links.send(this.id, to, chunks, mayOvertake)
+            if (isSent) sent()
+            return isSent
+          },
+          flush: nothing,
+        },
+        disk: states.disk,
+        clock: process.clock,
+        logger: this.#logger,
+        tickMs: RAFT_TIMES.tickMs,
+        autoCreateGroups: false,
+        diskReserveBytes: 0,
+        peerClocks: { peers, ask: (peer) => ask(peer, ({ clock }) => clock.wall()) },
+        peerLevels: { peers, levelOf: () => NEWEST_LEVEL },
+        peerSpaces: { peers, ask: (peer) => ask(peer, ({ broker }) => broker.diskGuard.space) },
+        retention: settings.retention,
+        states,
+        transactions: { ...CONFIG_DEFAULTS.transactions, checkIntervalMs: 8000, checksMax: 1000 },
+        relay: { check: (_topic, id, stored) => Promise.resolve(this.#world.checkTransaction(id, stored)) },
+        schedule: (run) => this.#soon(process, run),
+      },
+      {
+        roleChanged: ({ role, term }) => this.#world.note(`member ${this.id} is ${role} in term ${term}`),
+        leadingChanged: () => this.#world.disturbed(),
+        catalogChanged: nothing,
+        applied: () => void opened.ledgers.takeChanged(),
+        stateTaken: () => {
+          this.#world.tally.add('reached: state taken')
+          this.#soon(process, () => this.#reopen(process))
+        },
+        failed: (error) => this.#failed(process, error),
+      },
+    )
+  }
+
+  /** As `startMember` does after a state was taken or damage was found. */
+  #reopen({ rebuilds }: Process): void {
+    this.stop(false)
+    this.start(rebuilds)
+  }
+
+  #openRaft({ log, meta, machine }: OpenedDirectory): Raft {
+    return new Raft({
+      ...RAFT_TIMES,
+      id: this.id,
+      voters: this.#world.ids,
+      seed: this.#prng.uint32(),
+      inflightCountMax: 64,
+      inflightBytesMax: 1 << 20,
+      appendEntriesMax: 512,
+      appendBytesMax: 1 << 17,
+      recovered: {
+        hardState: meta.hardState,
+        doubtTerm: log.care.doubtTerm,
+        base: log.base,
+        lastIndex: log.lastIndex,
+        termRuns: log.termRuns,
+        configurations: log.configurations,
+        appliedIndex: machine.appliedIndex,
+        sizeOf: (index) => log.sizeOf(index),
+      },
+    })
+  }
+}
