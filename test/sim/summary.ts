@@ -35,7 +35,11 @@ class RingSummary {
 
 export class Summary implements Sums {
   readonly #start = performance.now()
-  readonly rings: Readonly<Record<AnyRing, RingSummary>> = { core: new RingSummary(), node: new RingSummary(), service: new RingSummary() }
+  readonly rings: Readonly<Record<AnyRing, RingSummary>> = {
+    core: new RingSummary(),
+    node: new RingSummary(),
+    service: new RingSummary(),
+  }
   twice = 0
 
   add(kind: Kind, verdict: AnyVerdict, twice: boolean): void {
@@ -57,7 +61,8 @@ export class Summary implements Sums {
     const rings = RINGS.filter((ring) => this.rings[ring].seeds > 0)
     const seconds = (performance.now() - this.#start) / 1000
     const names = [...new Set(rings.flatMap((ring) => Object.keys(this.rings[ring].counts)))].sort()
-    const count = (ring: AnyRing, name: string): string => String(this.rings[ring].counts[name] ?? '-').padStart(9)
+    const count = (ring: AnyRing, name: string): string =>
+      String(this.rings[ring].counts[name] ?? '-').padStart(9)
     return [
       rings.map((ring) => ring.padStart(9)).join(' '),
       ...names.map((name) => `${rings.map((ring) => count(ring, name)).join(' ')} ${name}`),

@@ -34,8 +34,8 @@ import {
 } from './catalog.ts'
 import { LOG_SHAPE, type ServiceSettings } from './settings.ts'
 
-/** Topic, group and queue ids are 32 bits wide, so they approach 2^32 without crossing it. */
-const ID_START_MAX = 2 ** 32 - 10_000
+/** Topic, group and queue ids are 32 bits wide, and the last 2^24 are reserved, so they only approach 2^32. */
+const ID_START_MAX = 2 ** 32 - 2 ** 25
 
 /** Where the log of a seed starts. */
 export function initialPosition({ faults, boundary }: ServiceSettings): number {
