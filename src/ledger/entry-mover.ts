@@ -54,7 +54,8 @@ export class EntryMover implements PartMover {
     const { lowestPosition } = page
     const stored = await this.#reader.pointers(ledgerId, page)
     if (stored === undefined) return undefined
-    const pointers = stored.slice()
+    // A copy, because the row is cached. It can be a `Buffer`, whose `slice` would share its memory.
+    const pointers = new Uint8Array(stored)
     const places = viewOf(pointers)
     const count = pointers.byteLength / LEDGER_POINTER_BYTES
     const dead = Math.min(heldFrom() - firstIndex, count)

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { Prng } from '../../src/base/prng.ts'
 import { BLOCK_BYTES } from '../../src/base/limits.ts'
+import { EntryMover } from '../../src/ledger/entry-mover.ts'
 import { EntryReader, type ReadableLog } from '../../src/ledger/entry-reader.ts'
 import { encodeAppend, encodeAppendBody, encodeLedgerCommand } from '../../src/ledger/machine/index.ts'
 import { SimBroker } from '../support/sim-broker.ts'
@@ -141,4 +142,22 @@ test('after power cuts while segments go a ledger holds everything that it ackno
     expect(sim.broker.machine.faults()).toEqual([])
     expect(await texts(sim)).toEqual(numbered(sent))
   }
+})
+
+test('a move that is not committed leaves the cached pages of the ledger unchanged', async () => {
+  const sim = await start(BY_TIME)
+  await append(sim, numbered(600))
+  await sim.run(5_000, 500)
+  // LevelDB returns a `Buffer`, whose `slice` does not copy.
+  const get = sim.kv.get.bind(sim.kv)
+  sim.kv.get = async (key) => {
+    const row = await get(key)
+    return row && Buffer.from(row)
+  }
+  const { ledger: log } = sim.broker
+  log.propose = () => Promise.reject(new Error('leadership was lost'))
+  const mover = new EntryMover({ view: sim.ledgers, log, clock: sim.clock })
+  await expect(sim.finish(mover.moveAbove(log.kept.span.end))).rejects.toThrow('leadership was lost')
+  const [first] = await sim.finish(new EntryReader(sim.ledgers, log).entries(1, 1, 1, 1))
+  expect(first && Buffer.from(first.body).toString()).toBe(numbered(1)[0])
 })
