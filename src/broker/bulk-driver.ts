@@ -5,11 +5,13 @@
 import type { LogIndex } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { JobHealth } from '../base/job-health.ts'
+import { BULK_STEP_COST_MAX } from '../base/limits.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { Applied } from '../dledger/proposals.ts'
 import { LeaderRounds } from './leader-rounds.ts'
-import type { Command, Reply } from './machine/commands.ts'
+import type { Command, Floor, ReleaseClient, Reply, Trim } from './machine/commands.ts'
 import { encodeCommand } from './machine/index.ts'
+import { BULK_LEVEL } from './machine/levels.ts'
 import type { MachineView } from './machine/view.ts'
 import type { ReplicatedLog } from './replicated-log.ts'
 
@@ -42,6 +44,24 @@ async function complete({ view, log }: BulkLog, operation: LogIndex): Promise<Ap
     const applied = await log.propose(encodeCommand({ type: 'bulkStep', operation, items: view.bulkItems() }))
     if (applied.reply.type !== 'inProgress') return applied
   }
+}
+
+/** Proposes a floor or a trim until all of its work is done. Throws as `propose` does. */
+export async function proposeUntilFinished(log: BulkLog['log'], command: Floor | Trim): Promise<void> {
+  while ((await log.propose(encodeCommand(command))).reply.type === 'unfinished');
+}
+
+/** Releases the claims of a client that ends: in steps while it holds many, then all that remain. */
+export async function releaseClientInSteps(
+  { view, log }: { readonly view: Pick<MachineView, 'level' | 'heldBy'>; readonly log: BulkLog['log'] },
+  command: ReleaseClient,
+): Promise<void> {
+  while (view.level >= BULK_LEVEL) {
+    const deliveries = view.heldBy(command.client, command.groupId, BULK_STEP_COST_MAX)
+    if (deliveries.length < BULK_STEP_COST_MAX) break
+    await log.propose(encodeCommand({ type: 'release', deliveries, counts: true }))
+  }
+  await log.propose(encodeCommand(command))
 }
 
 /** A step that was refused says nothing about the operation, which the background job completes. */

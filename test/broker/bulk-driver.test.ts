@@ -1,10 +1,22 @@
 import { beforeEach, expect, test } from 'vitest'
-import { DEFERRED_DELETES_MAX } from '../../src/base/limits.ts'
+import { logPosition, millis, queueOffset } from '../../src/base/brand.ts'
+import { BULK_STEP_COST_MAX, DEFERRED_DELETES_MAX } from '../../src/base/limits.ts'
 import { Prng } from '../../src/base/prng.ts'
-import { encodeCommand, MACHINE_ROWS_END, MACHINE_ROWS_START } from '../../src/broker/machine/index.ts'
+import { proposeUntilFinished, releaseClientInSteps } from '../../src/broker/bulk-driver.ts'
+import type { Reply } from '../../src/broker/machine/commands.ts'
+import {
+  type EncodedCommand,
+  encodeCommand,
+  encodeEntry,
+  NEWEST_LEVEL,
+  MACHINE_ROWS_END,
+  MACHINE_ROWS_START,
+} from '../../src/broker/machine/index.ts'
 import { TABLE_PAGE } from '../../src/broker/machine/tables.ts'
 import { requestKey, SimBroker } from '../support/sim-broker.ts'
 import { fillQueue, stateOf } from './machine/support/aged.ts'
+import { clientHash } from './machine/support/messages.ts'
+import { Scene } from './machine/support/scene.ts'
 
 let sim: SimBroker
 
@@ -75,4 +87,42 @@ test('an idle member deletes all pages of a large topic from its tables, across 
   expect(await pages()).toBeGreaterThan(DEFERRED_DELETES_MAX)
   await sim.run(35_000, 250)
   expect(await pages()).toBe(0)
+})
+
+/** A log that applies each command at once, and counts the rows that each one writes. */
+function logOf(scene: Scene) {
+  const rowCounts: number[] = []
+  scene.one({ type: 'activate', level: NEWEST_LEVEL })
+  scene.drain()
+  const propose = (command: EncodedCommand) => {
+    const [reply] = scene.applyData(Buffer.concat(encodeEntry(millis(scene.nowMs), [command]).chunks))
+    rowCounts.push(scene.drain().length)
+    return Promise.resolve({ index: scene.machine.appliedIndex, reply: reply as Reply })
+  }
+  return { propose, rowCounts }
+}
+
+test('the claims of a client that holds many are released in steps, and their attempts count', async () => {
+  const scene = new Scene()
+  scene.send(BULK_STEP_COST_MAX + 10)
+  scene.claim()
+  const log = logOf(scene)
+  await releaseClientInSteps(
+    { view: scene.machine, log },
+    { type: 'releaseClient', client: clientHash(1), groupId: null },
+  )
+  expect(log.rowCounts).toEqual([BULK_STEP_COST_MAX + 1, 11])
+  const visible = scene.machine.visibleClaims(1, 1, scene.machine.now, Number.POSITIVE_INFINITY)
+  expect(visible.filter(({ attempt }) => attempt === 1)).toHaveLength(BULK_STEP_COST_MAX + 10)
+})
+
+test('a floor is proposed until it has passed', async () => {
+  const scene = new Scene({ queues: 3, bulkStepCostMax: 10 })
+  scene.send(30)
+  scene.claim({ parts: [1, 2, 3].map((queue) => ({ queue })) })
+  scene.one({ type: 'trim', queues: [1, 2, 3].map((queue) => ({ queue, minOffset: queueOffset(10) })) })
+  const log = logOf(scene)
+  const position = logPosition(1_000_000)
+  await proposeUntilFinished(log, { type: 'floor', rising: position, position })
+  expect([log.rowCounts.length, scene.machine.floor, scene.machine.inFlightInAll]).toEqual([3, position, 0])
 })

@@ -69,6 +69,7 @@ function readCommand(kind: number, version: number, body: Reader): Command {
       return {
         type: 'release',
         deliveries: version === 1 ? readList(body, 20, readDelivery) : readList(body, 28, readReceipt),
+        ...(version > 2 && { counts: true }),
       }
     case COMMAND_KINDS.releaseClient:
       return {

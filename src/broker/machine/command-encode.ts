@@ -14,7 +14,7 @@
  *                      list of parts: u32 queue, u64 start, u64 end, u32 offsets, u32 again, u64 ... each
  *   8 ack              16 request, list of receipts
  *   9 changeInvisible  16 request, receipt, u64 invisible ms; in version 2 the delivery does not count
- *  10 release          (in version 2 a list of receipts) list of deliveries
+ *  10 release          list of deliveries; from version 2 on a list of receipts; in version 3 the attempts count
  *  11 releaseClient    8 client, u8 has group, u32 group id
  *  12 renew            u64 invisible ms, list of deliveries
  *  13 deadLetter       u32 group id, u32 queue, list of: u64 offset, u64 position, u32 size, u32 tag CRC-32
@@ -146,6 +146,7 @@ export function isKnownVersion(kind: number, version: number): boolean {
 function versionOf(command: Command): number {
   if (command.type === 'activate') return command.level
   if (command.type === 'changeInvisible') return command.suspend === true ? 2 : COMMAND_VERSION
+  if (command.type === 'release' && command.counts === true) return 3
   if (command.type === 'release') return hasDeadlines(command) ? 2 : COMMAND_VERSION
   return catalogVersionOf(command) ?? COMMAND_VERSION
 }

@@ -177,6 +177,8 @@ export interface ChangeInvisible {
 export interface Release {
   readonly type: 'release'
   readonly deliveries: readonly (Delivery & { readonly deadline?: Millis })[]
+  /** The deliveries did reach a client, which is ending, so their attempts count. Each has a deadline. */
+  readonly counts?: true
 }
 
 /** Gives back every claim of a client that says it ends: visible at once. */
@@ -369,6 +371,8 @@ export type Reply =
   | { readonly type: 'fired'; readonly count: number }
   /** What the leader read is not so any more: it reads again. */
   | { readonly type: 'changedMeanwhile' }
+  /** A floor or trim did a bounded part of its work: the leader proposes the same command again. */
+  | { readonly type: 'unfinished' }
   /** Where the group's places are now. */
   | { readonly type: 'reset'; readonly queues: readonly QueuePlace[] }
   /** How many dead letters were moved, and where the dead letter queue begins now. */

@@ -33,7 +33,7 @@ export const PART_MOVES_LEVEL = 3
  */
 export const ORDER_LEVEL = 3
 
-/** From here on a large deletion, offset reset or expiry of ledgers is applied in steps (`bulk-operation.ts`). */
+/** From here on large deletions and offset resets (`bulk-operation.ts`), floors, trims and ledger expiries go in steps. */
 export const BULK_LEVEL = 5
 /** From here on a group reads a topic from the start that was deleted under it and created again (`deleted-topics.ts`). */
 export const RECREATED_TOPICS_LEVEL = 5
@@ -49,7 +49,7 @@ export const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   1: 2,
   3: 4,
   9: 2,
-  10: 2,
+  10: 3,
   19: NEWEST_LEVEL,
   20: 2,
   21: 3,
@@ -57,10 +57,11 @@ export const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
 
 /** Of the kinds that came later: the level of each version, from version 1 on. */
 const LEVELS: Readonly<Record<number, readonly number[]>> = {
-  // createTopic, createGroup, changeInvisible, updateTopic and updateGroup: their numbers are in a file that needs this one.
+  // createTopic, createGroup, changeInvisible, release, updateTopic and updateGroup: their numbers are in a file that needs this one.
   1: [1, 4],
   3: [1, 1, 2, 4],
   9: [1, 2],
+  10: [1, 1, BULK_LEVEL],
   20: [1, 4],
   21: [1, 2, 4],
   [CONSUME_KINDS.expire]: [2],

@@ -222,18 +222,23 @@ function suspend(held: Claim): void {
   held.uncounted++
 }
 
-/** Gives back claims that never left: the delivery does not count. Over or not, as long as it is the last. */
+/** Gives back claims that never left: the delivery does not count, unless the command says so. Over or not, as long as it is the last. */
 export function release(state: MachineState, command: Release): Reply {
   for (const delivery of command.deliveries) {
     const held = inFlight(state, delivery)
     if (held === undefined || held.batch === undefined || held.delivery !== delivery.attempt) continue
     if (delivery.deadline !== undefined && delivery.deadline !== held.visibleAt) continue
-    held.attempt--
-    // It was owed before, so it still is.
-    if (held.lane !== undefined && held.exhausted) held.repeat = true
+    if (command.counts !== true) uncount(held)
     giveBack(state, held)
   }
+  if (command.counts === true) state.rows.requestDrain()
   return DONE
+}
+
+function uncount(held: Claim): void {
+  held.attempt--
+  // It was owed before, so it still is.
+  if (held.lane !== undefined && held.exhausted) held.repeat = true
 }
 
 /** Gives back what a client holds, of one group or of all: these deliveries count. */

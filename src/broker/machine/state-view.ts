@@ -261,12 +261,13 @@ export class StateView implements MachineView {
     return this.state.groups.byId.get(groupId)?.book(topicId)?.work ?? NO_QUEUES
   }
 
-  heldBy(client: ClientHash, groupId: GroupId, max: number): readonly Receipt[] {
+  heldBy(client: ClientHash, ofGroup: GroupId | null, max: number): readonly Receipt[] {
     const held: Receipt[] = []
     for (const batch of this.state.clients.get(keyText(client))?.batches ?? []) {
       for (const claim of batch.claims) {
         if (held.length >= max) return held
-        if (claim.consumer.groupId !== groupId || claim.visibleAt <= this.state.ledNow) continue
+        const { groupId } = claim.consumer
+        if (groupId !== (ofGroup ?? groupId) || claim.visibleAt <= this.state.ledNow) continue
         const { queue, offset, attempt, visibleAt } = claim.view()
         held.push({ groupId, queue, offset, attempt, deadline: visibleAt })
       }

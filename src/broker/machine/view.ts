@@ -241,8 +241,8 @@ export interface MachineView {
   claimAt(groupId: GroupId, queue: QueueNumber, offset: QueueOffset): ClaimView | undefined
   /** Claims that a request made and that are still held under it; empty when there are none. */
   claimsOfRequest(request: RequestKey): readonly ClaimedMessage[]
-  /** What a client holds of a group now, at most `max`. */
-  heldBy(client: ClientHash, groupId: GroupId, max: number): readonly Receipt[]
+  /** What a client holds now of a group, or with `null` of all groups; at most `max`. */
+  heldBy(client: ClientHash, groupId: GroupId | null, max: number): readonly Receipt[]
   /** The earliest `visibleAt` among all claims in flight that is after `after`; `undefined` without one. */
   nextDeadline(after: Millis): Millis | undefined
   /**

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import type { LogIndex, Millis, QueueOffset } from '../../../src/base/brand.ts'
+import type { LogIndex, LogPosition, Millis, QueueOffset } from '../../../src/base/brand.ts'
 import { BULK_ITEM_KINDS } from '../../../src/broker/machine/bulk-commands.ts'
 import type { Command, Reply } from '../../../src/broker/machine/commands.ts'
 import { plainPolicy } from '../../../src/broker/machine/group-policy.ts'
@@ -39,21 +39,23 @@ function rowsOf(harness: Harness): Map<string, string> {
 
 /**
  * Applies a command in steps on a leader and on a member that restarts after every step, and at once on a third machine.
- * All must end with the same rows. Returns the kinds of items that the steps removed.
+ * All must end with the same rows. Returns the kinds of items that the steps removed, and the types of the replies.
  */
 function expectSameAsAtOnce(scene: Harness, command: Command, stepCostMax = 4): Set<string> {
   const leader = replicaOf(scene, stepCostMax)
   const restarting = replicaOf(scene, stepCostMax)
   const atOnce = replicaOf(scene, Number.POSITIVE_INFINITY)
   const kinds = new Set<string>()
-  for (let next = command; ; next = nextStep(leader)) {
+  let reply: Reply | undefined
+  for (let next = command; ; next = reply?.type === 'unfinished' ? command : nextStep(leader)) {
     if (next.type === 'bulkStep') for (const { kind } of next.items) kinds.add(kind)
     restarting.restart()
-    const reply = leader.one(next)
+    reply = leader.one(next)
+    kinds.add(reply.type)
     expect(restarting.one(next)).toEqual(reply)
     expect(restarting.digest).toBe(leader.digest)
     expect(leader.machine.faults()).toEqual([])
-    if (reply.type !== 'inProgress') break
+    if (reply.type !== 'inProgress' && reply.type !== 'unfinished') break
   }
   atOnce.one(command)
   expect(rowsOf(leader)).toEqual(rowsOf(atOnce))
@@ -155,7 +157,7 @@ describe('a deletion or reset in steps', () => {
     const kinds = [plainScene(), fifoScene(), liteScene()].flatMap((scene) =>
       bulkCommandsOf(scene).flatMap((command) => [...expectSameAsAtOnce(scene, command)]),
     )
-    expect(new Set(kinds)).toEqual(new Set(BULK_ITEM_KINDS))
+    expect(kinds).toEqual(expect.arrayContaining([...BULK_ITEM_KINDS]))
   })
 
   test('does so after any history', () => {
@@ -194,6 +196,28 @@ describe('a deletion or reset in steps', () => {
   test('does not exist below its format level, nor for a small deletion', () => {
     expect(withClaims(1_000, 100).one(DELETE_TOPIC)).toEqual({ type: 'done' })
     expect(withClaims(10, 100).apply([ACTIVATE, DELETE_TOPIC])[1]).toEqual({ type: 'done' })
+  })
+})
+
+describe('retention in steps leaves the same rows as at once', () => {
+  const trimOf = (queues: readonly number[]): Command => ({
+    type: 'trim',
+    queues: queues.map((queue) => ({ queue, minOffset: 200 as QueueOffset })),
+  })
+
+  test('for a trim over moved messages', () => {
+    expect(expectSameAsAtOnce(plainScene(), trimOf([1]))).toContain('unfinished')
+  })
+
+  test('for a trim over parked messages', () => {
+    expect(expectSameAsAtOnce(fifoScene(), trimOf([1, 2]), 1)).toContain('unfinished')
+  })
+
+  test('for a floor that leaves claims and parked messages behind', () => {
+    const position = 1_000_000 as LogPosition
+    expect(expectSameAsAtOnce(fifoScene(), { type: 'floor', rising: position, position })).toContain(
+      'unfinished',
+    )
   })
 })
 

@@ -19,7 +19,7 @@ const LATER: Readonly<Record<number, readonly string[]>> = {
   2: ['3.3', '9.2', '21.2', '45.1', '48.1', '49.1', '50.1', '52.1', '53.1', '54.1'],
   3: ['69.1'],
   4: ['1.2', '3.4', '20.2', '21.3'],
-  5: ['55.1', '58.1'],
+  5: ['10.3', '55.1', '58.1'],
 }
 
 /** The meta row with another level, and the checksum that belongs to it. */

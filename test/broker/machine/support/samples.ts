@@ -173,6 +173,7 @@ export const SAMPLES: readonly Command[] = [
     offset: offset(FAR),
   },
   { type: 'release', deliveries: [receipt] },
+  { type: 'release', deliveries: [receipt], counts: true },
   {
     type: 'forwardDead',
     request: Buffer.from(requestKey(7)),

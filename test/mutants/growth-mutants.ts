@@ -1,0 +1,62 @@
+/** Bugs that show only in an old or large group: counters that wrap, unbounded applies, and jobs that fail unseen. */
+import { mutantsOf } from './mutant.ts'
+
+export const GROWTH_MUTANTS = [
+  ...mutantsOf('dledger/log-index.ts', null, [
+    ['halves log indexes in 32 bits', 'low + Math.floor((high - low) / 2)', '(low + high) >>> 1'],
+  ]),
+  ...mutantsOf('broker/machine/dedupe.ts', null, [
+    ['remembers 32 bits of an offset', 'words[at + 6] = Math.floor(offset / TWO_32)', 'words[at + 6] = 0'],
+    ['remembers 32 bits of a timer id', 'const idHigh = Math.floor(id / TWO_32)', 'const idHigh = 0'],
+  ]),
+  ...mutantsOf('broker/machine/ended-transactions.ts', null, [
+    ['remembers 32 bits of the offset of a commit', 'Math.floor(ended.offset / TWO_32)', '0'],
+    ['remembers 32 bits of a transaction', 'words[at] = Math.floor(transaction / TWO_32)', 'words[at] = 0'],
+  ]),
+  ...mutantsOf('ledger/machine/key-window.ts', null, [
+    ['remembers 32 bits of a ledger index', 'Math.floor(append.firstIndex / TWO_32)', '0'],
+  ]),
+  ...mutantsOf('broker/machine/send.ts', null, [
+    [
+      'takes a high lite queue id for a timer',
+      'isLite ? undefined : dedupe.timerOf(slot)',
+      'isLite && slot < 0 ? undefined : dedupe.timerOf(slot)',
+    ],
+  ]),
+  ...mutantsOf('broker/machine/lanes.ts', null, [
+    ['numbers parked pages beyond 2^53', 'PAGE_CYCLE_ENTRIES = 2 ** 36', 'PAGE_CYCLE_ENTRIES = 2 ** 53'],
+  ]),
+  ...mutantsOf('broker/machine/rows.ts', null, [
+    [
+      'deletes all pages of a topic in one write',
+      'value: null }) === end) return',
+      'value: null }) === -end) return',
+    ],
+  ]),
+  ...mutantsOf('broker/machine/load-pages.ts', null, [
+    ['takes the pages of a deleted queue for corruption', 'number < this.#state.nextQueue', 'number < 0'],
+  ]),
+  ...mutantsOf('broker/machine/bulk-operation.ts', null, [
+    [
+      'deletes any amount of state in one apply',
+      'state.level < BULK_LEVEL ||',
+      'state.level <= BULK_LEVEL ||',
+    ],
+    ['does not store a bulk operation', 'state.rows.touch(operation)', ''],
+    [
+      'delivers out of order during a reset',
+      'command.topicId) ? NOTHING_CLAIMED : undefined',
+      'command.topicId) ? undefined : undefined',
+    ],
+  ]),
+  ...mutantsOf('broker/machine/catalog-commands.ts', null, [
+    [
+      'skips the messages of a recreated topic',
+      "&& group.start.from !== 'time'",
+      "&& group.start.from === 'time'",
+    ],
+  ]),
+  ...mutantsOf('base/job-health.ts', null, [
+    ['logs a broken invariant as a warning', '    rethrowInvariant(error)', '    void rethrowInvariant'],
+  ]),
+]
