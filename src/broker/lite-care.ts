@@ -4,7 +4,7 @@
  */
 import type { Millis } from '../base/brand.ts'
 import type { JobHealth } from '../base/job-health.ts'
-import { LITE_CHECK_MS, LITE_LEASE_MS } from '../base/limits.ts'
+import { BULK_STEP_COST_MAX, LITE_CHECK_MS, LITE_LEASE_MS } from '../base/limits.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { ClientLiveness } from './client-liveness.ts'
 import type { GroupSpace } from './group-space.ts'
@@ -15,7 +15,7 @@ import type { LiteLease } from './machine/lite-commands.ts'
 import type { MachineView } from './machine/view.ts'
 import type { ReplicatedLog } from './replicated-log.ts'
 
-/** What one command ends. */
+/** Lite topics that one command ends. */
 const ITEMS_MAX = 1024
 
 export interface LiteCareOptions {
@@ -66,17 +66,30 @@ export class LiteCare {
   async #round(): Promise<void> {
     const { log, space } = this.#options
     if (!log.leading || space.isAtEnd) return
-    const leases = this.#overLeases()
     const queues = this.#unused()
-    for (let at = 0; at < Math.max(leases.length, queues.length); at += ITEMS_MAX) {
+    for (const leases of this.#inCommands(this.#overLeases())) {
+      await log.propose(encodeCommand({ type: 'dropLite', leases, queues: [] }))
+    }
+    for (let at = 0; at < queues.length; at += ITEMS_MAX) {
       await log.propose(
-        encodeCommand({
-          type: 'dropLite',
-          leases: leases.slice(at, at + ITEMS_MAX),
-          queues: queues.slice(at, at + ITEMS_MAX),
-        }),
+        encodeCommand({ type: 'dropLite', leases: [], queues: queues.slice(at, at + ITEMS_MAX) }),
       )
     }
+  }
+
+  /** Ending a subscription visits each of its lite topics, so a command is limited by their number. */
+  *#inCommands(leases: readonly LiteLease[]): Generator<LiteLease[]> {
+    let batch: LiteLease[] = []
+    let cost = 0
+    for (const lease of leases) {
+      batch.push(lease)
+      cost += 1 + (this.#options.view.liteSubscription(lease.groupId, lease.client)?.queues.size ?? 0)
+      if (cost < BULK_STEP_COST_MAX) continue
+      yield batch
+      batch = []
+      cost = 0
+    }
+    if (batch.length > 0) yield batch
   }
 
   /** A client is there as long as it says anything, on any node; a new leader takes all for alive at first. */

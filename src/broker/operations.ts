@@ -3,6 +3,7 @@ import { millis } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import { RENEW_MS } from '../base/limits.ts'
 import type { Clock } from '../base/ports.ts'
+import { releaseClientInSteps } from './bulk-driver.ts'
 import { type ClientLiveness, clientHash } from './client-liveness.ts'
 import type { Delays } from './delays.ts'
 import type { GroupSpace } from './group-space.ts'
@@ -168,7 +169,11 @@ export class Operations implements LeaderOperations {
     this.#options.liveness.ended(clientId)
     const groupId = group === null ? null : this.#options.view.group(group)?.id
     if (groupId === undefined) return
-    await this.#propose({ type: 'releaseClient', client: clientHash(clientId), groupId })
+    await releaseClientInSteps(this.#options, {
+      type: 'releaseClient',
+      client: clientHash(clientId),
+      groupId,
+    })
   }
 
   clientSeen(clientId: string): void {

@@ -2,6 +2,7 @@
 import { millis, queueOffset, type LogPosition, type Millis, type QueueOffset } from '../base/brand.ts'
 import { QUEUE_PAGE_POINTERS } from '../base/limits.ts'
 import type { Logger } from '../base/ports.ts'
+import { proposeUntilFinished } from './bulk-driver.ts'
 import type { QueueEntry, Trim } from './machine/commands.ts'
 import { encodeCommand } from './machine/index.ts'
 import { holdsOldMessages } from './machine/topics.ts'
@@ -71,7 +72,7 @@ export class QueueTrimmer {
   /** Says which groups miss messages by it. */
   async #propose(queues: Trim['queues']): Promise<void> {
     const before = this.#missed(queues)
-    await this.#log.propose(encodeCommand({ type: 'trim', queues }))
+    await proposeUntilFinished(this.#log, { type: 'trim', queues })
     for (const [place, missed] of this.#missed(queues)) {
       const messages = missed - (before.get(place) ?? 0)
       if (messages > 0)

@@ -11,6 +11,7 @@ import type { JobHealth } from '../base/job-health.ts'
 import { RETENTION_CHECK_MS, STRANDED_MAX } from '../base/limits.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { KeptLog } from '../dledger/kept-log.ts'
+import { proposeUntilFinished } from './bulk-driver.ts'
 import { encodeCommand, PART_MOVES_LEVEL } from './machine/index.ts'
 import { timesOf } from './machine/entry-codec.ts'
 import { floorTarget } from './floor-target.ts'
@@ -137,7 +138,7 @@ export class Retention {
       await transactions.moveAll(target)
       const missed = view.missedInAll
       const left = this.#countLeftBelow(target, since)
-      await log.propose(encodeCommand({ type: 'floor', rising: target, position: target }))
+      await proposeUntilFinished(log, { type: 'floor', rising: target, position: target })
       this.#sayGivenUp(left)
       const messages = view.missedInAll - missed
       if (messages > 0) logger.warn({ messages }, 'retention took messages that waited behind others')

@@ -2,6 +2,7 @@
 import { BROKER_MUTANTS } from './broker-mutants.ts'
 import { FILTER_MUTANTS } from './filter-mutants.ts'
 import { FILES_MUTANTS } from './files-mutants.ts'
+import { GROWTH_MUTANTS } from './growth-mutants.ts'
 import { LEDGER_MUTANTS } from './ledger-mutants.ts'
 import { LITE_MUTANTS } from './lite-mutants.ts'
 import { MEMBER_MUTANTS } from './member-mutants.ts'
@@ -12,6 +13,7 @@ import { SERVICE_MUTANTS } from './service-mutants.ts'
 export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
   ...BROKER_MUTANTS,
+  ...GROWTH_MUTANTS,
   ...LITE_MUTANTS,
   ...LEDGER_MUTANTS,
   ...FILES_MUTANTS,

@@ -10,7 +10,7 @@ import { pageOf, type Queue } from './consume-queue.ts'
 import type { Claim, Consumer } from './consumer.ts'
 import { endClaim } from './holding.ts'
 import { noteWork } from './lanes.ts'
-import { ORDER_LEVEL } from './levels.ts'
+import { BULK_LEVEL, ORDER_LEVEL } from './levels.ts'
 import { noteIdle } from './lite-idle.ts'
 import { ALL_GROUPS, countLoss, pruneLosses } from './losses.ts'
 import { consumersOf, forgetMoved } from './move-up.ts'
@@ -20,6 +20,8 @@ import { DEAD_LETTER_PREFIX, isDeadLetterTopic } from './topics.ts'
 import { neededByTransactions } from './transactions.ts'
 
 const DONE: Reply = { type: 'done' }
+/** Stranding this many parked messages costs as much as deleting one row. A power of two, so that sums are exact. */
+const PARKED_PER_COST = 16
 
 /**
  * Neither mark goes back, and neither passes what another machine in this log still needs; the floor itself passes no
@@ -36,20 +38,45 @@ export function floor(state: MachineState, command: Floor): Reply {
     neededByTransactions(state) ?? state.rising,
   ) as LogPosition
   if (passed <= state.floor) return DONE
-  state.floor = passed
   pruneLosses(state)
-  for (const group of state.groups.byId.values()) {
-    for (const consumer of group.consumers.values()) {
-      for (const claim of claimsBefore(consumer, consumer.queue.minOffset)) {
-        const moved = consumer.queue.moved.get(claim.offset)
-        if (moved !== undefined && moved.position >= state.floor) continue
-        if (!claim.acked) countLoss(state, group.id, 'unacknowledged', 1)
-        endClaim(state, claim)
-      }
-      dropLeftBehind(state, consumer)
-    }
-  }
+  if (!endLeftBehind(state, passed)) return unfinished(state)
+  state.floor = passed
   return DONE
+}
+
+/** Ends what a floor at `position` leaves behind, whole consumers at a time. False when a step's worth ended and it stopped. */
+function endLeftBehind(state: MachineState, position: LogPosition): boolean {
+  const stopBelow = state.inFlight + state.parked - stepCostMax(state)
+  for (const consumer of holdingConsumers(state)) {
+    if (state.inFlight + state.parked <= stopBelow) return false
+    for (const claim of claimsBefore(consumer, consumer.queue.minOffset)) {
+      const moved = consumer.queue.moved.get(claim.offset)
+      if (moved !== undefined && moved.position >= position) continue
+      if (!claim.acked) countLoss(state, consumer.groupId, 'unacknowledged', 1)
+      endClaim(state, claim)
+    }
+    dropLeftBehind(state, consumer, position)
+  }
+  return true
+}
+
+/** Consumers with claims or stranded messages, in an order that is the same on every member. */
+function* holdingConsumers({ groups }: MachineState): Generator<Consumer> {
+  for (const { consumers } of [...groups.byId.values()].sort((one, other) => one.id - other.id)) {
+    const holding = [...consumers.values()].filter(
+      ({ inFlight, stranded }) => inFlight.size + stranded.size > 0,
+    )
+    yield* holding.sort((one, other) => one.queue.queue - other.queue.queue)
+  }
+}
+
+function stepCostMax(state: MachineState): number {
+  return state.level < BULK_LEVEL ? Number.POSITIVE_INFINITY : state.bulkStepCostMax
+}
+
+function unfinished(state: MachineState): Reply {
+  state.rows.requestDrain()
+  return { type: 'unfinished' }
 }
 
 /**
@@ -58,11 +85,15 @@ export function floor(state: MachineState, command: Floor): Reply {
  */
 export function trim(state: MachineState, command: Trim): Reply {
   pruneLosses(state)
+  let costLeft = stepCostMax(state)
   for (const { queue: number, minOffset } of command.queues) {
     const queue = state.topics.queues.get(number)
     if (queue === undefined) continue
-    const min = minOffset < queue.nextOffset ? minOffset : queue.nextOffset
-    if (min <= queue.minOffset) continue
+    const wanted = minOffset < queue.nextOffset ? minOffset : queue.nextOffset
+    if (wanted <= queue.minOffset) continue
+    if (costLeft <= 0) return unfinished(state)
+    const { min, cost } = trimStep(state, queue, wanted, costLeft)
+    costLeft -= cost
     for (const consumer of consumersOf(state, queue)) {
       if (consumer.cursor < min) consumer.missed += min - consumer.cursor
     }
@@ -70,8 +101,27 @@ export function trim(state: MachineState, command: Trim): Reply {
     trimQueue(state, queue, min, state.level >= ORDER_LEVEL)
     const lite = state.lite.byQueue.get(number)
     if (lite !== undefined) noteIdle(state, lite)
+    if (min < wanted) return unfinished(state)
   }
   return DONE
+}
+
+/** How far a queue can be trimmed towards `wanted` for `costMax`. Only moved and parked messages cost anything. */
+function trimStep(
+  state: MachineState,
+  queue: Queue,
+  wanted: QueueOffset,
+  costMax: number,
+): { readonly min: QueueOffset; readonly cost: number } {
+  let total = queue.moved.size
+  let perOffset = 1
+  for (const { parked } of consumersOf(state, queue)) {
+    total += parked / PARKED_PER_COST
+    if (parked > 0) perOffset += 1 / PARKED_PER_COST
+  }
+  const cost = Math.min(total, (wanted - queue.minOffset) * perOffset)
+  if (cost <= costMax) return { min: wanted, cost }
+  return { min: (queue.minOffset + Math.ceil(costMax / perOffset)) as QueueOffset, cost: costMax }
 }
 
 /** Counts what each group loses when a queue begins at `min`, and the dead letters that no group has reached. */
@@ -111,7 +161,11 @@ export function trimQueue(state: MachineState, queue: Queue, min: QueueOffset, k
   }
   // What was moved up from before the old beginning is there only while a group needs it, and goes with that need.
   const passed: QueueOffset[] = []
-  for (const offset of queue.moved.keys()) if (offset >= before && offset < min) passed.push(offset)
+  if (min - before < queue.moved.size) {
+    for (let offset: number = before; offset < min; offset++) passed.push(offset as QueueOffset)
+  } else {
+    for (const offset of queue.moved.keys()) if (offset >= before && offset < min) passed.push(offset)
+  }
   forgetMoved(state, queue, passed)
 }
 

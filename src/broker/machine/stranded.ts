@@ -2,7 +2,7 @@
  * Parked messages before the minimum of their queue. They are still needed: retention moves them up as it does with
  * messages in flight, and a group only loses what had no room.
  */
-import type { QueueOffset } from '../../base/brand.ts'
+import type { LogPosition, QueueOffset } from '../../base/brand.ts'
 import type { Consumer } from './consumer.ts'
 import { countParked } from './lanes.ts'
 import { countLoss } from './losses.ts'
@@ -36,12 +36,12 @@ export function dropStranded(
   forgetMoved(state, queue, ended)
 }
 
-/** Forgets those whose bytes were left below the floor, and counts them as missed. */
-export function dropLeftBehind(state: MachineState, consumer: Consumer): void {
+/** Forgets those whose bytes were left below a floor at `position`, and counts them as missed. */
+export function dropLeftBehind(state: MachineState, consumer: Consumer, position: LogPosition): void {
   const { moved } = consumer.queue
   const left = new Set<QueueOffset>()
   for (const offset of consumer.stranded) {
-    if ((moved.get(offset)?.position ?? -1) < state.floor) left.add(offset)
+    if ((moved.get(offset)?.position ?? -1) < position) left.add(offset)
   }
   if (left.size === 0) return
   dropStranded(state, consumer, left)
