@@ -1,6 +1,6 @@
 /**
- * Room for what is kept whatever its age: messages that wait for their time, those of open transactions, entries of
- * ledgers, and what retention moves up because it is still needed. Together they take half of the retention size at most.
+ * Admission of data that retention always keeps: pending delayed messages, open transactions and ledger entries. They
+ * can use half of the retention size, less what moved messages use of the guaranteed move budget.
  */
 import { BrokerError } from '../base/errors.ts'
 import { TIMERS_MAX } from '../base/limits.ts'

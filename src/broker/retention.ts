@@ -2,6 +2,9 @@
  * Moves the retention floor on the leader: when the oldest segment is older than the retention time, or the log
  * is larger than the retention size. What RocketMQ calls fileReservedTime, decided once for all members.
  *
+ * Rule: a message is removed only when the floor passes the point at which it entered its queue, or when the retention of
+ * its topic is over. Every age is measured against `expiryTime`, so nothing is old during a grace period.
+ *
  * A round walks the steps of docs/machine-formats.md, "The retention floor". Each step is a command, and each
  * can be done again: a round that breaks off is begun anew, here or by the next leader.
  */

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { millis, nodeId } from '../../src/base/brand.ts'
+import { nodeId } from '../../src/base/brand.ts'
 import { Prng } from '../../src/base/prng.ts'
 import { encodeAppend, encodeAppendBody, encodeLedgerCommand } from '../../src/ledger/machine/index.ts'
 import { Sweeper } from '../../src/ledger/sweeper.ts'
@@ -184,7 +184,16 @@ test('an ordinary election starts no grace period', async () => {
 
 test('a forward step of all clocks is treated as an outage', async () => {
   const sim = await start()
-  const wall = sim.clock.wall.bind(sim.clock)
-  sim.clock.wall = () => millis(wall() + 100 * HOUR_MS)
+  sim.clock.wallOffsetMs = 100 * HOUR_MS
   await expectKeptFor(sim, GRACE_MS)
+})
+
+test('when the clocks are corrected within the grace period, nothing is deleted and the period still ends', async () => {
+  const sim = await start()
+  sim.clock.wallOffsetMs = 100 * HOUR_MS
+  await sim.run(MINUTE_MS, 1_000)
+  sim.clock.wallOffsetMs = 0
+  await sim.run(GRACE_MS, 5_000)
+  expect([removed(sim), sim.broker.grace.remainingMs]).toEqual([0, 0])
+  expect(sim.broker.machine.faults()).toEqual([])
 })
