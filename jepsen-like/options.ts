@@ -1,6 +1,7 @@
 /** The options of a run. */
 import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
+import { BOUNDARIES } from './cluster/aging.ts'
 import { FAULTS } from './nemesis/faults.ts'
 import { WORKLOADS } from './workloads/all.ts'
 
@@ -10,8 +11,9 @@ export const USAGE = `npm run jepsen -- [options]      one run: a group of three
   --nemesis all      kinds of faults, with commas; none for a quiet run. With a plus between them they are
                      always at work together: kill-leader+isolate-follower
   --once             each of the kinds strikes once, soon after the other, however long that takes
-  --workload queue   workloads, with commas, each with a history of its own
+  --workload queue   workloads, with commas, each with a history of its own; all leaves out those that fill the log
   --rate 300         sends a second of each workload
+  --start-near 2^31  log index, log position, term, queue offsets and ids start just below 2^31, or 2^32
   --folder PATH      where the folder of the run is made (jepsen-runs)
   --build PATH       the members run the build of the broker in this folder
   --nodes FILE       a group that runs on other hosts, as the fault scripts read them: only its network is broken
@@ -49,6 +51,8 @@ export interface RunOptions {
   readonly nodes: string
   /** Empty when nothing is upgraded. */
   readonly upgradeFrom: string
+  /** A key of `BOUNDARIES`; empty for a group whose counters start at zero. */
+  readonly startNear: string
   /** Of broken builds, those with one of these texts in their name, with commas. */
   readonly only: string
 }
@@ -78,6 +82,7 @@ export function commandOf(args: readonly string[]): Command | string {
         build: { type: 'string', default: '' },
         nodes: { type: 'string', default: '' },
         'upgrade-from': { type: 'string', default: '' },
+        'start-near': { type: 'string', default: '' },
         only: { type: 'string', default: '' },
         folder: { type: 'string', default: 'jepsen-runs' },
         ci: { type: 'boolean', default: false },
@@ -98,11 +103,7 @@ export function commandOf(args: readonly string[]): Command | string {
         values.nemesis,
         FAULTS.map((fault) => fault.name),
       ),
-      workloads: chosen(
-        'workload',
-        values.workload,
-        WORKLOADS.map((workload) => workload.name),
-      ),
+      workloads: workloadsOf(values.workload, values.nodes),
       rate: positive('rate', values.rate),
       rounds: positive('rounds', values.rounds),
       runs: positive('runs', values.runs),
@@ -112,6 +113,7 @@ export function commandOf(args: readonly string[]): Command | string {
       build: values.build === '' ? '' : resolve(values.build),
       nodes: values.nodes === '' ? '' : resolve(values.nodes),
       upgradeFrom: values['upgrade-from'],
+      startNear: boundaryOf(values['start-near'], values.nodes),
       only: values.only,
     }
     return { type, options }
@@ -122,10 +124,11 @@ export function commandOf(args: readonly string[]): Command | string {
 
 /** The command line that repeats a run. */
 export function commandLine(options: RunOptions): string {
-  const { seconds, seed, faults, workloads, rate, once, build, nodes, upgradeFrom } = options
+  const { seconds, seed, faults, workloads, rate, once, build, nodes, upgradeFrom, startNear } = options
   const nemesis = faults.length === FAULTS.length ? 'all' : faults.join(',') || 'none'
   const more = [
     ...(once ? ['--once'] : []),
+    ...(startNear === '' ? [] : [`--start-near ${startNear}`]),
     ...(build === '' ? [] : [`--build ${build}`]),
     ...(nodes === '' ? [] : [`--nodes ${nodes}`]),
     ...(upgradeFrom === '' ? [] : [`--upgrade-from ${upgradeFrom}`]),
@@ -153,6 +156,31 @@ function chosen(what: string, text: string, known: readonly string[]): string[] 
   const strange = names.flatMap((name) => name.split('+')).find((name) => !known.includes(name))
   if (strange !== undefined) throw new Error(`there is no ${what} '${strange}': ${known.join(', ')}`)
   return names
+}
+
+function workloadsOf(text: string, nodes: string): string[] {
+  const filling = WORKLOADS.filter(({ fillsLog }) => fillsLog).map(({ name }) => name)
+  const names = chosen(
+    'workload',
+    text,
+    WORKLOADS.map(({ name }) => name),
+  )
+  if (text === 'all') return names.filter((name) => !filling.includes(name))
+  const [first, second] = names.filter((name) => filling.includes(name))
+  if (second !== undefined)
+    throw new Error(`the workloads ${first} and ${second} both fill the log: choose one`)
+  if (first !== undefined && nodes !== '')
+    throw new Error(`the workload ${first} reads the members' files, so it cannot run with --nodes`)
+  return names
+}
+
+function boundaryOf(text: string, nodes: string): string {
+  if (text === '') return text
+  if (!BOUNDARIES.has(text))
+    throw new Error(`--start-near is ${[...BOUNDARIES.keys()].join(' or ')}, not ${text}`)
+  if (nodes !== '')
+    throw new Error("--start-near rewrites the members' files, so it cannot be used with --nodes")
+  return text
 }
 
 function positive(name: string, text: string): number {

@@ -28,7 +28,12 @@ export async function remoteCluster(nodesFile: string): Promise<Cluster> {
   const cannot = (): never => {
     throw new Error('members on other hosts are not started from here')
   }
-  const cluster = new Cluster(members, { start: cannot, succeed: cannot })
+  const cluster = new Cluster(members, {
+    start: cannot,
+    succeed: cannot,
+    refound: cannot,
+    configFileOf: cannot,
+  })
   await cluster.healthy()
   return cluster
 }

@@ -30,7 +30,7 @@ import { Stalls } from './stalls.ts'
 import { readDigests } from './status.ts'
 import { type Judgement, type Machine, type Verdict, verdictOfSlow, worstVerdict } from './verdict.ts'
 import { WORKLOADS } from './workloads/all.ts'
-import type { RunningWorkload } from './workloads/workload.ts'
+import type { OwnLog, RunningWorkload } from './workloads/workload.ts'
 
 const BACK_MS_MAX = 10_000
 /** Of all operations, at most this part may be of unknown outcome: the judges know less with each. */
@@ -71,7 +71,7 @@ async function run(at: RunPlace): Promise<RunReport> {
   const { scene } = stage
   const possible = FAULTS.filter((fault) => stage.allows(fault))
   const kinds = options.faults.flatMap((name) => kindOf(name, possible) ?? [])
-  const running = await startWorkloads(scene.cluster.addresses())
+  const running = await startWorkloads(scene.cluster.addresses(), stage.log)
   const histories = running.map(({ history }) => history)
   // What the group was founded with stays: a power cut takes what came later.
   scene.disks?.sync()
@@ -80,10 +80,11 @@ async function run(at: RunPlace): Promise<RunReport> {
   const stalls = new Stalls()
   const runMs = options.seconds * 1_000
   const quiet = sleep(runMs)
+  const midway = (): Promise<unknown> => Promise.all(running.map(async (one) => one.run.midway?.()))
   if (options.once) {
-    await nemesis.run(eachOnce(prng.split(), kinds), Number.POSITIVE_INFINITY)
+    await nemesis.run(eachOnce(prng.split(), kinds), Number.POSITIVE_INFINITY, midway)
     await sleep(AFTER_LAST_MS)
-  } else await nemesis.run(schedule(prng.split(), kinds, runMs), runMs)
+  } else await nemesis.run(schedule(prng.split(), kinds, runMs), runMs, midway)
   if (!nemesis.gaveUp) await quiet
   const judgements: Judgement[] = nemesis.gaveUp
     ? []
@@ -130,7 +131,10 @@ function notBegun(error: unknown): never {
 }
 
 /** Each with a history of its own, in the folder of the run. */
-async function startWorkloads(addresses: readonly string[]): Promise<readonly Running[]> {
+async function startWorkloads(
+  addresses: readonly string[],
+  log: OwnLog | undefined,
+): Promise<readonly Running[]> {
   const wanted = WORKLOADS.filter(({ name }) => options.workloads.includes(name))
   const files = wanted.map(({ name }) => new HistoryFile(join(folder, `history-${name}.ndjson`)))
   process.once('exit', () => {
@@ -139,7 +143,7 @@ async function startWorkloads(addresses: readonly string[]): Promise<readonly Ru
   return Promise.all(
     wanted.map(async ({ start }, n) => {
       const history = new History(() => performance.now(), files[n])
-      return { history, run: await start({ addresses, history, rate: options.rate }) }
+      return { history, run: await start({ addresses, history, rate: options.rate, log }) }
     }),
   )
 }

@@ -5,7 +5,9 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { projectFolder, startLogged } from '../bench/children.ts'
 import { loopbackPlaces, startMembers } from '../bench/cluster.ts'
+import { RETENTION_HOURS_DEFAULT } from '../src/base/limits.ts'
 import { buildCommit, programOf } from './builds/build.ts'
+import { ageMember, BOUNDARIES } from './cluster/aging.ts'
 import { ImageDisks, imagesFolder } from './cluster/image-disks.ts'
 import { SWITCH_PORT } from './cluster/namespaces.ts'
 import { Programs } from './cluster/programs.ts'
@@ -17,10 +19,14 @@ import type { RunOptions } from './options.ts'
 import type { RunPlace } from './place.ts'
 import { haveNetem, remoteCluster } from './remote.ts'
 import type { Judgement } from './verdict.ts'
+import { WORKLOADS } from './workloads/all.ts'
+import type { OwnLog } from './workloads/workload.ts'
 
 const MEMBERS = 3
 const NAME_SERVER_PORT = 9876
 const MIB = 1024 * 1024
+const SEGMENT_BYTES = 64 * MIB
+const RETENTION_BYTES = 128 * MIB
 /** How often at most a member looks for rot in all of its log during a run, and how long that takes at least. */
 const SCRUBS_MAX = 60
 const SCRUB_MS_MIN = 3_000
@@ -33,8 +39,8 @@ const SCRUB_MS_MIN = 3_000
 export function configOf({ seconds }: Pick<RunOptions, 'seconds'>): Readonly<Record<string, unknown>> {
   const scrubPeriodMs = Math.max(SCRUB_MS_MIN, Math.round((seconds * 1_000) / SCRUBS_MAX))
   return {
-    log: { diskReserveBytes: 0, scrubPeriodMs, segmentBytes: 64 * MIB },
-    retention: { bytes: 128 * MIB, awayBytes: 0 },
+    log: { diskReserveBytes: 0, scrubPeriodMs, segmentBytes: SEGMENT_BYTES },
+    retention: { bytes: RETENTION_BYTES, awayBytes: 0 },
     transactions: { checkAfterMs: 2_000, checkIntervalMs: 2_000, checksMax: 1_000 },
   }
 }
@@ -73,6 +79,7 @@ export class Stage {
       },
     })
     const scene = new Scene({ cluster, nodesFile, disks, nameServer, programs, throttle, dataFolder })
+    await age(scene, options)
     return new Stage(scene, lineSwitch, [
       'nothing',
       'own members',
@@ -96,6 +103,18 @@ export class Stage {
     return this.#can.has(needs)
   }
 
+  /** The log of the group, if its members were started from here. */
+  get log(): OwnLog | undefined {
+    if (!this.#can.has('own members')) return undefined
+    const { cluster, dataFolder } = this.scene
+    return {
+      segmentBytes: SEGMENT_BYTES,
+      retentionBytes: RETENTION_BYTES,
+      retentionMs: RETENTION_HOURS_DEFAULT * 3_600_000,
+      dataFolders: () => cluster.members.map(({ id }) => dataFolder(id)),
+    }
+  }
+
   /** What has to be said of the stage itself. */
   judge(): readonly Judgement[] {
     if (this.#lineSwitch === undefined || isAlive(this.#lineSwitch)) return []
@@ -107,6 +126,17 @@ export class Stage {
     await this.scene.cluster.close()
     this.scene.disks?.close()
   }
+}
+
+/** With `--start-near`, restarts the new group with its counters just below the boundary. */
+async function age({ cluster, dataFolder }: Scene, { startNear, workloads }: RunOptions): Promise<void> {
+  const boundary = BOUNDARIES.get(startNear)
+  if (boundary === undefined) return
+  const topics = WORKLOADS.flatMap(({ name, topics: own = [] }) => (workloads.includes(name) ? own : []))
+  await cluster.close()
+  for (const { id } of cluster.members) await ageMember(dataFolder(id), boundary, SEGMENT_BYTES, topics)
+  for (const member of cluster.members) cluster.restart(member)
+  await cluster.healthy()
 }
 
 /** The folder of the build that members begin with: that of many runs, or one that is made for this run. */

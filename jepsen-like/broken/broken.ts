@@ -71,9 +71,10 @@ async function breakOne(folder: string, broken: Broken, options: RunOptions): Pr
     : { ...caught, isCaught: false, words: `the sound build shows it too: ${shown}` }
 }
 
-function argsOf({ workload, nemesis }: Broken, { seed, rate }: RunOptions): readonly string[] {
+function argsOf({ workload, nemesis, startNear }: Broken, { seed, rate }: RunOptions): readonly string[] {
   const what = ['--workload', workload, '--nemesis', nemesis, '--once', '--time', String(SECONDS_MIN)]
-  return [...what, '--seed', String(seed), '--rate', String(rate)]
+  const aged = startNear === undefined ? [] : ['--start-near', startNear]
+  return [...what, ...aged, '--seed', String(seed), '--rate', String(rate)]
 }
 
 const controls = new Map<string, Promise<Ended>>()

@@ -12,6 +12,7 @@ export interface Broken {
   /** Names as on the command line of a run. Each fault strikes as often as it is there. */
   readonly workload: string
   readonly nemesis: string
+  readonly startNear?: string
   /** What one of the stories of the verdict must say. */
   readonly shows: RegExp
 }
@@ -208,6 +209,53 @@ export const BROKEN: readonly Broken[] = [
     workload: 'queue',
     nemesis: 'kill-follower',
     shows: /the states differ|ended by itself/,
+  },
+  {
+    name: 'index-wraps',
+    bug: 'the search for a log position wraps at index 2^31, so retention cannot go on',
+    mutants: changes(['dledger/log-index.ts', 'low + Math.floor((high - low) / 2)', '(low + high) >>> 1']),
+    workload: 'conservation',
+    nemesis: 'kill-all',
+    startNear: '2^31',
+    shows: /retention stopped|ended by itself/,
+  },
+  {
+    name: 'no-checkpoint',
+    bug: 'the tables cannot be rebuilt once the start of the log is gone',
+    mutants: changes([
+      'dledger/checkpoint-keeper.ts',
+      'if (this.#index >= index) return',
+      'if (index >= 0) return',
+    ]),
+    workload: 'queue',
+    nemesis: 'tables-deleted-all',
+    startNear: '2^31',
+    shows: /did not settle|ended by itself/,
+  },
+  {
+    name: 'parked-abandoned',
+    bug: 'after a restart, retention takes parked FIFO messages for abandoned',
+    mutants: changes([
+      'broker/machine/load-rows.ts',
+      'if (lane.open.length === 0) lane.freeSince = state.ledNow',
+      '',
+    ]),
+    workload: 'conservation',
+    nemesis: 'kill-all',
+    startNear: '2^31',
+    shows: /lost to .*-parked: /,
+  },
+  {
+    name: 'young-trimmed',
+    bug: 'retention trims delayed messages by when they were sent, not by when they came due',
+    mutants: changes([
+      'broker/queue-trimmer.ts',
+      'entry.sinceSeconds > 0 ? cameSince',
+      'entry.sinceSeconds < 0 ? cameSince',
+    ]),
+    workload: 'over-budget',
+    nemesis: 'kill-follower',
+    shows: /lost to .*-delay-late: /,
   },
 ]
 

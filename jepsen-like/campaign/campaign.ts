@@ -79,11 +79,15 @@ function possibleFor({ upgradeFrom }: RunOptions): (fault: Fault) => boolean {
   }
 }
 
-function argsOf({ seed, faults, workloads }: Scenario, { rate, ci, upgradeFrom }: RunOptions): string[] {
+function argsOf(
+  { seed, faults, workloads, startNear }: Scenario,
+  { rate, ci, upgradeFrom }: RunOptions,
+): string[] {
   const what = ['--nemesis', faults.join(','), '--workload', workloads.join(','), '--once']
   const how = ['--time', String(SECONDS_MIN), '--seed', String(seed), '--rate', String(rate)]
   const older = faults.includes('rolling-upgrade') ? ['--upgrade-from', upgradeFrom] : []
-  return [...what, ...how, ...older, ...(ci ? ['--ci'] : [])]
+  const aged = startNear === '' ? [] : ['--start-near', startNear]
+  return [...what, ...how, ...older, ...aged, ...(ci ? ['--ci'] : [])]
 }
 
 /** A run that ended without a summary is false, something of it broke; but for one that never began. */

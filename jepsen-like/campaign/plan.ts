@@ -1,11 +1,27 @@
 /** Many short runs that together hold every kind of fault and every workload: who gets what, drawn from a seed. Pure. */
 import type { Prng } from '../../src/base/prng.ts'
 import type { Target } from '../nemesis/fault.ts'
+import { STORAGE_FAULTS } from '../nemesis/storage-faults.ts'
 
 /** How often each kind is dealt, by whom it hits. */
-const TIMES: Readonly<Record<Target, number>> = { leader: 3, majority: 2, all: 2, follower: 2, none: 1 }
-/** What must be seen more often. */
-const MORE = new Map([['power-cut-all', 6]])
+const TIMES: Readonly<Record<Target, number>> = { leader: 3, majority: 2, all: 2, follower: 1, none: 1 }
+/** Exceptions: what must be seen more often, and what is mild or takes long. */
+const OWN_TIMES = new Map([
+  ['power-cut-all', 6],
+  ['restart-leader', 2],
+  ['slow-leader', 2],
+  ['flaky-leader', 2],
+  ['bridge-leader', 2],
+  ['remove-leader', 2],
+  ['replace-leader', 2],
+])
+const RUNS_PER_STORAGE_RUN = 8
+/** The workload and the `--start-near` of the runs with storage faults, in turn. */
+const STORAGE_SETTINGS = [
+  ['conservation', '2^31'],
+  ['over-budget', '2^32'],
+  ['conservation', '2^32'],
+] as const
 /** Beside the first, which is in every run: writes are looked at there. */
 const WORKLOADS = [
   'fifo',
@@ -28,25 +44,60 @@ export interface Scenario {
   /** Each strikes once. */
   readonly faults: readonly string[]
   readonly workloads: readonly string[]
+  /** As `--start-near`; empty for a young group. */
+  readonly startNear: string
 }
 
-/** Deals the whole deck of faults to `count` runs, as evenly as it goes. */
-export function dealt(
-  prng: Prng,
-  kinds: readonly { readonly name: string; readonly target: Target }[],
-  count: number,
-): readonly Scenario[] {
-  const deck = kinds.flatMap(({ name, target }) =>
-    Array.from({ length: MORE.get(name) ?? TIMES[target] }, () => name),
-  )
+interface Dealable {
+  readonly name: string
+  readonly target: Target
+}
+
+/**
+ * Deals the whole deck of faults to `count` runs, as evenly as it goes. The storage faults go to the first runs, which are
+ * on old groups under retention pressure: these take longest, and only there is the start of the log gone.
+ */
+export function dealt(prng: Prng, kinds: readonly Dealable[], count: number): readonly Scenario[] {
+  const storage = kinds
+    .filter(isStorage)
+    .flatMap(({ name, target }) => copies(name, target === 'leader' ? 2 : 1))
+  const others = kinds
+    .filter((kind) => !isStorage(kind))
+    .flatMap(({ name, target }) => copies(name, OWN_TIMES.get(name) ?? TIMES[target]))
+  const storageRuns = Math.min(storage.length, Math.floor(count / RUNS_PER_STORAGE_RUN))
+  const aged = handsOf(prng, storage, storageRuns).map((faults, n) => {
+    const [workload, startNear] = STORAGE_SETTINGS[n % STORAGE_SETTINGS.length] ?? STORAGE_SETTINGS[0]
+    return { seed: seedOf(prng), faults, workloads: [FIRST_WORKLOAD, workload], startNear }
+  })
+  const hands = handsOf(prng, storageRuns === 0 ? [...others, ...storage] : others, count - storageRuns)
+  const first = prng.below(WORKLOADS.length)
+  const young = hands.map((faults, n) => ({
+    seed: seedOf(prng),
+    faults,
+    workloads: [FIRST_WORKLOAD, WORKLOADS[(first + n) % WORKLOADS.length] ?? ''],
+    startNear: '',
+  }))
+  return [...aged, ...young]
+}
+
+function handsOf(prng: Prng, cards: readonly string[], count: number): string[][] {
+  if (count === 0) return []
+  const deck = [...cards]
   const hands = Array.from({ length: count }, (): string[] => [])
   for (let n = 0; deck.length > 0; n++) {
     hands[n % count]?.push(...deck.splice(prng.below(deck.length), 1))
   }
-  const first = prng.below(WORKLOADS.length)
-  return hands.map((faults, n) => ({
-    seed: 1 + prng.below(1_000_000),
-    faults,
-    workloads: [FIRST_WORKLOAD, WORKLOADS[(first + n) % WORKLOADS.length] ?? ''],
-  }))
+  return hands
+}
+
+function isStorage({ name }: Dealable): boolean {
+  return STORAGE_FAULTS.some((fault) => fault.name === name)
+}
+
+function copies(name: string, count: number): string[] {
+  return Array.from({ length: count }, () => name)
+}
+
+function seedOf(prng: Prng): number {
+  return 1 + prng.below(1_000_000)
 }

@@ -1,6 +1,7 @@
 /** What a run asks of the group itself. Topics and groups are made before a workload starts: any member takes these calls then. */
 import type { AdminCalls } from '../../src/rpc/admin-types.ts'
 import { openClient } from '../../src/rpc/client.ts'
+import type { Draft } from '../../src/rpc/draft.ts'
 import type { MembersCalls } from '../../src/rpc/members-types.ts'
 
 const CALL_MS = 15_000
@@ -12,9 +13,16 @@ export async function createTopic(address: string, name: string, type: number, q
 }
 
 /** A group whose messages of one message group come one after the other. */
-export async function createFifoGroup(address: string, name: string): Promise<void> {
+export function createFifoGroup(address: string, name: string): Promise<void> {
+  return createGroup(address, { name, fifo: true })
+}
+
+export async function createGroup(
+  address: string,
+  request: Draft<AdminCalls['CreateGroup']['request']>,
+): Promise<void> {
   await using admin = openClient<AdminCalls>({ service: 'dledger.v1.Admin', address })
-  await admin.call('CreateGroup', { name, fifo: true }, { timeoutMs: CALL_MS })
+  await admin.call('CreateGroup', request, { timeoutMs: CALL_MS })
 }
 
 /** Asks the member at `address` once to let another one lead. */

@@ -14,13 +14,15 @@ import { RovingClient } from './roving.ts'
 
 const SERVICE = 'apache.rocketmq.v2.MessagingService'
 const CALL_MS = 2_000
-const TYPES = { normal: 1, fifo: 2, delay: 3, transaction: 4 } as const
+/** apache.rocketmq.v2.MessageType. */
+export const TYPES = { normal: 1, fifo: 2, delay: 3, transaction: 4, lite: 5, priority: 6 } as const
 const TAG_FILTER = 1
 const IDENTITY = 1
 const CRC32_DIGEST = 1
 const RESOLUTIONS = { commit: 1, rollback: 2 } as const
 const SOURCE_CLIENT = 1
 const OFFSET_AT_END = 1
+const LITE_COMPLETE_ADD = 2
 
 const ids = new MessageIds(randomBytes(6).toString('hex'), process.pid, Date.now())
 
@@ -38,6 +40,10 @@ export interface LightMessage {
   readonly lane?: string
   /** Wall time, milliseconds since 1970. */
   readonly dueMs?: number
+  readonly liteTopic?: string
+  readonly priority?: number
+  /** Zero bytes that follow the key in the body. */
+  readonly paddingBytes?: number
 }
 
 /** A message that was taken, and what proves it. */
@@ -118,6 +124,17 @@ export class LightClient {
     })
   }
 
+  /** Replaces this client's subscriptions to the lite topics of `topic`. */
+  async subscribeLite(topic: string, group: string, liteTopicSet: readonly string[]): Promise<void> {
+    const request = {
+      action: LITE_COMPLETE_ADD,
+      topic: resource(topic),
+      group: resource(group),
+      liteTopicSet,
+    }
+    await this.#client.call('SyncLiteSubscription', request, ({ status }) => throwIfBad(status))
+  }
+
   /** What stands in queue 0 from an offset on. */
   async pull(
     topic: string,
@@ -180,9 +197,9 @@ function throwIfBad(status: Status | null | undefined, harmless?: number): void 
 
 function draftOf(
   topic: string,
-  { key, messageId, type = 'normal', lane, dueMs }: LightMessage,
+  { key, messageId, type = 'normal', lane, dueMs, liteTopic, priority, paddingBytes = 0 }: LightMessage,
 ): Draft<Message> {
-  const body = Buffer.from(key)
+  const body = Buffer.concat([Buffer.from(key), Buffer.alloc(paddingBytes)])
   const checksum = crc32(body).toString(16).toUpperCase().padStart(8, '0')
   return {
     topic: resource(topic),
@@ -195,6 +212,8 @@ function draftOf(
       bornHost: 'jepsen',
       ...(lane === undefined ? {} : { messageGroup: lane }),
       ...(dueMs === undefined ? {} : { deliveryTimestamp: durationOf(dueMs) }),
+      ...(liteTopic === undefined ? {} : { liteTopic }),
+      ...(priority === undefined ? {} : { priority }),
     },
     body,
   }
@@ -211,5 +230,6 @@ function takenOf(message: Message): Taken {
 }
 
 function textOf({ body }: Message): string {
-  return Buffer.from(body).toString()
+  const padding = body.indexOf(0)
+  return Buffer.from(padding < 0 ? body : body.subarray(0, padding)).toString()
 }

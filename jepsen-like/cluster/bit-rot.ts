@@ -58,7 +58,7 @@ function flipIfThere(dataFolder: string, name: string, prng: Prng, start = 0, en
 }
 
 /** Flips one bit in each of `count` bytes from `start` to `end`, or to the end of the file. Returns how many. */
-function flipIn(
+export function flipIn(
   path: string,
   prng: Prng,
   count: number,
@@ -79,6 +79,6 @@ function flipIn(
 }
 
 /** A segment is named by the position at which it begins. */
-function startOf(path: string): number {
+export function startOf(path: string): number {
   return Number.parseInt(basename(path), 10)
 }

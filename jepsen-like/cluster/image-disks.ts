@@ -59,8 +59,9 @@ export class ImageDisks {
     for (const one of [folder, images]) mkdirSync(one, { recursive: true })
   }
 
-  /** Makes the disk of member `id`, mounts it and returns its folder. */
+  /** Makes the disk of member `id`, mounts it and returns its folder. A disk that is mounted already is kept. */
   make(id: number): string {
+    if (this.#ids.has(id)) return this.folder(id)
     run('truncate', '-s', DISK_SIZE, this.#image(id))
     run('mkfs.ext4', '-q', '-F', '-m', '0', this.#image(id))
     mkdirSync(this.folder(id), { recursive: true })

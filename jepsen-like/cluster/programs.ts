@@ -23,8 +23,12 @@ export class Programs {
   argsOf(id: number): readonly string[] {
     const clock = new URL('./clock-shift.js', import.meta.url)
     clock.searchParams.set('file', this.#clockFile(id))
-    const build = this.isNewer(id) ? this.#build : (this.#older ?? this.#build)
-    return ['--import', clock.href, programOf(build)]
+    return ['--import', clock.href, programOf(this.buildOf(id))]
+  }
+
+  /** The folder of the build that the member starts with next. */
+  buildOf(id: number): string {
+    return this.isNewer(id) ? this.#build : (this.#older ?? this.#build)
   }
 
   /** Whether the next start of the member is with the newer build, or there is only one. */

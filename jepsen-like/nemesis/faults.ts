@@ -8,6 +8,7 @@ import type { Fault } from './fault.ts'
 import { MEMBER_FAULTS } from './member-faults.ts'
 import { NETWORK_FAULTS } from './network-faults.ts'
 import { PROCESS_FAULTS } from './process-faults.ts'
+import { STORAGE_FAULTS } from './storage-faults.ts'
 import { VOTE_FAULTS } from './vote-faults.ts'
 
 export const FAULTS: readonly Fault[] = [
@@ -17,4 +18,5 @@ export const FAULTS: readonly Fault[] = [
   ...MEMBER_FAULTS,
   ...CLOCK_FAULTS,
   ...VOTE_FAULTS,
+  ...STORAGE_FAULTS,
 ]

@@ -1,10 +1,9 @@
 /** Changes of who leads and who belongs to the group, by the commands that a person uses (`dledger-cli member`). */
-import { execFile } from 'node:child_process'
-import { join } from 'node:path'
-import { projectFolder, sleep } from '../../bench/children.ts'
+import { sleep } from '../../bench/children.ts'
 import type { Member } from '../../bench/cluster.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import { EXIT } from '../../src/cli/exit-codes.ts'
+import { runCli } from '../clients/cli.ts'
 import { rotBothCopies } from '../cluster/bit-rot.ts'
 import {
   type Begun,
@@ -19,7 +18,6 @@ import {
 import { EVERYTHING } from './schedule.ts'
 import type { Scene } from './scene.ts'
 
-const CLI_MS_MAX = 60_000
 const CAUGHT_UP_SECONDS = 30
 /** A member that was just started may not answer yet, and a group may be without a leader. */
 const TRY_MS = 45_000
@@ -119,24 +117,14 @@ async function memberCommand<Answer>(scene: Scene, ...words: readonly string[]):
   const endpoints = scene.cluster.members
     .filter((member) => !scene.ended().includes(member))
     .map(({ clientAddress }) => clientAddress)
-  const cli = join(projectFolder(), 'bin', 'dledger-cli.cjs')
-  const args = [cli, 'member', ...words, '--json', '--endpoints', endpoints.join(',')]
+  const args = ['member', ...words, '--json', '--endpoints', endpoints.join(',')]
   const end = performance.now() + TRY_MS
   for (;;) {
     try {
-      return JSON.parse(await outputOf(args)) as Answer
+      return JSON.parse(await runCli(args)) as Answer
     } catch (error) {
       if (performance.now() > end) throw error
       await sleep(PAUSE_MS)
     }
   }
-}
-
-function outputOf(args: readonly string[]): Promise<string> {
-  return new Promise((resolve, reject) => {
-    execFile(process.execPath, args, { timeout: CLI_MS_MAX }, (error, out, notes) => {
-      if (error === null) resolve(out)
-      else reject(new Error(`dledger-cli ${args.slice(1).join(' ')}: ${notes || out || error.message}`))
-    })
-  })
 }

@@ -29,13 +29,17 @@ export class Nemesis {
     this.#prng = prng
   }
 
-  /** Strikes that a slow group made later than `runMs` are left out. Returns when the last strike is over and the group is well again, or never became well. */
-  async run(strikes: readonly Strike[], runMs: number): Promise<void> {
+  /**
+   * Strikes that a slow group made later than `runMs` are left out. The second half of the strikes waits for `midway`.
+   * Returns when the last strike is over and the group is well again, or never became well.
+   */
+  async run(strikes: readonly Strike[], runMs: number, midway: () => Promise<unknown>): Promise<void> {
     const start = performance.now()
     let late = 0
-    for (const strike of strikes) {
+    for (const [n, strike] of strikes.entries()) {
       await sleep(Math.max(0, start + strike.at + late - performance.now()))
       const due = performance.now()
+      if (n === Math.ceil(strikes.length / 2)) await midway()
       await this.#strike(strike)
       // Healing took as long as it took: the rest of the schedule keeps its pauses.
       late += Math.max(0, performance.now() - due - strike.holdMs)

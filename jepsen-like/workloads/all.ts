@@ -1,4 +1,5 @@
 /** The workloads by name. */
+import { CONSERVATION_WORKLOADS } from './conservation.ts'
 import { DEDUPE } from './dedupe.ts'
 import { DELAYED } from './delay.ts'
 import { FIFO_GROUPS } from './fifo.ts'
@@ -22,4 +23,5 @@ export const WORKLOADS: readonly Workload[] = [
   TOPICS,
   SHOP,
   ...OFFICIAL_WORKLOADS,
+  ...CONSERVATION_WORKLOADS,
 ]

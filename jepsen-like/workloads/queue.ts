@@ -12,6 +12,7 @@ import type { RunningWorkload, Workload, WorkloadSetting } from './workload.ts'
 
 const TOPIC = ownName('queue')
 const GROUP = ownName('readers')
+const QUEUES = 8
 const SENDERS = 12
 const RECEIVERS = 4
 const BATCH = 32
@@ -20,8 +21,9 @@ const ACKNOWLEDGED_MIN = 100
 export const QUEUE: Workload = {
   name: 'queue',
   about: 'the light client sends with retry, receives and acknowledges',
+  topics: [{ name: TOPIC, messageType: 1, queueCount: QUEUES }],
   async start(setting: WorkloadSetting): Promise<RunningWorkload> {
-    await adminOf(setting.addresses[0] ?? '').createTopic(TOPIC)
+    await adminOf(setting.addresses[0] ?? '').createTopic(TOPIC, 1, QUEUES)
     return new QueueRun(setting)
   },
 }

@@ -8,10 +8,29 @@ export interface WorkloadSetting {
   readonly history: History
   /** Sends a second, of all clients together. */
   readonly rate: number
+  /** Omitted for a group that the run did not start. */
+  readonly log?: OwnLog | undefined
+}
+
+/** The log of a group that the run started: its configured limits, and where the current members keep it. */
+export interface OwnLog {
+  readonly segmentBytes: number
+  readonly retentionBytes: number
+  readonly retentionMs: number
+  readonly dataFolders: () => readonly string[]
+}
+
+/** A topic as it is created. `messageType` is as in apache.rocketmq.v2.MessageType. */
+export interface TopicSpec {
+  readonly name: string
+  readonly messageType: number
+  readonly queueCount: number
 }
 
 /** A workload that runs: it is told when to stop, then drains, then ends, then judges what its clients saw. */
 export interface RunningWorkload {
+  /** The second half of the faults waits for this: a state that the group reaches only in a period without faults. */
+  midway?(): Promise<void>
   /** No new sends; those under way end. */
   stopSending(): Promise<void>
   /** Receives until everything that was acknowledged came, or nothing more can come. The group is well now. */
@@ -25,5 +44,9 @@ export interface RunningWorkload {
 export interface Workload {
   readonly name: string
   readonly about: string
+  /** It makes retention delete what other workloads still expect to read, so `--workload all` leaves it out. */
+  readonly fillsLog?: true
+  /** Topics whose queue offsets start near the boundary of `--start-near`. */
+  readonly topics?: readonly TopicSpec[]
   readonly start: (setting: WorkloadSetting) => Promise<RunningWorkload>
 }

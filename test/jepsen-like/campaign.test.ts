@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest'
 import { aimsOf } from '../../jepsen-like/campaign/numbers.ts'
 import { dealt } from '../../jepsen-like/campaign/plan.ts'
+import { BOUNDARIES } from '../../jepsen-like/cluster/aging.ts'
 import { FAULTS } from '../../jepsen-like/nemesis/faults.ts'
+import { STORAGE_FAULTS } from '../../jepsen-like/nemesis/storage-faults.ts'
 import type { Summary } from '../../jepsen-like/report/summary.ts'
 import { WORKLOADS } from '../../jepsen-like/workloads/all.ts'
 import { Prng } from '../../src/base/prng.ts'
@@ -61,4 +63,14 @@ test('every run has the first workload and another one, and all workloads have t
   const workloads = dealt(new Prng(3), FAULTS, RUNS).map((scenario) => scenario.workloads)
   expect(workloads.every(([first]) => first === 'queue')).toBe(true)
   expect(new Set(workloads.flat())).toEqual(new Set(WORKLOADS.map(({ name }) => name)))
+})
+
+test('every storage fault meets an old group under retention pressure, and every fault is dealt in a short campaign too', () => {
+  const aged = dealt(new Prng(1), FAULTS, RUNS).filter(({ startNear }) => startNear !== '')
+  expect(new Set(aged.flatMap(({ faults }) => faults))).toEqual(
+    new Set(STORAGE_FAULTS.map(({ name }) => name)),
+  )
+  expect(new Set(aged.map(({ startNear }) => startNear))).toEqual(new Set(BOUNDARIES.keys()))
+  const short = dealt(new Prng(1), FAULTS, 3).flatMap(({ faults }) => faults)
+  expect(new Set(short)).toEqual(new Set(FAULTS.map(({ name }) => name)))
 })

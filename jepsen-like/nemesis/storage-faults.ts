@@ -1,0 +1,173 @@
+/** Faults of the layers around the log: corrupted and deleted derived data, slow disks everywhere, a restore from backup. */
+import { rmSync } from 'node:fs'
+import { sleep } from '../../bench/children.ts'
+import type { Member } from '../../bench/cluster.ts'
+import type { Prng } from '../../src/base/prng.ts'
+import { runCli } from '../clients/cli.ts'
+import { transferTo } from '../clients/admin.ts'
+import { corruptStore, deleteStore, flushStore, type Store } from '../cluster/derived-damage.ts'
+import { type Begun, BrokenPromise, chosen, type Fault, namesOf, nothing, type Target } from './fault.ts'
+import { type Scene, SlowGroup } from './scene.ts'
+import { EVERYTHING } from './schedule.ts'
+
+const STORES: readonly Store[] = ['tables', 'index']
+const FLIPS_PER_FILE = 2
+const SETTLE_MS_MAX = 45_000
+/** Each durable write needs at least one write of the device, so it takes a third of a second or more. */
+const SLOW_WRITES_PER_SECOND = 3
+const SLOW_PROGRESS_MS_MAX = 40_000
+const POLL_MS = 200
+
+export const STORAGE_FAULTS: readonly Fault[] = [
+  offline('table-rot-follower', 'follower', corrupt('tables')),
+  offline('table-rot-all', 'all', corrupt('tables')),
+  fault('table-rot-leader', 'leader', corruptRunning),
+  offline('index-rot-follower', 'follower', corrupt('index')),
+  offline('index-rot-all', 'all', corrupt('index')),
+  offline('tables-deleted-follower', 'follower', deleteStores),
+  offline('tables-deleted-all', 'all', deleteStores),
+  { ...fault('slow-disk-all', 'all', slowDisks), needs: 'control groups' },
+  fault('backup-restore', 'all', backUpAndRestore),
+]
+
+type Act = (scene: Scene, members: readonly Member[], prng: Prng) => Promise<Begun>
+/** Damages the data directory of a stopped member and says how. */
+type Damage = (dataFolder: string, prng: Prng) => Promise<string>
+
+/** These faults need the whole group in a known state, so no other fault is at work beside them. */
+function fault(name: string, target: Target, act: Act): Fault {
+  const begin = async (scene: Scene, prng: Prng): Promise<Begun> => {
+    const members = await chosen(target, scene, prng)
+    const { about, undo } = await act(scene, members, prng)
+    return { about: `${namesOf(members)}, ${about}`, undo }
+  }
+  return { name, group: EVERYTHING, target, needs: 'own members', begin }
+}
+
+/** The members stop, are damaged and start again. A single one is then asked to lead, so that its data is used. */
+function offline(name: string, target: Target, damage: Damage): Fault {
+  return fault(name, target, async (scene, members, prng) => {
+    await Promise.all(members.map((member) => scene.terminate(member)))
+    const done = new Set<string>()
+    for (const { id } of members) done.add(await damage(scene.dataFolder(id), prng))
+    const undo = async (): Promise<void> => {
+      for (const member of members) scene.restart(member)
+      const [only, ...others] = members
+      if (only !== undefined && others.length === 0) await offerLeadership(scene, only)
+    }
+    return { about: [...done].join(', '), undo }
+  })
+}
+
+async function offerLeadership(scene: Scene, member: Member): Promise<void> {
+  try {
+    await scene.settled(SETTLE_MS_MAX)
+    await transferTo((await scene.leader()).clientAddress, member.id)
+  } catch {
+    // A member that is still repairing itself may refuse. The nemesis reports a group that does not settle.
+  }
+}
+
+function corrupt(store: Store): Damage {
+  return async (dataFolder, prng) => {
+    await flushStore(dataFolder, store)
+    return `${corruptStore(dataFolder, store, prng, FLIPS_PER_FILE)} bits flipped in ${store}/`
+  }
+}
+
+function deleteStores(dataFolder: string): Promise<string> {
+  for (const store of STORES) deleteStore(dataFolder, store)
+  return Promise.resolve('tables/ and index/ deleted')
+}
+
+/** The member finds the damage when it next reads these files, which may be only at its next start. */
+function corruptRunning(scene: Scene, members: readonly Member[], prng: Prng): Promise<Begun> {
+  const flips = members.flatMap(({ id }) =>
+    STORES.map((store) => corruptStore(scene.dataFolder(id), store, prng, FLIPS_PER_FILE)),
+  )
+  const about = `${flips.reduce((sum, count) => sum + count, 0)} bits flipped in tables/ and index/`
+  return Promise.resolve({ about, undo: nothing })
+}
+
+/** All disks become slow and the leader is killed. The others must elect a leader and commit while their disks are slow. */
+async function slowDisks(scene: Scene, members: readonly Member[]): Promise<Begun> {
+  const leader = await scene.leader()
+  const restores = members.map(({ id, process }) =>
+    scene.throttle.slow(process.pid ?? 0, scene.disks?.deviceOf(id) ?? '', SLOW_WRITES_PER_SECOND),
+  )
+  const undo = (): Promise<void> => {
+    for (const restore of restores) restore()
+    scene.restart(leader)
+    return Promise.resolve()
+  }
+  const { term = 0 } = (await scene.stateOf(leader)) ?? {}
+  const startMs = performance.now()
+  await scene.cluster.kill(leader)
+  if (!(await commitsAfter(scene, term))) {
+    await undo()
+    throw new SlowGroup(`no leader committed anything within ${SLOW_PROGRESS_MS_MAX} ms on slow disks`)
+  }
+  const ms = Math.round(performance.now() - startMs)
+  return { about: `member ${leader.id} killed, a new leader committed after ${ms} ms`, undo }
+}
+
+/** Whether a leader of a later term commits beyond the end of the log that it was first seen with. */
+async function commitsAfter(scene: Scene, term: number): Promise<boolean> {
+  const end = performance.now() + SLOW_PROGRESS_MS_MAX
+  let goal = Number.POSITIVE_INFINITY
+  while (performance.now() < end) {
+    const leader = (await scene.states()).find((state) => state?.role === 'leader' && state.term > term)
+    if (leader !== undefined && leader.commitIndex > goal) return true
+    if (leader !== undefined) goal = Math.min(goal, leader.lastIndex)
+    await sleep(POLL_MS)
+  }
+  return false
+}
+
+/** What `snapshot save --json` reports of the end of the saved log. Without `tail` it ends at the applied index. */
+interface Saved {
+  readonly appliedIndex: number
+  readonly term: number
+  readonly tail?: { readonly lastIndex: number; readonly lastTerm: number }
+}
+
+/**
+ * All members crash and each is saved. The backup with the most recent log holds everything that was acknowledged (Raft's
+ * election restriction), so a new cluster is restored from it in place of the old one.
+ */
+async function backUpAndRestore(scene: Scene, members: readonly Member[], prng: Prng): Promise<Begun> {
+  const { cluster, programs } = scene
+  await Promise.all(members.map((member) => cluster.kill(member)))
+  const fileOf = (member: Member): string => `${cluster.configFileOf(member)}.backup`
+  const snapshot = (verb: string, file: string, member: Member): Promise<string> =>
+    runCli(
+      ['snapshot', verb, file, '-c', cluster.configFileOf(member), '--json'],
+      programs.buildOf(member.id),
+    )
+  const undo = (): Promise<void> => {
+    for (const member of members) scene.restart(member)
+    return Promise.resolve()
+  }
+  try {
+    const saves = await Promise.allSettled(
+      members.map(async (member) => {
+        const saved = JSON.parse(await snapshot('save', fileOf(member), member)) as Saved
+        return { member, ...(saved.tail ?? { lastIndex: saved.appliedIndex, lastTerm: saved.term }) }
+      }),
+    )
+    const backups = saves.flatMap((save) => (save.status === 'fulfilled' ? [save.value] : []))
+    const [newest] = backups.sort((a, b) => b.lastTerm - a.lastTerm || b.lastIndex - a.lastIndex)
+    // A member that an earlier fault has damaged may refuse. Any majority still has everything that was acknowledged.
+    if (newest === undefined || 2 * backups.length <= members.length) {
+      await undo()
+      const reasons = saves.flatMap((save) => (save.status === 'rejected' ? [String(save.reason)] : []))
+      throw new BrokenPromise(`no majority could be saved: ${reasons.join('; ')}`)
+    }
+    cluster.refound(`restored-${prng.below(2 ** 30)}`)
+    for (const { id } of members) rmSync(scene.dataFolder(id), { recursive: true })
+    await Promise.all(members.map((member) => snapshot('restore', fileOf(newest.member), member)))
+    return { about: `restored from member ${newest.member.id} at entry ${newest.lastIndex}`, undo }
+  } finally {
+    for (const member of members) rmSync(fileOf(member), { force: true })
+  }
+}

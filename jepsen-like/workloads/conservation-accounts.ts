@@ -1,0 +1,92 @@
+/** What the conservation workloads owe to each consumer group and what the groups got, and the verdict on it. */
+import { checkConservation, type Delivery, type OwedMessage, type Period } from '../checkers/conservation.ts'
+import { type Inspection, removalsOf } from '../checkers/expiry.ts'
+import { type Judgement, worstVerdict } from '../verdict.ts'
+import { story } from './judges.ts'
+import type { OwnLog } from './workload.ts'
+
+const JUDGED_MIN = 50
+
+/** One consumer group on one topic. Each group of these workloads has one topic. */
+export class Account {
+  readonly group: string
+  readonly topic: string
+  /** Messages that the group processed and, if true, took from its dead-letter queue. */
+  readonly processed = new Map<string, boolean>()
+  /** Messages known to be in flight, parked or dead-lettered: retention must move them up, whatever the size of the log. */
+  readonly held = new Set<string>()
+
+  constructor(group: string, topic: string) {
+    this.group = group
+    this.topic = topic
+  }
+}
+
+export class Accounts {
+  readonly #log: OwnLog
+  readonly #inspections: readonly Inspection[]
+  readonly #accounts: Account[] = []
+  readonly #messages: OwedMessage[] = []
+
+  /** `inspections` grows during the run. */
+  constructor(log: OwnLog, inspections: readonly Inspection[]) {
+    this.#log = log
+    this.#inspections = inspections
+  }
+
+  open(group: string, topic: string): Account {
+    const account = new Account(group, topic)
+    this.#accounts.push(account)
+    return account
+  }
+
+  /** The message is owed to every group of its topic. */
+  owe(message: OwedMessage): void {
+    this.#messages.push(message)
+  }
+
+  /** How many deliveries are still owed that retention does not excuse. */
+  get missing(): number {
+    const expired = new Set(this.#removals().map(({ key }) => key))
+    return this.#accounts.reduce((sum, { topic, processed, held }) => {
+      const isMissing = ({ key, topic: its }: OwedMessage): boolean =>
+        its === topic && !processed.has(key) && (held.has(key) || !expired.has(key))
+      return sum + this.#messages.filter(isMissing).length
+    }, 0)
+  }
+
+  /** `drains`: the period in which all groups consumed until nothing more came, if there was one. */
+  judge(judge: string, drains: readonly Period[]): Judgement {
+    const removals = this.#removals()
+    const { retentionBytes, retentionMs } = this.#log
+    const rules = { retentionMs, retentionBytes, clockErrorMs: 0, judgedMin: 0 }
+    const found = this.#accounts.map(({ group, topic, processed, held }) => {
+      const deliveries = [...processed].map(([key, deadLetter]): Delivery => ({ key, group, deadLetter }))
+      const history = {
+        messages: this.#messages,
+        subscriptions: [{ group, topic, drains }],
+        deliveries,
+        removals: removals.filter(({ key }) => !held.has(key)),
+      }
+      return checkConservation(history, rules)
+    })
+    const sum = (field: 'delivered' | 'deadLettered' | 'expired' | 'undrained'): number =>
+      found.reduce((total, one) => total + one[field], 0)
+    const losses = this.#accounts.flatMap(({ group, held }, n) =>
+      story(
+        `acknowledged messages lost to ${group}`,
+        (found[n]?.lost ?? []).map(({ key }) => `${key} (${held.has(key) ? 'held' : 'not expired'})`),
+      ),
+    )
+    const counts = `${sum('delivered')} delivered, ${sum('deadLettered')} dead-lettered, ${sum('expired')} expired, ${sum('undrained')} not drained`
+    const verdict = worstVerdict([
+      ...found.map((one) => one.verdict),
+      sum('delivered') >= JUDGED_MIN || 'unknown',
+    ])
+    return { judge, verdict, stories: [...losses, counts] }
+  }
+
+  #removals(): ReturnType<typeof removalsOf> {
+    return removalsOf(this.#messages, this.#inspections, this.#log.segmentBytes)
+  }
+}
