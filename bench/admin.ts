@@ -15,6 +15,7 @@ export interface MemberStatus {
   readonly role: string
   readonly leaderId: number
   readonly term: number
+  readonly lastIndex: number
   readonly commitIndex: number
   readonly appliedIndex: number
   /** Where its log ends. */

@@ -23,6 +23,8 @@ export interface Member {
 interface Starter {
   start(id: number): ChildProcess
   succeed(member: Member, id: number): void
+  refound(ids: readonly number[], clusterId: string): void
+  configFileOf(id: number): string
 }
 
 /** The group did not become healthy in time, though no member ended. */
@@ -83,6 +85,18 @@ export class Cluster {
   /** Where a member has ended for good, starts one with a new id and an empty folder. It waits to be let in. */
   succeed(member: Member, id: number): void {
     this.starter.succeed(member, id)
+  }
+
+  /** Rewrites the configurations so that the current members found a cluster with a new id, as a restore requires. */
+  refound(clusterId: string): void {
+    this.starter.refound(
+      this.members.map(({ id }) => id),
+      clusterId,
+    )
+  }
+
+  configFileOf(member: Member): string {
+    return this.starter.configFileOf(member.id)
   }
 
   async close(): Promise<void> {
@@ -154,6 +168,7 @@ class MemberStarter implements Starter {
   readonly #count: number
   readonly #folder: string
   readonly #options: ClusterOptions
+  #clusterId = CLUSTER_ID
 
   constructor(places: readonly MemberPlace[], folder: string, options: ClusterOptions) {
     this.#places = new Map(places.map((place) => [place.id, place]))
@@ -166,12 +181,22 @@ class MemberStarter implements Starter {
   write(place: MemberPlace, all: readonly MemberPlace[], more: Readonly<Record<string, unknown>> = {}): void {
     const { config, dataFolder = (id: number) => join(this.#folder, `data-${id}`) } = this.#options
     const text = memberConfig(place, all, dataFolder(place.id), { ...config, ...more })
-    writeFileSync(join(this.#folder, `member-${place.id}.yaml`), text)
+    writeFileSync(this.configFileOf(place.id), text)
+  }
+
+  configFileOf(id: number): string {
+    return join(this.#folder, `member-${id}.yaml`)
+  }
+
+  refound(ids: readonly number[], clusterId: string): void {
+    this.#clusterId = clusterId
+    const places = ids.flatMap((id) => this.#places.get(id) ?? [])
+    for (const place of places) this.write(place, places, { bootstrap: clusterId })
   }
 
   start(id: number): ChildProcess {
     const program = this.#options.program?.(id) ?? [join(projectFolder(), 'bin', 'dledger.cjs')]
-    const args = [...program, 'broker', '-c', join(this.#folder, `member-${id}.yaml`)]
+    const args = [...program, 'broker', '-c', this.configFileOf(id)]
     return startLogged(args, logFileOf(this.#folder, id), this.#places.get(id)?.prefix)
   }
 
@@ -180,7 +205,7 @@ class MemberStarter implements Starter {
     if (before === undefined) throw new Error(`member ${member.id} has no place`)
     const place = { ...before, id }
     this.#places.set(id, place)
-    const joining = { group: groupOf(this.#count), bootstrap: undefined, join: CLUSTER_ID }
+    const joining = { group: groupOf(this.#count), bootstrap: undefined, join: this.#clusterId }
     this.write(place, [place], joining)
     member.id = id
     member.logFile = logFileOf(this.#folder, id)
