@@ -1,5 +1,6 @@
 /** Retention removes no message because of another message, topic or group, whatever its kind, also after a restart. */
 import { describe, expect, test } from 'vitest'
+import { queueOffset } from '../../src/base/brand.ts'
 import { Prng } from '../../src/base/prng.ts'
 import type { ReceivedMessage } from '../../src/broker/leader-port.ts'
 import { parseTransactionId } from '../../src/broker/machine/index.ts'
@@ -149,6 +150,16 @@ async function overfill(sim: SimBroker): Promise<number> {
   return above
 }
 
+/** A cache could still serve bytes from below the floor, so delivery alone does not show that they were moved. */
+async function expectAboveFloor(sim: SimBroker): Promise<void> {
+  const { machine, reader } = sim.broker
+  const queue = machine.topic('t')?.queues[0] ?? 0
+  for (let offset = 0; offset < BODIES.length; offset++) {
+    const pointer = await sim.finish(reader.pointer(queue, queueOffset(offset)))
+    expect(pointer?.position).toBeGreaterThanOrEqual(machine.floor)
+  }
+}
+
 describe('while another group exceeds the move budget', () => {
   test.each(Object.entries(NEEDED))(
     'messages that are %s survive a restart and the floor',
@@ -192,6 +203,7 @@ describe('while another group exceeds the move budget', () => {
     await sim.run(20_000, 1_000)
     sim.broker.retention.start()
     await raiseFloor(sim, above)
+    await expectAboveFloor(sim)
     expect((await drain(sim)).toSorted()).toEqual([...BODIES, 'young'])
   })
 
@@ -218,6 +230,7 @@ describe('while another group exceeds the move budget', () => {
     }
     sim.broker.retention.start()
     await raiseFloor(sim, above)
+    await expectAboveFloor(sim)
     expect(await drain(sim)).toEqual(BODIES)
   })
 })
