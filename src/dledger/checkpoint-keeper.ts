@@ -2,8 +2,10 @@
  * Keeps a checkpoint from which the retained log can be replayed, and scrubs it and the tables. A checkpoint is taken at
  * the applied index, so the next one is needed only when retention reaches that index: one per retention window.
  */
+import { rethrowInvariant } from '../base/assert.ts'
 import type { LogIndex } from '../base/brand.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
+import { JobHealth } from '../base/job-health.ts'
 import type { Clock, Disk, KvRows, Logger } from '../base/ports.ts'
 import type { StateMachine } from '../base/state-machine.ts'
 import {
@@ -33,6 +35,8 @@ export interface CheckpointKeeperOptions {
 }
 
 export class CheckpointKeeper {
+  readonly writeHealth: JobHealth
+  readonly scrubHealth: JobHealth
   readonly #options: CheckpointKeeperOptions
   /** The index of the checkpoint on disk, 0 without one; `undefined` until the file was looked at. */
   #index: number | undefined
@@ -47,6 +51,8 @@ export class CheckpointKeeper {
 
   constructor(options: CheckpointKeeperOptions) {
     this.#options = options
+    this.writeHealth = new JobHealth('checkpoint', 'checkpoint not written', options)
+    this.scrubHealth = new JobHealth('table_scrub', 'tables or checkpoint not scrubbed', options)
     this.#scrubMono = options.clock.mono() + SCRUB_PAUSE_MS
   }
 
@@ -98,7 +104,7 @@ export class CheckpointKeeper {
   }
 
   async #cover(index: LogIndex): Promise<void> {
-    const { disk, log, clock, logger } = this.#options
+    const { disk, log, clock } = this.#options
     const began = clock.mono()
     try {
       this.#throwIfStopped()
@@ -108,11 +114,13 @@ export class CheckpointKeeper {
       if (this.#index < log.base.index) await removeCheckpoint(disk)
       await this.#write()
       this.#failure = null
+      this.writeHealth.clear()
     } catch (error) {
+      rethrowInvariant(error)
       if (this.#isStopped) return
       this.#failure = messageOf(error)
       this.#retryMono = this.#afterPause(began, RETRY_MS)
-      logger.warn({ error: this.#failure }, 'checkpoint not written')
+      this.writeHealth.failed(error)
     }
   }
 
@@ -140,7 +148,7 @@ export class CheckpointKeeper {
 
   /** Never rejects. The table store reports its own damage. */
   async #scrub(): Promise<void> {
-    const { tables, clock, logger } = this.#options
+    const { tables, clock } = this.#options
     const began = clock.mono()
     this.#isScrubbing = true
     try {
@@ -151,8 +159,10 @@ export class CheckpointKeeper {
         await rows.close()
       }
       await this.#scrubFile()
+      this.scrubHealth.clear()
     } catch (error) {
-      if (!this.#isStopped) logger.warn({ error: messageOf(error) }, 'tables or checkpoint not scrubbed')
+      rethrowInvariant(error)
+      if (!this.#isStopped) this.scrubHealth.failed(error)
     }
     this.#isScrubbing = false
     this.#scrubMono = this.#afterPause(began, SCRUB_PAUSE_MS)

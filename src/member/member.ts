@@ -421,6 +421,8 @@ class Member implements RunningMember {
       indexBehind: this.#queries?.index.behind ?? 0,
       jobs: [
         ...this.#broker.jobs,
+        this.#broker.ledger.kept.checkpoint.writeHealth,
+        this.#broker.ledger.kept.checkpoint.scrubHealth,
         this.#scrub.health,
         this.#storage.log.indexer.health,
         this.#ledgers.sweeper.health,
