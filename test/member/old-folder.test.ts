@@ -135,6 +135,18 @@ test('a folder of the fourth level of formats opens with its attributes and its 
   await closed(storage)
 })
 
+test('a directory of format level 5 opens with its clock correction, its losses and its digest', async () => {
+  useFolder('folder-6')
+  const storage = await opened([1])
+  const { machine } = storage
+  expect(storage.rebuilds.tableCount).toBe(0)
+  expect(machine.level).toBe(5)
+  expect(machine.digests().applied).toEqual({ index: 75, digest: 'e81e5f3e7476145e' })
+  expect(machine.setBackMs).toBe(3_599_954)
+  expect(machine.losses().get(machine.group('slow').id)).toMatchObject({ undelivered: 1 })
+  await closed(storage)
+})
+
 test('a file that names other members than the founders is refused as long as there was no change', async () => {
   await expect(opened([1, 2])).rejects.toThrow('belongs to members 1, not to members 1, 2')
 })
