@@ -92,7 +92,7 @@ function readRequest(method: number, reader: Reader): LedgerRequest {
     case METHODS.append: {
       const ledger = reader.text16()
       const size = reader.left
-      const head = reader.take(APPEND_HEADER_BYTES).slice()
+      const head = new Uint8Array(reader.take(APPEND_HEADER_BYTES))
       const body = { size, chunks: [head, reader.take(reader.left)] }
       return { type: 'append', byteLength: size, ledger, body }
     }

@@ -88,7 +88,7 @@ export function decodeCallHead(bytes: Uint8Array): CallHead {
   if (method === undefined) throw new BytesError('a call head of an unknown method')
   const head: CallHead = {
     method,
-    requestKey: reader.take(REQUEST_KEY_BYTES).slice(),
+    requestKey: new Uint8Array(reader.take(REQUEST_KEY_BYTES)),
     remainingMs: reader.uint32(),
     clientId: reader.text16(),
     language: reader.text16(),

@@ -61,7 +61,7 @@ export function decodeMove(body: Uint8Array, position: number): readonly MovedPa
     if (pointerCount === 0 || pointerCount > LEDGER_PAGE_POINTERS) {
       throw new BytesError('a move holds a page that is none')
     }
-    const pointers = reader.take(pointerCount * LEDGER_POINTER_BYTES).slice()
+    const pointers = new Uint8Array(reader.take(pointerCount * LEDGER_POINTER_BYTES))
     pages.push({ ledgerId, firstIndex, lowestPosition, pointers })
   }
   for (const { pointers } of pages) shift(pointers, position + reader.at)
