@@ -1,5 +1,6 @@
 /** All mutants. */
 import { BROKER_MUTANTS } from './broker-mutants.ts'
+import { DURABILITY_MUTANTS } from './durability-mutants.ts'
 import { FILTER_MUTANTS } from './filter-mutants.ts'
 import { FILES_MUTANTS } from './files-mutants.ts'
 import { GROWTH_MUTANTS } from './growth-mutants.ts'
@@ -13,6 +14,7 @@ import { SERVICE_MUTANTS } from './service-mutants.ts'
 export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
   ...BROKER_MUTANTS,
+  ...DURABILITY_MUTANTS,
   ...GROWTH_MUTANTS,
   ...LITE_MUTANTS,
   ...LEDGER_MUTANTS,

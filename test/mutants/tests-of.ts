@@ -7,6 +7,8 @@ const SEEDS = 'test/mutants/seeds.ts'
 /** Order is planned and applied together. */
 const ORDER_TESTS = 'test/broker/order-*.test.ts'
 
+const RETENTION_TESTS = 'test/broker/retention-*.test.ts'
+
 const TIME_TO_LIVE_TESTS = 'test/broker/time-to-live.test.ts'
 
 /** Patterns of the test files of each folder below `src/`; the first folder that fits counts. */
@@ -14,6 +16,12 @@ const FOLDERS: readonly (readonly [folder: string, patterns: readonly string[]])
   ['base/', ['test/base/*.test.ts']],
   ['raft/', ['test/raft/*.test.ts', 'test/scenario.test.ts']],
   ['broker/machine/needed-places', ['test/broker/retention.test.ts']],
+  ['broker/machine/floor', ['test/broker/machine/*.test.ts', ORDER_TESTS, RETENTION_TESTS]],
+  ['broker/retention', [RETENTION_TESTS]],
+  ['broker/move-budget', ['test/broker/move-budget.test.ts']],
+  ['broker/leader-clock', ['test/broker/leader-clock.test.ts']],
+  ['broker/reply-size', ['test/broker/reply-size.test.ts']],
+  ['rpc/', ['test/rpc/budgeted-calls.test.ts', 'test/rpc/connection-limit.test.ts']],
   ['broker/machine/', ['test/broker/machine/*.test.ts', ORDER_TESTS]],
   ['broker/order', [ORDER_TESTS]],
   ['broker/lite', ['test/broker/lite.test.ts']],
