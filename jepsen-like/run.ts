@@ -93,6 +93,13 @@ async function run(at: RunPlace): Promise<RunReport> {
   // A group that never became well hands out nothing: what is missing is not called lost then.
   if (!nemesis.gaveUp) await Promise.all(running.map((one) => one.run.drain()))
   for (const { run: one } of running) await one.end()
+  // Background work such as retention can end a member after the last fault.
+  const ended = scene.ended().map(({ id }) => `member ${id}`)
+  if (ended.length > 0 && !nemesis.gaveUp) {
+    const stories = [`${ended.join(', ')} ended by itself\n${scene.lastWords()}`]
+    judgements[0] = { judge: 'group', verdict: false, stories }
+  }
+  const isUp = !nemesis.gaveUp && ended.length === 0
   const [machine, stillness] = [machineOf(stalls), stalls.words()]
   // Of all histories only one at a time is in memory.
   const counts = running.map(({ run: one, history }) => {
@@ -102,8 +109,8 @@ async function run(at: RunPlace): Promise<RunReport> {
     return { ...changesIn(events), operations: acknowledgedIn(events) }
   })
   judgements.push(checkInjected(nemesis.injected, machine))
-  if (!nemesis.gaveUp) judgements.push(checkDigests(await readDigests(scene.cluster.addresses())))
-  if (!nemesis.gaveUp) judgements.push(...(await judgeNames(scene, machine)))
+  if (isUp) judgements.push(checkDigests(await readDigests(scene.cluster.addresses())))
+  if (isUp) judgements.push(...(await judgeNames(scene, machine)))
   const known = checkKnown(counts, UNKNOWN_SHARE_MAX)
   judgements.push(known)
   const first = histories[0]?.events ?? []
