@@ -143,7 +143,7 @@ test('a directory of format level 5 opens with its clock correction, its losses 
   expect(machine.level).toBe(5)
   expect(machine.digests().applied).toEqual({ index: 75, digest: 'e81e5f3e7476145e' })
   expect(machine.setBackMs).toBe(3_599_954)
-  expect(machine.losses().get(machine.group('slow').id)).toMatchObject({ undelivered: 1 })
+  expect(machine.losses().get(machine.group('slow')?.id ?? 0)).toMatchObject({ undelivered: 1 })
   await closed(storage)
 })
 
