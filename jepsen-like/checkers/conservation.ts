@@ -171,7 +171,7 @@ function whyNotExpired(
   if (removal === undefined) return 'it is still in the log'
   const goneMs = Math.min(removal.atMs, drain.endMs)
   const grace = gracePeriods.find(({ startMs, endMs }) => startMs <= goneMs && goneMs < endMs - clockErrorMs)
-  const ageMs = Math.round((grace?.startMs ?? goneMs) - Math.max(sentMs, availableMs))
+  const ageMs = Math.max(0, Math.round((grace?.startMs ?? goneMs) - Math.max(sentMs, availableMs)))
   if (ageMs + clockErrorMs >= retentionMs) return undefined
   const age = `it was gone at an age of ${ageMs} ms, with a retention of ${retentionMs} ms`
   if (removal.atMs <= reached.endMs) {

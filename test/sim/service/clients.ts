@@ -49,6 +49,12 @@ export class Clients {
     for (const client of [this.inspector, this.ledger, ...this.#consumers]) this.#cluster.spawn(client.run())
   }
 
+  /** Leaves messages parked in each FIFO group, whose consumer then stays away for a time. */
+  async parkMessages(awayMs: number): Promise<void> {
+    const ordered = this.#consumers.filter(({ plan }) => plan.fifo === true && plan.topic !== LITE_TOPIC.name)
+    await Promise.all(ordered.map((consumer) => consumer.parkAndLeave(awayMs)))
+  }
+
   /** Stops producing, waits for the last delays and transactions, and drains every group, the dead letters last. */
   async drain(): Promise<void> {
     const cluster = this.#cluster

@@ -18,6 +18,8 @@ const STEERING = 1.15
 /** Time for the leader to notice an expired claim or a due timer. */
 const SETTLE_MS = 1500
 const DRAIN_POLL_EVERY_MS = 1000
+const BACKLOG_MS = 15_000
+const MESSAGES_MAX = 32
 
 /** What a consumer works with. */
 export interface ConsumerOptions {
@@ -36,6 +38,7 @@ export class Consumer {
   readonly emptyPolls: Period[] = []
   readonly #options: ConsumerOptions
   #isFinishing = false
+  #awayUntilMs = 0
   #subscriptionVersion = 0
 
   constructor(plan: GroupPlan, options: ConsumerOptions) {
@@ -52,8 +55,17 @@ export class Consumer {
       const drains = this.#isFinishing || (this.plan.failChance === undefined && prng.chance(0.6))
       await (drains ? this.#drain() : this.#readAhead())
       const endMs = cluster.nowMs + prng.below(this.plan.pauseMsMax)
-      while (cluster.nowMs < endMs && !this.#isFinishing) await cluster.sleep(1000)
+      while (cluster.nowMs < Math.max(endMs, this.#awayUntilMs) && !this.#isFinishing)
+        await cluster.sleep(1000)
     }
+  }
+
+  /** Lets a backlog build up, consumes only the first message of each message group, and stays away for a time. */
+  async parkAndLeave(awayMs: number): Promise<void> {
+    const { cluster } = this.#options
+    this.#awayUntilMs = cluster.nowMs + BACKLOG_MS + awayMs
+    await cluster.sleep(BACKLOG_MS)
+    await this.#readAhead(1)
   }
 
   /** From now on it drains without pauses and fails no delivery. */
@@ -62,10 +74,10 @@ export class Consumer {
   }
 
   /** Receives until nothing comes and only then acknowledges, which leaves the rest of each message group parked. */
-  async #readAhead(): Promise<void> {
+  async #readAhead(messagesMax = MESSAGES_MAX): Promise<void> {
     const held: ReceivedMessage[] = []
     for (let polls = 0; polls < 20; polls++) {
-      const messages = await this.#receive()
+      const messages = await this.#receive(messagesMax)
       if (messages === undefined || messages.length === 0) break
       held.push(...messages)
     }
@@ -87,7 +99,7 @@ export class Consumer {
     this.drains.push({ startMs, endMs: cluster.nowMs, logEnd: inspector.inspect().end })
   }
 
-  async #receive(): Promise<readonly ReceivedMessage[] | undefined> {
+  async #receive(messagesMax = MESSAGES_MAX): Promise<readonly ReceivedMessage[] | undefined> {
     const { cluster, inspector } = this.#options
     const { name, topic, invisibleMs } = this.plan
     const startMs = cluster.nowMs
@@ -98,7 +110,7 @@ export class Consumer {
         group: name,
         topic,
         filter: ALL_MESSAGES,
-        messagesMax: 32,
+        messagesMax,
         invisibleMs,
         autoRenew: false,
         pollUntilMono: clock.mono() + POLL_MS,

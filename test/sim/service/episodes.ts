@@ -38,6 +38,7 @@ const EPISODES: Readonly<Record<ServiceFault, Episode | null>> = {
   outage,
   restore,
   topicRecreation,
+  restartWhileParked,
 }
 
 /** Runs the episodes of a seed until its storm is over. After each one the group must serve again. */
@@ -92,6 +93,14 @@ function powerCut(scene: Scene): Promise<void> {
   return cluster.during('crash of all members', () =>
     restart(scene, cluster.members, () => cluster.sleep(prng.below(3000))),
   )
+}
+
+/** All members restart with parked FIFO messages in their tables, and nobody asks for those until the floor has passed. */
+async function restartWhileParked(scene: Scene): Promise<void> {
+  await scene.clients.parkMessages(90_000)
+  await scene.cluster.sleep(5000)
+  await powerCut(scene)
+  await scene.cluster.sleep(40_000)
 }
 
 /** The whole group is down for longer than a retention by time, after which nothing expires by age for as long again. */

@@ -20,6 +20,7 @@ export const SERVICE_FAULTS = [
   'outage',
   'restore',
   'topicRecreation',
+  'restartWhileParked',
 ] as const
 
 /** The name of a fault. */
@@ -54,8 +55,12 @@ export interface ServiceSettings {
   readonly tailCacheBytesMax: number
 }
 
-/** These expire or drop messages early by design, which only a size limit lets the conservation check tell from loss. */
-const NEED_SIZE_LIMIT: ReadonlySet<ServiceFault> = new Set(['deadLetterFlood', 'clockStepOfAll'])
+/** Under a retention of one minute, these would expire the very messages that they are meant to endanger. */
+const NEED_SIZE_LIMIT: ReadonlySet<ServiceFault> = new Set([
+  'deadLetterFlood',
+  'clockStepOfAll',
+  'restartWhileParked',
+])
 
 /** Draws the settings of a seed. Faults in `without` are off, whatever the seed says. */
 export function drawServiceSettings(seed: number, without: readonly string[] = []): ServiceSettings {
