@@ -1,0 +1,95 @@
+/**
+ * Bugs that lose acknowledged messages or stop a group, and that the service ring of the simulator finds. Each names a
+ * seed that finds it. That seed runs first; if a change of the product has altered its story, the other seeds follow.
+ */
+import type { Mutant } from './mutant.ts'
+
+type Bug = readonly [seed: number, file: string, bug: string, from: string, to: string]
+
+const BUGS: readonly Bug[] = [
+  [
+    1,
+    'dledger/log-index.ts',
+    'searches the log of an old group with 32-bit arithmetic',
+    'low + Math.floor((high - low) / 2)',
+    '(low + high) >>> 1',
+  ],
+  [
+    1,
+    'broker/machine/dedupe.ts',
+    'answers a repeated send with the low 32 bits of its offset',
+    'words[at + 6] = Math.floor(offset / TWO_32)',
+    'words[at + 6] = 0',
+  ],
+  [
+    6,
+    'broker/machine/send.ts',
+    'answers a repeated lite message of an old group as a delayed one',
+    'isLite ? undefined : dedupe.timerOf(slot)',
+    'isLite && slot < 0 ? undefined : dedupe.timerOf(slot)',
+  ],
+  [
+    3,
+    'member/load-machine.ts',
+    'runs on tables that it found damaged at its start',
+    'if (problem !== undefined) throw new TablesDamaged(problem)',
+    "if (problem === '') throw new TablesDamaged(problem)",
+  ],
+  [
+    8,
+    'dledger/table-recovery.ts',
+    'cannot rebuild its tables once retention has removed a segment',
+    'if (index === undefined || index < baseIndex) return undefined',
+    'if (index === undefined || baseIndex > 0) return undefined',
+  ],
+  [
+    2,
+    'broker/message-mover.ts',
+    'trims a queue of young messages instead of moving a due message in it',
+    'await this.#moveRange({ queue, start, end })',
+    `for (let offset = queueOffset(start); offset < end; offset = queueOffset(offset + 1)) {
+            if (((await this.#reader.pointer(queue, offset))?.position ?? Infinity) >= this.#floor.position) continue
+            await this.#log.propose(encodeCommand({ type: 'trim', queues: [{ queue, minOffset: queueOffset(offset + 1) }] }))
+          }`,
+  ],
+  [
+    2,
+    'broker/machine/load-rows.ts',
+    'lets retention take parked messages after a restart',
+    'if (lane.open.length === 0) lane.freeSince = state.ledNow',
+    '',
+  ],
+  [
+    26,
+    'broker/retention-grace.ts',
+    'deletes the backlog as soon as the group is back from a long outage',
+    'ledNow, pausedMs) ? millis(0) : now',
+    'ledNow, pausedMs) ? millis(now) : now',
+  ],
+  [
+    1,
+    'broker/machine/catalog-commands.ts',
+    'skips the first messages of a topic that was created again under its group',
+    "topic.name) && group.start.from !== 'time'",
+    "topic.name) && group.start.from === 'earliest'",
+  ],
+  [
+    1,
+    'member/snapshot-save.ts',
+    'ends the backup of a crashed member at its tables',
+    'const { base, lastIndex, end } = index\n    const { applied, rows: tableRows } = await verifiedTables(disk, kv)',
+    'const { applied, rows: tableRows } = await verifiedTables(disk, kv)\n    const [base, lastIndex, end] = [index.base, applied.index, index.endOf(applied.index)]',
+  ],
+]
+
+export const CONSERVATION_MUTANTS: readonly Mutant[] = BUGS.map(([, file, bug, from, to]) => ({
+  bug,
+  file,
+  from,
+  to,
+  pitfall: null,
+  simulated: 'service',
+}))
+
+/** The seed that finds each bug. */
+export const KILLING_SEEDS: ReadonlyMap<string, number> = new Map(BUGS.map(([seed, , bug]) => [bug, seed]))
