@@ -1,6 +1,7 @@
 /** All mutants. */
 import { BROKER_MUTANTS } from './broker-mutants.ts'
 import { DURABILITY_MUTANTS } from './durability-mutants.ts'
+import { CONSERVATION_MUTANTS } from './conservation-mutants.ts'
 import { FILTER_MUTANTS } from './filter-mutants.ts'
 import { FILES_MUTANTS } from './files-mutants.ts'
 import { GROWTH_MUTANTS } from './growth-mutants.ts'
@@ -16,6 +17,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...BROKER_MUTANTS,
   ...DURABILITY_MUTANTS,
   ...GROWTH_MUTANTS,
+  ...CONSERVATION_MUTANTS,
   ...LITE_MUTANTS,
   ...LEDGER_MUTANTS,
   ...FILES_MUTANTS,

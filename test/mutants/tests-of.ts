@@ -49,7 +49,8 @@ export const UNREACHED = ['test/store/thread-pool.test.ts']
 export function testPatterns(mutant: Mutant | null, seedsOnly: boolean): readonly string[] {
   if (mutant === null) return FOLDERS.flatMap(([, patterns]) => patterns)
   const seeds = mutant.simulated === null ? [] : [SEEDS]
-  if (seedsOnly) return seeds
+  // The mutants of the service ring exist to show that the simulator finds them.
+  if (seedsOnly || mutant.simulated === 'service') return seeds
   const found = FOLDERS.find(([folder]) => mutant.file.startsWith(folder))
   return [...(found?.[1] ?? []), ...seeds]
 }
