@@ -29,8 +29,8 @@ export interface MemberFacts {
   readonly members: KnownMembers
   readonly overload: Overload
   readonly connected: (peer: NodeId) => boolean
-  /** Why a peer is refused or refuses this member, by peer. */
-  readonly refusals: ReadonlyMap<NodeId, string>
+  /** Why a peer is refused or refuses this member; empty if neither. */
+  readonly refusalOf: (peer: NodeId, isConnected: boolean) => string
   /** Why this member does not found its group yet, in sentences. */
   readonly foundingProblems: readonly string[]
   /** What is odd about the clients, in sentences: known on the leader only. */
@@ -107,7 +107,7 @@ export function peerStates(facts: MemberFacts): PeerStatus[] {
       return {
         id,
         connected: facts.connected(id),
-        refusal: facts.refusals.get(id) ?? '',
+        refusal: facts.refusalOf(id, facts.connected(id)),
         ...(known === undefined
           ? {}
           : { matchIndex: known.matchIndex, silentMs: known.silentTicks * facts.config.raft.tickMs }),

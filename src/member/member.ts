@@ -148,7 +148,7 @@ class Member implements RunningMember {
     link.onCrowded = () => this.#overload.peerRefusals.add()
     const { calls } = link
     this.#broker = this.#openBroker()
-    this.#connections = new ConnectionWatch(this.#broker.ledger)
+    this.#connections = new ConnectionWatch(this.#broker.ledger, clock)
     this.#founding = new FoundingGuard(storage, clock, (error) => events.failed(error))
     this.#cluster = new GroupCluster(this.#ownId, this.#broker.ledger, calls)
     const atLeader = new AtLeader({
@@ -431,7 +431,7 @@ class Member implements RunningMember {
       connected: (peer) => this.#link.transport.connected(peer, 'raft'),
       members: this.#link.members,
       overload: this.#overload,
-      refusals: this.#connections.refusals,
+      refusalOf: (peer, isConnected) => this.#connections.refusalOf(peer, isConnected),
       foundingProblems: this.#founding.problems(),
       clientWarnings: this.#clients.warnings,
     }
