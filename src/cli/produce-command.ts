@@ -16,6 +16,8 @@ const EXAMPLES = `Examples:
   npm run cli -- produce jobs "urgent" --priority 7         ... with --type PRIORITY
 `
 const IN_FLIGHT_MAX = 32
+/** Well below what a member queues for its leader, so that large bodies are not refused as busy. */
+const IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024
 const COUNT_MAX = 100_000_000
 /** The field has 32 bits with a sign. */
 const PRIORITY_MAX = 0x7fff_ffff
@@ -99,7 +101,13 @@ async function sendAll(
       }
     }
   }
-  await Promise.all(Array.from({ length: Math.min(IN_FLIGHT_MAX, options.count) }, work))
+  const workers = Math.min(IN_FLIGHT_MAX, options.count, Math.ceil(IN_FLIGHT_BYTES_MAX / (options.size ?? 1)))
+  try {
+    await Promise.all(Array.from({ length: workers }, work))
+  } finally {
+    // After a failure the other workers send nothing more.
+    next = options.count
+  }
   return last
 }
 
