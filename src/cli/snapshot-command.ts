@@ -17,6 +17,7 @@ import {
 import { restoreSnapshot } from '../member/snapshot-restore.ts'
 import { saveSnapshot } from '../member/snapshot-save.ts'
 import { verifySnapshot } from '../member/snapshot-verify.ts'
+import type { AdminCalls } from '../rpc/admin-types.ts'
 import { openClient } from '../rpc/client.ts'
 import type { SnapshotCalls } from '../rpc/snapshot-types.ts'
 import { renameDurably } from '../store/durable-files.ts'
@@ -32,7 +33,7 @@ import {
   withStoppedMember,
   withTables,
 } from './offline-member.ts'
-import { say } from './terminal.ts'
+import { note, say } from './terminal.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- snapshot save orders.dls -e HOST:PORT     what that member holds at this moment; it runs on
@@ -44,6 +45,9 @@ const EXAMPLES = `Examples:
 
 /** A backup may take long; a member lets go of what it holds for one when this is over. */
 const SAVE_MS_MAX = 6 * 3600_000
+const DESCRIBE_MS_MAX = 30_000
+/** Versions that know this format level include the log tail in a backup. */
+const TAIL_SAVED_LEVEL = 5
 
 interface SaveOptions {
   readonly endpoint?: string
@@ -100,13 +104,31 @@ async function save(path: string, options: SaveOptions): Promise<void> {
 async function saveRunning(path: string, address: string, options: { readonly json?: true }): Promise<void> {
   const client = openClient<SnapshotCalls>({ service: 'dledger.v1.Snapshots', address })
   try {
+    const lastIndex = await lastIndexIfTailOmitted(address)
     const manifest = await writeWhole(path, (write) =>
       client.each('Save', {}, { timeoutMs: SAVE_MS_MAX }, ({ data }) => write([data])),
     )
-    tell('Saved', manifest, options)
+    const omitted = lastIndex - tailOf(manifest).lastIndex
+    tell('Saved', manifest, options, omitted <= 0)
+    if (omitted > 0) {
+      note(
+        `WARNING: this member runs an older version, which omits its log tail from a backup. The last ${omitted} entries are missing and may have been acknowledged. Stop the member and save it with --config.`,
+      )
+    }
   } finally {
     client.close()
   }
+}
+
+/** The last log index of a member whose version saves only applied entries; 0 for any other member. */
+async function lastIndexIfTailOmitted(address: string): Promise<number> {
+  await using admin = openClient<AdminCalls>({ service: 'dledger.v1.Admin', address })
+  const { formatLevelKnown, lastIndex } = await admin.call(
+    'DescribeMember',
+    {},
+    { timeoutMs: DESCRIBE_MS_MAX },
+  )
+  return formatLevelKnown < TAIL_SAVED_LEVEL ? lastIndex : 0
 }
 
 async function saveStopped(path: string, options: SaveOptions & ConfigOptions): Promise<void> {
@@ -119,7 +141,7 @@ async function saveStopped(path: string, options: SaveOptions & ConfigOptions): 
       ),
     ),
   )
-  tell('Saved', manifest, options)
+  tell('Saved', manifest, options, true)
 }
 
 async function inspect(path: string, options: { readonly json?: true }): Promise<void> {
@@ -214,7 +236,13 @@ async function* framesOf(path: string): AsyncGenerator<SnapshotFrame> {
   }
 }
 
-function tell(done: string, manifest: SnapshotManifest, options: { readonly json?: true }): void {
+/** A file of version 1 does not record whether a log tail was omitted; only its writer knows `isComplete`. */
+function tell(
+  done: string,
+  manifest: SnapshotManifest,
+  options: { readonly json?: true },
+  isComplete = manifest.formatVersion > 1,
+): void {
   const tail = tailOf(manifest)
   if (options.json === true) {
     say(JSON.stringify({ ...manifest, tail }))
@@ -227,10 +255,12 @@ function tell(done: string, manifest: SnapshotManifest, options: { readonly json
   const commits =
     unapplied === 0 ? '' : ` A restored group commits the ${unapplied} entries after that state.`
   say(`The log ends at entry ${tail.lastIndex} of term ${tail.lastTerm}.${commits}`)
-  say(
-    tail.inDoubt
-      ? 'WARNING: the end of this log was damaged, so acknowledged entries may be missing. Prefer a backup of another member.'
-      : 'It holds everything that the member had, but nothing that the group committed without that member.',
-  )
+  if (tail.inDoubt) {
+    say(
+      'WARNING: the end of this log was damaged, so acknowledged entries may be missing. Prefer a backup of another member.',
+    )
+  } else if (isComplete) {
+    say('It holds everything that the member had, but nothing that the group committed without that member.')
+  }
   say(`Saved ${new Date(savedAtMs).toISOString()}.`)
 }

@@ -71,7 +71,7 @@ export async function forceSingleVoter(recovery: ForcedRecovery): Promise<number
 
 /** The members of the group as a stopped member knows them. `file` has the addresses of its configuration file. */
 export function membersOf(
-  { members: founders, known = [], foundedAt = 0 }: Identity,
+  { members: founders, known = [], foundedAt = 0 }: Pick<Identity, 'members' | 'known' | 'foundedAt'>,
   configurations: readonly ConfigurationAt[],
   file: readonly MemberAddresses[],
 ): KnownMembers {

@@ -7,6 +7,7 @@ import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Clock, Disk, Kv, KvRows } from '../base/ports.ts'
 import { MACHINE_ROWS_END, MACHINE_ROWS_START } from '../broker/machine/index.ts'
 import { readCheckpointIndex, readCheckpointRows } from '../dledger/checkpoint-file.ts'
+import { membersOf } from '../dledger/forced-recovery.ts'
 import type { Identity } from '../dledger/identity-store.ts'
 import { readLogBase } from '../dledger/log-base.ts'
 import { openOfflineLog } from '../dledger/offline-log.ts'
@@ -22,7 +23,7 @@ export interface SavedFolder {
   readonly disk: Disk
   /** `undefined` when the tables are too damaged to open. */
   readonly kv: Kv | undefined
-  readonly identity: Pick<Identity, 'clusterId' | 'group' | 'members'>
+  readonly identity: Pick<Identity, 'clusterId' | 'group' | 'members' | 'known' | 'foundedAt'>
   readonly clock: Clock
   /** Limits of the log, without the size of its segments, which the folder tells. */
   readonly limits: Omit<LogShape, 'segmentBytes'>
@@ -57,7 +58,7 @@ export async function saveSnapshot(
       ...tailFields(applied.index, { lastIndex, lastTerm: index.termOf(lastIndex), inDoubt }),
       clusterId: identity.clusterId,
       group: identity.group,
-      members: identity.members,
+      members: membersOf(identity, index.configurations, []).members.map(({ id }) => id),
       savedAtMs: clock.wall(),
       appliedIndex: applied.index,
       term: index.termOf(applied.index),

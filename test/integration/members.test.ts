@@ -103,6 +103,10 @@ test('a member whose folder is lost is replaced under load, and then another one
   const found = await bodiesAt(added)
   expect(sender.acknowledged.filter((body) => !found.has(body))).toEqual([])
 
+  const backup = `${leader.dataFolder}.dls`
+  const saved = await cli('snapshot', 'save', backup, '-c', leader.configFile, '--json')
+  expect(JSON.parse(saved.text).members).toEqual(group.members.map(({ id }) => id).sort((a, b) => a - b))
+
   // The old id never comes back, with its config and an empty folder neither.
   leader.start()
   await group.healthy()

@@ -16,6 +16,8 @@ import { OFFICIAL_WORKLOADS } from '../../jepsen-like/workloads/official.ts'
 import { until } from '../../jepsen-like/workloads/official-client.ts'
 import { NEWEST_LEVEL } from '../../src/broker/machine/levels.ts'
 import type { AdminCalls } from '../../src/rpc/admin-types.ts'
+import { MessagingClient } from '../../src/client/messaging.ts'
+import { cli } from './programs.ts'
 import { openClient } from '../../src/rpc/client.ts'
 
 const RELEASED_LEVEL = 4
@@ -92,6 +94,28 @@ test(
   },
   TEST_MS_MAX,
 )
+
+test('a backup of a running member of the release says so when it lacks the log tail', async () => {
+  const released = programOf(join(folder, 'released'))
+  const old = await startMembers(await loopbackPlaces(3), join(folder, 'old'), { program: () => [released] })
+  try {
+    const leader = await old.healthy()
+    const file = join(folder, 'old.dls')
+    await cli('topic', 'create', 't', '-e', leader.clientAddress)
+    expect((await cli('snapshot', 'save', file, '-e', leader.clientAddress)).text).toMatch(/holds everything/)
+    // An entry that cannot commit stands for the tail that a restarted member has not applied yet.
+    const client = new MessagingClient([leader.clientAddress], undefined, 1_000)
+    await client.send('t', [{ body: Buffer.from('committed') }])
+    for (const member of old.members) if (member !== leader) member.process.kill('SIGKILL')
+    await expect(client.send('t', [{ body: Buffer.from('tail') }])).rejects.toThrow()
+    await client.close()
+    const { text } = await cli('snapshot', 'save', file, '-e', leader.clientAddress)
+    expect(text).toMatch(/omits its log tail/)
+    expect(text).not.toMatch(/holds everything/)
+  } finally {
+    await old.close()
+  }
+})
 
 /** Stops the member as a service manager does, and starts this build on its data. */
 async function upgrade(member: Member): Promise<void> {
