@@ -26,11 +26,17 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
     await first.finish(first.admin.createTopic('t', MESSAGE_TYPE_DELAY, 1))
     await first.finish(first.broker.operations.send(delayed('t', 'later', first.broker.now() + 3_600_000)))
     await first.finish(first.broker.close())
-    const scan = first.kv.scan.bind(first.kv)
-    first.kv.scan = (start, end) => {
-      // A start scans the whole store; only the timer driver begins inside a table.
-      if (start.byteLength > 2) fault()
-      return scan(start, end)
+    const snapshot = first.kv.snapshot.bind(first.kv)
+    first.kv.snapshot = () => {
+      const rows = snapshot()
+      return {
+        close: () => rows.close(),
+        scan: (start, end) => {
+          // A checkpoint scans the whole store; only the timer driver begins inside a table.
+          if (start.byteLength > 2) fault()
+          return rows.scan(start, end)
+        },
+      }
     }
     return SimBroker.start({ after: first })
   },

@@ -144,7 +144,7 @@ describe('dialling', () => {
     const eager = {
       ...clock,
       timer: (ms: number, run: () => void) => {
-        if (ms === 1000 || ms > 1e6) return () => undefined
+        if (ms > 800) return () => undefined
         pauses.push(ms)
         return clock.timer(1, run)
       },
