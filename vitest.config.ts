@@ -4,14 +4,14 @@ import { defineConfig } from 'vitest/config'
 const SHARING = [
   'base',
   'broker/machine',
-  'broker/sql',
+  'broker/filter/sql',
   'cli',
   'client',
-  'http2',
   'jepsen-like',
   'mutants',
   'proxy',
   'raft',
+  'routing',
   'rpc',
 ].map((folder) => `test/${folder}/**/*.test.ts`)
 

@@ -3,8 +3,8 @@
  * item that delivers it. Prints microseconds of processor time for bodies of several sizes; MD5 of the body is
  * part of delivery.
  */
-import { cutSendRequest } from '../src/proxy/cut-message.ts'
-import { deliverMessage } from '../src/proxy/deliver-message.ts'
+import { cutSendRequest } from '../src/proxy/send/cut-message.ts'
+import { deliverMessage } from '../src/proxy/receive/deliver-message.ts'
 import { codecOf } from '../src/rpc/protos.ts'
 import type { SendMessageRequest } from '../src/rpc/apache-service.ts'
 

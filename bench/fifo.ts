@@ -8,8 +8,8 @@ import type { LogIndex, LogPosition, Millis, QueueOffset } from '../src/base/bra
 import { crc32 } from '../src/base/crc32.ts'
 import type { Command, QueueEntry, Reply } from '../src/broker/machine/commands.ts'
 import { BrokerMachine, encodeCommand, encodeEntry, plainPolicy } from '../src/broker/machine/index.ts'
-import { TYPED_HEADER_BYTES, writeStoredHeader } from '../src/broker/machine/stored-message.ts'
-import { OrderPlanner } from '../src/broker/order-planner.ts'
+import { TYPED_HEADER_BYTES, writeStoredHeader } from '../src/broker/machine/queue/stored-message.ts'
+import { OrderPlanner } from '../src/broker/fifo/order-planner.ts'
 import { type Aim, printTable, reached, short } from './report.ts'
 
 const QUEUES = 8

@@ -2,12 +2,12 @@
  * What a filter costs for one message, in microseconds of processor time: reading the properties that the
  * expression names out of the stored bytes and evaluating it. Beside it what reading an expression costs, once.
  */
-import { cutSendRequest } from '../src/proxy/cut-message.ts'
-import { compileSql } from '../src/broker/sql/evaluate.ts'
-import { parseSql } from '../src/broker/sql/parse.ts'
-import { SqlFilter } from '../src/broker/sql/sql-filter.ts'
-import { TagFilter } from '../src/broker/tag-filter.ts'
-import type { MessageFilter } from '../src/broker/message-filter.ts'
+import { cutSendRequest } from '../src/proxy/send/cut-message.ts'
+import { compileSql } from '../src/broker/filter/sql/evaluate.ts'
+import { parseSql } from '../src/broker/filter/sql/parse.ts'
+import { SqlFilter } from '../src/broker/filter/sql/sql-filter.ts'
+import { TagFilter } from '../src/broker/filter/tag-filter.ts'
+import type { MessageFilter } from '../src/broker/filter/message-filter.ts'
 import type { SendMessageRequest } from '../src/rpc/apache-service.ts'
 import { codecOf } from '../src/rpc/protos.ts'
 

@@ -6,7 +6,7 @@
 import type { Logger } from '../src/base/ports.ts'
 import type { AppendStreamResponse } from '../src/rpc/ledger-types.ts'
 import { codecOf } from '../src/rpc/protos.ts'
-import { startRpcServer } from '../src/rpc/server.ts'
+import { startRpcServer } from '../src/rpc/transport/server.ts'
 import type { BidiStream } from '../src/rpc/service.ts'
 import { RealClock } from '../src/store/real-clock.ts'
 import { GrowingFile } from './growing-file.ts'

@@ -6,7 +6,7 @@ import type { LogIndex, LogPosition, Millis, QueueOffset } from '../src/base/bra
 import { crc32 } from '../src/base/crc32.ts'
 import type { Command, Receipt } from '../src/broker/machine/commands.ts'
 import { BrokerMachine, encodeCommand, encodeEntry } from '../src/broker/machine/index.ts'
-import { STORED_HEADER_BYTES, writeStoredHeader } from '../src/broker/machine/stored-message.ts'
+import { STORED_HEADER_BYTES, writeStoredHeader } from '../src/broker/machine/queue/stored-message.ts'
 
 const ROUNDS = 2000
 const MESSAGES_PER_ENTRY = 128

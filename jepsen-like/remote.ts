@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { adminOf } from '../bench/admin.ts'
 import { sleep } from '../bench/children.ts'
 import { Cluster, type Member, SlowStart } from '../bench/cluster.ts'
-import { splitEndpoint } from '../src/base/config.ts'
+import { splitEndpoint } from '../src/config/config.ts'
 
 const ANSWER_MS_MAX = 60_000
 const POLL_MS = 200

@@ -3,7 +3,7 @@ import { execFile, spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { projectFolder } from '../bench/children.ts'
 import type { Member } from '../bench/cluster.ts'
-import { splitEndpoint } from '../src/base/config.ts'
+import { splitEndpoint } from '../src/config/config.ts'
 
 const SCRIPT_MS_MAX = 15_000
 

@@ -25,7 +25,7 @@ export const BROKEN: readonly Broken[] = [
     bug: 'messages are acknowledged before they are on a disk',
     mutants: changes(
       ['store/node-disk.ts', '(isDurable ? DURABLE_WRITES : 0)', '0'],
-      ['dledger/disk-log.ts', 'this.#mark.advance(this.#end)', ''],
+      ['dledger/log/disk-log.ts', 'this.#mark.advance(this.#end)', ''],
     ),
     workload: 'offsets',
     nemesis: 'power-cut-all',
@@ -48,7 +48,7 @@ export const BROKEN: readonly Broken[] = [
     name: 'votes-not-saved',
     bug: 'a member forgets its term and vote when it starts again',
     mutants: changes([
-      'dledger/write-lane.ts',
+      'dledger/replication/write-lane.ts',
       'if (hardState !== null) await this.#target.saveHardState(hardState)',
       '',
     ]),
@@ -71,7 +71,7 @@ export const BROKEN: readonly Broken[] = [
   {
     name: 'dedupe-off',
     bug: 'a message that is sent again is stored again',
-    mutants: changes(['broker/machine/send.ts', 'if (slot >= 0)', 'if (slot < -1)']),
+    mutants: changes(['broker/machine/queue/send.ts', 'if (slot >= 0)', 'if (slot < -1)']),
     workload: 'dedupe',
     nemesis: 'kill-leader',
     shows: /places or entries doubled/,
@@ -88,7 +88,7 @@ export const BROKEN: readonly Broken[] = [
     name: 'claims-lost',
     bug: 'who received what is forgotten when a member starts again',
     mutants: changes([
-      'broker/machine/pop.ts',
+      'broker/machine/consume/pop.ts',
       'consumer.cursor = end\n  state.rows.touch(consumer)',
       'consumer.cursor = end',
     ]),
@@ -101,13 +101,17 @@ export const BROKEN: readonly Broken[] = [
     bug: 'messages of one group are handed out whether or not those before them are done',
     mutants: changes(
       [
-        'broker/order-planner.ts',
+        'broker/fifo/order-planner.ts',
         'const handedOut = owner === undefined || owner === draft',
         'const handedOut = true',
       ],
-      ['broker/machine/order.ts', '!message.handedOut || lane.parked.count > 0', '!message.handedOut'],
       [
-        'broker/machine/order.ts',
+        'broker/machine/fifo/ordered-claim.ts',
+        '!message.handedOut || lane.parked.count > 0',
+        '!message.handedOut',
+      ],
+      [
+        'broker/machine/fifo/ordered-claim.ts',
         'return lane.open.every((open) => batch !== undefined && open.batch === batch)',
         'return batch === undefined || lane.open.length >= 0',
       ],
@@ -120,8 +124,8 @@ export const BROKEN: readonly Broken[] = [
     name: 'early-timers',
     bug: 'delayed messages come half a second early',
     mutants: changes(
-      ['broker/timer-window.ts', 'waiting.timer.dueMs > now', 'waiting.timer.dueMs > now + 500'],
-      ['broker/machine/timer-commands.ts', 'timer.dueMs > now || ', ''],
+      ['broker/timer/timer-window.ts', 'waiting.timer.dueMs > now', 'waiting.timer.dueMs > now + 500'],
+      ['broker/machine/timer/timer-commands.ts', 'timer.dueMs > now || ', ''],
     ),
     workload: 'delay',
     nemesis: 'kill-leader',
@@ -131,7 +135,7 @@ export const BROKEN: readonly Broken[] = [
     name: 'own-clock',
     bug: 'a leader takes the time of its own clock for that of the group',
     mutants: changes([
-      'broker/agreed-time.ts',
+      'broker/clock/agreed-time.ts',
       'if (best.length < Math.max(1, quorum)) return undefined',
       'if (quorum > 0) return readings[0]',
     ]),
@@ -143,7 +147,7 @@ export const BROKEN: readonly Broken[] = [
     name: 'rollback-ignored',
     bug: 'a transaction that was rolled back is visible',
     mutants: changes([
-      'broker/machine/transactions.ts',
+      'broker/machine/transaction/transactions.ts',
       "if (resolution === 'commit') {",
       'if (state.now >= 0) {',
     ]),
@@ -155,7 +159,7 @@ export const BROKEN: readonly Broken[] = [
     name: 'offsets-beside-the-log',
     bug: 'offsets that groups store are not kept with the log and are lost when members start again',
     mutants: changes([
-      'broker/machine/pull-offsets.ts',
+      'broker/machine/consume/pull-offset-commands.ts',
       'stored.storedAt = state.now\n  state.rows.touch(stored)',
       'stored.storedAt = state.now',
     ]),
@@ -167,7 +171,7 @@ export const BROKEN: readonly Broken[] = [
     name: 'unknown-told-as-failed',
     bug: 'a send whose outcome nobody knows is answered as one that did not happen',
     mutants: changes([
-      'dledger/proposals.ts',
+      'dledger/replication/proposals.ts',
       "'leadership was lost before the entry committed', 'unknown'",
       "'leadership was lost before the entry committed', 'none'",
     ]),
@@ -179,7 +183,7 @@ export const BROKEN: readonly Broken[] = [
     name: 'conditions-ignored',
     bug: 'compare-and-append appends without comparing',
     mutants: changes([
-      'ledger/machine/append.ts',
+      'ledger-service/machine/append.ts',
       'place.expectedLast !== null && place.expectedLast !== last',
       'place.expectedLast !== null && place.expectedLast < -last',
     ]),
@@ -191,8 +195,8 @@ export const BROKEN: readonly Broken[] = [
     name: 'topics-lost',
     bug: 'a topic that was created is forgotten when members start again',
     mutants: changes(
-      ['broker/machine/make-topic.ts', 'state.rows.touch(topic)', ''],
-      ['broker/machine/send.ts', 'rows.touch(topic)', ''],
+      ['broker/machine/catalog/topic-lifecycle.ts', 'state.rows.touch(topic)', ''],
+      ['broker/machine/queue/send.ts', 'rows.touch(topic)', ''],
     ),
     workload: 'topics',
     nemesis: 'kill-all,kill-all',
@@ -202,7 +206,7 @@ export const BROKEN: readonly Broken[] = [
     name: 'own-mind',
     bug: 'members put messages into queues of their own choice',
     mutants: changes([
-      'broker/machine/topics.ts',
+      'broker/machine/catalog/topics.ts',
       'const at = this.nextQueue\n',
       'const at = Math.floor(Math.random() * this.queueList.length)\n',
     ]),
@@ -213,7 +217,11 @@ export const BROKEN: readonly Broken[] = [
   {
     name: 'index-wraps',
     bug: 'the search for a log position wraps at index 2^31, so retention cannot go on',
-    mutants: changes(['dledger/log-index.ts', 'low + Math.floor((high - low) / 2)', '(low + high) >>> 1']),
+    mutants: changes([
+      'dledger/log/log-index.ts',
+      'low + Math.floor((high - low) / 2)',
+      '(low + high) >>> 1',
+    ]),
     workload: 'conservation',
     nemesis: 'kill-all',
     startNear: '2^31',
@@ -223,7 +231,7 @@ export const BROKEN: readonly Broken[] = [
     name: 'no-checkpoint',
     bug: 'the tables cannot be rebuilt once the start of the log is gone',
     mutants: changes([
-      'dledger/checkpoint-keeper.ts',
+      'dledger/tables/checkpoint-keeper.ts',
       'if (this.#index >= index) return',
       'if (index >= 0) return',
     ]),
@@ -236,7 +244,7 @@ export const BROKEN: readonly Broken[] = [
     name: 'parked-abandoned',
     bug: 'after a restart, retention takes parked FIFO messages for abandoned',
     mutants: changes([
-      'broker/machine/load-rows.ts',
+      'broker/machine/rows/load-rows.ts',
       'if (lane.open.length === 0) lane.freeSince = state.ledNow',
       '',
     ]),
@@ -249,7 +257,7 @@ export const BROKEN: readonly Broken[] = [
     name: 'young-trimmed',
     bug: 'retention trims delayed messages by when they were sent, not by when they came due',
     mutants: changes([
-      'broker/queue-trimmer.ts',
+      'broker/retention/queue-trimmer.ts',
       'entry.sinceSeconds > 0 ? cameSince',
       'entry.sinceSeconds < 0 ? cameSince',
     ]),

@@ -1,7 +1,7 @@
 /** Faults of the network, most of them by the scripts that people run by hand, and of what is beside the members. */
 import { connect, type Socket } from 'node:net'
 import { killHard, sleep } from '../../bench/children.ts'
-import { splitEndpoint } from '../../src/base/config.ts'
+import { splitEndpoint } from '../../src/config/config.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import { type Begun, chosen, type Fault, KILL_MS_MAX, namesOf, SILENCE_MS_MAX, type Target } from './fault.ts'
 import { hostOf } from '../scripts.ts'

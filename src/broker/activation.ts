@@ -6,7 +6,7 @@ import type { NodeId } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { JobHealth } from '../base/job-health.ts'
 import type { Clock, Logger } from '../base/ports.ts'
-import { LeaderRounds } from './leader-rounds.ts'
+import { LeaderJob } from './leader-job.ts'
 import { encodeCommand, levelOf, NEWEST_LEVEL } from './machine/index.ts'
 import type { MachineView } from './machine/view.ts'
 import type { ReplicatedLog } from './replicated-log.ts'
@@ -31,13 +31,13 @@ export interface ActivationOptions {
 
 export class Activation {
   readonly #options: ActivationOptions
-  readonly #rounds: LeaderRounds
+  readonly #rounds: LeaderJob
 
   constructor(options: ActivationOptions) {
     this.#options = options
     const { clock, logger } = options
     const phrase = 'level of formats not raised'
-    this.#rounds = new LeaderRounds({
+    this.#rounds = new LeaderJob({
       name: 'activation',
       everyMs: LOOK_EVERY_MS,
       round: () => this.#look(),

@@ -3,48 +3,48 @@
  * around ports, so that the simulator can run it as it is.
  */
 import type { Millis, NodeId } from '../base/brand.ts'
-import type { RetentionConfig, TransactionConfig } from '../base/config.ts'
+import type { RetentionConfig, TransactionConfig } from '../config/config.ts'
 import type { JobHealth } from '../base/job-health.ts'
 import type { Clock, Disk, Kv, Logger } from '../base/ports.ts'
 import { clockInTurns, Turns } from '../base/turns.ts'
-import { paddedToBlock } from '../dledger/block-padding.ts'
+import { paddedToBlock } from '../dledger/log/block-padding.ts'
 import { DLedgerServer, type RaftCore, type RoleChange } from '../dledger/server.ts'
-import type { LoggedMembers } from '../dledger/known-members.ts'
-import type { LogStore } from '../dledger/log-store.ts'
-import type { MetaStore } from '../dledger/meta-store.ts'
-import type { RaftLink } from '../dledger/peer-sender.ts'
-import type { EncodedCommand } from '../dledger/proposals.ts'
+import type { LoggedMembers } from '../dledger/membership/known-members.ts'
+import type { LogStore } from '../dledger/log/log-store.ts'
+import type { MetaStore } from '../dledger/log/files/meta-store.ts'
+import type { RaftLink } from '../dledger/replication/peer-sender.ts'
+import type { EncodedCommand } from '../dledger/replication/proposals.ts'
 import { Activation, type PeerLevels } from './activation.ts'
-import { Arrivals } from './arrivals.ts'
+import { Arrivals } from './consume/arrivals.ts'
 import { BulkDriver } from './bulk-driver.ts'
-import { ClockWatch, type PeerClocks } from './clock-watch.ts'
-import type { StateOptions } from '../dledger/state/state-transfer.ts'
-import { ClientLiveness } from './client-liveness.ts'
-import { DeadLetters } from './dead-letter-operations.ts'
-import { DeadlineDriver } from './deadline-driver.ts'
-import { Delays } from './delays.ts'
-import { DiskGuard } from './disk-guard.ts'
-import { Forwarder } from './forwarder.ts'
-import { GroupSpace, type PeerSpaces } from './group-space.ts'
-import { KnownNames } from './known-names.ts'
-import { LeaderClock } from './leader-clock.ts'
-import { LiveRoom } from './live-room.ts'
-import { LiteCare } from './lite-care.ts'
-import { LiteOperations } from './lite-operations.ts'
+import { ClockMonitor, type PeerClocks } from './clock/clock-monitor.ts'
+import type { StateOptions } from '../dledger/snapshot/state-transfer.ts'
+import { ClientLiveness } from './consume/client-liveness.ts'
+import { DeadLetters } from './consume/dead-letter-operations.ts'
+import { DeadlineDriver } from './consume/deadline-driver.ts'
+import { MessageRecall } from './timer/recall.ts'
+import { DiskGuard } from './retention/disk-guard.ts'
+import { Forwarder } from './forward/forwarder.ts'
+import { GroupDiskSpace, type PeerSpaces } from './retention/group-disk-space.ts'
+import { NameResolver } from './catalog/name-resolver.ts'
+import { LeaderClock } from './clock/leader-clock.ts'
+import { RetainedBudget } from './retention/retained-budget.ts'
+import { LiteCleanup } from './lite/lite-cleanup.ts'
+import { LiteOperations } from './lite/lite-operations.ts'
 import { type BrokerMachine, isOfPart } from './machine/index.ts'
 import type { Reply } from './machine/commands.ts'
 import type { LiteTaken } from './machine/view.ts'
-import { MessageReader } from './message-reader.ts'
-import { QueueReads } from './offset-operations.ts'
-import { OffsetReset } from './offset-reset.ts'
+import { MessageReader } from './queue/message-reader.ts'
+import { QueueReads } from './consume/offset-operations.ts'
+import { OffsetReset } from './consume/offset-reset.ts'
 import { Operations } from './operations.ts'
-import { Receivers } from './receivers.ts'
-import { Retention } from './retention.ts'
-import { RetentionGrace } from './retention-grace.ts'
-import { TimerDriver } from './timer-driver.ts'
-import { TimerMetrics } from './timer-metrics.ts'
-import { type CheckRelay, TransactionChecker } from './transaction-checker.ts'
-import { TransactionMover } from './transaction-mover.ts'
+import { Receivers } from './consume/receivers.ts'
+import { Retention } from './retention/retention.ts'
+import { RetentionGrace } from './retention/retention-grace.ts'
+import { TimerDriver } from './timer/timer-driver.ts'
+import { TimerMetrics } from './timer/timer-metrics.ts'
+import { type CheckRelay, TransactionChecker } from './transaction/transaction-checker.ts'
+import { TransactionMover } from './transaction/transaction-mover.ts'
 
 export interface BrokerOptions {
   readonly id: NodeId
@@ -94,11 +94,11 @@ export class Broker {
   readonly ledger: DLedgerServer<Reply>
   readonly operations: Operations
   readonly diskGuard: DiskGuard
-  readonly groupSpace: GroupSpace
+  readonly groupSpace: GroupDiskSpace
   readonly receivers: Receivers
   readonly arrivals: Arrivals
   readonly queueReads: QueueReads
-  readonly clocks: ClockWatch
+  readonly clocks: ClockMonitor
   readonly time: LeaderClock
   readonly deadLetters: DeadLetters
   readonly offsetReset: OffsetReset
@@ -106,7 +106,7 @@ export class Broker {
   readonly retention: Retention
   readonly grace: RetentionGrace
   readonly lite: LiteOperations
-  readonly room: LiveRoom
+  readonly room: RetainedBudget
   readonly timerMetrics = new TimerMetrics()
   readonly reader: MessageReader
   /** For what clients wait for: many of them may be over at once. */
@@ -116,7 +116,7 @@ export class Broker {
   readonly #driver: DeadlineDriver
   readonly #timers: TimerDriver
   readonly #checker: TransactionChecker
-  readonly #liteCare: LiteCare
+  readonly #liteCare: LiteCleanup
   readonly #forwarder: Forwarder
   readonly #bulk: BulkDriver
   readonly #events: BrokerEvents
@@ -146,7 +146,7 @@ export class Broker {
         failed: (error) => events.failed(error),
       },
     })
-    this.clocks = new ClockWatch(options.peerClocks, clock, logger)
+    this.clocks = new ClockMonitor(options.peerClocks, clock, logger)
     const log = this.ledger
     const stepped = (): void => {
       this.#driver.poke()
@@ -157,7 +157,7 @@ export class Broker {
     this.reader = reader
     const now = (): Millis => this.now()
     this.diskGuard = new DiskGuard(options.disk, options.diskReserveBytes, clock, logger)
-    this.groupSpace = new GroupSpace({
+    this.groupSpace = new GroupDiskSpace({
       ownId: options.id,
       own: this.diskGuard,
       spaces: options.peerSpaces,
@@ -219,7 +219,7 @@ export class Broker {
       logger,
       now,
     })
-    this.#liteCare = new LiteCare({
+    this.#liteCare = new LiteCleanup({
       view: machine,
       log,
       liveness: this.#liveness,
@@ -232,7 +232,7 @@ export class Broker {
     this.#forwarder = new Forwarder({ view: machine, log, reader, space: groupSpace, clock, logger, now })
     this.#bulk = new BulkDriver({ view: machine, log, clock, logger })
     this.activation = new Activation({ view: machine, log, levels: options.peerLevels, clock, logger })
-    const names = new KnownNames({ view: machine, log, reader, autoCreateGroups: options.autoCreateGroups })
+    const names = new NameResolver({ view: machine, log, reader, autoCreateGroups: options.autoCreateGroups })
     this.arrivals = new Arrivals(clock)
     this.queueReads = new QueueReads({
       view: machine,
@@ -247,7 +247,7 @@ export class Broker {
     this.deadLetters = new DeadLetters({ view: machine, log, reader, names })
     this.offsetReset = new OffsetReset({ view: machine, log, reader, names })
     this.lite = new LiteOperations({ view: machine, log, reader, names, receivers: this.receivers })
-    this.room = new LiveRoom(machine, () => (options.retention.bytes ?? this.diskGuard.totalBytes) / 2)
+    this.room = new RetainedBudget(machine, () => (options.retention.bytes ?? this.diskGuard.totalBytes) / 2)
     this.operations = new Operations({
       view: machine,
       log,
@@ -258,7 +258,7 @@ export class Broker {
       liveness: this.#liveness,
       space: groupSpace,
       clock,
-      delays: new Delays({ view: machine, log, metrics: this.timerMetrics, time: this.time }),
+      delays: new MessageRecall({ view: machine, log, metrics: this.timerMetrics, time: this.time }),
       room: this.room,
     })
   }

@@ -7,8 +7,8 @@ import { BrokerError } from '../base/errors.ts'
 import type { JobHealth } from '../base/job-health.ts'
 import { BULK_STEP_COST_MAX } from '../base/limits.ts'
 import type { Clock, Logger } from '../base/ports.ts'
-import type { Applied } from '../dledger/proposals.ts'
-import { LeaderRounds } from './leader-rounds.ts'
+import type { Applied } from '../dledger/replication/proposals.ts'
+import { LeaderJob } from './leader-job.ts'
 import type { Command, Floor, ReleaseClient, Reply, Trim } from './machine/commands.ts'
 import { encodeCommand } from './machine/index.ts'
 import { BULK_LEVEL } from './machine/levels.ts'
@@ -72,7 +72,7 @@ function withUnknownOutcome(error: unknown): unknown {
 }
 
 export class BulkDriver {
-  readonly #rounds: LeaderRounds
+  readonly #rounds: LeaderJob
 
   constructor(options: BulkLog & { readonly clock: Clock; readonly logger: Logger }) {
     const { view, clock, logger } = options
@@ -80,7 +80,7 @@ export class BulkDriver {
       if (view.bulkOperation !== undefined) await complete(options, view.bulkOperation)
     }
     const phrase = 'a deletion or offset reset could not be completed'
-    this.#rounds = new LeaderRounds({
+    this.#rounds = new LeaderJob({
       name: 'bulk_operations',
       everyMs: LOOK_EVERY_MS,
       round,

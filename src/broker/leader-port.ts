@@ -3,9 +3,9 @@
  * these calls, here or, forwarded, on the leader. Nothing in it knows of gRPC.
  */
 import type { Receipt, TimerName, TopicId } from './machine/commands.ts'
-import type { Resolution } from './machine/transaction-commands.ts'
-import type { TransactionId } from './machine/transaction-id.ts'
-import type { MessageFilter } from './message-filter.ts'
+import type { Resolution } from './machine/transaction/transaction-commands.ts'
+import type { TransactionId } from './machine/transaction/transaction-id.ts'
+import type { MessageFilter } from './filter/message-filter.ts'
 import type { ReplyMemory } from '../base/memory-port.ts'
 import type { Signal } from '../base/signal.ts'
 

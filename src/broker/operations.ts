@@ -4,9 +4,9 @@ import { BrokerError } from '../base/errors.ts'
 import { RENEW_MS } from '../base/limits.ts'
 import type { Clock } from '../base/ports.ts'
 import { releaseClientInSteps } from './bulk-driver.ts'
-import { type ClientLiveness, clientHash } from './client-liveness.ts'
-import type { Delays } from './delays.ts'
-import type { GroupSpace } from './group-space.ts'
+import { type ClientLiveness, clientHash } from './consume/client-liveness.ts'
+import type { MessageRecall } from './timer/recall.ts'
+import type { GroupDiskSpace } from './retention/group-disk-space.ts'
 import type {
   AckRequest,
   ChangeInvisibleRequest,
@@ -18,7 +18,7 @@ import type {
   SendRequest,
   SendResult,
 } from './leader-port.ts'
-import type { LiveRoom } from './live-room.ts'
+import type { RetainedBudget } from './retention/retained-budget.ts'
 import type { Command, Receipt, Reply, SentMessage } from './machine/commands.ts'
 import {
   encodeCommand,
@@ -28,27 +28,27 @@ import {
   MESSAGE_TYPE_LITE,
   MESSAGE_TYPE_TRANSACTION,
 } from './machine/index.ts'
-import { expectReply, type KnownNames } from './known-names.ts'
-import type { LiteOperations } from './lite-operations.ts'
+import { expectReply, type NameResolver } from './catalog/name-resolver.ts'
+import type { LiteOperations } from './lite/lite-operations.ts'
 import type { MachineView, TopicView } from './machine/view.ts'
-import type { Receivers } from './receivers.ts'
+import type { Receivers } from './consume/receivers.ts'
 import type { ReplicatedLog } from './replicated-log.ts'
-import { requireReadable, requireTypes, requireWritable } from './topic-rules.ts'
-import type { TransactionMover } from './transaction-mover.ts'
+import { requireReadable, requireTypes, requireWritable } from './catalog/topic-rules.ts'
+import type { TransactionMover } from './transaction/transaction-mover.ts'
 
 export interface OperationsOptions {
   readonly view: MachineView
   readonly log: ReplicatedLog
-  readonly names: KnownNames
+  readonly names: NameResolver
   /** Brings half messages into the reach of their commits. */
   readonly mover: TransactionMover
   readonly lite: LiteOperations
   readonly receivers: Receivers
   readonly liveness: ClientLiveness
-  readonly space: Pick<GroupSpace, 'requireSpace'>
+  readonly space: Pick<GroupDiskSpace, 'requireSpace'>
   readonly clock: Clock
-  readonly delays: Delays
-  readonly room: LiveRoom
+  readonly delays: MessageRecall
+  readonly room: RetainedBudget
 }
 
 /** A commit whose half message stands too far back moves it up and tries again. */
@@ -56,7 +56,7 @@ const MOVES_MAX = 4
 
 export class Operations implements LeaderOperations {
   readonly #options: OperationsOptions
-  readonly #names: KnownNames
+  readonly #names: NameResolver
 
   constructor(options: OperationsOptions) {
     this.#options = options

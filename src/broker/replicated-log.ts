@@ -1,10 +1,10 @@
 /** What the broker needs of the replicated log under it. */
 import type { LogIndex } from '../base/brand.ts'
 import type { Signal } from '../base/signal.ts'
-import type { LogBytes } from '../dledger/log-bytes.ts'
-import type { CoreRequests } from '../dledger/core-requests.ts'
-import type { TableRows } from '../dledger/table-store.ts'
-import type { Applied, EncodedCommand } from '../dledger/proposals.ts'
+import type { LogBytes } from '../dledger/log/log-bytes.ts'
+import type { RaftRequests } from '../dledger/replication/raft-requests.ts'
+import type { TableRows } from '../dledger/tables/table-store.ts'
+import type { Applied, EncodedCommand } from '../dledger/replication/proposals.ts'
 import type { Reply } from './machine/commands.ts'
 
 export interface ReplicatedLog {
@@ -17,7 +17,7 @@ export interface ReplicatedLog {
   propose(command: EncodedCommand): Promise<Applied<Reply>>
   /** Resolves when this member has applied the entry; rejects with TIMEOUT when the signal aborts. */
   waitApplied(index: LogIndex, signal: Signal): Promise<void>
-  readonly requests: Pick<CoreRequests, 'readIndex'>
+  readonly requests: Pick<RaftRequests, 'readIndex'>
   /** What stands inside of the log's records. */
   readonly bytes: Pick<LogBytes, 'cached' | 'glance' | 'read' | 'skim'>
   /** A table row that is in memory; `null` when it is known not to exist. */

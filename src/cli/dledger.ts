@@ -1,8 +1,8 @@
 /** The program `dledger`: runs the servers. */
 import { Command } from 'commander'
-import { addBrokerCommand } from './broker-command.ts'
-import { addDevCommand } from './dev-command.ts'
-import { addNamesrvCommand } from './namesrv-command.ts'
+import { addBrokerCommand } from './server/broker-command.ts'
+import { addDevCommand } from './dev/dev-command.ts'
+import { addNamesrvCommand } from './server/namesrv-command.ts'
 import { runProgram } from './run-program.ts'
 import { PROGRAM_VERSION } from '../observe/version.ts'
 

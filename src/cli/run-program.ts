@@ -1,8 +1,8 @@
 /** Runs a command line: wrong usage ends with 64, every error is a sentence without a stack. */
 import { type Command, CommanderError } from 'commander'
-import { sentenceOf } from './error-text.ts'
+import { sentenceOf } from './output/error-text.ts'
 import { EXIT, exitCodeOf } from './exit-codes.ts'
-import { note } from './terminal.ts'
+import { note } from './output/terminal.ts'
 
 /** Parses the arguments of this process and runs what they name; sets the exit code. */
 export async function runProgram(program: Command): Promise<void> {

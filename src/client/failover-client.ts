@@ -6,7 +6,7 @@ import { BrokerError, type ErrorCode, type Outcome } from '../base/errors.ts'
 import { openClient, type RequestOptions, type ServiceClient } from '../rpc/client.ts'
 import type { Draft } from '../rpc/draft.ts'
 import type { CallTypes } from '../rpc/typed-service.ts'
-import { plainWords } from './plain-words.ts'
+import { describeError } from './error-description.ts'
 
 /** Errors of one address that say nothing about the others. */
 const NEXT_CODES: readonly ErrorCode[] = ['CLOSED', 'NOT_LEADER', 'NO_LEADER', 'TIMEOUT']
@@ -86,7 +86,7 @@ export class FailoverClient<Calls extends CallTypes> {
 
   /** Rule: the outcome is unknown once that of any attempt was: an earlier one may still take effect. */
   #nobody(last: BrokerError | undefined, outcome: Outcome, waitedMs: number): BrokerError {
-    const why = `no member could answer (asked ${this.addresses.join(', ')}): ${last === undefined ? '' : plainWords(last, waitedMs)}`
+    const why = `no member could answer (asked ${this.addresses.join(', ')}): ${last === undefined ? '' : describeError(last, waitedMs)}`
     return new BrokerError(last?.code ?? 'CLOSED', why, { outcome, cause: last })
   }
 

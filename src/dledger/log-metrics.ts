@@ -3,7 +3,7 @@ import type { LogIndex } from '../base/brand.ts'
 import { Counter, Histogram } from '../base/metrics.ts'
 import type { Clock } from '../base/ports.ts'
 import type { RoleChange } from '../raft/types.ts'
-import type { LogChange } from './log-store.ts'
+import type { LogChange } from './log/log-store.ts'
 
 /** From a fast disk's sync to a stalled one's. */
 const LATENCY_BOUNDS_MS = [0.25, 0.5, 1, 2, 3, 5, 7, 10, 20, 50, 100, 200, 500, 1000, 3000]

@@ -5,12 +5,12 @@ import type { Clock, Kv, Logger } from '../base/ports.ts'
 import type { StateMachine } from '../base/state-machine.ts'
 import type { Raft as RaftCore } from '../raft/index.ts'
 import type { RoleChange } from '../raft/types.ts'
-import type { LoggedMembers } from './known-members.ts'
-import type { LogStore } from './log-store.ts'
-import type { MetaStore } from './meta-store.ts'
-import type { RaftLink } from './peer-sender.ts'
-import type { EncodedCommand } from './proposals.ts'
-import type { StateOptions } from './state/state-transfer.ts'
+import type { LoggedMembers } from './membership/known-members.ts'
+import type { LogStore } from './log/log-store.ts'
+import type { MetaStore } from './log/files/meta-store.ts'
+import type { RaftLink } from './replication/peer-sender.ts'
+import type { EncodedCommand } from './replication/proposals.ts'
+import type { StateOptions } from './snapshot/state-transfer.ts'
 
 export interface DLedgerOptions<Reply> {
   readonly id: NodeId

@@ -8,34 +8,34 @@ import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Signal } from '../base/signal.ts'
 import type { Raft as RaftCore } from '../raft/index.ts'
 import type { Input, RaftStatus, Ready, RoleChange, Write } from '../raft/types.ts'
-import { AppliedWaiters } from './applied-waiters.ts'
-import { ApplyLane } from './apply-lane.ts'
-import { CatchUpBrake } from './catch-up-brake.ts'
-import { CoreRequests } from './core-requests.ts'
-import { DiskHealth } from './disk-health.ts'
-import { EntryBodies } from './entry-bodies.ts'
-import { GatherPace } from './gather-pace.ts'
-import { decodeIncoming } from './incoming.ts'
-import { KeptLog } from './kept-log.ts'
-import { type BatchPayload, LogChanges } from './log-changes.ts'
+import { AppliedWaiters } from './replication/applied-waiters.ts'
+import { ApplyLane } from './replication/apply-lane.ts'
+import { CatchUpThrottle } from './replication/catch-up-throttle.ts'
+import { RaftRequests } from './replication/raft-requests.ts'
+import { DiskHealth } from './replication/disk-health.ts'
+import { EntryBodies } from './log/entry-bodies.ts'
+import { BatchPacer } from './replication/batch-pacer.ts'
+import { decodeIncoming } from './replication/incoming.ts'
+import { RetainedLog } from './log/retained-log.ts'
+import { type BatchPayload, LogChanges } from './log/log-changes.ts'
 import { LogMetrics } from './log-metrics.ts'
-import type { LogBytes } from './log-bytes.ts'
-import type { LogChange, LogStore } from './log-store.ts'
-import { LogWatch } from './log-watch.ts'
-import { SYNCS_PER_SAVE } from './meta-store.ts'
-import { PeerSender } from './peer-sender.ts'
-import { type Applied, type EncodedCommand, Proposals } from './proposals.ts'
-import { RECORD_HEADER_BYTES } from './record-codec.ts'
+import type { LogBytes } from './log/log-bytes.ts'
+import type { LogChange, LogStore } from './log/log-store.ts'
+import { CommitObserver } from './replication/commit-observer.ts'
+import { SYNCS_PER_SAVE } from './log/files/meta-store.ts'
+import { PeerSender } from './replication/peer-sender.ts'
+import { type Applied, type EncodedCommand, Proposals } from './replication/proposals.ts'
+import { RECORD_HEADER_BYTES } from './log/files/record-codec.ts'
 import type { DLedgerOptions } from './server-options.ts'
-import { StateTransfer } from './state/state-transfer.ts'
-import { type TableRows, TableStore } from './table-store.ts'
-import { TablesDamaged } from './tables-damaged.ts'
-import { WriteLane } from './write-lane.ts'
+import { StateTransfer } from './snapshot/state-transfer.ts'
+import { type TableRows, TableStore } from './tables/table-store.ts'
+import { TablesDamaged } from './tables/tables-damaged.ts'
+import { WriteLane } from './replication/write-lane.ts'
 
 export type { RaftCore, RoleChange }
 
 export class DLedgerServer<Reply> {
-  readonly requests = new CoreRequests((input) => this.#input(input))
+  readonly requests = new RaftRequests((input) => this.#input(input))
   readonly #options: DLedgerOptions<Reply>
   readonly #raft: RaftCore
   readonly #log: LogStore
@@ -46,13 +46,13 @@ export class DLedgerServer<Reply> {
   readonly #writeLane: WriteLane
   readonly #applyLane: ApplyLane<Reply>
   /** What this member keeps of the log. */
-  readonly kept: KeptLog
+  readonly kept: RetainedLog
   /** Members that catch up by state. */
   readonly states: StateTransfer
   readonly #tables: TableStore
   readonly #sender: PeerSender
-  readonly #pace: GatherPace
-  readonly #logWatch: LogWatch
+  readonly #pace: BatchPacer
+  readonly #logWatch: CommitObserver
   readonly #appliedWaiters = new AppliedWaiters()
   readonly #schedule: (run: () => void) => void
   #inbox: Input[] = []
@@ -71,7 +71,7 @@ export class DLedgerServer<Reply> {
     this.#options = options
     this.#raft = options.raft
     this.#log = options.log
-    this.#logWatch = new LogWatch(options, (error) => this.#fail(error))
+    this.#logWatch = new CommitObserver(options, (error) => this.#fail(error))
     this.#schedule = options.schedule ?? ((run) => void setImmediate(run))
     const status = options.raft.status()
     this.#role = { role: status.role, term: status.term, leader: 0, reason: 'started' }
@@ -109,7 +109,7 @@ export class DLedgerServer<Reply> {
         failed: (error) => this.#fail(error),
       },
     )
-    this.kept = new KeptLog({
+    this.kept = new RetainedLog({
       ...options,
       disk: options.states.disk,
       tables: this.#tables,
@@ -126,7 +126,7 @@ export class DLedgerServer<Reply> {
       message: (from, message) => this.#input({ type: 'message', from, message }),
       report: (peer, index, ok) => this.#input({ type: 'snapshotReported', peer, index, ok }),
     })
-    this.#pace = new GatherPace(options.clock, () => this.#wake(), CatchUpBrake.of(options))
+    this.#pace = new BatchPacer(options.clock, () => this.#wake(), CatchUpThrottle.of(options))
     this.#sender = new PeerSender(options, (input) => this.#input(input))
   }
 
@@ -205,7 +205,7 @@ export class DLedgerServer<Reply> {
   }
 
   /** Lets another lead, 0: anyone. What is in the log is answered first, within `patience`. */
-  handOver(patience: Signal, to: NodeId | 0 = 0): ReturnType<CoreRequests['handOver']> {
+  handOver(patience: Signal, to: NodeId | 0 = 0): ReturnType<RaftRequests['handOver']> {
     const settled = this.#leading ? this.waitApplied(this.#log.lastIndex, patience) : Promise.resolve()
     return this.requests.handOver(settled, to)
   }

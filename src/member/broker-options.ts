@@ -1,12 +1,12 @@
 /** What the broker of a member stands on: its files, its links and its configuration. */
 import { nodeId, type NodeId } from '../base/brand.ts'
-import type { BrokerConfig } from '../base/config.ts'
+import type { BrokerConfig } from '../config/config.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { BrokerOptions } from '../broker/broker.ts'
 import type { Raft } from '../raft/index.ts'
-import { examineRows } from './load-machine.ts'
-import type { PeerLink } from './peer-link.ts'
-import type { MemberStorage } from './storage.ts'
+import { examineRows } from './storage/load-machine.ts'
+import type { PeerLink } from './peers/peer-link.ts'
+import type { MemberStorage } from './storage/storage.ts'
 
 export interface BrokerParts {
   readonly config: BrokerConfig

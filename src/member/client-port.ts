@@ -1,8 +1,8 @@
 /** What a member serves on its client port: its services, and what tools ask any gRPC server. */
 import { healthMethods } from '../rpc/health.ts'
-import { reflectionMethods } from '../rpc/reflection.ts'
+import { reflectionMethods } from '../rpc/reflection/reflection.ts'
 import type { Method } from '../rpc/service.ts'
-import type { GroupCluster } from './group-cluster.ts'
+import type { GroupCluster } from '../routing/group-cluster.ts'
 
 /** The services as health and reflection name them. */
 const SERVICES = [

@@ -2,24 +2,24 @@
 import { type NodeId, queueOffset } from '../base/brand.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { Broker } from '../broker/broker.ts'
-import { clientHash } from '../broker/client-liveness.ts'
+import { clientHash } from '../broker/consume/client-liveness.ts'
 import type { MachineView } from '../broker/machine/view.ts'
-import { queueOf } from '../broker/topic-queues.ts'
-import { TransactionAdmin } from '../broker/transaction-admin.ts'
+import { queueOf } from '../broker/catalog/topic-queues.ts'
+import { TransactionAdmin } from '../broker/transaction/transaction-admin.ts'
 import type { Proxy } from '../proxy/proxy.ts'
 import type { Method } from '../rpc/service.ts'
-import type { AtLeader } from './at-leader.ts'
-import { ClientsService } from './clients-service.ts'
-import type { AdminCall, InternalCalls } from './internal-calls.ts'
+import type { AdminRouter } from '../routing/admin-router.ts'
+import { ClientsService } from '../admin/grpc/clients-service.ts'
+import type { AdminCall, InternalCalls } from '../routing/internal-calls.ts'
 import { ProducerRelay } from './producer-relay.ts'
-import { TransactionsService } from './transactions-service.ts'
+import { TransactionsService } from '../admin/grpc/transactions-service.ts'
 
 export interface ClientsOptions {
   readonly ownId: NodeId
   readonly members: () => readonly NodeId[]
   readonly broker: Broker
   readonly proxy: Proxy
-  readonly atLeader: AtLeader
+  readonly atLeader: AdminRouter
   readonly calls: InternalCalls
   readonly clock: Clock
   readonly logger: Logger

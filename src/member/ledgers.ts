@@ -2,15 +2,15 @@
 import type { Clock, Logger } from '../base/ports.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { Broker } from '../broker/broker.ts'
-import { EntryMover } from '../ledger/entry-mover.ts'
-import { LeaderPart } from '../ledger/leader-part.ts'
-import type { LedgersView } from '../ledger/machine/view.ts'
-import { type LedgerCluster, LedgerService } from '../ledger/service.ts'
-import { Sweeper } from '../ledger/sweeper.ts'
-import type { ByteBudget } from '../rpc/byte-budget.ts'
-import type { GroupCluster } from './group-cluster.ts'
-import type { MembersService } from './members-service.ts'
-import type { InternalCalls } from './internal-calls.ts'
+import { EntryMover } from '../ledger-service/entry-mover.ts'
+import { LedgerLeader } from '../ledger-service/ledger-leader.ts'
+import type { LedgersView } from '../ledger-service/machine/view.ts'
+import { type LedgerCluster, LedgerService } from '../ledger-service/service.ts'
+import { Sweeper } from '../ledger-service/sweeper.ts'
+import type { ByteBudget } from '../rpc/limits/byte-budget.ts'
+import type { GroupCluster } from '../routing/group-cluster.ts'
+import type { MembersService } from '../admin/grpc/members-service.ts'
+import type { InternalCalls } from '../routing/internal-calls.ts'
 
 export interface MemberLedgersOptions {
   readonly view: LedgersView
@@ -24,7 +24,7 @@ export interface MemberLedgersOptions {
 }
 
 export interface MemberLedgers {
-  readonly leaderPart: LeaderPart
+  readonly leaderPart: LedgerLeader
   readonly service: LedgerService
   /** Started and stopped by the member. */
   readonly sweeper: Sweeper
@@ -33,7 +33,7 @@ export interface MemberLedgers {
 export function openLedgers(options: MemberLedgersOptions): MemberLedgers {
   const { view, broker, members, clock, logger } = options
   const shared = { view, log: broker.ledger, clock }
-  const leaderPart = new LeaderPart({
+  const leaderPart = new LedgerLeader({
     ...shared,
     term: () => broker.ledger.role.term,
     requireSpace: () => broker.groupSpace.requireSpace(),

@@ -3,48 +3,48 @@
  * the facade on the client port, registration with the name servers. Put together here and nowhere else.
  */
 import { nodeId, type NodeId } from '../base/brand.ts'
-import type { BrokerConfig, LogLevel } from '../base/config.ts'
+import type { BrokerConfig, LogLevel } from '../config/config.ts'
 import type { Clock, Logger } from '../base/ports.ts'
-import { Admin } from '../broker/admin.ts'
+import { CatalogAdmin } from '../broker/catalog/catalog-admin.ts'
 import { Broker } from '../broker/broker.ts'
-import type { LoggedMembers } from '../dledger/known-members.ts'
-import { membersIn } from '../dledger/log-watch.ts'
-import type { Scrub } from '../dledger/scrub.ts'
+import type { LoggedMembers } from '../dledger/membership/known-members.ts'
+import { membersIn } from '../dledger/replication/commit-observer.ts'
+import type { Scrub } from '../dledger/repair/scrub.ts'
 import { NameServerClients, Registrar } from '../namesrv/client.ts'
-import { type MetricsEndpoint, startMetricsEndpoint } from '../observe/metrics-endpoint.ts'
+import { type MetricsEndpoint, startMetricsEndpoint } from '../http/metrics-endpoint.ts'
 import { exposition } from '../observe/prometheus.ts'
 import type { LeaderContext } from '../proxy/leader-context.ts'
 import { runLeaderCall } from '../proxy/leader-calls.ts'
 import { Proxy } from '../proxy/proxy.ts'
 import type { RoleChange } from '../raft/types.ts'
-import { type RpcServer, startRpcServer } from '../rpc/server.ts'
-import { AdminService } from './admin-service.ts'
-import { ApacheAdmin } from './apache-admin/service.ts'
-import { AtLeader } from './at-leader.ts'
+import { type RpcServer, startRpcServer } from '../rpc/transport/server.ts'
+import { AdminService } from '../admin/grpc/admin-service.ts'
+import { ApacheAdmin } from '../admin/grpc/apache/service.ts'
+import { AdminRouter } from '../routing/admin-router.ts'
 import { brokerOptions } from './broker-options.ts'
 import { clientPortMethods } from './client-port.ts'
 import { MemberClients } from './clients.ts'
-import { ConnectionWatch } from './connection-watch.ts'
-import { describeMember, type MemberFacts } from './describe-member.ts'
-import { FoundingGuard } from './founding-guard.ts'
-import { GroupCluster } from './group-cluster.ts'
-import type { AdminCall, InternalHandlers } from './internal-calls.ts'
-import { leaderContextOf } from './leader-context-of.ts'
+import { ConnectionMonitor } from './peers/connection-monitor.ts'
+import { describeMember, type MemberFacts } from '../admin/status/describe-member.ts'
+import { FoundingGuard } from './peers/founding-guard.ts'
+import { GroupCluster } from '../routing/group-cluster.ts'
+import type { AdminCall, InternalHandlers } from '../routing/internal-calls.ts'
+import { leaderContextOf } from './leader-context.ts'
 import { type MemberLedgers, openLedgers } from './ledgers.ts'
-import { MemberChanges } from './member-changes.ts'
-import { MembersService } from './members-service.ts'
-import { memberMetrics } from './member-metrics.ts'
+import { MemberChanges } from '../admin/member-changes.ts'
+import { MembersService } from '../admin/grpc/members-service.ts'
+import { memberMetrics } from '../admin/status/member-metrics.ts'
 import { openRaft } from './open-raft.ts'
 import { Overload, STATUS_PATHS } from './overload.ts'
 import { ownCertificate } from './own-certificate.ts'
-import { addressOf, PeerLink } from './peer-link.ts'
-import type { Rebuilds } from './rebuilds.ts'
+import { addressOf, PeerLink } from './peers/peer-link.ts'
+import type { Rebuilds } from './storage/rebuilds.ts'
 import { registration } from './registration.ts'
 import { MemberQueries } from './queries.ts'
-import { openScrub } from './scrubbing.ts'
-import { sendClientsAway } from './send-away.ts'
-import { snapshotMethods } from './snapshot-service.ts'
-import { type MemberStorage, openStorage } from './storage.ts'
+import { openScrub } from './scrub.ts'
+import { drainClients } from '../routing/drain.ts'
+import { snapshotMethods } from '../admin/grpc/snapshot-service.ts'
+import { type MemberStorage, openStorage } from './storage/storage.ts'
 
 /** What is in the log of a leader that stops gets this long to be answered before another one is to lead. */
 const HAND_OVER_MS = 1_000
@@ -116,7 +116,7 @@ class Member implements RunningMember {
   readonly #clients: MemberClients
   readonly #ledgers: MemberLedgers
   #queries: MemberQueries | null = null
-  readonly #connections: ConnectionWatch
+  readonly #connections: ConnectionMonitor
   readonly #founding: FoundingGuard
   readonly #nameServers = new NameServerClients(() => this.#registrar.poke())
   readonly #registrar: Registrar
@@ -148,10 +148,10 @@ class Member implements RunningMember {
     link.onCrowded = () => this.#overload.peerRefusals.add()
     const { calls } = link
     this.#broker = this.#openBroker()
-    this.#connections = new ConnectionWatch(this.#broker.ledger, clock)
+    this.#connections = new ConnectionMonitor(this.#broker.ledger, clock)
     this.#founding = new FoundingGuard(storage, clock, (error) => events.failed(error))
     this.#cluster = new GroupCluster(this.#ownId, this.#broker.ledger, calls)
-    const atLeader = new AtLeader({
+    const atLeader = new AdminRouter({
       cluster: this.#cluster,
       calls,
       leader: () => this.#broker.ledger.role.leader,
@@ -176,7 +176,7 @@ class Member implements RunningMember {
       ownId: this.#ownId,
       members: () => this.#link.members.members.map(({ id }) => id),
       broker: this.#broker,
-      admin: new Admin(this.#broker.machine, this.#broker.ledger, config.retention),
+      admin: new CatalogAdmin(this.#broker.machine, this.#broker.ledger, config.retention),
       atLeader,
       calls,
       describeMember: () => describeMember(this.#facts()),
@@ -258,7 +258,7 @@ class Member implements RunningMember {
     this.#clients.start()
     this.#registering = this.#registrar.run(this.#stop.signal)
     const away = { cluster: this.#cluster, clock: this.#clock, sendAway: () => this.#rpc?.sendAway() }
-    this.#sendingAway = sendClientsAway(away, this.#stop.signal)
+    this.#sendingAway = drainClients(away, this.#stop.signal)
     if (this.#config.log.scrubPeriodMs > 0) this.#scrubbing = this.#scrub.run(this.#stop.signal)
   }
 

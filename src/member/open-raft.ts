@@ -1,7 +1,7 @@
 /** The Raft core of a member, from what its storage holds. */
 import { randomInt } from 'node:crypto'
 import { nodeId } from '../base/brand.ts'
-import type { BrokerConfig } from '../base/config.ts'
+import type { BrokerConfig } from '../config/config.ts'
 import {
   APPEND_BYTES_MAX,
   APPEND_ENTRIES_MAX,
@@ -10,7 +10,7 @@ import {
   INFLIGHT_APPENDS_MAX,
 } from '../base/limits.ts'
 import { Raft } from '../raft/index.ts'
-import type { MemberStorage } from './storage.ts'
+import type { MemberStorage } from './storage/storage.ts'
 
 export function openRaft({ id, raft: times }: BrokerConfig, storage: MemberStorage): Raft {
   const { log, meta, machine, identity, configurations } = storage

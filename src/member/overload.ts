@@ -1,10 +1,10 @@
 /** The limits that protect a member from its clients, and how `status` and the metrics report them. */
 import type { Clock, Logger } from '../base/ports.ts'
 import type { Family } from '../observe/prometheus.ts'
-import { ByteBudget } from '../rpc/byte-budget.ts'
-import { ConnectionLimit } from '../rpc/connection-limit.ts'
-import { type Descriptors, processDescriptors } from '../rpc/descriptors.ts'
-import { RefusalLog } from '../rpc/refusal-log.ts'
+import { ByteBudget } from '../rpc/limits/byte-budget.ts'
+import { ConnectionLimit } from '../rpc/limits/connection-limit.ts'
+import { type Descriptors, processDescriptors } from '../rpc/limits/file-descriptors.ts'
+import { RefusalLog } from '../rpc/limits/refusal-log.ts'
 
 const PREFIX = 'rocketmq_dledger_'
 

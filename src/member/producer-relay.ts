@@ -1,9 +1,9 @@
 /** Brings the check of a transaction to a producer, on whichever member its telemetry stream is. */
 import type { NodeId } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
-import type { CheckRelay } from '../broker/transaction-checker.ts'
-import type { ClientCommands } from '../proxy/client-commands.ts'
-import type { InternalCalls } from './internal-calls.ts'
+import type { CheckRelay } from '../broker/transaction/transaction-checker.ts'
+import type { ClientCommands } from '../proxy/session/client-commands.ts'
+import type { InternalCalls } from '../routing/internal-calls.ts'
 
 export interface ProducerRelayOptions {
   readonly ownId: NodeId

@@ -1,7 +1,7 @@
 /** What a member tells the name servers. */
 import { PROGRAM_VERSION } from '../observe/version.ts'
 import type { RegisterRequest } from '../rpc/namesrv-types.ts'
-import type { MemberFacts } from './describe-member.ts'
+import type { MemberFacts } from '../admin/status/describe-member.ts'
 
 /** The group as this member knows it, and the topics if it leads. */
 export function registration({ config, members, storage, broker }: MemberFacts): RegisterRequest {

@@ -3,11 +3,11 @@
  * tables and log are put in place by the same steps that a crash in between would leave to the next start. Damaged tables
  * are rebuilt the same way.
  */
-import type { BrokerConfig } from '../base/config.ts'
+import type { BrokerConfig } from '../config/config.ts'
 import type { Clock, Logger } from '../base/ports.ts'
-import { TablesDamaged } from '../dledger/tables-damaged.ts'
+import { TablesDamaged } from '../dledger/tables/tables-damaged.ts'
 import { type MemberEvents, openMember, type RunningMember } from './member.ts'
-import { Rebuilds } from './rebuilds.ts'
+import { Rebuilds } from './storage/rebuilds.ts'
 
 /** Starts a member. Throws `BrokerError` with one sentence when it cannot start. */
 export async function startMember(

@@ -1,8 +1,8 @@
 /** A name server as a process runs it: one port, no data. */
-import { type NamesrvConfig, splitEndpoint } from '../base/config.ts'
+import { type NamesrvConfig, splitEndpoint } from '../config/config.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { Clock, Logger } from '../base/ports.ts'
-import { type RpcServer, startRpcServer } from '../rpc/server.ts'
+import { type RpcServer, startRpcServer } from '../rpc/transport/server.ts'
 import { nameService } from './service.ts'
 
 /** What the process gives. */

@@ -5,7 +5,7 @@
 import { mkdirSync, openSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { destination, pino, stdSerializers, stdTimeFunctions } from 'pino'
-import type { LogLevel } from '../base/config.ts'
+import type { LogLevel } from '../config/config.ts'
 import type { Logger } from '../base/ports.ts'
 
 const STANDARD_ERROR = 2

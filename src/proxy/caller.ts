@@ -2,7 +2,7 @@
 import { ANSWER_BEFORE_DEADLINE_MS, CLIENT_ID_BYTES_MAX } from '../base/limits.ts'
 import { Code } from '../rpc/apache-enums.ts'
 import type { CallContext } from '../rpc/service.ts'
-import type { CallHead, LeaderMethod } from './call-head.ts'
+import type { CallHead, LeaderMethod } from '../routing/call-head.ts'
 import { refuse } from './refusal.ts'
 
 /** Of the time that a client gives, so much stays for the way back of the answer, however short it is. */

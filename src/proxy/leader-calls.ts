@@ -1,21 +1,28 @@
 /** The leader parts of all calls, and the one way to run them: here, or for another node that forwards. */
-import { ackMessage, ackRefusal } from './ack-message.ts'
-import type { CallHead, LeaderMethod } from './call-head.ts'
-import { changeInvisible, changeRefusal } from './change-invisible.ts'
-import { clientSeen, contact, handedOver, heartbeat, notifyTermination, release } from './client-calls.ts'
-import { endTransaction } from './end-transaction.ts'
-import { forwardDead } from './forward-dead.ts'
+import { ackMessage, ackRefusal } from './receive/ack-message.ts'
+import type { CallHead, LeaderMethod } from '../routing/call-head.ts'
+import { changeInvisible, changeRefusal } from './receive/change-invisible.ts'
+import {
+  clientSeen,
+  contact,
+  handedOver,
+  heartbeat,
+  notifyTermination,
+  release,
+} from './session/client-calls.ts'
+import { endTransaction } from './send/end-transaction.ts'
+import { forwardDead } from './receive/forward-dead-letter.ts'
 import type { LeaderContext, LeaderPart } from './leader-context.ts'
-import { getOffset, queryOffset, updateOffset } from './offset-calls.ts'
-import { pullMessage } from './pull-message.ts'
+import { getOffset, queryOffset, updateOffset } from './receive/offset-calls.ts'
+import { pullMessage } from './receive/pull-message.ts'
 import { queryAssignment } from './query-assignment.ts'
 import { queryRoute } from './query-route.ts'
-import { recallMessage } from './recall-message.ts'
-import { receiveMessage, statusItems } from './receive-message.ts'
-import { sendMessage } from './send-message.ts'
+import { recallMessage } from './send/recall-message.ts'
+import { receiveMessage, statusItems } from './receive/receive-message.ts'
+import { sendMessage } from './send/send-message.ts'
 import { isMomentary, isPassing, statusOf, type ClientStatus } from './status.ts'
 import { statusReply } from './status-reply.ts'
-import { syncLite } from './sync-lite.ts'
+import { syncLite } from './receive/sync-lite.ts'
 import type { Signal } from '../base/signal.ts'
 
 const PARTS: Readonly<Record<LeaderMethod, LeaderPart>> = {

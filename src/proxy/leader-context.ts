@@ -2,14 +2,14 @@
 import type { Millis } from '../base/brand.ts'
 import type { Clock } from '../base/ports.ts'
 import type { Signal } from '../base/signal.ts'
-import type { DeadLetters } from '../broker/dead-letter-operations.ts'
+import type { DeadLetters } from '../broker/consume/dead-letter-operations.ts'
 import type { LeaderOperations } from '../broker/leader-port.ts'
-import type { LiteOperations } from '../broker/lite-operations.ts'
-import type { OffsetOperations } from '../broker/offset-operations.ts'
+import type { LiteOperations } from '../broker/lite/lite-operations.ts'
+import type { OffsetOperations } from '../broker/consume/offset-operations.ts'
 import type { MachineView } from '../broker/machine/view.ts'
 import type { Endpoints } from '../rpc/apache-definition.ts'
-import type { ByteBudget } from '../rpc/byte-budget.ts'
-import type { CallHead } from './call-head.ts'
+import type { ByteBudget } from '../rpc/limits/byte-budget.ts'
+import type { CallHead } from '../routing/call-head.ts'
 
 /** This member's own parts. Made once and shared by all calls. */
 export interface LeaderContext {

@@ -6,33 +6,33 @@ import { RECEIVERS_PARKED_MAX, REQUEST_BYTES_WAITING_MAX, REQUESTS_WAITING_MAX }
 import { broken } from '../base/assert.ts'
 import type { Logger } from '../base/ports.ts'
 import type { CallContext, Method, NotTakenReply, ServerStreamMethod, UnaryMethod } from '../rpc/service.ts'
-import { readsLite } from '../broker/topic-rules.ts'
-import { Admission } from './admission.ts'
-import type { CallHead, LeaderMethod } from './call-head.ts'
+import { readsLite } from '../broker/catalog/topic-rules.ts'
+import { Admission } from '../routing/admission.ts'
+import type { CallHead, LeaderMethod } from '../routing/call-head.ts'
 import { type Caller, callerOf, dueMonoOf, headOf } from './caller.ts'
-import type { ClientCommands } from './client-commands.ts'
-import type { ClientSessions } from './client-sessions.ts'
-import type { Cluster } from './cluster.ts'
+import type { ClientCommands } from './session/client-commands.ts'
+import type { ClientSessions } from './session/client-sessions.ts'
+import type { Cluster } from '../routing/cluster.ts'
 import { ackRequests, subscriptions } from './codecs.ts'
-import { GatheredSends } from './gathered-sends.ts'
-import { HandedOver } from './handed-over.ts'
+import { SendBatcher } from './send/send-batcher.ts'
+import { DeliveryReports } from './receive/delivery-reports.ts'
 import { refusalReply, runLeaderCall } from './leader-calls.ts'
 import type { LeaderContext } from './leader-context.ts'
-import { metricsExportMethod } from './metrics-export.ts'
-import { ParkedPolls } from './parked-polls.ts'
-import { Patience } from './patience.ts'
-import { pullMethod } from './pull.ts'
+import { metricsExportMethod } from './session/metrics-export.ts'
+import { ParkedPolls } from './receive/parked-polls.ts'
+import { Deadline } from '../routing/deadline.ts'
+import { pullMethod } from './receive/pull.ts'
 import { assignmentHere } from './query-assignment.ts'
 import { routeHere } from './query-route.ts'
-import { receiveMethod } from './receive.ts'
-import { RequestKeys } from './request-keys.ts'
-import { Router } from './router.ts'
-import { messageGroupsOf } from './send-order.ts'
-import { SignsOfLife } from './signs-of-life.ts'
+import { receiveMethod } from './receive/receive.ts'
+import { RequestKeys } from '../routing/request-keys.ts'
+import { Router } from '../routing/router.ts'
+import { messageGroupsOf } from './send/send-order.ts'
+import { Heartbeats } from './session/heartbeats.ts'
 import { isPassing, notTaken, OK, statusOf } from './status.ts'
 import { statusReply } from './status-reply.ts'
 import { Tasks } from './tasks.ts'
-import { Telemetry } from './telemetry.ts'
+import { Telemetry } from './session/telemetry.ts'
 
 const PREFIX = '/apache.rocketmq.v2.MessagingService'
 /** How long the facade goes on to tell the leader what no client waits for. */
@@ -65,16 +65,16 @@ export class Proxy {
   readonly #options: ProxyOptions
   readonly #router: Router
   readonly #telemetry: Telemetry
-  readonly #life: SignsOfLife
+  readonly #life: Heartbeats
   readonly #tasks: Tasks
-  readonly #handedOver: HandedOver
+  readonly #handedOver: DeliveryReports
   readonly #requestKeys = new RequestKeys()
-  readonly #sends = new GatheredSends()
+  readonly #sends = new SendBatcher()
   readonly #calls: Admission
   readonly #receives: Admission
   readonly #parked: ParkedPolls
   /** The time of each call that no client waits for. */
-  readonly #untold = new Set<Patience>()
+  readonly #untold = new Set<Deadline>()
   readonly #background = new Admission(BACKGROUND_CALLS_MAX, REQUEST_BYTES_WAITING_MAX)
   #isClosed = false
 
@@ -93,10 +93,10 @@ export class Proxy {
       clock: context.clock,
       runHere: (head, request, signal) => runLeaderCall(context, head, request, signal),
     })
-    this.#life = new SignsOfLife(context.clock, (caller) => {
+    this.#life = new Heartbeats(context.clock, (caller) => {
       this.#tell(headOf(caller, 'clientSeen', this.#requestKeys.next()), NOTHING, true)
     })
-    this.#handedOver = new HandedOver(context.clock, (handles) => {
+    this.#handedOver = new DeliveryReports(context.clock, (handles) => {
       const entries = handles.map((receiptHandle) => ({ receiptHandle }))
       const head = headOf(NOBODY, 'handedOver', this.#requestKeys.next())
       this.#tell(head, ackRequests.encode({ entries }), true)
@@ -247,7 +247,7 @@ export class Proxy {
     request: Uint8Array,
   ): Promise<Uint8Array> {
     const { clock } = this.#options.context
-    const patience = new Patience(clock, dueMonoOf(context.deadlineMono, clock.mono()))
+    const patience = new Deadline(clock, dueMonoOf(context.deadlineMono, clock.mono()))
     const head = headOf(caller, method, this.#requestKeys.next())
     try {
       const how = { admission: this.#calls, reserveMs: 0, repeatable: true, abortable: false }
@@ -264,7 +264,7 @@ export class Proxy {
   async #inOrder(
     groups: readonly string[],
     request: Uint8Array,
-    patience: Patience,
+    patience: Deadline,
     send: (request: Uint8Array) => Promise<Uint8Array>,
   ): Promise<Uint8Array> {
     const bytes = request.byteLength
@@ -296,7 +296,7 @@ export class Proxy {
   #tell(head: CallHead, request: Uint8Array, repeatable: boolean): void {
     if (this.#isClosed) return
     const { clock } = this.#options.context
-    const patience = new Patience(clock, clock.mono() + BACKGROUND_MS)
+    const patience = new Deadline(clock, clock.mono() + BACKGROUND_MS)
     this.#untold.add(patience)
     const admission = this.#background
     const call = { head, request, patience, admission, reserveMs: 0, repeatable, abortable: false }

@@ -1,12 +1,12 @@
 /**
- * QueryAssignment (grpc-contract 4.2): every consumer gets one assignment that stands for all queues of the
+ * QueryAssignment: every consumer gets one assignment that stands for all queues of the
  * group, and of a fifo group one for each queue, whoever asks; the pop lock keeps consumers apart.
  */
 import { BrokerError } from '../base/errors.ts'
 import { acceptedTypes } from '../broker/machine/index.ts'
 import type { TopicView } from '../broker/machine/view.ts'
-import { topicMissing } from '../broker/known-names.ts'
-import { requireReadable } from '../broker/topic-rules.ts'
+import { topicMissing } from '../broker/catalog/name-resolver.ts'
+import { requireReadable } from '../broker/catalog/topic-rules.ts'
 import { Permission } from '../rpc/apache-enums.ts'
 import type { QueryAssignmentRequest } from '../rpc/apache-service.ts'
 import { assignmentRequests, assignmentResponses } from './codecs.ts'

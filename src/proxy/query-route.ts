@@ -1,11 +1,11 @@
 /**
- * QueryRoute (grpc-contract 4.1 and 4.5): all queues of a topic, at exactly the address that the client
+ * QueryRoute: all queues of a topic, at exactly the address that the client
  * itself used. The answer is the same on every node and whoever leads, so that no client ever has to move.
  */
 import { BrokerError } from '../base/errors.ts'
 import { acceptedTypes } from '../broker/machine/index.ts'
 import type { MachineView, TopicView } from '../broker/machine/view.ts'
-import { topicMissing } from '../broker/known-names.ts'
+import { topicMissing } from '../broker/catalog/name-resolver.ts'
 import type { Broker, Endpoints } from '../rpc/apache-definition.ts'
 import type { QueryRouteRequest } from '../rpc/apache-service.ts'
 import { routeRequests, routeResponses } from './codecs.ts'

@@ -1,6 +1,6 @@
 /**
  * The one table from what went wrong to the status that a client is told, in the body of the response. The
- * codes are those of grpc-contract section 10. Pure.
+ * codes are those of `apache.rocketmq.v2.Code`. Pure.
  */
 import { BytesError } from '../base/bytes.ts'
 import { BrokerError, type ErrorCode } from '../base/errors.ts'

@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from 'vitest'
 import { millis } from '../../src/base/brand.ts'
-import type { MessageFilter } from '../../src/broker/message-filter.ts'
-import { ALL_MESSAGES, parseTagFilter } from '../../src/broker/tag-filter.ts'
+import type { MessageFilter } from '../../src/broker/filter/message-filter.ts'
+import { ALL_MESSAGES, parseTagFilter } from '../../src/broker/filter/tag-filter.ts'
 import { bodyText, groupWish, requestKey, SimBroker } from '../support/sim-broker.ts'
 
 let sim: SimBroker

@@ -12,7 +12,7 @@ import {
   MACHINE_ROWS_END,
   MACHINE_ROWS_START,
 } from '../../src/broker/machine/index.ts'
-import { TABLE_PAGE } from '../../src/broker/machine/tables.ts'
+import { TABLE_PAGE } from '../../src/broker/machine/rows/tables.ts'
 import { requestKey, SimBroker } from '../support/sim-broker.ts'
 import { fillQueue, stateOf } from './machine/support/aged.ts'
 import { clientHash } from './machine/support/messages.ts'

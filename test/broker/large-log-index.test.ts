@@ -1,10 +1,10 @@
 /** A member whose log index, term and log position have passed 2^31 or 2^32. */
 import { expect, test } from 'vitest'
 import { logIndex, logPosition, term } from '../../src/base/brand.ts'
-import { CONFIG_DEFAULTS } from '../../src/base/config.ts'
+import { CONFIG_DEFAULTS } from '../../src/config/config.ts'
 import { BrokerMachine } from '../../src/broker/machine/index.ts'
-import { writeLogBase } from '../../src/dledger/log-base.ts'
-import { MetaStore } from '../../src/dledger/meta-store.ts'
+import { writeLogBase } from '../../src/dledger/log/log-base.ts'
+import { MetaStore } from '../../src/dledger/log/files/meta-store.ts'
 import { SimBroker } from '../support/sim-broker.ts'
 import { SimKv } from '../support/sim-kv.ts'
 import { stateOf } from './machine/support/aged.ts'

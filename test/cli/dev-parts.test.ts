@@ -4,11 +4,11 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { loadBrokerConfig, loadNamesrvConfig } from '../../src/cli/config-file.ts'
-import { DevFolder } from '../../src/cli/dev-folder.ts'
-import { type DevShape, portsOf, processesOf } from '../../src/cli/dev-plan.ts'
-import { endText, killLine, languageLines, welcomeText } from '../../src/cli/dev-texts.ts'
-import { listenersOn, portFault } from '../../src/cli/port-check.ts'
+import { loadBrokerConfig, loadNamesrvConfig } from '../../src/config/config-file.ts'
+import { DevDirectory } from '../../src/cli/dev/dev-directory.ts'
+import { type DevShape, portsOf, processesOf } from '../../src/cli/dev/dev-plan.ts'
+import { endText, killLine, languageLines, welcomeText } from '../../src/cli/dev/dev-texts.ts'
+import { listenersOn, portFault } from '../../src/cli/dev/port-check.ts'
 
 const SHAPE: DevShape = { nodes: 3, port: 8081, namesrvPort: 9876, peerPort: 40911 }
 
@@ -65,7 +65,7 @@ describe('ports', () => {
 
 describe('a data folder', () => {
   test('gives each process a configuration that is valid, with the cluster to found the first time only', async () => {
-    const dev = await DevFolder.open(folder)
+    const dev = await DevDirectory.open(folder)
     expect(dev.load()).toBeUndefined()
     const plan = () => dev.prepare(SHAPE, (bootstrap) => processesOf(SHAPE, bootstrap))
     const [namesrv, first] = plan()
@@ -86,7 +86,7 @@ describe('a data folder', () => {
   })
 
   test('holds one certificate for all members, so that a client trusts each of them', async () => {
-    const dev = await DevFolder.open(folder)
+    const dev = await DevDirectory.open(folder)
     const [, ...members] = dev.prepare(SHAPE, (bootstrap) => processesOf(SHAPE, bootstrap))
     const [key, cert] = [join(folder, 'tls', 'server.key'), join(folder, 'tls', 'server.crt')]
     expect(members.map((member) => loadBrokerConfig(dev.configFile(member)).tls)).toEqual(
@@ -96,23 +96,23 @@ describe('a data folder', () => {
   })
 
   test('belongs to one process at a time', async () => {
-    const dev = await DevFolder.open(folder)
-    await expect(DevFolder.open(folder)).rejects.toThrow(
+    const dev = await DevDirectory.open(folder)
+    await expect(DevDirectory.open(folder)).rejects.toThrow(
       new RegExp(`in use by the process ${process.pid}.*--data`),
     )
     await dev.close()
-    await (await DevFolder.open(folder)).close()
+    await (await DevDirectory.open(folder)).close()
   })
 
   test('with other files in it is neither used nor deleted', async () => {
     writeFileSync(join(folder, 'thesis.txt'), 'years of work')
-    await expect(DevFolder.open(folder)).rejects.toThrow(/holds something else \(thesis\.txt\)/)
+    await expect(DevDirectory.open(folder)).rejects.toThrow(/holds something else \(thesis\.txt\)/)
     expect(readFileSync(join(folder, 'thesis.txt'), 'utf8')).toBe('years of work')
   })
 
   test('is empty after a reset, even when its note cannot be read', async () => {
     writeFileSync(join(folder, 'dev.json'), 'no JSON')
-    const dev = await DevFolder.open(folder)
+    const dev = await DevDirectory.open(folder)
     expect(() => dev.load()).toThrow(/--reset/)
     dev.reset()
     expect(dev.load()).toBeUndefined()

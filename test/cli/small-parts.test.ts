@@ -3,17 +3,17 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { entryPoints, parseAddresses } from '../../src/cli/entry-points.ts'
-import { bytesText, countText, durationText, listText } from '../../src/cli/format.ts'
-import { parseStart } from '../../src/cli/group-command.ts'
-import { messageOf } from '../../src/cli/produce-command.ts'
+import { resolveEndpoints, parseAddresses } from '../../src/cli/options/endpoints.ts'
+import { bytesText, countText, durationText, listText } from '../../src/cli/output/format.ts'
+import { parseStart } from '../../src/cli/commands/group-command.ts'
+import { messageOf } from '../../src/cli/commands/produce-command.ts'
 
 describe('entry points', () => {
   test('the flag wins over the environment, and that over the development cluster', () => {
     const environment = { DLEDGER_ENDPOINTS: 'b:1' }
-    expect(entryPoints('a:1;a:2', environment, '/nowhere').addresses).toEqual(['a:1', 'a:2'])
-    expect(entryPoints(undefined, environment, '/nowhere')).toEqual({ addresses: ['b:1'], given: true })
-    expect(entryPoints(undefined, {}, '/nowhere').addresses).toEqual([
+    expect(resolveEndpoints('a:1;a:2', environment, '/nowhere').addresses).toEqual(['a:1', 'a:2'])
+    expect(resolveEndpoints(undefined, environment, '/nowhere')).toEqual({ addresses: ['b:1'], given: true })
+    expect(resolveEndpoints(undefined, {}, '/nowhere').addresses).toEqual([
       '127.0.0.1:8081',
       '127.0.0.1:8082',
       '127.0.0.1:8083',
@@ -24,9 +24,9 @@ describe('entry points', () => {
     const folder = mkdtempSync(join(tmpdir(), 'dledger-entry-'))
     mkdirSync(join(folder, '.dledger'))
     writeFileSync(join(folder, '.dledger', 'dev.json'), JSON.stringify({ clients: ['127.0.0.1:9081'] }))
-    expect(entryPoints(undefined, {}, folder).addresses).toEqual(['127.0.0.1:9081'])
+    expect(resolveEndpoints(undefined, {}, folder).addresses).toEqual(['127.0.0.1:9081'])
     writeFileSync(join(folder, '.dledger', 'dev.json'), 'no JSON')
-    expect(entryPoints(undefined, {}, folder).addresses).toHaveLength(3)
+    expect(resolveEndpoints(undefined, {}, folder).addresses).toHaveLength(3)
     rmSync(folder, { recursive: true })
   })
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { BrokerError } from '../../src/base/errors.ts'
 import { UNCOMMITTED_BYTES_MAX } from '../../src/base/limits.ts'
-import type { EncodedCommand } from '../../src/dledger/proposals.ts'
+import type { EncodedCommand } from '../../src/dledger/replication/proposals.ts'
 import { command, type SimMember, SimGroup, TINY } from '../support/sim-group.ts'
 
 test('a command is answered after it was applied, on every member the same', async () => {

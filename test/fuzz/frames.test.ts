@@ -4,7 +4,7 @@
  */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { Flag, FrameType } from '../../src/http2/protocol.ts'
+import { Flag, FrameType } from '../../src/rpc/http2/protocol.ts'
 import {
   data,
   frame,
@@ -15,8 +15,8 @@ import {
   resetStream,
   settings,
   windowUpdate,
-} from '../http2/support/wire.ts'
-import { answer, World } from '../http2/support/world.ts'
+} from '../rpc/http2/support/wire.ts'
+import { answer, World } from '../rpc/http2/support/world.ts'
 
 const FRAMES = 100_000
 const FRAMES_A_RUN = 20

@@ -1,10 +1,10 @@
 /** What a refused request must not change, as a text to compare. */
 import { queueOffset } from '../../src/base/brand.ts'
 import type { QueueNumber } from '../../src/broker/machine/commands.ts'
-import { attemptOf } from '../../src/broker/machine/delivery-number.ts'
-import { isDeadLetterTopic } from '../../src/broker/machine/topics.ts'
+import { attemptOf } from '../../src/broker/machine/consume/delivery-number.ts'
+import { isDeadLetterTopic } from '../../src/broker/machine/catalog/topics.ts'
 import type { GroupView, MachineView } from '../../src/broker/machine/view.ts'
-import { allQueuesOf } from '../../src/broker/topic-queues.ts'
+import { allQueuesOf } from '../../src/broker/catalog/topic-queues.ts'
 import type { SimBroker } from '../support/sim-broker.ts'
 
 /**

@@ -7,7 +7,7 @@ import { DrainingConsumer, until } from '../../jepsen-like/workloads/official-cl
 import { CLIENT_MEMORY_BYTES_MIN, LEDGER_ENTRY_BYTES_MAX } from '../../src/base/limits.ts'
 import { STRANGERS_MAX } from '../../src/dledger/peers/listener.ts'
 import { Code } from '../../src/rpc/apache-enums.ts'
-import { framed } from '../../src/rpc/framing.ts'
+import { framed } from '../../src/rpc/transport/framing.ts'
 import { codecOf } from '../../src/rpc/protos.ts'
 import { Group } from './group.ts'
 import { LedgerClient } from './ledger-client.ts'

@@ -1,6 +1,6 @@
 /** Offsets, pulls, dead letters, resets and redeliveries on a real group, each seen again after the leader was killed. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { parseReceiptHandle } from '../../src/broker/machine/receipt-handle.ts'
+import { parseReceiptHandle } from '../../src/broker/machine/consume/receipt-handle.ts'
 import { PullClient } from '../../src/client/pull-client.ts'
 import type { Message } from '../../src/rpc/apache-definition.ts'
 import { Code } from '../../src/rpc/apache-enums.ts'

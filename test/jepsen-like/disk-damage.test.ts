@@ -5,8 +5,8 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { flipBits, rotBothCopies, rotSpareCopies } from '../../jepsen-like/cluster/bit-rot.ts'
 import { tailsOf, tear } from '../../jepsen-like/cluster/torn-write.ts'
 import { Prng } from '../../src/base/prng.ts'
-import { META_MAGIC } from '../../src/dledger/meta-store.ts'
-import { decodeSlot, encodeSlot, SLOT_BYTES } from '../../src/dledger/slot-pair.ts'
+import { META_MAGIC } from '../../src/dledger/log/files/meta-store.ts'
+import { decodeSlot, encodeSlot, SLOT_BYTES } from '../../src/dledger/log/files/slot-pair.ts'
 
 const SYNCED = 1_000
 const WRITTEN = 20_000

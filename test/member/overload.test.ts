@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { Overload } from '../../src/member/overload.ts'
 import { exposition } from '../../src/observe/prometheus.ts'
-import { RECENT_MS } from '../../src/rpc/refusal-log.ts'
+import { RECENT_MS } from '../../src/rpc/limits/refusal-log.ts'
 import { ManualClock, QuietLogger } from '../support/manual-clock.ts'
 
 test('each limit that refuses shows in status for a minute, with its remedy, and in the metrics for good', async () => {

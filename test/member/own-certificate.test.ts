@@ -3,7 +3,7 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import type { BrokerConfig } from '../../src/base/config.ts'
+import type { BrokerConfig } from '../../src/config/config.ts'
 import { ownCertificate } from '../../src/member/own-certificate.ts'
 import { ManualClock, QuietLogger } from '../support/manual-clock.ts'
 

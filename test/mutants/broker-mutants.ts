@@ -2,11 +2,11 @@
 import { mutantsOf } from './mutant.ts'
 
 export const BROKER_MUTANTS = [
-  ...mutantsOf('broker/machine/send.ts', 'broker', [
+  ...mutantsOf('broker/machine/queue/send.ts', 'broker', [
     ['stores a repeat again', 'if (slot >= 0)', 'if (slot < -1)'],
     ['lets a message wait that is due', '} else if (dueMs > now) {', '} else if (dueMs > 0) {'],
   ]),
-  ...mutantsOf('broker/machine/pop.ts', 'broker', [
+  ...mutantsOf('broker/machine/consume/pop.ts', 'broker', [
     ['claims from a cursor that has moved', 'consumer.cursor !== start ||', ''],
     ['hands out what is held', 'held.visibleAt > state.ledNow || held.exhausted ||', 'held.exhausted ||'],
     ['takes acks of older deliveries', 'held.delivery === delivery.attempt && held', 'held'],
@@ -21,7 +21,7 @@ export const BROKER_MUTANTS = [
       'state.now < 0',
     ],
   ]),
-  ...mutantsOf('broker/machine/order.ts', null, [
+  ...mutantsOf('broker/machine/fifo/ordered-claim.ts', null, [
     [
       'hands out of a lane that a receiver holds',
       '!lane.isReady(turn.state.ledNow) || messages.length === 0',
@@ -32,33 +32,33 @@ export const BROKER_MUTANTS = [
     ['forgets the row of what is owed', 'turn.state.rows.touch(owed)', ''],
     ['takes room behind others for what is handed out', 'if (isOld || !handedOut) count++', 'count++'],
   ]),
-  ...mutantsOf('broker/machine/holding.ts', null, [
+  ...mutantsOf('broker/machine/consume/claim-ownership.ts', null, [
     ['commits past what is not acked', 'first?.acked === true; first', 'first !== undefined; first'],
   ]),
-  ...mutantsOf('broker/machine/lane.ts', null, [
+  ...mutantsOf('broker/machine/fifo/lane.ts', null, [
     [
       'hands out while one of the batch is held',
       '!message.acked && message.visibleAt >',
       'message.acked && message.visibleAt >',
     ],
   ]),
-  ...mutantsOf('broker/order-planner.ts', null, [
+  ...mutantsOf('broker/fifo/order-planner.ts', null, [
     ['looks at queues one after the other', 'head.position < earliest.head.position', 'head.position < 0'],
   ]),
-  ...mutantsOf('broker/machine/timer-commands.ts', 'broker', [
+  ...mutantsOf('broker/machine/timer/timer-commands.ts', 'broker', [
     ['fires before the time', 'timer.dueMs > now || ', ''],
     ['fires again', 'timers.remove(timer)\n    if (topic', 'if (topic'],
     ['recalls what is due', "if (timer.dueMs <= now) return refused('ILLEGAL_OPERATION', TOO_LATE)", ''],
     ['fires from below the rising floor', ' || timer.position < state.rising', ''],
   ]),
-  ...mutantsOf('broker/machine/timers.ts', 'broker', [
+  ...mutantsOf('broker/machine/timer/timers.ts', 'broker', [
     ['gives a number twice after a restart', 'this.#rows.touch(this.#ends)', ''],
     ['takes any row for the timer', 'this.#sums.get(timer.id) === crcOf(timer)', 'this.has(timer.id)'],
   ]),
-  ...mutantsOf('broker/machine/consume-queue.ts', 'broker', [
+  ...mutantsOf('broker/machine/queue/consume-queue.ts', 'broker', [
     ['forgets a full page before it was handed out', 'this.#keepFull(page)', ''],
   ]),
-  ...mutantsOf('broker/machine/transactions.ts', 'broker', [
+  ...mutantsOf('broker/machine/transaction/transactions.ts', 'broker', [
     [
       'forgets how a transaction ended',
       'ended.remember(transaction, topicId, { resolution, ...place }, ledNow)',
@@ -78,10 +78,10 @@ export const BROKER_MUTANTS = [
     ['counts a check twice', ' || open.checks !== checks', ''],
     ['commits from below the rising floor', ' || open.position < state.rising', ''],
   ]),
-  ...mutantsOf('broker/machine/floor.ts', 'broker', [
+  ...mutantsOf('broker/machine/retention/floor.ts', 'broker', [
     ['passes a half message', 'neededByTransactions(state) ?? state.rising,', 'state.rising,'],
   ]),
-  ...mutantsOf('broker/machine/pull-offsets.ts', null, [
+  ...mutantsOf('broker/machine/consume/pull-offset-commands.ts', null, [
     [
       'brings an offset of before back',
       'if (state.requests.find(command.request, kind, state.ledNow) >= 0) return DONE',
@@ -93,7 +93,7 @@ export const BROKER_MUTANTS = [
       'stored.storedAt = state.now',
     ],
   ]),
-  ...mutantsOf('broker/machine/reset-offsets.ts', null, [
+  ...mutantsOf('broker/machine/consume/reset-offsets.ts', null, [
     ['lets receipts of before a reset count', 'resets: before.resets + 1', 'resets: before.resets'],
     [
       'keeps what is in flight through a reset',
@@ -102,7 +102,7 @@ export const BROKER_MUTANTS = [
     ],
     ['writes a key twice', 'state.rows.expectKeysAgain()', ''],
   ]),
-  ...mutantsOf('broker/machine/redrive.ts', null, [
+  ...mutantsOf('broker/machine/consume/redrive.ts', null, [
     [
       'redrives a part again',
       'if (queue.minOffset !== command.start) return',
@@ -119,7 +119,7 @@ export const BROKER_MUTANTS = [
       'false ? undefined : retryTopic',
     ],
   ]),
-  ...mutantsOf('broker/machine/catalog-updates.ts', null, [
+  ...mutantsOf('broker/machine/catalog/catalog-updates.ts', null, [
     ['writes a key of a place that was left twice', 'state.rows.expectKeysAgain()', ''],
     [
       'lets a group leave what comes back to it',
@@ -127,7 +127,7 @@ export const BROKER_MUTANTS = [
       'if (topic.name === "") {',
     ],
   ]),
-  ...mutantsOf('broker/machine/dead-letters.ts', null, [
+  ...mutantsOf('broker/machine/consume/dead-letters.ts', null, [
     [
       'buries from below the rising floor',
       "if (pointer.position < state.rising) return refused('BUSY', 'the message is being moved; try again')",
@@ -139,7 +139,7 @@ export const BROKER_MUTANTS = [
       'valid = held !== undefined',
     ],
   ]),
-  ...mutantsOf('broker/machine/floor.ts', null, [
+  ...mutantsOf('broker/machine/retention/floor.ts', null, [
     [
       'does not count what a group misses',
       'consumer.missed += min - consumer.cursor',
@@ -147,30 +147,30 @@ export const BROKER_MUTANTS = [
     ],
     ['loses what waits behind others', 'if (!keepsParked) {', 'if (min > 0) {'],
   ]),
-  ...mutantsOf('broker/machine/stranded.ts', null, [
+  ...mutantsOf('broker/machine/fifo/stranded.ts', null, [
     ['delivers what was left below the floor', 'if (left.size === 0) return', 'if (left.size >= 0) return'],
   ]),
-  ...mutantsOf('broker/machine/forward.ts', null, [
+  ...mutantsOf('broker/machine/forward/forward.ts', null, [
     ['forwards a part again', 'known?.place(queue) === start && start < end', 'start < end'],
     ['forgets how far a forward is', 'known.places.set(queue, end)', ''],
     ['forwards in a ring', 'if (forwards.leads(to.id, from.id)) {', 'if (from.id < 0) {'],
     ['forgets to write the place of a forward', 'state.rows.touch(known)\n  if', 'if'],
   ]),
-  ...mutantsOf('broker/forward-reader.ts', null, [
+  ...mutantsOf('broker/forward/forward-reader.ts', null, [
     [
       'forwards queue by queue',
       'reading.position < (found?.position ?? Number.POSITIVE_INFINITY)',
       'found === undefined',
     ],
   ]),
-  ...mutantsOf('broker/time-to-live.ts', null, [
+  ...mutantsOf('broker/consume/time-to-live.ts', null, [
     [
       'lets a delayed message live from when it was stored',
       'MESSAGE_TYPE_DELAY ? header.value : 0',
       'MESSAGE_TYPE_DELAY ? 0 : 0',
     ],
   ]),
-  ...mutantsOf('broker/receivers.ts', null, [
+  ...mutantsOf('broker/consume/receivers.ts', null, [
     [
       'gives out what has expired',
       'isExpired(received.stored, now)',
@@ -182,14 +182,14 @@ export const BROKER_MUTANTS = [
       'if (isOfEarlierTry([], []))',
     ],
   ]),
-  ...mutantsOf('proxy/receive.ts', null, [
+  ...mutantsOf('proxy/receive/receive.ts', null, [
     [
       'leaves messages hidden whose answer comes too late',
       'if (items !== undefined) giveBack(options, head, items)',
       'if (items !== undefined) return',
     ],
   ]),
-  ...mutantsOf('proxy/gathered-sends.ts', null, [
+  ...mutantsOf('proxy/send/send-batcher.ts', null, [
     [
       'takes a send along over one of several groups',
       'if (one.request === undefined ||',
@@ -205,10 +205,10 @@ export const BROKER_MUTANTS = [
     ['lets no remembered message go by log time', 'state.dedupe.expire(state.ledNow)', '', 54],
     ['lets log time go back', 'if (header.stampMs > state.now)', 'if (header.stampMs > 0)', 55],
   ]),
-  ...mutantsOf('broker/log-clock.ts', null, [
+  ...mutantsOf('broker/clock/log-clock.ts', null, [
     ['lets claims run out while nobody leads', 'this.#paused += behind', 'this.#paused += 0'],
   ]),
-  ...mutantsOf('broker/machine/dedupe.ts', null, [
+  ...mutantsOf('broker/machine/dedupe/dedupe.ts', null, [
     ['knows a repeat for ever', 'slot >= this.ring.tail && this.isLive(slot, now)', 'true'],
   ]),
 ]

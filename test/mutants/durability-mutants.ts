@@ -2,17 +2,17 @@
 import { mutantsOf } from './mutant.ts'
 
 export const DURABILITY_MUTANTS = [
-  ...mutantsOf('dledger/table-store.ts', null, [
+  ...mutantsOf('dledger/tables/table-store.ts', null, [
     [
       'serves a row without verifying it',
       "this.#machine?.audit?.check(key, row) ?? 'intact'",
       "this.#machine?.audit?.check(key, row) === undefined ? 'intact' : ('intact' as string)",
     ],
   ]),
-  ...mutantsOf('dledger/verified-scans.ts', null, [
+  ...mutantsOf('dledger/tables/verified-scans.ts', null, [
     ['overlooks a missing timer row', 'if (count !== left.count)', 'if (count < 0)'],
   ]),
-  ...mutantsOf('broker/retention-grace.ts', null, [
+  ...mutantsOf('broker/retention/retention-grace.ts', null, [
     ['deletes by age during the grace period', '? millis(0) : now', '? millis(now) : now'],
     [
       'restarts the grace period at each election',
@@ -20,10 +20,10 @@ export const DURABILITY_MUTANTS = [
       'isChanged',
     ],
   ]),
-  ...mutantsOf('broker/move-budget.ts', null, [
+  ...mutantsOf('broker/retention/move-budget.ts', null, [
     ['gives one group the whole move budget', 'bytes: bytes / open.length', 'bytes'],
   ]),
-  ...mutantsOf('broker/machine/floor.ts', null, [
+  ...mutantsOf('broker/machine/retention/floor.ts', null, [
     ['does not count what retention removes unconsumed', '    countTrimmed(state, queue, min)\n', ''],
   ]),
   ...mutantsOf('broker/machine/state.ts', null, [
@@ -37,32 +37,32 @@ export const DURABILITY_MUTANTS = [
     ['times an election out while votes are being saved', '  extendSlowElection(core)\n', ''],
     ['grants a pre-vote while its vote is being saved', ' && !isElectionPending(core)', ''],
   ]),
-  ...mutantsOf('broker/leader-clock.ts', null, [
+  ...mutantsOf('broker/clock/leader-clock.ts', null, [
     ['keeps log time ahead after the clocks were corrected', '    this.#logClock.setBack(aheadMs)\n', ''],
     ['lets the timer driver sleep through a clock step', 'this.#logClock.steps !== steps', 'steps < 0'],
   ]),
-  ...mutantsOf('broker/reply-size.ts', null, [
+  ...mutantsOf('broker/consume/reply-size.ts', null, [
     [
       'delivers the largest body with its neighbours',
       'return size >= DELIVERED_ALONE_BYTES_MIN',
       'return size < 0',
     ],
   ]),
-  ...mutantsOf('rpc/connection-limit.ts', null, [
+  ...mutantsOf('rpc/limits/connection-limit.ts', null, [
     [
       'admits clients beyond the descriptor limit',
       'this.#admitted.size < this.max',
       'this.#admitted.size >= 0',
     ],
   ]),
-  ...mutantsOf('rpc/bidi-call.ts', null, [
+  ...mutantsOf('rpc/transport/bidi-call.ts', null, [
     [
       'does not charge an unfinished stream message',
       'this.#reader.held + this.#waitingBytes',
       'this.#waitingBytes',
     ],
   ]),
-  ...mutantsOf('member/founding-guard.ts', null, [
+  ...mutantsOf('member/peers/founding-guard.ts', null, [
     ['founds a group without asking its peers', 'storage.log.lastIndex > 0', 'storage.log.lastIndex >= 0'],
   ]),
 ]

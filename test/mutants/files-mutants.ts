@@ -2,7 +2,7 @@
 import { mutantsOf } from './mutant.ts'
 
 export const FILES_MUTANTS = [
-  ...mutantsOf('dledger/meta-store.ts', 'node', [
+  ...mutantsOf('dledger/log/files/meta-store.ts', 'node', [
     [
       'does not sync term and vote',
       'await writeSlot(file, META_MAGIC, number, slot)\n    await file.sync()',
@@ -29,7 +29,7 @@ export const FILES_MUTANTS = [
     ],
     ['makes a new member over an old vote', 'found !== undefined && found.first !== 0', 'found === null'],
   ]),
-  ...mutantsOf('dledger/slot-pair.ts', null, [
+  ...mutantsOf('dledger/log/files/slot-pair.ts', null, [
     [
       'reads a slot without its checksum',
       'if (view.getUint32(at + CRC_AT) !== crc32(bytes.subarray(at, at + CRC_AT))) return undefined',
@@ -37,13 +37,13 @@ export const FILES_MUTANTS = [
     ],
     ['takes the older of two slots', 'left.sequence >= right.sequence', 'left.sequence <= right.sequence'],
   ]),
-  ...mutantsOf('dledger/synced-mark.ts', 'node', [
+  ...mutantsOf('dledger/log/files/synced-mark.ts', 'node', [
     ['writes the mark to one slot for ever', 'this.#slot = otherSlot(this.#slot)', ''],
     ['sets the mark in one slot only', 'for (let i = 0; i < 2; i++)', 'for (let i = 0; i < 1; i++)'],
     ['goes on when the mark cannot be written', "this.#failStop.fail('writing the synced mark', error)", ''],
     ['never writes the mark by itself', 'if (this.#underWay === undefined) this.#arm()', ''],
   ]),
-  ...mutantsOf('dledger/record-codec.ts', null, [
+  ...mutantsOf('dledger/log/files/record-codec.ts', null, [
     ['skips the checksum of a body', 'crc32(body) === header.bodyCrc ?', 'crc32(body) >= 0 ?'],
     [
       'skips the checksum of a header',
@@ -56,7 +56,7 @@ export const FILES_MUTANTS = [
     ['lets terms go down along the log', 'header.term < expected.termMin', 'header.term < 0'],
     ['takes half a record for damage', 'at + header.length > bytes.byteLength', 'at > bytes.byteLength'],
   ]),
-  ...mutantsOf('dledger/record-run.ts', null, [
+  ...mutantsOf('dledger/replication/record-run.ts', null, [
     [
       'takes records of any size from a peer',
       'parsed.header.length > recordBytesMax',
@@ -64,7 +64,7 @@ export const FILES_MUTANTS = [
     ],
     ['does not join the records of a run', 'chain: before.chain,', 'chain: parsed.header.chain,'],
   ]),
-  ...mutantsOf('dledger/segment.ts', 'node', [
+  ...mutantsOf('dledger/log/files/segment.ts', 'node', [
     [
       'does not sync what it appends',
       'open(segmentPath(position), { create: true, isDurable: true })',
@@ -93,7 +93,7 @@ export const FILES_MUTANTS = [
     ],
     ['does not sync a repair', '{ create: isNew, isDurable: true }', '{ create: isNew }'],
   ]),
-  ...mutantsOf('dledger/disk-log.ts', 'node', [
+  ...mutantsOf('dledger/log/disk-log.ts', 'node', [
     ['cuts the log before its mark goes down', 'await this.#mark.set(position)', ''],
     [
       'writes a record that was cut again',
@@ -114,7 +114,7 @@ export const FILES_MUTANTS = [
     ['never moves the mark on', 'this.#mark.advance(this.#end)', ''],
     ['serves from the disk what is being cut', 'this.#end = position\n    await', 'await'],
   ]),
-  ...mutantsOf('dledger/log-index.ts', null, [
+  ...mutantsOf('dledger/log/log-index.ts', null, [
     [
       'ends a cut one record too early',
       'part.used = part.offsets[left] as number',
@@ -123,7 +123,7 @@ export const FILES_MUTANTS = [
     ['keeps the term of an entry that was cut', '?.first ?? 0) >= index)', '?.first ?? 0) > index)'],
     ['looks one record behind', 'if (keyAt(middle) <= wanted)', 'if (keyAt(middle) < wanted)'],
   ]),
-  ...mutantsOf('dledger/doubt-file.ts', null, [
+  ...mutantsOf('dledger/repair/doubt-file.ts', null, [
     [
       'takes a doubt that it cannot read for none',
       'slot === undefined ? current : term(slot.first)',
@@ -131,7 +131,7 @@ export const FILES_MUTANTS = [
     ],
     ['does not sync its doubt', 'await file.sync()', ''],
   ]),
-  ...mutantsOf('dledger/identity-store.ts', null, [
+  ...mutantsOf('dledger/membership/identity-store.ts', null, [
     ['renames a file that is not on the disk yet', 'await file.sync()', '', 37],
     ['remembers a peer only in memory', 'await replaceFile(this.#disk, identity)', ''],
     [
@@ -187,7 +187,7 @@ export const FILES_MUTANTS = [
   ...mutantsOf('store/semaphore.ts', null, [
     ['loses a place with each call that waited', 'else next()', 'else this.#waiting.unshift(next)'],
   ]),
-  ...mutantsOf('dledger/state/incoming-state.ts', 'node', [
+  ...mutantsOf('dledger/snapshot/incoming-state.ts', 'node', [
     [
       'takes a state whose rows give another digest',
       'if (index !== head.index || digest !== head.digest) {',
@@ -201,7 +201,7 @@ export const FILES_MUTANTS = [
       'await this.#writeHead(offered)',
     ],
   ]),
-  ...mutantsOf('dledger/state/state-install.ts', 'node', [
+  ...mutantsOf('dledger/snapshot/state-install.ts', 'node', [
     [
       'forgets that a state is taken before it is in its place',
       'await disk.syncFolder(LOG_FOLDER)\n  await disk.rename(TAKEN_PATH, MOVING_PATH)',
@@ -210,10 +210,10 @@ export const FILES_MUTANTS = [
     ['leaves rows of the old state in the tables', '({ key, value: null })', '({ key, value: key })'],
     ['does not sync the tables of a state', '  await kv.sync()\n', ''],
   ]),
-  ...mutantsOf('dledger/state/frozen-state.ts', 'node', [
+  ...mutantsOf('dledger/snapshot/frozen-state.ts', 'node', [
     ['holds nothing of what it sends', 'this.#held.add(hold)', ''],
   ]),
-  ...mutantsOf('dledger/state/state-receiver.ts', 'node', [
+  ...mutantsOf('dledger/snapshot/state-receiver.ts', 'node', [
     ['removes a state that the core has decided for', 'if (this.#isTaken) throw', 'if (false) throw'],
   ]),
 ]

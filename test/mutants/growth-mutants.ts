@@ -2,41 +2,41 @@
 import { mutantsOf } from './mutant.ts'
 
 export const GROWTH_MUTANTS = [
-  ...mutantsOf('dledger/log-index.ts', null, [
+  ...mutantsOf('dledger/log/log-index.ts', null, [
     ['halves log indexes in 32 bits', 'low + Math.floor((high - low) / 2)', '(low + high) >>> 1'],
   ]),
-  ...mutantsOf('broker/machine/dedupe.ts', null, [
+  ...mutantsOf('broker/machine/dedupe/dedupe.ts', null, [
     ['remembers 32 bits of an offset', 'words[at + 6] = Math.floor(offset / TWO_32)', 'words[at + 6] = 0'],
     ['remembers 32 bits of a timer id', 'const idHigh = Math.floor(id / TWO_32)', 'const idHigh = 0'],
   ]),
-  ...mutantsOf('broker/machine/ended-transactions.ts', null, [
+  ...mutantsOf('broker/machine/transaction/ended-transactions.ts', null, [
     ['remembers 32 bits of the offset of a commit', 'Math.floor(ended.offset / TWO_32)', '0'],
     ['remembers 32 bits of a transaction', 'words[at] = Math.floor(transaction / TWO_32)', 'words[at] = 0'],
   ]),
-  ...mutantsOf('ledger/machine/key-window.ts', null, [
+  ...mutantsOf('ledger-service/machine/key-window.ts', null, [
     ['remembers 32 bits of a ledger index', 'Math.floor(append.firstIndex / TWO_32)', '0'],
   ]),
-  ...mutantsOf('broker/machine/send.ts', null, [
+  ...mutantsOf('broker/machine/queue/send.ts', null, [
     [
       'takes a high lite queue id for a timer',
       'isLite ? undefined : dedupe.timerOf(slot)',
       'isLite && slot < 0 ? undefined : dedupe.timerOf(slot)',
     ],
   ]),
-  ...mutantsOf('broker/machine/lanes.ts', null, [
+  ...mutantsOf('broker/machine/fifo/lane-updates.ts', null, [
     ['numbers parked pages beyond 2^53', 'PAGE_CYCLE_ENTRIES = 2 ** 36', 'PAGE_CYCLE_ENTRIES = 2 ** 53'],
   ]),
-  ...mutantsOf('broker/machine/rows.ts', null, [
+  ...mutantsOf('broker/machine/rows/rows.ts', null, [
     [
       'deletes all pages of a topic in one write',
       'value: null }) === end) return',
       'value: null }) === -end) return',
     ],
   ]),
-  ...mutantsOf('broker/machine/load-pages.ts', null, [
+  ...mutantsOf('broker/machine/queue/load-pages.ts', null, [
     ['takes the pages of a deleted queue for corruption', 'number < this.#state.nextQueue', 'number < 0'],
   ]),
-  ...mutantsOf('broker/machine/bulk-operation.ts', null, [
+  ...mutantsOf('broker/machine/bulk/bulk-operation.ts', null, [
     [
       'deletes any amount of state in one apply',
       'state.level < BULK_LEVEL ||',
@@ -49,7 +49,7 @@ export const GROWTH_MUTANTS = [
       'command.topicId) ? undefined : undefined',
     ],
   ]),
-  ...mutantsOf('broker/machine/catalog-commands.ts', null, [
+  ...mutantsOf('broker/machine/catalog/catalog-commands.ts', null, [
     [
       'skips the messages of a recreated topic',
       "&& group.start.from !== 'time'",

@@ -2,7 +2,7 @@
 import { mutantsOf } from './mutant.ts'
 
 export const LITE_MUTANTS = [
-  ...mutantsOf('broker/machine/lite.ts', null, [
+  ...mutantsOf('broker/machine/lite/lite.ts', null, [
     ['takes an older set of lite topics', 'command.version < known.version', 'command.version < 0'],
     [
       'lets a client subscribe to any number',
@@ -12,35 +12,35 @@ export const LITE_MUTANTS = [
     ['ends a subscription that was renewed', 'subscription?.renewedAt === renewedAt && ', ''],
     ['makes a lite topic that is there', 'if (known === undefined) missing.set', 'missing.set'],
   ]),
-  ...mutantsOf('broker/machine/lite-idle.ts', null, [
+  ...mutantsOf('broker/machine/lite/lite-idle.ts', null, [
     ['ends a lite topic that holds messages', ' && source.minOffset === source.nextOffset', ''],
     ['ends a lite topic with a place as soon as others', 'places.size === 0', 'places.size >= 0'],
   ]),
-  ...mutantsOf('broker/machine/holding.ts', null, [
+  ...mutantsOf('broker/machine/consume/claim-ownership.ts', null, [
     ['wakes nobody for the rest of a lite topic', ' || isNextInLite(ended.consumer, lane)', ''],
   ]),
-  ...mutantsOf('broker/machine/pop.ts', null, [
+  ...mutantsOf('broker/machine/consume/pop.ts', null, [
     ['counts a delivery that was put off', 'held.uncounted++', ''],
     ['frees two deliveries for one that was put off', 'held.suspended || ', ''],
   ]),
-  ...mutantsOf('broker/machine/consumer.ts', null, [
+  ...mutantsOf('broker/machine/consume/consumer.ts', null, [
     ['forgets at a restart what does not count', 'uint16(this.uncounted)', 'uint16(0)'],
   ]),
-  ...mutantsOf('broker/lite-planner.ts', null, [
+  ...mutantsOf('broker/lite/lite-planner.ts', null, [
     ['gives a client the lite topics of others', 'if (more.has(queue) && ', 'if ('],
     ['empties one lite topic before the next', 'turnOf(one) - turnOf(other)', '0'],
   ]),
-  ...mutantsOf('broker/machine/needed-places.ts', null, [
+  ...mutantsOf('broker/machine/retention/needed-messages.ts', null, [
     ['keeps for good what a consumer died with', 'if (visibleAt >= since) yield', 'yield'],
   ]),
-  ...mutantsOf('broker/lite-return-planner.ts', null, [
+  ...mutantsOf('broker/lite/lite-redrive-planner.ts', null, [
     [
       'gives a client the dead letters of others',
       'isFree && this.#isFor(name, subscribed) && ',
       'isFree && ',
     ],
   ]),
-  ...mutantsOf('broker/lite-care.ts', null, [
+  ...mutantsOf('broker/lite/lite-cleanup.ts', null, [
     ['ends the subscription of a client that lives', ' && !liveness.isAlive(client, clock.mono())', ''],
   ]),
 ]

@@ -2,7 +2,7 @@
 import { mutantsOf } from './mutant.ts'
 
 export const MEMBER_MUTANTS = [
-  ...mutantsOf('dledger/log-index.ts', null, [
+  ...mutantsOf('dledger/log/log-index.ts', null, [
     [
       'remembers the configuration of a record that was cut',
       'while ((this.#configurations.at(-1)?.index ?? 0) >= index) this.#configurations.pop()',
@@ -14,14 +14,14 @@ export const MEMBER_MUTANTS = [
       'configuration: null',
     ],
   ]),
-  ...mutantsOf('dledger/log-store.ts', null, [
+  ...mutantsOf('dledger/log/log-store.ts', null, [
     [
       'gives the machine a configuration for commands',
       'if (this.isConfiguration(index)) return NO_COMMANDS',
       '',
     ],
   ]),
-  ...mutantsOf('dledger/known-members.ts', null, [
+  ...mutantsOf('dledger/membership/known-members.ts', null, [
     ['lets in who was removed', "return isSure ? 'removed' : 'stranger'", "return 'newcomer'"],
     [
       'removes for good on the word of a peer',
@@ -29,7 +29,7 @@ export const MEMBER_MUTANTS = [
       'this.#isCommitted',
     ],
   ]),
-  ...mutantsOf('member/peers-judge.ts', null, [
+  ...mutantsOf('member/peers/peer-admission.ts', null, [
     [
       'lets in another folder than the member joined with',
       "if (folder === '' || folder === folderId) return null",
@@ -48,7 +48,7 @@ export const MEMBER_MUTANTS = [
       'if (needed > 0) return null',
     ],
   ]),
-  ...mutantsOf('member/member-changes.ts', null, [
+  ...mutantsOf('admin/member-changes.ts', null, [
     ['gives the id of a member twice', 'if (id <= highestId) {', 'if (id < 1) {'],
     ['removes whom the others cannot do without', 'this.#checkAlive(target.voters)', ''],
     ['makes no voter of a learner that a former leader added', 'if (leading) this.#lookLater()', ''],

@@ -2,7 +2,7 @@
 import { mutantsOf } from './mutant.ts'
 
 export const SERVICE_MUTANTS = [
-  ...mutantsOf('dledger/log-recovery.ts', 'node', [
+  ...mutantsOf('dledger/log/log-recovery.ts', 'node', [
     [
       'cuts what was durable as a torn tail',
       'if (this.#index.end < mark.position) return',
@@ -28,7 +28,7 @@ export const SERVICE_MUTANTS = [
     ['leaves a torn tail on the disk', 'await this.#files.truncate(this.#index.end)', ''],
     ['cuts a tail and forgets that it may have been durable', 'await doubt.raise(term)', ''],
   ]),
-  ...mutantsOf('dledger/log-scan.ts', null, [
+  ...mutantsOf('dledger/log/log-scan.ts', null, [
     [
       'does not see that a segment is missing',
       'if (left <= 0) return undefined',
@@ -40,7 +40,7 @@ export const SERVICE_MUTANTS = [
       'Math.max(SCAN_BYTES, needed)',
     ],
   ]),
-  ...mutantsOf('dledger/hole-filler.ts', 'node', [
+  ...mutantsOf('dledger/repair/gap-repair.ts', 'node', [
     [
       'takes uncommitted records of a peer for right',
       'records.filter((record) => record.index <= commitIndex)',
@@ -49,7 +49,7 @@ export const SERVICE_MUTANTS = [
     ['does not compare a repair with what follows it', '&& parsed.header.chain === record.headerCrc', ''],
     ['cuts its log for what a peer has not committed', 'isRight || first <= fetched.commitIndex', 'true'],
   ]),
-  ...mutantsOf('dledger/record-repair.ts', null, [
+  ...mutantsOf('dledger/repair/record-repair.ts', null, [
     [
       'repairs with another record',
       "check.type === 'ok' && check.header.headerCrc === known.headerCrcOf(index)",
@@ -62,13 +62,13 @@ export const SERVICE_MUTANTS = [
       'return true',
     ],
   ]),
-  ...mutantsOf('dledger/log-server.ts', null, [
+  ...mutantsOf('dledger/repair/repair-server.ts', null, [
     ['gives a peer what is not durable here', 'first > durableIndex)', 'first > log.index.lastIndex)'],
   ]),
-  ...mutantsOf('dledger/continuity.ts', 'node', [
+  ...mutantsOf('dledger/log/continuity.ts', 'node', [
     ['adopts records of another history', 'record.chain !== chain ||', ''],
   ]),
-  ...mutantsOf('dledger/log-store.ts', 'node', [
+  ...mutantsOf('dledger/log/log-store.ts', 'node', [
     [
       'reads from the disk what is cut already',
       'for (const cut of this.#cuts) end = Math.min(end, cut.position)',
@@ -90,14 +90,14 @@ export const SERVICE_MUTANTS = [
   ...mutantsOf('base/buffer-pool.ts', null, [
     ['writes over what somebody holds', 'if (holders === 1) this.#keep(buffer)', 'this.#keep(buffer)'],
   ]),
-  ...mutantsOf('dledger/log-bytes.ts', null, [
+  ...mutantsOf('dledger/log/log-bytes.ts', null, [
     [
       'hands on memory that is used again',
       'smallCopy(await this.#load(position, size))',
       'this.#load(position, size)',
     ],
   ]),
-  ...mutantsOf('dledger/log-reader.ts', null, [
+  ...mutantsOf('dledger/log/log-reader.ts', null, [
     [
       'hands on records that are whole but not the ones that were written',
       '&& check.header.headerCrc === wanted.headerCrc',
@@ -109,11 +109,13 @@ export const SERVICE_MUTANTS = [
       'this.#cache.put(index, record)',
     ],
   ]),
-  ...mutantsOf('dledger/tail-cache.ts', 'node', [
+  ...mutantsOf('dledger/log/cache/tail-cache.ts', 'node', [
     ['never forgets', 'while (this.#bytes > this.#bytesMax)', 'while (this.#bytes < 0)'],
   ]),
-  ...mutantsOf('dledger/fail-stop.ts', null, [['forgets that its disk failed', 'this.#failure = error', '']]),
-  ...mutantsOf('dledger/write-lane.ts', 'node', [
+  ...mutantsOf('dledger/log/fail-stop.ts', null, [
+    ['forgets that its disk failed', 'this.#failure = error', ''],
+  ]),
+  ...mutantsOf('dledger/replication/write-lane.ts', 'node', [
     ['goes on writing after a failure', 'this.#failed = true', '', 2],
     ['confirms a write before it is done', 'await this.#execute(group)', 'void this.#execute(group)'],
     [
@@ -122,7 +124,7 @@ export const SERVICE_MUTANTS = [
       'hardState = hardState ?? write.hardState',
     ],
   ]),
-  ...mutantsOf('dledger/apply-lane.ts', 'node', [
+  ...mutantsOf('dledger/replication/apply-lane.ts', 'node', [
     [
       'applies beside a read that is under way',
       'if (!this.#waiting && this.#machine.appliedIndex < index)',
@@ -130,7 +132,7 @@ export const SERVICE_MUTANTS = [
     ],
     ['never gives the loop back', 'if (this.#clock.mono() > end)', 'if (this.#clock.mono() < 0)'],
   ]),
-  ...mutantsOf('dledger/table-store.ts', 'node', [
+  ...mutantsOf('dledger/tables/table-store.ts', 'node', [
     [
       'writes rows and applied index apart',
       'await this.#kv.batch(rows)',
@@ -139,7 +141,7 @@ export const SERVICE_MUTANTS = [
     ],
     ['reads a row below one on its way', 'if (changedMeanwhile !== undefined) return changedMeanwhile', ''],
   ]),
-  ...mutantsOf('dledger/proposals.ts', 'node', [
+  ...mutantsOf('dledger/replication/proposals.ts', 'node', [
     [
       'says that nothing happened to what may still commit',
       "'leadership was lost before the entry committed', 'unknown'",
@@ -149,7 +151,7 @@ export const SERVICE_MUTANTS = [
     ['answers a caller with the reply of another entry', 'if (entry.term !== term)', 'if (entry.term < 0)'],
     ['does not count what waits in the log', 'this.#appendedBytes += bytesOf(batch.callers)', ''],
   ]),
-  ...mutantsOf('dledger/gather-pace.ts', null, [
+  ...mutantsOf('dledger/replication/batch-pacer.ts', null, [
     [
       'takes any number of bytes without a majority',
       'before + bytes <= UNCOMMITTED_BYTES_MAX',
@@ -165,20 +167,20 @@ export const SERVICE_MUTANTS = [
       'wasLeader && !sameTerm',
     ],
   ]),
-  ...mutantsOf('dledger/incoming.ts', null, [
+  ...mutantsOf('dledger/replication/incoming.ts', null, [
     ['takes an append with records missing', 'if (accepted.records.length !== count)', 'if (count < 0)'],
   ]),
-  ...mutantsOf('dledger/floor-keeper.ts', null, [
+  ...mutantsOf('dledger/tables/floor-keeper.ts', null, [
     ['removes segments before the tables are on the disk', 'await tables.flushDurably()', '', 45],
   ]),
-  ...mutantsOf('dledger/segment-index.ts', null, [
+  ...mutantsOf('dledger/log/files/segment-index.ts', null, [
     [
       'skips the checksum of the index of a segment',
       '!== crc32(content)) return undefined',
       '< 0) return undefined',
     ],
   ]),
-  ...mutantsOf('dledger/peer-sender.ts', null, [
+  ...mutantsOf('dledger/replication/peer-sender.ts', null, [
     [
       'says nothing of an append that it could not read',
       "this.#input({ type: 'unreachable', peer: to })",

@@ -9,32 +9,32 @@ const ORDER_TESTS = 'test/broker/order-*.test.ts'
 
 const RETENTION_TESTS = 'test/broker/retention-*.test.ts'
 
-const TIME_TO_LIVE_TESTS = 'test/broker/time-to-live.test.ts'
+const TIME_TO_LIVE_TESTS = 'test/broker/consume/time-to-live.test.ts'
 
 /** Patterns of the test files of each folder below `src/`; the first folder that fits counts. */
 const FOLDERS: readonly (readonly [folder: string, patterns: readonly string[]])[] = [
   ['base/', ['test/base/*.test.ts']],
   ['raft/', ['test/raft/*.test.ts', 'test/scenario.test.ts']],
-  ['broker/machine/needed-places', ['test/broker/retention.test.ts']],
+  ['broker/machine/needed-places', ['test/broker/retention/retention.test.ts']],
   ['broker/machine/floor', ['test/broker/machine/*.test.ts', ORDER_TESTS, RETENTION_TESTS]],
   ['broker/retention', [RETENTION_TESTS]],
-  ['broker/move-budget', ['test/broker/move-budget.test.ts']],
-  ['broker/leader-clock', ['test/broker/leader-clock.test.ts']],
-  ['broker/reply-size', ['test/broker/reply-size.test.ts']],
-  ['rpc/', ['test/rpc/budgeted-calls.test.ts', 'test/rpc/connection-limit.test.ts']],
+  ['broker/move-budget', ['test/broker/retention/move-budget.test.ts']],
+  ['broker/leader-clock', ['test/broker/clock/leader-clock.test.ts']],
+  ['broker/reply-size', ['test/broker/consume/reply-size.test.ts']],
+  ['rpc/', ['test/rpc/limits/budgeted-calls.test.ts', 'test/rpc/limits/connection-limit.test.ts']],
   ['broker/machine/', ['test/broker/machine/*.test.ts', ORDER_TESTS]],
   ['broker/order', [ORDER_TESTS]],
-  ['broker/lite', ['test/broker/lite.test.ts']],
-  ['broker/sql/', ['test/broker/sql/*.test.ts']],
+  ['broker/lite', ['test/broker/lite/lite.test.ts']],
+  ['broker/sql/', ['test/broker/filter/sql/*.test.ts']],
   ['broker/query/', ['test/broker/query/*.test.ts']],
-  ['broker/forward', ['test/broker/forwarder.test.ts']],
-  ['broker/log-clock', ['test/broker/log-clock.test.ts', 'test/broker/outage.test.ts']],
+  ['broker/forward', ['test/broker/forward/forwarder.test.ts']],
+  ['broker/log-clock', ['test/broker/clock/log-clock.test.ts', 'test/broker/clock/outage.test.ts']],
   ['broker/activation', ['test/broker/activation.test.ts']],
   ['broker/time-to-live', [TIME_TO_LIVE_TESTS]],
-  ['broker/receivers', [TIME_TO_LIVE_TESTS, 'test/broker/receivers.test.ts']],
+  ['broker/receivers', [TIME_TO_LIVE_TESTS, 'test/broker/consume/receivers.test.ts']],
   ['ledger/machine/', ['test/ledger/machine/*.test.ts']],
-  ['proxy/gathered-sends', ['test/proxy/gathered-sends.test.ts']],
-  ['proxy/receive', ['test/proxy/receive.test.ts']],
+  ['proxy/gathered-sends', ['test/proxy/send/send-batcher.test.ts']],
+  ['proxy/receive', ['test/proxy/receive/receive.test.ts']],
   ['dledger/peers/', ['test/dledger/peers/*.test.ts']],
   ['dledger/state/', ['test/dledger/state/*.test.ts']],
   ['dledger/', ['test/dledger/*.test.ts']],

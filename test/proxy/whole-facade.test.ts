@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest'
 import { millis, nodeId } from '../../src/base/brand.ts'
 import { Prng } from '../../src/base/prng.ts'
-import type { PeerClocks } from '../../src/broker/clock-watch.ts'
-import { release } from '../../src/proxy/client-calls.ts'
+import type { PeerClocks } from '../../src/broker/clock/clock-monitor.ts'
+import { release } from '../../src/proxy/session/client-calls.ts'
 import { Code } from '../../src/rpc/apache-enums.ts'
 import type {
   AckMessageRequest,

@@ -1,8 +1,8 @@
 /** Raft cores with the default timeouts on a virtual millisecond clock, each with a disk whose sync time the test sets. */
 import { nodeId, type NodeId } from '../../src/base/brand.ts'
-import { CONFIG_DEFAULTS } from '../../src/base/config.ts'
+import { CONFIG_DEFAULTS } from '../../src/config/config.ts'
 import { Prng } from '../../src/base/prng.ts'
-import { SYNCS_PER_SAVE } from '../../src/dledger/meta-store.ts'
+import { SYNCS_PER_SAVE } from '../../src/dledger/log/files/meta-store.ts'
 import {
   Raft,
   type Entry,

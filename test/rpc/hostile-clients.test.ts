@@ -3,7 +3,7 @@ import { type ClientHttp2Session, connect } from 'node:http2'
 import { setTimeout as wait } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { Prng } from '../../src/base/prng.ts'
-import { framed } from '../../src/rpc/framing.ts'
+import { framed } from '../../src/rpc/transport/framing.ts'
 import type { Method } from '../../src/rpc/service.ts'
 import { grpcClient, serve, unary, until } from './support/rpc-world.ts'
 

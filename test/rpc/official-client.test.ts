@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
-import { keptCertificate } from '../../src/rpc/certificate.ts'
+import { keptCertificate } from '../../src/rpc/tls/certificate.ts'
 import { serve } from './support/rpc-world.ts'
 import { toyBroker } from './support/toy-broker.ts'
 

@@ -7,7 +7,7 @@ import { Writer } from '../../src/base/bytes.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import { type BrokerMachine, MESSAGE_TYPE_PRIORITY, plainPolicy } from '../../src/broker/machine/index.ts'
 import type { Command, Receipt, Reply } from '../../src/broker/machine/commands.ts'
-import { DEAD_LETTER_PREFIX } from '../../src/broker/machine/topics.ts'
+import { DEAD_LETTER_PREFIX } from '../../src/broker/machine/catalog/topics.ts'
 import type { GroupView, TopicView } from '../../src/broker/machine/view.ts'
 import { planClaim, storedMessage } from './broker-calls.ts'
 

@@ -2,15 +2,15 @@
 import { logPosition, type Millis } from '../../src/base/brand.ts'
 import { utf8 } from '../../src/base/bytes.ts'
 import { crc32 } from '../../src/base/crc32.ts'
-import { ClaimPlanner } from '../../src/broker/claim-planner.ts'
+import { ClaimPlanner } from '../../src/broker/consume/claim-planner.ts'
 import { type BrokerMachine, MESSAGE_TYPE_NORMAL } from '../../src/broker/machine/index.ts'
 import type { ClaimPart, Pointer } from '../../src/broker/machine/commands.ts'
 import {
   STORED_HEADER_BYTES,
   TYPED_HEADER_BYTES,
   writeStoredHeader,
-} from '../../src/broker/machine/stored-message.ts'
-import { ALL_MESSAGES } from '../../src/broker/tag-filter.ts'
+} from '../../src/broker/machine/queue/stored-message.ts'
+import { ALL_MESSAGES } from '../../src/broker/filter/tag-filter.ts'
 
 /** Stands for a pointer that is not in memory: planning needs no more than that there is one. */
 export const SOME_POINTER: Pointer = { position: logPosition(0), size: 1, tagHash: 0 }

@@ -2,14 +2,14 @@
  * One client of the simulated broker: sends, receives, acks, and repeats whatever had no known outcome, with the
  * same ids and request keys, as real clients do.
  */
-import { plainPolicy } from '../../src/broker/machine/group-policy.ts'
+import { plainPolicy } from '../../src/broker/machine/catalog/group-policy.ts'
 import { millis, queueOffset, type Millis } from '../../src/base/brand.ts'
 import { Writer } from '../../src/base/bytes.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import type { BrokerMachine } from '../../src/broker/machine/index.ts'
 import type { Claim, Command, Receipt, Reply, Timer } from '../../src/broker/machine/commands.ts'
-import { MESSAGE_TYPE_DELAY, MESSAGE_TYPE_TRANSACTION } from '../../src/broker/machine/topics.ts'
-import type { TransactionNumber } from '../../src/broker/machine/transaction-commands.ts'
+import { MESSAGE_TYPE_DELAY, MESSAGE_TYPE_TRANSACTION } from '../../src/broker/machine/catalog/topics.ts'
+import type { TransactionNumber } from '../../src/broker/machine/transaction/transaction-commands.ts'
 import { AlertClient } from './alert-client.ts'
 import { planClaim, storedMessage } from './broker-calls.ts'
 import { LiteClient } from './lite-client.ts'

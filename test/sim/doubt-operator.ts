@@ -1,6 +1,6 @@
 /** The operator who follows the advice of `status` when a doubt blocks every election (docs/recovery.md). */
 import { assert } from '../../src/base/assert.ts'
-import { abandonDoubt } from '../../src/dledger/doubt-file.ts'
+import { abandonDoubt } from '../../src/dledger/repair/doubt-file.ts'
 import { QuietLogger } from '../support/manual-clock.ts'
 import { currentMembers } from './node-operator.ts'
 import type { NodeWorld } from './node-world.ts'

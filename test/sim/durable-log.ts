@@ -1,11 +1,11 @@
 /** What a loss of power would leave of a member's log: looked at from outside, behind the member's back. */
 import { type LogIndex, logIndex } from '../../src/base/brand.ts'
 import type { Prng } from '../../src/base/prng.ts'
-import { LOG_BASE_PATH, decodeLogBase } from '../../src/dledger/log-base.ts'
-import type { LogStore } from '../../src/dledger/log-store.ts'
-import { parseHeader, RECORD_HEADER_BYTES } from '../../src/dledger/record-codec.ts'
-import { LOG_FOLDER, segmentPath, segmentStart } from '../../src/dledger/segment.ts'
-import { SIDE_ENDING } from '../../src/dledger/state/side-files.ts'
+import { LOG_BASE_PATH, decodeLogBase } from '../../src/dledger/log/log-base.ts'
+import type { LogStore } from '../../src/dledger/log/log-store.ts'
+import { parseHeader, RECORD_HEADER_BYTES } from '../../src/dledger/log/files/record-codec.ts'
+import { LOG_FOLDER, segmentPath, segmentStart } from '../../src/dledger/log/files/segment.ts'
+import { SIDE_ENDING } from '../../src/dledger/snapshot/side-files.ts'
 import type { SimDisk } from '../support/sim-disk.ts'
 
 const BASE_BYTES_MAX = 65_536

@@ -5,10 +5,10 @@
  */
 import { unreachable } from '../../src/base/assert.ts'
 import type { Prng } from '../../src/base/prng.ts'
-import type { EncodedCommand } from '../../src/broker/machine/command-encode.ts'
-import type { LedgerId, LedgerReply, Retention } from '../../src/ledger/machine/commands.ts'
-import { encodeLedgerCommand } from '../../src/ledger/machine/index.ts'
-import type { LedgerView, LedgersView } from '../../src/ledger/machine/view.ts'
+import type { EncodedCommand } from '../../src/broker/machine/codec/command-encode.ts'
+import type { LedgerId, LedgerReply, Retention } from '../../src/ledger-service/machine/commands.ts'
+import { encodeLedgerCommand } from '../../src/ledger-service/machine/index.ts'
+import type { LedgerView, LedgersView } from '../../src/ledger-service/machine/view.ts'
 import { appendOf } from '../support/ledger-append.ts'
 
 const ALL: Retention = { entriesMax: 1 << 20, bytesMax: 1 << 30, ageMsMax: 0, dropOldest: false }

@@ -1,8 +1,8 @@
 /** Follows the committed log and knows what is promised of ledgers, without the machine’s code. */
 import { assert, broken } from '../../src/base/assert.ts'
 import { LEDGER_KEYS_MS } from '../../src/base/limits.ts'
-import type { LedgerId, LedgerReply, Retention } from '../../src/ledger/machine/commands.ts'
-import type { LedgersView } from '../../src/ledger/machine/view.ts'
+import type { LedgerId, LedgerReply, Retention } from '../../src/ledger-service/machine/commands.ts'
+import type { LedgersView } from '../../src/ledger-service/machine/view.ts'
 import { type AcknowledgedAppend, type LedgerAppend, type LedgerCall, LEDGERS } from './ledger-client.ts'
 
 /** One append that stored something. */

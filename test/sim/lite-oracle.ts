@@ -1,7 +1,7 @@
 /** Follows the committed log and knows what is promised of lite topics: each is read in order, without the broker's code. */
 import { assert } from '../../src/base/assert.ts'
 import type { Command, Reply } from '../../src/broker/machine/commands.ts'
-import { liteQueueNumber } from '../../src/broker/machine/lite-topics.ts'
+import { liteQueueNumber } from '../../src/broker/machine/lite/lite-topics.ts'
 import { Cart } from './cart.ts'
 import { LITE_ATTEMPTS_MAX } from './lite-client.ts'
 

@@ -1,8 +1,8 @@
 /** Log time in a simulation: as its leaders have it when they propose, and as the log tells it when it is applied. */
 import { millis, type Millis, type NodeId } from '../../src/base/brand.ts'
-import { LogClock } from '../../src/broker/log-clock.ts'
+import { LogClock } from '../../src/broker/clock/log-clock.ts'
 import { encodeEntry, type BrokerMachine } from '../../src/broker/machine/index.ts'
-import type { EncodedCommand } from '../../src/broker/machine/command-encode.ts'
+import type { EncodedCommand } from '../../src/broker/machine/codec/command-encode.ts'
 import type { Asked } from './workload.ts'
 
 /** Log time, and how much of it nobody led. */

@@ -6,15 +6,15 @@ import { assert } from '../../src/base/assert.ts'
 import { logIndex, nodeId, term, type LogIndex, type NodeId } from '../../src/base/brand.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import type { Prng } from '../../src/base/prng.ts'
-import { IdentityStore } from '../../src/dledger/identity-store.ts'
-import { type LogRepair, LogStore } from '../../src/dledger/log-store.ts'
-import { META_MAGIC, META_PATH, MetaStore } from '../../src/dledger/meta-store.ts'
+import { IdentityStore } from '../../src/dledger/membership/identity-store.ts'
+import { type LogRepair, LogStore } from '../../src/dledger/log/log-store.ts'
+import { META_MAGIC, META_PATH, MetaStore } from '../../src/dledger/log/files/meta-store.ts'
 import { DLedgerServer } from '../../src/dledger/server.ts'
-import { parseHeader } from '../../src/dledger/record-codec.ts'
-import { decodeSlot, SLOT_BYTES } from '../../src/dledger/slot-pair.ts'
-import { installState } from '../../src/dledger/state/state-install.ts'
-import { openOrTakeState } from '../../src/dledger/state/state-taker.ts'
-import type { StateOptions } from '../../src/dledger/state/state-transfer.ts'
+import { parseHeader } from '../../src/dledger/log/files/record-codec.ts'
+import { decodeSlot, SLOT_BYTES } from '../../src/dledger/log/files/slot-pair.ts'
+import { installState } from '../../src/dledger/snapshot/state-install.ts'
+import { openOrFetchState } from '../../src/dledger/snapshot/state-fetcher.ts'
+import type { StateOptions } from '../../src/dledger/snapshot/state-transfer.ts'
 import {
   type EntryMark,
   Raft,
@@ -290,7 +290,7 @@ export class NodeMember implements Watched {
       const committedIndex = machine.appliedIndex
       return { machine, log: await LogStore.open(this.disk, { ...options, committedIndex }, logger) }
     }
-    const { machine, log } = await openOrTakeState(open, () => ({
+    const { machine, log } = await openOrFetchState(open, () => ({
       ...this.#states(life),
       clock,
       log: options,

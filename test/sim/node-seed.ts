@@ -5,7 +5,7 @@
 import { assert } from '../../src/base/assert.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import { Prng } from '../../src/base/prng.ts'
-import { segmentPath } from '../../src/dledger/segment.ts'
+import { segmentPath } from '../../src/dledger/log/files/segment.ts'
 import { AppendWorkload } from './append-workload.ts'
 import { clearBlockingDoubts } from './doubt-operator.ts'
 import type { NodeMember } from './node-member.ts'

@@ -1,7 +1,7 @@
 /** What a simulated whole member needs from its world, and tells it. */
 import type { LogIndex, NodeId } from '../../src/base/brand.ts'
 import type { Logger } from '../../src/base/ports.ts'
-import type { FetchedLog } from '../../src/dledger/log-source.ts'
+import type { FetchedLog } from '../../src/dledger/repair/repair-codec.ts'
 import type { Input, Ready } from '../../src/raft/index.ts'
 import type { AppendMachine, AppendReply } from './append-machine.ts'
 import type { MemberClock } from './member-clock.ts'

@@ -9,7 +9,7 @@ import type {
   EndTransaction,
   Resolution,
   TransactionNumber,
-} from '../../src/broker/machine/transaction-commands.ts'
+} from '../../src/broker/machine/transaction/transaction-commands.ts'
 
 interface End {
   readonly resolution: Resolution

@@ -380,7 +380,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
   }
 
   /**
-   * What a client sees of a member. Its wall time is what it takes for the majority's (`broker/agreed-time.ts`): with
+   * What a client sees of a member. Its wall time is what it takes for the majority's (`broker/clock/agreed-time.ts`): with
    * skew that differs between members, by less than a second.
    */
   #ask(member: Member<Reply, Machine>): Asked<Machine> {

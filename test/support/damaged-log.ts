@@ -1,7 +1,7 @@
 /** A log with damage, and what shows that it was repaired. */
 import { expect } from 'vitest'
 import { Prng } from '../../src/base/prng.ts'
-import type { LogStore } from '../../src/dledger/log-store.ts'
+import type { LogStore } from '../../src/dledger/log/log-store.ts'
 import { append, bodyOf, contentOf, openLog, segmentsOf } from './log-harness.ts'
 import { openRepairing, type Serve, sourceOf } from './log-peers.ts'
 import { SimDisk } from './sim-disk.ts'

@@ -1,9 +1,9 @@
 /** A simulated one-member group whose tables can be damaged, deleted and recovered as a member does at its start. */
 import { type LogIndex, logPosition } from '../../src/base/brand.ts'
 import type { Kv } from '../../src/base/ports.ts'
-import { ALL_ROWS_END, ALL_ROWS_START, type Row } from '../../src/dledger/state/row-pages.ts'
-import { recoverTables, type TableRecoveryOptions } from '../../src/dledger/table-recovery.ts'
-import { type LoadedMachine, loadVerifiedMachine } from '../../src/member/load-machine.ts'
+import { ALL_ROWS_END, ALL_ROWS_START, type Row } from '../../src/dledger/snapshot/row-pages.ts'
+import { recoverTables, type TableRecoveryOptions } from '../../src/dledger/tables/table-recovery.ts'
+import { type LoadedMachine, loadVerifiedMachine } from '../../src/member/storage/load-machine.ts'
 import { QuietLogger } from './manual-clock.ts'
 import { groupWish, SimBroker, type SimBrokerOptions } from './sim-broker.ts'
 import type { SimDisk } from './sim-disk.ts'

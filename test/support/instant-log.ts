@@ -5,8 +5,8 @@ import { type BrokerMachine, encodeEntry } from '../../src/broker/machine/index.
 import type { Reply } from '../../src/broker/machine/commands.ts'
 import type { Effects } from '../../src/broker/machine/view.ts'
 import type { ReplicatedLog } from '../../src/broker/replicated-log.ts'
-import type { Applied, EncodedCommand } from '../../src/dledger/proposals.ts'
-import { type TableRows, TableStore } from '../../src/dledger/table-store.ts'
+import type { Applied, EncodedCommand } from '../../src/dledger/replication/proposals.ts'
+import { type TableRows, TableStore } from '../../src/dledger/tables/table-store.ts'
 import { ManualClock } from './manual-clock.ts'
 import { SimKv } from './sim-kv.ts'
 

@@ -2,8 +2,8 @@
 import { hash } from 'node:crypto'
 import { utf8 } from '../../src/base/bytes.ts'
 import { crc32 } from '../../src/base/crc32.ts'
-import type { EncodedCommand } from '../../src/broker/machine/command-encode.ts'
-import { encodeAppend, encodeAppendBody, KEY_HASH_BYTES } from '../../src/ledger/machine/index.ts'
+import type { EncodedCommand } from '../../src/broker/machine/codec/command-encode.ts'
+import { encodeAppend, encodeAppendBody, KEY_HASH_BYTES } from '../../src/ledger-service/machine/index.ts'
 
 export interface AppendOptions {
   readonly key?: string

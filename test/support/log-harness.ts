@@ -2,8 +2,8 @@
 import { logIndex, term } from '../../src/base/brand.ts'
 import { bufferPool } from '../../src/base/buffer-pool.ts'
 import { utf8Text } from '../../src/base/bytes.ts'
-import { LogStore, type LogStoreOptions } from '../../src/dledger/log-store.ts'
-import type { LogRecord } from '../../src/dledger/record-codec.ts'
+import { LogStore, type LogStoreOptions } from '../../src/dledger/log/log-store.ts'
+import type { LogRecord } from '../../src/dledger/log/files/record-codec.ts'
 import { ManualClock, QuietLogger } from './manual-clock.ts'
 import type { SimDisk } from './sim-disk.ts'
 

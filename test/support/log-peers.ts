@@ -1,8 +1,8 @@
 /** Members that repair their logs from each other, without a network between them. */
 import { type LogIndex, type NodeId, nodeId } from '../../src/base/brand.ts'
 import { BrokerError } from '../../src/base/errors.ts'
-import type { LogRepair, LogStore, LogStoreOptions } from '../../src/dledger/log-store.ts'
-import type { FetchedLog, LogSource } from '../../src/dledger/log-source.ts'
+import type { LogRepair, LogStore, LogStoreOptions } from '../../src/dledger/log/log-store.ts'
+import type { FetchedLog, LogSource } from '../../src/dledger/repair/repair-codec.ts'
 import { openLog } from './log-harness.ts'
 import type { SimDisk } from './sim-disk.ts'
 

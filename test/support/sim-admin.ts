@@ -5,19 +5,19 @@ import { CLIENT_MEMORY_BYTES_DEFAULT } from '../../src/base/limits.ts'
 import { MessageIndex } from '../../src/broker/query/message-index.ts'
 import { Queries } from '../../src/broker/query/queries.ts'
 import { WaitingMessages } from '../../src/broker/query/waiting-messages.ts'
-import { KnownMembers } from '../../src/dledger/known-members.ts'
+import { KnownMembers } from '../../src/dledger/membership/known-members.ts'
 import { PeerTransport } from '../../src/dledger/peers/index.ts'
-import { AdminService } from '../../src/member/admin-service.ts'
-import { ApacheAdmin } from '../../src/member/apache-admin/service.ts'
-import { AtLeader } from '../../src/member/at-leader.ts'
+import { AdminService } from '../../src/admin/grpc/admin-service.ts'
+import { ApacheAdmin } from '../../src/admin/grpc/apache/service.ts'
+import { AdminRouter } from '../../src/routing/admin-router.ts'
 import { MemberClients } from '../../src/member/clients.ts'
-import { GroupCluster } from '../../src/member/group-cluster.ts'
-import { InternalCalls } from '../../src/member/internal-calls.ts'
+import { GroupCluster } from '../../src/routing/group-cluster.ts'
+import { InternalCalls } from '../../src/routing/internal-calls.ts'
 import { openLedgers } from '../../src/member/ledgers.ts'
-import { MemberChanges } from '../../src/member/member-changes.ts'
-import { MembersService } from '../../src/member/members-service.ts'
-import { QueryService } from '../../src/member/query-service.ts'
-import { ByteBudget } from '../../src/rpc/byte-budget.ts'
+import { MemberChanges } from '../../src/admin/member-changes.ts'
+import { MembersService } from '../../src/admin/grpc/members-service.ts'
+import { QueryService } from '../../src/admin/grpc/query-service.ts'
+import { ByteBudget } from '../../src/rpc/limits/byte-budget.ts'
 import type { Method } from '../../src/rpc/service.ts'
 import { QuietLogger } from './manual-clock.ts'
 import type { SimBroker } from './sim-broker.ts'
@@ -39,7 +39,7 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
   const calls = new InternalCalls(nobody(sim, logger))
   const cluster = new GroupCluster(OWN, broker.ledger, calls)
   const members = () => MEMBERS
-  const atLeader: AtLeader = new AtLeader({
+  const atLeader: AdminRouter = new AdminRouter({
     cluster,
     calls,
     leader: () => OWN,
@@ -112,7 +112,7 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
 }
 
 /** Nobody who is to be added answers, and there is no data folder to tell of in a list. */
-function membersOf({ broker, clock, logger }: SimBroker, atLeader: AtLeader): MembersService {
+function membersOf({ broker, clock, logger }: SimBroker, atLeader: AdminRouter): MembersService {
   const changes = new MemberChanges({
     ownId: OWN,
     ledger: broker.ledger,

@@ -1,31 +1,31 @@
 /** One broker, the only member of its group, on a simulated disk and a clock that the test moves. */
-import type { GroupWish } from '../../src/broker/admin.ts'
-import { policyWish } from '../../src/broker/group-wish.ts'
-import { plainPolicy } from '../../src/broker/machine/group-policy.ts'
+import type { GroupWish } from '../../src/broker/catalog/catalog-admin.ts'
+import { policyUpdateOf } from '../../src/broker/catalog/policy-update.ts'
+import { plainPolicy } from '../../src/broker/machine/catalog/group-policy.ts'
 import { nodeId } from '../../src/base/brand.ts'
-import { CONFIG_DEFAULTS, type RetentionConfig, type TransactionConfig } from '../../src/base/config.ts'
+import { CONFIG_DEFAULTS, type RetentionConfig, type TransactionConfig } from '../../src/config/config.ts'
 import { utf8 } from '../../src/base/bytes.ts'
 import { crc32 } from '../../src/base/crc32.ts'
-import { Admin } from '../../src/broker/admin.ts'
+import { CatalogAdmin } from '../../src/broker/catalog/catalog-admin.ts'
 import type { PeerLevels } from '../../src/broker/activation.ts'
 import { Broker } from '../../src/broker/broker.ts'
-import type { PeerClocks } from '../../src/broker/clock-watch.ts'
-import type { CheckRelay } from '../../src/broker/transaction-checker.ts'
+import type { PeerClocks } from '../../src/broker/clock/clock-monitor.ts'
+import type { CheckRelay } from '../../src/broker/transaction/transaction-checker.ts'
 import type { ReceivedMessage, ReceiveRequest, SendRequest } from '../../src/broker/leader-port.ts'
 import {
   readStoredHeader,
   STORED_HEADER_BYTES,
   TYPED_HEADER_BYTES,
   writeStoredHeader,
-} from '../../src/broker/machine/stored-message.ts'
-import { MESSAGE_TYPE_NORMAL, MESSAGE_TYPE_TRANSACTION } from '../../src/broker/machine/topics.ts'
-import { ALL_MESSAGES, tagHash } from '../../src/broker/tag-filter.ts'
+} from '../../src/broker/machine/queue/stored-message.ts'
+import { MESSAGE_TYPE_NORMAL, MESSAGE_TYPE_TRANSACTION } from '../../src/broker/machine/catalog/topics.ts'
+import { ALL_MESSAGES, tagHash } from '../../src/broker/filter/tag-filter.ts'
 import type { Prng } from '../../src/base/prng.ts'
-import { LogStore } from '../../src/dledger/log-store.ts'
-import { MetaStore } from '../../src/dledger/meta-store.ts'
-import { EntryMover } from '../../src/ledger/entry-mover.ts'
-import type { LedgerMachine } from '../../src/ledger/machine/index.ts'
-import { loadMachine } from '../../src/member/load-machine.ts'
+import { LogStore } from '../../src/dledger/log/log-store.ts'
+import { MetaStore } from '../../src/dledger/log/files/meta-store.ts'
+import { EntryMover } from '../../src/ledger-service/entry-mover.ts'
+import type { LedgerMachine } from '../../src/ledger-service/machine/index.ts'
+import { loadMachine } from '../../src/member/storage/load-machine.ts'
 import { Raft } from '../../src/raft/index.ts'
 import { ManualClock, QuietLogger, settle } from './manual-clock.ts'
 import { SimDisk } from './sim-disk.ts'
@@ -70,11 +70,11 @@ export class SimBroker {
   readonly logger!: QuietLogger
   /** Hears which ledgers changed. */
   onLedgers: (ids: ReadonlySet<number>) => void = () => undefined
-  readonly admin: Admin
+  readonly admin: CatalogAdmin
 
   private constructor(broker: (self: SimBroker) => Broker, retention: RetentionConfig) {
     this.broker = broker(this)
-    this.admin = new Admin(this.broker.machine, this.broker.ledger, retention)
+    this.admin = new CatalogAdmin(this.broker.machine, this.broker.ledger, retention)
   }
 
   static async start({
@@ -279,7 +279,7 @@ function messageOf(topic: string, body: string, tag: string, checkMs?: number, s
 
 /** What a person asks who only says where a group starts and how often it tries. */
 export function groupWish(name: string, start: string, startTimeMs: number, attemptsMax: number): GroupWish {
-  return { name, start, startTimeMs, ...policyWish(plainPolicy(attemptsMax)) }
+  return { name, start, startTimeMs, ...policyUpdateOf(plainPolicy(attemptsMax)) }
 }
 
 /** A send of one message of type DELAY. */

@@ -1,5 +1,5 @@
 /** The facade of a group of one member, on the broker of `sim-broker.ts`: calls are bytes in and bytes out. */
-import { CONFIG_DEFAULTS } from '../../src/base/config.ts'
+import { CONFIG_DEFAULTS } from '../../src/config/config.ts'
 import type { Signal } from '../../src/base/signal.ts'
 import { Proxy } from '../../src/proxy/proxy.ts'
 import { runLeaderCall } from '../../src/proxy/leader-calls.ts'

@@ -17,15 +17,15 @@ import type {
   Receipt,
   RequestKey,
   TopicId,
-} from './basics.ts'
-import type { BulkStep, InProgress } from './bulk-commands.ts'
-import type { ConsumeCommand, QueuePlace } from './consume-commands.ts'
-import type { ForwardCommand } from './forward-commands.ts'
-import type { GroupPolicy } from './group-policy.ts'
-import type { SetGrace } from './grace.ts'
-import type { LiteCommand } from './lite-commands.ts'
-import type { CreateTopic, DeleteTopic, UpdateTopic } from './topic-commands.ts'
-import type { EndReply, TransactionCommand, TransactionNumber } from './transaction-commands.ts'
+} from './primitives.ts'
+import type { BulkStep, InProgress } from './bulk/bulk-commands.ts'
+import type { ConsumeCommand, QueuePlace } from './consume/consume-commands.ts'
+import type { ForwardCommand } from './forward/forward-commands.ts'
+import type { GroupPolicy } from './catalog/group-policy.ts'
+import type { SetGrace } from './retention/grace.ts'
+import type { LiteCommand } from './lite/lite-commands.ts'
+import type { CreateTopic, DeleteTopic, UpdateTopic } from './catalog/topic-commands.ts'
+import type { EndReply, TransactionCommand, TransactionNumber } from './transaction/transaction-commands.ts'
 
 export type {
   ClientHash,
@@ -37,9 +37,9 @@ export type {
   Receipt,
   RequestKey,
   TopicId,
-} from './basics.ts'
-export type { QueuePlace, RedriveItem } from './consume-commands.ts'
-export type { CreateTopic, DeleteTopic, UpdateTopic } from './topic-commands.ts'
+} from './primitives.ts'
+export type { QueuePlace, RedriveItem } from './consume/consume-commands.ts'
+export type { CreateTopic, DeleteTopic, UpdateTopic } from './catalog/topic-commands.ts'
 
 /** Where a new group starts to read a topic. `default`: 0 if nothing was ever removed, else the end. */
 export type StartPolicy =

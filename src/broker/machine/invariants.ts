@@ -1,12 +1,12 @@
 /** The rules that hold between any two entries. Walks everything: for tests and for a look at a broken node. */
 import { ATTEMPTS_MAX, IN_FLIGHT_PER_GROUP_QUEUE_MAX, QUEUE_PAGE_POINTERS } from '../../base/limits.ts'
-import { pageOf, type Queue } from './consume-queue.ts'
-import type { Claim, ClaimBatch, Consumer } from './consumer.ts'
-import type { Group } from './groups.ts'
-import { bookFaults } from './lane-invariants.ts'
-import { liteFaults } from './lite-invariants.ts'
+import { pageOf, type Queue } from './queue/consume-queue.ts'
+import type { Claim, ClaimBatch, Consumer } from './consume/consumer.ts'
+import type { Group } from './catalog/groups.ts'
+import { bookFaults } from './fifo/lane-invariants.ts'
+import { liteFaults } from './lite/lite-invariants.ts'
 import { keyText, type MachineState } from './state.ts'
-import type { Topic } from './topics.ts'
+import type { Topic } from './catalog/topics.ts'
 
 /** Rules that do not hold, as sentences. Empty when all hold. */
 export function stateFaults(state: MachineState): string[] {

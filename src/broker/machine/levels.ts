@@ -3,10 +3,10 @@
  * member knows it: the group then goes up to the level that the command came with, by an `activate` in the log, and
  * never down again. `test/broker/machine/levels.test.ts` lists every kind and version with its level.
  */
-import { BULK_KINDS } from './bulk-codec.ts'
-import { CONSUME_KINDS } from './consume-codec.ts'
-import { FORWARD_KINDS } from './forward-codec.ts'
-import { LITE_KINDS } from './lite-codec.ts'
+import { BULK_KINDS } from './bulk/bulk-codec.ts'
+import { CONSUME_KINDS } from './consume/consume-codec.ts'
+import { FORWARD_KINDS } from './forward/forward-codec.ts'
+import { LITE_KINDS } from './lite/lite-codec.ts'
 
 /** What every program knows. A group begins here. */
 export const FIRST_LEVEL = 1
@@ -41,7 +41,7 @@ export const RECREATED_TOPICS_LEVEL = 5
 export const COUNTER_LIMITS_LEVEL = 5
 /** From here on the log holds the grace period after an outage (`grace.ts`) and counts what retention removes (`losses.ts`). */
 export const RETENTION_LEVEL = 5
-/** From here on entries can set log time back (`set-back.ts`). */
+/** From here on entries can set log time back (`time-set-back.ts`). */
 export const SET_BACK_LEVEL = 5
 
 /** The newest version of the kinds that have more than one. */

@@ -1,8 +1,8 @@
 /** What the shell may read of the machine's state. Nothing here changes what any command will do. */
 import type { LogIndex, LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
 import { PARKED_MAX, RENEW_MS, RENEW_TOTAL_MS_MAX } from '../../base/limits.ts'
-import type { BulkItem } from './bulk-commands.ts'
-import { nextItems } from './bulk-items.ts'
+import type { BulkItem } from './bulk/bulk-commands.ts'
+import { nextItems } from './bulk/bulk-items.ts'
 import type {
   ClaimedMessage,
   ClientHash,
@@ -16,22 +16,22 @@ import type {
   Timer,
   TopicId,
 } from './commands.ts'
-import type { DedupeWindow } from './dedupe.ts'
-import { entryInPage, pageOf, pointerInPage } from './consume-queue.ts'
-import type { Claim, ClientClaims, Consumer } from './consumer.ts'
-import type { Grace } from './grace.ts'
-import { groupRoom } from './group-limits.ts'
-import type { Losses } from './losses.ts'
-import { heldDelivery, heldUnder } from './pop.ts'
+import type { DedupeWindow } from './dedupe/dedupe.ts'
+import { entryInPage, pageOf, pointerInPage } from './queue/consume-queue.ts'
+import type { Claim, ClientClaims, Consumer } from './consume/consumer.ts'
+import type { Grace } from './retention/grace.ts'
+import { groupRoom } from './consume/group-limits.ts'
+import type { Losses } from './retention/losses.ts'
+import { heldDelivery, heldUnder } from './consume/pop.ts'
 import { keyText, type MachineState } from './state.ts'
-import { pageRowKey } from './tables.ts'
-import type { Lane } from './lane.ts'
-import { isUnused } from './lite-idle.ts'
-import { liteKeyOf } from './lite-topics.ts'
-import { neededPlaces } from './needed-places.ts'
-import { messageStand } from './message-stand.ts'
-import type { QueuePlace } from './parked.ts'
-import type { TransactionNumber } from './transaction-commands.ts'
+import { pageRowKey } from './rows/tables.ts'
+import type { Lane } from './fifo/lane.ts'
+import { isUnused } from './lite/lite-idle.ts'
+import { liteKeyOf } from './lite/lite-topics.ts'
+import { neededMessages } from './retention/needed-messages.ts'
+import { messageState } from './consume/message-state.ts'
+import type { QueuePlace } from './fifo/parked.ts'
+import type { TransactionNumber } from './transaction/transaction-commands.ts'
 import type {
   ClaimView,
   ConsumerView,
@@ -194,7 +194,7 @@ export class StateView implements MachineView {
   }
 
   standOf(groupId: GroupId, queue: QueueNumber, offset: QueueOffset): MessageStand | undefined {
-    return messageStand(this.state, groupId, { queue, offset })
+    return messageState(this.state, groupId, { queue, offset })
   }
 
   claimsOfRequest(request: RequestKey): readonly ClaimedMessage[] {
@@ -329,7 +329,7 @@ export class StateView implements MachineView {
   }
 
   stranded(since = 0 as Millis, groupId?: GroupId): Generator<QueuePlace> {
-    return neededPlaces(this.state, this.#led(since), groupId)
+    return neededMessages(this.state, this.#led(since), groupId)
   }
 
   *#consumers(): Generator<Consumer> {

@@ -3,7 +3,7 @@
  * own and must not be changed or kept across an `await`.
  */
 import type { LogIndex, LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
-import type { BulkItem } from './bulk-commands.ts'
+import type { BulkItem } from './bulk/bulk-commands.ts'
 import type {
   ClaimedMessage,
   ClientHash,
@@ -18,12 +18,12 @@ import type {
   Timer,
   TopicId,
 } from './commands.ts'
-import type { Grace } from './grace.ts'
-import type { Losses } from './losses.ts'
-import type { DedupeWindow } from './dedupe.ts'
-import type { GroupPolicy } from './group-policy.ts'
-import type { QueuePlace } from './parked.ts'
-import type { TransactionNumber } from './transaction-commands.ts'
+import type { Grace } from './retention/grace.ts'
+import type { Losses } from './retention/losses.ts'
+import type { DedupeWindow } from './dedupe/dedupe.ts'
+import type { GroupPolicy } from './catalog/group-policy.ts'
+import type { QueuePlace } from './fifo/parked.ts'
+import type { TransactionNumber } from './transaction/transaction-commands.ts'
 
 export interface TopicView {
   readonly id: TopicId

@@ -10,7 +10,7 @@ import { BytesError, uint32At, Writer } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Kv, KvRows, KvWrite } from '../../base/ports.ts'
 import type { QueueNumber } from '../machine/commands.ts'
-import { laneA, rowCrc } from '../machine/digest.ts'
+import { laneA, rowCrc } from '../machine/rows/digest.ts'
 import {
   decodeNumber,
   decodeRun,

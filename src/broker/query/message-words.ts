@@ -3,7 +3,7 @@ import { utf8, utf8Text } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
 import { WIRE_BYTES, WireError, WireReader } from '../../base/wire.ts'
 import type { TopicId } from '../machine/commands.ts'
-import { readStoredHeader } from '../machine/stored-message.ts'
+import { readStoredHeader } from '../machine/queue/stored-message.ts'
 
 // Fields of `SystemProperties`.
 const KEYS = 2

@@ -1,6 +1,6 @@
 /** Finds a log time in the log. */
 import { type LogPosition, logPosition } from '../../base/brand.ts'
-import { timesOf } from '../machine/entry-codec.ts'
+import { timesOf } from '../machine/codec/entry-codec.ts'
 
 type Bodies = (position: LogPosition) => AsyncIterable<Uint8Array>
 

@@ -8,7 +8,7 @@ import type { Clock } from '../../base/ports.ts'
 import type { Pointer, TopicId } from '../machine/commands.ts'
 import { encodeTransactionId, readTimer, TIMER_ROWS_END, timerRowKey } from '../machine/index.ts'
 import type { MachineView } from '../machine/view.ts'
-import type { MessageReader } from '../message-reader.ts'
+import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import { hasId } from './message-words.ts'
 

@@ -6,7 +6,7 @@
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net'
 import type { NodeId } from '../../base/brand.ts'
 import { messageOf } from '../../base/errors.ts'
-import { supersededReason, supersedes } from '../cluster-lineage.ts'
+import { supersededReason, supersedes } from '../membership/cluster-lineage.ts'
 import {
   type ConnectionEvent,
   PEER_CHANNELS,

@@ -5,9 +5,15 @@ import { utf8, Writer } from '../../../src/base/bytes.ts'
 import { hash64 } from '../../../src/base/hash64.ts'
 import type { Command, SentMessage } from '../../../src/broker/machine/commands.ts'
 import { COUNTER_LIMITS_LEVEL } from '../../../src/broker/machine/levels.ts'
-import { encodeReceiptHandle, parseReceiptHandle } from '../../../src/broker/machine/receipt-handle.ts'
-import { startKey, TABLE_TIMER_ENDS } from '../../../src/broker/machine/tables.ts'
-import { encodeTransactionId, parseTransactionId } from '../../../src/broker/machine/transaction-id.ts'
+import {
+  encodeReceiptHandle,
+  parseReceiptHandle,
+} from '../../../src/broker/machine/consume/receipt-handle.ts'
+import { startKey, TABLE_TIMER_ENDS } from '../../../src/broker/machine/rows/tables.ts'
+import {
+  encodeTransactionId,
+  parseTransactionId,
+} from '../../../src/broker/machine/transaction/transaction-id.ts'
 import { OrderScene } from '../support/order-scene.ts'
 import { age, stateOf } from './support/aged.ts'
 import { Harness } from './support/harness.ts'

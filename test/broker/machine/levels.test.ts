@@ -2,10 +2,10 @@ import { describe, expect, test } from 'vitest'
 import { crc32 } from '../../../src/base/crc32.ts'
 import type { KvWrite } from '../../../src/base/ports.ts'
 import { UnknownVersionError } from '../../../src/base/state-machine.ts'
-import { COMMAND_KINDS, isKnownVersion } from '../../../src/broker/machine/command-encode.ts'
+import { COMMAND_KINDS, isKnownVersion } from '../../../src/broker/machine/codec/command-encode.ts'
 import { FIRST_LEVEL, levelOf, NEWEST_LEVEL } from '../../../src/broker/machine/levels.ts'
-import { TABLE_META } from '../../../src/broker/machine/tables.ts'
-import { LEDGER_KINDS } from '../../../src/ledger/machine/command-codec.ts'
+import { TABLE_META } from '../../../src/broker/machine/rows/tables.ts'
+import { LEDGER_KINDS } from '../../../src/ledger-service/machine/command-codec.ts'
 import { Harness, load } from './support/harness.ts'
 
 /** Kinds and versions that programs of the first level know, as `kind.version`. This list never changes. */

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { UnknownVersionError } from '../../../src/base/state-machine.ts'
-import { COMMAND_KINDS } from '../../../src/broker/machine/command-encode.ts'
+import { COMMAND_KINDS } from '../../../src/broker/machine/codec/command-encode.ts'
 import { BrokerMachine } from '../../../src/broker/machine/machine.ts'
 import { entryOf, Harness, load, START_MS } from './support/harness.ts'
 import { sendMany } from './support/messages.ts'

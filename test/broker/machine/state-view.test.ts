@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import type { Millis, QueueOffset } from '../../../src/base/brand.ts'
 import { RENEW_MS } from '../../../src/base/limits.ts'
 import type { Delivery } from '../../../src/broker/machine/commands.ts'
-import { pageRowKey } from '../../../src/broker/machine/tables.ts'
+import { pageRowKey } from '../../../src/broker/machine/rows/tables.ts'
 import { clientHash } from './support/messages.ts'
 import { INVISIBLE_MS, receiptsOf, Scene } from './support/scene.ts'
 

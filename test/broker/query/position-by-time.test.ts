@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { type LogPosition, logPosition } from '../../../src/base/brand.ts'
-import { timesOf } from '../../../src/broker/machine/entry-codec.ts'
+import { timesOf } from '../../../src/broker/machine/codec/entry-codec.ts'
 import { positionByTime } from '../../../src/broker/query/position-by-time.ts'
 import { SimBroker } from '../../support/sim-broker.ts'
 

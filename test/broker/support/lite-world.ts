@@ -1,6 +1,6 @@
 /** A broker with a topic of type LITE, `parent`, and short ways to use its lite topics as clients do. */
 import type { ReceivedMessage, ReceiveRequest, SendResult } from '../../../src/broker/leader-port.ts'
-import type { SyncLiteRequest } from '../../../src/broker/lite-operations.ts'
+import type { SyncLiteRequest } from '../../../src/broker/lite/lite-operations.ts'
 import { bodyText, message, requestKey, SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
 import { storedFor } from '../../support/stored.ts'
 

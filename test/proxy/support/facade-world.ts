@@ -1,5 +1,5 @@
 /** A facade around fakes of its ports: the leader's operations, the machine's view and the way to the leader. */
-import { plainPolicy } from '../../../src/broker/machine/group-policy.ts'
+import { plainPolicy } from '../../../src/broker/machine/catalog/group-policy.ts'
 import { DELAY_MS_DEFAULT } from '../../../src/base/limits.ts'
 import { millis } from '../../../src/base/brand.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
@@ -14,8 +14,8 @@ import type {
   SendRequest,
   SendResult,
 } from '../../../src/broker/leader-port.ts'
-import type { SyncLiteRequest } from '../../../src/broker/lite-operations.ts'
-import type { ForwardRequest } from '../../../src/broker/dead-letter-operations.ts'
+import type { SyncLiteRequest } from '../../../src/broker/lite/lite-operations.ts'
+import type { ForwardRequest } from '../../../src/broker/consume/dead-letter-operations.ts'
 import type {
   OffsetOperations,
   OffsetPolicy,
@@ -23,11 +23,11 @@ import type {
   PullResult,
   QueueName,
   UpdateOffsetRequest,
-} from '../../../src/broker/offset-operations.ts'
+} from '../../../src/broker/consume/offset-operations.ts'
 import type { ClaimedMessage, Receipt } from '../../../src/broker/machine/commands.ts'
 import type { GroupView, MachineView, TopicView } from '../../../src/broker/machine/view.ts'
-import type { CallHead, LeaderMethod } from '../../../src/proxy/call-head.ts'
-import type { Cluster, LeaderPlace } from '../../../src/proxy/cluster.ts'
+import type { CallHead, LeaderMethod } from '../../../src/routing/call-head.ts'
+import type { Cluster, LeaderPlace } from '../../../src/routing/cluster.ts'
 import type { LeaderContext } from '../../../src/proxy/leader-context.ts'
 import type { SendMessageRequest } from '../../../src/rpc/apache-service.ts'
 import type { Draft } from '../../../src/rpc/draft.ts'

@@ -7,7 +7,7 @@ import {
   MESSAGE_TYPE_NORMAL,
   MESSAGE_TYPE_PRIORITY,
   MESSAGE_TYPE_TRANSACTION,
-} from '../../../src/broker/machine/topics.ts'
+} from '../../../src/broker/machine/catalog/topics.ts'
 
 /** A topic and the load on it. */
 export interface TopicPlan {

@@ -6,7 +6,7 @@ import type { Delivery, Period } from '../../../jepsen-like/checkers/conservatio
 import type { Prng } from '../../../src/base/prng.ts'
 import { Aborter } from '../../../src/base/signal.ts'
 import type { ReceivedMessage } from '../../../src/broker/leader-port.ts'
-import { ALL_MESSAGES } from '../../../src/broker/tag-filter.ts'
+import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
 import { type GroupPlan, LANES, LITE_TOPIC } from './catalog.ts'
 import type { Cluster } from './cluster.ts'
 import type { LogInspector } from './log-inspector.ts'

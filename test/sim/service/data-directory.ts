@@ -4,22 +4,22 @@ import { nodeId } from '../../../src/base/brand.ts'
 import type { BrokerError } from '../../../src/base/errors.ts'
 import type { Clock, Kv, Logger } from '../../../src/base/ports.ts'
 import type { Prng } from '../../../src/base/prng.ts'
-import { TABLE_PAGE } from '../../../src/broker/machine/tables.ts'
-import { type LogRepair, LogStore } from '../../../src/dledger/log-store.ts'
-import { MetaStore } from '../../../src/dledger/meta-store.ts'
+import { TABLE_PAGE } from '../../../src/broker/machine/rows/tables.ts'
+import { type LogRepair, LogStore } from '../../../src/dledger/log/log-store.ts'
+import { MetaStore } from '../../../src/dledger/log/files/meta-store.ts'
 import {
   readSnapshot,
   type SnapshotFrame,
   type SnapshotManifest,
-} from '../../../src/dledger/snapshot-frames.ts'
-import { installState } from '../../../src/dledger/state/state-install.ts'
-import { openOrTakeState } from '../../../src/dledger/state/state-taker.ts'
-import type { StateOptions } from '../../../src/dledger/state/state-transfer.ts'
-import { recoverTables } from '../../../src/dledger/table-recovery.ts'
-import { type LoadedMachine, loadVerifiedMachine } from '../../../src/member/load-machine.ts'
-import type { Rebuilds } from '../../../src/member/rebuilds.ts'
-import { restoreSnapshot } from '../../../src/member/snapshot-restore.ts'
-import { saveSnapshot } from '../../../src/member/snapshot-save.ts'
+} from '../../../src/dledger/snapshot/snapshot-frames.ts'
+import { installState } from '../../../src/dledger/snapshot/state-install.ts'
+import { openOrFetchState } from '../../../src/dledger/snapshot/state-fetcher.ts'
+import type { StateOptions } from '../../../src/dledger/snapshot/state-transfer.ts'
+import { recoverTables } from '../../../src/dledger/tables/table-recovery.ts'
+import { type LoadedMachine, loadVerifiedMachine } from '../../../src/member/storage/load-machine.ts'
+import type { Rebuilds } from '../../../src/member/storage/rebuilds.ts'
+import { restoreSnapshot } from '../../../src/admin/backup/snapshot-restore.ts'
+import { saveSnapshot } from '../../../src/admin/backup/snapshot-save.ts'
 import { SimDisk } from '../../support/sim-disk.ts'
 import { SimKv } from '../../support/sim-kv.ts'
 import { LOG_SHAPE } from './settings.ts'
@@ -107,7 +107,7 @@ export class DataDirectory {
       const committedIndex = loaded.machine.appliedIndex
       return { ...loaded, meta, log: await LogStore.open(disk, { ...options, committedIndex }, logger) }
     }
-    return openOrTakeState(open, () => ({ ...states, clock, log: options, logger, signal: repair.signal }))
+    return openOrFetchState(open, () => ({ ...states, clock, log: options, logger, signal: repair.signal }))
   }
 
   /** What the next process finds. With a generator, power was lost and it decides what survives of unsynced writes. */

@@ -1,7 +1,7 @@
 /** The faults of the service ring: one episode at a time, each followed by a calm period in which consumers can drain. */
 import { assert } from '../../../src/base/assert.ts'
 import { Prng } from '../../../src/base/prng.ts'
-import { tailOf } from '../../../src/dledger/snapshot-frames.ts'
+import { tailOf } from '../../../src/dledger/snapshot/snapshot-frames.ts'
 import { RECREATED_TOPIC } from './catalog.ts'
 import type { Clients } from './clients.ts'
 import type { Cluster } from './cluster.ts'

@@ -6,7 +6,7 @@ import { assert } from '../../../src/base/assert.ts'
 import { ledgerIndex, logIndex, logPosition, millis, queueOffset } from '../../../src/base/brand.ts'
 import { Writer } from '../../../src/base/bytes.ts'
 import { QUEUE_PAGE_POINTERS } from '../../../src/base/limits.ts'
-import { plainPolicy } from '../../../src/broker/machine/group-policy.ts'
+import { plainPolicy } from '../../../src/broker/machine/catalog/group-policy.ts'
 import {
   BrokerMachine,
   encodeCommand,
@@ -14,14 +14,14 @@ import {
   encodeEntry,
   NEWEST_LEVEL,
 } from '../../../src/broker/machine/index.ts'
-import { Meta } from '../../../src/broker/machine/meta.ts'
-import { SLOTS_PER_PAGE } from '../../../src/broker/machine/slot-ring.ts'
+import { Meta } from '../../../src/broker/machine/rows/meta.ts'
+import { SLOTS_PER_PAGE } from '../../../src/broker/machine/dedupe/slot-ring.ts'
 import { MachineState } from '../../../src/broker/machine/state.ts'
-import { ROW_VERSION, startKey, TABLE_TIMER_ENDS } from '../../../src/broker/machine/tables.ts'
-import { MESSAGE_TYPE_LITE, MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/topics.ts'
-import type { SnapshotFrame, SnapshotRow } from '../../../src/dledger/snapshot-frames.ts'
-import { encodeLedgerCommand, LedgerMachine } from '../../../src/ledger/machine/index.ts'
-import { Ledger } from '../../../src/ledger/machine/ledger.ts'
+import { ROW_VERSION, startKey, TABLE_TIMER_ENDS } from '../../../src/broker/machine/rows/tables.ts'
+import { MESSAGE_TYPE_LITE, MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/catalog/topics.ts'
+import type { SnapshotFrame, SnapshotRow } from '../../../src/dledger/snapshot/snapshot-frames.ts'
+import { encodeLedgerCommand, LedgerMachine } from '../../../src/ledger-service/machine/index.ts'
+import { Ledger } from '../../../src/ledger-service/machine/ledger.ts'
 import { WALL_START_MS } from '../member-clock.ts'
 import {
   DEAD_LETTER_TOPIC,

@@ -1,6 +1,6 @@
 /** Watches the segment files of all members from outside: where each message was stored, and when each segment was deleted. */
 import type { Removal } from '../../../jepsen-like/checkers/conservation.ts'
-import { LOG_FOLDER, segmentStartOf } from '../../../src/dledger/segment.ts'
+import { LOG_FOLDER, segmentStartOf } from '../../../src/dledger/log/files/segment.ts'
 import type { Cluster } from './cluster.ts'
 import { keysIn } from './messages.ts'
 import { LOG_SHAPE } from './settings.ts'

@@ -4,20 +4,20 @@
  */
 import { assert } from '../../../src/base/assert.ts'
 import type { NodeId } from '../../../src/base/brand.ts'
-import { CONFIG_DEFAULTS } from '../../../src/base/config.ts'
+import { CONFIG_DEFAULTS } from '../../../src/config/config.ts'
 import type { Logger } from '../../../src/base/ports.ts'
 import type { Prng } from '../../../src/base/prng.ts'
-import { Admin } from '../../../src/broker/admin.ts'
+import { CatalogAdmin } from '../../../src/broker/catalog/catalog-admin.ts'
 import { Broker } from '../../../src/broker/broker.ts'
 import { NEWEST_LEVEL } from '../../../src/broker/machine/index.ts'
-import type { LogRepair } from '../../../src/dledger/log-store.ts'
-import type { StateOptions } from '../../../src/dledger/state/state-transfer.ts'
-import { TablesDamaged } from '../../../src/dledger/tables-damaged.ts'
-import { EntryMover } from '../../../src/ledger/entry-mover.ts'
-import { LeaderPart } from '../../../src/ledger/leader-part.ts'
-import type { LedgersView } from '../../../src/ledger/machine/view.ts'
-import { examineRows } from '../../../src/member/load-machine.ts'
-import { Rebuilds } from '../../../src/member/rebuilds.ts'
+import type { LogRepair } from '../../../src/dledger/log/log-store.ts'
+import type { StateOptions } from '../../../src/dledger/snapshot/state-transfer.ts'
+import { TablesDamaged } from '../../../src/dledger/tables/tables-damaged.ts'
+import { EntryMover } from '../../../src/ledger-service/entry-mover.ts'
+import { LedgerLeader } from '../../../src/ledger-service/ledger-leader.ts'
+import type { LedgersView } from '../../../src/ledger-service/machine/view.ts'
+import { examineRows } from '../../../src/member/storage/load-machine.ts'
+import { Rebuilds } from '../../../src/member/storage/rebuilds.ts'
 import { Raft } from '../../../src/raft/index.ts'
 import type { DiskOperation } from '../../support/sim-disk.ts'
 import type { Links } from '../links.ts'
@@ -36,9 +36,9 @@ const NEVER = new Promise<void>(() => undefined)
 /** What clients can call on a running member. */
 export interface Service {
   readonly broker: Broker
-  readonly admin: Admin
+  readonly admin: CatalogAdmin
   readonly ledgers: LedgersView
-  readonly ledgerLeader: LeaderPart
+  readonly ledgerLeader: LedgerLeader
   readonly clock: MemberClock
 }
 
@@ -204,9 +204,9 @@ export class ServiceMember {
     process.serve = (first, bytesMax) => opened.log.care.serve(first, bytesMax)
     process.service = {
       broker,
-      admin: new Admin(broker.machine, broker.ledger, settings.retention),
+      admin: new CatalogAdmin(broker.machine, broker.ledger, settings.retention),
       ledgers: opened.ledgers,
-      ledgerLeader: new LeaderPart({
+      ledgerLeader: new LedgerLeader({
         ...shared,
         term: () => broker.ledger.role.term,
         requireSpace: () => broker.groupSpace.requireSpace(),

@@ -8,8 +8,8 @@ import {
   STORED_HEADER_BYTES,
   TYPED_HEADER_BYTES,
   writeStoredHeader,
-} from '../../../src/broker/machine/stored-message.ts'
-import { MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/topics.ts'
+} from '../../../src/broker/machine/queue/stored-message.ts'
+import { MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/catalog/topics.ts'
 
 const KEY_PATTERN = /<(m\d{6})>/g
 /** Protobuf: empty system properties (field 3), then the tag of the body (field 4). */

@@ -9,8 +9,8 @@ import {
   MESSAGE_TYPE_LITE,
   MESSAGE_TYPE_PRIORITY,
   MESSAGE_TYPE_TRANSACTION,
-} from '../../../src/broker/machine/topics.ts'
-import { parseTransactionId } from '../../../src/broker/machine/transaction-id.ts'
+} from '../../../src/broker/machine/catalog/topics.ts'
+import { parseTransactionId } from '../../../src/broker/machine/transaction/transaction-id.ts'
 import { WALL_START_MS } from '../member-clock.ts'
 import { LANES, POISON_TOPIC, RECREATED_TOPIC, type TopicPlan, TOPICS } from './catalog.ts'
 import type { Cluster } from './cluster.ts'

@@ -1,5 +1,5 @@
 /** What one seed of the service ring draws: the retention policy, the speed of disks and links, and the faults. */
-import type { RetentionConfig } from '../../../src/base/config.ts'
+import type { RetentionConfig } from '../../../src/config/config.ts'
 import { Prng } from '../../../src/base/prng.ts'
 
 /** Every fault of the ring. `--without` removes any of them from a seed and leaves the other draws unchanged. */

@@ -2,13 +2,13 @@
 import { expect } from 'vitest'
 import type { LogIndex, LogPosition, Millis, QueueOffset } from '../../../../src/base/brand.ts'
 import type { KvWrite } from '../../../../src/base/ports.ts'
-import { encodeCommand } from '../../../../src/broker/machine/command-encode.ts'
+import { encodeCommand } from '../../../../src/broker/machine/codec/command-encode.ts'
 import type { Command, Pointer, Reply } from '../../../../src/broker/machine/commands.ts'
-import { DigestSum } from '../../../../src/broker/machine/digest.ts'
-import { encodeEntry } from '../../../../src/broker/machine/entry-codec.ts'
+import { DigestSum } from '../../../../src/broker/machine/rows/digest.ts'
+import { encodeEntry } from '../../../../src/broker/machine/codec/entry-codec.ts'
 import { BrokerMachine } from '../../../../src/broker/machine/machine.ts'
 import type { WindowSizes } from '../../../../src/broker/machine/state.ts'
-import { TABLE_META } from '../../../../src/broker/machine/tables.ts'
+import { TABLE_META } from '../../../../src/broker/machine/rows/tables.ts'
 
 const META_CORE_BYTES = [0, 72, 88, 92, 100]
 export const START_MS = 1_700_000_000_000

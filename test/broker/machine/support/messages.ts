@@ -5,7 +5,7 @@ import {
   STORED_HEADER_BYTES,
   TYPED_HEADER_BYTES,
   writeStoredHeader,
-} from '../../../../src/broker/machine/stored-message.ts'
+} from '../../../../src/broker/machine/queue/stored-message.ts'
 
 const NORMAL: Typed = { messageType: 1 }
 

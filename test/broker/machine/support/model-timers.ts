@@ -1,6 +1,6 @@
 /** Messages that wait for their time, in the plainest words: a list that is walked. */
 import type { Timer, TimerName } from '../../../../src/broker/machine/commands.ts'
-import { TIMER_BYTES } from '../../../../src/broker/machine/timer-codec.ts'
+import { TIMER_BYTES } from '../../../../src/broker/machine/timer/timer-codec.ts'
 import { refusal } from './model-parts.ts'
 
 interface ModelTimer extends TimerName {

@@ -1,6 +1,9 @@
 /** Transactions in the plainest words: two lists that are walked. */
 import { ENDED_TRANSACTIONS_MS, TRANSACTION_CHECK_AFTER_MS } from '../../../../src/base/limits.ts'
-import type { EndTransaction, TransactionCheck } from '../../../../src/broker/machine/transaction-commands.ts'
+import type {
+  EndTransaction,
+  TransactionCheck,
+} from '../../../../src/broker/machine/transaction/transaction-commands.ts'
 import { refusal } from './model-parts.ts'
 
 interface ModelTransaction {

@@ -16,7 +16,7 @@ import type {
   Receipt,
   TimerName,
 } from '../../../../src/broker/machine/commands.ts'
-import { readStoredHeader } from '../../../../src/broker/machine/stored-message.ts'
+import { readStoredHeader } from '../../../../src/broker/machine/queue/stored-message.ts'
 import { ModelCatalog } from './model-catalog.ts'
 import { applyConsume, type ConsumeModel } from './model-consume.ts'
 import {

@@ -1,8 +1,8 @@
 /** One command or more of every type, with values at the ends of their ranges. */
 import type { LogIndex, LogPosition, Millis, QueueOffset } from '../../../../src/base/brand.ts'
-import { BULK_ITEM_KINDS } from '../../../../src/broker/machine/bulk-commands.ts'
+import { BULK_ITEM_KINDS } from '../../../../src/broker/machine/bulk/bulk-commands.ts'
 import type { Command, MoveTimers, Receipt, Timer } from '../../../../src/broker/machine/commands.ts'
-import { plainPolicy } from '../../../../src/broker/machine/group-policy.ts'
+import { plainPolicy } from '../../../../src/broker/machine/catalog/group-policy.ts'
 import { clientHash, delayedMessage, requestKey, storedMessage } from './messages.ts'
 
 const FAR = 2 ** 53 - 1

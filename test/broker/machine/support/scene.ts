@@ -1,5 +1,5 @@
 /** A harness with a topic and a group, and short ways to send, claim and ack. */
-import { plainPolicy } from '../../../../src/broker/machine/group-policy.ts'
+import { plainPolicy } from '../../../../src/broker/machine/catalog/group-policy.ts'
 import type { Millis, QueueOffset } from '../../../../src/base/brand.ts'
 import type {
   Claim,

@@ -1,5 +1,5 @@
 /** Random steps that make sense often enough: each turns into a command by looking at the machine. */
-import { plainPolicy } from '../../../../src/broker/machine/group-policy.ts'
+import { plainPolicy } from '../../../../src/broker/machine/catalog/group-policy.ts'
 import * as fc from 'fast-check'
 import { unreachable } from '../../../../src/base/assert.ts'
 import type { LogPosition, Millis, QueueOffset } from '../../../../src/base/brand.ts'
@@ -15,7 +15,7 @@ import type {
   Timer,
 } from '../../../../src/broker/machine/commands.ts'
 import type { BrokerMachine } from '../../../../src/broker/machine/machine.ts'
-import { TYPED_HEADER_BYTES } from '../../../../src/broker/machine/stored-message.ts'
+import { TYPED_HEADER_BYTES } from '../../../../src/broker/machine/queue/stored-message.ts'
 import type { GroupView, TopicView } from '../../../../src/broker/machine/view.ts'
 import { type Kind, type Mix, MIXES } from './mixes.ts'
 import { clientHash, delayedMessage, requestKey, sendOf, storedMessage } from './messages.ts'

@@ -1,0 +1,273 @@
+/**
+ * `dledger.v1.Clients` on every member: lists and asks clients wherever their streams are. The leader looks every
+ * minute whether the members of a group subscribe to the same, and says so when they do not.
+ */
+import { rethrowInvariant } from '../../base/assert.ts'
+import type { NodeId } from '../../base/brand.ts'
+import { BrokerError, messageOf } from '../../base/errors.ts'
+import type { Clock, Logger } from '../../base/ports.ts'
+import { clientHash } from '../../broker/consume/client-liveness.ts'
+import type { LiteTaken } from '../../broker/machine/view.ts'
+import type { ClientCommands } from '../../proxy/session/client-commands.ts'
+import type { ClientSessions } from '../../proxy/session/client-sessions.ts'
+import type {
+  ClientList,
+  ClientsCalls,
+  ConnectedClient,
+  ListClientsRequest,
+  VerifyMessageRequest,
+  VerifyMessageResponse,
+} from '../../rpc/clients-types.ts'
+import type { Method } from '../../rpc/service.ts'
+import { typedService } from '../../rpc/typed-service.ts'
+import { connectedClient, isListed, subscriptionWarnings, withLiteTopics } from '../client-list.ts'
+import { deletionWarnings } from '../group-deletion.ts'
+import type { AdminCall, InternalCalls } from '../../routing/internal-calls.ts'
+
+/** How these calls are named on their way to other members. */
+const PREFIX = 'clients/'
+/** Another member gets this long: a little more than a client. */
+const ASK_MS_MAX = 7_000
+const LIST_MS_MAX = 2_000
+const LOOK_EVERY_MS = 60_000
+
+/** A client that lost a lite topic, on its way: its hash as hexadecimal digits. */
+interface TakenHere {
+  readonly client: string
+  readonly liteTopic: string
+}
+
+/** All clients. */
+export const EVERYBODY: ListClientsRequest = { group: '', topic: '', liteTopic: '' }
+
+/** A message that a client is to try, on its way: bytes as base64. */
+interface ShownHere extends Pick<VerifyMessageRequest, 'clientId' | 'queueId' | 'offset'> {
+  readonly stored: string
+}
+
+export interface ClientsServiceOptions {
+  readonly ownId: NodeId
+  readonly members: () => readonly NodeId[]
+  readonly sessions: ClientSessions
+  readonly commands: ClientCommands
+  readonly calls: Pick<InternalCalls, 'adminCall'>
+  /** The stored message at a place; `undefined` when there is none. */
+  readonly message: (topic: string, queueId: number, offset: number) => Promise<Uint8Array | undefined>
+  /** The lite topics that a client of a group subscribes to. */
+  readonly liteTopics: (group: string, clientId: string) => readonly string[]
+  /** The clients whose receives of a group are under way on this member. */
+  readonly receivers: (group: string) => readonly string[]
+  readonly leading: () => boolean
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+export class ClientsService {
+  readonly #options: ClientsServiceOptions
+  #warnings: readonly string[] = []
+  #cancelTimer: () => void = () => undefined
+  #stopped = false
+
+  constructor(options: ClientsServiceOptions) {
+    this.#options = options
+  }
+
+  /** What is odd about the clients, as the leader saw it last; nothing on other members. */
+  get warnings(): readonly string[] {
+    return this.#options.leading() ? this.#warnings : []
+  }
+
+  /** Begins to look at subscriptions, every minute. */
+  start(): void {
+    if (this.#stopped) return
+    this.#cancelTimer = this.#options.clock.timer(LOOK_EVERY_MS, () => {
+      void this.#look().finally(() => this.start())
+    })
+  }
+
+  stop(): void {
+    this.#stopped = true
+    this.#cancelTimer()
+  }
+
+  /** The methods for the client port. */
+  methods(): readonly Method[] {
+    return typedService<ClientsCalls>('dledger.v1.Clients', {
+      List: async (_context, request) => this.list(request),
+      Stack: async (_context, { clientId }) => this.stack(clientId),
+      Verify: async (_context, request) => this.verify(request),
+      Reconnect: async (_context, { clientId }) => {
+        await this.#ask({ method: `${PREFIX}reconnect`, request: { clientId } })
+        return {}
+      },
+    })
+  }
+
+  /** Does `run` know the call? */
+  knows({ method }: AdminCall): boolean {
+    return method.startsWith(PREFIX)
+  }
+
+  /** Runs a call for the clients of this member. Throws CLIENT_NOT_FOUND when it is with another one. */
+  async run({ method, request }: AdminCall): Promise<unknown> {
+    const { sessions, commands, ownId, clock } = this.#options
+    const { clientId } = request as { readonly clientId: string }
+    switch (method) {
+      case `${PREFIX}list`:
+        return Array.from(sessions.all(), (session) => connectedClient(session, ownId, clock.mono()))
+      case `${PREFIX}receivers`:
+        return this.#options.receivers((request as { readonly group: string }).group)
+      case `${PREFIX}stack`:
+        return { text: await commands.stack(clientId) }
+      case `${PREFIX}verify`: {
+        const { stored, queueId, offset } = request as ShownHere
+        return commands.verify(clientId, { stored: Buffer.from(stored, 'base64'), queueId, offset })
+      }
+      case `${PREFIX}liteTaken`:
+        return this.#tellTaken((request as { readonly taken: readonly TakenHere[] }).taken)
+      case `${PREFIX}reconnect`:
+        commands.reconnect(clientId)
+        return {}
+      default:
+        throw new BrokerError('NOT_IMPLEMENTED', `there is no call ${method}`)
+    }
+  }
+
+  /** The clients of all members that can be reached. */
+  async list(wish: ListClientsRequest): Promise<ClientList> {
+    const { members, liteTopics } = this.#options
+    const call = { method: `${PREFIX}list`, request: {} }
+    const clients: ConnectedClient[] = []
+    const unreachable: number[] = []
+    await Promise.all(
+      members().map(async (member) => {
+        try {
+          clients.push(...((await this.#runAt(member, call, LIST_MS_MAX)) as readonly ConnectedClient[]))
+        } catch (error) {
+          if (!(error instanceof BrokerError)) throw error
+          unreachable.push(member)
+        }
+      }),
+    )
+    const listed = clients
+      .filter((client) => isListed(client, wish))
+      .flatMap((client) => {
+        const names = client.group === '' ? [] : liteTopics(client.group, client.clientId)
+        const isAsked = wish.liteTopic === '' || names.includes(wish.liteTopic)
+        return isAsked ? [withLiteTopics(client, names)] : []
+      })
+    listed.sort((one, other) => (one.clientId < other.clientId ? -1 : 1))
+    const warned = clients.filter(({ group }) => wish.group === '' || group === wish.group)
+    const warnings = subscriptionWarnings(warned)
+    return { clients: listed, warnings, unreachable: unreachable.sort((a, b) => a - b) }
+  }
+
+  /** Deletes a consumer group with `remove`, then logs and returns the warnings if the group was in use. */
+  async deleteGroup(
+    group: string,
+    autoCreate: boolean,
+    remove: () => Promise<unknown>,
+  ): Promise<readonly string[]> {
+    const [{ clients, unreachable }, receivers] = await Promise.all([
+      this.list({ ...EVERYBODY, group }),
+      this.#receivers(group),
+    ])
+    await remove()
+    const clientIds = [...clients.map(({ clientId }) => clientId), ...receivers]
+    const warnings = deletionWarnings(group, { clientIds, unreachable }, autoCreate)
+    for (const warning of warnings) {
+      this.#options.logger.warn({ consumerGroup: group, warning }, 'consumer group deleted while in use')
+    }
+    return warnings
+  }
+
+  /** Consumers without a telemetry stream show only by their receives, on the leader. An older one does not say. */
+  async #receivers(group: string): Promise<readonly string[]> {
+    const call = { method: `${PREFIX}receivers`, request: { group } }
+    const answers = await Promise.allSettled(
+      this.#options.members().map((member) => this.#runAt(member, call, LIST_MS_MAX)),
+    )
+    return answers.flatMap((answer) => (answer.status === 'fulfilled' ? (answer.value as string[]) : []))
+  }
+
+  /** Tells clients, wherever their streams are, that they read lite topics no more. Who is not told asks in vain. */
+  liteTaken(taken: readonly LiteTaken[]): void {
+    const { members, logger } = this.#options
+    const request = {
+      taken: taken.map(({ client, liteTopic }) => ({
+        client: Buffer.from(client).toString('hex'),
+        liteTopic,
+      })),
+    }
+    for (const member of members()) {
+      this.#runAt(member, { method: `${PREFIX}liteTaken`, request }, LIST_MS_MAX).catch((error: unknown) => {
+        rethrowInvariant(error)
+        logger.debug({ member, error: messageOf(error) }, 'clients not told of lite topics that others took')
+      })
+    }
+  }
+
+  #tellTaken(taken: readonly TakenHere[]): object {
+    const { sessions, commands } = this.#options
+    for (const { caller } of sessions.all()) {
+      const client = Buffer.from(clientHash(caller.clientId)).toString('hex')
+      for (const one of taken) {
+        if (one.client === client) commands.unsubscribeLite(caller.clientId, one.liteTopic)
+      }
+    }
+    return {}
+  }
+
+  /** Where a client's threads are. Throws CLIENT_NOT_FOUND and TIMEOUT. */
+  async stack(clientId: string): Promise<{ readonly text: string }> {
+    return (await this.#ask({ method: `${PREFIX}stack`, request: { clientId } })) as { readonly text: string }
+  }
+
+  /** Has a client try a message. Throws as `stack`, and ILLEGAL_OFFSET. */
+  async verify(request: VerifyMessageRequest): Promise<VerifyMessageResponse> {
+    const { clientId, topic, queueId, offset } = request
+    const stored = await this.#options.message(topic, queueId, offset)
+    if (stored === undefined) {
+      throw new BrokerError('ILLEGAL_OFFSET', `topic "${topic}" has no message ${offset} in queue ${queueId}`)
+    }
+    const shown: ShownHere = { clientId, queueId, offset, stored: Buffer.from(stored).toString('base64') }
+    return (await this.#ask({ method: `${PREFIX}verify`, request: shown })) as VerifyMessageResponse
+  }
+
+  /** Asks the member that has the client. */
+  async #ask(call: AdminCall): Promise<unknown> {
+    const { ownId, members } = this.#options
+    const { clientId } = call.request as { readonly clientId: string }
+    for (const member of [ownId, ...members().filter((id) => id !== ownId)]) {
+      try {
+        return await this.#runAt(member, call, ASK_MS_MAX)
+      } catch (error) {
+        if (!(error instanceof BrokerError) || !isElsewhere(error, member === ownId)) throw error
+      }
+    }
+    throw new BrokerError(
+      'CLIENT_NOT_FOUND',
+      `no member that can be reached has a stream of client ${clientId}`,
+    )
+  }
+
+  #runAt(member: NodeId, call: AdminCall, timeoutMs: number): Promise<unknown> {
+    const { ownId, calls } = this.#options
+    return member === ownId ? this.run(call) : calls.adminCall(member, call, timeoutMs)
+  }
+
+  async #look(): Promise<void> {
+    const { leading, logger } = this.#options
+    if (!leading()) return
+    const { warnings } = await this.list(EVERYBODY)
+    for (const warning of warnings) {
+      if (!this.#warnings.includes(warning)) logger.warn({ warning }, 'subscriptions of a group differ')
+    }
+    this.#warnings = warnings
+  }
+}
+
+/** The client may be with another member. A member that was asked may have been lost on the way. */
+function isElsewhere({ code }: BrokerError, isOwn: boolean): boolean {
+  return code === 'CLIENT_NOT_FOUND' || (!isOwn && (code === 'CLOSED' || code === 'NO_LEADER'))
+}

@@ -1,0 +1,194 @@
+/** A member's own state in one answer, for `dledger-cli status` and tests. */
+import type { NodeId } from '../../base/brand.ts'
+import type { BrokerConfig } from '../../config/config.ts'
+import type { JobHealth } from '../../base/job-health.ts'
+import type { Clock } from '../../base/ports.ts'
+import type { Broker } from '../../broker/broker.ts'
+import { NEWEST_LEVEL } from '../../broker/machine/index.ts'
+import { unaskedTopics } from '../../broker/transaction/transaction-checker.ts'
+import { diskHealthProblems } from '../../dledger/replication/disk-health.ts'
+import type { KnownMembers } from '../../dledger/membership/known-members.ts'
+import type { ScrubState } from '../../dledger/repair/scrub.ts'
+import { PROGRAM_VERSION } from '../../observe/version.ts'
+import type { LogCondition, MemberStatus, PeerStatus } from '../../rpc/admin-types.ts'
+import type { Draft } from '../../rpc/draft.ts'
+import type { Overload } from '../../member/overload.ts'
+import { retentionStatus } from './retention-status.ts'
+import type { MemberStorage } from '../../member/storage/storage.ts'
+
+export interface MemberFacts {
+  readonly config: BrokerConfig
+  readonly storage: MemberStorage
+  readonly broker: Broker
+  readonly clock: Clock
+  readonly startedMono: number
+  readonly scrub: ScrubState
+  /** Messages that the message index lacks yet. */
+  readonly indexBehind: number
+  readonly jobs: readonly JobHealth[]
+  readonly members: KnownMembers
+  readonly overload: Overload
+  readonly connected: (peer: NodeId) => boolean
+  /** Why a peer is refused or refuses this member; empty if neither. */
+  readonly refusalOf: (peer: NodeId, isConnected: boolean) => string
+  /** Why this member does not found its group yet, in sentences. */
+  readonly foundingProblems: readonly string[]
+  /** What is odd about the clients, in sentences: known on the leader only. */
+  readonly clientWarnings: readonly string[]
+}
+
+export function describeMember(facts: MemberFacts): Draft<MemberStatus> {
+  const { config, storage, broker, clock } = facts
+  const raft = broker.ledger.status
+  const digests = broker.machine.digests()
+  const dedupe = broker.machine.dedupeWindow()
+  const { freeBytes, totalBytes } = broker.diskGuard.space
+  return {
+    clusterId: storage.identity.identity.clusterId,
+    group: config.group,
+    id: config.id,
+    role: broker.ledger.refusal === null ? raft.role : 'refused',
+    term: raft.term,
+    leaderId: raft.leader,
+    lastIndex: raft.lastIndex,
+    durableIndex: raft.durableIndex,
+    commitIndex: raft.commitIndex,
+    appliedIndex: broker.machine.appliedIndex,
+    digests: [...digests.checkpoints, digests.applied],
+    members: facts.members.members.map(({ id, client, peer, role, goal, replaces }) => ({
+      id,
+      clientEndpoint: client,
+      peerEndpoint: peer,
+      role,
+      joining: role === 'learner' && goal === 'voter',
+      replaces,
+    })),
+    peers: peerStates(facts),
+    uptimeMs: Math.round(clock.mono() - facts.startedMono),
+    diskFreeBytes: freeBytes,
+    diskTotalBytes: totalBytes,
+    logBytes: storage.log.end,
+    version: PROGRAM_VERSION,
+    processId: process.pid,
+    problems: problemsOf(facts),
+    dedupeIds: dedupe.ids,
+    dedupeWindowMs: dedupe.reachMs,
+    dedupeConflicts: dedupe.conflicts,
+    memoryBytes: process.memoryUsage.rss(),
+    dataFolder: config.dataFolder,
+    logTimeMs: broker.now(),
+    logTimeSkewMs: broker.time.skewMs,
+    formatLevel: broker.machine.level,
+    formatLevelKnown: NEWEST_LEVEL,
+    logCondition: logCondition(facts),
+    retention: retentionStatus(broker),
+  }
+}
+
+function logCondition({ storage, broker, scrub }: MemberFacts): LogCondition {
+  const { found, repaired, open } = storage.log.care.damage
+  return {
+    inDoubt: broker.ledger.status.doubtTerm !== null,
+    damagedRecords: found,
+    repairedRecords: repaired,
+    openRecords: open,
+    scrubPasses: scrub.passes,
+    scrubbedBytes: scrub.bytes,
+  }
+}
+
+/** The other members as this one sees them. */
+export function peerStates(facts: MemberFacts): PeerStatus[] {
+  const progress = new Map(facts.broker.ledger.status.peers.map((peer) => [peer.peer, peer]))
+  return facts.members.members
+    .filter((member) => member.id !== facts.config.id)
+    .map(({ id }) => {
+      const known = progress.get(id)
+      return {
+        id,
+        connected: facts.connected(id),
+        refusal: facts.refusalOf(id, facts.connected(id)),
+        ...(known === undefined
+          ? {}
+          : { matchIndex: known.matchIndex, silentMs: known.silentTicks * facts.config.raft.tickMs }),
+      }
+    })
+}
+
+function problemsOf(facts: MemberFacts): string[] {
+  const problems: string[] = []
+  const { failure } = facts.broker.ledger.kept.checkpoint
+  if (failure !== null) {
+    problems.push(
+      `no checkpoint could be written (${failure}), so this member cannot rebuild its tables from its own log: free space on its disk; it is retried automatically`,
+    )
+  }
+  const { refusal } = facts.broker.ledger
+  problems.push(...(refusal === null ? facts.foundingProblems : [refusal]))
+  const { open } = facts.storage.log.care.damage
+  if (open > 0)
+    problems.push(`${open} records of the log are damaged and no other member could give them yet`)
+  if (facts.broker.ledger.status.doubtTerm !== null) {
+    problems.push('the end of the log was damaged: its vote counts only where all members vote')
+  }
+  problems.push(...ownStanding(facts), ...facts.clientWarnings, ...facts.overload.problems())
+  const { lagging } = facts.broker.activation
+  if (lagging !== null) problems.push(lagging)
+  if (facts.broker.retention.isHeldByLedgers) {
+    problems.push(
+      'old entries of ledgers keep segments of the log that retention would let go, until all members run a version of the program that moves them up',
+    )
+  }
+  const { parked } = facts.broker.machine.transactionCounts
+  if (parked > 0 && facts.broker.ledger.leading) {
+    problems.push(
+      `${parked} transactions were not ended by their producers: npm run cli -- transaction list --parked`,
+    )
+  }
+  if (facts.broker.ledger.leading) {
+    for (const topic of unaskedTopics(facts.broker.machine, facts.broker.now())) {
+      problems.push(
+        `no producer of topic "${topic}" is there to be asked about its transactions: npm run cli -- transaction list --topic ${topic}`,
+      )
+    }
+  }
+  problems.push(...facts.broker.time.problems)
+  const { isOff, offsetMs } = facts.broker.clocks.state
+  if (isOff) {
+    problems.push(
+      `the clock of this member differs from the majority's by ${offsetMs} ms and is not followed`,
+    )
+  }
+  problems.push(...diskProblems(facts.broker), ...diskHealthProblems(facts.broker.ledger.diskHealth))
+  problems.push(...facts.jobs.flatMap(({ problem }) => problem ?? []))
+  return problems
+}
+
+/** The leader says what becomes of sends and of members without room, another member how it stands itself. */
+function diskProblems({ diskGuard, groupSpace, ledger }: Broker): string[] {
+  if (!ledger.leading) {
+    if (!diskGuard.low) return []
+    return ['the disk is nearly full: before its end this member takes no more of the log']
+  }
+  const problems: string[] = []
+  if (diskGuard.low) problems.push('the disk is nearly full: sends are refused')
+  if (groupSpace.refusal !== null) problems.push(`sends are refused: ${groupSpace.refusal}`)
+  if (groupSpace.isAtEnd) {
+    problems.push(
+      'nothing is received or acknowledged either: what is left of the disks is kept for retention',
+    )
+  }
+  for (const id of groupSpace.spared) {
+    problems.push(`member ${id} gets no more of the log until there is room on its disk`)
+  }
+  return problems
+}
+
+/** What is to be said of a member that does not belong to the group, yet or any more. */
+function ownStanding({ members, config, storage }: MemberFacts): string[] {
+  const id = config.id as NodeId
+  if (members.isRemoved(id)) return ['this member was removed from the group: stop it for good']
+  const isMember = members.members.some((member) => member.id === id)
+  if (isMember || storage.identity.identity.members.length > 0) return []
+  return ['this member waits to be made one of the group: npm run cli -- member add, or member replace']
+}

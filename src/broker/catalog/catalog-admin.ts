@@ -1,0 +1,338 @@
+/**
+ * Administration of the group: what a person asks of a member. Reading is answered from this member's own
+ * state; what changes something is done by the leader, wherever it was asked.
+ */
+import { millis, type LogIndex, type Millis } from '../../base/brand.ts'
+import type { RetentionConfig } from '../../config/config.ts'
+import { BrokerError } from '../../base/errors.ts'
+import {
+  GROUP_NAME_LENGTH_MAX,
+  NAME_CHARACTERS,
+  QUEUES_PER_TOPIC_DEFAULT,
+  QUEUES_PER_TOPIC_MAX,
+  TOPIC_NAME_LENGTH_MAX,
+} from '../../base/limits.ts'
+import { isSystemGroup, isSystemTopic } from '../../base/system-names.ts'
+import { proposeInSteps } from '../bulk-driver.ts'
+import { queueLag } from '../consume/group-lags.ts'
+import { groupPolicy, type PolicyUpdate, policyUpdateOf } from './policy-update.ts'
+import type { Command, QueueNumber, Reply, StartPolicy } from '../machine/commands.ts'
+import { isTopicType, LITE_LEVEL, MESSAGE_TYPE_LITE, MESSAGE_TYPE_NORMAL } from '../machine/index.ts'
+import { type Losses, NO_LOSSES } from '../machine/retention/losses.ts'
+import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
+import { expectReply, topicMissing } from './name-resolver.ts'
+import { type LiteTopicStatus, liteTopicStatuses, mostFirst } from '../lite/lite-status.ts'
+import { allQueuesOf } from './topic-queues.ts'
+import type { ReplicatedLog } from '../replicated-log.ts'
+
+const HOUR_MS = 3_600_000
+
+/** What a person asks of a new group. `start`: default, earliest, latest or time, which needs `startTimeMs`. */
+export interface GroupWish extends PolicyUpdate {
+  readonly name: string
+  readonly start: string
+  readonly startTimeMs: number
+}
+
+export interface TopicUpdate {
+  readonly name: string
+  readonly queueCount: number
+  /** As in apache.rocketmq.v2: 1 NONE, 2 READ, 3 WRITE, 4 READ_WRITE. */
+  readonly permission: number
+  readonly retentionMs?: number
+  readonly liteExpirationMs?: number
+}
+
+export interface TopicSummary {
+  readonly name: string
+  readonly messageType: number
+  readonly queueCount: number
+  readonly messageCount: number
+  readonly createdMs: number
+  readonly permission: number
+  readonly retentionMs: number
+  readonly liteExpirationMs: number
+}
+
+export interface TopicDescription {
+  readonly summary: TopicSummary
+  readonly queues: readonly {
+    readonly queueId: number
+    readonly minOffset: number
+    readonly nextOffset: number
+  }[]
+  readonly groups: readonly string[]
+  readonly liteTopics: readonly LiteTopicStatus[]
+  readonly liteTopicCount: number
+}
+
+export interface GroupSummary extends PolicyUpdate {
+  readonly name: string
+  readonly start: string
+  readonly createdMs: number
+  readonly lag: number
+  readonly inFlight: number
+}
+
+export interface GroupQueueStatus {
+  readonly topic: string
+  readonly queueId: number
+  readonly committed: number
+  readonly cursor: number
+  readonly nextOffset: number
+  readonly inFlight: number
+  readonly lag: number
+  readonly minOffset: number
+  /** Messages that retention took away before the group was given them. */
+  readonly missed: number
+  /** The offset that the group keeps itself, if it does, and when it was stored. */
+  readonly storedOffset?: number
+  readonly storedAtMs?: number
+  readonly liteTopic?: string
+}
+
+export interface GroupDescription {
+  readonly summary: GroupSummary
+  readonly queues: readonly GroupQueueStatus[]
+  readonly losses: Losses
+}
+
+/** Makes, describes and deletes topics and groups. Changing calls run on the leader only. */
+export class CatalogAdmin {
+  readonly #view: MachineView
+  readonly #log: ReplicatedLog
+  readonly #logHours: number
+
+  constructor(view: MachineView, log: ReplicatedLog, retention: RetentionConfig) {
+    this.#view = view
+    this.#log = log
+    this.#logHours = retention.hours
+  }
+
+  /** Returns the index of the entry from which on a member serves the topic. */
+  async createTopic(
+    name: string,
+    messageType: number,
+    queueCount: number,
+    liteExpirationMs = 0,
+  ): Promise<LogIndex> {
+    checkName(name, TOPIC_NAME_LENGTH_MAX, 'ILLEGAL_TOPIC', 'topic')
+    const type = messageType === 0 ? MESSAGE_TYPE_NORMAL : messageType
+    if (!isTopicType(type)) throw new BrokerError('BAD_REQUEST', `there is no topic type ${type}`)
+    if (type === MESSAGE_TYPE_LITE && this.#view.level < LITE_LEVEL) {
+      const text = 'topics of type LITE can be made once all members run a version that knows them'
+      throw new BrokerError('NOT_IMPLEMENTED', text)
+    }
+    // The queues of a topic of type LITE hold nothing: each lite topic has its own.
+    const otherwise = type === MESSAGE_TYPE_LITE ? 1 : QUEUES_PER_TOPIC_DEFAULT
+    const queues = queueCount === 0 ? otherwise : queueCount
+    if (queues > QUEUES_PER_TOPIC_MAX) {
+      throw new BrokerError('BAD_REQUEST', `a topic has at most ${QUEUES_PER_TOPIC_MAX} queues`)
+    }
+    const expiration = liteExpirationMs !== 0 && expirationOf(liteExpirationMs)
+    return this.#change(
+      { type: 'createTopic', name, messageType: type, queueCount: queues, ...expiration },
+      'topic',
+    )
+  }
+
+  /**
+   * Changes what is given: 0 and `undefined` leave as it is. Returns the index of the entry. Throws BAD_REQUEST for a
+   * retention beyond that of the log: messages go with the log that they stand in.
+   */
+  async updateTopic({
+    name,
+    queueCount,
+    permission,
+    retentionMs,
+    liteExpirationMs,
+  }: TopicUpdate): Promise<LogIndex> {
+    if (retentionMs !== undefined && retentionMs > this.#logHours * HOUR_MS) {
+      const text = `the log keeps messages for ${this.#logHours} hours (retention.hours), and no topic keeps them longer`
+      throw new BrokerError('BAD_REQUEST', text)
+    }
+    const command = {
+      type: 'updateTopic',
+      name,
+      queueCount: queueCount === 0 ? null : queueCount,
+      permission: permission === 0 ? null : permission,
+      retentionMs: retentionMs === undefined ? null : millis(retentionMs),
+      ...(liteExpirationMs !== undefined && expirationOf(liteExpirationMs)),
+    } as const
+    return this.#change(command, 'topic')
+  }
+
+  async deleteTopic(name: string): Promise<LogIndex> {
+    return this.#change({ type: 'deleteTopic', name }, 'done')
+  }
+
+  async createGroup({ name, start, startTimeMs, ...wish }: GroupWish): Promise<LogIndex> {
+    checkName(name, GROUP_NAME_LENGTH_MAX, 'ILLEGAL_GROUP', 'consumer group')
+    const policy = groupPolicy(wish)
+    return this.#change(
+      { type: 'createGroup', name, start: startPolicy(start, startTimeMs), ...policy },
+      'group',
+    )
+  }
+
+  /** Gives a group that is there another policy; what is not given is as for a new group. */
+  async updateGroup({ name, ...wish }: PolicyUpdate & { readonly name: string }): Promise<LogIndex> {
+    return this.#change({ type: 'updateGroup', name, ...groupPolicy(wish) }, 'group')
+  }
+
+  /** The group no longer reads the topic. */
+  async leaveTopic(group: string, topic: string): Promise<LogIndex> {
+    return this.#change({ type: 'leaveTopic', group, topic }, 'done')
+  }
+
+  async deleteGroup(name: string): Promise<LogIndex> {
+    return this.#change({ type: 'deleteGroup', name }, 'done')
+  }
+
+  listTopics(): readonly TopicSummary[] {
+    return [...this.#view.topics()].map((topic) => this.#topicSummary(topic))
+  }
+
+  describeTopic(name: string): TopicDescription {
+    const topic = this.#view.topic(name)
+    if (topic === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(name))
+    const groups = [...this.#view.groups()].filter((group) => group.topics.includes(topic.id))
+    return {
+      summary: this.#topicSummary(topic),
+      queues: topic.queues.map((number, queueId) => {
+        const queue = this.#view.queue(number)
+        return { queueId, minOffset: queue?.minOffset ?? 0, nextOffset: queue?.nextOffset ?? 0 }
+      }),
+      groups: groups.map((group) => group.name),
+      liteTopics: liteTopicStatuses(this.#view, topic),
+      liteTopicCount: this.#view.liteCounts(topic.id).mine,
+    }
+  }
+
+  listGroups(): readonly GroupSummary[] {
+    return [...this.#view.groups()].map((group) => this.#groupSummary(group, this.#groupQueues(group)))
+  }
+
+  describeGroup(name: string): GroupDescription {
+    const group = this.#view.group(name)
+    if (group === undefined) {
+      throw new BrokerError('GROUP_NOT_FOUND', `consumer group "${name}" does not exist`)
+    }
+    const all = this.#groupQueues(group)
+    const ofLite = all.filter(({ liteTopic }) => liteTopic !== undefined)
+    const others = all.filter(({ liteTopic }) => liteTopic === undefined)
+    const queues = [...others, ...mostFirst(ofLite, ({ lag }) => lag)]
+    const losses = this.#view.losses().get(group.id) ?? NO_LOSSES
+    return { summary: this.#groupSummary(group, all), queues, losses }
+  }
+
+  async #change(command: Command, wanted: Reply['type']): Promise<LogIndex> {
+    const { index, reply } = await proposeInSteps({ view: this.#view, log: this.#log }, command)
+    expectReply(reply, wanted)
+    return index
+  }
+
+  #topicSummary(topic: TopicView): TopicSummary {
+    let messageCount = 0
+    for (const number of allQueuesOf(this.#view, topic)) {
+      const queue = this.#view.queue(number)
+      if (queue !== undefined) messageCount += queue.nextOffset - queue.minOffset
+    }
+    const { name, messageType, queues, createdAt, permission, retentionMs, liteExpirationMs } = topic
+    const queueCount = queues.length
+    const rules = { permission, retentionMs, liteExpirationMs }
+    return { name, messageType, queueCount, messageCount, createdMs: createdAt, ...rules }
+  }
+
+  /** Where the group receives, and where it keeps an offset itself. */
+  #groupQueues(group: GroupView): GroupQueueStatus[] {
+    const numbers = new Set<QueueNumber>()
+    for (const topicId of group.topics) {
+      const topic = this.#view.topicById(topicId)
+      for (const number of topic === undefined ? [] : allQueuesOf(this.#view, topic)) numbers.add(number)
+    }
+    for (const number of this.#view.pullQueues(group.id)) numbers.add(number)
+    return [...numbers].flatMap((number) => this.#groupQueue(group, number) ?? [])
+  }
+
+  #groupQueue(group: GroupView, number: QueueNumber): GroupQueueStatus | undefined {
+    const queue = this.#view.queue(number)
+    const topic = this.#view.topicById(queue?.topicId ?? 0)
+    const consumer = this.#view.consumer(group.id, number)
+    const stored = this.#view.pullOffset(group.id, number)
+    const cursor = consumer?.cursor ?? stored?.offset
+    if (queue === undefined || topic === undefined || cursor === undefined) return undefined
+    const inFlight = consumer?.inFlight ?? 0
+    const { queueId, nextOffset, minOffset } = queue
+    const liteTopic = this.#view.liteTopicOf(number)?.name
+    return {
+      topic: topic.name,
+      queueId,
+      committed: consumer?.committed ?? cursor,
+      cursor,
+      nextOffset,
+      inFlight,
+      lag: queueLag(this.#view, group.id, number) ?? 0,
+      minOffset,
+      missed: this.#view.missed(group.id, number),
+      ...(stored !== undefined && { storedOffset: stored.offset, storedAtMs: stored.storedAt }),
+      ...(liteTopic !== undefined && { liteTopic }),
+    }
+  }
+
+  #groupSummary(group: GroupView, queues: readonly GroupQueueStatus[]): GroupSummary {
+    let lag = 0
+    let inFlight = 0
+    for (const queue of queues) {
+      lag += queue.lag
+      inFlight += queue.inFlight
+    }
+    const { name, policy, createdAt } = group
+    return { name, start: group.start.from, ...policyUpdateOf(policy), createdMs: createdAt, lag, inFlight }
+  }
+}
+
+function checkName(
+  name: string,
+  lengthMax: number,
+  code: 'ILLEGAL_TOPIC' | 'ILLEGAL_GROUP',
+  what: string,
+): void {
+  if (!NAME_CHARACTERS.test(name) || name.length > lengthMax) {
+    const allowed = `1 to ${lengthMax} letters, digits, _, -, % or |`
+    throw new BrokerError(code, `"${name}" is no name for a ${what}: it takes ${allowed}`)
+  }
+  if (code === 'ILLEGAL_TOPIC' ? isSystemTopic(name) : isSystemGroup(name)) {
+    throw new BrokerError(
+      code,
+      `no client can use a ${what} of the name "${name}": RocketMQ keeps it for itself`,
+    )
+  }
+}
+
+/** A number that is too large for the log is refused by the machine like any that is too large. */
+function expirationOf(ms: number): { readonly liteExpirationMs: Millis } {
+  return { liteExpirationMs: millis(Math.min(ms, Number.MAX_SAFE_INTEGER)) }
+}
+
+function startPolicy(start: string, timeMs: number): StartPolicy {
+  switch (start) {
+    case '':
+    case 'default':
+      return { from: 'default' }
+    case 'earliest':
+    case 'latest':
+      return { from: start }
+    case 'time':
+      return { from: 'time', time: startTime(timeMs) }
+    default:
+      throw new BrokerError('BAD_REQUEST', `a group starts at default, earliest, latest or time: ${start}`)
+  }
+}
+
+function startTime(timeMs: number): Millis {
+  if (!Number.isSafeInteger(timeMs) || timeMs < 0) {
+    throw new BrokerError('BAD_REQUEST', 'the start time is a number of milliseconds since 1970')
+  }
+  return millis(timeMs)
+}

@@ -1,0 +1,17 @@
+/** The queues of a topic with those that it does not show. */
+import type { QueueNumber } from '../machine/commands.ts'
+import { isLiteQueueId, liteQueueNumber } from '../machine/lite/lite-topics.ts'
+import type { MachineView, TopicView } from '../machine/view.ts'
+
+/** The queues that clients see, then those of lite topics. */
+export function* allQueuesOf(view: MachineView, topic: TopicView): Generator<QueueNumber> {
+  yield* topic.queues
+  for (const { queue } of view.liteTopics(topic.id)) yield queue
+}
+
+/** The queue of a topic with this id; `undefined` when it has none. */
+export function queueOf(view: MachineView, topic: TopicView, queueId: number): QueueNumber | undefined {
+  if (!isLiteQueueId(queueId)) return topic.queues[queueId]
+  const lite = view.liteTopicOf(liteQueueNumber(queueId))
+  return lite?.topicId === topic.id ? lite.queue : undefined
+}

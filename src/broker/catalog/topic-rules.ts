@@ -1,0 +1,63 @@
+/** What an operator and the type of a topic allow. Pure. */
+import { BrokerError } from '../../base/errors.ts'
+import {
+  acceptedTypes,
+  firstTopicOf,
+  isDeadLetterTopic,
+  MESSAGE_TYPE_LITE,
+  MESSAGE_TYPE_TRANSACTION,
+  messageTypeName,
+  PERMISSION_READ,
+  PERMISSION_READ_WRITE,
+  PERMISSION_WRITE,
+} from '../machine/index.ts'
+import type { MachineView, TopicView } from '../machine/view.ts'
+
+/** Whether a topic is open for receiving. */
+export function isReadable(topic: TopicView): boolean {
+  return isOpenFor(topic, PERMISSION_READ)
+}
+
+/** Whether a topic is open for sending. */
+export function isWritable(topic: TopicView): boolean {
+  return isOpenFor(topic, PERMISSION_WRITE)
+}
+
+/** Throws FORBIDDEN for a topic that is closed for receiving. */
+export function requireReadable(topic: TopicView): void {
+  if (!isReadable(topic)) throw closed(topic, 'receiving')
+}
+
+/** Throws FORBIDDEN for a topic that is closed for sending. */
+export function requireWritable(topic: TopicView): void {
+  if (!isWritable(topic)) throw closed(topic, 'sending')
+}
+
+function isOpenFor({ permission }: TopicView, wanted: number): boolean {
+  return permission === wanted || permission === PERMISSION_READ_WRITE
+}
+
+function closed({ name }: TopicView, what: string): BrokerError {
+  return new BrokerError('FORBIDDEN', `topic ${name} is closed for ${what}`)
+}
+
+/**
+ * Each topic takes the messages of its type; a dead letter topic takes what comes, half messages excepted: what stands in it
+ * waits for no end of a transaction. Throws WRONG_MESSAGE_TYPE.
+ */
+export function requireTypes(topic: TopicView, messageTypes: ReadonlySet<number>): void {
+  const accepted = acceptedTypes(topic.messageType)
+  const takesAll = isDeadLetterTopic(topic.name)
+  for (const type of messageTypes) {
+    if (accepted.includes(type) || (takesAll && type !== MESSAGE_TYPE_TRANSACTION)) continue
+    const names = accepted.map(messageTypeName).join(', ')
+    const text = `the message is of type ${messageTypeName(type)}, topic ${topic.name} takes ${names}`
+    throw new BrokerError('WRONG_MESSAGE_TYPE', text)
+  }
+}
+
+/** Whether a group reads lite topics; `undefined` for one that is not known or has read nothing. */
+export function readsLite(view: MachineView, group: string): boolean | undefined {
+  const topic = firstTopicOf(view.group(group)?.topics ?? [], (id) => view.topicById(id))
+  return topic && topic.messageType === MESSAGE_TYPE_LITE
+}

@@ -1,0 +1,193 @@
+/**
+ * Log time on the leader: keeps the `LogClock` in step with the clocks of the majority, and keeps delayed messages from
+ * coming early while it is not (docs/decisions/0022-the-majoritys-time.md).
+ */
+import { millis, type Millis } from '../../base/brand.ts'
+import type { JobHealth } from '../../base/job-health.ts'
+import type { Clock, Logger } from '../../base/ports.ts'
+import { CLOCKS_AGREE_MS } from './agreed-time.ts'
+import type { ClockMonitor } from './clock-monitor.ts'
+import { LeaderJob } from '../leader-job.ts'
+import { LogClock } from './log-clock.ts'
+import { type EncodedEntry, encodeEntry } from '../machine/codec/entry-codec.ts'
+import { encodeCommand } from '../machine/index.ts'
+import { PAUSES_LEVEL, SET_BACK_LEVEL } from '../machine/levels.ts'
+import type { EncodedCommand } from '../machine/codec/command-encode.ts'
+import type { MachineView } from '../machine/view.ts'
+import type { ReplicatedLog } from '../replicated-log.ts'
+
+const CHECK_EVERY_MS = 500
+/** A measurement of the other clocks counts as current for this long, unless this member's clock is set meanwhile. */
+const MEASUREMENT_AGE_MS_MAX = 1_000
+/** 2020-01-01. Clocks that show an earlier time were never set, as after a boot without a real-time clock. */
+const PLAUSIBLE_MS_MIN = 1_577_836_800_000
+
+export interface LeaderClockOptions {
+  readonly view: MachineView
+  readonly log: Pick<ReplicatedLog, 'leading' | 'propose'>
+  readonly clocks: ClockMonitor
+  readonly clock: Clock
+  readonly logger: Logger
+  /** Log time stepped forward or back, so sleeping drivers must look at their deadlines again. */
+  readonly stepped: () => void
+}
+
+export class LeaderClock {
+  readonly #options: LeaderClockOptions
+  readonly #logClock = new LogClock()
+  readonly #rounds: LeaderJob
+  /** The last measurement of this term: when it ended, and this member's wall clock minus its monotonic clock before. */
+  #measured: { readonly mono: number; readonly base: number } | null = null
+  #measuring: Promise<void> | null = null
+
+  constructor(options: LeaderClockOptions) {
+    this.#options = options
+    const { clock, logger } = options
+    const job = { name: 'log_time', phrase: 'log time not checked', everyMs: CHECK_EVERY_MS }
+    this.#rounds = new LeaderJob({ ...job, round: () => this.#check(), clock, logger })
+  }
+
+  get health(): JobHealth {
+    return this.#rounds.health
+  }
+
+  /** This member leads from now on. */
+  start(): void {
+    const { view, clock } = this.#options
+    this.#logClock.start(view.now, view.pausedMs, clock.mono(), clock.wall(), view.setBackMs)
+    this.#measured = null
+    this.#rounds.start()
+    this.#rounds.poke()
+  }
+
+  stop(): void {
+    this.#rounds.stop()
+  }
+
+  /** Log time now on the leader; on other members the stamp of the last applied entry. */
+  now(): Millis {
+    const { view, log, clock, stepped } = this.#options
+    if (!log.leading) return view.now
+    const { steps } = this.#logClock
+    const time = this.#logClock.now(clock.mono(), this.#agreed(), view.level >= PAUSES_LEVEL)
+    if (this.#logClock.steps !== steps) stepped()
+    const unappliedSetBackMs = this.#logClock.setBackMs - view.setBackMs
+    return millis(Math.max(view.now - unappliedSetBackMs, time))
+  }
+
+  /** How much of the latest `now()` nobody led. A new leader knows this before the log does. */
+  get pausedMs(): number {
+    const { view, log } = this.#options
+    return Math.max(view.pausedMs, log.leading ? this.#logClock.pausedMs : 0)
+  }
+
+  /** The sum of all steps back that `now()` reflects. */
+  get setBackMs(): number {
+    const { view, log } = this.#options
+    return log.leading ? this.#logClock.setBackMs : view.setBackMs
+  }
+
+  /** Delayed messages are due up to this time: log time, but never later than the majority's time. */
+  dueTime(): Millis {
+    return millis(Math.min(this.now(), this.#agreed() ?? Number.POSITIVE_INFINITY))
+  }
+
+  /**
+   * The store timestamp of new messages: log time. Until a new leader knows the majority's time, its own clock counts if
+   * it is ahead; otherwise messages sent just after an outage would appear as old as the outage was long.
+   */
+  storeTime(): Millis {
+    const { log, clock } = this.#options
+    const now = this.now()
+    return log.leading && this.#logClock.isFresh ? millis(Math.max(now, clock.wall())) : now
+  }
+
+  /** Stamps the commands of one turn. */
+  encodeEntry(commands: readonly EncodedCommand[]): EncodedEntry {
+    return encodeEntry(this.now(), commands, this.#logClock.pausedMs, this.#logClock.setBackMs)
+  }
+
+  /** Log time minus the majority's time, or minus this member's clock while no majority agrees. 0 on a follower. */
+  get skewMs(): number {
+    const { log, clocks, clock } = this.#options
+    if (!log.leading || this.#measured === null) return 0
+    return Math.round(this.now() - (clocks.now() ?? clock.wall()))
+  }
+
+  /** A skew beyond the tolerance as a sentence for `status`, with the remedy. */
+  get problems(): string[] {
+    const { skewMs } = this
+    if (Math.abs(skewMs) <= 2 * CLOCKS_AGREE_MS) return []
+    const skew = `log time is ${Math.round(Math.abs(skewMs) / 1000)} s ${skewMs > 0 ? 'ahead of' : 'behind'}`
+    if (this.#options.clocks.now() === undefined) {
+      return [`${skew} this member's clock, and no majority of the clocks agrees: synchronize them with NTP`]
+    }
+    if (this.#agreed() !== undefined && this.#options.view.level < SET_BACK_LEVEL) {
+      return [
+        `${skew} the members' clocks and converges by only 10 %: upgrade all members to correct it at once`,
+      ]
+    }
+    return [`${skew} the members' clocks: check the clocks and synchronize them with NTP`]
+  }
+
+  /**
+   * Call it before deciding that a delayed message is due. If this member's clock is behind log time, the clocks may just
+   * have been set back: the result resolves when they were measured and log time follows them. Otherwise it is `null`.
+   */
+  verify(): Promise<void> | null {
+    const { clock } = this.#options
+    if (this.now() - clock.wall() <= CLOCKS_AGREE_MS) return null
+    const measured = this.#measured
+    const isCurrent =
+      measured !== null &&
+      clock.mono() - measured.mono <= MEASUREMENT_AGE_MS_MAX &&
+      Math.abs(clock.wall() - clock.mono() - measured.base) <= CLOCKS_AGREE_MS
+    return isCurrent ? null : this.#measure()
+  }
+
+  /** The majority's time, if it can be followed. */
+  #agreed(): number | undefined {
+    const { clocks, clock, view } = this.#options
+    const agreed = clocks.now()
+    if (agreed === undefined || (agreed < PLAUSIBLE_MS_MIN && view.now >= PLAUSIBLE_MS_MIN)) return undefined
+    // Readings from before this term may predate a correction that this member's clock already shows.
+    const isOutdated = this.#measured === null && Math.abs(agreed - clock.wall()) > CLOCKS_AGREE_MS
+    return isOutdated ? undefined : agreed
+  }
+
+  async #check(): Promise<void> {
+    const { view, log, clock } = this.#options
+    const isOff = Math.abs(this.now() - clock.wall()) > CLOCKS_AGREE_MS
+    if (this.#measured === null || isOff || Math.abs(this.skewMs) > CLOCKS_AGREE_MS) await this.#measure()
+    if (log.leading && this.#logClock.setBackMs > view.setBackMs) {
+      await log.propose(encodeCommand({ type: 'advance' }))
+    }
+  }
+
+  /** Reads the other clocks and follows them. Concurrent callers share one measurement. */
+  #measure(): Promise<void> {
+    this.#measuring ??= this.#readClocks()
+    return this.#measuring
+  }
+
+  async #readClocks(): Promise<void> {
+    const { clocks, clock } = this.#options
+    const base = clock.wall() - clock.mono()
+    await clocks.measure()
+    this.#measuring = null
+    this.#measured = { mono: clock.mono(), base }
+    this.#follow()
+  }
+
+  /** A forward step happens in `now`. A step back needs a fresh measurement, so it happens only here. */
+  #follow(): void {
+    const { view, log, logger, stepped } = this.#options
+    const agreed = this.#agreed()
+    if (!log.leading || agreed === undefined) return
+    const aheadMs = Math.ceil(this.now() - agreed)
+    if (aheadMs <= CLOCKS_AGREE_MS || view.level < SET_BACK_LEVEL) return
+    this.#logClock.setBack(aheadMs)
+    logger.warn({ ms: aheadMs }, 'log time set back to the clocks of the majority')
+    stepped()
+  }
+}

@@ -1,0 +1,115 @@
+/** Resets where a group goes on in a topic, on the leader: finds the offsets, then one command sets them all. */
+import { millis, queueOffset, type QueueOffset } from '../../base/brand.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { proposeInSteps } from '../bulk-driver.ts'
+import { expectReply, type NameResolver } from '../catalog/name-resolver.ts'
+import type { QueueNumber, QueuePlace } from '../machine/commands.ts'
+import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
+import type { MessageReader } from '../queue/message-reader.ts'
+import { offsetByTime } from '../queue/offset-by-time.ts'
+import type { ReplicatedLog } from '../replicated-log.ts'
+import { allQueuesOf, queueOf } from '../catalog/topic-queues.ts'
+
+export interface ResetWish {
+  /** 16 bytes: a repeat under the same key resets nothing again. */
+  readonly requestKey: Uint8Array
+  readonly group: string
+  readonly topic: string
+  /** earliest, latest, time or offset. */
+  readonly to: string
+  /** The time in milliseconds since 1970, or the offset. */
+  readonly value: number
+  /** `undefined`: all queues of the topic. */
+  readonly queueId: number | undefined
+}
+
+export interface ResetOptions {
+  readonly view: MachineView
+  readonly log: ReplicatedLog
+  readonly reader: MessageReader
+  readonly names: NameResolver
+}
+
+export class OffsetReset {
+  readonly #options: ResetOptions
+
+  constructor(options: ResetOptions) {
+    this.#options = options
+  }
+
+  /** The offsets that the group goes on from, by queue ids. */
+  async reset(wish: ResetWish): Promise<readonly { readonly queueId: number; readonly offset: number }[]> {
+    const { names, view } = this.#options
+    const topic = await names.topic(wish.topic)
+    const known = await names.group(wish.group)
+    // Before the contact, which fixes where the group starts: what is refused changes nothing.
+    const places = await this.#places(wish, topic, known)
+    const keepsOwn = topic.queues.some((queue) => view.pullOffset(known.id, queue) !== undefined)
+    const group = keepsOwn ? known : await names.contact(wish.group, topic)
+    const { reply } = await proposeInSteps(this.#options, {
+      type: 'resetOffsets',
+      request: wish.requestKey,
+      groupId: group.id,
+      queues: places,
+    })
+    const { queues } = expectReply(reply, 'reset')
+    return queues
+      .filter(({ queue }) => view.queue(queue)?.topicId === topic.id)
+      .map(({ queue, offset }) => ({ queueId: view.queue(queue)?.queueId ?? 0, offset }))
+  }
+
+  async #places(wish: ResetWish, topic: TopicView, group: GroupView): Promise<QueuePlace[]> {
+    const places: QueuePlace[] = []
+    for (const queue of queuesOf(this.#options.view, wish, topic, group)) {
+      places.push({ queue, offset: await this.#offset(wish, queue) })
+    }
+    // Who skips everything means what came back to the group too.
+    const retry = this.#options.view.retryTopic(group.id, topic.id)
+    if (wish.to !== 'latest' || wish.queueId !== undefined || retry === undefined) return places
+    for (const queue of retry.queues) places.push({ queue, offset: await this.#offset(wish, queue) })
+    return places
+  }
+
+  async #offset({ to, value }: ResetWish, number: QueueNumber): Promise<QueueOffset> {
+    const queue = this.#options.view.queue(number)
+    if (queue === undefined) throw new BrokerError('TOPIC_NOT_FOUND', 'the topic was deleted meanwhile')
+    if (!Number.isSafeInteger(value) || value < 0) {
+      throw new BrokerError('BAD_REQUEST', 'an offset or a time is a whole number from 0 on')
+    }
+    switch (to) {
+      case 'earliest':
+        return queue.minOffset
+      case 'latest':
+        return queue.nextOffset
+      case 'time':
+        return offsetByTime(this.#options.reader, queue, millis(value))
+      case 'offset':
+        return queueOffset(value)
+      default:
+        throw new BrokerError(
+          'BAD_REQUEST',
+          `a group is reset to earliest, latest, a time or an offset: ${to}`,
+        )
+    }
+  }
+}
+
+function queuesOf(
+  view: MachineView,
+  { queueId }: ResetWish,
+  topic: TopicView,
+  group: GroupView,
+): readonly QueueNumber[] {
+  if (queueId === undefined) return [...allQueuesOf(view, topic)]
+  const queue = queueOf(view, topic, queueId)
+  if (queue === undefined) {
+    throw new BrokerError(
+      'BAD_REQUEST',
+      `topic "${topic.name}" has the queues 0 to ${topic.queues.length - 1}`,
+    )
+  }
+  if (group.fifo && topic.queues.length > 1 && view.liteTopicOf(queue) === undefined) {
+    throw new BrokerError('BAD_REQUEST', `group "${group.name}" reads in order: reset all queues together`)
+  }
+  return [queue]
+}

@@ -1,0 +1,416 @@
+/**
+ * Receivers on the leader: those that wait for messages, and the claims that are made for them. Nothing
+ * polls: a receiver is looked at when it comes, when messages arrive in its topic, when a claim on its queues
+ * ends, and when a message becomes visible again.
+ *
+ * A queue has at most one round of claims of a group under way; the receivers of one round are planned
+ * together, and all their claims of a turn stand in one entry of the log.
+ */
+import { randomBytes } from 'node:crypto'
+import { rethrowInvariant } from '../../base/assert.ts'
+import type { Millis, QueueOffset } from '../../base/brand.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { RECEIVE_BYTES_MAX, RECEIVERS_PARKED_MAX } from '../../base/limits.ts'
+import type { Clock } from '../../base/ports.ts'
+import type { Chosen } from './claim-planner.ts'
+import { readClaimed } from './claimed-message.ts'
+import type { MessageLookup, Missing } from '../filter/filter-reads.ts'
+import { expectReply } from '../catalog/name-resolver.ts'
+import type { ReceivedMessage, ReceiveRequest } from '../leader-port.ts'
+import { LiteTurns } from '../lite/lite-planner.ts'
+import type {
+  ClaimedMessage,
+  ClientHash,
+  GroupId,
+  Pointer,
+  QueueNumber,
+  TopicId,
+} from '../machine/commands.ts'
+import { encodeCommand, MESSAGE_TYPE_LITE } from '../machine/index.ts'
+import { isRetryTopic } from '../machine/catalog/topics.ts'
+import type { MachineView } from '../machine/view.ts'
+import type { MessageReader } from '../queue/message-reader.ts'
+import type { ReplicatedLog } from '../replicated-log.ts'
+import { type Caller, NOTHING_FETCHED, type Room, LongPolls, type Waiting } from './long-poll.ts'
+import { receiverOf, type RoundPlan, roundPlanner } from './receive-round.ts'
+import { isExpired } from './time-to-live.ts'
+import { isReadable } from '../catalog/topic-rules.ts'
+
+/**
+ * So long a room waits when its claims came back empty twice. The first time something has changed since they were
+ * planned; again, and the same plan would come out of the same state without end.
+ */
+const EMPTY_CLAIMS_PAUSE_MS = 100
+
+export interface ReceiversOptions {
+  readonly view: MachineView
+  readonly log: ReplicatedLog
+  readonly reader: MessageReader
+  readonly clock: Clock
+  /** Log time now. */
+  readonly now: () => Millis
+}
+
+export class Receivers {
+  readonly #options: ReceiversOptions
+  readonly #rooms = new LongPolls()
+  readonly #liteTurns = new LiteTurns()
+  #parked = 0
+  #expired = 0
+
+  constructor(options: ReceiversOptions) {
+    this.#options = options
+  }
+
+  /** Groups and topics that receivers wait for, or that claims are under way for. */
+  get rooms(): number {
+    return this.#rooms.size
+  }
+
+  /** Calls that wait now. */
+  get parked(): number {
+    return this.#parked
+  }
+
+  /** Messages that were not handed out because their time to live was over, since the start of this member. */
+  get expired(): number {
+    return this.#expired
+  }
+
+  /** The clients whose receives of a group are under way. */
+  clientsOf(groupId: GroupId): string[] {
+    const rooms = [...this.#rooms.all()].filter((room) => room.groupId === groupId)
+    return [...new Set(rooms.flatMap((room) => Array.from(room.waiting, ({ request }) => request.clientId)))]
+  }
+
+  /** Hands out messages of the topic to a group; empty when none came until the polling time. */
+  async receive(
+    groupId: GroupId,
+    topicId: TopicId,
+    request: ReceiveRequest,
+  ): Promise<readonly ReceivedMessage[]> {
+    if (this.#parked >= RECEIVERS_PARKED_MAX) throw new BrokerError('BUSY', 'too many receivers are waiting')
+    const isLite = this.#options.view.topicById(topicId)?.messageType === MESSAGE_TYPE_LITE
+    const room = this.#rooms.open(groupId, topicId, isLite)
+    return new Promise((resolve, reject) => {
+      const waiting: Waiting = {
+        request,
+        receiver: receiverOf(request),
+        caller: { resolve, reject },
+        key: request.requestKey,
+        claiming: false,
+        cancelTimer: () => undefined,
+      }
+      const giveUp = (): void => {
+        if (!waiting.claiming) this.#end(room, waiting, [])
+      }
+      const left = Math.max(0, request.pollUntilMono - this.#options.clock.mono())
+      waiting.cancelTimer = this.#options.clock.timer(left, giveUp)
+      request.signal.addEventListener('abort', giveUp, { once: true })
+      room.waiting.add(waiting)
+      room.lite?.add(waiting)
+      this.#parked++
+      const held = this.#options.view.claimsOfRequest(request.requestKey)
+      if (held.length > 0) void this.#repeat(room, waiting)
+      else if (request.signal.aborted) giveUp()
+      else this.#pump(room)
+    })
+  }
+
+  /** A receive that was answered before gets the same messages, for another time from now on. */
+  async #repeat(room: Room, waiting: Waiting): Promise<void> {
+    const { requestKey: request, invisibleMs } = waiting.request
+    waiting.claiming = true
+    try {
+      const { reply } = await this.#options.log.propose(
+        encodeCommand({ type: 'claimRepeat', request, invisibleMs: invisibleMs as Millis }),
+      )
+      waiting.claiming = false
+      const { messages } = expectReply(reply, 'claimed')
+      if (messages.length > 0) void this.#hand(room, waiting, messages, [])
+      else this.#pump(room)
+    } catch (error) {
+      waiting.claiming = false
+      this.#fail(room, waiting, error)
+    }
+  }
+
+  /** Messages arrived in these topics, or may have become visible in them. */
+  arrived(topicIds: ReadonlySet<TopicId>): void {
+    for (const id of topicIds) {
+      for (const room of this.#rooms.of(id)) this.#pump(room)
+      if (isRetryTopic(this.#options.view.topicById(id)?.name ?? '')) this.#cameBack(id)
+    }
+  }
+
+  /** Messages may be visible in what comes back to one group from one topic. */
+  #cameBack(retryId: TopicId): void {
+    for (const room of this.#rooms.all()) {
+      if (this.#options.view.retryTopic(room.groupId, room.topicId)?.id !== retryId) continue
+      room.lite?.cameBack()
+      this.#pump(room)
+    }
+  }
+
+  /** The client subscribes to other lite topics than before: what came back to its group may be its now. */
+  subscribed(groupId: GroupId, topicId: TopicId, client: ClientHash): void {
+    for (const room of this.#rooms.of(topicId)) {
+      if (room.groupId !== groupId) continue
+      room.lite?.subscribed(client)
+      this.#pump(room)
+    }
+  }
+
+  /** A deadline has passed: looks at every room. */
+  pumpAll(): void {
+    for (const room of this.#rooms.all()) this.#pump(room)
+  }
+
+  /** This member leads no more: everyone who waits hears so and asks the new leader. */
+  leadershipLost(): void {
+    const error = new BrokerError('NOT_LEADER', 'this member does not lead')
+    for (const room of this.#rooms.all()) {
+      for (const waiting of room.waiting) {
+        if (!waiting.claiming) this.#fail(room, waiting, error)
+      }
+    }
+  }
+
+  /**
+   * Plans and proposes claims for everyone in the room who has none under way. Not while something is read for them: each
+   * plan would find again what it lacks, and all are looked at when that is there.
+   */
+  #pump(room: Room): void {
+    const { view, log, reader } = this.#options
+    if (room.waiting.size === 0 || room.paused || room.loading || !log.leading) return
+    const group = view.groupById(room.groupId)
+    const topic = view.topicById(room.topicId)
+    if (group === undefined || topic === undefined) {
+      const code = group === undefined ? 'GROUP_NOT_FOUND' : 'TOPIC_NOT_FOUND'
+      this.#failRoom(room, new BrokerError(code, 'it was deleted while the receiver waited'))
+      return
+    }
+    if (!isReadable(topic)) {
+      const text = `topic ${topic.name} was closed for receiving while the receiver waited`
+      this.#failRoom(room, new BrokerError('FORBIDDEN', text))
+      return
+    }
+    const { busy, fetched } = room
+    const stored: MessageLookup = (pointer) => fetched.get(pointer.position) ?? reader.glance(pointer)
+    const [now, liteTurns] = [this.#options.now(), this.#liteTurns]
+    const round = { view, group, topic, now, busy, reader, stored, liteTurns }
+    const planFor = roundPlanner(round)
+    const plans: { readonly waiting: Waiting; readonly plan: RoundPlan }[] = []
+    const missing = new Map<string, Missing>()
+    for (const waiting of room.lite?.due(round, room.waiting) ?? room.waiting) {
+      if (waiting.claiming) continue
+      const plan = planFor(waiting.receiver, room.rotation)
+      if (plan.missing.length + plan.queues.length > 0) room.lite?.lookAgain(waiting)
+      for (const one of plan.missing) missing.set(`${one.queue}:${one.offset}`, one)
+      if (plan.queues.length > 0) {
+        plans.push({ waiting, plan })
+        room.rotation++
+      } else if (plan.missing.length === 0 && room.lite === undefined) break
+    }
+    if (missing.size > 0) void this.#load(room, [...missing.values()])
+    if (plans.length > 0) void this.#claim(room, plans)
+  }
+
+  /** Reads what plans lacked, then plans again. */
+  async #load(room: Room, missing: readonly Missing[]): Promise<void> {
+    room.loading = true
+    const fetched = new Map<number, Uint8Array>()
+    try {
+      await Promise.all(missing.map((one) => this.#fetch(one, fetched)))
+    } catch (error) {
+      for (const waiting of room.waiting) if (!waiting.claiming) this.#fail(room, waiting, error)
+    }
+    room.loading = false
+    room.fetched = fetched
+    this.#pump(room)
+    room.fetched = NOTHING_FETCHED
+  }
+
+  /** What retention has taken meanwhile is not there any more: the cursor has moved, too. */
+  async #fetch({ queue, offset, pointer }: Missing, into: Map<number, Uint8Array>): Promise<void> {
+    const { reader } = this.#options
+    const stored = pointer === undefined ? undefined : await reader.read(queue, offset, pointer)
+    if (pointer === undefined) await reader.pointer(queue, offset)
+    else if (stored !== undefined) into.set(pointer.position, stored)
+  }
+
+  /** Proposes the claims of one round; the queues are busy until all of them were applied. */
+  async #claim(
+    room: Room,
+    plans: readonly { readonly waiting: Waiting; readonly plan: RoundPlan }[],
+  ): Promise<void> {
+    const queues = new Set(plans.flatMap(({ plan }) => plan.queues))
+    for (const queue of queues) room.busy.add(queue)
+    const changed = await Promise.all(
+      plans.map(async ({ waiting, plan }) => this.#claimOne(room, waiting, plan)),
+    )
+    for (const queue of queues) room.busy.delete(queue)
+    this.#rooms.closeIfEmpty(room)
+    room.emptyRounds = changed.includes(true) ? 0 : room.emptyRounds + 1
+    if (room.emptyRounds > 1) this.#pause(room)
+    this.#pump(room)
+  }
+
+  #pause(room: Room): void {
+    if (room.paused) return
+    room.paused = true
+    this.#options.clock.timer(EMPTY_CLAIMS_PAUSE_MS, () => {
+      room.paused = false
+      this.#pump(room)
+    })
+  }
+
+  /** False when nothing was claimed of what the plan had chosen. */
+  async #claimOne(room: Room, waiting: Waiting, plan: RoundPlan): Promise<boolean> {
+    const { request } = waiting
+    waiting.claiming = true
+    try {
+      const { reply } = await this.#options.log.propose(
+        encodeCommand(
+          plan.command({
+            // A plan that only passes over messages must not use up the request's key.
+            request: plan.chosen.length > 0 ? waiting.key : randomBytes(16),
+            client: waiting.receiver.client,
+            invisibleMs: request.invisibleMs as Millis,
+            autoRenew: request.autoRenew,
+          }),
+        ),
+      )
+      if (reply.type === 'refused') throw new BrokerError(reply.code, reply.message)
+      const claimed = reply.type === 'claimed' ? reply.messages : []
+      waiting.claiming = false
+      if (claimed.length === 0 && plan.chosen.length > 0) waiting.key = randomBytes(16)
+      if (isOfEarlierTry(claimed, plan.chosen)) void this.#repeat(room, waiting)
+      else if (claimed.length > 0) void this.#hand(room, waiting, claimed, plan.chosen)
+      else if (this.#isOver(waiting)) this.#end(room, waiting, [])
+      return claimed.length > 0 || plan.chosen.length === 0
+    } catch (error) {
+      waiting.claiming = false
+      this.#fail(room, waiting, error)
+      return true
+    }
+  }
+
+  #isOver(waiting: Waiting): boolean {
+    return waiting.request.signal.aborted || this.#options.clock.mono() >= waiting.request.pollUntilMono
+  }
+
+  /** Reads what was claimed and answers; what the client can no longer get is given back. */
+  async #hand(
+    room: Room,
+    waiting: Waiting,
+    claimed: readonly ClaimedMessage[],
+    chosen: readonly Chosen[],
+  ): Promise<void> {
+    waiting.claiming = true
+    try {
+      if (waiting.request.signal.aborted) throw new BrokerError('CANCELLED', 'the receiver is gone')
+      const { memory } = waiting.request
+      if (memory !== undefined) await memory.reserve(bytesOf(chosen))
+      const messages: ReceivedMessage[] = []
+      const passedOver: ReceivedMessage[] = []
+      const expired: ReceivedMessage[] = []
+      const { view } = this.#options
+      const now = this.#options.now()
+      for (const message of claimed) {
+        const received = await readClaimed(this.#options, room, message, pointerOf(chosen, message))
+        // Retention ended the claim meanwhile.
+        if (received === undefined) continue
+        const matches = waiting.request.filter.matches(received.stored)
+        // What came back to the group stands in another topic, and somebody wanted it to be consumed after all.
+        const wasDead = received.deadLetter || view.queue(message.queue)?.topicId !== room.topicId
+        if (matches && !wasDead && isExpired(received.stored, now)) expired.push(received)
+        else (matches ? messages : passedOver).push(received)
+      }
+      if (expired.length > 0) this.#expire(expired)
+      if (passedOver.length > 0) this.#passOver(passedOver)
+      if (waiting.request.signal.aborted) throw new BrokerError('CANCELLED', 'the receiver is gone')
+      waiting.claiming = false
+      if (messages.length === 0) memory?.release()
+      if (messages.length > 0 || this.#isOver(waiting)) this.#end(room, waiting, messages)
+      else this.#pump(room)
+    } catch (error) {
+      waiting.claiming = false
+      this.release(claimed.map((message) => ({ groupId: room.groupId, ...message })))
+      this.#fail(room, waiting, error)
+    }
+  }
+
+  /** A tag whose hash equals another's: the message counts as consumed, as any that does not match. */
+  #passOver(messages: readonly ReceivedMessage[]): void {
+    const receipts = messages.map((message) => message.receipt)
+    this.#proposeQuietly(encodeCommand({ type: 'ack', request: randomBytes(16), receipts }))
+  }
+
+  /** Their time to live is over: they count as consumed. */
+  #expire(messages: readonly ReceivedMessage[]): void {
+    this.#expired += messages.length
+    const receipts = messages.map((message) => message.receipt)
+    // A group with an older program does not know the command yet.
+    this.#options.log.propose(encodeCommand({ type: 'expire', receipts })).catch((error: unknown) => {
+      rethrowInvariant(error)
+      this.#passOver(messages)
+    })
+  }
+
+  /** Gives deliveries back that never left for a client. */
+  release(
+    deliveries: readonly {
+      readonly groupId: GroupId
+      readonly queue: QueueNumber
+      readonly offset: QueueOffset
+      readonly attempt: number
+    }[],
+  ): void {
+    if (deliveries.length > 0) this.#proposeQuietly(encodeCommand({ type: 'release', deliveries }))
+  }
+
+  /** If it fails the claims simply end by time, or the new leader knows them by their request. */
+  #proposeQuietly(command: ReturnType<typeof encodeCommand>): void {
+    this.#options.log.propose(command).catch(rethrowInvariant)
+  }
+
+  #end(room: Room, waiting: Waiting, messages: readonly ReceivedMessage[]): void {
+    this.#leave(room, waiting)?.resolve(messages)
+  }
+
+  #fail(room: Room, waiting: Waiting, error: unknown): void {
+    this.#leave(room, waiting)?.reject(error)
+  }
+
+  #failRoom(room: Room, error: BrokerError): void {
+    for (const waiting of room.waiting) if (!waiting.claiming) this.#fail(room, waiting, error)
+  }
+
+  #leave(room: Room, waiting: Waiting): Caller | undefined {
+    const { caller } = waiting
+    if (caller === undefined) return undefined
+    waiting.caller = undefined
+    waiting.cancelTimer()
+    room.waiting.delete(waiting)
+    room.lite?.remove(waiting)
+    this.#parked--
+    this.#rooms.closeIfEmpty(room)
+    return caller
+  }
+}
+
+/** A try under the same key was still on its way when this one was planned, and it is answered with what that one got. */
+function isOfEarlierTry([first]: readonly ClaimedMessage[], chosen: readonly Chosen[]): boolean {
+  return first !== undefined && pointerOf(chosen, first) === undefined
+}
+
+/** The size of a reply. A repeated receive has no plan, so it may be as large as any. */
+function bytesOf(chosen: readonly Chosen[]): number {
+  if (chosen.length === 0) return RECEIVE_BYTES_MAX
+  return chosen.reduce((bytes, { pointer }) => bytes + pointer.size, 0)
+}
+
+function pointerOf(chosen: readonly Chosen[], message: ClaimedMessage): Pointer | undefined {
+  return chosen.find((one) => one.queue === message.queue && one.offset === message.offset)?.pointer
+}

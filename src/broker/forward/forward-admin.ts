@@ -1,0 +1,84 @@
+/** What a person asks about forwarded topics. Starting and stopping is done by the leader, wherever it was asked. */
+import type { LogIndex } from '../../base/brand.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { expectReply, topicMissing } from '../catalog/name-resolver.ts'
+import type { Command } from '../machine/commands.ts'
+import { encodeCommand } from '../machine/index.ts'
+import type { ForwardView, MachineView, TopicView } from '../machine/view.ts'
+import type { ReplicatedLog } from '../replicated-log.ts'
+import { isReadable, isWritable } from '../catalog/topic-rules.ts'
+
+/** Two topics by their names. `start`: earliest, which is the default, or latest. */
+export interface ForwardWish {
+  readonly from: string
+  readonly to: string
+  readonly start: string
+}
+
+export interface ForwardSummary {
+  readonly from: string
+  readonly to: string
+  readonly startedMs: number
+  readonly forwarded: number
+  readonly missed: number
+  /** Messages that are still to be sent. */
+  readonly waiting: number
+  /** The topic that has to be opened before it goes on; empty when it goes on. */
+  readonly closedTopic: string
+}
+
+export class ForwardAdmin {
+  readonly #view: MachineView
+  readonly #log: ReplicatedLog
+
+  constructor(view: MachineView, log: ReplicatedLog) {
+    this.#view = view
+    this.#log = log
+  }
+
+  /** What is forwarded already goes on from where it is. Throws TOPIC_NOT_FOUND, ILLEGAL_OPERATION, LIMIT_REACHED. */
+  async start({ from, to, start }: ForwardWish): Promise<LogIndex> {
+    const isEarliest = start === '' || start === 'earliest'
+    if (!isEarliest && start !== 'latest') {
+      throw new BrokerError('BAD_REQUEST', `a forward starts at earliest or latest: ${start}`)
+    }
+    const ids = { from: this.#topic(from).id, to: this.#topic(to).id }
+    return this.#change({ type: 'startForward', ...ids, start: isEarliest ? 'earliest' : 'latest' })
+  }
+
+  /** Throws TOPIC_NOT_FOUND. What is not forwarded is well. */
+  async stop({ from, to }: Pick<ForwardWish, 'from' | 'to'>): Promise<LogIndex> {
+    return this.#change({ type: 'stopForward', from: this.#topic(from).id, to: this.#topic(to).id })
+  }
+
+  list(): readonly ForwardSummary[] {
+    return [...this.#view.forwards()].flatMap((forward) => this.#summary(forward) ?? [])
+  }
+
+  #summary(forward: ForwardView): ForwardSummary | undefined {
+    const from = this.#view.topicById(forward.from)
+    const to = this.#view.topicById(forward.to)
+    if (from === undefined || to === undefined) return undefined
+    let waiting = 0
+    for (const number of from.queues) {
+      const { minOffset = 0, nextOffset = 0 } = this.#view.queue(number) ?? {}
+      waiting += nextOffset - Math.max(forward.place(number), minOffset)
+    }
+    const { startedAt, forwarded, missed } = forward
+    const closedFrom = isReadable(from) ? '' : from.name
+    const closedTopic = isWritable(to) ? closedFrom : to.name
+    return { from: from.name, to: to.name, startedMs: startedAt, forwarded, missed, waiting, closedTopic }
+  }
+
+  #topic(name: string): TopicView {
+    const topic = this.#view.topic(name)
+    if (topic === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(name))
+    return topic
+  }
+
+  async #change(command: Command): Promise<LogIndex> {
+    const { index, reply } = await this.#log.propose(encodeCommand(command))
+    expectReply(reply, 'done')
+    return index
+  }
+}

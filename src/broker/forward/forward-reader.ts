@@ -1,0 +1,82 @@
+/** The next messages of a topic that is forwarded, over all its queues in the order of the log. */
+import { queueOffset, type Millis, type QueueOffset } from '../../base/brand.ts'
+import { BATCH_MESSAGES_MAX, MOVED_BYTES_TARGET } from '../../base/limits.ts'
+import { forwardedMessage } from './forwarded-message.ts'
+import type { QueueNumber } from '../machine/commands.ts'
+import type { ForwardedPart } from '../machine/forward/forward-commands.ts'
+import type { ForwardView, MachineView, TopicView } from '../machine/view.ts'
+import type { MessageReader } from '../queue/message-reader.ts'
+
+/** What one command sends: nothing without a part. */
+export interface ForwardBatch {
+  readonly parts: readonly ForwardedPart[]
+  readonly messages: readonly Uint8Array[]
+}
+
+/** A queue that is being read. */
+interface Reading {
+  readonly queue: QueueNumber
+  readonly start: QueueOffset
+  readonly end: QueueOffset
+  at: QueueOffset
+  /** Where the message at `at` stands in the log; `undefined` before it was looked up. */
+  position: number | undefined
+}
+
+/**
+ * Reads from the places of the forward. FIFO messages stand in the order of their positions, also when they stand in
+ * several queues because queues were added (decision 0021). What retention takes away meanwhile is passed over.
+ */
+export async function readForwardBatch(
+  view: MachineView,
+  reader: MessageReader,
+  forward: ForwardView,
+  topics: { readonly from: TopicView; readonly to: TopicView },
+  now: Millis,
+): Promise<ForwardBatch> {
+  // All ends at one moment: what is sent behind them comes later in the log than all that is read.
+  const readings = topics.from.queues.flatMap((queue) => startReading(view, forward, queue) ?? [])
+  const messages: Uint8Array[] = []
+  for (let bytes = 0; messages.length < BATCH_MESSAGES_MAX && bytes < MOVED_BYTES_TARGET; ) {
+    const next = await earliest(view, reader, readings)
+    if (next === undefined) break
+    const stored = await reader.read(next.queue, next.at)
+    next.at = queueOffset(next.at + 1)
+    next.position = undefined
+    if (stored === undefined) continue
+    const message = forwardedMessage(stored, topics.to, now)
+    messages.push(message)
+    bytes += message.byteLength
+  }
+  const parts = readings.filter(({ at, start }) => at > start)
+  return { parts: parts.map(({ queue, start, at }) => ({ queue, start, end: at })), messages }
+}
+
+function startReading(view: MachineView, forward: ForwardView, queue: QueueNumber): Reading | undefined {
+  const end = view.queue(queue)?.nextOffset
+  const start = forward.place(queue)
+  return end === undefined || start >= end ? undefined : { queue, start, end, at: start, position: undefined }
+}
+
+/** The queue whose next message is the first in the log; `undefined` at the end of all. */
+async function earliest(
+  view: MachineView,
+  reader: MessageReader,
+  readings: readonly Reading[],
+): Promise<Reading | undefined> {
+  let found: Reading | undefined
+  for (const reading of readings) {
+    while (reading.position === undefined && reading.at < reading.end) {
+      const minOffset = view.queue(reading.queue)?.minOffset ?? reading.end
+      reading.at = queueOffset(Math.min(Math.max(reading.at, minOffset), reading.end))
+      if (reading.at === reading.end) break
+      const entry = await reader.entry(reading.queue, reading.at)
+      if (entry === undefined) reading.at = queueOffset(reading.at + 1)
+      else reading.position = entry.position
+    }
+    if (reading.position !== undefined && reading.position < (found?.position ?? Number.POSITIVE_INFINITY)) {
+      found = reading
+    }
+  }
+  return found
+}

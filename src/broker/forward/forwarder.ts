@@ -1,0 +1,115 @@
+/**
+ * Sends what comes into forwarded topics to the others as well, on the leader, one part after the other. Each part moves
+ * the place of its forward, so that a new leader goes on where the log says, and nothing is sent twice.
+ */
+import type { Millis } from '../../base/brand.ts'
+import { JobHealth } from '../../base/job-health.ts'
+import type { Clock, Logger } from '../../base/ports.ts'
+import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
+import { readForwardBatch } from './forward-reader.ts'
+import { expectReply } from '../catalog/name-resolver.ts'
+import type { TopicId } from '../machine/commands.ts'
+import { encodeCommand } from '../machine/index.ts'
+import type { ForwardView, MachineView } from '../machine/view.ts'
+import type { MessageReader } from '../queue/message-reader.ts'
+import type { ReplicatedLog } from '../replicated-log.ts'
+import { isReadable, isWritable } from '../catalog/topic-rules.ts'
+
+/** What did not work is tried again after this long. */
+const AGAIN_MS = 1_000
+
+export interface ForwarderOptions {
+  readonly view: MachineView
+  readonly log: ReplicatedLog
+  readonly reader: MessageReader
+  readonly space: Pick<GroupDiskSpace, 'requireSpace'>
+  readonly clock: Clock
+  readonly logger: Logger
+  /** Log time now. */
+  readonly now: () => Millis
+}
+
+export class Forwarder {
+  readonly health: JobHealth
+  readonly #options: ForwarderOptions
+  #running = false
+  #working = false
+  #wokenMeanwhile = false
+  #cancelTimer: () => void = () => undefined
+
+  constructor(options: ForwarderOptions) {
+    this.#options = options
+    this.health = new JobHealth('forwards', 'topics could not be forwarded', options)
+  }
+
+  /** This member leads from now on. */
+  start(): void {
+    this.#running = true
+    this.#wake()
+  }
+
+  /** A part that is under way ends by itself. */
+  stop(): void {
+    this.health.clear()
+    this.#running = false
+    this.#cancelTimer()
+  }
+
+  /** Messages came into these topics, or topics or forwards changed. */
+  look(arrived: ReadonlySet<TopicId>, catalogChanged: boolean): void {
+    if (!this.#running) return
+    for (const { from } of this.#options.view.forwards()) {
+      if (catalogChanged || arrived.has(from)) return this.#wake()
+    }
+  }
+
+  #wake(): void {
+    this.#wokenMeanwhile = this.#working
+    if (this.#working || !this.#running) return
+    this.#cancelTimer()
+    this.#working = true
+    void this.#work()
+  }
+
+  async #work(): Promise<void> {
+    let failed = false
+    try {
+      while (await this.#turn()) this.health.clear()
+      this.health.clear()
+    } catch (error) {
+      failed = true
+      this.health.failed(error)
+    } finally {
+      this.#working = false
+    }
+    if (failed && this.#running) this.#cancelTimer = this.#options.clock.timer(AGAIN_MS, () => this.#wake())
+    else if (this.#wokenMeanwhile) this.#wake()
+  }
+
+  /** A part of each forward. False when nothing was left to send. */
+  async #turn(): Promise<boolean> {
+    let did = false
+    for (const forward of Array.from(this.#options.view.forwards())) {
+      if (!this.#running || !this.#options.log.leading) return false
+      if (await this.#sendSome(forward)) did = true
+    }
+    return did
+  }
+
+  /** Waits while a topic is closed: opening it changes the catalog. */
+  async #sendSome(forward: ForwardView): Promise<boolean> {
+    const { view, log, reader, space, now } = this.#options
+    const from = view.topicById(forward.from)
+    const to = view.topicById(forward.to)
+    if (from === undefined || to === undefined || !isReadable(from) || !isWritable(to)) return false
+    const { parts, messages } = await readForwardBatch(view, reader, forward, { from, to }, now())
+    if (parts.length === 0) return false
+    space.requireSpace()
+    const command = encodeCommand({ type: 'forward', from: from.id, to: to.id, parts, messages })
+    const { reply } = await log.propose(command)
+    // It was stopped, and perhaps begun anew.
+    if (reply.type === 'changedMeanwhile') return false
+    expectReply(reply, 'done')
+    return true
+  }
+}

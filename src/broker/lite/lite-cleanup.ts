@@ -1,0 +1,115 @@
+/**
+ * Ends on the leader what nobody needs of lite topics: the subscriptions of clients that have left, and lite topics
+ * that are empty and that nobody subscribes to. Applying looks again, so that what was used meanwhile stays.
+ */
+import type { Millis } from '../../base/brand.ts'
+import type { JobHealth } from '../../base/job-health.ts'
+import { BULK_STEP_COST_MAX, LITE_CHECK_MS, LITE_LEASE_MS } from '../../base/limits.ts'
+import type { Clock, Logger } from '../../base/ports.ts'
+import type { ClientLiveness } from '../consume/client-liveness.ts'
+import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
+import { LeaderJob } from '../leader-job.ts'
+import type { QueueNumber } from '../machine/commands.ts'
+import { encodeCommand } from '../machine/index.ts'
+import type { LiteLease } from '../machine/lite/lite-commands.ts'
+import type { MachineView } from '../machine/view.ts'
+import type { ReplicatedLog } from '../replicated-log.ts'
+
+/** Lite topics that one command ends. */
+const ITEMS_MAX = 1024
+
+export interface LiteCleanupOptions {
+  readonly view: MachineView
+  readonly log: ReplicatedLog
+  readonly liveness: ClientLiveness
+  readonly space: Pick<GroupDiskSpace, 'isAtEnd'>
+  readonly clock: Clock
+  readonly logger: Logger
+  /** Log time now. */
+  readonly now: () => Millis
+  /** The time against which idleness is measured: log time, or 0 during a grace period. */
+  readonly expiryTime: () => Millis
+}
+
+export class LiteCleanup {
+  readonly #options: LiteCleanupOptions
+  readonly #rounds: LeaderJob
+
+  constructor(options: LiteCleanupOptions) {
+    this.#options = options
+    const { clock, logger } = options
+    const round = (): Promise<void> => this.#round()
+    const phrase = 'lite topics could not be looked after'
+    this.#rounds = new LeaderJob({
+      name: 'lite_topics',
+      everyMs: LITE_CHECK_MS,
+      round,
+      phrase,
+      clock,
+      logger,
+    })
+  }
+
+  get health(): JobHealth {
+    return this.#rounds.health
+  }
+
+  /** This member leads from now on. */
+  start(): void {
+    this.#rounds.start()
+  }
+
+  stop(): void {
+    this.#rounds.stop()
+  }
+
+  async #round(): Promise<void> {
+    const { log, space } = this.#options
+    if (!log.leading || space.isAtEnd) return
+    const queues = this.#unused()
+    for (const leases of this.#inCommands(this.#overLeases())) {
+      await log.propose(encodeCommand({ type: 'dropLite', leases, queues: [] }))
+    }
+    for (let at = 0; at < queues.length; at += ITEMS_MAX) {
+      await log.propose(
+        encodeCommand({ type: 'dropLite', leases: [], queues: queues.slice(at, at + ITEMS_MAX) }),
+      )
+    }
+  }
+
+  /** Ending a subscription visits each of its lite topics, so a command is limited by their number. */
+  *#inCommands(leases: readonly LiteLease[]): Generator<LiteLease[]> {
+    let batch: LiteLease[] = []
+    let cost = 0
+    for (const lease of leases) {
+      batch.push(lease)
+      cost += 1 + (this.#options.view.liteSubscription(lease.groupId, lease.client)?.queues.size ?? 0)
+      if (cost < BULK_STEP_COST_MAX) continue
+      yield batch
+      batch = []
+      cost = 0
+    }
+    if (batch.length > 0) yield batch
+  }
+
+  /** A client is there as long as it says anything, on any node; a new leader takes all for alive at first. */
+  #overLeases(): LiteLease[] {
+    const { view, liveness, clock, now } = this.#options
+    const over: LiteLease[] = []
+    for (const { groupId, client, renewedAt } of view.liteSubscriptions()) {
+      const isOver = renewedAt + LITE_LEASE_MS <= now() && !liveness.isAlive(client, clock.mono())
+      if (isOver) over.push({ groupId, client, renewedAt })
+    }
+    return over
+  }
+
+  #unused(): QueueNumber[] {
+    const { view, expiryTime } = this.#options
+    const now = expiryTime()
+    const unused: QueueNumber[] = []
+    for (const { id } of view.topics()) {
+      for (const { queue } of view.liteTopics(id)) if (view.isLiteUnused(queue, now)) unused.push(queue)
+    }
+    return unused
+  }
+}

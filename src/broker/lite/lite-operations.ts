@@ -1,0 +1,126 @@
+/** Lite topics on the leader: made when something is sent to them or somebody subscribes, and who reads which. */
+import { millis, type Millis } from '../../base/brand.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { LITE_SUBSCRIPTION_SLACK } from '../../base/limits.ts'
+import { clientHash } from '../consume/client-liveness.ts'
+import { expectReply, type NameResolver } from '../catalog/name-resolver.ts'
+import type { Command, QueueNumber, Reply, RequestKey, TopicId } from '../machine/commands.ts'
+import { attributesOf, encodeCommand, MESSAGE_TYPE_LITE, overQuotaText } from '../machine/index.ts'
+import type { LiteAction, LiteStart } from '../machine/lite/lite-commands.ts'
+import type { MachineView } from '../machine/view.ts'
+import type { MessageReader } from '../queue/message-reader.ts'
+import { offsetByTime } from '../queue/offset-by-time.ts'
+import type { Receivers } from '../consume/receivers.ts'
+import type { ReplicatedLog } from '../replicated-log.ts'
+
+/** Lite topics that end between the look at them and the command are made again so often. */
+const TRIES_MAX = 4
+
+export interface SyncLiteRequest {
+  readonly requestKey: RequestKey
+  readonly clientId: string
+  readonly group: string
+  /** The parent. */
+  readonly topic: string
+  readonly action: LiteAction
+  /** Names of lite topics that were checked. */
+  readonly names: readonly string[]
+  /** Of the client's set, 0 without one. */
+  readonly version: number
+  /** Where the group goes on in what is added; `null`: where it is, or at the end. A time is for one lite topic alone. */
+  readonly start: LiteStart | { readonly from: 'time'; readonly time: Millis } | null
+}
+
+export interface LiteOperationsOptions {
+  readonly view: MachineView
+  readonly log: ReplicatedLog
+  readonly names: NameResolver
+  readonly reader: MessageReader
+  readonly receivers: Pick<Receivers, 'subscribed'>
+}
+
+export class LiteOperations {
+  readonly #options: LiteOperationsOptions
+
+  constructor(options: LiteOperationsOptions) {
+    this.#options = options
+  }
+
+  /** Makes those of the lite topics that are missing. Throws LITE_TOPIC_QUOTA, ILLEGAL_LITE_TOPIC and others. */
+  async open(topicId: TopicId, names: Iterable<string>): Promise<void> {
+    const { view } = this.#options
+    const missing = [...names].filter((name) => view.liteTopic(topicId, name) === undefined)
+    if (missing.length === 0) return
+    expectReply(await this.#propose({ type: 'openLite', topicId, names: missing }), 'done')
+  }
+
+  /** Runs `store` with the lite topics open. They may end before it is applied: then it has to be done again. */
+  async withOpen<T>(
+    topicId: TopicId,
+    names: Iterable<string>,
+    store: () => Promise<T | undefined>,
+  ): Promise<T> {
+    for (let tries = 0; tries < TRIES_MAX; tries++) {
+      await this.open(topicId, names)
+      const result = await store()
+      if (result !== undefined) return result
+    }
+    throw new BrokerError('BUSY', 'lite topics end faster than they can be used')
+  }
+
+  /**
+   * Changes which lite topics a client reads. A repeat is the same. Throws ILLEGAL_TOPIC for a topic that has none or
+   * is not the group's, ILLEGAL_GROUP for a group that reads other topics, and LITE_SUBSCRIPTION_QUOTA.
+   */
+  async sync(request: SyncLiteRequest): Promise<void> {
+    const { names, view } = this.#options
+    const topic = await names.topic(request.topic)
+    if (topic.messageType !== MESSAGE_TYPE_LITE) {
+      throw new BrokerError('ILLEGAL_TOPIC', `topic ${topic.name} is not of type LITE: it has no lite topics`)
+    }
+    const adds = request.action === 'add' || request.action === 'replace'
+    if (adds) this.#requireQuota(request)
+    const group = await (adds ? names.contact(request.group, topic) : names.group(request.group))
+    const client = clientHash(request.clientId)
+    await this.withOpen(topic.id, adds ? request.names : [], async () => {
+      const queues = request.names.flatMap((name) => view.liteTopic(topic.id, name)?.queue ?? [])
+      const reply = await this.#propose({
+        type: 'syncLite',
+        request: request.requestKey,
+        groupId: group.id,
+        topicId: topic.id,
+        client,
+        action: request.action,
+        version: request.version,
+        start: await this.#start(request, queues),
+        queues,
+      })
+      return reply.type === 'changedMeanwhile' ? undefined : expectReply(reply, 'done')
+    })
+    if (adds) this.#options.receivers.subscribed(group.id, topic.id, client)
+  }
+
+  /** A set that is too large by itself is refused before its lite topics are made. What a client has it may name again. */
+  #requireQuota(request: SyncLiteRequest): void {
+    const { view } = this.#options
+    const group = view.group(request.group)
+    const quota = attributesOf(group?.policy).liteSubscriptionQuota
+    const known = group && view.liteSubscription(group.id, clientHash(request.clientId))
+    if (request.names.length > Math.max(quota + LITE_SUBSCRIPTION_SLACK, known?.queues.size ?? 0)) {
+      throw new BrokerError('LITE_SUBSCRIPTION_QUOTA', overQuotaText(quota))
+    }
+  }
+
+  async #start({ start }: SyncLiteRequest, queues: readonly QueueNumber[]): Promise<LiteStart | null> {
+    if (start?.from !== 'time') return start
+    const [queue] = queues
+    const view = queue === undefined ? undefined : this.#options.view.queue(queue)
+    if (view === undefined) return null
+    if (queues.length > 1) throw new BrokerError('BAD_REQUEST', 'a start by time is for one lite topic')
+    return { from: 'offset', value: await offsetByTime(this.#options.reader, view, millis(start.time)) }
+  }
+
+  async #propose(command: Command): Promise<Reply> {
+    return (await this.#options.log.propose(encodeCommand(command))).reply
+  }
+}

@@ -1,0 +1,149 @@
+/**
+ * Chooses messages of lite topics for waiting receivers, before anything is proposed. Each receiver gets what its
+ * client subscribes to, each lite topic in order: nothing more comes out of one while a message of it is with a
+ * receiver. Of several lite topics that one comes first from which nothing was taken for longest.
+ */
+import type { Millis, QueueOffset } from '../../base/brand.ts'
+import { Draft, type Wish } from '../consume/claim-planner.ts'
+import { FilterReads, type MessageLookup, type PointerLookup } from '../filter/filter-reads.ts'
+import type { ClaimInOrder, ClientHash, GroupId, NextMessage, QueueNumber } from '../machine/commands.ts'
+import { laneKeyOf } from '../machine/index.ts'
+import type { GroupView, LaneView, MachineView, TopicView } from '../machine/view.ts'
+import type { OrderPlan } from '../fifo/order-planner.ts'
+
+/** New messages that one plan looks at in one lite topic before it claims what it has. */
+const SCAN_MAX = 2048
+
+/** Lite topics of which it is remembered when something was taken from them. */
+const TURNS_MAX = 1 << 16
+
+/** Below 2^53. Groups whose ids are 2^21 apart share their turns, which affects only fairness. */
+function turnKey(groupId: GroupId, queue: QueueNumber): number {
+  return (groupId % 2 ** 21) * 2 ** 32 + queue
+}
+
+/** When groups took something last from which lite topic, in turns. */
+export class LiteTurns {
+  readonly #turns = new Map<number, number>()
+  #turn = 0
+
+  taken(groupId: GroupId, queue: QueueNumber): void {
+    if (this.#turns.size >= TURNS_MAX) this.#turns.clear()
+    this.#turns.set(turnKey(groupId, queue), ++this.#turn)
+  }
+
+  /** Those first from which the group took nothing for longest. */
+  inOrder(groupId: GroupId, queues: readonly QueueNumber[]): readonly QueueNumber[] {
+    if (queues.length < 2) return queues
+    const turnOf = (queue: QueueNumber): number => this.#turns.get(turnKey(groupId, queue)) ?? 0
+    return queues.toSorted((one, other) => turnOf(one) - turnOf(other))
+  }
+}
+
+export interface LitePlannerOptions {
+  readonly view: MachineView
+  readonly group: GroupView
+  /** The parent, of type LITE. */
+  readonly topic: TopicView
+  readonly now: Millis
+  readonly pointer: PointerLookup
+  readonly stored: MessageLookup
+  /** Queues with claims under way: their state is not known. */
+  readonly busy: ReadonlySet<QueueNumber>
+  readonly liteTurns: LiteTurns
+}
+
+/** What one receiver gets, and the lite topics that it comes from. */
+export interface LitePlan extends OrderPlan {
+  readonly queues: readonly QueueNumber[]
+}
+
+/** Plans for one group and topic, at one moment. */
+export class LitePlanner {
+  readonly #options: LitePlannerOptions
+  readonly #reads: FilterReads
+  /** Lite topics that other receivers of this turn were given something of. */
+  readonly #taken = new Set<QueueNumber>()
+
+  constructor(options: LitePlannerOptions) {
+    this.#options = options
+    this.#reads = new FilterReads(options.view, options.pointer, options.stored)
+  }
+
+  plan(wish: Wish, client: ClientHash): LitePlan {
+    const draft = new Draft(wish.messagesMax)
+    const lanes: ClaimInOrder['lanes'][number][] = []
+    const cursors: ClaimInOrder['cursors'][number][] = []
+    const messages: NextMessage[] = []
+    const queues: QueueNumber[] = []
+    const { view, group, topic, now, liteTurns } = this.#options
+    for (const queue of liteTurns.inOrder(group.id, this.#subscribedWork(client))) {
+      if (draft.full) break
+      const lane = view.lane(group.id, topic.id, laneKeyOf(0, queue))
+      const before = lanes.length + cursors.length
+      if (lane === undefined) this.#planNew(draft, queue, wish, cursors, messages)
+      else if (lane.isReady(now)) this.#planLane(draft, lane, lanes)
+      if (lanes.length + cursors.length === before) continue
+      queues.push(queue)
+      this.#taken.add(queue)
+      liteTurns.taken(group.id, queue)
+    }
+    return { lanes, cursors, messages, queues, chosen: draft.chosen, missing: draft.missing }
+  }
+
+  /** The lite topics that the client reads and of which there is something to get, now or later. */
+  #subscribedWork(client: ClientHash): readonly QueueNumber[] {
+    const { view, group, topic, busy } = this.#options
+    const work = view.liteWork(group.id, topic.id)
+    if (work.size === 0) return []
+    const subscribed = view.liteSubscription(group.id, client)?.queues
+    if (subscribed === undefined) return []
+    const [fewer, more] = work.size < subscribed.size ? [work, subscribed] : [subscribed, work]
+    const found: QueueNumber[] = []
+    for (const queue of fewer) {
+      if (more.has(queue) && !busy.has(queue) && !this.#taken.has(queue)) found.push(queue)
+    }
+    return found
+  }
+
+  /** What was handed out before and is visible again. */
+  #planLane(draft: Draft, lane: LaneView, into: ClaimInOrder['lanes'][number][]): void {
+    const messages: ClaimInOrder['lanes'][number]['messages'][number][] = []
+    for (const { queue, offset } of lane.next(draft.room)) {
+      const pointer = this.#options.pointer(queue, offset)
+      if (pointer === undefined) {
+        draft.missing.push({ queue, offset, pointer })
+        break
+      }
+      if (!draft.choose(queue, offset, pointer)) break
+      messages.push({ queue, offset })
+    }
+    if (messages.length > 0) into.push({ key: lane.key, messages })
+  }
+
+  /** Messages from the cursor on; those that do not match the filter are passed over for good. */
+  #planNew(
+    draft: Draft,
+    queue: QueueNumber,
+    wish: Wish,
+    cursors: ClaimInOrder['cursors'][number][],
+    into: NextMessage[],
+  ): void {
+    const { view, group, pointer: pointerOf } = this.#options
+    const start = view.consumer(group.id, queue)?.cursor
+    if (start === undefined) return
+    const scanEnd = Math.min(view.queue(queue)?.nextOffset ?? 0, start + SCAN_MAX)
+    let end = start
+    for (; end < scanEnd && !draft.full; end = (end + 1) as QueueOffset) {
+      const pointer = pointerOf(queue, end)
+      if (pointer === undefined) {
+        draft.missing.push({ queue, offset: end, pointer })
+        break
+      }
+      const matches = this.#reads.matches(wish.filter, queue, end, pointer, draft.missing)
+      if (matches === undefined || (matches && !draft.choose(queue, end, pointer))) break
+      if (matches) into.push({ queue, offset: end, orderHash: 0, handedOut: true })
+    }
+    if (end > start) cursors.push({ queue, start, end })
+  }
+}

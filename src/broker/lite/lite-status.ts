@@ -1,0 +1,34 @@
+/** What people see of lite topics: a bounded list, those first of which most is there to do. Pure. */
+import type { MachineView, TopicView } from '../machine/view.ts'
+
+/** Lite topics that one answer lists. */
+export const LITE_TOPICS_LISTED_MAX = 1_000
+
+export interface LiteTopicStatus {
+  readonly name: string
+  readonly queueId: number
+  readonly minOffset: number
+  readonly nextOffset: number
+  /** Clients that subscribe to it. */
+  readonly subscribers: number
+  readonly createdMs: number
+}
+
+/** The lite topics of a topic with the most messages. */
+export function liteTopicStatuses(view: MachineView, { id }: TopicView): readonly LiteTopicStatus[] {
+  const all: LiteTopicStatus[] = []
+  for (const { name, queue, subscribers, createdAt } of view.liteTopics(id)) {
+    const { queueId = 0, minOffset = 0, nextOffset = 0 } = view.queue(queue) ?? {}
+    all.push({ name, queueId, minOffset, nextOffset, subscribers, createdMs: createdAt })
+  }
+  return mostFirst(all, ({ minOffset, nextOffset }) => nextOffset - minOffset)
+}
+
+/** At most so many as an answer lists, by a number of each, and then by where they stand. */
+export function mostFirst<T extends { readonly queueId: number }>(
+  all: readonly T[],
+  countOf: (one: T) => number,
+): readonly T[] {
+  const sorted = all.toSorted((one, other) => countOf(other) - countOf(one) || one.queueId - other.queueId)
+  return sorted.slice(0, LITE_TOPICS_LISTED_MAX)
+}

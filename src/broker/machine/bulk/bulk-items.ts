@@ -1,0 +1,282 @@
+/**
+ * The state that a bulk command removes, as items that can be removed one by one. The state is valid after each item.
+ *
+ * The order of maps differs between a member that restarted and one that did not. So the leader chooses the items of a
+ * step and names them in the command, and `apply` depends only on their total cost, which is the same in any order.
+ * A cost of 1 is about the work of deleting one row.
+ */
+import { unreachable } from '../../../base/assert.ts'
+import type { QueueOffset } from '../../../base/brand.ts'
+import { uint32At, Writer } from '../../../base/bytes.ts'
+import { DELETED_TOPICS_PER_GROUP_MAX } from '../../../base/limits.ts'
+import type { BulkItem } from './bulk-commands.ts'
+import type { BulkCommand } from './bulk-row.ts'
+import type { Queue } from '../queue/consume-queue.ts'
+import type { Consumer } from '../consume/consumer.ts'
+import type { Group } from '../catalog/groups.ts'
+import { endClaim } from '../consume/claim-ownership.ts'
+import { laneKeyOf } from '../fifo/lane.ts'
+import { noteWork, unpark } from '../fifo/lane-updates.ts'
+import { endLitePlace, endLiteTopic, endSubscription, liteTopicsOfGroup } from '../lite/lite-cursors.ts'
+import { isLiteQueueId } from '../lite/lite-topics.ts'
+import { forgetDeletedTopic, forgetTopic, removeTopic } from '../catalog/topic-lifecycle.ts'
+import { forgetMoved } from '../retention/move-up.ts'
+import { forgetPullOffset } from '../consume/pull-offset-commands.ts'
+import { consumersToReset } from '../consume/reset-offsets.ts'
+import { keyText, type MachineState } from '../state.ts'
+import { isRetryTopic, MESSAGE_TYPE_LITE, type Topic } from '../catalog/topics.ts'
+import type { TransactionNumber } from '../transaction/transaction-commands.ts'
+
+/** Parked messages that one item removes. */
+const PARKED_PER_ITEM_MAX = 4_096
+/** Visiting this many entries of a map or list costs as much as deleting one row. */
+const VISITS_PER_COST = 16
+
+interface CostedItem extends BulkItem {
+  readonly cost: number
+}
+
+type Items = Generator<CostedItem>
+
+/** Whether applying the command at once would cost more than one step may. */
+export function exceedsOneStep(state: MachineState, command: BulkCommand): boolean {
+  let total = 0
+  for (const { cost } of itemsOf(state, command)) {
+    total += cost
+    if (total > state.bulkStepCostMax) return true
+  }
+  return false
+}
+
+/** The items of the next step. Their cost exceeds the limit by less than the cost of the last one. */
+export function nextItems(state: MachineState, command: BulkCommand): BulkItem[] {
+  const items: BulkItem[] = []
+  let total = 0
+  for (const { cost, ...item } of itemsOf(state, command)) {
+    items.push(item)
+    total += cost
+    if (total >= state.bulkStepCostMax) break
+  }
+  return items
+}
+
+/** Nothing for a command that would be refused. An item comes after the items that it contains. */
+function* itemsOf(state: MachineState, command: BulkCommand): Items {
+  switch (command.type) {
+    case 'deleteTopic': {
+      const topic = state.topics.named(command.name)
+      if (topic !== undefined) yield* topicItems(state, topic)
+      return
+    }
+    case 'deleteGroup': {
+      const group = state.groups.named(command.name)
+      if (group !== undefined) yield* groupItems(state, group)
+      return
+    }
+    case 'leaveTopic': {
+      const group = state.groups.named(command.group)
+      const topic = state.topics.named(command.topic)
+      if (group === undefined || topic === undefined || isRetryTopic(topic.name)) return
+      yield* consumptionItems(state, group, topic)
+      return
+    }
+    case 'resetOffsets':
+      yield* deliveryItems(state, consumersToReset(state, command))
+      return
+    default:
+      unreachable(command)
+  }
+}
+
+function* topicItems(state: MachineState, topic: Topic): Items {
+  for (const group of state.groups.byId.values()) {
+    yield* retryTopicItems(state, group, topic.id)
+    yield* subscriptionItems(state, group, topic)
+  }
+  for (const queue of topic.queueList) yield* movedItems(queue)
+  for (const lite of state.lite.of(topic.id).values()) {
+    yield* movedItems(lite.source)
+    yield item('liteTopic', 0, lite.queue, 0, 3)
+  }
+  for (const { transaction } of state.transactions.ofTopic(topic.id))
+    yield item('transaction', 0, 0, transaction)
+}
+
+function* groupItems(state: MachineState, group: Group): Items {
+  for (const topicId of group.retryTopics.keys()) yield* retryTopicItems(state, group, topicId)
+  for (const topicId of group.topics) {
+    const topic = state.topics.byId.get(topicId)
+    if (topic !== undefined && !isRetryTopic(topic.name)) yield* subscriptionItems(state, group, topic)
+  }
+  for (const queue of group.pullOffsets.keys()) yield item('pullOffset', group.id, queue)
+}
+
+function* retryTopicItems(state: MachineState, group: Group, topicId: number): Items {
+  const retry = state.topics.byId.get(group.retryTopics.get(topicId) ?? 0)
+  if (retry === undefined) return
+  yield* consumptionItems(state, group, retry)
+  for (const queue of retry.queueList) yield* movedItems(queue)
+  // Removing a topic visits every group and every open transaction.
+  yield item(
+    'retryTopic',
+    group.id,
+    topicId,
+    0,
+    costOfVisits(state.groups.byId.size + state.transactions.count),
+  )
+}
+
+function* subscriptionItems(state: MachineState, group: Group, topic: Topic): Items {
+  const isReader = group.consumers.has(topic.queues[0] ?? 0)
+  if (isReader) yield* consumptionItems(state, group, topic)
+  const hasOffsets = group.pullOffsets.size > 0 && topic.queues.some((queue) => group.pullOffsets.has(queue))
+  // A retry topic is deleted with its subscription in place: its group must read it for as long as it exists.
+  if ((isReader || hasOffsets) && !isRetryTopic(topic.name)) {
+    // Two lists of the group are rewritten: its topics and its deleted topics.
+    const listsCost = costOfVisits(group.topics.length + DELETED_TOPICS_PER_GROUP_MAX)
+    yield item('subscription', group.id, topic.id, 0, topic.queues.length + listsCost)
+  }
+}
+
+/** The state of a group in a topic, apart from its positions in the topic's own queues. */
+function* consumptionItems(state: MachineState, group: Group, topic: Topic): Items {
+  yield* deliveryItems(
+    state,
+    topic.queues.flatMap((queue) => group.consumers.get(queue) ?? []),
+  )
+  if (topic.messageType !== MESSAGE_TYPE_LITE || !group.consumers.has(topic.queues[0] ?? 0)) return
+  for (const { client, queues } of state.lite.subscriptions.get(group.id)?.values() ?? []) {
+    yield item('liteSubscription', group.id, uint32At(client, 0), uint32At(client, 4), 1 + queues.size)
+  }
+  for (const { queue, places } of liteTopicsOfGroup(state, group, topic)) {
+    const consumer = places.get(group.id)
+    if (consumer !== undefined) yield* deliveryItems(state, [consumer])
+    yield item('litePlace', group.id, queue)
+  }
+}
+
+/** Parked messages and claims. */
+function* deliveryItems(state: MachineState, consumers: readonly Consumer[]): Items {
+  const booksSeen = new Set<Consumer['book']>()
+  for (const { book, queue, groupId, parked } of consumers) {
+    if (book === undefined || parked === 0 || booksSeen.has(book)) continue
+    // The queues of a topic share their lanes, but a lite topic has one lane of its own.
+    const isLite = isLiteQueueId(queue.queueId)
+    if (!isLite) booksSeen.add(book)
+    for (const lane of isLite ? [book.lanes.get(laneKeyOf(0, queue.queue))] : book.lanes.values()) {
+      for (let left = lane?.parked.count ?? 0; left > 0; left -= PARKED_PER_ITEM_MAX) {
+        const cost = costOfVisits(Math.min(left, PARKED_PER_ITEM_MAX))
+        yield item('parked', groupId, queue.topicId, lane?.key, cost)
+      }
+    }
+  }
+  for (const { queue, groupId, inFlight } of consumers) {
+    for (const offset of inFlight.keys()) {
+      // Deleting the row of a moved message first checks that no other group needs it.
+      const cost = queue.moved.has(offset) ? 1 + costOfVisits(state.groups.byId.size) : 1
+      yield item('claim', groupId, queue.queue, offset, cost)
+    }
+  }
+}
+
+function* movedItems({ queue, moved }: Queue): Items {
+  for (const offset of moved.keys()) yield item('moved', 0, queue, offset)
+}
+
+function item(kind: BulkItem['kind'], groupId: number, id: number, detail = 0, cost = 1): CostedItem {
+  return { kind, groupId, id, detail, cost }
+}
+
+function costOfVisits(count: number): number {
+  return 1 + Math.floor(count / VISITS_PER_COST)
+}
+
+/** Removes an item of `command`. An item that is already gone is skipped. */
+export function removeItem(
+  state: MachineState,
+  command: BulkCommand,
+  { kind, groupId, id, detail }: BulkItem,
+): void {
+  const group = state.groups.byId.get(groupId)
+  switch (kind) {
+    case 'parked':
+      if (group !== undefined) removeParked(state, group, id, detail)
+      return
+    case 'claim': {
+      const claim = group?.consumers.get(id)?.inFlight.get(detail as QueueOffset)
+      if (claim !== undefined) endClaim(state, claim)
+      return
+    }
+    case 'liteSubscription': {
+      const client = keyText(new Writer(8).uint32(id).uint32(detail).done())
+      const subscription = state.lite.subscription(groupId, client)
+      if (subscription !== undefined) endSubscription(state, subscription)
+      return
+    }
+    case 'litePlace': {
+      const lite = state.lite.byQueue.get(id)
+      if (group !== undefined && lite !== undefined) endLitePlace(state, group, lite)
+      return
+    }
+    case 'subscription': {
+      const topic = state.topics.byId.get(id)
+      if (group === undefined || topic === undefined) return
+      if (command.type === 'deleteTopic') forgetDeletedTopic(state, group, topic)
+      else forgetTopic(state, group, topic)
+      return state.catalogMoved()
+    }
+    case 'pullOffset':
+      if (group !== undefined) forgetPullOffset(state, group, id)
+      return
+    case 'moved':
+      return removeMoved(state, id, detail as QueueOffset)
+    case 'retryTopic': {
+      const retry = state.topics.byId.get(group?.retryTopics.get(id) ?? 0)
+      group?.retryTopics.delete(id)
+      if (retry !== undefined) removeTopic(state, retry)
+      return
+    }
+    case 'liteTopic': {
+      const lite = state.lite.byQueue.get(id)
+      if (lite?.subscribers === 0) endLiteTopic(state, lite)
+      return
+    }
+    case 'transaction': {
+      const open = state.transactions.byNumber.get(detail as TransactionNumber)
+      if (open === undefined) return
+      state.transactions.remove(open)
+      return state.rows.remove(open)
+    }
+    default:
+      unreachable(kind)
+  }
+}
+
+function removeParked(state: MachineState, group: Group, topicId: number, laneKey: number): void {
+  const book = group.book(topicId)
+  const lane = book?.lanes.get(laneKey)
+  if (book === undefined || lane === undefined) return
+  const removed = new Map<Consumer, QueueOffset[]>()
+  for (const { queue, offset } of lane.parked.first(PARKED_PER_ITEM_MAX)) {
+    const consumer = group.consumers.get(queue)
+    if (consumer === undefined) break
+    unpark(state, consumer, lane)
+    const offsets = removed.get(consumer)
+    if (offsets === undefined) removed.set(consumer, [offset])
+    else offsets.push(offset)
+  }
+  book.relist(lane)
+  for (const [consumer, offsets] of removed) {
+    noteWork(consumer)
+    forgetMoved(state, consumer.queue, offsets)
+  }
+}
+
+function removeMoved(state: MachineState, number: number, offset: QueueOffset): void {
+  const queue = state.topics.queues.get(number)
+  const moved = queue?.moved.get(offset)
+  if (queue === undefined || moved === undefined) return
+  queue.moved.delete(offset)
+  state.movedBytes -= moved.size
+  state.rows.remove(moved)
+}

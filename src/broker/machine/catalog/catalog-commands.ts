@@ -1,0 +1,255 @@
+/** Commands that make and delete topics and groups, and the first contact of a group with a topic. */
+import { millis, type QueueOffset } from '../../../base/brand.ts'
+import {
+  ATTEMPTS_MAX,
+  DELIVERY_ATTEMPTS_DEFAULT,
+  GROUP_NAME_LENGTH_MAX,
+  GROUPS_MAX,
+  QUEUES_PER_TOPIC_MAX,
+  TOPIC_NAME_LENGTH_MAX,
+  TOPICS_MAX,
+} from '../../../base/limits.ts'
+import { unreachable } from '../../../base/assert.ts'
+import type {
+  Contact,
+  CreateGroup,
+  CreateTopic,
+  DeleteGroup,
+  DeleteTopic,
+  Refused,
+  Reply,
+  StartPolicy,
+} from '../commands.ts'
+import type { Queue } from '../queue/consume-queue.ts'
+import { Consumer } from '../consume/consumer.ts'
+import { attributesFault, withoutDefaults } from './group-attributes.ts'
+import { backoffFault, type GroupPolicy, isSamePolicy, plainPolicy } from './group-policy.ts'
+import { Group } from './groups.ts'
+import { endConsumer } from '../consume/claim-ownership.ts'
+import { COUNTER_LIMITS_LEVEL, LITE_RETURN_LEVEL } from '../levels.ts'
+import { endLitePlaces } from '../lite/lite-cursors.ts'
+import { addTopic, removeTopic } from './topic-lifecycle.ts'
+import { forgetPullOffset } from '../consume/pull-offset-commands.ts'
+import { endRetryTopics, endRetryTopicsOf } from '../consume/retry-topics.ts'
+import { type MachineState, refused } from '../state.ts'
+import {
+  DEAD_LETTER_PREFIX,
+  expirationFault,
+  firstTopicOf,
+  isTopicType,
+  MESSAGE_TYPE_LITE,
+  messageTypeName,
+  type Topic,
+} from './topics.ts'
+
+/** RocketMQ: TopicValidator. Names of dead letter topics may be longer, by the prefix. */
+const NAME = /^[%|a-zA-Z0-9_-]+$/
+const NUMBERS_END = 2 ** 32 - QUEUES_PER_TOPIC_MAX
+/** Leaves room for the lite topics that one command opens, and for dead letter and retry topics, which are never refused. */
+const QUEUE_NUMBERS_END = 2 ** 32 - 2 ** 24
+const GROUP_IDS_END = 2 ** 32 - 1
+
+const DONE: Reply = { type: 'done' }
+const DEFAULT_START: StartPolicy = { from: 'default' }
+const DEFAULT_POLICY = plainPolicy(DELIVERY_ATTEMPTS_DEFAULT)
+
+/** Makes a topic. Equal settings give the topic that is there. */
+export function createTopic(state: MachineState, command: CreateTopic): Reply {
+  const { name, messageType, queueCount, liteExpirationMs = millis(0) } = command
+  const fault = expirationFault(messageType, liteExpirationMs)
+  if (fault !== undefined) return refused('BAD_REQUEST', fault)
+  const existing = state.topics.named(name)
+  if (existing !== undefined) {
+    const same = existing.messageType === messageType && existing.queues.length === queueCount
+    if (same && existing.liteExpirationMs === liteExpirationMs) return { type: 'topic', topicId: existing.id }
+    const what = same ? 'another lite.topic.expiration' : `${existing.queues.length} queues`
+    return refused(
+      'TOPIC_EXISTS',
+      `topic ${name} is there, of type ${messageTypeName(existing.messageType)} with ${what}; update it instead`,
+    )
+  }
+  const lengthMax = name.startsWith(DEAD_LETTER_PREFIX)
+    ? DEAD_LETTER_PREFIX.length + GROUP_NAME_LENGTH_MAX
+    : TOPIC_NAME_LENGTH_MAX
+  if (!NAME.test(name) || name.length > lengthMax)
+    return refused('ILLEGAL_TOPIC', 'the topic name is illegal')
+  if (!isTopicType(messageType)) return refused('BAD_REQUEST', `there is no topic type ${messageType}`)
+  if (queueCount < 1 || queueCount > QUEUES_PER_TOPIC_MAX) {
+    return refused('BAD_REQUEST', `a topic has 1 to ${QUEUES_PER_TOPIC_MAX} queues`)
+  }
+  if (state.topics.byId.size >= TOPICS_MAX) return refused('LIMIT_REACHED', 'there are too many topics')
+  if (!isRoomForQueues(state))
+    return refused('LIMIT_REACHED', 'all queue numbers of this broker group are used up')
+  const topic = addTopic(state, name, messageType, queueCount)
+  topic.liteExpirationMs = liteExpirationMs
+  return { type: 'topic', topicId: topic.id }
+}
+
+/** Whether a topic can have all its queues: their numbers are never given out twice. */
+export function isRoomForQueues(state: MachineState): boolean {
+  return state.nextQueue <= (state.level < COUNTER_LIMITS_LEVEL ? NUMBERS_END : QUEUE_NUMBERS_END)
+}
+
+/** Deletes a topic with its queues and every group's place in them. The bytes in the log stay. */
+export function deleteTopic(state: MachineState, command: DeleteTopic): Reply {
+  const topic = state.topics.named(command.name)
+  if (topic === undefined) return refused('TOPIC_NOT_FOUND', `topic ${command.name} does not exist`)
+  endRetryTopicsOf(state, topic)
+  removeTopic(state, topic)
+  return DONE
+}
+
+/** Makes a group. Equal settings give the group that is there. */
+export function createGroup(state: MachineState, command: CreateGroup): Reply {
+  const existing = state.groups.named(command.name)
+  if (existing === undefined) {
+    const group = addGroup(state, command.name, command.start, policyOf(command))
+    return group instanceof Group ? { type: 'group', groupId: group.id } : group
+  }
+  // Binding to a topic of type LITE has made the group fifo.
+  const fifo = command.fifo || boundTopic(state, existing) !== undefined
+  const same =
+    isSamePolicy(existing.policy, { ...command, fifo }) && isSameStart(existing.start, command.start)
+  if (same) return { type: 'group', groupId: existing.id }
+  return refused('GROUP_EXISTS', `group ${command.name} is there with other settings; update it instead`)
+}
+
+function addGroup(
+  state: MachineState,
+  name: string,
+  start: StartPolicy,
+  policy: GroupPolicy,
+): Group | Refused {
+  if (!NAME.test(name) || name.length > GROUP_NAME_LENGTH_MAX) {
+    return refused('ILLEGAL_GROUP', 'the group name is illegal')
+  }
+  const fault = policyFault(policy)
+  if (fault !== undefined) return refused('BAD_REQUEST', fault)
+  if (state.groups.byId.size >= GROUPS_MAX) return refused('LIMIT_REACHED', 'there are too many groups')
+  if (state.level >= COUNTER_LIMITS_LEVEL && state.nextGroupId >= GROUP_IDS_END) {
+    return refused('LIMIT_REACHED', 'all consumer group ids of this broker group are used up')
+  }
+  const group = new Group(state.nextGroupId++, name, start, policy, state.now)
+  state.groups.add(group)
+  state.rows.touch(group)
+  state.catalogMoved()
+  return group
+}
+
+/** What is wrong with a policy, in words; `undefined` when nothing is. */
+export function policyFault({ attemptsMax, backoff, ...rest }: GroupPolicy): string | undefined {
+  if (attemptsMax < 1 || attemptsMax > ATTEMPTS_MAX) return `a group has 1 to ${ATTEMPTS_MAX} attempts`
+  return backoffFault(backoff) ?? attributesFault(rest)
+}
+
+/** The policy alone, out of a command. */
+export function policyOf({
+  attemptsMax,
+  fifo,
+  backoff,
+  exclusive = false,
+  ...rest
+}: GroupPolicy): GroupPolicy {
+  return { attemptsMax, fifo, backoff, ...(exclusive && { exclusive }), ...withoutDefaults(rest) }
+}
+
+function isSameStart(one: StartPolicy, other: StartPolicy): boolean {
+  const times = (one.from === 'time' ? one.time : 0) === (other.from === 'time' ? other.time : 0)
+  return one.from === other.from && times
+}
+
+/** Deletes a group with its places and claims. Its dead letter topic stays. */
+export function deleteGroup(state: MachineState, command: DeleteGroup): Reply {
+  const group = state.groups.named(command.name)
+  if (group === undefined) return refused('GROUP_NOT_FOUND', `group ${command.name} does not exist`)
+  for (const id of group.topics) {
+    const topic = state.topics.byId.get(id)
+    if (topic?.messageType === MESSAGE_TYPE_LITE) endLitePlaces(state, group, topic)
+  }
+  for (const consumer of group.consumers.values()) endConsumer(state, consumer)
+  for (const queue of group.pullOffsets.keys()) forgetPullOffset(state, group, queue)
+  endRetryTopics(state, group)
+  state.deletedTopics.forgetGroup(group.id)
+  state.groups.remove(group)
+  state.rows.remove(group)
+  state.catalogMoved()
+  return DONE
+}
+
+/** First contact of a group with a topic: fixes where it starts to read. All or nothing. */
+export function contact(state: MachineState, command: Contact): Reply {
+  const topic = command.topicId === null ? undefined : state.topics.byId.get(command.topicId)
+  if (command.topicId !== null && topic === undefined) {
+    return refused('TOPIC_NOT_FOUND', `topic ${command.topicId} does not exist`)
+  }
+  const existing = state.groups.named(command.group)
+  const fault = topic === undefined ? undefined : bindingFault(state, existing, topic)
+  if (fault !== undefined) return fault
+  const needsTimes =
+    existing?.start.from === 'time' && topic !== undefined && !existing.topics.includes(topic.id)
+  if (needsTimes && command.timeOffsets.length !== topic.queues.length) {
+    return refused('BAD_REQUEST', 'a start by time needs an offset for each queue')
+  }
+  const group = existing ?? addGroup(state, command.group, DEFAULT_START, DEFAULT_POLICY)
+  if (!(group instanceof Group)) return group
+  if (topic !== undefined && !group.topics.includes(topic.id)) startReading(state, group, topic, command)
+  return { type: 'group', groupId: group.id }
+}
+
+/** A group that reads lite topics reads only those of one parent; what keeps it from reading a topic, if anything. */
+function bindingFault(state: MachineState, group: Group | undefined, topic: Topic): Refused | undefined {
+  if (group === undefined || group.topics.includes(topic.id) || group.topics.length === 0) return undefined
+  const first = readTopic(state, group)
+  if (first?.messageType === MESSAGE_TYPE_LITE) {
+    return refused(
+      'ILLEGAL_TOPIC',
+      `group ${group.name} reads the lite topics of ${first.name} and no other topic`,
+    )
+  }
+  // What came back to a group that has left its topic is still there, in order or not.
+  const isFree = first === undefined && group.fifo
+  if (topic.messageType !== MESSAGE_TYPE_LITE || isFree) return undefined
+  return refused('ILLEGAL_GROUP', `group ${group.name} reads other topics, so it cannot read lite topics`)
+}
+
+/** The topic whose lite topics a group reads, if it is such a group (RocketMQ: lite.bind.topic). */
+export function boundTopic(state: MachineState, group: Group): Topic | undefined {
+  const topic = readTopic(state, group)
+  return topic?.messageType === MESSAGE_TYPE_LITE ? topic : undefined
+}
+
+function readTopic({ level, topics }: MachineState, group: Group): Topic | undefined {
+  if (level < LITE_RETURN_LEVEL) return topics.byId.get(group.topics[0] ?? 0)
+  return firstTopicOf(group.topics, (id) => topics.byId.get(id))
+}
+
+function startReading(state: MachineState, group: Group, topic: Topic, command: Contact): void {
+  group.topics = [...group.topics, topic.id]
+  // Each lite topic is read in order, whatever was said of the group.
+  if (topic.messageType === MESSAGE_TYPE_LITE) group.policy = { ...group.policy, fifo: true }
+  state.rows.touch(group)
+  const isRecreated = state.deletedTopics.take(group.id, topic.name) && group.start.from !== 'time'
+  for (const queue of topic.queueList) {
+    const consumer = isRecreated
+      ? new Consumer(group, queue, queue.minOffset, { resets: 0, missed: queue.minOffset })
+      : new Consumer(group, queue, startOffset(group.start, queue, command.timeOffsets[queue.queueId]))
+    group.consumers.set(queue.queue, consumer)
+    state.rows.touch(consumer)
+  }
+  state.catalogMoved()
+}
+
+function startOffset(policy: StartPolicy, queue: Queue, atTime: QueueOffset | undefined): QueueOffset {
+  switch (policy.from) {
+    case 'default':
+      return queue.minOffset === 0 ? queue.minOffset : queue.nextOffset
+    case 'earliest':
+      return queue.minOffset
+    case 'latest':
+      return queue.nextOffset
+    case 'time':
+      return Math.min(Math.max(atTime ?? 0, queue.minOffset), queue.nextOffset) as QueueOffset
+    default:
+      return unreachable(policy)
+  }
+}

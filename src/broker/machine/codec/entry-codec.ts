@@ -1,0 +1,169 @@
+/**
+ * The bytes of one log entry of the broker: a stamp and the commands of one turn.
+ *
+ *   0  u8   version: 1, 2 once nobody led for a while, 3 once log time was set back
+ *   1  u8   0
+ *   2  u16  0
+ *   4  u32  how many commands follow
+ *   8  u64  stamp, milliseconds of log time
+ *  16  u64  time without a leader in all log time so far, milliseconds: from version 2 on
+ *  24  u64  how far log time was set back so far, milliseconds: from version 3 on
+ *   .       commands, one after the other:
+ *             0  u8   kind
+ *             1  u8   version of this kind
+ *             2  u16  0
+ *             4  u32  length of the body
+ *             8       body, see `command-encode.ts`
+ *   .       zeros may follow, which mean nothing
+ *
+ * An entry without bytes is Raft's own: it has no commands and no stamp.
+ */
+import { assert } from '../../../base/assert.ts'
+import type { Millis } from '../../../base/brand.ts'
+import { getUint64, setUint64, viewOf } from '../../../base/bytes.ts'
+import { smallBytes } from '../../../base/small-bytes.ts'
+import { type MachinePart, UnknownVersionError } from '../../../base/state-machine.ts'
+import { COMMAND_HEADER_BYTES, type EncodedCommand, isKnownKind, isKnownVersion } from './command-encode.ts'
+
+export const ENTRY_VERSION = 1
+export const ENTRY_HEADER_BYTES = 16
+/** An entry that says how long nobody led. It may stand in the log from `PAUSES_LEVEL` on. */
+const ENTRY_PAUSES_VERSION = 2
+const ENTRY_PAUSES_HEADER_BYTES = 24
+/** An entry that says how far log time was set back. It may stand in the log from `SET_BACK_LEVEL` on. */
+const ENTRY_SET_BACK_VERSION = 3
+const ENTRY_SET_BACK_HEADER_BYTES = 32
+/** Stamps end here (the year 10889), so that no sum of a stamp and a duration leaves the whole numbers. */
+export const STAMP_MS_MAX = 2 ** 48
+const UINT64_HIGH_MAX = 0x1f_ffff
+
+/** The data of an entry, to be written chunk after chunk. */
+export interface EncodedEntry {
+  readonly size: number
+  readonly chunks: readonly Uint8Array[]
+}
+
+/**
+ * Puts commands of one turn into one entry. `stampMs` is log time as the leader has it, `pausedMs` how much of it
+ * nobody led, `setBackMs` the sum of its steps back.
+ */
+export function encodeEntry(
+  stampMs: Millis,
+  commands: readonly EncodedCommand[],
+  pausedMs = 0,
+  setBackMs = 0,
+): EncodedEntry {
+  assert(stampMs <= STAMP_MS_MAX && pausedMs <= stampMs + setBackMs, 'a stamp is in range', {
+    stampMs,
+    pausedMs,
+  })
+  let version = pausedMs > 0 ? ENTRY_PAUSES_VERSION : ENTRY_VERSION
+  let size = pausedMs > 0 ? ENTRY_PAUSES_HEADER_BYTES : ENTRY_HEADER_BYTES
+  if (setBackMs > 0) {
+    version = ENTRY_SET_BACK_VERSION
+    size = ENTRY_SET_BACK_HEADER_BYTES
+  }
+  const header = smallBytes(size)
+  const view = viewOf(header)
+  view.setUint8(0, version)
+  view.setUint32(4, commands.length)
+  setUint64(view, 8, stampMs)
+  if (version >= ENTRY_PAUSES_VERSION) setUint64(view, 16, pausedMs)
+  if (version >= ENTRY_SET_BACK_VERSION) setUint64(view, 24, setBackMs)
+  const chunks: Uint8Array[] = [header]
+  for (const command of commands) {
+    size += command.size
+    for (const chunk of command.chunks) chunks.push(chunk)
+  }
+  return { size, chunks }
+}
+
+/** Whether a command belongs to another machine in the same log, as those of ledgers do. */
+export function isOfPart({ chunks: [head] }: EncodedCommand): boolean {
+  return !isKnownKind(head?.[0] ?? 0)
+}
+
+/** The times in the header of an entry. */
+export interface EntryTimes {
+  readonly stampMs: Millis
+  /** How much of log time nobody led, as the leader knows it. */
+  readonly pausedMs: number
+  /** The sum of all steps back. Rule: `stampMs + setBackMs` never decreases along the log. */
+  readonly setBackMs: number
+}
+
+/** What stands before the commands of an entry. */
+export interface EntryHeader extends EntryTimes {
+  readonly commandCount: number
+  /** Where the first command starts. */
+  readonly size: number
+}
+
+/**
+ * Reads the header of an entry that has bytes, and looks at the kind and version of every command before
+ * any of them is applied. Returns `undefined` for bytes that are no entry. Throws `UnknownVersionError` for
+ * an entry or command of a version that this program does not know. Commands that `part` knows are known.
+ */
+export function readEntryHeader(data: Uint8Array, part: MachinePart | null = null): EntryHeader | undefined {
+  const view = viewOf(data)
+  checkVersion(headerBytes(view) !== undefined, 'an entry')
+  if (data.byteLength < ENTRY_HEADER_BYTES) return undefined
+  checkVersion((view.getUint32(0) & 0xff_ffff) === 0, 'an entry')
+  const times = timesOf(data)
+  if (times === undefined) return undefined
+  const commandCount = view.getUint32(4)
+  let at = times.size
+  for (let i = 0; i < commandCount; i++) {
+    const end = commandEnd(view, at)
+    if (end === undefined) break
+    checkVersion(isKnown(view, at, part), 'a command')
+    at = end
+  }
+  return { commandCount, ...times }
+}
+
+/** The times of an entry, whatever its commands are; `undefined` when the bytes are no entry that this program knows. */
+export function timesOf(data: Uint8Array): Omit<EntryHeader, 'commandCount'> | undefined {
+  const view = viewOf(data)
+  const size = data.byteLength === 0 ? undefined : headerBytes(view)
+  if (size === undefined || data.byteLength < size) return undefined
+  const stampMs = readTime(view, 8)
+  const pausedMs = size === ENTRY_HEADER_BYTES ? 0 : readTime(view, 16)
+  const setBackMs = size === ENTRY_SET_BACK_HEADER_BYTES ? readTime(view, 24) : 0
+  if (stampMs === undefined || pausedMs === undefined || setBackMs === undefined) return undefined
+  return { stampMs: stampMs as Millis, pausedMs, setBackMs, size }
+}
+
+function headerBytes(view: DataView): number | undefined {
+  const version = view.getUint8(0)
+  if (version === ENTRY_SET_BACK_VERSION) return ENTRY_SET_BACK_HEADER_BYTES
+  if (version === ENTRY_PAUSES_VERSION) return ENTRY_PAUSES_HEADER_BYTES
+  return version === ENTRY_VERSION ? ENTRY_HEADER_BYTES : undefined
+}
+
+function readTime(view: DataView, at: number): number | undefined {
+  if (view.getUint32(at) > UINT64_HIGH_MAX) return undefined
+  const time = getUint64(view, at)
+  return time > STAMP_MS_MAX ? undefined : time
+}
+
+function isKnown(view: DataView, at: number, part: MachinePart | null): boolean {
+  const kind = view.getUint8(at)
+  const version = view.getUint8(at + 1)
+  if (view.getUint16(at + 2) !== 0) return false
+  return isKnownKind(kind) ? isKnownVersion(kind, version) : part?.knows(kind, version) === true
+}
+
+/** Where the command that starts at `at` ends; `undefined` when the bytes end before it does. */
+export function commandEnd(view: DataView, at: number): number | undefined {
+  if (at + COMMAND_HEADER_BYTES > view.byteLength) return undefined
+  const end = at + COMMAND_HEADER_BYTES + view.getUint32(at + 4)
+  return end > view.byteLength ? undefined : end
+}
+
+function checkVersion(known: boolean, what: string): void {
+  if (known) return
+  throw new UnknownVersionError(
+    `${what} in the log is of a kind or version that this program does not know: run the newer version that wrote it`,
+  )
+}

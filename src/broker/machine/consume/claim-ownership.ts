@@ -1,0 +1,186 @@
+/**
+ * Who holds which claim, and where a claim is listed. Every change of a claim goes through here, so that
+ * rows, heaps and lists agree.
+ */
+import { assert } from '../../../base/assert.ts'
+import type { Millis, QueueOffset } from '../../../base/brand.ts'
+import { LANES_PER_GROUP_TOPIC_MAX } from '../../../base/limits.ts'
+import { ClaimHeap } from './claim-heap.ts'
+import { Claim, type ClaimBatch, type ClientClaims, type Consumer } from './consumer.ts'
+import type { Lane } from '../fifo/lane.ts'
+import { endBook, endLane, listInLane, noteWork } from '../fifo/lane-updates.ts'
+import { isLiteQueueId } from '../lite/lite-topics.ts'
+import { forgetMoved } from '../retention/move-up.ts'
+import { keyText, type MachineState } from '../state.ts'
+import { MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
+
+/** Puts a new claim of attempt 1 into flight, held under `batch`. */
+export function addClaim(state: MachineState, consumer: Consumer, offset: QueueOffset): Claim {
+  assert(offset < consumer.cursor, 'a message in flight is before the cursor')
+  const claim = new Claim(consumer, offset, 1, state.ledNow)
+  consumer.inFlight.set(offset, claim)
+  state.inFlight++
+  consumer.group.inFlight++
+  return claim
+}
+
+/** What a request hands out to a client: joined with what the same request still holds. */
+export function openBatch(state: MachineState, request: Uint8Array, client: Uint8Array): ClaimBatch {
+  const key = keyText(request)
+  const sameRequest = state.batches.get(key)
+  const open = sameRequest?.find((batch) => keyText(batch.client.hash) === keyText(client))
+  if (open !== undefined) return open
+  const holder = openClient(state, client)
+  // A copy: the bytes are views of an entry, which is much larger. (`slice` of a Buffer would be no copy.)
+  const batch: ClaimBatch = { request: new Uint8Array(request), client: holder, claims: new Set() }
+  holder.batches.add(batch)
+  if (sameRequest === undefined) state.batches.set(key, [batch])
+  else sameRequest.push(batch)
+  return batch
+}
+
+function openClient(state: MachineState, hash: Uint8Array): ClientClaims {
+  const key = keyText(hash)
+  let client = state.clients.get(key)
+  if (client === undefined) {
+    client = { hash: new Uint8Array(hash), batches: new Set(), renewals: new ClaimHeap() }
+    state.clients.set(key, client)
+  }
+  return client
+}
+
+/** Gives a claim to the receiver of a batch until `visibleAt`. */
+export function hold(
+  state: MachineState,
+  claim: Claim,
+  batch: ClaimBatch,
+  autoRenew: boolean,
+  visibleAt: Millis,
+): void {
+  joinBatch(state, claim, batch)
+  claim.autoRenew = autoRenew
+  moveTo(state, claim, visibleAt)
+}
+
+/** Says who holds a claim, without a change of its time. */
+export function joinBatch(state: MachineState, claim: Claim, batch: ClaimBatch): void {
+  if (claim.batch === batch) return
+  leaveBatch(state, claim)
+  claim.batch = batch
+  batch.claims.add(claim)
+}
+
+/** Nobody holds the claim any more: it is visible at once. */
+export function giveBack(state: MachineState, claim: Claim): void {
+  leaveBatch(state, claim)
+  claim.autoRenew = false
+  moveTo(state, claim, state.ledNow)
+  state.arrived.add(claim.consumer.queue.topicId)
+}
+
+/** Changes when a claim becomes visible. */
+export function moveTo(state: MachineState, claim: Claim, visibleAt: Millis): void {
+  claim.visibleAt = visibleAt
+  state.rows.touch(claim)
+  listClaim(state, claim)
+}
+
+/** Lists a claim that is new, has moved or was loaded. */
+export function listClaim(state: MachineState, claim: Claim): void {
+  claim.turn++
+  const { lane } = claim
+  if (lane !== undefined) listInLane(state, claim, lane)
+  else if (claim.exhausted) state.exhausted.push(claim)
+  else claim.consumer.waiting.push(claim)
+  if (claim.visibleAt > state.ledNow) state.deadlines.push(claim)
+  if (claim.autoRenew && claim.batch !== undefined) claim.batch.client.renewals.push(claim)
+}
+
+/** The message is consumed: the claim ends, and in a lane what was acked behind it. */
+export function endClaim(state: MachineState, claim: Claim): void {
+  dropClaim(state, claim)
+  if (claim.lane !== undefined) leaveLane(state, claim, claim.lane)
+}
+
+function dropClaim(state: MachineState, claim: Claim): void {
+  const { consumer } = claim
+  assert(consumer.inFlight.get(claim.offset) === claim, 'a claim that ends is in flight')
+  const wasThrottled = consumer.inFlight.size >= state.inFlightMax(consumer.group.inFlight)
+  if (wasThrottled) state.arrived.add(consumer.queue.topicId)
+  leaveBatch(state, claim)
+  consumer.inFlight.delete(claim.offset)
+  state.inFlight--
+  consumer.group.inFlight--
+  state.rows.remove(claim)
+  noteWork(consumer)
+  forgetMoved(state, consumer.queue, [claim.offset])
+}
+
+/** What was acked behind a message that is consumed now is consumed with it, and the lane goes on. */
+function leaveLane(state: MachineState, ended: Claim, lane: Lane<Claim>): void {
+  const { book, queue } = ended.consumer
+  if (book === undefined || lane.gone) return
+  lane.open.splice(lane.open.indexOf(ended), 1)
+  for (let first = lane.open[0]; first?.acked === true; first = lane.open[0]) {
+    lane.open.shift()
+    dropClaim(state, first)
+  }
+  const first = lane.open[0]
+  if (first === undefined) lane.freeSince = state.ledNow
+  const wasFull = book.lanes.size >= LANES_PER_GROUP_TOPIC_MAX
+  if (first === undefined) book.relist(lane)
+  else listClaim(state, first)
+  if (wasFull || lane.isReady(state.ledNow) || isNextInLite(ended.consumer, lane))
+    state.arrived.add(queue.topicId)
+}
+
+/** New messages of a lite topic are not looked at, let alone parked, before those that were handed out are consumed. */
+function isNextInLite({ cursor, queue }: Consumer, lane: Lane<Claim>): boolean {
+  return lane.gone && cursor < queue.nextOffset && isLiteQueueId(queue.queueId)
+}
+
+/** The message is acked while one before it in its lane is not: it may be delivered again after that one. */
+export function ackOutOfOrder(state: MachineState, claim: Claim): void {
+  claim.acked = true
+  claim.autoRenew = false
+  leaveBatch(state, claim)
+  moveTo(state, claim, state.ledNow)
+  if (claim.lane?.isReady(state.ledNow) === true) state.arrived.add(claim.consumer.queue.topicId)
+}
+
+/** Deletes a group's place in a queue with all claims. All queues of the topic end together, but for those of lite topics. */
+export function endConsumer(state: MachineState, consumer: Consumer): void {
+  const parent = state.topics.byId.get(consumer.queue.topicId)
+  if (parent?.messageType === MESSAGE_TYPE_LITE) endLane(state, consumer)
+  else if (consumer.book !== undefined) endBook(state, consumer.book)
+  const { queue, inFlight, stranded } = consumer
+  const offsets = [...inFlight.keys(), ...stranded]
+  for (const claim of inFlight.values()) {
+    leaveBatch(state, claim)
+    state.rows.remove(claim)
+  }
+  state.inFlight -= inFlight.size
+  consumer.group.inFlight -= inFlight.size
+  inFlight.clear()
+  stranded.clear()
+  forgetMoved(state, queue, offsets)
+  state.rows.remove(consumer)
+}
+
+function leaveBatch(state: MachineState, claim: Claim): void {
+  const { batch } = claim
+  if (batch === undefined) return
+  claim.batch = undefined
+  batch.claims.delete(claim)
+  if (batch.claims.size > 0) return
+  forgetBatch(state, batch)
+  batch.client.batches.delete(batch)
+  if (batch.client.batches.size === 0) state.clients.delete(keyText(batch.client.hash))
+}
+
+function forgetBatch(state: MachineState, batch: ClaimBatch): void {
+  const key = keyText(batch.request)
+  const others = (state.batches.get(key) ?? []).filter((other) => other !== batch)
+  if (others.length === 0) state.batches.delete(key)
+  else state.batches.set(key, others)
+}

@@ -1,0 +1,53 @@
+/**
+ * Parked messages before the minimum of their queue. They are still needed: retention moves them up as it does with
+ * messages in flight, and a group only loses what had no room.
+ */
+import type { LogPosition, QueueOffset } from '../../../base/brand.ts'
+import type { Consumer } from '../consume/consumer.ts'
+import { countParked } from './lane-updates.ts'
+import { countLoss } from '../retention/losses.ts'
+import { forgetMoved } from '../retention/move-up.ts'
+import type { MachineState } from '../state.ts'
+
+/** Notes what of a queue has come to stand before its minimum, which was `before`. */
+export function strand({ book, queue, parked, stranded }: Consumer, before: QueueOffset): void {
+  if (book === undefined || parked === 0) return
+  for (const lane of book.lanes.values()) {
+    for (const offset of lane.parked.between(queue.queue, before, queue.minOffset)) stranded.add(offset)
+  }
+}
+
+/** Forgets stranded messages, which are not delivered any more. */
+export function dropStranded(
+  state: MachineState,
+  consumer: Consumer,
+  offsets: ReadonlySet<QueueOffset>,
+): void {
+  const { book, queue, stranded } = consumer
+  if (book === undefined || offsets.size === 0) return
+  for (const lane of book.lanes.values()) {
+    const dropped = lane.parked.drop(state.rows, queue.queue, queue.minOffset, offsets)
+    if (dropped === 0) continue
+    countParked(state, consumer, -dropped)
+    book.relist(lane)
+  }
+  const ended = [...offsets]
+  for (const offset of ended) stranded.delete(offset)
+  forgetMoved(state, queue, ended)
+}
+
+/** Forgets those whose bytes were left below a floor at `position`, and counts them as missed. */
+export function dropLeftBehind(state: MachineState, consumer: Consumer, position: LogPosition): void {
+  const { moved } = consumer.queue
+  const left = new Set<QueueOffset>()
+  for (const offset of consumer.stranded) {
+    if ((moved.get(offset)?.position ?? -1) < position) left.add(offset)
+  }
+  if (left.size === 0) return
+  dropStranded(state, consumer, left)
+  consumer.missed += left.size
+  countLoss(state, consumer.groupId, 'undelivered', left.size)
+  state.rows.touch(consumer)
+  // There may be room again to park what is new.
+  state.arrived.add(consumer.queue.topicId)
+}

@@ -1,0 +1,95 @@
+/**
+ * The bytes of the commands that forward topics (all numbers big-endian; a list has a u32 count before it).
+ *
+ *  48 startForward  u32 topic id, u32 topic id of the other, u8 start (0 earliest, 1 latest)
+ *  49 forward       u32 topic id, u32 topic id of the other, list of: u32 queue, u64 start, u64 end; u32 count of
+ *                   messages, the stored messages one after the other
+ *  50 stopForward   u32 topic id, u32 topic id of the other
+ */
+import { unreachable } from '../../../base/assert.ts'
+import type { QueueOffset } from '../../../base/brand.ts'
+import { BytesError, type Reader, type Writer } from '../../../base/bytes.ts'
+import type { Forward, ForwardCommand } from './forward-commands.ts'
+import { readStoredHeader } from '../queue/stored-message.ts'
+
+export const FORWARD_KINDS = { startForward: 48, forward: 49, stopForward: 50 } as const
+
+const PART_BYTES = 20
+/** Both topics and the two counts. */
+const HEAD_BYTES = 16
+const STARTS = ['earliest', 'latest'] as const
+
+export function isForwardCommand(command: { readonly type: string }): command is ForwardCommand {
+  return Object.hasOwn(FORWARD_KINDS, command.type)
+}
+
+/** Where the first message stands in the body of a `forward`. */
+export function messagesAt({ parts }: Forward): number {
+  return HEAD_BYTES + PART_BYTES * parts.length
+}
+
+export function writeForward(into: Writer, command: ForwardCommand): void {
+  into.uint32(command.from).uint32(command.to)
+  switch (command.type) {
+    case 'startForward':
+      into.uint8(STARTS.indexOf(command.start))
+      return
+    case 'forward':
+      into.uint32(command.parts.length)
+      for (const { queue, start, end } of command.parts) into.uint32(queue).uint64(start).uint64(end)
+      into.uint32(command.messages.length)
+      for (const message of command.messages) into.raw(message)
+      return
+    case 'stopForward':
+      return
+    default:
+      unreachable(command)
+  }
+}
+
+/** Reads the body of a command; `undefined` for a kind of another family. Throws `BytesError`. */
+export function readForward(kind: number, body: Reader): ForwardCommand | undefined {
+  switch (kind) {
+    case FORWARD_KINDS.startForward: {
+      const topics = readTopics(body)
+      const start = STARTS[body.uint8()]
+      if (start === undefined) throw new BytesError('a forward starts somewhere else')
+      return { type: 'startForward', ...topics, start }
+    }
+    case FORWARD_KINDS.forward: {
+      const topics = readTopics(body)
+      const count = body.uint32()
+      if (count * PART_BYTES > body.left) throw new BytesError('a list is longer than its bytes')
+      const parts = Array.from({ length: count }, () => ({
+        queue: body.uint32(),
+        start: body.uint64() as QueueOffset,
+        end: body.uint64() as QueueOffset,
+      }))
+      return { type: 'forward', ...topics, parts, messages: readMessages(body) }
+    }
+    case FORWARD_KINDS.stopForward:
+      return { type: 'stopForward', ...readTopics(body) }
+    default:
+      return undefined
+  }
+}
+
+function readTopics(body: Reader): { readonly from: number; readonly to: number } {
+  return { from: body.uint32(), to: body.uint32() }
+}
+
+function readMessages(body: Reader): Uint8Array[] {
+  const messages: Uint8Array[] = []
+  const count = body.uint32()
+  const bytes = body.take(body.left)
+  let at = 0
+  for (let left = count; left > 0; left--) {
+    const header = readStoredHeader(bytes, at)
+    if (header === undefined) throw new BytesError('what is forwarded is no message')
+    const end = at + header.headerBytes + header.rawLength
+    messages.push(bytes.subarray(at, end))
+    at = end
+  }
+  if (at !== bytes.byteLength) throw new BytesError('there are bytes behind the messages')
+  return messages
+}

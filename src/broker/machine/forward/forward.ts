@@ -1,0 +1,99 @@
+/** Forwarding topics: starting, the messages themselves, stopping. */
+import { viewOf } from '../../../base/bytes.ts'
+import { FORWARDS_MAX } from '../../../base/limits.ts'
+import type { Reply } from '../commands.ts'
+import { messagesAt } from './forward-codec.ts'
+import type { Forward, StartForward, StopForward } from './forward-commands.ts'
+import { forwardFault, TopicForward } from './forwards.ts'
+import { queueOf } from '../queue/send.ts'
+import { type MachineState, refused } from '../state.ts'
+import { orderHashOf, TYPED_VERSION } from '../queue/stored-message.ts'
+import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_NORMAL, type Topic } from '../catalog/topics.ts'
+
+const DONE: Reply = { type: 'done' }
+
+/** Fixes where the forward begins. One that is there goes on as it is. */
+export function startForward(state: MachineState, command: StartForward): Reply {
+  const { forwards, rows } = state
+  const from = state.topics.byId.get(command.from)
+  const to = state.topics.byId.get(command.to)
+  if (from === undefined || to === undefined) return refused('TOPIC_NOT_FOUND', 'a topic does not exist')
+  if (forwards.find(from.id, to.id) !== undefined) return DONE
+  const fault = forwardFault(from, to)
+  if (fault !== undefined) return refused('ILLEGAL_OPERATION', fault)
+  if (forwards.leads(to.id, from.id)) {
+    return refused(
+      'ILLEGAL_OPERATION',
+      `${to.name} leads back to ${from.name}: messages would go round for ever`,
+    )
+  }
+  if (forwards.all.size >= FORWARDS_MAX) {
+    return refused('LIMIT_REACHED', `${FORWARDS_MAX} topics are forwarded already: stop one first`)
+  }
+  const forward = new TopicForward(from.id, to.id, state.now)
+  for (const { queue, minOffset, nextOffset } of from.queueList) {
+    forward.places.set(queue, command.start === 'earliest' ? minOffset : nextOffset)
+  }
+  forwards.all.add(forward)
+  rows.touch(forward)
+  state.catalogMoved()
+  return DONE
+}
+
+/** `bodyPosition` is where the command's body stands in the log. It applies as a whole, from the places that it names. */
+export function forward(state: MachineState, command: Forward, bodyPosition: number): Reply {
+  const known = state.forwards.find(command.from, command.to)
+  const to = state.topics.byId.get(command.to)
+  const fits = command.parts.every(({ queue, start, end }) => {
+    const { topicId, nextOffset = 0 } = state.topics.queues.get(queue) ?? {}
+    return topicId === command.from && known?.place(queue) === start && start < end && end <= nextOffset
+  })
+  if (known === undefined || to === undefined || !fits) return { type: 'changedMeanwhile' }
+  let passed = 0
+  for (const { queue, start, end } of command.parts) {
+    known.places.set(queue, end)
+    passed += end - start
+  }
+  let position = bodyPosition + messagesAt(command)
+  for (const message of command.messages) {
+    append(state, to, message, position)
+    position += message.byteLength
+  }
+  known.forwarded += command.messages.length
+  known.missed += Math.max(0, passed - command.messages.length)
+  state.rows.touch(known)
+  if (command.messages.length === 0) return DONE
+  state.rows.touch(to)
+  state.arrived.add(to.id)
+  return DONE
+}
+
+function append(state: MachineState, to: Topic, message: Uint8Array, position: number): void {
+  const view = viewOf(message)
+  const type = view.getUint8(0) === TYPED_VERSION ? view.getUint8(1) : MESSAGE_TYPE_NORMAL
+  const orderHash = type === MESSAGE_TYPE_FIFO ? orderHashOf(view.getUint32(56)) : 0
+  const queue = queueOf(to, type, view, 0)
+  queue.append(state.rows, position, message.byteLength, view.getUint32(16), 0, orderHash)
+}
+
+/** A repeat is well. */
+export function stopForward(state: MachineState, { from, to }: StopForward): Reply {
+  const known = state.forwards.find(from, to)
+  if (known !== undefined) end(state, known)
+  return DONE
+}
+
+/** Ends all forwards from and to a topic, which is deleted. */
+export function endForwardsOf(state: MachineState, topic: Topic): void {
+  for (const known of state.forwards.all) {
+    if (known.from === topic.id || known.to === topic.id) end(state, known)
+  }
+}
+
+function end(state: MachineState, known: TopicForward): void {
+  state.forwards.all.delete(known)
+  // A forward of the same topics may begin before the row is written.
+  state.rows.expectKeysAgain()
+  state.rows.remove(known)
+  state.catalogMoved()
+}

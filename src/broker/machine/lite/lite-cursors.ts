@@ -1,0 +1,85 @@
+/** The places of groups in lite topics, and the ends of lite topics and subscriptions. */
+import { assert } from '../../../base/assert.ts'
+import type { QueueOffset } from '../../../base/brand.ts'
+import type { Topic } from '../catalog/topics.ts'
+import { Consumer } from '../consume/consumer.ts'
+import type { Group } from '../catalog/groups.ts'
+import { endConsumer } from '../consume/claim-ownership.ts'
+import { noteWork } from '../fifo/lane-updates.ts'
+import { changeQueues } from './lite-idle.ts'
+import { isLiteQueueId, type LiteSubscription, type LiteTopic } from './lite-topics.ts'
+import { forgetAllMoved } from '../retention/move-up.ts'
+import { forgetPullOffset } from '../consume/pull-offset-commands.ts'
+import { keyText, type MachineState } from '../state.ts'
+
+/** Gives a group a first place in a lite topic. */
+export function addLitePlace(state: MachineState, group: Group, lite: LiteTopic, offset: QueueOffset): void {
+  assert(!lite.places.has(group.id), 'a group has one place in a lite topic')
+  const consumer = new Consumer(group, lite.source, offset)
+  group.consumers.set(lite.queue, consumer)
+  state.rows.touch(consumer)
+  listLitePlace(state, consumer)
+}
+
+/** Lists a place that is new, begins anew or was loaded; of another queue nothing. */
+export function listLitePlace(state: MachineState, consumer: Consumer): void {
+  const { queue, groupId } = consumer
+  const lite = isLiteQueueId(queue.queueId) ? state.lite.byQueue.get(queue.queue) : undefined
+  if (lite === undefined) return
+  if (!lite.places.has(groupId)) state.lite.places++
+  lite.places.set(groupId, consumer)
+  consumer.readers = 0
+  for (const reader of lite.readers) if (reader.groupId === groupId) consumer.readers++
+  noteWork(consumer)
+}
+
+/** Ends a group's place in a lite topic with all that is in flight there. */
+export function endLitePlace(state: MachineState, group: Group, lite: LiteTopic): void {
+  forgetPullOffset(state, group, lite.queue)
+  const consumer = group.consumers.get(lite.queue)
+  if (consumer === undefined) return
+  endConsumer(state, consumer)
+  group.consumers.delete(lite.queue)
+  consumer.book?.work.delete(lite.queue)
+  lite.places.delete(group.id)
+  state.lite.places--
+}
+
+/** The lite topics of a topic in which a group has a position or a stored offset. */
+export function* liteTopicsOfGroup(state: MachineState, group: Group, topic: Topic): Generator<LiteTopic> {
+  for (const queues of [group.consumers, group.pullOffsets]) {
+    for (const queue of queues.keys()) {
+      const lite = state.lite.byQueue.get(queue)
+      if (lite?.topicId === topic.id) yield lite
+    }
+  }
+}
+
+/** Ends what a group has in the lite topics of a topic. */
+export function endLitePlaces(state: MachineState, group: Group, topic: Topic): void {
+  for (const lite of liteTopicsOfGroup(state, group, topic)) endLitePlace(state, group, lite)
+  for (const subscription of state.lite.subscriptions.get(group.id)?.values() ?? []) {
+    endSubscription(state, subscription)
+  }
+}
+
+/** Deletes a lite topic with every group's place in it. Nobody subscribes to it. */
+export function endLiteTopic(state: MachineState, lite: LiteTopic): void {
+  assert(lite.subscribers === 0, 'a lite topic that ends has no subscribers')
+  for (const groupId of lite.places.keys()) {
+    const group = state.groups.byId.get(groupId)
+    if (group !== undefined) endLitePlace(state, group, lite)
+  }
+  forgetAllMoved(state, lite.source)
+  lite.source.remove(state.rows)
+  state.topics.queues.delete(lite.queue)
+  state.lite.remove(lite)
+  state.rows.remove(lite)
+}
+
+/** The client reads no lite topics any more; the places of its group stay. */
+export function endSubscription(state: MachineState, subscription: LiteSubscription): void {
+  changeQueues(state, subscription, new Set())
+  state.lite.removeSubscription(subscription, keyText(subscription.client))
+  state.rows.remove(subscription)
+}

@@ -1,0 +1,78 @@
+/**
+ * Since when nobody needs a lite topic, and when it can go. A group's place goes with it: a message that comes later is
+ * behind the place that the group gets then, so lite topics with places stay for long, unless their parent names a time.
+ */
+import type { Millis } from '../../../base/brand.ts'
+import {
+  LITE_EMPTY_MS,
+  LITE_IDLE_CROWDED_MS,
+  LITE_IDLE_MS,
+  LITE_PLACES_MAX,
+  LITE_TOPICS_MAX,
+  LITE_TOPICS_PER_TOPIC_MAX,
+} from '../../../base/limits.ts'
+import type { QueueNumber } from '../primitives.ts'
+import { noteWork } from '../fifo/lane-updates.ts'
+import { LITE_IDLE_LEVEL } from '../levels.ts'
+import type { LiteSubscription, LiteTopic } from './lite-topics.ts'
+import type { MachineState } from '../state.ts'
+
+/** Changes what a client reads. Lite topics that it leaves may be idle from now on. */
+export function changeQueues(
+  state: MachineState,
+  subscription: LiteSubscription,
+  queues: ReadonlySet<QueueNumber>,
+): void {
+  const before = subscription.queues
+  state.lite.setQueues(subscription, queues)
+  for (const queue of queues) if (!before.has(queue)) countReaders(state, subscription, queue, 1)
+  for (const queue of before) {
+    const lite = queues.has(queue) ? undefined : state.lite.byQueue.get(queue)
+    if (lite === undefined) continue
+    countReaders(state, subscription, queue, -1)
+    noteIdle(state, lite)
+  }
+}
+
+/** Only a lite topic that somebody reads is work. A place that comes later counts its readers itself. */
+function countReaders(
+  { lite }: MachineState,
+  { groupId }: LiteSubscription,
+  queue: QueueNumber,
+  change: number,
+): void {
+  const consumer = lite.byQueue.get(queue)?.places.get(groupId)
+  if (consumer === undefined) return
+  consumer.readers += change
+  noteWork(consumer)
+}
+
+/** A subscriber or messages of a lite topic went: if they were the last ones it is idle from now on. */
+export function noteIdle(state: MachineState, lite: LiteTopic): void {
+  if (state.level < LITE_IDLE_LEVEL || !isEmpty(lite) || lite.idleSince === state.now) return
+  lite.idleSince = state.now
+  state.rows.touch(lite)
+}
+
+/** Whether a lite topic can go. */
+export function isUnused(state: MachineState, lite: LiteTopic, now: Millis): boolean {
+  if (!isEmpty(lite)) return false
+  for (const { inFlight, parked } of lite.places.values()) if (inFlight.size + parked > 0) return false
+  if (state.level < LITE_IDLE_LEVEL) return lite.createdAt + LITE_EMPTY_MS <= now
+  return lite.idleSince + keptMs(state, lite) <= now
+}
+
+function isEmpty({ source, subscribers }: LiteTopic): boolean {
+  return subscribers === 0 && source.minOffset === source.nextOffset
+}
+
+function keptMs({ lite, topics }: MachineState, { places, topicId }: LiteTopic): number {
+  const expirationMs = topics.byId.get(topicId)?.liteExpirationMs ?? 0
+  if (expirationMs === 0 && places.size === 0) return LITE_EMPTY_MS
+  const isCrowded =
+    lite.of(topicId).size > LITE_TOPICS_PER_TOPIC_MAX / 2 ||
+    lite.byQueue.size > LITE_TOPICS_MAX / 2 ||
+    lite.places > LITE_PLACES_MAX / 2
+  const idleMs = expirationMs === 0 ? LITE_IDLE_MS : expirationMs
+  return isCrowded ? Math.min(idleMs, LITE_IDLE_CROWDED_MS) : idleMs
+}

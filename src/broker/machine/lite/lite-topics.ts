@@ -1,0 +1,199 @@
+/**
+ * Lite topics and who reads them. A lite topic is a queue of its own of a topic of type LITE, beside the queues that
+ * the topic shows: found by its name, made when something is first sent to it or somebody subscribes, and gone when
+ * it holds nothing and nobody subscribes. A subscription says which of them one client of a group reads.
+ *
+ * Lite topic row: u8 version, u64 created at, name; in version 2 then u64 idle since.
+ * Subscription row: u8 version, u32 topic id, u64 version of the client, u64 renewed at, u32 count, u32 queue each.
+ */
+import type { Millis } from '../../../base/brand.ts'
+import { utf8, type Writer } from '../../../base/bytes.ts'
+import { hash64 } from '../../../base/hash64.ts'
+import { QUEUES_PER_TOPIC_MAX } from '../../../base/limits.ts'
+import type { ClientHash, GroupId, QueueNumber, TopicId } from '../primitives.ts'
+import type { Queue } from '../queue/consume-queue.ts'
+import type { Consumer } from '../consume/consumer.ts'
+import { Row } from '../rows/rows.ts'
+import {
+  LITE_IDLE_VERSION,
+  ROW_VERSION,
+  startKey,
+  TABLE_LITE_SUBSCRIPTION,
+  TABLE_LITE_TOPIC,
+} from '../rows/tables.ts'
+import type { LiteSubscriptionView, LiteTopicView } from '../view.ts'
+
+/** The queue id of a lite topic in its parent: above those of all queues that topics show, and never used again. */
+export function liteQueueId(queue: QueueNumber): number {
+  return QUEUES_PER_TOPIC_MAX + queue
+}
+
+/** The number of the queue of a lite topic, by its queue id. */
+export function liteQueueNumber(queueId: number): QueueNumber {
+  return queueId - QUEUES_PER_TOPIC_MAX
+}
+
+/** Whether a queue with this queue id is a lite topic. */
+export function isLiteQueueId(queueId: number): boolean {
+  return queueId >= QUEUES_PER_TOPIC_MAX
+}
+
+/** What a lite topic is found by in its parent: 53 bits of the hash that its messages carry. */
+export function liteKey(hashHigh: number, hashLow: number): number {
+  return hashHigh * 2 ** 21 + (hashLow >>> 11)
+}
+
+/** The same, of a name. */
+export function liteKeyOf(name: string): number {
+  const hash = hash64(utf8(name))
+  return liteKey(Number(hash >> 32n), Number(hash & 0xffff_ffffn))
+}
+
+/** One lite topic. */
+export class LiteTopic extends Row implements LiteTopicView {
+  readonly name: string
+  readonly source: Queue
+  readonly createdAt: Millis
+  /** When the last subscriber or message was there, or it was made: since then it is idle if it has neither now. */
+  idleSince: Millis
+  /** The groups that have a place in it. */
+  readonly places = new Map<GroupId, Consumer>()
+  /** Who subscribes to it. */
+  readonly readers = new Set<LiteSubscription>()
+
+  constructor(name: string, source: Queue, createdAt: Millis) {
+    super()
+    this.name = name
+    this.source = source
+    this.createdAt = createdAt
+    this.idleSince = createdAt
+  }
+
+  get queue(): QueueNumber {
+    return this.source.queue
+  }
+
+  get topicId(): TopicId {
+    return this.source.topicId
+  }
+
+  get subscribers(): number {
+    return this.readers.size
+  }
+
+  override sizeHint(): number {
+    return 29 + this.name.length
+  }
+
+  override writeKey(into: Writer): void {
+    startKey(into, TABLE_LITE_TOPIC).uint32(this.topicId).uint32(this.queue)
+  }
+
+  override writeValue(into: Writer): void {
+    const wasUsed = this.idleSince > this.createdAt
+    into
+      .uint8(wasUsed ? LITE_IDLE_VERSION : ROW_VERSION)
+      .uint64(this.createdAt)
+      .text16(this.name)
+    if (wasUsed) into.uint64(this.idleSince)
+  }
+}
+
+/** What one client of a group reads. */
+export class LiteSubscription extends Row implements LiteSubscriptionView {
+  readonly groupId: GroupId
+  readonly topicId: TopicId
+  readonly client: ClientHash
+  queues: ReadonlySet<QueueNumber> = new Set()
+  version = 0
+  renewedAt = 0 as Millis
+
+  constructor(groupId: GroupId, topicId: TopicId, client: ClientHash) {
+    super()
+    this.groupId = groupId
+    this.topicId = topicId
+    this.client = client
+  }
+
+  override sizeHint(): number {
+    return 39 + 4 * this.queues.size
+  }
+
+  override writeKey(into: Writer): void {
+    startKey(into, TABLE_LITE_SUBSCRIPTION).uint32(this.groupId).raw(this.client)
+  }
+
+  override writeValue(into: Writer): void {
+    into.uint8(ROW_VERSION).uint32(this.topicId).uint64(this.version).uint64(this.renewedAt)
+    into.uint32(this.queues.size)
+    for (const queue of this.queues) into.uint32(queue)
+  }
+}
+
+const NO_TOPICS: ReadonlyMap<number, LiteTopic> = new Map()
+
+/** All lite topics and subscriptions. */
+export class LiteTopics {
+  readonly byQueue = new Map<QueueNumber, LiteTopic>()
+  readonly #byTopic = new Map<TopicId, Map<number, LiteTopic>>()
+  /** By group, then by client hash as text of a character a byte. */
+  readonly subscriptions = new Map<GroupId, Map<string, LiteSubscription>>()
+  /** Places of all groups, and subscriptions of all clients. */
+  places = 0
+  subscribed = 0
+
+  /** The lite topic with this key (`liteKey`) of a parent. */
+  find(topicId: TopicId, key: number): LiteTopic | undefined {
+    return this.#byTopic.get(topicId)?.get(key)
+  }
+
+  of(topicId: TopicId): ReadonlyMap<number, LiteTopic> {
+    return this.#byTopic.get(topicId) ?? NO_TOPICS
+  }
+
+  add(lite: LiteTopic): void {
+    const { topicId } = lite
+    const topics = this.#byTopic.get(topicId) ?? new Map<number, LiteTopic>()
+    this.#byTopic.set(topicId, topics)
+    topics.set(liteKeyOf(lite.name), lite)
+    this.byQueue.set(lite.queue, lite)
+  }
+
+  remove(lite: LiteTopic): void {
+    const topics = this.#byTopic.get(lite.topicId)
+    topics?.delete(liteKeyOf(lite.name))
+    if (topics?.size === 0) this.#byTopic.delete(lite.topicId)
+    this.byQueue.delete(lite.queue)
+  }
+
+  subscription(groupId: GroupId, client: string): LiteSubscription | undefined {
+    return this.subscriptions.get(groupId)?.get(client)
+  }
+
+  /** Adds a subscription that reads nothing yet. */
+  addSubscription(subscription: LiteSubscription, client: string): void {
+    const ofGroup = this.subscriptions.get(subscription.groupId) ?? new Map<string, LiteSubscription>()
+    this.subscriptions.set(subscription.groupId, ofGroup)
+    ofGroup.set(client, subscription)
+  }
+
+  removeSubscription({ groupId }: LiteSubscription, client: string): void {
+    const ofGroup = this.subscriptions.get(groupId)
+    ofGroup?.delete(client)
+    if (ofGroup?.size === 0) this.subscriptions.delete(groupId)
+  }
+
+  /** Gives a subscription other queues, all of lite topics that are there. */
+  setQueues(subscription: LiteSubscription, queues: ReadonlySet<QueueNumber>): void {
+    for (const queue of subscription.queues) {
+      if (this.byQueue.get(queue)?.readers.delete(subscription) === true) this.subscribed--
+    }
+    for (const queue of queues) {
+      const lite = this.byQueue.get(queue)
+      if (lite === undefined) continue
+      lite.readers.add(subscription)
+      this.subscribed++
+    }
+    subscription.queues = queues
+  }
+}

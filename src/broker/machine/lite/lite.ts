@@ -1,0 +1,212 @@
+/** Applies the commands of lite topics. The leader found the queues by their names; here it is checked that they still are. */
+import type { QueueOffset } from '../../../base/brand.ts'
+import {
+  LITE_LEASE_MS,
+  LITE_PLACES_MAX,
+  LITE_SUBSCRIBED_MAX,
+  LITE_SUBSCRIPTION_SLACK,
+  LITE_TOPICS_MAX,
+  LITE_TOPICS_PER_TOPIC_MAX,
+} from '../../../base/limits.ts'
+import { unreachable } from '../../../base/assert.ts'
+import type { QueueNumber } from '../primitives.ts'
+import { COMMAND_KINDS } from '../codec/command-encode.ts'
+import type { Refused, Reply } from '../commands.ts'
+import { Queue } from '../queue/consume-queue.ts'
+import { isRoomForQueues } from '../catalog/catalog-commands.ts'
+import { attributesOf, overQuotaText } from '../catalog/group-attributes.ts'
+import type { Group } from '../catalog/groups.ts'
+import type { DropLite, LiteStart, OpenLite, SyncLite } from './lite-commands.ts'
+import { changeQueues, isUnused } from './lite-idle.ts'
+import { addLitePlace, endLiteTopic, endSubscription } from './lite-cursors.ts'
+import { liteKeyOf, liteQueueId, LiteSubscription, LiteTopic } from './lite-topics.ts'
+import { endConsumer } from '../consume/claim-ownership.ts'
+import { resetPlace } from '../consume/reset-offsets.ts'
+import { keyText, type MachineState, refused } from '../state.ts'
+import { MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
+
+const DONE: Reply = { type: 'done' }
+const CHANGED: Reply = { type: 'changedMeanwhile' }
+
+/** Makes the lite topics that are missing. */
+export function openLite(state: MachineState, { topicId, names }: OpenLite): Reply {
+  const topic = state.topics.byId.get(topicId)
+  if (topic === undefined) return refused('TOPIC_NOT_FOUND', `topic ${topicId} does not exist`)
+  if (topic.messageType !== MESSAGE_TYPE_LITE) {
+    return refused('ILLEGAL_TOPIC', `topic ${topic.name} has no lite topics`)
+  }
+  // By their keys: the same name, or one with its hash, may stand twice in the list.
+  const missing = new Map<number, string>()
+  for (const name of names) {
+    const key = liteKeyOf(name)
+    const known = state.lite.find(topicId, key)
+    if ((known?.name ?? missing.get(key) ?? name) !== name) {
+      return refused(
+        'ILLEGAL_LITE_TOPIC',
+        `lite topic ${name} has the hash of another one: choose another name`,
+      )
+    }
+    if (known === undefined) missing.set(key, name)
+  }
+  const mine = state.lite.of(topicId).size + missing.size
+  const all = state.lite.byQueue.size + missing.size
+  if (mine > LITE_TOPICS_PER_TOPIC_MAX || all > LITE_TOPICS_MAX || !isRoomForQueues(state)) {
+    return refused('LITE_TOPIC_QUOTA', `topic ${topic.name} has too many lite topics`)
+  }
+  for (const name of missing.values()) {
+    const number = state.nextQueue++
+    const queue = new Queue(number, topicId, liteQueueId(number))
+    const lite = new LiteTopic(name, queue, state.now)
+    state.topics.queues.set(number, queue)
+    state.lite.add(lite)
+    state.rows.touch(queue)
+    state.rows.touch(lite)
+  }
+  return DONE
+}
+
+/** Changes what a client reads. A lite topic that its group never read before begins where `start` says, or at its end. */
+export function syncLite(state: MachineState, command: SyncLite): Reply {
+  const kind = COMMAND_KINDS.syncLite
+  if (state.requests.find(command.request, kind, state.ledNow) >= 0) return DONE
+  const group = state.groups.byId.get(command.groupId)
+  if (group === undefined) return refused('GROUP_NOT_FOUND', `group ${command.groupId} does not exist`)
+  const isBound = group.topics.includes(command.topicId)
+  if (!isBound || state.topics.byId.get(command.topicId)?.messageType !== MESSAGE_TYPE_LITE) {
+    return refused('ILLEGAL_TOPIC', `group ${group.name} does not read the lite topics of this topic`)
+  }
+  const client = keyText(command.client)
+  const known = state.lite.subscription(group.id, client)
+  if (command.action === 'leave') {
+    if (known !== undefined) endSubscription(state, known)
+    state.requests.rememberDone(command.request, kind, state.ledNow)
+    return DONE
+  }
+  if (command.version > 0 && known !== undefined && command.version < known.version) return DONE
+  const topics: LiteTopic[] = []
+  for (const queue of command.queues) {
+    const lite = state.lite.byQueue.get(queue)
+    if (lite?.topicId !== command.topicId) return CHANGED
+    if (command.action !== 'replace' || isFree(state, group, client, queue)) topics.push(lite)
+  }
+  const queues = queuesAfter(known, command.action, topics)
+  const added = command.action === 'remove' ? [] : topics
+  const newPlaces = added.filter(({ places }) => !places.has(group.id)).length
+  const full = quotaFault(state, group, known, queues, newPlaces)
+  if (full !== undefined) return full
+  const subscription =
+    known ?? new LiteSubscription(group.id, command.topicId, new Uint8Array(command.client))
+  if (known === undefined) state.lite.addSubscription(subscription, client)
+  changeQueues(state, subscription, queues)
+  subscription.version = Math.max(subscription.version, command.version)
+  subscription.renewedAt = state.now
+  state.rows.touch(subscription)
+  for (const lite of new Set(added)) {
+    place(state, group, lite, command.start)
+    if (group.policy.exclusive === true) takeOver(state, subscription, lite)
+  }
+  if (added.length > 0) state.arrived.add(command.topicId)
+  state.requests.rememberDone(command.request, kind, state.ledNow)
+  return DONE
+}
+
+/** Of an exclusive group nobody else subscribes to it any more. */
+function takeOver(state: MachineState, subscription: LiteSubscription, { queue, name }: LiteTopic): void {
+  for (const other of state.lite.subscriptions.get(subscription.groupId)?.values() ?? []) {
+    if (other === subscription || !other.queues.has(queue)) continue
+    changeQueues(state, other, new Set([...other.queues].filter((one) => one !== queue)))
+    state.rows.touch(other)
+    state.liteTaken.push({ client: other.client, liteTopic: name })
+  }
+}
+
+/** What a client names anew takes nothing from others: it may not have heard yet that it was taken over. */
+function isFree(state: MachineState, group: Group, client: string, queue: QueueNumber): boolean {
+  if (group.policy.exclusive !== true) return true
+  for (const [other, { queues }] of state.lite.subscriptions.get(group.id) ?? []) {
+    if (other !== client && queues.has(queue)) return false
+  }
+  return true
+}
+
+function queuesAfter(
+  known: LiteSubscription | undefined,
+  action: SyncLite['action'],
+  topics: readonly LiteTopic[],
+): ReadonlySet<QueueNumber> {
+  const after = new Set(action === 'replace' ? [] : known?.queues)
+  for (const { queue } of topics) {
+    if (action === 'remove') after.delete(queue)
+    else after.add(queue)
+  }
+  return after
+}
+
+function quotaFault(
+  state: MachineState,
+  group: Group,
+  known: LiteSubscription | undefined,
+  queues: ReadonlySet<QueueNumber>,
+  newPlaces: number,
+): Refused | undefined {
+  const { lite } = state
+  const before = known?.queues.size ?? 0
+  // Fewer than before are always fine.
+  if (queues.size <= before && newPlaces === 0) return undefined
+  const quota = attributesOf(group.policy).liteSubscriptionQuota
+  if (queues.size > quota + LITE_SUBSCRIPTION_SLACK) {
+    return refused('LITE_SUBSCRIPTION_QUOTA', overQuotaText(quota))
+  }
+  const subscribed = lite.subscribed - before + queues.size
+  if (subscribed > LITE_SUBSCRIBED_MAX || lite.places + newPlaces > LITE_PLACES_MAX) {
+    return refused('LITE_SUBSCRIPTION_QUOTA', 'there are too many subscriptions of lite topics')
+  }
+  return undefined
+}
+
+/** Gives the group a place in a lite topic, or moves the one it has if the client says where to. */
+function place(state: MachineState, group: Group, lite: LiteTopic, start: LiteStart | null): void {
+  const before = lite.places.get(group.id)
+  const { minOffset, nextOffset } = lite.source
+  if (before === undefined) {
+    const otherwise = group.start.from === 'earliest' ? minOffset : nextOffset
+    addLitePlace(state, group, lite, start === null ? otherwise : offsetOf(start, lite))
+  } else if (start !== null) {
+    // Rows of the place and of claims come back under keys that have just been deleted.
+    state.rows.expectKeysAgain()
+    endConsumer(state, before)
+    resetPlace(state, group, lite.source, offsetOf(start, lite), before)
+  }
+}
+
+function offsetOf(start: LiteStart, { source }: LiteTopic): QueueOffset {
+  const { minOffset, nextOffset } = source
+  const inside = (offset: number): QueueOffset =>
+    Math.min(Math.max(offset, minOffset), nextOffset) as QueueOffset
+  switch (start.from) {
+    case 'min':
+      return minOffset
+    case 'max':
+      return nextOffset
+    case 'offset':
+      return inside(start.value)
+    case 'tail':
+      return inside(nextOffset - start.value)
+    default:
+      return unreachable(start)
+  }
+}
+
+/** What was renewed, sent to or subscribed since the leader looked stays. */
+export function dropLite(state: MachineState, command: DropLite): Reply {
+  for (const { groupId, client, renewedAt } of command.leases) {
+    const subscription = state.lite.subscription(groupId, keyText(client))
+    const isOver = subscription?.renewedAt === renewedAt && renewedAt + LITE_LEASE_MS <= state.now
+    if (subscription !== undefined && isOver) endSubscription(state, subscription)
+  }
+  for (const queue of command.queues) {
+    const lite = state.lite.byQueue.get(queue)
+    if (lite !== undefined && isUnused(state, lite, state.now)) endLiteTopic(state, lite)
+  }
+  return DONE
+}

@@ -1,0 +1,68 @@
+/** Reads the rows of lite topics and subscriptions back into objects. Each throws `BytesError` for a row that does not fit. */
+import type { Millis } from '../../../base/brand.ts'
+import { BytesError, Reader } from '../../../base/bytes.ts'
+import { CLIENT_HASH_BYTES } from '../codec/command-encode.ts'
+import { listLitePlace } from './lite-cursors.ts'
+import { liteKeyOf, liteQueueId, LiteSubscription, LiteTopic } from './lite-topics.ts'
+import type { FoundRow, RowSink } from '../rows/load-rows.ts'
+import { keyText } from '../state.ts'
+import { LITE_IDLE_VERSION } from '../rows/tables.ts'
+import { MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
+
+const KEY_START = 2
+const VALUE_START = 1
+
+/** Reads a lite topic row. All topics and queues are read. */
+export function readLiteTopic({ state, queues }: RowSink, row: FoundRow): void {
+  const key = new Reader(row.key, KEY_START)
+  const value = new Reader(row.value, VALUE_START)
+  const topic = state.topics.byId.get(key.uint32())
+  const queue = queues.get(key.uint32())
+  const createdAt = value.uint64() as Millis
+  const name = value.text16()
+  const idleSince = row.value[0] === LITE_IDLE_VERSION ? (value.uint64() as Millis) : createdAt
+  key.end()
+  value.end()
+  if (topic?.messageType !== MESSAGE_TYPE_LITE) throw new BytesError('a lite topic lacks its parent')
+  const fits = queue?.topicId === topic.id && queue.queueId === liteQueueId(queue.queue)
+  if (queue === undefined || !fits) throw new BytesError('a lite topic lacks its queue')
+  if (state.lite.find(topic.id, liteKeyOf(name)) !== undefined)
+    throw new BytesError('a lite topic is there twice')
+  const lite = new LiteTopic(name, queue, createdAt)
+  lite.idleSince = idleSince
+  state.lite.add(lite)
+  state.topics.queues.set(queue.queue, queue)
+  state.rows.restore(lite, row.key, row.value)
+}
+
+/** Lists the places of groups in lite topics. All rows of consumers, claims and subscriptions are read. */
+export function finishLite({ state }: RowSink): void {
+  for (const group of state.groups.byId.values()) {
+    for (const consumer of group.consumers.values()) listLitePlace(state, consumer)
+  }
+}
+
+/** Reads a subscription row. All groups and lite topics are read. */
+export function readLiteSubscription({ state }: RowSink, row: FoundRow): void {
+  const key = new Reader(row.key, KEY_START)
+  const value = new Reader(row.value, VALUE_START)
+  const group = state.groups.byId.get(key.uint32())
+  const client = new Uint8Array(key.take(CLIENT_HASH_BYTES))
+  const topicId = value.uint32()
+  const version = value.uint64()
+  const renewedAt = value.uint64() as Millis
+  const queues: number[] = []
+  for (let left = value.uint32(); left > 0; left--) queues.push(value.uint32())
+  key.end()
+  value.end()
+  if (group?.topics.includes(topicId) !== true) throw new BytesError('a subscription lacks its group')
+  if (queues.some((queue) => state.lite.byQueue.get(queue)?.topicId !== topicId)) {
+    throw new BytesError('a subscription lacks a lite topic')
+  }
+  const subscription = new LiteSubscription(group.id, topicId, client)
+  subscription.version = version
+  subscription.renewedAt = renewedAt
+  state.lite.addSubscription(subscription, keyText(client))
+  state.lite.setQueues(subscription, new Set(queues))
+  state.rows.restore(subscription, row.key, row.value)
+}

@@ -1,0 +1,292 @@
+/**
+ * A queue of a topic (RocketMQ: ConsumeQueue): for each message a pointer into the log, in pages at fixed
+ * offsets. Page k holds the offsets [128k, 128k + 128). In memory are the newest page of a queue, and full ones until
+ * they were handed out to be written: every pointer is found here or in the tables.
+ *
+ * Page row:                              Pointer, 20 bytes:
+ *   0  u8   version, 1 or 2                0  u64  position in the log
+ *   1  u8   0                              8  u32  size
+ *   2  u16  how many pointers             12  u32  tag CRC-32
+ *   4  u32  0                             16  u32  since
+ *   8  u64  offset of the first
+ *  16       pointers
+ *
+ * `since` is when the message came into the queue, in seconds of log time, if its bytes are older: a dead letter, a
+ * delayed message that is due. For a message that came as it was sent it is 0.
+ *
+ * A page that holds a FIFO message has version 2: after the pointers follows a u32 order hash for each of them
+ * (`orderHashOf`), 0 for a message of another type.
+ *
+ * Queue row: u8 version, u32 topic id, u32 queue id, u64 min offset, u64 next offset.
+ */
+import { assert } from '../../../base/assert.ts'
+import type { LogPosition, QueueOffset } from '../../../base/brand.ts'
+import { putUint32, putUint64, uint32At, uint64At, type Writer } from '../../../base/bytes.ts'
+import { POINTER_BYTES, QUEUE_PAGE_POINTERS } from '../../../base/limits.ts'
+import type { Pointer, QueueEntry, QueueNumber, TopicId } from '../commands.ts'
+import type { Moved } from '../retention/moved.ts'
+import { PageSums } from './page-sums.ts'
+import { Row, type RowLedger } from '../rows/rows.ts'
+import {
+  PAGE_ORDER_VERSION,
+  pageRowKeys,
+  ROW_VERSION,
+  startKey,
+  TABLE_PAGE,
+  TABLE_QUEUE,
+} from '../rows/tables.ts'
+import type { QueueView } from '../view.ts'
+
+export const PAGE_HEADER_BYTES = 16
+export const ORDER_HASH_BYTES = 4
+const POINTERS_AT_FIRST = 8
+
+/** The page that holds an offset. */
+export function pageOf(offset: number): number {
+  return Math.floor(offset / QUEUE_PAGE_POINTERS)
+}
+
+/** One page in memory. Its buffer grows up to a full page. */
+export class Page extends Row {
+  readonly queue: Queue
+  readonly number: number
+  count = 0
+  #bytes = new Uint8Array(POINTERS_AT_FIRST * POINTER_BYTES)
+  /** Of each message; none while all are 0. */
+  #orderHashes: number[] | undefined
+
+  constructor(queue: Queue, number: number) {
+    super()
+    this.queue = queue
+    this.number = number
+  }
+
+  add(position: number, size: number, tagHash: number, sinceSeconds: number, orderHash = 0): void {
+    assert(this.count < QUEUE_PAGE_POINTERS, 'a page has room')
+    if (orderHash !== 0) this.#orderHashes ??= Array.from({ length: this.count }, () => 0)
+    this.#orderHashes?.push(orderHash)
+    const at = this.count * POINTER_BYTES
+    if (at === this.#bytes.byteLength) this.#grow()
+    putUint64(this.#bytes, at, position)
+    putUint32(this.#bytes, at + 8, size)
+    putUint32(this.#bytes, at + 12, tagHash)
+    putUint32(this.#bytes, at + 16, sinceSeconds)
+    this.count++
+  }
+
+  #grow(): void {
+    const larger = new Uint8Array(this.#bytes.byteLength * 2)
+    larger.set(this.#bytes)
+    this.#bytes = larger
+  }
+
+  /** Takes over the pointers of a page row, which are `count`. */
+  fill(row: Uint8Array, count: number): void {
+    this.#bytes = new Uint8Array(QUEUE_PAGE_POINTERS * POINTER_BYTES)
+    const hashesAt = PAGE_HEADER_BYTES + count * POINTER_BYTES
+    this.#bytes.set(row.subarray(PAGE_HEADER_BYTES, hashesAt))
+    if (row[0] === PAGE_ORDER_VERSION) {
+      this.#orderHashes = Array.from({ length: count }, (_, slot) => uint32At(row, hashesAt + 4 * slot))
+    }
+    this.count = count
+  }
+
+  pointer(slot: number): Pointer | undefined {
+    return slot >= 0 && slot < this.count ? readPointer(this.#bytes, slot * POINTER_BYTES) : undefined
+  }
+
+  entry(slot: number): QueueEntry | undefined {
+    if (slot < 0 || slot >= this.count) return undefined
+    return readEntry(this.#bytes, slot * POINTER_BYTES, this.#orderHashes?.[slot] ?? 0)
+  }
+
+  override sizeHint(): number {
+    return 14 + PAGE_HEADER_BYTES + this.count * (POINTER_BYTES + ORDER_HASH_BYTES)
+  }
+
+  override writeKey(into: Writer): void {
+    startKey(into, TABLE_PAGE).uint32(this.queue.queue).uint64(this.number)
+  }
+
+  override writeValue(into: Writer): void {
+    into.uint8(this.#orderHashes === undefined ? ROW_VERSION : PAGE_ORDER_VERSION)
+    into.uint8(0).uint16(this.count).uint32(0)
+    into.uint64(this.number * QUEUE_PAGE_POINTERS)
+    into.raw(this.#bytes.subarray(0, this.count * POINTER_BYTES))
+    for (const orderHash of this.#orderHashes ?? []) into.uint32(orderHash)
+  }
+
+  override lanesMoved(deltaA: number, deltaB: number): void {
+    if (!this.gone) this.queue.pages.move(this.number, deltaA, deltaB)
+  }
+
+  override handedOut(): void {
+    this.queue.full?.delete(this.number)
+  }
+}
+
+/** One queue. */
+export class Queue extends Row implements QueueView {
+  readonly queue: QueueNumber
+  readonly topicId: TopicId
+  readonly queueId: number
+  /** Rule: minOffset <= nextOffset. */
+  minOffset = 0 as QueueOffset
+  nextOffset = 0 as QueueOffset
+  /** The newest page; none before the first message. */
+  page: Page | undefined
+  /** Pages before the newest that were not handed out yet, by their number. */
+  full: Map<number, Page> | undefined
+  /** All pages of the queue. */
+  readonly pages = new PageSums()
+  /** Messages that stand at another place than their page says. */
+  readonly moved = new Map<QueueOffset, Moved>()
+
+  constructor(queue: QueueNumber, topicId: TopicId, queueId: number) {
+    super()
+    this.queue = queue
+    this.topicId = topicId
+    this.queueId = queueId
+  }
+
+  /** The number of the oldest page kept; `undefined` before the first message. */
+  get firstPage(): number | undefined {
+    return this.pages.first
+  }
+
+  /** Appends a pointer and returns its offset. `sinceSeconds` is when, if the bytes are older, and else 0. */
+  append(
+    rows: RowLedger,
+    position: number,
+    size: number,
+    tagHash: number,
+    sinceSeconds = 0,
+    orderHash = 0,
+  ): QueueOffset {
+    const offset = this.nextOffset
+    let page = this.page
+    if (page === undefined || page.count === QUEUE_PAGE_POINTERS) {
+      this.#keepFull(page)
+      page = new Page(this, pageOf(offset))
+      this.page = page
+      this.pages.add(page.number)
+    }
+    assert(page.number * QUEUE_PAGE_POINTERS + page.count === offset, 'pages have no holes')
+    page.add(position, size, tagHash, sinceSeconds, orderHash)
+    this.nextOffset = (offset + 1) as QueueOffset
+    rows.touch(page)
+    rows.touch(this)
+    return offset
+  }
+
+  #keepFull(page: Page | undefined): void {
+    if (page === undefined || (!page.changed && page.pendingAt === -1)) return
+    this.full ??= new Map()
+    this.full.set(page.number, page)
+  }
+
+  /** The page in memory that holds an offset. */
+  #pageAt(offset: number): Page | undefined {
+    const number = pageOf(offset)
+    return this.page?.number === number ? this.page : this.full?.get(number)
+  }
+
+  /** The pointer at an offset if the message was moved up or its page is in memory. */
+  pointerInMemory(offset: QueueOffset): Pointer | undefined {
+    const moved = this.moved.get(offset)
+    if (moved !== undefined) return moved.pointer()
+    const page = this.#pageAt(offset)
+    return page?.pointer(offset - page.number * QUEUE_PAGE_POINTERS)
+  }
+
+  /** What a page in memory holds of an offset. */
+  entryInMemory(offset: number): QueueEntry | undefined {
+    const page = this.#pageAt(offset)
+    return page?.entry(offset - page.number * QUEUE_PAGE_POINTERS)
+  }
+
+  /** Deletes the pages before `endPage`; the newest one stays, since it is needed to go on. */
+  dropPages(rows: RowLedger, endPage: number): void {
+    const end = Math.min(endPage, this.page?.number ?? 0)
+    this.#drop(rows, end, [...pageRowKeys(this.queue, this.pages.first ?? end, end)])
+  }
+
+  /** Deletes the queue. Its pages leave the digest at once, and the tables over the next drains (`load-pages.ts`). */
+  remove(rows: RowLedger): void {
+    const { first, count } = this.pages
+    if (first !== undefined) {
+      this.#drop(rows, first + count, [])
+      rows.deleteLater(pageRowKeys(this.queue, first, first + count))
+    }
+    rows.remove(this)
+  }
+
+  #drop(rows: RowLedger, endPage: number, keys: readonly Uint8Array[]): void {
+    const inMemory = [...(this.full?.values() ?? []), ...(this.page === undefined ? [] : [this.page])]
+    const dropped = inMemory.filter(({ number }) => number < endPage)
+    for (const { number } of dropped) this.full?.delete(number)
+    rows.removeMany(this.pages.dropBelow(endPage), dropped, keys)
+  }
+
+  override sizeHint(): number {
+    return 31
+  }
+
+  override writeKey(into: Writer): void {
+    startKey(into, TABLE_QUEUE).uint32(this.queue)
+  }
+
+  override writeValue(into: Writer): void {
+    into.uint8(ROW_VERSION).uint32(this.topicId).uint32(this.queueId)
+    into.uint64(this.minOffset).uint64(this.nextOffset)
+  }
+}
+
+/** The pointer of `offset` in the bytes of a page row; `undefined` when the page does not hold it. */
+export function pointerInPage(page: Uint8Array, offset: number): Pointer | undefined {
+  const slot = slotInPage(page, offset)
+  return slot === undefined ? undefined : readPointer(page, PAGE_HEADER_BYTES + slot * POINTER_BYTES)
+}
+
+/** As `pointerInPage`, with what else the page holds. */
+export function entryInPage(page: Uint8Array, offset: number): QueueEntry | undefined {
+  const slot = slotInPage(page, offset)
+  if (slot === undefined) return undefined
+  const at = PAGE_HEADER_BYTES + slot * POINTER_BYTES
+  const orderHash = page[0] === ROW_VERSION ? 0 : uint32At(page, orderHashAt(page, slot))
+  return readEntry(page, at, orderHash)
+}
+
+/** How many messages a page holds. */
+function countOf(page: Uint8Array): number {
+  return ((page[2] as number) << 8) | (page[3] as number)
+}
+
+function orderHashAt(page: Uint8Array, slot: number): number {
+  return PAGE_HEADER_BYTES + countOf(page) * POINTER_BYTES + slot * ORDER_HASH_BYTES
+}
+
+/** Where all that belongs to an offset is there. */
+function slotInPage(page: Uint8Array, offset: number): number | undefined {
+  const version = page[0]
+  const isKnown = version === ROW_VERSION || version === PAGE_ORDER_VERSION
+  if (page.byteLength < PAGE_HEADER_BYTES || !isKnown) return undefined
+  if (uint32At(page, 8) > 0x1f_ffff) return undefined
+  const slot = offset - uint64At(page, 8)
+  if (slot < 0 || slot >= countOf(page)) return undefined
+  const at = PAGE_HEADER_BYTES + slot * POINTER_BYTES
+  const end = version === ROW_VERSION ? at + POINTER_BYTES : orderHashAt(page, slot) + ORDER_HASH_BYTES
+  return end > page.byteLength || uint32At(page, at) > 0x1f_ffff ? undefined : slot
+}
+
+function readPointer(bytes: Uint8Array, at: number): Pointer {
+  return {
+    position: uint64At(bytes, at) as LogPosition,
+    size: uint32At(bytes, at + 8),
+    tagHash: uint32At(bytes, at + 12),
+  }
+}
+
+function readEntry(bytes: Uint8Array, at: number, orderHash: number): QueueEntry {
+  return { sinceSeconds: uint32At(bytes, at + 16), orderHash, ...readPointer(bytes, at) }
+}

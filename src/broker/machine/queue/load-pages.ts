@@ -1,0 +1,127 @@
+/**
+ * Reads the pages of consume queues back: all count for the digest, only the newest of each queue stays in
+ * memory. The pages of a deleted queue are an exception: they count for nothing, and their deletion is resumed.
+ */
+import { BytesError, Reader, viewOf } from '../../../base/bytes.ts'
+import { POINTER_BYTES, QUEUE_PAGE_POINTERS } from '../../../base/limits.ts'
+import type { QueueNumber } from '../commands.ts'
+import { ORDER_HASH_BYTES, Page, PAGE_HEADER_BYTES, pageOf, type Queue } from './consume-queue.ts'
+import { DigestSum } from '../rows/digest.ts'
+import { PageSums } from './page-sums.ts'
+import type { MachineState } from '../state.ts'
+import { PAGE_ORDER_VERSION, pageRowKeys } from '../rows/tables.ts'
+
+interface FoundPage {
+  readonly number: number
+  readonly key: Uint8Array
+  readonly value: Uint8Array
+}
+
+/** The pages of one queue so far. */
+interface FoundPages {
+  /** What each page but the newest adds to the digest, in runs of consecutive pages: one run, if rows come in key order. */
+  readonly older: PageSums[]
+  olderFull: boolean
+  first: number
+  newest: FoundPage
+}
+
+/** Takes pages in any order. */
+export class PageLoader {
+  readonly #state: MachineState
+  readonly #found = new Map<QueueNumber, FoundPages>()
+
+  constructor(state: MachineState) {
+    this.#state = state
+  }
+
+  /** Takes one page; a page that is not the newest is only counted. Throws `BytesError`. */
+  add(key: Uint8Array, value: Uint8Array): void {
+    const reader = new Reader(key, 2)
+    const queue = reader.uint32()
+    const page: FoundPage = { number: reader.uint64(), key, value }
+    reader.end()
+    checkPage(page)
+    const found = this.#found.get(queue)
+    if (found === undefined) {
+      const { number } = page
+      this.#found.set(queue, { older: [], olderFull: true, first: number, newest: copy(page) })
+      return
+    }
+    found.first = Math.min(found.first, page.number)
+    const isNewer = page.number > found.newest.number
+    const older = isNewer ? found.newest : page
+    const sum = new DigestSum()
+    sum.addRow(older.key, older.value)
+    let run = found.older.at(-1)
+    if (run?.isNext(older.number) !== true) found.older.push((run = new PageSums()))
+    run.add(older.number, sum)
+    if (pointerCount(older) !== QUEUE_PAGE_POINTERS) found.olderFull = false
+    if (isNewer) found.newest = copy(page)
+  }
+
+  /** Gives each queue its newest page. Returns what is wrong. */
+  finish(queues: ReadonlyMap<QueueNumber, Queue>): string[] {
+    const problems: string[] = []
+    for (const [number, found] of this.#found) {
+      const queue = queues.get(number)
+      if (queue !== undefined && isWhole(queue, found)) {
+        this.#restore(queue, found)
+      } else if (queue === undefined && number < this.#state.nextQueue && hasNoHoles(found)) {
+        this.#state.rows.deleteLater(pageRowKeys(number, found.first, found.newest.number + 1))
+      } else {
+        problems.push('the pages of a queue do not fit it')
+        for (const { total } of found.older) this.#state.rows.restoreSum(total)
+        this.#state.rows.digest.addRow(found.newest.key, found.newest.value)
+      }
+    }
+    for (const queue of queues.values()) {
+      if (queue.nextOffset > queue.minOffset && queue.page === undefined)
+        problems.push('a queue lacks its pages')
+    }
+    return problems
+  }
+
+  #restore(queue: Queue, found: FoundPages): void {
+    const { newest, older } = found
+    const page = new Page(queue, newest.number)
+    page.fill(newest.value, pointerCount(newest))
+    queue.page = page
+    for (const run of older.toSorted((one, other) => (one.first ?? 0) - (other.first ?? 0))) {
+      queue.pages.addAll(run)
+      this.#state.rows.restoreSum(run.total)
+    }
+    queue.pages.add(newest.number)
+    this.#state.rows.restore(page, newest.key, newest.value)
+  }
+}
+
+function copy(page: FoundPage): FoundPage {
+  return { number: page.number, key: new Uint8Array(page.key), value: new Uint8Array(page.value) }
+}
+
+function pointerCount(page: FoundPage): number {
+  return viewOf(page.value).getUint16(2)
+}
+
+function checkPage(page: FoundPage): void {
+  if (page.value.byteLength < PAGE_HEADER_BYTES) throw new BytesError('a page is too short')
+  const count = pointerCount(page)
+  const fits = count > 0 && count <= QUEUE_PAGE_POINTERS
+  const first = new Reader(page.value, 8).uint64()
+  const slotBytes = POINTER_BYTES + (page.value[0] === PAGE_ORDER_VERSION ? ORDER_HASH_BYTES : 0)
+  if (!fits || page.value.byteLength !== PAGE_HEADER_BYTES + count * slotBytes) {
+    throw new BytesError('a page has another length than its pointers')
+  }
+  if (first !== page.number * QUEUE_PAGE_POINTERS) throw new BytesError('a page stands in a wrong place')
+}
+
+function isWhole(queue: Queue, found: FoundPages): boolean {
+  const { first, newest, olderFull } = found
+  const end = newest.number * QUEUE_PAGE_POINTERS + pointerCount(newest)
+  return hasNoHoles(found) && olderFull && first <= pageOf(queue.minOffset) && end === queue.nextOffset
+}
+
+function hasNoHoles({ first, newest, older }: FoundPages): boolean {
+  return older.reduce((sum, { count }) => sum + count, 0) === newest.number - first
+}

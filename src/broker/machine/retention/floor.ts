@@ -1,0 +1,194 @@
+/**
+ * The retention floor: below it nothing of the log is read any more. It rises first: from then on no new
+ * pointer is made to what stands below. Then queues are trimmed and what is still needed is moved up, and only
+ * then the floor is passed.
+ */
+import type { LogPosition, QueueOffset } from '../../../base/brand.ts'
+import { PAGES_DROPPED_MAX, QUEUE_PAGE_POINTERS } from '../../../base/limits.ts'
+import type { DropPages, Floor, Reply, Trim } from '../commands.ts'
+import { pageOf, type Queue } from '../queue/consume-queue.ts'
+import type { Claim, Consumer } from '../consume/consumer.ts'
+import { endClaim } from '../consume/claim-ownership.ts'
+import { noteWork } from '../fifo/lane-updates.ts'
+import { BULK_LEVEL, ORDER_LEVEL } from '../levels.ts'
+import { noteIdle } from '../lite/lite-idle.ts'
+import { ALL_GROUPS, countLoss, pruneLosses } from './losses.ts'
+import { consumersOf, forgetMoved } from './move-up.ts'
+import type { MachineState } from '../state.ts'
+import { dropLeftBehind, dropStranded, strand } from '../fifo/stranded.ts'
+import { DEAD_LETTER_PREFIX, isDeadLetterTopic } from '../catalog/topics.ts'
+import { neededByTransactions } from '../transaction/transactions.ts'
+
+const DONE: Reply = { type: 'done' }
+/** Stranding this many parked messages costs as much as deleting one row. A power of two, so that sums are exact. */
+const PARKED_PER_COST = 16
+
+/**
+ * Neither mark goes back, and neither passes what another machine in this log still needs; the floor itself passes no
+ * half message of an open transaction. What is in flight or parked below its queue's minimum and was left behind ends.
+ */
+export function floor(state: MachineState, command: Floor): Reply {
+  const needed = state.neededByPart() ?? command.rising
+  const rising = command.rising < needed ? command.rising : needed
+  if (rising > state.rising) state.rising = rising
+  if (command.position <= state.floor) return DONE
+  const passed = Math.min(
+    command.position,
+    state.rising,
+    neededByTransactions(state) ?? state.rising,
+  ) as LogPosition
+  if (passed <= state.floor) return DONE
+  pruneLosses(state)
+  if (!endLeftBehind(state, passed)) return unfinished(state)
+  state.floor = passed
+  return DONE
+}
+
+/** Ends what a floor at `position` leaves behind, whole consumers at a time. False when a step's worth ended and it stopped. */
+function endLeftBehind(state: MachineState, position: LogPosition): boolean {
+  const stopBelow = state.inFlight + state.parked - stepCostMax(state)
+  for (const consumer of holdingConsumers(state)) {
+    if (state.inFlight + state.parked <= stopBelow) return false
+    for (const claim of claimsBefore(consumer, consumer.queue.minOffset)) {
+      const moved = consumer.queue.moved.get(claim.offset)
+      if (moved !== undefined && moved.position >= position) continue
+      if (!claim.acked) countLoss(state, consumer.groupId, 'unacknowledged', 1)
+      endClaim(state, claim)
+    }
+    dropLeftBehind(state, consumer, position)
+  }
+  return true
+}
+
+/** Consumers with claims or stranded messages, in an order that is the same on every member. */
+function* holdingConsumers({ groups }: MachineState): Generator<Consumer> {
+  for (const { consumers } of [...groups.byId.values()].sort((one, other) => one.id - other.id)) {
+    const holding = [...consumers.values()].filter(
+      ({ inFlight, stranded }) => inFlight.size + stranded.size > 0,
+    )
+    yield* holding.sort((one, other) => one.queue.queue - other.queue.queue)
+  }
+}
+
+function stepCostMax(state: MachineState): number {
+  return state.level < BULK_LEVEL ? Number.POSITIVE_INFINITY : state.bulkStepCostMax
+}
+
+function unfinished(state: MachineState): Reply {
+  state.rows.requestDrain()
+  return { type: 'unfinished' }
+}
+
+/**
+ * A minimum never goes back and never passes the end of its queue. What a group was not given before it is counted as
+ * missed. Before `ORDER_LEVEL` it lost what was parked, too.
+ */
+export function trim(state: MachineState, command: Trim): Reply {
+  pruneLosses(state)
+  let costLeft = stepCostMax(state)
+  for (const { queue: number, minOffset } of command.queues) {
+    const queue = state.topics.queues.get(number)
+    if (queue === undefined) continue
+    const wanted = minOffset < queue.nextOffset ? minOffset : queue.nextOffset
+    if (wanted <= queue.minOffset) continue
+    if (costLeft <= 0) return unfinished(state)
+    const { min, cost } = trimStep(state, queue, wanted, costLeft)
+    costLeft -= cost
+    for (const consumer of consumersOf(state, queue)) {
+      if (consumer.cursor < min) consumer.missed += min - consumer.cursor
+    }
+    countTrimmed(state, queue, min)
+    trimQueue(state, queue, min, state.level >= ORDER_LEVEL)
+    const lite = state.lite.byQueue.get(number)
+    if (lite !== undefined) noteIdle(state, lite)
+    if (min < wanted) return unfinished(state)
+  }
+  return DONE
+}
+
+/** How far a queue can be trimmed towards `wanted` for `costMax`. Only moved and parked messages cost anything. */
+function trimStep(
+  state: MachineState,
+  queue: Queue,
+  wanted: QueueOffset,
+  costMax: number,
+): { readonly min: QueueOffset; readonly cost: number } {
+  let total = queue.moved.size
+  let perOffset = 1
+  for (const { parked } of consumersOf(state, queue)) {
+    total += parked / PARKED_PER_COST
+    if (parked > 0) perOffset += 1 / PARKED_PER_COST
+  }
+  const cost = Math.min(total, (wanted - queue.minOffset) * perOffset)
+  if (cost <= costMax) return { min: wanted, cost }
+  return { min: (queue.minOffset + Math.ceil(costMax / perOffset)) as QueueOffset, cost: costMax }
+}
+
+/** Counts what each group loses when a queue begins at `min`, and the dead letters that no group has reached. */
+function countTrimmed(state: MachineState, queue: Queue, min: QueueOffset): void {
+  let furthest: number = queue.minOffset
+  for (const { id, consumers, pullOffsets } of state.groups.byId.values()) {
+    const cursor = consumers.get(queue.queue)?.cursor ?? pullOffsets.get(queue.queue)?.offset
+    if (cursor === undefined) continue
+    countLoss(state, id, 'undelivered', min - Math.max(cursor, queue.minOffset))
+    furthest = Math.max(furthest, cursor)
+  }
+  const topic = state.topics.byId.get(queue.topicId)?.name ?? ''
+  if (!isDeadLetterTopic(topic)) return
+  const owner = state.groups.named(topic.slice(DEAD_LETTER_PREFIX.length))
+  countLoss(state, owner?.id ?? ALL_GROUPS, 'deadLetters', min - furthest)
+}
+
+/**
+ * Lets a queue begin later. Places before its beginning follow. What is parked between the old beginning and the new one
+ * stays if it is kept, and what was passed earlier does in any case.
+ */
+export function trimQueue(state: MachineState, queue: Queue, min: QueueOffset, keepsParked: boolean): void {
+  const before = queue.minOffset
+  queue.minOffset = min
+  state.rows.touch(queue)
+  for (const consumer of consumersOf(state, queue)) {
+    strand(consumer, before)
+    if (!keepsParked) {
+      const passed = [...consumer.stranded].filter((offset) => offset >= before)
+      dropStranded(state, consumer, new Set(passed))
+    }
+    if (consumer.cursor < min) {
+      consumer.cursor = min
+      state.rows.touch(consumer)
+    }
+    noteWork(consumer)
+  }
+  // What was moved up from before the old beginning is there only while a group needs it, and goes with that need.
+  const passed: QueueOffset[] = []
+  if (min - before < queue.moved.size) {
+    for (let offset: number = before; offset < min; offset++) passed.push(offset as QueueOffset)
+  } else {
+    for (const offset of queue.moved.keys()) if (offset >= before && offset < min) passed.push(offset)
+  }
+  forgetMoved(state, queue, passed)
+}
+
+/** Deletes pages before the minimum, a bounded number; none while the pointer of a message in flight or parked stands only in them. */
+export function dropPages(state: MachineState, command: DropPages): Reply {
+  const queue = state.topics.queues.get(command.queue)
+  const first = queue?.firstPage
+  if (queue === undefined || first === undefined) return DONE
+  const end = Math.min(command.endPage, pageOf(queue.minOffset), first + PAGES_DROPPED_MAX)
+  const endOffset = end * QUEUE_PAGE_POINTERS
+  for (const consumer of consumersOf(state, queue)) {
+    for (const { offset } of claimsBefore(consumer, endOffset)) if (!queue.moved.has(offset)) return DONE
+    for (const offset of consumer.stranded) if (offset < endOffset && !queue.moved.has(offset)) return DONE
+  }
+  queue.dropPages(state.rows, end)
+  return DONE
+}
+
+/** What a group has in flight before an offset. */
+export function* claimsBefore(consumer: Consumer, end: number): Generator<Claim> {
+  for (const claim of consumer.inFlight.values()) {
+    if (claim.offset < end) yield claim
+    // Messages in flight stand in the order of their offsets, unless lanes hand them out.
+    else if (consumer.book === undefined) return
+  }
+}

@@ -1,0 +1,89 @@
+/**
+ * Messages that are needed for longer than the log's segments they stand in: their bytes are appended once
+ * more, and the queue's pointer leads to the new place from the same entry on.
+ */
+import type { LogPosition, QueueOffset } from '../../../base/brand.ts'
+import { MOVED_ITEM_BYTES } from '../codec/command-encode.ts'
+import type { MovedItem, MoveUp, Reply } from '../commands.ts'
+import type { Queue } from '../queue/consume-queue.ts'
+import type { Consumer } from '../consume/consumer.ts'
+import { Moved } from './moved.ts'
+import type { MachineState } from '../state.ts'
+import { readStoredHeader } from '../queue/stored-message.ts'
+
+const DONE: Reply = { type: 'done' }
+
+/** `bodyPosition` is where the command's body stands in the log. What changed since it was read is passed over. */
+export function moveUp(state: MachineState, command: MoveUp, bodyPosition: number): Reply {
+  let position = bodyPosition + 4 + MOVED_ITEM_BYTES * command.items.length
+  for (const item of command.items) {
+    moveItem(state, item, position as LogPosition)
+    position += item.stored.byteLength
+  }
+  return DONE
+}
+
+function moveItem(state: MachineState, item: MovedItem, position: LogPosition): void {
+  const queue = state.topics.queues.get(item.queue)
+  if (
+    queue === undefined ||
+    item.offset >= queue.nextOffset ||
+    !isNeeded(queue, item.offset, consumersOf(state, queue))
+  )
+    return
+  const known = queue.moved.get(item.offset)
+  if (known !== undefined) {
+    if (known.position !== item.position) return
+    known.position = position
+    state.rows.touch(known)
+    return
+  }
+  const tagHash = readStoredHeader(item.stored)?.tagHash ?? 0
+  const moved = new Moved(queue.queue, item.offset, { position, size: item.stored.byteLength, tagHash })
+  queue.moved.set(item.offset, moved)
+  state.movedBytes += moved.size
+  state.rows.touch(moved)
+}
+
+/** The places that groups have in a queue. Looks at all groups. */
+export function* consumersOf(state: MachineState, queue: Queue): Generator<Consumer> {
+  for (const group of state.groups.byId.values()) {
+    const consumer = group.consumers.get(queue.queue)
+    if (consumer !== undefined) yield consumer
+  }
+}
+
+/** The queue reaches back to the message, or a group has it in flight or parked. */
+function isNeeded(queue: Queue, offset: QueueOffset, consumers: Iterable<Consumer>): boolean {
+  if (offset >= queue.minOffset) return true
+  for (const { inFlight, stranded } of consumers)
+    if (inFlight.has(offset) || stranded.has(offset)) return true
+  return false
+}
+
+/**
+ * Deletes the rows of those messages that are not needed any more. Called whenever a need ends, for all messages
+ * together whose need ends at once: then all groups are looked at once.
+ */
+export function forgetMoved(state: MachineState, queue: Queue, offsets: Iterable<QueueOffset>): void {
+  if (queue.moved.size === 0) return
+  let consumers: readonly Consumer[] | undefined
+  for (const offset of offsets) {
+    const moved = queue.moved.get(offset)
+    if (moved === undefined) continue
+    consumers ??= [...consumersOf(state, queue)]
+    if (isNeeded(queue, offset, consumers)) continue
+    queue.moved.delete(offset)
+    state.movedBytes -= moved.size
+    state.rows.remove(moved)
+  }
+}
+
+/** Deletes all rows of a queue, which is deleted itself. */
+export function forgetAllMoved(state: MachineState, queue: Queue): void {
+  for (const moved of queue.moved.values()) {
+    state.movedBytes -= moved.size
+    state.rows.remove(moved)
+  }
+  queue.moved.clear()
+}

@@ -1,0 +1,114 @@
+/**
+ * Verifies rows against the checksums that the machine keeps for its digest. Three tables are read at run time: queue
+ * pages, timers and the pages of the machine's part. All other rows are read only as a whole, and verified by the digest.
+ */
+import { assert, broken } from '../../../base/assert.ts'
+import type { Millis } from '../../../base/brand.ts'
+import { Reader, uint32At, uint64At } from '../../../base/bytes.ts'
+import { crc32 } from '../../../base/crc32.ts'
+import type { IndexedDigest, RangeCount, RowAudit, RowDigester, RowVerdict } from '../../../base/row-audit.ts'
+import type { MachinePart } from '../../../base/state-machine.ts'
+import { DigestSum, digestText, laneA, rowCrc } from './digest.ts'
+import type { DueCount } from '../timer/due-counts.ts'
+import type { MachineState } from '../state.ts'
+import {
+  MACHINE_ROWS_END,
+  MACHINE_ROWS_START,
+  TABLE_META,
+  TABLE_PAGE,
+  TABLE_QUEUE,
+  TABLE_TIMER,
+} from './tables.ts'
+import { readTimer, timerRowKey } from '../timer/timers.ts'
+
+/** Behind the core of the meta row (meta.ts): two sums, a count, that many digests with their indexes, a CRC-32. */
+const META_TAIL_BYTES = 16
+const META_DIGEST_BYTES = 16
+
+export class MachineAudit implements RowAudit {
+  readonly keys = { start: MACHINE_ROWS_START, end: MACHINE_ROWS_END }
+  readonly #state: MachineState
+  readonly #part: MachinePart | null
+
+  constructor(state: MachineState, part: MachinePart | null) {
+    this.#state = state
+    this.#part = part
+  }
+
+  check(key: Uint8Array, value: Uint8Array | undefined): RowVerdict {
+    if (key[1] === TABLE_TIMER) return this.#checkTimer(key, value)
+    const expected = this.#pageSum(key)
+    if (expected === undefined) return 'obsolete'
+    // The lane is a bijection of the CRC-32.
+    return value !== undefined && laneA(rowCrc(key, value)) === expected ? 'intact' : 'mismatch'
+  }
+
+  census(start: Uint8Array): Iterator<RangeCount, undefined> {
+    assert(start[1] === TABLE_TIMER, 'only the timer table is scanned')
+    return rangesOf(this.#state.timers.dueCounts.from(uint64At(start, 2)))
+  }
+
+  digester(): RowDigester {
+    return new MachineDigester()
+  }
+
+  #checkTimer(key: Uint8Array, value: Uint8Array | undefined): RowVerdict {
+    // The key of a lookup comes from a client, so an absent row proves nothing. Applying the command compares again.
+    if (value === undefined) return 'obsolete'
+    const timer = readTimer(key, value)
+    return timer !== undefined && this.#state.timers.holds(timer) ? 'intact' : 'mismatch'
+  }
+
+  #pageSum(key: Uint8Array): number | undefined {
+    const table = key[1] ?? 0
+    if (this.#part?.ownsTable(table) === true) return this.#part.rowSum(key)
+    if (table !== TABLE_PAGE) return broken('a row that is read has a checksum in memory', { table })
+    const reader = new Reader(key, 2)
+    return this.#state.topics.queues.get(reader.uint32())?.pages.sumOf(reader.uint64())
+  }
+}
+
+function* rangesOf(counts: readonly DueCount[]): Generator<RangeCount, undefined> {
+  const keyAt = (dueMs: number): Uint8Array => timerRowKey({ dueMs: dueMs as Millis, id: 0 })
+  for (const { startMs, endMs, count } of counts) yield { start: keyAt(startMs), end: keyAt(endMs), count }
+}
+
+/** The digest of the machine's rows, which come in key order, without building a machine. */
+export class MachineDigester implements RowDigester {
+  readonly #sum = new DigestSum()
+  #meta: { readonly key: Uint8Array; readonly value: Uint8Array } | undefined
+  #count = 0
+  readonly #queues = new Set<number>()
+
+  add(key: Uint8Array, value: Uint8Array): void {
+    this.#count++
+    if (key[1] === TABLE_QUEUE) this.#queues.add(uint32At(key, 2))
+    // The page of a deleted queue awaits its deletion and does not count (`load-pages.ts`).
+    if (key[1] === TABLE_PAGE && !this.#queues.has(uint32At(key, 2))) return
+    const isMeta = key.byteLength === 2 && key[1] === TABLE_META && this.#meta === undefined
+    if (isMeta) this.#meta = { key: new Uint8Array(key), value: new Uint8Array(value) }
+    else this.#sum.addRow(key, value)
+  }
+
+  matches({ index, digest }: IndexedDigest): boolean {
+    return index === 0 ? this.#count === 0 : this.digest() === digest
+  }
+
+  /** The digest that the meta row records, if the rows add up to it. This holds for row versions that are not known, too. */
+  digest(): string | undefined {
+    if (this.#meta === undefined) return undefined
+    const { key, value } = this.#meta
+    const crcAt = value.byteLength - 4
+    if (crcAt < 0 || uint32At(value, crcAt) !== crc32(value.subarray(0, crcAt))) return undefined
+    // The length of the core depends on its version, so its end is found from the end of the row.
+    for (let count = 0; ; count++) {
+      const coreEnd = value.byteLength - META_TAIL_BYTES - count * META_DIGEST_BYTES
+      if (coreEnd <= 0) return undefined
+      if (uint32At(value, coreEnd + 8) !== count) continue
+      const sum = new DigestSum()
+      sum.move(this.#sum.a, this.#sum.b)
+      sum.addRow(key, value.subarray(0, coreEnd))
+      if (sum.text() === digestText(uint32At(value, coreEnd), uint32At(value, coreEnd + 4))) return sum.text()
+    }
+  }
+}

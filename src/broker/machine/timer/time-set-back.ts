@@ -1,0 +1,40 @@
+/**
+ * Log time is set back when the majority's clocks are (docs/decisions/0022-the-majoritys-time.md). Claims and
+ * deduplication windows are not affected, because `ledNow` does not move. Timestamps that were already recorded stay.
+ */
+import type { Millis } from '../../../base/brand.ts'
+import type { EntryTimes } from '../codec/entry-codec.ts'
+import type { MachineState } from '../state.ts'
+
+/** Applies the times of an entry that sets log time back. The work is bounded by the limits on open transactions and subscriptions. */
+export function setTimeBack(state: MachineState, { stampMs, pausedMs, setBackMs }: EntryTimes): void {
+  const before = state.now
+  state.peak = { timeMs: Math.max(state.peak.timeMs, before), nextTimerId: state.timers.nextId }
+  state.now = (before - (setBackMs - state.setBackMs)) as Millis
+  state.setBackMs = setBackMs
+  if (stampMs > state.now) state.passTime(stampMs, pausedMs)
+  state.deadlines.pass(state.ledNow, state.arrived)
+  if (state.now >= before) return
+  rescheduleTransactions(state, before - state.now)
+  limitLeases(state)
+}
+
+/** Each check keeps the time that it had left. */
+function rescheduleTransactions({ transactions, rows, now }: MachineState, backMs: number): void {
+  for (const open of transactions.byNumber.values()) {
+    const dueAt = open.parked ? Math.min(open.dueAt, now) : Math.max(0, open.dueAt - backMs)
+    transactions.reschedule(open, dueAt as Millis)
+    rows.touch(open)
+  }
+}
+
+/** A lease renewed in what is now the future would outlive its client by the size of the step. */
+function limitLeases({ lite, rows, now }: MachineState): void {
+  for (const ofGroup of lite.subscriptions.values()) {
+    for (const subscription of ofGroup.values()) {
+      if (subscription.renewedAt <= now) continue
+      subscription.renewedAt = now
+      rows.touch(subscription)
+    }
+  }
+}

@@ -1,0 +1,125 @@
+/** Finds messages by queue and offset: pointer from a page, bytes from the log, from memory where possible. */
+import type { QueueOffset } from '../../base/brand.ts'
+import { BrokerError } from '../../base/errors.ts'
+import type { Pointer, QueueEntry, QueueNumber } from '../machine/commands.ts'
+import type { MachineView } from '../machine/view.ts'
+import type { ReplicatedLog } from '../replicated-log.ts'
+
+export class MessageReader {
+  readonly #view: MachineView
+  readonly #log: ReplicatedLog
+
+  constructor(view: MachineView, log: ReplicatedLog) {
+    this.#view = view
+    this.#log = log
+  }
+
+  /** The pointer, if its page is in memory. */
+  cachedPointer(queue: QueueNumber, offset: QueueOffset): Pointer | undefined {
+    const inMachine = this.#view.pointerInMemory(queue, offset)
+    if (inMachine !== undefined) return inMachine
+    const page = this.#log.cachedRow(this.#view.pageKey(queue, offset))
+    return page === undefined || page === null ? undefined : this.#view.pointerInPage(page, offset)
+  }
+
+  /**
+   * As `cachedPointer`, for many messages of the same queues. Good until other work runs, since it keeps the page of each
+   * queue that it found last: to look for it again would cost more than to read a pointer in it.
+   */
+  cachedPointers(): (queue: QueueNumber, offset: QueueOffset) => Pointer | undefined {
+    const pages = new Map<QueueNumber, Uint8Array>()
+    return (queue, offset) => {
+      const inMachine = this.#view.pointerInMemory(queue, offset)
+      if (inMachine !== undefined) return inMachine
+      const known = pages.get(queue)
+      const found = known && this.#view.pointerInPage(known, offset)
+      if (found !== undefined) return found
+      const page = this.#log.cachedRow(this.#view.pageKey(queue, offset))
+      if (page === undefined || page === null) return undefined
+      pages.set(queue, page)
+      return this.#view.pointerInPage(page, offset)
+    }
+  }
+
+  /**
+   * The pointer, from the disk if need be; `undefined` when retention has taken the message away. Throws
+   * DATA_DAMAGED when the table lacks it.
+   */
+  async pointer(queue: QueueNumber, offset: QueueOffset): Promise<Pointer | undefined> {
+    const cached = this.cachedPointer(queue, offset)
+    if (cached !== undefined) return cached
+    const page = await this.#log.readRow(this.#view.pageKey(queue, offset))
+    const inMemory = this.#view.pointerInMemory(queue, offset)
+    return inMemory ?? this.#found(queue, offset, page && this.#view.pointerInPage(page, offset))
+  }
+
+  /** What the page holds of a message, if it is in memory. */
+  cachedEntry(queue: QueueNumber, offset: QueueOffset): QueueEntry | undefined {
+    const inMachine = this.#view.entryInMemory(queue, offset)
+    if (inMachine !== undefined) return inMachine
+    const page = this.#log.cachedRow(this.#view.pageKey(queue, offset))
+    return page === undefined || page === null ? undefined : this.#view.entryInPage(page, offset)
+  }
+
+  /** What the page holds of a message. Otherwise as `pointer`. */
+  async entry(queue: QueueNumber, offset: QueueOffset): Promise<QueueEntry | undefined> {
+    const inMachine = this.#view.entryInMemory(queue, offset)
+    if (inMachine !== undefined) return inMachine
+    const page = await this.#log.readRow(this.#view.pageKey(queue, offset))
+    const inMemory = this.#view.entryInMemory(queue, offset)
+    return inMemory ?? this.#found(queue, offset, page && this.#view.entryInPage(page, offset))
+  }
+
+  /** The stored message, if the log has it in memory. To be read at once and not to be kept. */
+  glance(pointer: Pointer): Uint8Array | undefined {
+    return this.#log.bytes.glance(pointer.position, pointer.size)
+  }
+
+  /** A copy of the stored message, from memory or from the disk. */
+  async message(pointer: Pointer): Promise<Uint8Array> {
+    const { position, size } = pointer
+    return this.#log.bytes.cached(position, size) ?? (await this.#log.bytes.read(position, size))
+  }
+
+  /**
+   * The stored message of an offset, whose pointer may be known; `undefined` when retention has taken it away.
+   * A message that is moved up while it is read is read at its new place.
+   */
+  read(queue: QueueNumber, offset: QueueOffset, known?: Pointer): Promise<Uint8Array | undefined> {
+    return this.#readBy((pointer) => this.message(pointer), queue, offset, known)
+  }
+
+  /** As `read`, for who reads it at once: when the caller has given the loop back, the bytes may be others. Cheaper. */
+  skim(queue: QueueNumber, offset: QueueOffset, known?: Pointer): Promise<Uint8Array | undefined> {
+    const skim = ({ position, size }: Pointer): Promise<Uint8Array> => this.#log.bytes.skim(position, size)
+    return this.#readBy(skim, queue, offset, known)
+  }
+
+  async #readBy(
+    message: (pointer: Pointer) => Promise<Uint8Array>,
+    queue: QueueNumber,
+    offset: QueueOffset,
+    known?: Pointer,
+  ): Promise<Uint8Array | undefined> {
+    const pointer = this.#view.movedPointer(queue, offset) ?? known ?? (await this.pointer(queue, offset))
+    if (pointer === undefined) return undefined
+    try {
+      return await message(pointer)
+    } catch (error) {
+      if (pointer.position >= this.#view.floors.position) throw error
+      const moved = this.#view.movedPointer(queue, offset)
+      return moved === undefined || moved.position === pointer.position ? undefined : message(moved)
+    }
+  }
+
+  #found<T extends Pointer>(
+    queue: QueueNumber,
+    offset: QueueOffset,
+    found: T | null | undefined,
+  ): T | undefined {
+    if (found !== null && found !== undefined) return found
+    const view = this.#view.queue(queue)
+    if (view === undefined || offset < view.minOffset) return undefined
+    throw new BrokerError('DATA_DAMAGED', `queue ${queue} has no pointer for its message ${offset}`)
+  }
+}

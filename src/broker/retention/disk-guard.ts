@@ -1,0 +1,81 @@
+/**
+ * Refuses sends before the disk is at its end. Reading, acknowledging, elections and retention go on with what
+ * the reserve leaves; sends are taken again when retention has made room. A follower takes no more of the log when
+ * nearly nothing of the reserve is left, since a write that fails would end it.
+ */
+import { BrokerError } from '../../base/errors.ts'
+import { JobHealth } from '../../base/job-health.ts'
+import type { Clock, Disk, Logger } from '../../base/ports.ts'
+
+const CHECK_EVERY_MS = 1_000
+/** A follower takes no entries while less of its reserve is left. */
+const LAST_SHARE = 1 / 16
+
+export class DiskGuard {
+  readonly health: JobHealth
+  readonly #disk: Disk
+  readonly #reserveBytes: number
+  readonly #logger: Logger
+  readonly #clock: Clock
+  #freeBytes = Number.POSITIVE_INFINITY
+  #totalBytes = 0
+  #cancelTimer: () => void = () => undefined
+
+  constructor(disk: Disk, reserveBytes: number, clock: Clock, logger: Logger) {
+    this.#disk = disk
+    this.#reserveBytes = reserveBytes
+    this.#clock = clock
+    this.#logger = logger
+    this.health = new JobHealth('disk_space', 'free space could not be read', { clock, logger })
+  }
+
+  get space(): { readonly freeBytes: number; readonly totalBytes: number; readonly reserveBytes: number } {
+    return { freeBytes: this.#freeBytes, totalBytes: this.#totalBytes, reserveBytes: this.#reserveBytes }
+  }
+
+  /** The size of the disk; endless while it could not be read. */
+  get totalBytes(): number {
+    return this.#totalBytes === 0 ? Number.POSITIVE_INFINITY : this.#totalBytes
+  }
+
+  get low(): boolean {
+    return this.#freeBytes < this.#reserveBytes
+  }
+
+  /** Is there room for more of the log, whoever asks for it? */
+  get hasRoom(): boolean {
+    return this.#freeBytes >= LAST_SHARE * this.#reserveBytes
+  }
+
+  /** Looks once and then every second. */
+  async start(): Promise<void> {
+    await this.#check()
+    this.#cancelTimer = this.#clock.timer(CHECK_EVERY_MS, () => void this.start())
+  }
+
+  stop(): void {
+    this.#cancelTimer()
+  }
+
+  /** Throws DISK_FULL when less than the reserve is left. */
+  requireSpace(): void {
+    if (!this.low) return
+    const free = Math.floor(this.#freeBytes / 1048576)
+    const reserve = Math.floor(this.#reserveBytes / 1048576)
+    throw new BrokerError('DISK_FULL', `the leader's disk has ${free} MiB left and keeps ${reserve} MiB`)
+  }
+
+  async #check(): Promise<void> {
+    const wasLow = this.low
+    try {
+      const { freeBytes, totalBytes } = await this.#disk.space()
+      this.#freeBytes = freeBytes
+      this.#totalBytes = totalBytes
+      this.health.clear()
+    } catch (error) {
+      this.health.failed(error)
+    }
+    if (this.low && !wasLow) this.#logger.warn({ freeBytes: this.#freeBytes }, 'disk is nearly full')
+    if (!this.low && wasLow) this.#logger.info({ freeBytes: this.#freeBytes }, 'disk has space again')
+  }
+}

@@ -1,0 +1,146 @@
+/** Finds where the queues begin above a rising floor, and has what stands before deleted from the tables. */
+import { millis, queueOffset, type LogPosition, type Millis, type QueueOffset } from '../../base/brand.ts'
+import { QUEUE_PAGE_POINTERS } from '../../base/limits.ts'
+import type { Logger } from '../../base/ports.ts'
+import { proposeUntilFinished } from '../bulk-driver.ts'
+import type { QueueEntry, Trim } from '../machine/commands.ts'
+import { encodeCommand } from '../machine/index.ts'
+import { holdsOldMessages } from '../machine/catalog/topics.ts'
+import type { MachineView, QueueView, TopicView } from '../machine/view.ts'
+import type { MessageReader } from '../queue/message-reader.ts'
+import type { ReplicatedLog } from '../replicated-log.ts'
+import { binarySearch } from '../queue/binary-search.ts'
+import { offsetByTime } from '../queue/offset-by-time.ts'
+import { allQueuesOf } from '../catalog/topic-queues.ts'
+
+/** Each queue of a command costs a look at every group. */
+const QUEUES_PER_COMMAND = 32
+
+/** A floor: its position, and the log time of the first entry at or after it. */
+export interface FloorMark {
+  readonly position: LogPosition
+  readonly stampMs: Millis
+}
+
+export class QueueTrimmer {
+  readonly #view: MachineView
+  readonly #log: ReplicatedLog
+  readonly #reader: MessageReader
+  readonly #logger: Logger
+
+  constructor(view: MachineView, log: ReplicatedLog, reader: MessageReader, logger: Logger) {
+    this.#view = view
+    this.#log = log
+    this.#reader = reader
+    this.#logger = logger
+  }
+
+  /**
+   * Lets every queue begin with the first message that entered it after `floor`, and a dead letter or retry topic with
+   * the first that entered it at `deadSince` or later.
+   */
+  async trim(floor: FloorMark, deadSince: Millis): Promise<void> {
+    const queues: Trim['queues'][number][] = []
+    for (const [topic, queue] of this.#queues()) {
+      const minOffset = holdsOldMessages(topic.name)
+        ? await offsetByTime(this.#reader, queue, deadSince)
+        : await firstAfterFloor(this.#reader, queue, floor)
+      if (minOffset > queue.minOffset) queues.push({ queue: queue.queue, minOffset })
+    }
+    await this.trimTo(queues)
+  }
+
+  /** Lets the queues of topics with a retention of their own begin with what was stored within it. */
+  async trimTopics(now: Millis): Promise<void> {
+    const queues: Trim['queues'][number][] = []
+    for (const [topic, queue] of this.#queues()) {
+      if (topic.retentionMs === 0 || queue.minOffset === queue.nextOffset) continue
+      const since = millis(Math.max(0, now - topic.retentionMs))
+      const minOffset = await offsetByTime(this.#reader, queue, since)
+      if (minOffset > queue.minOffset) queues.push({ queue: queue.queue, minOffset })
+    }
+    await this.trimTo(queues)
+  }
+
+  /** Raises the minimum offsets of the given queues. */
+  async trimTo(queues: Trim['queues']): Promise<void> {
+    for (let at = 0; at < queues.length; at += QUEUES_PER_COMMAND) {
+      await this.#propose(queues.slice(at, at + QUEUES_PER_COMMAND))
+    }
+  }
+
+  /** Says which groups miss messages by it. */
+  async #propose(queues: Trim['queues']): Promise<void> {
+    const before = this.#missed(queues)
+    await proposeUntilFinished(this.#log, { type: 'trim', queues })
+    for (const [place, missed] of this.#missed(queues)) {
+      const messages = missed - (before.get(place) ?? 0)
+      if (messages > 0)
+        this.#logger.warn({ place, messages }, 'retention took messages that a group had not got')
+    }
+  }
+
+  /** How many messages groups have missed in queues, by what a person calls these places. */
+  #missed(queues: Trim['queues']): Map<string, number> {
+    const missed = new Map<string, number>()
+    for (const { queue } of queues) {
+      const { topicId = 0, queueId = 0 } = this.#view.queue(queue) ?? {}
+      const topic = this.#view.topicById(topicId)?.name ?? ''
+      for (const { id, name } of this.#view.groups()) {
+        const count = this.#view.missed(id, queue)
+        if (count > 0) missed.set(`${name} in ${topic}:${queueId}`, count)
+      }
+    }
+    return missed
+  }
+
+  /** Deletes the pages before the minimum of each queue, as far as nothing needs them. */
+  async dropPages(): Promise<void> {
+    for (const [, queue] of this.#queues()) {
+      const endPage = Math.floor(queue.minOffset / QUEUE_PAGE_POINTERS)
+      let before = -1
+      for (;;) {
+        const first = this.#view.queue(queue.queue)?.firstPage
+        if (first === undefined || first >= endPage || first === before) break
+        before = first
+        await this.#log.propose(encodeCommand({ type: 'dropPages', queue: queue.queue, endPage }))
+      }
+    }
+  }
+
+  /** A picture of all queues, since topics may come and go while it is walked. */
+  #queues(): [TopicView, QueueView][] {
+    const found: [TopicView, QueueView][] = []
+    for (const topic of this.#view.topics()) {
+      for (const number of allQueuesOf(this.#view, topic)) {
+        const queue = this.#view.queue(number)
+        if (queue === undefined) continue
+        const { topicId, queueId, minOffset, nextOffset, firstPage } = queue
+        const picture = { queue: number, topicId, queueId, minOffset, nextOffset, firstPage }
+        found.push([topic, { ...picture, minOffset: queueOffset(minOffset) }])
+      }
+    }
+    return found
+  }
+}
+
+/**
+ * The offset of the first message that entered the queue after the floor; every message before it entered earlier.
+ * A message is compared by its position if it entered when it was sent, and otherwise by the time at which it entered.
+ */
+export function firstAfterFloor(
+  reader: MessageReader,
+  queue: QueueView,
+  floor: FloorMark,
+): Promise<QueueOffset> {
+  return binarySearch(queue.minOffset, queue.nextOffset, async (offset) => {
+    const entry = await reader.entry(queue.queue, offset)
+    if (entry === undefined) return false
+    return entry.sinceSeconds > 0 ? cameSince(entry, floor.stampMs) : entry.position >= floor.position
+  })
+}
+
+/** Whether a message whose bytes are older came at or after a time; one of the same second did. */
+function cameSince({ sinceSeconds }: QueueEntry, time: Millis): boolean {
+  return sinceSeconds >= Math.floor(time / 1000)
+}

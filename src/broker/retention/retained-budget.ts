@@ -1,0 +1,63 @@
+/**
+ * Admission of data that retention always keeps: pending delayed messages, open transactions and ledger entries. They
+ * can use half of the retention size, less what moved messages use of the guaranteed move budget.
+ */
+import { BrokerError } from '../../base/errors.ts'
+import { TIMERS_MAX } from '../../base/limits.ts'
+import type { SendRequest } from '../leader-port.ts'
+import { MESSAGE_TYPE_DELAY, MESSAGE_TYPE_TRANSACTION } from '../machine/index.ts'
+import type { MachineView } from '../machine/view.ts'
+
+type LiveSend = Pick<SendRequest, 'messageTypes' | 'count' | 'bytes'>
+
+export class RetainedBudget {
+  readonly #view: MachineView
+  readonly #bytesMax: () => number
+  /** Of the sends under way. */
+  #timers = 0
+  #bytes = 0
+
+  /** `bytesMax`: half of the retention size. */
+  constructor(view: MachineView, bytesMax: () => number) {
+    this.#view = view
+    this.#bytesMax = bytesMax
+  }
+
+  /** Runs a send. Throws LIMIT_REACHED for delayed and half messages when no more may be kept. */
+  async admit<T>({ messageTypes, count, bytes }: LiveSend, send: () => Promise<T>): Promise<T> {
+    const isDelayed = messageTypes.has(MESSAGE_TYPE_DELAY)
+    if (!isDelayed && !messageTypes.has(MESSAGE_TYPE_TRANSACTION)) return send()
+    return this.#run(isDelayed ? count : 0, bytes, send)
+  }
+
+  /** Runs an append to a ledger. Throws LIMIT_REACHED when no more may be kept. */
+  async admitEntries<T>(bytes: number, append: () => Promise<T>): Promise<T> {
+    return this.#run(0, bytes, append)
+  }
+
+  async #run<T>(timers: number, bytes: number, send: () => Promise<T>): Promise<T> {
+    this.#require(timers, bytes)
+    this.#timers += timers
+    this.#bytes += bytes
+    try {
+      return await send()
+    } finally {
+      this.#timers -= timers
+      this.#bytes -= bytes
+    }
+  }
+
+  #require(count: number, bytes: number): void {
+    const { timers, movedBytes, transactionCounts, keptByPart } = this.#view
+    if (timers.count + this.#timers + count > TIMERS_MAX) {
+      throw new BrokerError('LIMIT_REACHED', `at most ${TIMERS_MAX} delayed messages can wait`)
+    }
+    const bytesMax = this.#bytesMax()
+    // Only the guaranteed move budget, an eighth of the retention size, counts: a stuck group must not block all senders.
+    const reservedBytes = Math.min(movedBytes, bytesMax / 4)
+    const kept = timers.bytes + transactionCounts.bytes + reservedBytes + keptByPart
+    if (kept + this.#bytes + bytes <= bytesMax) return
+    const text = `delayed messages, open transactions, entries of ledgers and what else is kept would take more than half of the retention size, ${bytesMax} bytes`
+    throw new BrokerError('LIMIT_REACHED', text)
+  }
+}

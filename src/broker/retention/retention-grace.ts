@@ -1,0 +1,122 @@
+/** The leader's side of the grace period (`machine/grace.ts`): decides its length, and gives the time that expiry uses. */
+import { millis, type Millis } from '../../base/brand.ts'
+import type { RetentionConfig } from '../../config/config.ts'
+import type { JobHealth } from '../../base/job-health.ts'
+import { RETENTION_GRACE_HOURS_DEFAULT } from '../../base/limits.ts'
+import type { Clock, Logger } from '../../base/ports.ts'
+import { LeaderJob } from '../leader-job.ts'
+import { type Grace, isExpirySuspended, unreviewedOutageMs } from '../machine/retention/grace.ts'
+import { encodeCommand } from '../machine/index.ts'
+import { RETENTION_LEVEL } from '../machine/levels.ts'
+import type { MachineView } from '../machine/view.ts'
+import type { ReplicatedLog } from '../replicated-log.ts'
+
+const HOUR_MS = 3_600_000
+const REVIEW_EVERY_MS = 1_000
+/**
+ * A new leader counts the time since the last entry as an outage. During a grace period an idle log therefore gets an
+ * entry this often; otherwise each election would undo the progress of the period and start another.
+ */
+const STAMP_EVERY_MS = 2_000
+
+/** What `RetentionGrace` needs. */
+export interface RetentionGraceOptions {
+  readonly config: RetentionConfig
+  readonly view: MachineView
+  readonly log: ReplicatedLog
+  readonly clock: Clock
+  readonly logger: Logger
+  /** Log time now. */
+  readonly now: () => Millis
+  /** How much of the latest `now()` nobody led. A new leader knows this before the log does. */
+  readonly pausedMs: () => number
+  /** The sum of all steps back of log time. They neither shorten nor prolong a grace period. */
+  readonly setBackMs: () => number
+}
+
+/** Runs on every member; only the leader decides. */
+export class RetentionGrace {
+  readonly #options: RetentionGraceOptions
+  readonly #rounds: LeaderJob
+  /** The decision while the group is below `RETENTION_LEVEL` and its log cannot hold one. */
+  #local: Grace
+
+  constructor(options: RetentionGraceOptions) {
+    this.#options = options
+    const { view, clock, logger } = options
+    this.#local = { reviewedPausedMs: view.pausedMs, endsAt: 0 }
+    this.#rounds = new LeaderJob({
+      name: 'retention_grace',
+      everyMs: REVIEW_EVERY_MS,
+      round: () => this.#review(),
+      phrase: 'the retention grace period could not be recorded',
+      clock,
+      logger,
+    })
+  }
+
+  get health(): JobHealth {
+    return this.#rounds.health
+  }
+
+  /** This member leads from now on. */
+  start(): void {
+    this.#rounds.start()
+  }
+
+  stop(): void {
+    this.#rounds.stop()
+  }
+
+  /** The time against which ages are measured: log time, or 0 during a grace period, when nothing is old. */
+  expiryTime(): Millis {
+    const { now, ledNow, pausedMs } = this.#times()
+    return isExpirySuspended(this.#recorded, ledNow, pausedMs) ? millis(0) : now
+  }
+
+  /** How long the grace period still lasts; 0 without one. Exact on the leader. */
+  get remainingMs(): number {
+    return this.#decide().remainingMs
+  }
+
+  /** Reads log time first, because that reading can reveal a pause. */
+  #times(): { readonly now: Millis; readonly ledNow: number; readonly pausedMs: number } {
+    const now = this.#options.now()
+    const pausedMs = this.#options.pausedMs()
+    return { now, ledNow: now + this.#options.setBackMs() - pausedMs, pausedMs }
+  }
+
+  get #recorded(): Grace {
+    const { view } = this.#options
+    return view.level >= RETENTION_LEVEL ? view.grace : this.#local
+  }
+
+  /**
+   * An outage of the retention time or more earns the whole configured period, a shorter one at most its own length.
+   * Periods overlap and do not add up, so elections cannot prolong one.
+   */
+  #decide(): { readonly grace: Grace; readonly outageMs: number; readonly remainingMs: number } {
+    const { hours, graceHours = Math.min(hours, RETENTION_GRACE_HOURS_DEFAULT) } = this.#options.config
+    const { ledNow, pausedMs } = this.#times()
+    const outageMs = unreviewedOutageMs(this.#recorded, pausedMs)
+    const earnedMs = outageMs >= hours * HOUR_MS ? Number.POSITIVE_INFINITY : outageMs
+    const wantedMs = Math.max(this.#recorded.endsAt - ledNow, earnedMs)
+    const remainingMs = Math.floor(Math.min(wantedMs, graceHours * HOUR_MS))
+    return { grace: { reviewedPausedMs: pausedMs, endsAt: ledNow + remainingMs }, outageMs, remainingMs }
+  }
+
+  async #review(): Promise<void> {
+    const { view, log, logger } = this.#options
+    const { now, ledNow, pausedMs } = this.#times()
+    if (!log.leading || !isExpirySuspended(this.#recorded, ledNow, pausedMs)) return
+    const { grace, outageMs, remainingMs } = this.#decide()
+    const isChanged = outageMs > 0 || grace.endsAt !== this.#recorded.endsAt
+    if (view.level < RETENTION_LEVEL) this.#local = grace
+    else if (isChanged || now - view.now >= STAMP_EVERY_MS) {
+      await log.propose(encodeCommand({ type: 'setGrace', ...grace }))
+    }
+    if (outageMs > 0 && remainingMs > 0) {
+      logger.info({ outageMs, remainingMs }, 'deletion by age is suspended after an outage')
+    }
+  }
+}

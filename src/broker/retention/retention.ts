@@ -1,0 +1,298 @@
+/**
+ * Moves the retention floor on the leader: when the oldest segment is older than the retention time, or the log
+ * is larger than the retention size. What RocketMQ calls fileReservedTime, decided once for all members.
+ *
+ * Rule: a message is removed only when the floor passes the point at which it entered its queue, or when the retention of
+ * its topic is over. Every age is measured against `expiryTime`, so nothing is old during a grace period.
+ *
+ * A round walks the steps of docs/machine-formats.md, "The retention floor". Each step is a command, and each
+ * can be done again: a round that breaks off is begun anew, here or by the next leader.
+ */
+import { millis, type LogPosition, type Millis } from '../../base/brand.ts'
+import type { RetentionConfig } from '../../config/config.ts'
+import type { JobHealth } from '../../base/job-health.ts'
+import { RETENTION_CHECK_MS, STRANDED_MAX } from '../../base/limits.ts'
+import type { Clock, Logger } from '../../base/ports.ts'
+import type { RetainedLog } from '../../dledger/log/retained-log.ts'
+import { proposeUntilFinished } from '../bulk-driver.ts'
+import { encodeCommand, PART_MOVES_LEVEL } from '../machine/index.ts'
+import { timesOf } from '../machine/codec/entry-codec.ts'
+import { floorTarget } from './floor-target.ts'
+import { earliestStamp } from './earliest-stamp.ts'
+import { LeaderJob } from '../leader-job.ts'
+import type { GroupId } from '../machine/commands.ts'
+import { ALL_GROUPS, type Losses, NO_LOSSES } from '../machine/retention/losses.ts'
+import type { MachineView } from '../machine/view.ts'
+import type { MessageReader } from '../queue/message-reader.ts'
+import { MessageMover } from './message-mover.ts'
+import { QueueTrimmer } from './queue-trimmer.ts'
+import type { ReplicatedLog } from '../replicated-log.ts'
+import { TimerMover } from '../timer/timer-mover.ts'
+import { TransactionMover } from '../transaction/transaction-mover.ts'
+
+const HOUR_MS = 3_600_000
+
+export interface RetentionOptions {
+  readonly config: RetentionConfig
+  readonly view: MachineView
+  readonly log: ReplicatedLog
+  readonly kept: RetainedLog
+  readonly reader: MessageReader
+  readonly clock: Clock
+  readonly logger: Logger
+  /** The time against which ages are measured: log time, or 0 during a grace period. */
+  readonly expiryTime: () => Millis
+  /** The floor was passed: what waited for it can go on. */
+  readonly passed: () => void
+}
+
+/** Another machine in the same log, whose bytes are kept whatever their age. */
+export interface PartMover {
+  /** Has what the machine needs from below a position appended again. What changed meanwhile may be left. */
+  moveAbove(target: LogPosition): Promise<void>
+}
+
+export class Retention {
+  readonly #options: RetentionOptions
+  readonly #rounds: LeaderJob
+  #ledgers: PartMover | null = null
+  #isHeldByLedgers = false
+  /** The floor moves up a step, and there may be more to go behind it. */
+  #isStep = false
+  #givenUp = 0
+
+  constructor(options: RetentionOptions) {
+    this.#options = options
+    const { clock, logger } = options
+    const round = async (): Promise<void> => {
+      const before = options.view.losses()
+      try {
+        // A step at a time, so that what was moved up needs room beside no more than a segment of what goes.
+        while (await this.#round());
+      } finally {
+        this.#logLosses(before)
+      }
+    }
+    const phrase = 'retention could not go on'
+    this.#rounds = new LeaderJob({
+      name: 'retention',
+      everyMs: RETENTION_CHECK_MS,
+      round,
+      phrase,
+      clock,
+      logger,
+    })
+  }
+
+  get health(): JobHealth {
+    return this.#rounds.health
+  }
+
+  /** Without it the floor stays below what ledgers hold. */
+  moveLedgersBy(mover: PartMover): void {
+    this.#ledgers = mover
+  }
+
+  /** This member leads from now on. */
+  start(): void {
+    this.#rounds.start()
+  }
+
+  /** On the leader: more of the log would go if no ledger had an entry that old, and none can be moved yet. */
+  get isHeldByLedgers(): boolean {
+    return this.#isHeldByLedgers
+  }
+
+  /** Messages in flight or parked that had no room to be moved up while this member led, once for each group. */
+  get givenUp(): number {
+    return this.#givenUp
+  }
+
+  stop(): void {
+    this.#isHeldByLedgers = false
+    this.#rounds.stop()
+  }
+
+  /** True when there is more to do at once. */
+  async #round(): Promise<boolean> {
+    const { view, log, reader, logger, passed } = this.#options
+    this.#isStep = false
+    const { position: floor, rising } = view.floors
+    const target = rising > floor ? rising : await this.#target(floor)
+    const since = millis(Math.max(0, this.#options.expiryTime() - this.#retentionMs))
+    const trimmer = new QueueTrimmer(view, log, reader, logger)
+    const transactions = new TransactionMover(view, log, reader)
+    await transactions.expireParked(since, logger)
+    const isMoving = target > floor && (await this.#isFreeOfLedgers(target))
+    if (isMoving) {
+      const mark = {
+        position: target,
+        stampMs: await earliestStamp(this.#options.kept.bodiesFrom(target), view),
+      }
+      const budget = { bytes: this.#budgetBytes, count: STRANDED_MAX }
+      const mover = new MessageMover(view, log, reader, mark)
+      // Before the floor rises, since from then on nothing fires from below.
+      await new TimerMover(view, log, reader).move(target)
+      await log.propose(encodeCommand({ type: 'floor', rising: target, position: floor }))
+      await trimmer.trim(mark, since)
+      this.#sayLeft(since)
+      await mover.moveUnexpired()
+      await mover.moveNeeded(since, budget, trimmer)
+      await transactions.moveAll(target)
+      const missed = view.missedInAll
+      const left = this.#countLeftBelow(target, since)
+      await proposeUntilFinished(log, { type: 'floor', rising: target, position: target })
+      this.#sayGivenUp(left)
+      const messages = view.missedInAll - missed
+      if (messages > 0) logger.warn({ messages }, 'retention took messages that waited behind others')
+      logger.info({ floor: target, movedBytes: view.movedBytes }, 'retention floor moved')
+      passed()
+    }
+    await trimmer.trimTopics(this.#options.expiryTime())
+    await trimmer.dropPages()
+    return isMoving && this.#isStep
+  }
+
+  /** Logs for each group what it has lost since the snapshot `before`. */
+  #logLosses(before: ReadonlyMap<GroupId, Losses>): void {
+    const { view, logger } = this.#options
+    for (const [id, losses] of view.losses()) {
+      const known = before.get(id) ?? NO_LOSSES
+      if (losses === known) continue
+      const counts = {
+        undelivered: losses.undelivered - known.undelivered,
+        unacknowledged: losses.unacknowledged - known.unacknowledged,
+        deadLetters: losses.deadLetters - known.deadLetters,
+      }
+      if (id === ALL_GROUPS) logger.warn(counts, 'retention removed unconsumed messages')
+      else
+        logger.warn(
+          { consumerGroup: view.groupById(id)?.name, ...counts },
+          'a consumer group lost messages to retention',
+        )
+    }
+  }
+
+  /** What groups need and would lose if the floor were passed now. An ack that is on its way is not seen. */
+  #countLeftBelow(target: LogPosition, since: Millis): number {
+    const { view } = this.#options
+    let count = 0
+    for (const { queue, offset } of view.stranded(since)) {
+      if ((view.movedPointer(queue, offset)?.position ?? 0) < target) count++
+    }
+    return count
+  }
+
+  #sayGivenUp(messages: number): void {
+    if (messages === 0) return
+    const { view, logger } = this.#options
+    this.#givenUp += messages
+    const facts = { messages, movedBytes: view.movedBytes }
+    logger.warn(facts, 'retention had no room for messages that groups still needed')
+  }
+
+  /** Groups had got these once; that is not counted as missed. */
+  #sayLeft(since: Millis): void {
+    const { view, logger } = this.#options
+    const messages = [...view.stranded()].length - [...view.stranded(since)].length
+    if (messages > 0) logger.warn({ messages }, 'retention takes messages that no consumer came for again')
+  }
+
+  /** Moves entries of ledgers up. False when some are still below: then the next round goes on. */
+  async #isFreeOfLedgers(target: LogPosition): Promise<boolean> {
+    const { view } = this.#options
+    if ((view.neededByPart ?? target) < target) await this.#ledgers?.moveAbove(target)
+    return (view.neededByPart ?? target) >= target
+  }
+
+  get #retentionMs(): number {
+    return this.#options.config.hours * HOUR_MS
+  }
+
+  /**
+   * The move budget for expired messages that groups still need: what pinned data leaves of half the retention size,
+   * and at least an eighth of that size. Without a size it is half of the log, and never less than is in use.
+   */
+  get #budgetBytes(): number {
+    const { config, kept, view } = this.#options
+    const { bytes } = config
+    if (bytes === undefined)
+      return Math.max(view.movedBytes, Math.floor((kept.span.end - kept.span.start) / 2))
+    return Math.max(Math.floor(bytes / 8), Math.floor(bytes / 2) - this.#pinnedBytes)
+  }
+
+  /** Pending delayed messages, open transactions and ledgers: admission limits them (`retained-budget.ts`), retention never. */
+  get #pinnedBytes(): number {
+    const { view } = this.#options
+    return view.timers.bytes + view.transactionCounts.bytes + view.keptByPart
+  }
+
+  /**
+   * The start of the first segment that stays. The newest segment always stays, and for members that are behind so
+   * much more as the configuration says: who lacks more gets a state (dledger/state).
+   */
+  async #target(floor: LogPosition): Promise<LogPosition> {
+    const { config, kept } = this.#options
+    const { start, segmentBytes } = kept.span
+    const target = await this.#ownTarget(floor)
+    const least = Math.max(floor, start)
+    const { sharedEnd } = kept
+    const { awayBytes } = config
+    const stepEnd = this.#stepEnd
+    const next = floorTarget({ target, least, sharedEnd, segmentBytes, awayBytes, stepEnd })
+    this.#isStep = next === stepEnd
+    return next as LogPosition
+  }
+
+  /**
+   * So far ledgers are moved up at once: what is appended again for it and what it frees are both in the log for a while,
+   * so no more than about a segment.
+   */
+  get #stepEnd(): number {
+    const { kept, view } = this.#options
+    const { segmentBytes } = kept.span
+    const { neededByPart: needed, keptByPart } = view
+    if (needed === undefined || keptByPart <= segmentBytes) return Number.POSITIVE_INFINITY
+    return needed - (needed % segmentBytes) + segmentBytes
+  }
+
+  /** The same, if all members had everything. */
+  async #ownTarget(floor: LogPosition): Promise<number> {
+    const { config, kept, expiryTime, view } = this.#options
+    const { start, end, segmentBytes } = kept.span
+    const canMove = this.#ledgers !== null && view.level >= PART_MOVES_LEVEL
+    const needed = canMove ? end : (view.neededByPart ?? end)
+    const newest = kept.appliedEnd - segmentBytes
+    const limit = Math.min(newest, needed - (needed % segmentBytes))
+    const bytesMax = config.bytes === undefined ? Number.POSITIVE_INFINITY : this.#bytesMax(config.bytes)
+    const isOver = async (position: number): Promise<boolean> => {
+      if (end - position > bytesMax) return true
+      const stamp = await this.#stampFrom(position + segmentBytes)
+      return stamp !== undefined && expiryTime() - stamp >= this.#retentionMs
+    }
+    let target: number = Math.max(floor, start)
+    while (target < limit && (await isOver(target))) target += segmentBytes
+    this.#isHeldByLedgers = target >= limit && target < newest && (await isOver(target))
+    return target
+  }
+
+  /**
+   * The size that the log may have. Twice what is kept whatever its age, if that is more, so that of what goes half at
+   * most is appended again: it may be more than was admitted when the configuration was changed.
+   * Copies beyond the move budget come on top, so that they do not push other messages out of the log.
+   */
+  #bytesMax(configured: number): number {
+    const { movedBytes } = this.#options.view
+    const budgeted = Math.min(movedBytes, this.#budgetBytes)
+    return Math.max(configured, 2 * (this.#pinnedBytes + budgeted)) + movedBytes - budgeted
+  }
+
+  /** Log time of the first entry at or behind a position that has one. Everything before is as old or older. */
+  async #stampFrom(position: number): Promise<Millis | undefined> {
+    for await (const body of this.#options.kept.bodiesFrom(position as LogPosition)) {
+      const stamp = timesOf(body)?.stampMs
+      if (stamp !== undefined) return stamp
+    }
+    return undefined
+  }
+}

@@ -1,0 +1,90 @@
+/** What a leader does for delayed messages beside storing them: it checks that they can wait, and recalls them. */
+import { BrokerError } from '../../base/errors.ts'
+import { CLOCKS_AGREE_MS } from '../clock/agreed-time.ts'
+import type { LeaderClock } from '../clock/leader-clock.ts'
+import type { RecallRequest, SendRequest } from '../leader-port.ts'
+import type { LogPosition } from '../../base/brand.ts'
+import type { Timer } from '../machine/commands.ts'
+import { acceptedTypes, encodeCommand, MESSAGE_TYPE_DELAY, readTimer, timerRowKey } from '../machine/index.ts'
+import { readStoredHeader } from '../machine/queue/stored-message.ts'
+import type { MachineView, TopicView } from '../machine/view.ts'
+import type { ReplicatedLog } from '../replicated-log.ts'
+import type { TimerMetrics } from './timer-metrics.ts'
+
+/** A timer that moves each time it was read: never but when retention works on it. */
+const READS_MAX = 10
+/** Allowance for the time between the admission of a send and the stamp of its entry. */
+const STAMP_DELAY_MS_MAX = 60_000
+
+export interface MessageRecallOptions {
+  readonly view: MachineView
+  readonly log: ReplicatedLog
+  readonly metrics: TimerMetrics
+  readonly time: Pick<LeaderClock, 'now' | 'dueTime' | 'verify'>
+}
+
+export class MessageRecall {
+  readonly #options: MessageRecallOptions
+
+  constructor(options: MessageRecallOptions) {
+    this.#options = options
+  }
+
+  /**
+   * Resolves when no message of the send would be delivered early. `apply` enqueues at once what is due by log time, so
+   * while log time is ahead of the clocks and cannot be set back, a message due between the two is refused with BUSY.
+   */
+  async admit({ messages }: SendRequest): Promise<void> {
+    const { time } = this.#options
+    await time.verify()
+    const [dueTime, now] = [time.dueTime(), time.now()]
+    if (now - dueTime <= 2 * CLOCKS_AGREE_MS) return
+    if (!hasDueBetween(Buffer.concat(messages), dueTime, now + STAMP_DELAY_MS_MAX)) return
+    throw new BrokerError(
+      'BUSY',
+      `log time is ${Math.round((now - dueTime) / 1000)} s ahead of the clocks, so the message would be delivered early: see dledger-cli status`,
+    )
+  }
+
+  /** Takes a waiting message back. Errors as in `LeaderOperations.recall`. */
+  async recall(topic: TopicView, { requestKey, topicId, timer: name }: RecallRequest): Promise<void> {
+    if (!acceptedTypes(topic.messageType).includes(MESSAGE_TYPE_DELAY)) {
+      throw new BrokerError('WRONG_MESSAGE_TYPE', `topic ${topic.name} takes no delayed messages`)
+    }
+    if (topic.id !== topicId) {
+      throw new BrokerError('ILLEGAL_OPERATION', `the recall handle is not one of topic ${topic.name}`)
+    }
+    const unknown: Timer = { ...name, topicId, position: 0 as LogPosition, size: 0, tagHash: 0 }
+    for (let reads = 0; reads < READS_MAX; reads++) {
+      const timer = (await this.#read(unknown)) ?? unknown
+      const { reply } = await this.#options.log.propose(
+        encodeCommand({ type: 'recall', request: requestKey, timer }),
+      )
+      if (reply.type === 'refused') throw new BrokerError(reply.code, reply.message)
+      if (reply.type === 'changedMeanwhile') continue
+      this.#options.metrics.recalled.add()
+      return
+    }
+    throw new BrokerError('BUSY', 'the message is being moved; try again')
+  }
+
+  async #read(timer: Timer): Promise<Timer | undefined> {
+    const { view, log } = this.#options
+    const inMemory = view.timerInMemory(timer.id)
+    if (inMemory !== undefined) return inMemory
+    const key = timerRowKey(timer)
+    const row = await log.readRow(key)
+    return view.timerInMemory(timer.id) ?? (row === null ? undefined : readTimer(key, row))
+  }
+}
+
+/** Is one of the stored messages a delayed one that is due after `afterMs` and by `lastMs`? */
+function hasDueBetween(stored: Uint8Array, afterMs: number, lastMs: number): boolean {
+  let at = 0
+  for (let header = readStoredHeader(stored); header !== undefined; header = readStoredHeader(stored, at)) {
+    if (header.messageType === MESSAGE_TYPE_DELAY && header.value > afterMs && header.value <= lastMs)
+      return true
+    at += header.headerBytes + header.rawLength
+  }
+  return false
+}

@@ -1,0 +1,84 @@
+/** What the commands about messages share: a client for dledger.v1.Query, and messages as people read them. */
+import { UsageError } from '../exit-codes.ts'
+import { FailoverClient } from '../../client/failover-client.ts'
+import type { Draft } from '../../rpc/draft.ts'
+import type { MessagesResponse, QueryCalls, StoredMessage, WaitingMessage } from '../../rpc/query-types.ts'
+import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
+import { countText, durationText } from '../output/format.ts'
+
+/** For each member that is tried. Longer than a member waits for its index. */
+const CALL_MS = 15_000
+
+/** A call of dledger.v1.Query. */
+export async function query<Name extends keyof QueryCalls>(
+  options: CommonOptions,
+  name: Name,
+  request: Draft<QueryCalls[Name]['request']>,
+): Promise<QueryCalls[Name]['response']> {
+  const client = new FailoverClient<QueryCalls>(endpointsOf(options).addresses, 'dledger.v1.Query')
+  try {
+    return await client.call(name, request, { timeoutMs: CALL_MS })
+  } finally {
+    client.close()
+  }
+}
+
+/** A message for `--json`: its body as text where it is text, and otherwise in base64. */
+export function messageJson({ body, ...message }: StoredMessage): object {
+  const text = textOf(body)
+  if (body.byteLength === 0) return message
+  return text === undefined
+    ? { ...message, bodyBase64: Buffer.from(body).toString('base64') }
+    : { ...message, bodyText: text }
+}
+
+/** What a query by id says when no queue has the message: what it waits for, or that there is none. `nowMs`: since 1970. */
+export function missingText(
+  id: string,
+  { waiting, waitingUnseen }: Pick<MessagesResponse, 'waiting' | 'waitingUnseen'>,
+  nowMs: number,
+): string {
+  if (waiting !== null) return waitingText(waiting, nowMs)
+  if (waitingUnseen === 0) return `There is no message with id ${id}.`
+  const unseen = countText(waitingUnseen, 'message')
+  return `No queue has a message with id ${id}. Too many wait to look at all: ${unseen} of them may still be it.`
+}
+
+function waitingText({ message, dueMs, transactionId, parked }: WaitingMessage, nowMs: number): string {
+  const head = `Message ${message?.messageId ?? ''} of topic ${message?.topic ?? ''}`
+  if (transactionId === '') {
+    return `${head} is delayed: it comes at ${timeText(dueMs)}, in ${durationText(Math.max(0, dueMs - nowMs))}.`
+  }
+  const next = parked
+    ? `No producer said so until ${timeText(dueMs)}: npm run cli -- transaction commit|rollback ${transactionId}`
+    : `Its producer is asked at ${timeText(dueMs)} if it says nothing before.`
+  return `${head} is a half message: it comes when transaction ${transactionId} is committed. ${next}`
+}
+
+/** The body in one line for a table. */
+export function bodyLine({ body, bodyBytes }: StoredMessage): string {
+  const text = body.byteLength === 0 && bodyBytes > 0 ? undefined : textOf(body)
+  return text === undefined ? `(${bodyBytes} bytes)` : text.replaceAll(/\s+/g, ' ')
+}
+
+/** Where a message stands. */
+export function placeText({ topic, queueId, queueOffset }: StoredMessage): string {
+  return `${topic}[${queueId}]@${queueOffset}`
+}
+
+export function timeText(ms: number): string {
+  return ms === 0 ? '' : new Date(ms).toISOString()
+}
+
+/** Ends a command line that asks for what makes no sense, with what to give. */
+export function wrong(message: string): never {
+  throw new UsageError(message)
+}
+
+function textOf(body: Uint8Array): string | undefined {
+  try {
+    return new TextDecoder('utf-8', { fatal: true }).decode(body)
+  } catch {
+    return undefined
+  }
+}

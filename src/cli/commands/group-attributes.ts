@@ -1,0 +1,50 @@
+/** The attributes of a consumer group on the command line: their options, and what `group describe` says of them. */
+import type { Command } from 'commander'
+import {
+  LITE_SUBSCRIPTION_QUOTA,
+  LITE_SUBSCRIPTION_QUOTA_MAX,
+  PRIORITY_FACTOR_MAX,
+} from '../../base/limits.ts'
+import type { GroupSummary } from '../../rpc/admin-types.ts'
+import { countText } from '../output/format.ts'
+import { whole } from '../options/whole-option.ts'
+
+type Attributes = Pick<GroupSummary, 'priorityFactor' | 'liteSubscriptionQuota'>
+
+/** What `withAttributeOptions` adds. */
+export interface AttributeOptions {
+  readonly priorityFactor?: number
+  readonly liteQuota?: number
+}
+
+/** Adds the options to `group create` or `group update`. */
+export function withAttributeOptions(command: Command): Command {
+  return command
+    .option(
+      '--priority-factor <N>',
+      'percent of receives that go by priority, at first 100',
+      whole(0, PRIORITY_FACTOR_MAX),
+    )
+    .option(
+      '--lite-quota <N>',
+      `lite topics for each client, at first ${LITE_SUBSCRIPTION_QUOTA}`,
+      whole(1, LITE_SUBSCRIPTION_QUOTA_MAX),
+    )
+}
+
+/** The fields of a request: what is given, else what the group had `before`, else the default. */
+export function attributeWish(options: AttributeOptions, before: Attributes | null): Required<Attributes> {
+  return {
+    priorityFactor: options.priorityFactor ?? before?.priorityFactor ?? PRIORITY_FACTOR_MAX,
+    // A member that knows no quota answers 0.
+    liteSubscriptionQuota: options.liteQuota ?? (before?.liteSubscriptionQuota || LITE_SUBSCRIPTION_QUOTA),
+  }
+}
+
+/** A sentence, with a space before it, for each attribute that is not at its default. */
+export function attributeText(group: Attributes | null): string {
+  const { priorityFactor: factor, liteSubscriptionQuota: quota } = attributeWish({}, group)
+  const share = factor === PRIORITY_FACTOR_MAX ? '' : ` ${factor}% of its receives go by priority.`
+  if (quota === LITE_SUBSCRIPTION_QUOTA) return share
+  return `${share} A client subscribes to ${countText(quota, 'lite topic')} at most.`
+}

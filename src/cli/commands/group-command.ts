@@ -1,0 +1,214 @@
+/** `group create|list|describe|delete` for consumer groups. */
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import type { GroupDescription, GroupSummary } from '../../rpc/admin-types.ts'
+import { withAdmin, withGroupHint } from '../clients/admin-client.ts'
+import { type BackoffWish, backoffOf, NO_BACKOFF, parseBackoff } from '../options/backoff-option.ts'
+import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
+import {
+  type AttributeOptions,
+  attributeText,
+  attributeWish,
+  withAttributeOptions,
+} from './group-attributes.ts'
+import { addGroupReset } from './group-reset.ts'
+import { note, say, terminalWidth } from '../output/terminal.ts'
+import { lossLines } from '../output/retention-text.ts'
+import { tableText } from '../output/text-table.ts'
+
+const EXAMPLES = `Examples:
+  npm run cli -- group create billing                               starts at the first message, or at the end where old ones are gone
+  npm run cli -- group create billing --from earliest
+  npm run cli -- group create billing --from 2026-11-01T12:00:00Z
+  npm run cli -- group create billing --fifo                        keeps the order in message groups
+  npm run cli -- group create billing --attempts 5 --backoff 1s,10s,1m
+  npm run cli -- group update billing --attempts 20
+  npm run cli -- group update billing --priority-factor 80          low priorities get a turn, too
+  npm run cli -- group list
+  npm run cli -- group describe billing                             how far it is in each queue
+  npm run cli -- group reset billing --topic orders --to-time 2026-11-01T12:00:00Z
+  npm run cli -- group delete billing
+`
+
+/** Where a group starts in queues that it has never read. */
+export interface GroupStart {
+  readonly start: 'default' | 'earliest' | 'latest' | 'time'
+  readonly startTimeMs: number
+}
+
+interface CreateOptions extends CommonOptions, AttributeOptions {
+  readonly from: GroupStart
+  readonly attempts: number
+  readonly fifo: boolean
+  readonly liteExclusive: boolean
+  readonly backoff: BackoffWish
+}
+
+/** Adds the command with its verbs. */
+export function addGroupCommand(program: Command): void {
+  const group = program
+    .command('group')
+    .description('make, change, list, describe and delete consumer groups')
+  group.addHelpText('before', EXAMPLES)
+  withAttributeOptions(withCommonOptions(group.command('create <NAME>')))
+    .description('make a consumer group')
+    .addOption(
+      new Option('--from <PLACE>', 'earliest, latest or a time (ISO 8601)')
+        .argParser(parseStart)
+        .default(parseStart('default'), 'the first message, or the end of a queue that has lost some'),
+    )
+    .addOption(
+      new Option('--attempts <N>', 'deliveries before a message is a dead letter')
+        .argParser(attemptCount)
+        .default(0, '17'),
+    )
+    .option('--fifo', 'messages of one message group one after the other', false)
+    .option('--lite-exclusive', 'a lite topic goes to the client that subscribed last', false)
+    .addOption(
+      new Option('--backoff <DELAYS>', 'between deliveries: 1s,5s,30s or 1s..10m x2')
+        .argParser(parseBackoff)
+        .default(NO_BACKOFF, "RocketMQ's: 1s to 2h"),
+    )
+    .addHelpText('before', EXAMPLES)
+    .action(create)
+  withAttributeOptions(withCommonOptions(group.command('update <NAME>')))
+    .description('change how a group in use is delivered to')
+    .option('--attempts <N>', 'deliveries before a message is a dead letter', attemptCount)
+    .option('--backoff <DELAYS>', 'between deliveries: 1s,5s,30s or 1s..10m x2', parseBackoff)
+    .action(update)
+  withCommonOptions(group.command('list')).description('all consumer groups').action(list)
+  withCommonOptions(group.command('describe <NAME>'))
+    .description('how far one is in each queue')
+    .action(describe)
+  addGroupReset(group)
+  withCommonOptions(group.command('delete <NAME>'))
+    .description('delete a group with its offsets')
+    .action(remove)
+}
+
+/** Reads the value of `--from`. Throws commander's `InvalidArgumentError`. */
+export function parseStart(text: string): GroupStart {
+  if (text === 'default' || text === 'earliest' || text === 'latest') return { start: text, startTimeMs: 0 }
+  const startTimeMs = Date.parse(text)
+  if (/^\d{4}-\d\d/.test(text) && startTimeMs >= 0) return { start: 'time', startTimeMs }
+  throw new InvalidArgumentError('give earliest, latest or a time such as 2026-11-01T12:00:00Z.')
+}
+
+function attemptCount(text: string): number {
+  const count = Number(text)
+  if (Number.isInteger(count) && count >= 1 && count <= 1_000) return count
+  throw new InvalidArgumentError('give a whole number from 1 to 1000.')
+}
+
+async function create(name: string, options: CreateOptions): Promise<void> {
+  const { from, attempts, fifo, liteExclusive, backoff } = options
+  const request = {
+    name,
+    ...from,
+    attemptsMax: attempts,
+    fifo,
+    liteExclusive,
+    ...backoff,
+    ...attributeWish(options, null),
+  }
+  await withAdmin(options, (client) => client.call('CreateGroup', request))
+  say(options.json === true ? JSON.stringify({ created: name }) : `Consumer group ${name} is ready.`)
+}
+
+interface UpdateOptions extends CommonOptions, AttributeOptions {
+  readonly attempts?: number
+  readonly backoff?: BackoffWish
+}
+
+async function update(name: string, options: UpdateOptions): Promise<void> {
+  await withAdmin(options, (client) =>
+    withGroupHint(client, name, async () => {
+      // What is not given stays: the call itself sets the whole policy.
+      const { summary } = await client.call('DescribeGroup', { name })
+      const attemptsMax = options.attempts ?? summary?.attemptsMax ?? 0
+      const backoff = options.backoff ?? backoffOf(summary)
+      return client.call('UpdateGroup', {
+        name,
+        attemptsMax,
+        fifo: summary?.fifo ?? false,
+        liteExclusive: summary?.liteExclusive ?? false,
+        ...backoff,
+        ...attributeWish(options, summary),
+      })
+    }),
+  )
+  say(options.json === true ? JSON.stringify({ updated: name }) : `Updated consumer group ${name}.`)
+}
+
+async function list(options: CommonOptions): Promise<void> {
+  const { groups } = await withAdmin(options, (client) => client.call('ListGroups', {}))
+  if (options.json === true) say(jsonOf({ groups }))
+  else if (groups.length === 0)
+    say('There is no consumer group yet. One is made when a consumer first connects.')
+  else say(groupTable([...groups].sort((a, b) => (a.name < b.name ? -1 : 1))))
+}
+
+/** Without the marks, such as `_priorityFactor`, that the decoder puts beside optional fields. */
+function jsonOf(answer: object): string {
+  return JSON.stringify(answer, (key, value: unknown) => (key.startsWith('_') ? undefined : value))
+}
+
+function groupTable(groups: readonly GroupSummary[]): string {
+  return tableText(
+    [
+      { head: 'GROUP', worth: 9, cell: (group) => group.name },
+      { head: 'LAG', worth: 8, right: true, cell: (group) => String(group.lag) },
+      { head: 'IN FLIGHT', worth: 7, right: true, cell: (group) => String(group.inFlight) },
+      { head: 'STARTS AT', worth: 5, cell: (group) => group.start },
+      { head: 'ORDER', worth: 4, cell: (group) => (group.fifo ? 'FIFO' : '') },
+      { head: 'ATTEMPTS', worth: 3, right: true, cell: (group) => String(group.attemptsMax) },
+      { head: 'MADE', worth: 1, cell: (group) => new Date(group.createdMs).toISOString() },
+    ],
+    groups,
+    terminalWidth(),
+  )
+}
+
+async function describe(name: string, options: CommonOptions): Promise<void> {
+  const group = await withAdmin(options, (client) =>
+    withGroupHint(client, name, () => client.call('DescribeGroup', { name })),
+  )
+  say(options.json === true ? jsonOf(group) : groupText(name, group))
+}
+
+function groupText(name: string, { summary, queues, losses }: GroupDescription): string {
+  const order = summary?.fifo === true ? 'in order, ' : ''
+  const rules = `It is delivered to ${order}${summary?.attemptsMax ?? 0} times at most.${attributeText(summary)}`
+  const head = `Consumer group ${name}: ${summary?.lag ?? 0} messages to go, ${summary?.inFlight ?? 0} in flight. ${rules}`
+  const lost = lossLines(losses)
+  if (queues.length === 0) return [`${head} It has not read any topic yet.`, ...lost].join('\n')
+  const rows = tableText(
+    [
+      {
+        head: 'TOPIC',
+        worth: 9,
+        cell: ({ topic, liteTopic }) => (liteTopic === undefined ? topic : `${topic} / ${liteTopic}`),
+      },
+      { head: 'QUEUE', worth: 9, right: true, cell: (queue) => String(queue.queueId) },
+      { head: 'DONE', worth: 7, right: true, cell: (queue) => String(queue.committed) },
+      { head: 'HANDED OUT', worth: 6, right: true, cell: (queue) => String(queue.cursor) },
+      { head: 'NEXT', worth: 7, right: true, cell: (queue) => String(queue.nextOffset) },
+      { head: 'IN FLIGHT', worth: 5, right: true, cell: (queue) => String(queue.inFlight) },
+      { head: 'LAG', worth: 8, right: true, cell: (queue) => String(queue.lag) },
+    ],
+    queues,
+    terminalWidth(),
+  )
+  return [head, ...lost, '', rows].join('\n')
+}
+
+async function remove(name: string, options: CommonOptions): Promise<void> {
+  const { warnings } = await withAdmin(options, (client) =>
+    withGroupHint(client, name, () => client.call('DeleteGroup', { name })),
+  )
+  if (options.json === true) {
+    say(JSON.stringify(warnings.length === 0 ? { deleted: name } : { deleted: name, warnings }))
+    return
+  }
+  say(`Deleted consumer group ${name}.`)
+  for (const warning of warnings) note(`Warning: ${warning}`)
+}

@@ -1,0 +1,266 @@
+/** `snapshot save|inspect|restore`: a group in a file, from a member that runs or is stopped, and new data folders from it. */
+import { randomUUID } from 'node:crypto'
+import { createReadStream } from 'node:fs'
+import { open, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Command } from 'commander'
+import { BrokerError, messageOf } from '../../base/errors.ts'
+import { UsageError } from '../exit-codes.ts'
+import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
+import { IDENTITY_PATH, IdentityStore } from '../../dledger/membership/identity-store.ts'
+import {
+  readSnapshot,
+  type SnapshotFrame,
+  type SnapshotManifest,
+  tailOf,
+} from '../../dledger/snapshot/snapshot-frames.ts'
+import { restoreSnapshot } from '../../admin/backup/snapshot-restore.ts'
+import { saveSnapshot } from '../../admin/backup/snapshot-save.ts'
+import { verifySnapshot } from '../../admin/backup/snapshot-verify.ts'
+import type { AdminCalls } from '../../rpc/admin-types.ts'
+import { openClient } from '../../rpc/client.ts'
+import type { SnapshotCalls } from '../../rpc/snapshot-types.ts'
+import { renameDurably } from '../../store/durable-files.ts'
+import { LevelKv } from '../../store/level-kv.ts'
+import { loadBrokerConfig } from '../../config/config-file.ts'
+import { bytesText, listText } from '../output/format.ts'
+import {
+  clusterIdOption,
+  expectedIdentity,
+  LOG_LIMITS,
+  refuseSelfFounding,
+  withDirectory,
+  withStoppedMember,
+  withTables,
+} from './offline-member.ts'
+import { note, say } from '../output/terminal.ts'
+
+const EXAMPLES = `Examples:
+  npm run cli -- snapshot save orders.dls -e HOST:PORT     what that member holds at this moment; it runs on
+  npm run cli -- snapshot save orders.dls -c n2.yaml       member 2 is stopped; its group goes on
+  npm run cli -- snapshot inspect orders.dls               what it is, and whether it is whole
+  npm run cli -- snapshot restore orders.dls -c new1.yaml --cluster-id prod-2
+                                                           once for each member of the new group, then start them
+`
+
+/** A backup may take long; a member lets go of what it holds for one when this is over. */
+const SAVE_MS_MAX = 6 * 3600_000
+const DESCRIBE_MS_MAX = 30_000
+/** Versions that know this format level include the log tail in a backup. */
+const TAIL_SAVED_LEVEL = 5
+
+interface SaveOptions {
+  readonly endpoint?: string
+  readonly config?: string
+  readonly allowIncomplete?: true
+  readonly json?: true
+}
+
+interface ConfigOptions {
+  readonly config: string
+  readonly json?: true
+}
+
+/** Adds the command with its three verbs. */
+export function addSnapshotCommand(program: Command): void {
+  const snapshot = program
+    .command('snapshot')
+    .description('save a group to a file, and make a new one from it')
+  snapshot.addHelpText('before', EXAMPLES)
+  snapshot
+    .command('save <FILE>')
+    .description('save what a member holds')
+    .option('-e, --endpoint <HOST:PORT>', 'a member that runs')
+    .option('-c, --config <FILE>', 'the configuration (YAML) of a member that is stopped')
+    .option('--allow-incomplete', 'with --config: save a damaged log up to the damage')
+    .option('--json', 'print JSON')
+    .action(save)
+  snapshot
+    .command('inspect <FILE>')
+    .description('read a saved group and check every byte of it')
+    .option('--json', 'print JSON')
+    .action(inspect)
+  snapshot
+    .command('restore <FILE>')
+    .description('make the data folder of a member of a new group')
+    .requiredOption('-c, --config <FILE>', 'its configuration (YAML)')
+    .option(
+      '--cluster-id <ID>',
+      'a new id, the same for all members; else the one under bootstrap',
+      clusterIdOption,
+    )
+    .option('--json', 'print JSON')
+    .action(restore)
+}
+
+async function save(path: string, options: SaveOptions): Promise<void> {
+  const { endpoint, config } = options
+  if (endpoint !== undefined && config === undefined) return saveRunning(path, endpoint, options)
+  if (config !== undefined && endpoint === undefined) return saveStopped(path, { ...options, config })
+  throw new UsageError('give either --endpoint of a member that runs or --config of a stopped one')
+}
+
+/** The parts come as they are; the file gets its name when every byte of it was read back and is right. */
+async function saveRunning(path: string, address: string, options: { readonly json?: true }): Promise<void> {
+  const client = openClient<SnapshotCalls>({ service: 'dledger.v1.Snapshots', address })
+  try {
+    const lastIndex = await lastIndexIfTailOmitted(address)
+    const manifest = await writeWhole(path, (write) =>
+      client.each('Save', {}, { timeoutMs: SAVE_MS_MAX }, ({ data }) => write([data])),
+    )
+    const omitted = lastIndex - tailOf(manifest).lastIndex
+    tell('Saved', manifest, options, omitted <= 0)
+    if (omitted > 0) {
+      note(
+        `WARNING: this member runs an older version, which omits its log tail from a backup. The last ${omitted} entries are missing and may have been acknowledged. Stop the member and save it with --config.`,
+      )
+    }
+  } finally {
+    client.close()
+  }
+}
+
+/** The last log index of a member whose version saves only applied entries; 0 for any other member. */
+async function lastIndexIfTailOmitted(address: string): Promise<number> {
+  await using admin = openClient<AdminCalls>({ service: 'dledger.v1.Admin', address })
+  const { formatLevelKnown, lastIndex } = await admin.call(
+    'DescribeMember',
+    {},
+    { timeoutMs: DESCRIBE_MS_MAX },
+  )
+  return formatLevelKnown < TAIL_SAVED_LEVEL ? lastIndex : 0
+}
+
+async function saveStopped(path: string, options: SaveOptions & ConfigOptions): Promise<void> {
+  const config = loadBrokerConfig(options.config)
+  const allowIncomplete = options.allowIncomplete === true
+  const manifest = await withStoppedMember(config, (member) =>
+    withTables(member, (kv) =>
+      writeWhole(path, (write) =>
+        saveSnapshot({ ...member, kv, limits: LOG_LIMITS, allowIncomplete }, write),
+      ),
+    ),
+  )
+  tell('Saved', manifest, options, true)
+}
+
+async function inspect(path: string, options: { readonly json?: true }): Promise<void> {
+  tell('Whole:', await verifySnapshot(framesOf(path)), options)
+}
+
+async function restore(
+  path: string,
+  options: ConfigOptions & { readonly clusterId?: string },
+): Promise<void> {
+  const config = loadBrokerConfig(options.config)
+  if (options.clusterId !== undefined) refuseSelfFounding(config)
+  const clusterId = options.clusterId ?? config.bootstrap
+  const manifest = await withDirectory(config, async (directory) => {
+    const { disk } = directory
+    if ((await disk.list('.')).includes(IDENTITY_PATH)) {
+      throw new BrokerError(
+        'FOLDER_REFUSED',
+        `${config.dataFolder} holds a member already; give an empty folder.`,
+      )
+    }
+    const shape = { ...LOG_LIMITS, segmentBytes: config.log.segmentBytes }
+    const kv = await LevelKv.open(join(config.dataFolder, 'tables'))
+    try {
+      const frames = ofAnotherCluster(framesOf(path), clusterId)
+      const restored = await restoreSnapshot(frames, { ...directory, kv, shape })
+      const foundedAt = tailOf(restored).lastIndex
+      await IdentityStore.create(disk, { ...expectedIdentity(config, clusterId), foundedAt }, randomUUID())
+      return restored
+    } finally {
+      await kv.close()
+    }
+  })
+  tell('Restored', manifest, options)
+  if (options.json !== true) say(`It is member ${config.id} of the new cluster ${clusterId}: start it.`)
+}
+
+/** Members of the saved group must never meet those of the new one: a restored group is another cluster. */
+async function* ofAnotherCluster(
+  frames: AsyncIterable<SnapshotFrame>,
+  clusterId: string | undefined,
+): AsyncGenerator<SnapshotFrame> {
+  for await (const frame of frames) {
+    const saved = frame.type === 'manifest' ? frame.manifest.clusterId : undefined
+    if (
+      saved !== undefined &&
+      (clusterId === undefined || clusterId === saved || supersedes(saved, clusterId))
+    ) {
+      const message = `a restored group is a new cluster: give --cluster-id, or "bootstrap", an id that is not ${saved} and was never used, the same for all its members`
+      throw new BrokerError('CONFIG_INVALID', message)
+    }
+    yield frame
+  }
+}
+
+/** Writes a file that is there whole, durable and checked, or not at all. */
+async function writeWhole(
+  path: string,
+  fill: (write: (chunks: readonly Uint8Array[]) => Promise<void>) => Promise<unknown>,
+): Promise<SnapshotManifest> {
+  const part = `${path}.part`
+  try {
+    const file = await open(part, 'w', 0o600)
+    try {
+      await fill(async (chunks) => {
+        for (const chunk of chunks) await file.writeFile(chunk)
+      })
+      await file.sync()
+    } finally {
+      await file.close()
+    }
+    const checked = await verifySnapshot(framesOf(part))
+    await renameDurably(part, path)
+    return checked
+  } catch (error) {
+    await rm(part, { force: true })
+    if (error instanceof BrokerError) throw error
+    throw new BrokerError('STORAGE_FAILED', `${path} could not be written: ${messageOf(error)}`, {
+      cause: error,
+    })
+  }
+}
+
+async function* framesOf(path: string): AsyncGenerator<SnapshotFrame> {
+  try {
+    yield* readSnapshot(createReadStream(path, { highWaterMark: 1024 * 1024 }))
+  } catch (error) {
+    if (error instanceof BrokerError) throw error
+    throw new BrokerError('STORAGE_FAILED', `${path} could not be read: ${messageOf(error)}`, {
+      cause: error,
+    })
+  }
+}
+
+/** A file of version 1 does not record whether a log tail was omitted; only its writer knows `isComplete`. */
+function tell(
+  done: string,
+  manifest: SnapshotManifest,
+  options: { readonly json?: true },
+  isComplete = manifest.formatVersion > 1,
+): void {
+  const tail = tailOf(manifest)
+  if (options.json === true) {
+    say(JSON.stringify({ ...manifest, tail }))
+    return
+  }
+  const { group, clusterId, members, appliedIndex, digest, base, end, savedAtMs } = manifest
+  say(`${done} group ${group} of cluster ${clusterId} (members ${listText(members.map(String))}).`)
+  say(`State at entry ${appliedIndex}, digest ${digest}, ${bytesText(end - base.position)} of log.`)
+  const unapplied = tail.lastIndex - appliedIndex
+  const commits =
+    unapplied === 0 ? '' : ` A restored group commits the ${unapplied} entries after that state.`
+  say(`The log ends at entry ${tail.lastIndex} of term ${tail.lastTerm}.${commits}`)
+  if (tail.inDoubt) {
+    say(
+      'WARNING: the end of this log was damaged, so acknowledged entries may be missing. Prefer a backup of another member.',
+    )
+  } else if (isComplete) {
+    say('It holds everything that the member had, but nothing that the group committed without that member.')
+  }
+  say(`Saved ${new Date(savedAtMs).toISOString()}.`)
+}

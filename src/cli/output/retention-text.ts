@@ -1,0 +1,34 @@
+/** Sentences about retention for `status` and `group describe`. */
+import type { RetentionLosses, RetentionStatus } from '../../rpc/admin-types.ts'
+import { countText, durationText, listText } from './format.ts'
+
+/** The grace period and the losses, if any. Neither changes the verdict: the broker group works as configured. */
+export function retentionLines(status: RetentionStatus | null): string[] {
+  if (status === null) return []
+  const lines = lossLines(status.losses)
+  if (lines.length > 0 && status.groups.length > 0) {
+    lines.push(`Most recently affected: ${listText(status.groups)}. See: npm run cli -- group describe NAME`)
+  }
+  if (status.graceRemainingMs > 0) {
+    const remaining = durationText(Math.max(1_000, status.graceRemainingMs))
+    lines.push(
+      `Deletion by age is suspended after an outage and resumes in ${remaining} (retention.graceHours). Consume old messages before then.`,
+    )
+  }
+  return lines
+}
+
+/** One sentence about what retention removed unconsumed; none if it removed nothing. */
+export function lossLines(losses: RetentionLosses | null): string[] {
+  if (losses === null) return []
+  const counts = [
+    [losses.undelivered, 'undelivered message'],
+    [losses.unacknowledged, 'unacknowledged message'],
+    [losses.deadLetters, 'unread dead letter'],
+  ] as const
+  const parts = counts.filter(([count]) => count > 0).map(([count, what]) => countText(count, what))
+  if (parts.length === 0) return []
+  return [
+    `Retention removed ${listText(parts)}, most recently at ${new Date(losses.lastAtMs).toISOString()}.`,
+  ]
+}

@@ -1,0 +1,97 @@
+/** What `topic create` and `topic describe` print. */
+import {
+  LITE_EMPTY_MS,
+  LITE_IDLE_MS,
+  LITE_SUBSCRIPTION_QUOTA,
+  LITE_TOPICS_PER_TOPIC_MAX,
+} from '../../base/limits.ts'
+import { MESSAGE_TYPE_LITE, MESSAGE_TYPE_PRIORITY, messageTypeName } from '../../broker/machine/index.ts'
+import type { QueueStatus, TopicDescription, TopicSummary } from '../../rpc/admin-types.ts'
+import { countText, durationText, listText } from './format.ts'
+import { terminalWidth } from './terminal.ts'
+import { tableText } from './text-table.ts'
+
+/** Lite topics that `describe` prints; with --json there are more. */
+const LITE_TOPICS_SHOWN_MAX = 50
+
+const LITE_MAX = LITE_TOPICS_PER_TOPIC_MAX.toLocaleString('en')
+const LITE_RULES = `A client subscribes to ${LITE_SUBSCRIPTION_QUOTA.toLocaleString('en')} of them at most, unless its group says otherwise. One that is empty and without subscribers ends after`
+const USUAL_TIMES = `${durationText(LITE_EMPTY_MS)}, or ${durationText(LITE_IDLE_MS)} if a group read it`
+
+/** In the order of apache.rocketmq.v2.Permission. */
+export const PERMISSIONS = ['none', 'read', 'write', 'read-write'] as const
+
+/**
+ * What `topic create` says, also of a topic that was there with the same settings, with what the queues stand for
+ * where that depends on the type.
+ */
+export function readyText(name: string, type: string, queues: number): string {
+  if (type === 'LITE') {
+    return `Topic ${name} (LITE) is ready: up to ${LITE_MAX} lite topics by name, each made by its first message or subscriber.`
+  }
+  const ready = `Topic ${name} (${type}, ${countText(queues, 'queue')}) is ready`
+  if (type !== 'PRIORITY') return `${ready}.`
+  if (queues === 1) return `${ready}: with one queue all messages have the same priority.`
+  return `${ready}: one for each priority, 0 to ${queues - 1} and above, the highest first.`
+}
+
+/** What `topic describe` shows. */
+export function topicText(name: string, description: TopicDescription): string {
+  const { summary, groups } = description
+  const type = summary?.messageType ?? 0
+  const head = `Topic ${name} (${messageTypeName(type)}): ${countText(summary?.messageCount ?? 0, 'message')} in`
+  const rules = ruleText(summary)
+  const readers = groups.length === 0 ? 'No consumer group reads it.' : `Read by ${listText(groups)}.`
+  if (type === MESSAGE_TYPE_LITE) {
+    const count = countText(description.liteTopicCount, 'lite topic')
+    const expirationMs = summary?.liteExpirationMs ?? 0
+    const time = expirationMs === 0 ? USUAL_TIMES : durationText(expirationMs)
+    return `${head} ${count}, of ${LITE_MAX} at most. ${rules}${readers}\n${LITE_RULES} ${time}.${liteText(description)}`
+  }
+  const queues = countText(description.queues.length, 'queue')
+  return `${head} ${queues}. ${rules}${readers}\n\n${queueTable(description.queues, type === MESSAGE_TYPE_PRIORITY)}`
+}
+
+function queueTable(queues: TopicDescription['queues'], byPriority: boolean): string {
+  const priority = ({ queueId }: QueueStatus): string =>
+    queueId === queues.length - 1 ? `${queueId} and above` : String(queueId)
+  const count = ({ minOffset, nextOffset }: QueueStatus): string => String(nextOffset - minOffset)
+  const priorityColumn = { head: 'PRIORITY', worth: 9, right: true, cell: priority }
+  return tableText(
+    [
+      { head: 'QUEUE', worth: 9, right: true, cell: (queue) => String(queue.queueId) },
+      ...(byPriority ? [priorityColumn] : []),
+      { head: 'FIRST', worth: 8, right: true, cell: (queue) => String(queue.minOffset) },
+      { head: 'NEXT', worth: 8, right: true, cell: (queue) => String(queue.nextOffset) },
+      { head: 'MESSAGES', worth: 8, right: true, cell: count },
+    ],
+    queues,
+    terminalWidth(),
+  )
+}
+
+function liteText({ liteTopics, liteTopicCount }: TopicDescription): string {
+  if (liteTopicCount === 0) return ''
+  const shown = liteTopics.slice(0, LITE_TOPICS_SHOWN_MAX)
+  const rows = tableText(
+    [
+      { head: 'LITE TOPIC', worth: 9, cell: (lite) => lite.name },
+      { head: 'MESSAGES', worth: 8, right: true, cell: (lite) => String(lite.nextOffset - lite.minOffset) },
+      { head: 'SUBSCRIBERS', worth: 7, right: true, cell: (lite) => String(lite.subscribers) },
+      { head: 'QUEUE', worth: 5, right: true, cell: (lite) => String(lite.queueId) },
+      { head: 'MADE', worth: 1, cell: (lite) => new Date(lite.createdMs).toISOString() },
+    ],
+    shown,
+    terminalWidth(),
+  )
+  const more =
+    liteTopicCount > shown.length ? `\n${liteTopicCount - shown.length} more with fewer messages.` : ''
+  return `\n\n${rows}${more}`
+}
+
+function ruleText(summary: TopicSummary | null): string {
+  const permission = PERMISSIONS[(summary?.permission ?? 4) - 1] ?? 'read-write'
+  const open = permission === 'read-write' ? '' : `It is open for: ${permission}. `
+  const kept = summary?.retentionMs ?? 0
+  return kept === 0 ? open : `${open}Messages stay for ${durationText(kept)}. `
+}

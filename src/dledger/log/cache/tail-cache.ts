@@ -1,0 +1,123 @@
+/**
+ * The newest records of the log in memory, without a gap up to the last one. Replication and delivery read
+ * from here. Rule: a record that the disk does not hold yet is never dropped, whatever the limit says.
+ *
+ * Until the disk holds a record it stays in the memory that it came in, which is being written and sent from. Then it
+ * moves into slabs. All that memory is held here and used again (buffer-pool.ts), but for records that were cut off: the
+ * disk may still be writing them.
+ */
+import { assert } from '../../../base/assert.ts'
+import { bufferPool } from '../../../base/buffer-pool.ts'
+import type { LogRecord } from '../files/record-codec.ts'
+import { RecordSlabs } from './record-slabs.ts'
+
+/** How many dropped places may stand at the list's front before it is moved together. */
+const FRONT_MAX = 1024
+const SLAB_BYTES_MAX = 4 * 1024 * 1024
+
+export class TailCache {
+  readonly #bytesMax: number
+  /** Places in front of the oldest record are empty. */
+  #records: (LogRecord | undefined)[] = []
+  /** The place of the oldest record kept. */
+  #front = 0
+  /** The place of the oldest record that is not in the slabs. */
+  #moved = 0
+  #bytes = 0
+  readonly #slabs: RecordSlabs
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax
+    this.#slabs = new RecordSlabs(Math.min(SLAB_BYTES_MAX, Math.ceil(bytesMax / 4)))
+  }
+
+  /** Bytes of all records kept. */
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  get count(): number {
+    return this.#records.length - this.#front
+  }
+
+  /**
+   * The record at `index`, `undefined` when it is not kept. Its bytes may only be read before the caller gives the loop
+   * back, unless it holds them.
+   */
+  get(index: number): LogRecord | undefined {
+    const first = this.#records[this.#front]
+    if (first === undefined || index < first.index) return undefined
+    return this.#records[this.#front + index - first.index]
+  }
+
+  /** The oldest index kept, `undefined` when nothing is. */
+  get firstIndex(): number | undefined {
+    return this.#records[this.#front]?.index
+  }
+
+  push(record: LogRecord): void {
+    const last = this.#records.at(-1)
+    assert(this.count === 0 || last?.index === record.index - 1, 'the cache has no gap', {
+      index: record.index,
+    })
+    bufferPool.hold(record.bytes)
+    this.#records.push(record)
+    this.#bytes += record.size
+  }
+
+  /** Drops `index` and everything behind it. */
+  cut(index: number): void {
+    for (let last = this.#records.at(-1); this.count > 0 && last !== undefined; last = this.#records.at(-1)) {
+      if (last.index < index) break
+      this.#records.pop()
+      this.#bytes -= last.size
+    }
+    this.#moved = Math.min(this.#moved, this.#records.length)
+    if (this.count === 0) this.#clearFront()
+  }
+
+  /** The disk holds everything below `safeEnd`. Drops the oldest records of that until the limit holds. */
+  shrink(safeEnd: number): void {
+    this.#move(safeEnd)
+    while (this.#bytes > this.#bytesMax) {
+      const oldest = this.#records[this.#front]
+      if (oldest === undefined || oldest.position + oldest.size > safeEnd) break
+      this.#records[this.#front] = undefined
+      this.#front++
+      this.#bytes -= oldest.size
+      bufferPool.release(oldest.bytes)
+    }
+    if (this.#front > FRONT_MAX && this.#front * 2 > this.#records.length) this.#clearFront()
+  }
+
+  /** The bytes from `position` on, when one kept record holds all of them. To be read as those of `get`. */
+  bytesAt(position: number, size: number): Uint8Array | undefined {
+    let low = this.#front
+    let high = this.#records.length
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if ((this.#records[middle] as LogRecord).position <= position) low = middle + 1
+      else high = middle
+    }
+    const record = low > this.#front ? this.#records[low - 1] : undefined
+    if (record === undefined) return undefined
+    const at = position - record.position
+    return at + size <= record.size ? record.bytes.subarray(at, at + size) : undefined
+  }
+
+  #move(safeEnd: number): void {
+    for (; this.#moved < this.#records.length; this.#moved++) {
+      const record = this.#records[this.#moved]
+      if (record === undefined) continue
+      if (record.position + record.size > safeEnd) return
+      this.#records[this.#moved] = { ...record, bytes: this.#slabs.keep(record.bytes) }
+      bufferPool.release(record.bytes)
+    }
+  }
+
+  #clearFront(): void {
+    this.#records = this.#records.slice(this.#front)
+    this.#moved -= this.#front
+    this.#front = 0
+  }
+}

@@ -1,0 +1,74 @@
+/**
+ * Bytes inside of records, as message pointers name them: a place and a size, anywhere in one record. What comes from
+ * the disk was checked as a whole record. Nobody changes what he gets here.
+ */
+import { assert } from '../../base/assert.ts'
+import type { LogPosition } from '../../base/brand.ts'
+import { smallCopy } from '../../base/small-bytes.ts'
+import type { FailStop } from './fail-stop.ts'
+import type { RecordIndex } from './log-index.ts'
+import type { LogReader } from './log-reader.ts'
+import type { LogStart } from './log-start.ts'
+import type { TailCache } from './cache/tail-cache.ts'
+
+export interface LogBytesOptions {
+  readonly index: RecordIndex
+  readonly start: LogStart
+  readonly cache: TailCache
+  readonly reader: LogReader
+  readonly failStop: FailStop
+  /** Below it the disk holds what the index says. */
+  readonly safeEnd: () => number
+}
+
+export class LogBytes {
+  readonly #options: LogBytesOptions
+
+  constructor(options: LogBytesOptions) {
+    this.#options = options
+  }
+
+  /** A copy, from memory or from the disk: a view would keep a whole slab from being used again. Errors as `LogReader`. */
+  async read(position: number, size: number): Promise<Uint8Array> {
+    this.#options.failStop.check()
+    return this.cached(position, size) ?? smallCopy(await this.#load(position, size))
+  }
+
+  /** As `read`, for who reads them at once: when the caller has given the loop back, they may be others. Cheaper. */
+  async skim(position: number, size: number): Promise<Uint8Array> {
+    this.#options.failStop.check()
+    return this.glance(position, size) ?? this.#load(position, size)
+  }
+
+  /** As `read`, when the record is in memory. */
+  cached(position: number, size: number): Uint8Array | undefined {
+    const bytes = this.glance(position, size)
+    return bytes && smallCopy(bytes)
+  }
+
+  /** As `skim`, when the record is in memory. */
+  glance(position: number, size: number): Uint8Array | undefined {
+    return this.#options.cache.bytesAt(position, size) ?? this.#readLately(position, size)
+  }
+
+  async #load(position: number, size: number): Promise<Uint8Array> {
+    const { index: records, start: logStart, reader, safeEnd } = this.#options
+    if (position < records.base.position) throw logStart.gone(`position ${position}`)
+    const index = records.indexAt(position as LogPosition)
+    assert(index !== undefined, 'what is read is in the log', { position, end: records.end })
+    const [start, end] = [records.positionOf(index), records.endOf(index)]
+    assert(position + size <= end, 'what is read is inside one record', { position, size, end })
+    assert(end <= safeEnd(), 'what is not cached is on the disk', { end })
+    const record = await reader.record(index)
+    return record.subarray(position - start, position - start + size)
+  }
+
+  #readLately(position: number, size: number): Uint8Array | undefined {
+    const { index: records, reader } = this.#options
+    const index = records.indexAt(position as LogPosition)
+    const record = index === undefined ? undefined : reader.cached(index)
+    if (index === undefined || record === undefined) return undefined
+    const at = position - records.positionOf(index)
+    return at + size <= record.byteLength ? record.subarray(at, at + size) : undefined
+  }
+}

@@ -1,0 +1,41 @@
+/**
+ * Cluster ids after a recovery from a lost majority: `<original id>.r<generation>-<8 random hex digits>`. Every member
+ * of a recovered cluster, also one that joins later, can tell from the id alone that a peer belongs to a cluster that it
+ * superseded. The random part keeps two recoveries of one cluster apart. Pure.
+ */
+import { assert } from '../../base/assert.ts'
+
+const RECOVERED_ID = /^(.+)\.r(\d{1,9})-[0-9a-f]{8}$/
+/** With the longest suffix an id has the 100 characters that a configuration allows. */
+const ROOT_CHARACTERS_MAX = 80
+/** Part of the peer protocol: a member that is refused with this prefix fences its data directory. */
+const SUPERSEDED = 'Superseded by a recovery'
+
+/** The id of the cluster that a recovery makes of `clusterId`. `random` is 8 hex digits. */
+export function successorOf(clusterId: string, random: string): string {
+  const { root, generation } = lineageOf(clusterId)
+  const successor = `${root}.r${generation + 1}-${random}`
+  assert(supersedes(successor, clusterId), 'a successor supersedes its cluster', { successor })
+  return successor
+}
+
+/** Whether `clusterId` is of a later recovery of the same original cluster than `other`. */
+export function supersedes(clusterId: string, other: string): boolean {
+  const [own, its] = [lineageOf(clusterId), lineageOf(other)]
+  return own.root === its.root && own.generation > its.generation
+}
+
+/** What a member of the superseded cluster `other` is told. */
+export function supersededReason(clusterId: string, other: string): string {
+  return `${SUPERSEDED}: cluster "${other}" lost its majority and continues as "${clusterId}". Stop this member; it can return under a new id with an empty data folder and "join: ${clusterId}"`
+}
+
+/** Whether a peer refused this member with `supersededReason`. */
+export function isSupersededReason(reason: string): boolean {
+  return reason.startsWith(SUPERSEDED)
+}
+
+function lineageOf(clusterId: string): { readonly root: string; readonly generation: number } {
+  const [, root = clusterId, generation = '0'] = RECOVERED_ID.exec(clusterId) ?? []
+  return { root: root.slice(0, ROOT_CHARACTERS_MAX), generation: Number(generation) }
+}

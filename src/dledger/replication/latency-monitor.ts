@@ -1,0 +1,63 @@
+/** Says when this member's disk, or a peer that this leader hears, is slow, and when it is no more: once each. */
+import type { LogIndex, NodeId } from '../../base/brand.ts'
+import type { Clock, Logger } from '../../base/ports.ts'
+import type { RaftStatus } from '../../raft/types.ts'
+
+/** A write with its fdatasync that takes longer is slow: clients feel it. */
+const SLOW_WRITE_MS = 500
+/** So long without a slow write, and the disk is not slow any more. */
+const CALM_MS = 10_000
+const LOOK_EVERY_MS = 1_000
+/** A peer is slow that lacks what the log held so many looks ago. */
+const LOOKS_BEHIND = 3
+
+export class LatencyMonitor {
+  readonly #clock: Clock
+  readonly #logger: Logger
+  #slowWriteAt: number | null = null
+  #lookedAt = Number.NEGATIVE_INFINITY
+  /** Where the log ended at the last looks of this term, oldest first. */
+  #ends: LogIndex[] = []
+  #term = 0
+  #slowPeers: ReadonlySet<NodeId> = new Set()
+
+  constructor(clock: Clock, logger: Logger) {
+    this.#clock = clock
+    this.#logger = logger
+  }
+
+  /** A write of the log took so long. */
+  wrote(ms: number): void {
+    const now = this.#clock.mono()
+    if (ms >= SLOW_WRITE_MS) {
+      if (this.#slowWriteAt === null) this.#logger.warn({ ms: Math.round(ms) }, 'disk is slow')
+      this.#slowWriteAt = now
+    } else if (this.#slowWriteAt !== null && now - this.#slowWriteAt >= CALM_MS) {
+      this.#slowWriteAt = null
+      this.#logger.info({}, 'disk is not slow any more')
+    }
+  }
+
+  /** Time passes. Looks once a second. */
+  tick(status: () => RaftStatus): void {
+    const now = this.#clock.mono()
+    if (now - this.#lookedAt < LOOK_EVERY_MS) return
+    this.#lookedAt = now
+    const { role, term, lastIndex, peers } = status()
+    if (role !== 'leader' || term !== this.#term) this.#ends = []
+    this.#term = term
+    const [before] = this.#ends
+    const isFull = role === 'leader' && this.#ends.length === LOOKS_BEHIND
+    const slow = peers.filter(({ matchIndex }) => isFull && before !== undefined && matchIndex < before)
+    for (const { peer, matchIndex } of slow) {
+      if (!this.#slowPeers.has(peer))
+        this.#logger.warn({ peer, behind: lastIndex - matchIndex }, 'peer is slow')
+    }
+    const names = new Set(slow.map(({ peer }) => peer))
+    for (const peer of this.#slowPeers) {
+      if (!names.has(peer) && isFull) this.#logger.info({ peer }, 'peer is not slow any more')
+    }
+    this.#slowPeers = names
+    this.#ends = [...this.#ends, lastIndex].slice(-LOOKS_BEHIND)
+  }
+}

@@ -1,0 +1,108 @@
+/**
+ * Turns the core's messages into frames. An append names a range of entries; their bytes come from memory, or,
+ * for a peer that is behind, from the disk. What goes to one peer keeps its order: behind an append that
+ * waits for the disk, everything else for that peer waits too, but for what may overtake.
+ */
+import { rethrowInvariant } from '../../base/assert.ts'
+import type { NodeId } from '../../base/brand.ts'
+import { bufferPool } from '../../base/buffer-pool.ts'
+import { messageOf } from '../../base/errors.ts'
+import type { Logger } from '../../base/ports.ts'
+import type { AppendOut, Input, PlainMessage } from '../../raft/types.ts'
+import { isDamage } from '../log/log-reader.ts'
+import type { LogStore } from '../log/log-store.ts'
+import { encodeAppend, encodeMessage } from '../peers/index.ts'
+
+/** The part of the peer transport that carries Raft messages. */
+export interface RaftLink {
+  /**
+   * False: not connected, or too much waits; nothing was sent. `mayOvertake`: it need not keep its place. `sent` may be
+   * called once, when the chunks are not needed any more.
+   */
+  sendRaft(to: NodeId, chunks: readonly Uint8Array[], mayOvertake?: boolean, sent?: () => void): boolean
+  /** Hands over what the sends of this turn gathered. */
+  flush(): void
+}
+
+/** What a sender works with, as in `DLedgerOptions`. */
+export interface PeerSenderOptions {
+  readonly link: RaftLink
+  readonly log: LogStore
+  readonly logger: Logger
+  readonly spares?: (peer: NodeId) => boolean
+}
+
+/** Messages that may wait for a disk read of one peer; later ones are dropped, as any message may be. */
+const WAITING_MAX = 256
+
+type SentMessage = PlainMessage | AppendOut
+
+export class PeerSender {
+  readonly #link: RaftLink
+  readonly #log: LogStore
+  readonly #logger: Logger
+  readonly #spares: (peer: NodeId) => boolean
+  readonly #input: (input: Input) => void
+  /** Peers with an append that waits for the disk, and what waits behind it. */
+  readonly #behind = new Map<NodeId, SentMessage[]>()
+
+  /**
+   * `input` tells the core of an append that could not be read. An append that the link does not take is simply
+   * lost: the link says by itself when a connection ends, and a later heartbeat finds the gap.
+   */
+  constructor({ link, log, logger, spares }: PeerSenderOptions, input: (input: Input) => void) {
+    this.#link = link
+    this.#log = log
+    this.#logger = logger
+    this.#spares = spares ?? (() => false)
+    this.#input = input
+  }
+
+  send(to: NodeId, message: SentMessage): void {
+    if (message.type === 'append' && message.mayOvertake) {
+      this.#link.sendRaft(to, [encodeAppend(message, 0)], true)
+      return
+    }
+    const behind = this.#behind.get(to)
+    if (behind === undefined) this.#sendNow(to, message)
+    else if (behind.length < WAITING_MAX) behind.push(message)
+  }
+
+  #sendNow(to: NodeId, message: SentMessage): void {
+    if (message.type !== 'append' || message.last < message.first) {
+      const bytes = message.type === 'append' ? encodeAppend(message, 0) : encodeMessage(message)
+      this.#link.sendRaft(to, [bytes])
+      return
+    }
+    if (this.#spares(to)) return
+    // The append waited behind a disk read, and meanwhile another leader truncated this log.
+    if (message.last > this.#log.lastIndex) return
+    const records = this.#log.cachedRecords(message.first, message.last)
+    if (records !== undefined) this.#sendAppend(to, message, records)
+    else void this.#sendFromDisk(to, message)
+  }
+
+  /** Releases the records when they are sent. */
+  #sendAppend(to: NodeId, message: AppendOut, records: readonly Uint8Array[]): void {
+    const count = message.last - message.first + 1
+    const release = (): void => records.forEach((record) => bufferPool.release(record))
+    if (!this.#link.sendRaft(to, [encodeAppend(message, count), ...records], false, release)) release()
+  }
+
+  async #sendFromDisk(to: NodeId, message: AppendOut): Promise<void> {
+    this.#behind.set(to, [])
+    try {
+      const records = await this.#log.readRecords(message.first, message.last, Number.MAX_SAFE_INTEGER)
+      this.#sendAppend(to, message, [records])
+    } catch (error) {
+      rethrowInvariant(error)
+      this.#logger.warn({ peer: to, error: messageOf(error) }, 'append could not be read')
+      this.#input({ type: 'unreachable', peer: to })
+      if (isDamage(error)) this.#input({ type: 'damaged', term: message.term, last: message.last })
+    }
+    const waiting = this.#behind.get(to) ?? []
+    this.#behind.delete(to)
+    for (const next of waiting) this.send(to, next)
+    this.#link.flush()
+  }
+}

@@ -1,0 +1,201 @@
+/**
+ * Keeps a checkpoint from which the retained log can be replayed, and scrubs it and the tables. A checkpoint is taken at
+ * the applied index, so the next one is needed only when retention reaches that index: one per retention window.
+ */
+import { rethrowInvariant } from '../../base/assert.ts'
+import type { LogIndex } from '../../base/brand.ts'
+import { BrokerError, messageOf } from '../../base/errors.ts'
+import { JobHealth } from '../../base/job-health.ts'
+import type { Clock, Disk, KvRows, Logger } from '../../base/ports.ts'
+import type { StateMachine } from '../../base/state-machine.ts'
+import {
+  readCheckpointIndex,
+  readCheckpointRows,
+  removeCheckpoint,
+  writeCheckpoint,
+} from './checkpoint-file.ts'
+import type { LogStore } from '../log/log-store.ts'
+import { ALL_ROWS_END, ALL_ROWS_START } from '../snapshot/row-pages.ts'
+import type { TableStore } from './table-store.ts'
+import { isCorruption } from './tables-damaged.ts'
+
+/** The least pause after a checkpoint that failed, and after a scrub. */
+const RETRY_MS = 5_000
+const SCRUB_PAUSE_MS = 60_000
+/** A pause is also at least this many times as long as the work before it took. */
+const PAUSE_FACTOR = 100
+
+export interface CheckpointKeeperOptions {
+  readonly disk: Disk
+  readonly log: LogStore
+  readonly tables: TableStore
+  readonly machine: Pick<StateMachine<unknown>, 'digests'>
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+export class CheckpointKeeper {
+  readonly writeHealth: JobHealth
+  readonly scrubHealth: JobHealth
+  readonly #options: CheckpointKeeperOptions
+  /** The index of the checkpoint on disk, 0 without one; `undefined` until the file was looked at. */
+  #index: number | undefined
+  #failure: string | null = null
+  #retryMono = 0
+  #scrubMono: number
+  /** The end of the queue of all work on the file. Never rejects. */
+  #working: Promise<void> = Promise.resolve()
+  #isMaintaining = false
+  #isScrubbing = false
+  #isStopped = false
+
+  constructor(options: CheckpointKeeperOptions) {
+    this.#options = options
+    this.writeHealth = new JobHealth('checkpoint', 'checkpoint not written', options)
+    this.scrubHealth = new JobHealth('table_scrub', 'tables or checkpoint not scrubbed', options)
+    this.#scrubMono = options.clock.mono() + SCRUB_PAUSE_MS
+  }
+
+  /** The index of the checkpoint, 0 without one. */
+  get index(): number {
+    return this.#index ?? 0
+  }
+
+  /** Why the log cannot rebuild the tables at present; `null` when it can, or when no attempt has failed yet. */
+  get failure(): string | null {
+    return this.index < this.#options.log.base.index ? this.#failure : null
+  }
+
+  /**
+   * Writes a checkpoint unless there is one at `index` or later. Never rejects: retention goes on without a checkpoint,
+   * because it may be the only way to free the disk, and `tick` tries again.
+   */
+  cover(index: LogIndex): Promise<void> {
+    this.#working = this.#working.then(() => this.#cover(index))
+    return this.#working
+  }
+
+  /** Starts what is due: a checkpoint that is missing, as after an upgrade, a restore or a state transfer, or a scrub. */
+  tick(): void {
+    const { clock, log } = this.#options
+    if (this.#isStopped) return
+    const isMissing = this.index < log.base.index
+    if (isMissing && !this.#isMaintaining && clock.mono() >= this.#retryMono) {
+      this.#isMaintaining = true
+      void this.cover(log.base.index).finally(() => {
+        this.#isMaintaining = false
+      })
+    }
+    if (!this.#isScrubbing && clock.mono() >= this.#scrubMono) void this.#scrub()
+  }
+
+  get isStopped(): boolean {
+    return this.#isStopped
+  }
+
+  /** Cancels the work under way at its next page. */
+  stop(): void {
+    this.#isStopped = true
+  }
+
+  /** Resolves when no checkpoint is being written. */
+  drained(): Promise<void> {
+    return this.#working
+  }
+
+  async #cover(index: LogIndex): Promise<void> {
+    const { disk, log, clock } = this.#options
+    const began = clock.mono()
+    try {
+      this.#throwIfStopped()
+      this.#index ??= (await readCheckpointIndex(disk)) ?? 0
+      if (this.#index >= index) return
+      // One that the log does not continue only takes space.
+      if (this.#index < log.base.index) await removeCheckpoint(disk)
+      await this.#write()
+      this.#failure = null
+      this.writeHealth.clear()
+    } catch (error) {
+      rethrowInvariant(error)
+      if (this.#isStopped) return
+      this.#failure = messageOf(error)
+      this.#retryMono = this.#afterPause(began, RETRY_MS)
+      this.writeHealth.failed(error)
+    }
+  }
+
+  async #write(): Promise<void> {
+    const { disk, tables, machine, logger } = this.#options
+    const { told: index, rows } = await tables.freeze(() => machine.digests().applied.index)
+    try {
+      const all = rows.scan(ALL_ROWS_START, ALL_ROWS_END)
+      const bytes = await writeCheckpoint(disk, index, all, (size) => this.#requireSpace(size))
+      this.#index = index
+      logger.info({ index, bytes }, 'checkpoint written')
+    } finally {
+      await rows.close()
+    }
+  }
+
+  /** A failed write of the log stops the member, so a checkpoint leaves room for the largest one. */
+  async #requireSpace(bytes: number): Promise<void> {
+    this.#throwIfStopped()
+    const { disk, log } = this.#options
+    const { freeBytes } = await disk.space()
+    if (freeBytes - bytes >= log.start.shape.writeBytesMax) return
+    throw new BrokerError('DISK_FULL', `the disk has only ${freeBytes} bytes free`)
+  }
+
+  /** Never rejects. The table store reports its own damage. */
+  async #scrub(): Promise<void> {
+    const { tables, clock } = this.#options
+    const began = clock.mono()
+    this.#isScrubbing = true
+    try {
+      const { rows } = await tables.freeze(() => undefined)
+      try {
+        await this.#readAll(rows.scan(ALL_ROWS_START, ALL_ROWS_END))
+      } finally {
+        await rows.close()
+      }
+      await this.#scrubFile()
+      this.scrubHealth.clear()
+    } catch (error) {
+      rethrowInvariant(error)
+      if (!this.#isStopped) this.scrubHealth.failed(error)
+    }
+    this.#isScrubbing = false
+    this.#scrubMono = this.#afterPause(began, SCRUB_PAUSE_MS)
+  }
+
+  /** A checkpoint that is damaged or was deleted counts as missing, so that `tick` replaces it from the tables. */
+  async #scrubFile(): Promise<void> {
+    const { disk, logger } = this.#options
+    const index = this.index
+    if (index === 0) return
+    try {
+      if ((await readCheckpointIndex(disk)) === undefined) {
+        throw new BrokerError('DATA_DAMAGED', 'the file is missing or its header is damaged')
+      }
+      await this.#readAll(readCheckpointRows(disk))
+    } catch (error) {
+      if (!isCorruption(error)) throw error
+      if (this.#index !== index) return
+      logger.warn({ index, error: error.message }, 'checkpoint damaged')
+      this.#index = 0
+    }
+  }
+
+  async #readAll(chunks: KvRows): Promise<void> {
+    for await (const _ of chunks) this.#throwIfStopped()
+  }
+
+  #afterPause(began: number, pauseMsMin: number): number {
+    const now = this.#options.clock.mono()
+    return now + Math.max(pauseMsMin, PAUSE_FACTOR * (now - began))
+  }
+
+  #throwIfStopped(): void {
+    if (this.#isStopped) throw new BrokerError('CLOSED', 'the member stops')
+  }
+}

@@ -1,0 +1,129 @@
+/**
+ * Opens the tables at the start of a member, and rebuilds them when they are damaged, missing or older than the start
+ * of the log. The sources are, in this order: the checkpoint, an empty store if the log is complete, the state of a peer.
+ * Raft then applies the committed entries again.
+ *
+ * A crash during a rebuild needs no marker: a part of the rows fails verification, and the next start rebuilds again.
+ */
+import { type LogIndex, logIndex } from '../../base/brand.ts'
+import { BrokerError } from '../../base/errors.ts'
+import type { Disk, Kv, Logger } from '../../base/ports.ts'
+import { CHECKPOINT_PATH, readCheckpointIndex, readCheckpointRows } from './checkpoint-file.ts'
+import { readLogBase } from '../log/log-base.ts'
+import { RecordsGone } from '../repair/records-gone.ts'
+import { installState, isStateTaken } from '../snapshot/state-install.ts'
+import { isCorruption } from './tables-damaged.ts'
+
+/** A machine that was loaded from the tables, and whatever else its loader returns. */
+interface WithMachine {
+  readonly machine: { readonly appliedIndex: LogIndex }
+}
+
+export interface TableRecoveryOptions<Loaded> {
+  readonly disk: Disk
+  /** Opens or creates the table store. Rejects with DATA_DAMAGED when it is corrupt. */
+  readonly open: () => Promise<Kv>
+  /** Deletes the table store, which is closed. */
+  readonly destroy: () => Promise<void>
+  /** Builds the machine. Rejects with DATA_DAMAGED unless the rows are exactly those of one state. */
+  readonly load: (kv: Kv) => Promise<Loaded>
+  /** Whether the group has other members to take a state from. */
+  readonly hasPeers: () => boolean
+  /** Damage found while the member last ran. The tables are then rebuilt even if they verify now. */
+  readonly knownDamage?: string | undefined
+  /** Called when the tables are about to be rebuilt, from whichever source. */
+  readonly rebuilding?: () => void
+  readonly logger: Logger
+}
+
+/**
+ * Installs a state that was taken, and returns the open tables with their machine. Rejects with `RecordsGone` when only a
+ * peer's state can help (`openOrFetchState` takes one), with DATA_DAMAGED when there is no peer either, and with what the
+ * disk throws. The tables are left as they are in the first two cases.
+ */
+export async function recoverTables<Loaded extends WithMachine>(
+  options: TableRecoveryOptions<Loaded>,
+): Promise<Loaded & { readonly kv: Kv }> {
+  const { disk, logger } = options
+  const isTaken = await isStateTaken(disk)
+  if (isTaken) await options.destroy()
+  const knownDamage = isTaken ? undefined : options.knownDamage
+  let reason = knownDamage
+  if (reason === undefined) {
+    const found = await attempt(options, (kv) => installState(disk, kv, logger))
+    if (typeof found !== 'string') return found
+    // The rows of the new state are damaged, and the old log may be gone in part.
+    if (await isStateTaken(disk)) throw new BrokerError('DATA_DAMAGED', found)
+    reason = found
+  }
+  const base = await readLogBase(disk)
+  const checkpoint = await usableCheckpoint(options, base.index)
+  if (checkpoint !== undefined || base.index === 0) {
+    logger.warn({ reason, from: checkpoint ?? 0 }, 'tables are rebuilt from the log')
+    options.rebuilding?.()
+    await options.destroy()
+    const rebuilt = await attempt(options, (kv) => (checkpoint === undefined ? kv.sync() : fill(kv, disk)))
+    if (typeof rebuilt !== 'string') return rebuilt
+    reason = rebuilt
+  }
+  if (options.hasPeers()) {
+    logger.warn({ reason, needed: base.index }, 'tables are rebuilt from the state of a peer')
+    options.rebuilding?.()
+    throw new RecordsGone(logIndex(Math.max(base.index, 1)))
+  }
+  if (knownDamage !== undefined) return recoverTables({ ...options, knownDamage: undefined })
+  throw new BrokerError(
+    'DATA_DAMAGED',
+    `The tables cannot be rebuilt, because ${CHECKPOINT_PATH} is missing or damaged and the group has no other member: restore a backup. ${reason}`,
+  )
+}
+
+/** Opens the tables, prepares them and loads the machine. Returns why they are unusable, with the store closed. */
+async function attempt<Loaded extends WithMachine>(
+  { disk, open, load }: TableRecoveryOptions<Loaded>,
+  prepare: (kv: Kv) => Promise<void>,
+): Promise<(Loaded & { readonly kv: Kv }) | string> {
+  let kv: Kv | undefined
+  let reason: string
+  try {
+    kv = await open()
+    await prepare(kv)
+    const loaded = await load(kv)
+    const { appliedIndex } = loaded.machine
+    const base = await readLogBase(disk)
+    if (appliedIndex >= base.index) return { ...loaded, kv }
+    reason = `The log begins behind entry ${base.index} but the tables know only entry ${appliedIndex}.`
+  } catch (error) {
+    if (!isCorruption(error)) {
+      await kv?.close()
+      throw error
+    }
+    reason = error.message
+  }
+  await kv?.close()
+  return reason
+}
+
+/** The index of the checkpoint, if the log continues it and all its pages verify. */
+async function usableCheckpoint(
+  { disk, logger }: { readonly disk: Disk; readonly logger: Logger },
+  baseIndex: LogIndex,
+): Promise<LogIndex | undefined> {
+  const index = await readCheckpointIndex(disk)
+  if (index === undefined || index < baseIndex) return undefined
+  try {
+    for await (const _ of readCheckpointRows(disk));
+    return index
+  } catch (error) {
+    if (!isCorruption(error)) throw error
+    logger.warn({ index, error: error.message }, 'checkpoint damaged')
+    return undefined
+  }
+}
+
+async function fill(kv: Kv, disk: Disk): Promise<void> {
+  for await (const rows of readCheckpointRows(disk)) {
+    await kv.batch(rows.map(([key, value]) => ({ key, value })))
+  }
+  await kv.sync()
+}

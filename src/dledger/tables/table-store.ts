@@ -1,0 +1,348 @@
+/**
+ * The machine's tables on the disk: everything that changed goes out as one batch together with the applied
+ * index, some time later, and nobody waits until it is durable, since the log is the truth and is replayed from that
+ * index. Reads see what is still on its way.
+ *
+ * LevelDB does not verify its checksums on reads, so every row that it returns is verified here against the machine's
+ * `RowAudit`. After the first damage the store reports `TablesDamaged`, and nothing more is read or written.
+ */
+import { broken } from '../../base/assert.ts'
+import { BrokerError, messageOf } from '../../base/errors.ts'
+import type { Clock, Kv, KvRows, KvSnapshot, KvWrite } from '../../base/ports.ts'
+import type { IndexedDigest, RowAudit } from '../../base/row-audit.ts'
+import type { StateMachine } from '../../base/state-machine.ts'
+import type { Row } from '../snapshot/row-pages.ts'
+import { isCorruption, TablesDamaged } from './tables-damaged.ts'
+import { withCensus, withDigest } from './verified-scans.ts'
+
+/**
+ * Changed rows are written this often, as a rule. What comes and goes in between is never written, as most claims do, and
+ * a row that changes all the time is written once; after a crash so much more of the log is applied again.
+ */
+const FLUSH_EVERY_MS = 1_000
+/** Where many rows change, with thousands of queues in use, writing them rests so many times as long as it took. */
+const REST_FACTOR = 20
+/** With fewer rows it was the disk that took the time, and resting would only make the next batch larger. */
+const REST_ROWS_MIN = 4_096
+const REST_MS_MAX = 10_000
+/** But what changes fast is not gathered to more than about so much: LevelDB keeps a batch several times in memory. */
+const BATCH_BYTES = 16 * 1024 * 1024
+/** And made durable at most this often: after a power cut so much more of the log is applied again. */
+const SYNC_EVERY_MS = 5_000
+/** Pages kept in memory after a read. */
+const CACHED_ROWS_MAX = 2048
+
+/** Rows in chunks. */
+export type TableRows = AsyncGenerator<readonly (readonly [key: Uint8Array, value: Uint8Array])[]>
+
+/** A scan under way. Rule: `changed` holds every key in `(position, end)` that was written since its snapshot. */
+interface OpenScan {
+  position: string
+  readonly end: string
+  readonly changed: Set<string>
+}
+
+export class TableStore {
+  readonly #kv: Kv
+  readonly #clock: Clock
+  readonly #drain: () => KvWrite[]
+  readonly #failed: (error: unknown) => void
+  readonly #machine: Pick<StateMachine<unknown>, 'audit' | 'digests'> | undefined
+  readonly #scans = new Set<OpenScan>()
+  /** Rows of the batch that is being written. */
+  #overlay = new Map<string, Uint8Array | null>()
+  readonly #cache = new Map<string, Uint8Array>()
+  /** Rows that are being read: many ask for the same one at once. */
+  readonly #reads = new Map<string, Promise<Uint8Array | undefined>>()
+  #timer: (() => void) | null = null
+  #restMs = FLUSH_EVERY_MS
+  /** Since then rows have changed that are not written yet. */
+  #drainedMono: number
+  #writing: Promise<void> | null = null
+  #syncing: Promise<void> = Promise.resolve()
+  #syncedMono: number
+  #closed = false
+  #failure: Error | null = null
+
+  /** `drain` hands out the machine's changed rows; `failed` hears of a store that is damaged or cannot be written. */
+  constructor(
+    kv: Kv,
+    clock: Clock,
+    drain: () => KvWrite[],
+    failed: (error: unknown) => void,
+    machine?: Pick<StateMachine<unknown>, 'audit' | 'digests'>,
+  ) {
+    this.#machine = machine
+    this.#kv = kv
+    this.#clock = clock
+    this.#drain = drain
+    this.#failed = failed
+    this.#syncedMono = clock.mono()
+    this.#drainedMono = clock.mono()
+  }
+
+  /** Says that the machine has changed rows. `isUrgent`: they are written at once, unless others are being written. */
+  markDirty(isUrgent = false): void {
+    if (isUrgent && this.#writing === null && !this.#closed) void this.flush()
+    if (this.#timer !== null || this.#closed) return
+    this.#timer = this.#clock.timer(this.#restMs, () => {
+      this.#timer = null
+      if (this.#writing === null) void this.flush()
+      else this.markDirty()
+    })
+  }
+
+  /**
+   * Writes everything that changed so far. Nothing more after a batch failed: its rows were handed out and are
+   * lost, and later ones must not stand in the tables without them.
+   */
+  async flush(): Promise<void> {
+    while (this.#writing !== null) await this.#writing
+    if (this.#failure !== null) return
+    const began = this.#clock.mono()
+    const gatheredMs = began - this.#drainedMono
+    const rows = this.#take()
+    if (rows.length === 0) return
+    const bytes = rows.reduce((sum, { key, value }) => sum + key.byteLength + (value?.byteLength ?? 0), 0)
+    await this.#begin(rows)
+    const restMs = rows.length < REST_ROWS_MIN ? 0 : REST_FACTOR * (this.#clock.mono() - began)
+    const fullMs = (gatheredMs * BATCH_BYTES) / bytes
+    this.#restMs = Math.max(FLUSH_EVERY_MS, Math.min(restMs, REST_MS_MAX, fullMs))
+  }
+
+  /**
+   * The rows as of one moment, with everything that changed before it and nothing that changed after. `told` is
+   * what `tell` says of the machine at that moment. Rejects when the tables could not be written.
+   *
+   * A scan of all rows is verified against the digest when it ends. Whoever reads the rows in parts verifies them.
+   */
+  async freeze<Told>(tell: () => Told): Promise<{ readonly told: Told; readonly rows: KvSnapshot }> {
+    const frozen = await this.#snapshot(() => ({ told: tell(), digest: this.#machine?.digests().applied }))
+    const { told, digest } = frozen.told
+    const rows: KvSnapshot = {
+      scan: (start, end) => this.#guarded(this.#scanFrozen(frozen.rows, start, end, digest)),
+      close: () => frozen.rows.close(),
+    }
+    return { told, rows }
+  }
+
+  #scanFrozen(rows: KvSnapshot, start: Uint8Array, end: Uint8Array, digest?: IndexedDigest): KvRows {
+    const audit = this.#machine?.audit
+    const chunks = rows.scan(start, end)
+    if (audit === undefined || digest === undefined) return chunks
+    const isWhole = Buffer.compare(start, audit.keys.start) <= 0 && Buffer.compare(end, audit.keys.end) >= 0
+    return isWhole ? withDigest(chunks, audit.digester(), digest) : chunks
+  }
+
+  /** `taken` is called with the snapshot, before the next batch can begin. */
+  async #snapshot<Told>(
+    tell: () => Told,
+    taken?: () => void,
+  ): Promise<{ readonly told: Told; readonly rows: KvSnapshot }> {
+    while (this.#writing !== null) await this.#writing
+    this.#throwIfFailed()
+    const changed = this.#take()
+    const told = tell()
+    let rows: KvSnapshot | undefined
+    await this.#begin(changed, () => {
+      rows = this.#kv.snapshot()
+      taken?.()
+    })
+    if (rows === undefined) this.#throwIfFailed()
+    return { told, rows: rows ?? broken('what was written can be read') }
+  }
+
+  #take(): KvWrite[] {
+    this.#drainedMono = this.#clock.mono()
+    return this.#drain()
+  }
+
+  async #begin(rows: readonly KvWrite[], written?: () => void): Promise<void> {
+    for (const row of rows) {
+      const key = keyText(row.key)
+      this.#overlay.set(key, row.value)
+      this.#cache.delete(key)
+      this.#reads.delete(key)
+      for (const scan of this.#scans) if (key > scan.position && key < scan.end) scan.changed.add(key)
+    }
+    this.#writing = this.#write(rows, written)
+    await this.#writing
+  }
+
+  /** As `flush`, and resolves when all of it is on the disk. Rejects when the tables could not be written. */
+  async flushDurably(): Promise<void> {
+    await this.flush()
+    await this.#sync()
+    if (this.#failure !== null) throw this.#failure
+  }
+
+  /** One after the other: a disk tells only once that it has lost something, and whoever asks next hears nothing. */
+  #sync(): Promise<void> {
+    this.#syncedMono = this.#clock.mono()
+    this.#syncing = this.#syncing.then(() => this.#kv.sync()).catch((error: unknown) => this.#fail(error))
+    return this.#syncing
+  }
+
+  async #write(rows: readonly KvWrite[], written: () => void = () => undefined): Promise<void> {
+    try {
+      await this.#kv.batch(rows)
+      written()
+      if (this.#clock.mono() - this.#syncedMono >= SYNC_EVERY_MS) void this.#sync()
+    } catch (error) {
+      this.#fail(error)
+    } finally {
+      this.#overlay = new Map()
+      this.#writing = null
+    }
+  }
+
+  #fail(error: unknown): void {
+    if (this.#failure !== null) return
+    const message = `the tables could not be written: ${messageOf(error)}`
+    if (error instanceof TablesDamaged) this.#failure = error
+    else if (isCorruption(error)) this.#failure = new TablesDamaged(error.message, error)
+    else this.#failure = new BrokerError('STORAGE_FAILED', message, { cause: error })
+    this.#failed(this.#failure)
+  }
+
+  /** Damage is reported to readers as CLOSED: another member can serve the same request. */
+  #throwIfFailed(): void {
+    const cause = this.#failure
+    if (cause instanceof TablesDamaged)
+      throw new BrokerError('CLOSED', 'this member rebuilds its damaged tables; try again', { cause })
+    if (cause !== null) throw cause
+  }
+
+  #readFailed(error: unknown): never {
+    if (isCorruption(error)) {
+      this.#fail(error)
+      this.#throwIfFailed()
+    }
+    throw error
+  }
+
+  async *#guarded(chunks: KvRows): TableRows {
+    try {
+      yield* chunks
+    } catch (error) {
+      this.#readFailed(error)
+    }
+  }
+
+  /** A row that is in memory: on its way to the disk, or read lately. `null`: it is being deleted. */
+  cached(key: Uint8Array): Uint8Array | null | undefined {
+    const text = keyText(key)
+    const onItsWay = this.#overlay.get(text)
+    return onItsWay === undefined ? this.#cache.get(text) : onItsWay
+  }
+
+  /** A row, from memory or from the disk; `null` when there is none. Rejects with CLOSED when it is damaged. */
+  async get(key: Uint8Array): Promise<Uint8Array | null> {
+    const inMemory = this.cached(key)
+    if (inMemory !== undefined) return inMemory
+    const text = keyText(key)
+    const row = await (this.#reads.get(text) ?? this.#read(text, key))
+    const changedMeanwhile = this.cached(key)
+    if (changedMeanwhile !== undefined) return changedMeanwhile
+    return row ?? null
+  }
+
+  /** Reads a row from the disk, verifies it and keeps it, unless it changed meanwhile. */
+  #read(text: string, key: Uint8Array): Promise<Uint8Array | undefined> {
+    const isNewest = (): boolean => this.#reads.get(text) === read
+    const read: Promise<Uint8Array | undefined> = this.#kv
+      .get(key)
+      .then(async (row) => {
+        const verdict = this.#machine?.audit?.check(key, row) ?? 'intact'
+        if (verdict === 'obsolete') return undefined
+        if (verdict === 'intact') {
+          if (row !== undefined && isNewest()) this.#keep(text, row)
+          return row
+        }
+        // The machine may be ahead of the store. Then this flush, or one since the read began, writes the key.
+        await this.flush()
+        this.#throwIfFailed()
+        if (!isNewest()) return (await this.get(key)) ?? undefined
+        throw rowDamaged(key, row === undefined ? 'is missing' : 'does not match its checksum')
+      })
+      .catch((error: unknown) => this.#readFailed(error))
+      .finally(() => {
+        if (isNewest()) this.#reads.delete(text)
+      })
+    this.#reads.set(text, read)
+    return read
+  }
+
+  #keep(text: string, row: Uint8Array): void {
+    this.#cache.set(text, row)
+    if (this.#cache.size <= CACHED_ROWS_MAX) return
+    for (const oldest of this.#cache.keys()) {
+      this.#cache.delete(oldest)
+      break
+    }
+  }
+
+  /**
+   * All rows with `start <= key < end` as they are at the call or later, in the order of their keys. A row that changes
+   * during the scan may be left out. Rejects with CLOSED when one is damaged or missing.
+   */
+  async *scan(start: Uint8Array, end: Uint8Array): TableRows {
+    const audit = this.#machine?.audit
+    if (audit === undefined) await this.flush()
+    yield* this.#guarded(
+      audit === undefined ? this.#kv.scan(start, end) : this.#scanVerified(audit, start, end),
+    )
+  }
+
+  async *#scanVerified(audit: RowAudit, start: Uint8Array, end: Uint8Array): TableRows {
+    const scan: OpenScan = { position: '', end: keyText(end), changed: new Set() }
+    const { told: census, rows: snapshot } = await this.#snapshot(
+      () => audit.census(start),
+      () => this.#scans.add(scan),
+    )
+    try {
+      for await (const rows of withCensus(snapshot, start, end, census)) {
+        yield await this.#intactRows(audit, scan, rows)
+      }
+    } finally {
+      this.#scans.delete(scan)
+      await snapshot.close()
+    }
+  }
+
+  /** A row that the machine does not have is damage, unless it changed after the snapshot of the scan. */
+  async #intactRows(audit: RowAudit, scan: OpenScan, rows: readonly Row[]): Promise<readonly Row[]> {
+    const intact: Row[] = []
+    const suspects: Uint8Array[] = []
+    for (const row of rows) {
+      if (audit.check(row[0], row[1]) === 'intact') intact.push(row)
+      else suspects.push(row[0])
+    }
+    const isUnexplained = (key: Uint8Array): boolean => !scan.changed.has(keyText(key))
+    if (suspects.some(isUnexplained)) await this.flush()
+    this.#throwIfFailed()
+    const damaged = suspects.find(isUnexplained)
+    if (damaged !== undefined) throw rowDamaged(damaged, 'does not match its checksum')
+    const last = rows.at(-1)
+    if (last !== undefined) scan.position = keyText(last[0])
+    return intact
+  }
+
+  /** Writes what is left and closes the store. */
+  async close(): Promise<void> {
+    this.#closed = true
+    this.#timer?.()
+    this.#timer = null
+    await this.flush()
+    await this.#syncing
+    await this.#kv.close()
+  }
+}
+
+function rowDamaged(key: Uint8Array, what: string): TablesDamaged {
+  return new TablesDamaged(`row ${Buffer.from(key).toString('hex')} ${what}`)
+}
+
+function keyText(key: Uint8Array): string {
+  return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1')
+}

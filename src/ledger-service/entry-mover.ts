@@ -1,0 +1,92 @@
+/**
+ * Has entries that ledgers hold from below a rising floor appended again, page by page, whatever their age: what a
+ * ledger holds was admitted when it was appended. Half of the time the log belongs to others.
+ */
+import type { LogPosition } from '../base/brand.ts'
+import { getUint64, setUint64, viewOf } from '../base/bytes.ts'
+import { LEDGER_POINTER_BYTES, MOVED_BYTES_TARGET } from '../base/limits.ts'
+import type { Clock } from '../base/ports.ts'
+import type { PartMover } from '../broker/retention/retention.ts'
+import { EntryReader } from './entry-reader.ts'
+import type { LedgerLog } from './ledger-log.ts'
+import { encodeMove, type PageToMove } from './machine/move-codec.ts'
+import { pointerAt } from './machine/index.ts'
+import type { LedgerPagePlace, LedgersView } from './machine/view.ts'
+
+const NEVER = new AbortController().signal
+
+export interface EntryMoverOptions {
+  readonly view: LedgersView
+  readonly log: LedgerLog
+  readonly clock: Clock
+}
+
+export class EntryMover implements PartMover {
+  readonly #options: EntryMoverOptions
+  readonly #reader: EntryReader
+  #pages: PageToMove[] = []
+  #bytes = 0
+
+  constructor(options: EntryMoverOptions) {
+    this.#options = options
+    this.#reader = new EntryReader(options.view, options.log)
+  }
+
+  async moveAbove(target: LogPosition): Promise<void> {
+    this.#forget()
+    const places = [...this.#options.view.pagesBelow(target)]
+    for (const place of places) {
+      const page = await this.#read(place, target)
+      if (page === undefined) continue
+      this.#pages.push(page)
+      this.#bytes += page.pointers.byteLength + page.raw.byteLength
+      if (this.#bytes >= MOVED_BYTES_TARGET) await this.#propose()
+    }
+    await this.#propose()
+  }
+
+  /** A page with the bytes of what its ledger still holds; `undefined` when nothing of it is below any more. */
+  async #read({ ledgerId, firstIndex }: LedgerPagePlace, target: number): Promise<PageToMove | undefined> {
+    const { view, log } = this.#options
+    const heldFrom = (): number => Math.max(view.ledgerById(ledgerId)?.firstIndex ?? 0, firstIndex)
+    const page = view.pageAt(ledgerId, heldFrom())
+    if (page?.firstIndex !== firstIndex || page.lowestPosition >= target) return undefined
+    const { lowestPosition } = page
+    const stored = await this.#reader.pointers(ledgerId, page)
+    if (stored === undefined) return undefined
+    // A copy, because the row is cached. It can be a `Buffer`, whose `slice` would share its memory.
+    const pointers = new Uint8Array(stored)
+    const places = viewOf(pointers)
+    const count = pointers.byteLength / LEDGER_POINTER_BYTES
+    const dead = Math.min(heldFrom() - firstIndex, count)
+    let size = 0
+    for (let slot = dead; slot < count; slot++) size += pointerAt(stored, slot).size
+    const raw = Buffer.allocUnsafe(size)
+    let end = 0
+    for (let slot = 0; slot < count; slot++) {
+      const at = slot * LEDGER_POINTER_BYTES
+      const position = getUint64(places, at)
+      setUint64(places, at, end)
+      const entrySize = places.getUint32(at + 8)
+      if (slot < dead || entrySize === 0) continue
+      raw.set(log.bytes.cached(position, entrySize) ?? (await log.bytes.read(position, entrySize)), end)
+      end += entrySize
+    }
+    return { ledgerId, firstIndex, lowestPosition, pointers, raw }
+  }
+
+  async #propose(): Promise<void> {
+    if (this.#pages.length === 0) return
+    const { log, clock } = this.#options
+    const pages = this.#pages
+    this.#forget()
+    const startMono = clock.mono()
+    await log.propose(encodeMove(pages))
+    await clock.sleep(clock.mono() - startMono, NEVER)
+  }
+
+  #forget(): void {
+    this.#pages = []
+    this.#bytes = 0
+  }
+}

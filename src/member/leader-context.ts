@@ -1,0 +1,40 @@
+/** What the leader parts of client calls work with on one member. */
+import { assert } from '../base/assert.ts'
+import type { BrokerConfig } from '../config/config.ts'
+import type { Broker } from '../broker/broker.ts'
+import type { LeaderContext } from '../proxy/leader-context.ts'
+import type { ByteBudget } from '../rpc/limits/byte-budget.ts'
+import { accessPoint } from './access-point.ts'
+import { addressOf } from './peers/peer-link.ts'
+
+export interface LeaderContextOptions {
+  readonly config: BrokerConfig
+  readonly broker: Broker
+  readonly budget: ByteBudget
+  /** Where clients reach the members, `host:port`. */
+  readonly clientAddresses: () => readonly string[]
+  /** Makes a topic with the defaults; resolves when the members serve it. */
+  readonly createTopic: (name: string) => Promise<unknown>
+}
+
+export function leaderContextOf(options: LeaderContextOptions): LeaderContext {
+  const { config, broker, clientAddresses, createTopic } = options
+  const own = config.members.find((member) => member.id === config.id)
+  assert(own !== undefined, 'the configuration was checked', { id: config.id })
+  return {
+    operations: broker.operations,
+    offsets: broker.queueReads,
+    deadLetters: broker.deadLetters,
+    lite: broker.lite,
+    view: broker.machine,
+    budget: options.budget,
+    clock: broker.clientClock,
+    now: () => broker.storeTime(),
+    storeHost: own.client,
+    brokerName: config.group,
+    delayMsMax: config.messages.delayMsMax,
+    checkAfterMs: config.transactions.checkAfterMs,
+    advertised: () => accessPoint(clientAddresses().map(addressOf)),
+    createTopic: config.topics.autoCreate ? createTopic : null,
+  }
+}

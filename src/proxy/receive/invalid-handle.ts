@@ -1,0 +1,25 @@
+/**
+ * The statuses for a receipt handle that is not accepted. Each text contains the name of the code: official clients put
+ * only the number and the text into their errors, and programs match on the name.
+ */
+import { Code } from '../../rpc/apache-enums.ts'
+import { refuse } from '../refusal.ts'
+import type { ClientStatus } from '../status.ts'
+
+const CAUSES = {
+  unreadable: 'is not readable',
+  otherGroup: 'is not one of this group',
+  expired: 'is not of the current delivery, or has expired',
+} as const
+
+/** The status for a handle that is invalid for the given cause. */
+export function invalidHandle(cause: keyof typeof CAUSES): ClientStatus {
+  const message = `INVALID_RECEIPT_HANDLE: the receipt handle ${CAUSES[cause]}`
+  return { code: Code.INVALID_RECEIPT_HANDLE, message }
+}
+
+/** Throws that status as a `Refusal`. */
+export function refuseHandle(cause: keyof typeof CAUSES): never {
+  const { code, message } = invalidHandle(cause)
+  return refuse(code, message)
+}

@@ -1,0 +1,239 @@
+/**
+ * The one bound on the bytes that a process holds for client calls, inbound and outbound (docs/decisions/0038).
+ *
+ * Bytes that the server is working on are released by its own progress. Bytes that wait for a client (`ClientBytes`) may
+ * never be, so when room is needed, calls that have waited for STALLED_MS are evicted, the oldest first. A charge that
+ * still does not fit is refused; a read from the log waits instead (`replyMemory`).
+ */
+import { assert } from '../../base/assert.ts'
+import { BrokerError } from '../../base/errors.ts'
+import type { ReplyMemory } from '../../base/memory-port.ts'
+import type { Clock, Logger } from '../../base/ports.ts'
+import type { Signal } from '../../base/signal.ts'
+import { RefusalLog } from './refusal-log.ts'
+
+/** A call up to this size can use the whole budget: acknowledgements, heartbeats, `status`, ordinary sends. */
+export const SMALL_CALL_BYTES_MAX = 128 * 1024
+/** Larger calls stop at this share, so that they cannot lock the small ones out. */
+const LARGE_SHARE = 7 / 8
+/** Large reads stop earlier still: they can wait, and their results must fit afterwards. */
+const READ_SHARE = 3 / 4
+/** A call whose bytes have waited this long for its client can be evicted. */
+export const STALLED_MS = 1_000
+/** A read that has waited this long for room is refused. */
+export const READ_WAIT_MS_MAX = 5_000
+/** While reads wait, the budget looks for stalled calls at this interval. */
+const RETRY_MS = 100
+
+/** The error text of every call that the budget refuses or evicts. */
+export const BUDGET_EXHAUSTED =
+  'flow limit: the memory for client calls (clients.memoryBytes) is exhausted, try again later'
+
+interface WaitingRead {
+  readonly bytes: number
+  readonly signal: Signal
+  readonly dueMono: number
+  readonly grant: () => void
+  readonly reject: (error: BrokerError) => void
+}
+
+/** Rule: `usedBytes` exceeds `limitBytes` only through `overdraw`, and nothing is admitted while it does. */
+export class ByteBudget {
+  readonly limitBytes: number
+  /** Calls that were refused because their bytes did not fit. */
+  readonly refused: RefusalLog
+  /** Stalled calls that were ended to make room. */
+  readonly evicted: RefusalLog
+  readonly #clock: Clock
+  /** The head of a ring of all `ClientBytes` that hold something, the oldest next to it. */
+  readonly #ring: ClientBytes
+  #reads: WaitingRead[] = []
+  #timer: { readonly ms: number; readonly cancel: () => void } | undefined
+  #usedBytes = 0
+
+  constructor(limitBytes: number, clock: Clock, logger: Logger) {
+    this.limitBytes = limitBytes
+    this.#clock = clock
+    this.#ring = new ClientBytes(this, { evict: () => undefined })
+    this.refused = new RefusalLog(clock, logger, 'call refused: client memory is exhausted')
+    this.evicted = new RefusalLog(clock, logger, 'stalled call evicted: client memory is exhausted')
+  }
+
+  get usedBytes(): number {
+    return this.#usedBytes
+  }
+
+  get waitingReads(): number {
+    return this.#reads.length
+  }
+
+  /** Charges `bytes`, or returns false and counts a refusal. `holder` is what the same call holds already. */
+  acquire(bytes: number, holder?: ClientBytes): boolean {
+    const isSmall = bytes + (holder?.bytes ?? 0) <= SMALL_CALL_BYTES_MAX
+    if (this.#tryCharge(bytes, isSmall ? 1 : LARGE_SHARE, holder)) return true
+    this.refused.add({ usedBytes: this.#usedBytes, limitBytes: this.limitBytes })
+    return false
+  }
+
+  /** Charges bytes whether they fit or not. For bytes that change owner, and for those with a bound of their own. */
+  overdraw(bytes: number): void {
+    this.#usedBytes += bytes
+  }
+
+  release(bytes: number): void {
+    this.#usedBytes -= bytes
+    assert(this.#usedBytes >= 0, 'no more bytes are released than were charged')
+    // Deferred, so that bytes that only change owner are charged again first.
+    if (this.#reads.length > 0) this.#serveReadsIn(0)
+  }
+
+  /** Runs `work` with `bytes` charged. Throws `BrokerError` BUSY, outcome none, when they do not fit. */
+  async during<T>(bytes: number, work: () => Promise<T>): Promise<T> {
+    if (!this.acquire(bytes)) throw new BrokerError('BUSY', BUDGET_EXHAUSTED)
+    try {
+      return await work()
+    } finally {
+      this.release(bytes)
+    }
+  }
+
+  /** The memory for the replies of one call, one reply at a time. `signal` aborts when the caller is gone. */
+  replyMemory(signal: Signal): ReplyMemory {
+    let reserved = 0
+    const release = (): void => {
+      if (reserved > 0) this.release(reserved)
+      reserved = 0
+    }
+    const reserve = async (bytes: number): Promise<void> => {
+      release()
+      if (!this.#tryRead(bytes)) await this.#waitToRead(bytes, signal)
+      reserved = bytes
+    }
+    return { reserve, release }
+  }
+
+  /** For `ClientBytes`: its wait for the client begins now. */
+  track(holder: ClientBytes): void {
+    this.untrack(holder)
+    holder.sinceMono = this.#clock.mono()
+    holder.next = this.#ring
+    holder.previous = this.#ring.previous
+    holder.previous.next = holder
+    this.#ring.previous = holder
+  }
+
+  /** For `ClientBytes`: it holds nothing any more. */
+  untrack(holder: ClientBytes): void {
+    holder.previous.next = holder.next
+    holder.next.previous = holder.previous
+    holder.next = holder
+    holder.previous = holder
+  }
+
+  /** Evicts stalled calls other than `spared` until the bytes fit into a share of the limit. */
+  #tryCharge(bytes: number, share: number, spared?: ClientBytes): boolean {
+    while (this.#usedBytes + bytes > this.limitBytes * share) {
+      const first = this.#ring.next
+      const oldest = first === spared ? first.next : first
+      if (oldest === this.#ring || this.#clock.mono() - oldest.sinceMono < STALLED_MS) return false
+      this.evicted.add({ bytes: oldest.bytes, limitBytes: this.limitBytes })
+      oldest.evict()
+    }
+    this.#usedBytes += bytes
+    return true
+  }
+
+  /** Large reads are served in order; small ones pass them. */
+  #tryRead(bytes: number): boolean {
+    if (bytes <= SMALL_CALL_BYTES_MAX) return this.#tryCharge(bytes, LARGE_SHARE)
+    return this.#reads.length === 0 && this.#tryCharge(bytes, READ_SHARE)
+  }
+
+  #waitToRead(bytes: number, signal: Signal): Promise<void> {
+    return new Promise((grant, reject) => {
+      this.#reads.push({ bytes, signal, dueMono: this.#clock.mono() + READ_WAIT_MS_MAX, grant, reject })
+      this.#serveReadsIn(RETRY_MS)
+    })
+  }
+
+  #serveReadsIn(ms: number): void {
+    if (this.#timer !== undefined && this.#timer.ms <= ms) return
+    this.#timer?.cancel()
+    this.#timer = { ms, cancel: this.#clock.timer(ms, () => this.#serveReads()) }
+  }
+
+  #serveReads(): void {
+    this.#timer = undefined
+    const left: WaitingRead[] = []
+    const now = this.#clock.mono()
+    for (const read of this.#reads) {
+      if (read.signal.aborted) read.reject(new BrokerError('CANCELLED', 'the caller is gone'))
+      else if (left.length === 0 && this.#tryCharge(read.bytes, READ_SHARE)) read.grant()
+      else if (now < read.dueMono) left.push(read)
+      else {
+        this.refused.add({ usedBytes: this.#usedBytes, limitBytes: this.limitBytes })
+        read.reject(new BrokerError('BUSY', BUDGET_EXHAUSTED))
+      }
+    }
+    this.#reads = left
+    if (left.length > 0) this.#serveReadsIn(RETRY_MS)
+  }
+}
+
+/** A call that can be ended to make room. */
+export interface Evictable {
+  /** Ends the call and drops its buffers. */
+  evict(): void
+}
+
+/** The bytes of one call that wait for its client: an incomplete request, or a response that it has not read. */
+export class ClientBytes {
+  readonly #budget: ByteBudget
+  readonly #call: Evictable
+  #bytes = 0
+  // Owned by the budget. The list is intrusive because every call passes through it.
+  previous: ClientBytes = this
+  next: ClientBytes = this
+  sinceMono = 0
+
+  constructor(budget: ByteBudget, call: Evictable) {
+    this.#budget = budget
+    this.#call = call
+  }
+
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  /** Holds `bytes` in all from now on. False, and no change, when the growth does not fit. */
+  resize(bytes: number): boolean {
+    const growth = bytes - this.#bytes
+    if (growth > 0 && !this.#budget.acquire(growth, this)) return false
+    if (growth < 0) this.#budget.release(-growth)
+    this.#set(bytes)
+    return true
+  }
+
+  /** Holds `bytes` more, whether they fit or not. */
+  overdraw(bytes: number): void {
+    this.#budget.overdraw(bytes)
+    this.#set(this.#bytes + bytes)
+  }
+
+  /** The client completed a message: what is held now has only begun to wait. */
+  progressed(): void {
+    if (this.#bytes > 0) this.#budget.track(this)
+  }
+
+  /** For the budget. */
+  evict(): void {
+    this.#call.evict()
+    this.resize(0)
+  }
+
+  #set(bytes: number): void {
+    if (bytes === 0) this.#budget.untrack(this)
+    else if (this.#bytes === 0) this.#budget.track(this)
+    this.#bytes = bytes
+  }
+}

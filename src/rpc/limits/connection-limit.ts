@@ -1,0 +1,164 @@
+/**
+ * How many client connections a process accepts, so that storage and peers never run out of file descriptors
+ * (docs/decisions/0038). The descriptors that the process uses itself are measured, since they grow with its data;
+ * a reserve covers what it can open between two measurements; clients get the rest.
+ */
+import { MEMBERS_MAX } from '../../base/limits.ts'
+import type { Clock, Logger } from '../../base/ports.ts'
+import type { Descriptors } from './file-descriptors.ts'
+import { RefusalLog } from './refusal-log.ts'
+
+const CONNECTIONS_MAX = 10_000
+/** Connections beyond the limit that are kept briefly, for `status`. */
+export const OVERFLOW_CONNECTIONS_MAX = 32
+export const MEASURE_EVERY_MS = 5_000
+
+/** Four channels in each direction for every other member, and 64 sockets that have not identified themselves. */
+const PEER_RESERVE = 8 * (MEMBERS_MAX - 1) + 64
+const METRICS_RESERVE = 16
+/** New segments, compactions, short-lived files and name server connections. */
+const STORAGE_RESERVE = 64
+/** LevelDB maps its first 1,000 tables into memory and keeps a descriptor for further ones, up to a fifth of the limit. */
+const TABLE_RESERVE_MAX = 1_024
+
+/** The descriptors that stay free beside those in use. At most half of a small limit. */
+export function reserveOf(limit: number): number {
+  const fixed = PEER_RESERVE + METRICS_RESERVE + STORAGE_RESERVE + OVERFLOW_CONNECTIONS_MAX
+  return Math.floor(Math.min(fixed + Math.min(limit / 5, TABLE_RESERVE_MAX), limit / 2))
+}
+
+/** What the limit needs of a socket. */
+export interface LimitedSocket {
+  readonly remoteAddress?: string | undefined
+  destroy(): unknown
+  once(event: 'close', listener: () => void): unknown
+}
+
+/** How a `ConnectionLimit` is set up. */
+export interface ConnectionLimitOptions {
+  readonly descriptors: Descriptors
+  readonly clock: Clock
+  readonly logger: Logger
+  /** The limit however many descriptors there are. */
+  readonly connectionsMax?: number | undefined
+  /** Whether connections beyond the limit are kept briefly. */
+  readonly hasOverflow: boolean
+}
+
+/** The connections of one listener. */
+export class ConnectionLimit {
+  /** Connections that exceeded the limit, or were closed because it shrank. */
+  readonly refused: RefusalLog
+  readonly #options: ConnectionLimitOptions
+  /** Both in the order of arrival. */
+  readonly #admitted = new Set<LimitedSocket>()
+  readonly #overflow = new Set<LimitedSocket>()
+  /** By host, how many of its next connections beyond the limit are closed at once. */
+  readonly #redirected = new Map<string | undefined, number>()
+  #ownDescriptors = 0
+  #cancelTimer: () => void = () => undefined
+  #isStopped = false
+
+  constructor(options: ConnectionLimitOptions) {
+    this.#options = options
+    this.refused = new RefusalLog(options.clock, options.logger, 'client connection refused')
+  }
+
+  get count(): number {
+    return this.#admitted.size
+  }
+
+  get max(): number {
+    return Math.min(this.#options.connectionsMax ?? CONNECTIONS_MAX, this.#descriptorsLeft)
+  }
+
+  get descriptorLimit(): number {
+    return this.#options.descriptors.limit
+  }
+
+  /** Descriptors in use for anything but client connections, at the last measurement. */
+  get ownDescriptors(): number {
+    return this.#ownDescriptors
+  }
+
+  /** Whether a higher descriptor limit would admit more clients. */
+  get isBoundByDescriptors(): boolean {
+    return this.max === this.#descriptorsLeft
+  }
+
+  /** Measures now, and again at intervals until `stop`. */
+  async start(): Promise<void> {
+    await this.#measure()
+    if (this.#isStopped) return
+    this.#cancelTimer = this.#options.clock.timer(MEASURE_EVERY_MS, () => void this.start())
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#cancelTimer()
+  }
+
+  /** Decides about a new connection. The caller closes a refused one at once, and one in the overflow soon. */
+  admit(socket: LimitedSocket): 'admitted' | 'overflow' | 'refused' {
+    if (this.#admitted.size < this.max) {
+      keep(this.#admitted, socket)
+      return 'admitted'
+    }
+    this.#countRefusal()
+    if (!this.#options.hasOverflow || this.#takeRedirect(socket.remoteAddress)) return 'refused'
+    const [oldest] = this.#overflow
+    if (oldest !== undefined && this.#overflow.size >= OVERFLOW_CONNECTIONS_MAX) drop(this.#overflow, oldest)
+    keep(this.#overflow, socket)
+    return 'overflow'
+  }
+
+  /**
+   * A connection in the overflow turned out to be an ordinary client. gRPC tries its next address only when connecting
+   * fails, so the reconnect of that host must fail.
+   */
+  redirect(host: string | undefined): void {
+    this.#redirected.set(host, (this.#redirected.get(host) ?? 0) + 1)
+  }
+
+  #takeRedirect(host: string | undefined): boolean {
+    const count = this.#redirected.get(host) ?? 0
+    if (count > 0) this.#redirected.set(host, count - 1)
+    return count > 0
+  }
+
+  get #descriptorsLeft(): number {
+    const { limit } = this.#options.descriptors
+    return Math.max(0, limit - reserveOf(limit) - this.#ownDescriptors)
+  }
+
+  async #measure(): Promise<void> {
+    this.#redirected.clear()
+    const before = this.#admitted.size + this.#overflow.size
+    const open = await this.#options.descriptors.countOpen()
+    if (open === undefined) return
+    this.#ownDescriptors = Math.max(0, open - Math.max(before, this.#admitted.size + this.#overflow.size))
+    // Peers and short-lived files may use the reserve. Clients are closed only when half of it is gone.
+    const excess = this.#admitted.size - this.#descriptorsLeft
+    const isReserveLow = this.descriptorLimit - open < reserveOf(this.descriptorLimit) / 2
+    if (excess <= 0 || !isReserveLow) return
+    for (const newest of [...this.#admitted].slice(-excess)) {
+      drop(this.#admitted, newest)
+      this.#countRefusal()
+    }
+  }
+
+  #countRefusal(): void {
+    const { max: connectionsMax, descriptorLimit, ownDescriptors } = this
+    this.refused.add({ connectionsMax, descriptorLimit, ownDescriptors })
+  }
+}
+
+function keep(sockets: Set<LimitedSocket>, socket: LimitedSocket): void {
+  sockets.add(socket)
+  socket.once('close', () => sockets.delete(socket))
+}
+
+function drop(sockets: Set<LimitedSocket>, socket: LimitedSocket): void {
+  sockets.delete(socket)
+  socket.destroy()
+}

@@ -1,0 +1,18 @@
+/** A request that the server itself refuses, before a handler sees it. */
+import { GrpcCode, GrpcFailure, type NotTakenReason } from '../service.ts'
+import { CODE_KEY, OUTCOME_KEY } from '../status.ts'
+
+const CODES = { tooLarge: 'BAD_REQUEST', busy: 'BUSY' } as const
+
+/** RESOURCE_EXHAUSTED, outcome none, for calls whose protocol has no answer of its own (`Method`). */
+export class RequestRefused extends GrpcFailure {
+  readonly reason: NotTakenReason
+
+  constructor(reason: NotTakenReason, message: string) {
+    super(GrpcCode.RESOURCE_EXHAUSTED, message, {
+      metadata: { [CODE_KEY]: CODES[reason], [OUTCOME_KEY]: 'none' },
+    })
+    this.name = 'RequestRefused'
+    this.reason = reason
+  }
+}

@@ -1,0 +1,111 @@
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { QUERIES_MAX } from '../../../src/base/limits.ts'
+import type { ListMessageResponse } from '../../../src/rpc/apache-admin-types.ts'
+import { Code } from '../../../src/rpc/apache-enums.ts'
+import { callsOf } from '../../../src/rpc/protos.ts'
+import type { MessagesResponse, TraceMessageResponse } from '../../../src/rpc/query-types.ts'
+import { type SimAdmin, simAdmin } from '../../support/sim-admin.ts'
+import { delayed, message, requestKey, SimBroker } from '../../support/sim-broker.ts'
+import { SimFacade } from '../../support/sim-facade.ts'
+import { storedFor } from '../../support/stored.ts'
+
+const LARGE = 'x'.repeat(1_500_000)
+let sim: SimBroker
+let facade: SimFacade
+let admin: SimAdmin
+
+beforeEach(async () => {
+  sim = await SimBroker.start()
+  await sim.finish(sim.admin.createTopic('orders', 0, 1))
+  facade = new SimFacade(sim)
+  admin = await simAdmin(sim, facade)
+  facade.add(admin.methods)
+})
+
+afterEach(async () => {
+  await admin.close()
+  await facade.proxy.close()
+})
+
+async function call<T>(service: string, name: string, request: object): Promise<T> {
+  const known = callsOf(service)[name]
+  if (known === undefined) throw new Error(`there is no call ${name}`)
+  const [answer = new Uint8Array(0)] = await facade.call(known.path, known.request.encode(request))
+  return known.response.decode(answer) as T
+}
+
+function query<T>(name: string, request: object): Promise<T> {
+  return call('dledger.v1.Query', name, { topic: 'orders', ...request })
+}
+
+function apacheQuery(request: object): Promise<ListMessageResponse> {
+  return call('apache.rocketmq.v2.Admin', 'QueryMessage', { topic: { name: 'orders' }, ...request })
+}
+
+/** Messages with the key `k` and the ids m0, m1, ... */
+async function send(count: number, body: string): Promise<void> {
+  for (let n = 0; n < count; n++) {
+    const stored = storedFor({ messageId: `m${n}`, keys: ['k'] }, {}, body)
+    const request = { ...message('orders', ''), messages: [stored], bytes: stored.byteLength }
+    await sim.finish(sim.broker.operations.send(request))
+  }
+}
+
+test('an answer has the bodies that fit, and says how long the others are', async () => {
+  await send(3, LARGE)
+  const { messages } = await sim.finish(
+    query<MessagesResponse>('QueryMessages', { key: 'k', withBody: true }),
+  )
+  expect(messages.map(({ body }) => body.byteLength)).toEqual([LARGE.length, LARGE.length, 0])
+  expect(messages[2]?.bodyBytes).toBe(LARGE.length)
+})
+
+test('the Admin service answers with the messages that fit, and goes on by scroll id', async () => {
+  await send(5, LARGE)
+  const pages: unknown[] = []
+  let scrollId = ''
+  do {
+    const page = await sim.finish(apacheQuery({ messageKey: 'k', scrollId }))
+    pages.push(page.messages.map(({ systemProperties }) => systemProperties?.messageId))
+    scrollId = page.scrollId
+  } while (scrollId !== '')
+  expect(pages).toEqual([['m4', 'm3'], ['m2', 'm1'], ['m0']])
+  const forged = await sim.finish(apacheQuery({ messageKey: 'k', scrollId: '-1' }))
+  expect(forged.status?.code).toBe(Code.BAD_REQUEST)
+})
+
+test('queries of the Admin service count among those that run at once', async () => {
+  const running = Array.from({ length: QUERIES_MAX }, () => query('QueryMessages', { key: 'k' }))
+  expect((await sim.finish(apacheQuery({ messageKey: 'k' }))).status?.code).toBe(Code.TOO_MANY_REQUESTS)
+  await sim.finish(Promise.all(running))
+  expect((await sim.finish(apacheQuery({ messageKey: 'k' }))).status?.code).toBe(Code.OK)
+})
+
+test.each(['orders', 'other'])('a trace goes on after a dead letter came back through %s', async (to) => {
+  const { deadLetters } = sim.broker
+  await sim.finish(sim.admin.createTopic('other', 0, 1))
+  await send(1, 'body')
+  for (const topic of ['orders', to]) {
+    const [got] = await sim.finish(sim.receive({ topic }))
+    const who = { clientId: 'client', group: 'g', topic, messageId: '' }
+    await sim.finish(deadLetters.forward({ requestKey: requestKey(), ...who, receipt: got?.receipt }))
+    const until = await sim.finish(deadLetters.planRedrive('g', 1))
+    await sim.finish(deadLetters.redrive({ group: 'g', to, until }))
+  }
+  await sim.finish(sim.receive({ topic: to }))
+  const skip = { group: 'g', topic: to, to: 'latest', value: 0, queueId: undefined }
+  await sim.finish(sim.broker.offsetReset.reset({ requestKey: requestKey(), ...skip }))
+  const trace = await sim.finish(query<TraceMessageResponse>('TraceMessage', { messageId: 'm0' }))
+  expect(trace.events.map(({ type }) => type).join(' ')).toBe('delivered dead delivered dead delivered reset')
+  expect(trace.eventsComplete).toBe(true)
+})
+
+test('a trace of a delayed message reads the log from when it was due', async () => {
+  await sim.finish(sim.admin.createTopic('later', 3, 1))
+  await sim.finish(sim.broker.operations.send(delayed('later', 'a', sim.broker.now() + 5_000)))
+  await send(2, LARGE)
+  await sim.finish(sim.receive({ topic: 'later', pollUntilMono: sim.clock.mono() + 10_000 }))
+  const trace = await sim.finish(query<TraceMessageResponse>('TraceMessage', { topic: 'later', queueId: 0 }))
+  expect(trace.events.map(({ type }) => type)).toEqual(['delivered'])
+  expect(trace.logBytesRead).toBeLessThan(LARGE.length)
+})

@@ -1,0 +1,20 @@
+import { afterEach, expect, test } from 'vitest'
+import { GROUP_LAGS_MAX, groupLags } from '../../../src/broker/consume/group-lags.ts'
+import { SimBroker } from '../../support/sim-broker.ts'
+
+let sim: SimBroker
+
+afterEach(() => sim.broker.close())
+
+test('the groups that are furthest behind are told with what their consumers hold, and no more than a hundred', async () => {
+  sim = await SimBroker.start()
+  await sim.finish(sim.admin.createTopic('t', 1, 1))
+  await sim.send('t', ['a', 'b', 'c'])
+  const names = Array.from({ length: GROUP_LAGS_MAX }, (_, n) => `idle-${n}`)
+  await sim.finish(Promise.all(names.map((name) => sim.broker.operations.contact(name, [], 'client'))))
+  await sim.finish(sim.receive({ group: 'busy', messagesMax: 2 }))
+  await sim.send('t', ['d'])
+  const lags = groupLags(sim.broker.machine)
+  expect(lags).toHaveLength(GROUP_LAGS_MAX)
+  expect(lags[0]).toEqual({ group: 'busy', lag: 4, inFlight: 2 })
+})

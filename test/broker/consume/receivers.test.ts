@@ -1,0 +1,106 @@
+import { expect, test, vi } from 'vitest'
+import { nodeId } from '../../../src/base/brand.ts'
+import { IN_FLIGHT_PER_GROUP_QUEUE_MAX } from '../../../src/base/limits.ts'
+import type { SendRequest } from '../../../src/broker/leader-port.ts'
+import { bodyText, groupWish, requestKey, SimBroker, typed } from '../../support/sim-broker.ts'
+
+const FIFO = 2
+const MINUTE_MS = 60_000
+
+/** One send of many messages, each of a message group of its own unless `hash` says which. */
+function sendOf(bodies: readonly string[], hash?: bigint): SendRequest {
+  const all = bodies.map((body, at) => {
+    const own = BigInt((Number(body.slice(1)) || at) + 1_000) << 32n
+    return typed('t', body, { messageType: FIFO, hash: hash ?? own })
+  })
+  return {
+    topic: 't',
+    count: all.length,
+    messageTypes: new Set([FIFO]),
+    messages: all.flatMap(({ messages }) => messages),
+    bytes: all.reduce((sum, { bytes }) => sum + bytes, 0),
+  }
+}
+
+test('claims that the state refuses again and again do not fill the log', async () => {
+  // The group stays at a level at which the machine refuses what the planner takes for possible.
+  const sim = await SimBroker.start({ peerLevels: { peers: () => [nodeId(2)], levelOf: () => 2 } })
+  await sim.finish(sim.admin.createTopic('t', FIFO, 1))
+  await sim.finish(sim.admin.createGroup({ ...groupWish('g', 'earliest', 0, 9), fifo: true }))
+  const { operations, machine } = sim.broker
+  await sim.finish(operations.send(sendOf(['a1', 'a2'], 7n << 32n)))
+  expect(await sim.finish(sim.receive({ messagesMax: 1, invisibleMs: MINUTE_MS }))).toHaveLength(1)
+  expect(await sim.finish(sim.receive())).toEqual([])
+  const others = IN_FLIGHT_PER_GROUP_QUEUE_MAX - 2
+  for (let at = 0; at < others; at += 2_000) {
+    const count = Math.min(2_000, others - at)
+    await sim.finish(operations.send(sendOf(Array.from({ length: count }, (_, i) => `b${at + i}`))))
+    const got = await sim.finish(sim.receive({ messagesMax: count, invisibleMs: 100 * MINUTE_MS }))
+    expect(got).toHaveLength(count)
+  }
+  await sim.run(MINUTE_MS, 1_000)
+  const before = machine.appliedIndex
+  const waiting = sim.receive({ pollUntilMono: sim.clock.mono() + 2_000 })
+  await sim.run(1_000)
+  expect(machine.appliedIndex - before).toBeLessThan(30)
+  expect((await sim.finish(waiting)).map(bodyText)).toEqual([])
+})
+
+test('a receive that is tried again while its first claim is on the way keeps its messages when the first one is given up', async () => {
+  const sim = await SimBroker.start()
+  await sim.finish(sim.admin.createTopic('t', 1, 4))
+  await sim.finish(sim.admin.createGroup(groupWish('g', 'earliest', 0, 9)))
+  await sim.finish(sim.receive())
+  await sim.send('t', ['a', 'b', 'c', 'd'])
+  const key = requestKey()
+  const first = new AbortController()
+  const lost = sim.receive({ requestKey: key, messagesMax: 1, signal: first.signal }).catch(() => [])
+  const again = sim.receive({ requestKey: key, messagesMax: 1 })
+  // Both are planned at once, before anything of them is in the log.
+  while (sim.broker.receivers.parked < 2) await Promise.resolve()
+  first.abort()
+  const got = (await sim.finish(again)).map(bodyText)
+  expect(await sim.finish(lost)).toEqual([])
+  await sim.run(100)
+  const others = (await sim.finish(sim.receive())).map(bodyText)
+  expect(got).toHaveLength(1)
+  expect([...got, ...others].toSorted()).toEqual(['a', 'b', 'c', 'd'])
+})
+
+test('a receiver that was gone before its turn does not wait, and leaves the messages where they are', async () => {
+  const sim = await SimBroker.start()
+  await sim.finish(sim.admin.createTopic('t', 1, 1))
+  await sim.finish(sim.admin.createGroup(groupWish('g', 'earliest', 0, 9)))
+  await sim.finish(sim.receive())
+  await sim.send('t', ['a'])
+  const before = sim.broker.machine.appliedIndex
+  const gone = sim.receive({ signal: AbortSignal.abort(), pollUntilMono: sim.clock.mono() + 10_000 })
+  await sim.run(10)
+  expect([sim.broker.receivers.parked, sim.broker.machine.appliedIndex]).toEqual([0, before])
+  expect(await gone).toEqual([])
+})
+
+test('what receivers cost that come together grows with the messages that wait, not with both', async () => {
+  const sim = await SimBroker.start()
+  await sim.finish(sim.admin.createTopic('t', 1, 8))
+  await sim.finish(sim.admin.createGroup(groupWish('g', 'earliest', 0, 9)))
+  const messages = 3_200
+  for (let sent = 0; sent < messages; sent += 400) {
+    await sim.send(
+      't',
+      Array.from({ length: 400 }, (_, at) => `m${sent + at}`),
+    )
+  }
+  const receivers = 150
+  const receiveAll = (): Promise<number[]> => {
+    const all = Array.from({ length: receivers }, () => sim.receive())
+    return sim.finish(Promise.all(all.map(async (one) => (await one).length)))
+  }
+  const looks = vi.spyOn(sim.broker.machine, 'pageKey')
+  expect((await receiveAll()).reduce((sum, got) => sum + got)).toBe(messages)
+  // Their pointers are no longer in memory when they are visible again.
+  await sim.run(20_000, 500)
+  looks.mockClear()
+  expect((await receiveAll()).reduce((sum, got) => sum + got)).toBe(messages)
+  expect(looks.mock.calls.length).toBeLessThan(20 * messages)
+})

@@ -1,0 +1,98 @@
+import { expect, test } from 'vitest'
+import type { QueueOffset } from '../../../../src/base/brand.ts'
+import { DELETED_TOPICS_PER_GROUP_MAX } from '../../../../src/base/limits.ts'
+import { plainPolicy } from '../../../../src/broker/machine/catalog/group-policy.ts'
+import { RECREATED_TOPICS_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import { TABLE_DELETED_TOPICS } from '../../../../src/broker/machine/rows/tables.ts'
+import { Harness } from '../support/harness.ts'
+import { sendMany } from '../support/messages.ts'
+
+/** Group 1 is `shop`. */
+class Catalog extends Harness {
+  constructor(from: 'latest' | 'default' = 'latest', level = RECREATED_TOPICS_LEVEL) {
+    super()
+    this.apply([
+      { type: 'activate', level },
+      { type: 'createGroup', name: 'shop', start: { from }, ...plainPolicy(3) },
+    ])
+  }
+
+  /** Creates a topic with five messages, and returns its queue. */
+  create(name = 'orders'): number {
+    this.one({ type: 'createTopic', name, messageType: 1, queueCount: 1 })
+    const topic = this.machine.topic(name)
+    this.one(sendMany(topic?.id ?? 0, 0, 5))
+    return topic?.queues[0] ?? 0
+  }
+
+  /** Subscribes the group, and returns where it starts. */
+  start(name = 'orders'): number | undefined {
+    const topic = this.machine.topic(name)
+    this.one({ type: 'contact', group: 'shop', topicId: topic?.id ?? 0, timeOffsets: [] })
+    return this.machine.consumer(1, topic?.queues[0] ?? 0)?.cursor
+  }
+
+  deleteUnderGroup(name = 'orders'): void {
+    this.create(name)
+    this.start(name)
+    this.one({ type: 'deleteTopic', name })
+  }
+
+  get hasRow(): boolean {
+    this.drain()
+    return [...this.table.values()].some(({ key }) => key[1] === TABLE_DELETED_TOPICS)
+  }
+}
+
+test('a group that starts at latest reads a recreated topic from its first message, also after a restart', () => {
+  const catalog = new Catalog()
+  catalog.deleteUnderGroup()
+  catalog.restart()
+  catalog.create()
+  expect(catalog.start()).toBe(0)
+  expect(catalog.hasRow).toBe(false)
+})
+
+test('it does so when the topic was recreated twice before the group came back', () => {
+  const catalog = new Catalog()
+  catalog.deleteUnderGroup()
+  catalog.create()
+  catalog.one({ type: 'deleteTopic', name: 'orders' })
+  catalog.create()
+  expect(catalog.start()).toBe(0)
+})
+
+test('what retention removed before the group came back counts as missed', () => {
+  const catalog = new Catalog('default')
+  catalog.deleteUnderGroup()
+  const queue = catalog.create()
+  catalog.one({ type: 'trim', queues: [{ queue, minOffset: 2 as QueueOffset }] })
+  expect(catalog.start()).toBe(2)
+  expect(catalog.machine.missed(1, queue)).toBe(2)
+})
+
+test('a group starts at latest in a topic that it has left or never read', () => {
+  const catalog = new Catalog()
+  catalog.deleteUnderGroup()
+  catalog.create('other')
+  expect(catalog.start('other')).toBe(5)
+  catalog.create()
+  catalog.one({ type: 'leaveTopic', group: 'shop', topic: 'orders' })
+  expect(catalog.start()).toBe(5)
+})
+
+test('a group remembers only its most recently deleted topics, and nothing once it is deleted itself', () => {
+  const catalog = new Catalog()
+  for (let n = 0; n <= DELETED_TOPICS_PER_GROUP_MAX; n++) catalog.deleteUnderGroup(`t${n}`)
+  catalog.restart()
+  for (const name of ['t0', 't1']) catalog.create(name)
+  expect([catalog.start('t0'), catalog.start('t1')]).toEqual([5, 0])
+  catalog.one({ type: 'deleteGroup', name: 'shop' })
+  expect(catalog.hasRow).toBe(false)
+})
+
+test('below its format level no row is written', () => {
+  const catalog = new Catalog('latest', RECREATED_TOPICS_LEVEL - 1)
+  catalog.deleteUnderGroup()
+  expect(catalog.hasRow).toBe(false)
+})

@@ -1,0 +1,160 @@
+import { beforeEach, describe, expect, test } from 'vitest'
+import { logPosition, type NodeId, nodeId } from '../../../src/base/brand.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
+import { DiskGuard } from '../../../src/broker/retention/disk-guard.ts'
+import { GroupDiskSpace } from '../../../src/broker/retention/group-disk-space.ts'
+import { encodeCommand } from '../../../src/broker/machine/index.ts'
+import {
+  encodeAppend,
+  encodeAppendBody,
+  encodeLedgerCommand,
+} from '../../../src/ledger-service/machine/index.ts'
+import { encodeMove } from '../../../src/ledger-service/machine/move-codec.ts'
+import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
+import { SimDisk } from '../../support/sim-disk.ts'
+
+const MIB = 1024 * 1024
+const RESERVE_BYTES = 100 * MIB
+const [ONE, TWO, THREE] = [nodeId(1), nodeId(2), nodeId(3)] as const
+
+let clock: ManualClock
+let disk: SimDisk
+let own: DiskGuard
+let space: GroupDiskSpace
+/** MiB that are free on the others' disks; `null` does not answer, `old` does not know the question. */
+let free: Map<NodeId, number | 'old' | null>
+
+beforeEach(async () => {
+  clock = new ManualClock()
+  disk = new SimDisk()
+  free = new Map([
+    [TWO, 500],
+    [THREE, 500],
+  ])
+  own = new DiskGuard(disk, RESERVE_BYTES, clock, new QuietLogger())
+  await own.start()
+  space = new GroupDiskSpace({
+    ownId: ONE,
+    own,
+    spaces: {
+      peers: () => [...free.keys()],
+      ask: (peer) => {
+        const answer = free.get(peer) ?? null
+        if (answer === null) return Promise.reject(new BrokerError('CLOSED', 'not connected'))
+        if (answer === 'old') return Promise.reject(new BrokerError('NOT_IMPLEMENTED', 'what is that?'))
+        return Promise.resolve({ freeBytes: answer * MIB, reserveBytes: RESERVE_BYTES })
+      },
+    },
+    voters: () => [ONE, TWO, THREE],
+    clock,
+  })
+  space.start()
+  await settle()
+})
+
+async function become(two: number | 'old' | null, three: number | 'old' | null): Promise<void> {
+  free.set(TWO, two)
+  free.set(THREE, three)
+  clock.advance(1_000)
+  await settle()
+}
+
+test('sends are refused while two of three have less than their reserve, and taken again when one has room', async () => {
+  await become(99, 500)
+  space.requireSpace()
+  await become(99, 30)
+  expect(() => space.requireSpace()).toThrow(
+    'no majority of the members has room: the disk of member 2 has 99 MiB left and keeps 100 MiB, the disk of member 3 has 30 MiB left and keeps 100 MiB',
+  )
+  await become(100, 30)
+  space.requireSpace()
+  expect(space.refusal).toBeNull()
+})
+
+test('a member that does not answer has no room for what the nearly full one could not take', async () => {
+  await become(null, 99)
+  expect(() => space.requireSpace()).toThrow('no majority of the members has room')
+  await become(null, 500)
+  space.requireSpace()
+  await become(null, null)
+  space.requireSpace()
+})
+
+test('a member of an older program counts as one with room', async () => {
+  await become('old', 99)
+  space.requireSpace()
+})
+
+test('a member that is nearly at the end of its disk gets no more of the log, unless it is needed', async () => {
+  await become(24, 500)
+  expect([space.spares(TWO), space.spares(THREE)]).toEqual([true, false])
+  await become(24, null)
+  expect(space.spares(TWO)).toBe(false)
+  await become(24, 24)
+  expect([space.spares(TWO), space.spares(THREE)]).toEqual([false, false])
+  await become(25, 500)
+  expect(space.spares(TWO)).toBe(false)
+})
+
+test('a member that got no more of the log gets none either while it starts again and does not answer', async () => {
+  await become(24, 500)
+  await become(null, 500)
+  expect(space.spares(TWO)).toBe(true)
+  await become(25, 500)
+  expect(space.spares(TWO)).toBe(false)
+  await become(null, 500)
+  expect(space.spares(TWO)).toBe(false)
+})
+
+test('a leader that is nearly at the end of its own disk is not among the members that get no more', async () => {
+  disk.capacityBytes = RESERVE_BYTES / 8
+  clock.advance(1_000)
+  await settle()
+  await become(500, 500)
+  expect(own.low).toBe(true)
+  expect([...space.spared]).toEqual([])
+})
+
+describe('with less than an eighth of the reserve on the disks of two of three', () => {
+  const ack = encodeCommand({ type: 'ack', request: new Uint8Array(16), receipts: [] })
+  const floor = encodeCommand({ type: 'floor', rising: logPosition(1), position: logPosition(0) })
+
+  test('an acknowledgement is refused, and the floor may rise', async () => {
+    await become(12, 12)
+    expect(space.refusalOf(ack)).toMatchObject({ code: 'DISK_FULL', outcome: 'none' })
+    expect(space.refusalOf(floor)).toBeNull()
+    await become(13, 12)
+    expect(space.refusalOf(ack)).toBeNull()
+  })
+
+  test('ledgers can be moved up, trimmed and deleted, and nothing is appended to them', async () => {
+    await become(12, 12)
+    const trim = encodeLedgerCommand({ type: 'trimLedger', name: 'l', firstIndex: 1 })
+    const entry = encodeAppendBody({ expectedLast: null, key: null }, [0, 1], [Buffer.from('a')], 1)
+    expect([encodeMove([]), trim].map((command) => space.refusalOf(command))).toEqual([null, null])
+    expect(space.refusalOf(encodeAppend(1, entry))).toMatchObject({ code: 'DISK_FULL' })
+  })
+
+  test('a member that does not answer counts as one of them, but none alone', async () => {
+    await become(12, null)
+    expect(space.isAtEnd).toBe(true)
+    await become(99, null)
+    expect(space.isAtEnd).toBe(false)
+    await become(null, null)
+    expect(space.isAtEnd).toBe(false)
+  })
+
+  test('who leads no more refuses nothing', async () => {
+    await become(12, 12)
+    space.stop()
+    expect(space.refusalOf(ack)).toBeNull()
+  })
+})
+
+test('who leads no more knows nothing and asks nobody', async () => {
+  await become(24, 30)
+  space.stop()
+  own.stop()
+  space.requireSpace()
+  expect(clock.timers).toBe(0)
+})

@@ -1,0 +1,45 @@
+import { expect, test } from 'vitest'
+import { parseTransactionId } from '../../../src/broker/machine/index.ts'
+import type { SendRequest } from '../../../src/broker/leader-port.ts'
+import { delayed, half, SimBroker } from '../../support/sim-broker.ts'
+
+const SEGMENT_BYTES = 1 << 17
+const RETENTION = { hours: 1_000, bytes: 2 * SEGMENT_BYTES, awayBytes: 0 }
+const TRANSACTION = 4
+const DELAY = 3
+const SENDS = 450
+
+let sent = 0
+
+/** Sends as many as fit into the room for live messages; the results of those that did, and the first refusal. */
+async function sendAll(sim: SimBroker, make: (body: string) => SendRequest) {
+  const ends = []
+  for (let at = 0; at < SENDS; at += 50) {
+    const sends = Array.from({ length: 50 }, () => make(`${++sent}`.padEnd(100, 'x')))
+    ends.push(...(await sim.finish(Promise.allSettled(sends.map((one) => sim.broker.operations.send(one))))))
+  }
+  const stored = ends.flatMap((end) => (end.status === 'fulfilled' ? end.value : []))
+  const refused = ends.find((end) => end.status === 'rejected')
+  return { stored, refusal: refused?.reason as unknown }
+}
+
+test('open transactions and delayed messages share half of the retention size, and what ends makes room', async () => {
+  const sim = await SimBroker.start({ segmentBytes: SEGMENT_BYTES, retention: RETENTION })
+  await sim.finish(sim.admin.createTopic('t', TRANSACTION, 1))
+  await sim.finish(sim.admin.createTopic('later', DELAY, 1))
+  const later = (body: string): SendRequest => delayed('later', body, sim.broker.now() + 3_600_000)
+  const timers = await sendAll(sim, later)
+  expect(timers.refusal).toBeUndefined()
+  const halves = await sendAll(sim, (body) => half('t', body))
+  expect(halves.refusal).toMatchObject({ code: 'LIMIT_REACHED', outcome: 'none' })
+  const live = (): number => sim.broker.machine.timers.bytes + sim.broker.machine.transactionCounts.bytes
+  expect(halves.stored.length).toBeGreaterThan(50)
+  expect(live()).toBeLessThanOrEqual(SEGMENT_BYTES)
+  expect(live()).toBeGreaterThan(SEGMENT_BYTES - 500)
+  expect((await sendAll(sim, later)).stored).toEqual([])
+
+  const id = parseTransactionId(halves.stored[0]?.transactionId ?? '')
+  if (id === undefined) throw new Error('a half message has a transaction id')
+  await sim.finish(sim.broker.operations.endTransaction({ topic: 't', id, resolution: 'rollback' }))
+  await sim.finish(sim.broker.operations.send(later('fits again'.padEnd(100, 'x'))))
+})

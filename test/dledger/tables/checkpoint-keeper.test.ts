@@ -1,0 +1,97 @@
+import { expect, test } from 'vitest'
+import { Prng } from '../../../src/base/prng.ts'
+import { TABLE_GROUP } from '../../../src/broker/machine/rows/tables.ts'
+import { CHECKPOINT_PATH } from '../../../src/dledger/tables/checkpoint-file.ts'
+import { TablesDamaged } from '../../../src/dledger/tables/tables-damaged.ts'
+import { allRows, fill, recover, SMALL_RETENTION, startWithTopic } from '../../support/derived-data.ts'
+import { SimBroker } from '../../support/sim-broker.ts'
+import { type SimDisk, SimDiskError } from '../../support/sim-disk.ts'
+import { SimKv } from '../../support/sim-kv.ts'
+
+function countOf(sim: SimBroker, phrase: string): number {
+  return sim.logger.events.filter((event) => event['phrase'] === phrase).length
+}
+
+/** Rejects unless the files of the log alone rebuild the tables. */
+function rebuildFrom(disk: SimDisk): ReturnType<typeof recover> {
+  return recover({ disk: disk.copy(), kv: new SimKv() })
+}
+
+test('one checkpoint serves a whole retention window, and the log can always rebuild the tables', async () => {
+  const sim = await startWithTopic(SMALL_RETENTION)
+  for (let round = 0; round < 12; round++) {
+    await fill(sim, 1)
+    expect((await rebuildFrom(sim.disk)).index).toBeGreaterThanOrEqual(sim.log.base.index)
+  }
+  expect(countOf(sim, 'checkpoint written')).toBeGreaterThan(1)
+  expect(countOf(sim, 'checkpoint written')).toBeLessThanOrEqual(
+    countOf(sim, 'segments below the floor removed') / 2,
+  )
+})
+
+test('after a power cut at any step of replacing the checkpoint the log can rebuild the tables', async () => {
+  const sim = await startWithTopic(SMALL_RETENTION)
+  await fill(sim, 5)
+  const cuts: SimDisk[] = []
+  sim.disk.hook = ({ kind, path }) => {
+    if (/checkpoint|base/.test(path) || kind === 'syncFolder' || kind === 'remove') cuts.push(sim.disk.copy())
+  }
+  await fill(sim, 5)
+  expect(countOf(sim, 'checkpoint written')).toBe(2)
+  const prng = new Prng(1)
+  for (const disk of cuts) {
+    disk.crash(prng, true)
+    expect((await rebuildFrom(disk)).isRebuilt).toBe(true)
+  }
+})
+
+test('a directory without a checkpoint gets one at the start, as after an upgrade or a restore', async () => {
+  const first = await startWithTopic(SMALL_RETENTION)
+  await fill(first, 5)
+  await first.finish(first.broker.close())
+  first.disk.lose(CHECKPOINT_PATH)
+  const sim = await SimBroker.start({ ...SMALL_RETENTION, after: first })
+  expect((await rebuildFrom(sim.disk)).isRebuilt).toBe(true)
+})
+
+test.each<[string, (disk: SimDisk) => unknown]>([
+  ['damaged', (disk) => disk.rot(CHECKPOINT_PATH, new Prng(1))],
+  ['deleted', (disk) => disk.lose(CHECKPOINT_PATH)],
+])('the scrub replaces a checkpoint that was %s', async (_, damage) => {
+  const sim = await startWithTopic(SMALL_RETENTION)
+  await fill(sim, 5)
+  damage(sim.disk)
+  await expect(rebuildFrom(sim.disk)).rejects.toMatchObject({ code: 'DATA_DAMAGED' })
+  await sim.run(120_000, 1_000)
+  expect(sim.logger.phrases).toContain('checkpoint damaged')
+  expect((await rebuildFrom(sim.disk)).isRebuilt).toBe(true)
+})
+
+test('without room for a checkpoint retention goes on, the lack is reported, and it is written later', async () => {
+  const sim = await startWithTopic(SMALL_RETENTION)
+  const { checkpoint } = sim.broker.ledger.kept
+  sim.disk.hook = ({ kind, path }) => {
+    if (kind === 'write' && path.includes('checkpoint')) throw new SimDiskError('ENOSPC')
+  }
+  await fill(sim, 6)
+  expect(sim.log.start.span.start).toBe(sim.broker.machine.floor)
+  expect(sim.log.base.index).toBeGreaterThan(0)
+  expect(checkpoint.failure).toContain('ENOSPC')
+  sim.disk.hook = undefined
+  await sim.run(60_000, 1_000)
+  expect(checkpoint.failure).toBeNull()
+  expect((await rebuildFrom(sim.disk)).isRebuilt).toBe(true)
+})
+
+test('damaged tables never become a checkpoint, and no segment goes', async () => {
+  const failures: unknown[] = []
+  const sim = await startWithTopic({ ...SMALL_RETENTION, failed: (error) => failures.push(error) })
+  await sim.run(1_500, 100)
+  const [key] = (await allRows(sim.kv)).find(([one]) => one[1] === TABLE_GROUP) ?? expect.unreachable()
+  await sim.kv.batch([{ key, value: null }])
+  await fill(sim, 6)
+  expect(sim.broker.machine.floor).toBeGreaterThan(0)
+  expect(failures).toEqual([expect.any(TablesDamaged)])
+  expect(sim.log.base.index).toBe(0)
+  expect(sim.disk.paths().filter((path) => path.includes('checkpoint'))).toEqual([])
+})
