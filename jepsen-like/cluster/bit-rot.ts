@@ -25,7 +25,7 @@ export function flipBits(
   return flipIn(path, prng, count, 0, endMax - startOf(path))
 }
 
-/** What a member has twice, and where the copies begin (docs/formats.md). Each has 64 bytes that count. */
+/** What a member has twice, and where the copies begin (docs/reference/storage-formats.md). Each has 64 bytes that count. */
 const COPIES = [
   ['meta', [0, 4_096]],
   ['log/synced', [0, 4_096]],

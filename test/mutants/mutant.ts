@@ -13,7 +13,7 @@ export interface Mutant {
   /** A text that stands in the file exactly once, and what replaces it. */
   readonly from: string
   readonly to: string
-  /** The pitfall of docs/pitfalls.md that the bug is an example of. */
+  /** The pitfall of docs/internals/raft-pitfalls.md that the bug is an example of. */
   readonly pitfall: number | null
   /** The machine with which the simulator runs the file; `null` for a file that it does not run. */
   readonly simulated: Kind | null

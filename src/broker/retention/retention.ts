@@ -5,7 +5,7 @@
  * Rule: a message is removed only when the floor passes the point at which it entered its queue, or when the retention of
  * its topic is over. Every age is measured against `expiryTime`, so nothing is old during a grace period.
  *
- * A round walks the steps of docs/machine-formats.md, "The retention floor". Each step is a command, and each
+ * A round walks the steps of docs/reference/machine-formats.md, "The retention floor". Each step is a command, and each
  * can be done again: a round that breaks off is begun anew, here or by the next leader.
  */
 import { millis, type LogPosition, type Millis } from '../../base/brand.ts'
