@@ -1,8 +1,7 @@
 /**
- * The parser of SQL filters. Generated from sql.peggy by scripts/sql-parser.mjs: not to be changed here.
+ * @generated from src/broker/filter/sql/sql.peggy by peggy. Do not edit; run `npm run generate`.
  */
 // @ts-nocheck
-/* oxlint-disable */
 
 class peg$SyntaxError extends SyntaxError {
   constructor(message, expected, found, location) {

@@ -1,20 +1,6 @@
 /**
- * The shared messages of apache.rocketmq.v2 as `protos.ts` decodes them: one type for
- * each message of proto/apache/rocketmq/v2/definition.proto. Enums are plain numbers, because a client may send
- * ones that this program does not know.
+ * @generated from proto/apache/rocketmq/v2/definition.proto by scripts/proto-types.mjs. Do not edit; run `npm run generate`.
  */
-
-/** A time: seconds since 1970 and the nanoseconds in the second. */
-export interface Timestamp {
-  readonly seconds: number
-  readonly nanos: number
-}
-
-/** A duration: seconds and the nanoseconds in the second, of one sign. */
-export interface Duration {
-  readonly seconds: number
-  readonly nanos: number
-}
 
 /** A topic or consumer group inside a namespace. The namespace is empty unless the client sets one. */
 export interface Resource {
@@ -30,6 +16,7 @@ export interface Address {
 
 /** An access point: one or more addresses of the same scheme. Every address serves the same. */
 export interface Endpoints {
+  /** Enum `AddressScheme`. */
   readonly scheme: number
   readonly addresses: readonly Address[]
 }
@@ -46,8 +33,10 @@ export interface Broker {
 export interface MessageQueue {
   readonly topic: Resource | null
   readonly id: number
+  /** Enum `Permission`. */
   readonly permission: number
   readonly broker: Broker | null
+  /** Enum `MessageType`. */
   readonly acceptMessageTypes: readonly number[]
 }
 
@@ -58,6 +47,7 @@ export interface Assignment {
 
 /** The checksum of a body as it travels, in upper-case hexadecimal. */
 export interface Digest {
+  /** Enum `DigestType`. */
   readonly type: number
   readonly checksum: string
 }
@@ -68,7 +58,10 @@ export interface DeadLetterQueue {
   readonly messageId: string
 }
 
-/** What the clients and the broker know about a message beside its body. A client sets what it sends, the broker adds what it delivers. */
+/**
+ * What the clients and the broker know about a message beside its body. A client sets what it sends, the
+ * broker adds what it delivers.
+ */
 export interface SystemProperties {
   /** What the sender says about the message. */
   readonly tag?: string
@@ -77,7 +70,9 @@ export interface SystemProperties {
   /** Made by the sending client, the same at every retry. */
   readonly messageId: string
   readonly bodyDigest: Digest | null
+  /** Enum `Encoding`. */
   readonly bodyEncoding: number
+  /** Enum `MessageType`. */
   readonly messageType: number
   /** When and where it was sent. */
   readonly bornTimestamp: Timestamp | null
@@ -114,11 +109,12 @@ export interface Message {
   readonly topic: Resource | null
   readonly userProperties: Readonly<Record<string, string>>
   readonly systemProperties: SystemProperties | null
-  readonly body: Buffer
+  readonly body: Uint8Array
 }
 
 /** Which messages of a topic a consumer wants: "*", "a || b" for tags, or an SQL condition. */
 export interface FilterExpression {
+  /** Enum `FilterType`. */
   readonly type: number
   readonly expression: string
 }
@@ -131,8 +127,9 @@ export interface SubscriptionEntry {
 
 /** Where a new subscription starts. */
 export interface OffsetOption {
-  /** Which of the following is set. */
+  /** The field of the oneof that is set. */
   readonly offsetType?: 'policy' | 'offset' | 'tailN' | 'timestamp'
+  /** Enum `OffsetOptionPolicy`. */
   readonly policy?: number
   readonly offset?: number
   /** This many messages before the end. */
@@ -142,12 +139,14 @@ export interface OffsetOption {
 
 /** The result of an operation and a sentence about it. */
 export interface Status {
+  /** Enum `Code`. */
   readonly code: number
   readonly message: string
 }
 
 /** What a client says about itself. */
 export interface UA {
+  /** Enum `Language`. */
   readonly language: number
   readonly version: string
   readonly platform: string
@@ -169,7 +168,7 @@ export interface CustomizedBackoff {
 /** How often and after which delays something is tried again. */
 export interface RetryPolicy {
   readonly maxAttempts: number
-  /** Which of the following is set. */
+  /** The field of the oneof that is set. */
   readonly strategy?: 'exponentialBackoff' | 'customizedBackoff'
   readonly exponentialBackoff?: ExponentialBackoff
   readonly customizedBackoff?: CustomizedBackoff
@@ -205,6 +204,7 @@ export interface Metric {
 
 /** A client tells its settings over telemetry, the server answers with those that hold. */
 export interface Settings {
+  /** Enum `ClientType`. */
   readonly clientType?: number
   /** The address that the client itself was given. */
   readonly accessPoint?: Endpoints
@@ -219,4 +219,14 @@ export interface Settings {
   readonly metric: Metric | null
   /** At most 32 pairs and 4 KiB; names that start with "rocketmq." are reserved. */
   readonly clientProperties: Readonly<Record<string, string>>
+}
+
+export interface Duration {
+  readonly seconds: number
+  readonly nanos: number
+}
+
+export interface Timestamp {
+  readonly seconds: number
+  readonly nanos: number
 }

@@ -1,30 +1,57 @@
 /**
- * The messages and calls of proto/dledger/v1/admin.proto as `protos.ts` decodes them.
+ * @generated from proto/dledger/v1/admin.proto by scripts/proto-types.mjs. Do not edit; run `npm run generate`.
  */
 
-/** As in the definition file. */
+/**
+ * Administration of a broker group, on the client port of every member. A call that changes something is
+ * forwarded to the leader. Errors are gRPC statuses; the metadata key "dledger-code" names the error and
+ * "dledger-outcome" is "none" or "unknown".
+ */
+export type AdminCalls = {
+  /** This member's own state, answered without asking anyone. */
+  readonly DescribeMember: { readonly request: DescribeMemberRequest; readonly response: MemberStatus }
+  readonly CreateTopic: { readonly request: CreateTopicRequest; readonly response: CreateTopicResponse }
+  readonly UpdateTopic: { readonly request: UpdateTopicRequest; readonly response: CreateTopicResponse }
+  readonly DeleteTopic: { readonly request: DeleteTopicRequest; readonly response: DeleteTopicResponse }
+  readonly ListTopics: { readonly request: ListTopicsRequest; readonly response: ListTopicsResponse }
+  readonly DescribeTopic: { readonly request: DescribeTopicRequest; readonly response: TopicDescription }
+  /** Sends what comes into a topic to another one as well, each message once, until it is stopped. A repeat is well. */
+  readonly StartForward: { readonly request: StartForwardRequest; readonly response: ForwardResponse }
+  readonly StopForward: { readonly request: StopForwardRequest; readonly response: ForwardResponse }
+  readonly ListForwards: { readonly request: ListForwardsRequest; readonly response: ListForwardsResponse }
+  readonly CreateGroup: { readonly request: CreateGroupRequest; readonly response: CreateGroupResponse }
+  readonly UpdateGroup: { readonly request: UpdateGroupRequest; readonly response: CreateGroupResponse }
+  readonly DeleteGroup: { readonly request: DeleteGroupRequest; readonly response: DeleteGroupResponse }
+  readonly ListGroups: { readonly request: ListGroupsRequest; readonly response: ListGroupsResponse }
+  readonly DescribeGroup: { readonly request: DescribeGroupRequest; readonly response: GroupDescription }
+  /** Sets where a group goes on in a topic. What it has in flight there ends. */
+  readonly ResetOffsets: { readonly request: ResetOffsetsRequest; readonly response: ResetOffsetsResponse }
+  /** Gives the oldest dead letters of a group back to it. */
+  readonly RedriveDeadLetters: { readonly request: RedriveDeadLettersRequest; readonly response: RedriveDeadLettersResponse }
+}
+
 export type DescribeMemberRequest = Readonly<Record<string, never>>
 
-/** As in the definition file. */
 export interface MemberAddress {
   readonly id: number
   readonly clientEndpoint: string
   readonly peerEndpoint: string
-  /** voter, learner, or leaving; empty from a member of an older version. */
+  /**
+   * voter, learner, or leaving: a voter until the change that is under way is over.
+   * Empty from a member of an older version.
+   */
   readonly role: string
-  /** A learner that is to vote as soon as it has caught up. */
+  /** A learner that becomes a voter as soon as it has caught up. */
   readonly joining: boolean
-  /** The voter that goes then; 0 is nobody. */
+  /** The voter that is removed when this learner becomes a voter; 0 for none. */
   readonly replaces: number
 }
 
-/** As in the definition file. */
 export interface StateDigest {
   readonly index: number
   readonly digest: string
 }
 
-/** As in the definition file. */
 export interface PeerStatus {
   readonly id: number
   readonly connected: boolean
@@ -35,7 +62,6 @@ export interface PeerStatus {
   readonly refusal: string
 }
 
-/** As in the definition file. */
 export interface MemberStatus {
   readonly clusterId: string
   readonly group: string
@@ -69,32 +95,40 @@ export interface MemberStatus {
   readonly logTimeMs: number
   /** On the leader: log time minus the majority's time, or minus its own clock while no majority agrees. */
   readonly logTimeSkewMs: number
-  /** The level of formats that the group has agreed on; 0 from a member of an older version. */
-  readonly formatLevel: number
-  /** The highest one that the member's program knows; 0 likewise. */
-  readonly formatLevelKnown: number
-  /** `null` from a member of an older version. */
+  /** Absent from a member of an older version. */
   readonly logCondition: LogCondition | null
-  /** `null` from a member of an older version. */
+  /**
+   * The level of formats that the group has agreed on, and the highest one that this member's program knows
+   * (docs/reference/machine-formats.md). 0 from a program of before there were levels.
+   */
+  readonly formatLevel: number
+  /** The highest format level that this member's binary supports; 0 from a version without format levels. */
+  readonly formatLevelKnown: number
+  /** Absent from a member of an older version. */
   readonly retention: RetentionStatus | null
 }
 
-/** As in the definition file. */
 export interface RetentionStatus {
+  /** How long deletion by age is still suspended after an outage; 0 when it is not. Exact on the leader. */
   readonly graceRemainingMs: number
+  /** Of all consumer groups, deleted ones included. */
   readonly losses: RetentionLosses | null
+  /** Up to five consumer groups with the most recent losses, the latest first. */
   readonly groups: readonly string[]
 }
 
-/** As in the definition file. */
+/** Messages that retention removed before they were consumed. */
 export interface RetentionLosses {
   readonly undelivered: number
+  /** In flight or waiting for a retry. */
   readonly unacknowledged: number
+  /** Neither redriven nor read by any consumer group. */
   readonly deadLetters: number
+  /** Log time of the latest loss; 0 without one. */
   readonly lastAtMs: number
 }
 
-/** As in the definition file. */
+/** How sound the log of a member is. Counts are since its start. */
 export interface LogCondition {
   /** Acknowledged entries may be lost with a damaged tail: the member's vote counts only where all vote. */
   readonly inDoubt: boolean
@@ -102,29 +136,28 @@ export interface LogCondition {
   readonly repairedRecords: number
   /** Damaged records that no other member could give so far. */
   readonly openRecords: number
+  /** Whole readings of the log in the background, and how far the one under way is. */
   readonly scrubPasses: number
-  /** How far the pass under way is. */
+  /** Progress of the current scrub pass. */
   readonly scrubbedBytes: number
 }
 
-/** As in the definition file. */
 export interface CreateTopicRequest {
   readonly name: string
   /** As in apache.rocketmq.v2.MessageType; 0 is NORMAL, 127 takes NORMAL, FIFO, DELAY and TRANSACTION messages. */
   readonly messageType: number
   /** 0 is the default, 8. */
   readonly queueCount: number
+  /** lite.topic.expiration: after what time idle lite topics end, whole minutes up to 30 days; 0: after the usual times. */
   readonly liteExpirationMs: number
 }
 
-/** As in the definition file. */
 export interface CreateTopicResponse {
   /** Members that serve the topic now, and those that could not be reached. */
   readonly serving: readonly number[]
   readonly unreachable: readonly number[]
 }
 
-/** As in the definition file. */
 export interface UpdateTopicRequest {
   readonly name: string
   /** 0 leaves it as it is. Queues are only added. */
@@ -133,21 +166,21 @@ export interface UpdateTopicRequest {
   readonly permission: number
   /** How long messages stay; 0: as long as the log keeps them. Left out: as it is. */
   readonly retentionMs?: number
+  /**
+   * lite.topic.expiration: after what time idle lite topics end, whole minutes up to 30 days; 0: after the usual times.
+   * Left out: as it is.
+   */
   readonly liteExpirationMs?: number
 }
 
-/** As in the definition file. */
 export interface DeleteTopicRequest {
   readonly name: string
 }
 
-/** As in the definition file. */
 export type DeleteTopicResponse = Readonly<Record<string, never>>
 
-/** As in the definition file. */
 export type ListTopicsRequest = Readonly<Record<string, never>>
 
-/** As in the definition file. */
 export interface TopicSummary {
   readonly name: string
   readonly messageType: number
@@ -158,20 +191,18 @@ export interface TopicSummary {
   readonly permission: number
   /** 0: as long as the log keeps them. */
   readonly retentionMs: number
+  /** lite.topic.expiration: after what time idle lite topics end, whole minutes up to 30 days; 0: after the usual times. */
   readonly liteExpirationMs: number
 }
 
-/** As in the definition file. */
 export interface ListTopicsResponse {
   readonly topics: readonly TopicSummary[]
 }
 
-/** As in the definition file. */
 export interface DescribeTopicRequest {
   readonly name: string
 }
 
-/** As in the definition file. */
 export interface QueueStatus {
   readonly queueId: number
   readonly minOffset: number
@@ -189,7 +220,6 @@ export interface LiteTopicStatus {
   readonly createdMs: number
 }
 
-/** As in the definition file. */
 export interface TopicDescription {
   readonly summary: TopicSummary | null
   readonly queues: readonly QueueStatus[]
@@ -199,7 +229,39 @@ export interface TopicDescription {
   readonly liteTopicCount: number
 }
 
-/** As in the definition file. */
+export interface StartForwardRequest {
+  readonly from: string
+  readonly to: string
+  /** earliest, with all that the topic holds, which is the default, or latest. */
+  readonly start: string
+}
+
+export interface StopForwardRequest {
+  readonly from: string
+  readonly to: string
+}
+
+export type ForwardResponse = Readonly<Record<string, never>>
+
+export type ListForwardsRequest = Readonly<Record<string, never>>
+
+export interface ForwardStatus {
+  readonly from: string
+  readonly to: string
+  readonly startedMs: number
+  readonly forwarded: number
+  /** Messages that retention took away before they were sent. */
+  readonly missed: number
+  /** Messages that are still to be sent. */
+  readonly waiting: number
+  /** The topic that has to be opened before it goes on; empty when it goes on. */
+  readonly closedTopic: string
+}
+
+export interface ListForwardsResponse {
+  readonly forwards: readonly ForwardStatus[]
+}
+
 export interface CreateGroupRequest {
   readonly name: string
   /** default, earliest, latest or time. */
@@ -216,14 +278,15 @@ export interface CreateGroupRequest {
   readonly backoffMultiplier: number
   /** One client at a time subscribes to a lite topic: a new one takes it over. */
   readonly liteExclusive: boolean
+  /** priority.factor: how many of 100 receives take the highest priority first. Left out: 100. */
   readonly priorityFactor?: number
+  /** lite.sub.client.quota: lite topics that one client may subscribe to, at most 10,000. 0 is the default, 2,000. */
   readonly liteSubscriptionQuota: number
 }
 
-/** As in the definition file. */
 export type CreateGroupResponse = Readonly<Record<string, never>>
 
-/** As in the definition file: what is not given is as for a new group. */
+/** What is not given is as for a new group. */
 export interface UpdateGroupRequest {
   readonly name: string
   readonly attemptsMax: number
@@ -234,24 +297,23 @@ export interface UpdateGroupRequest {
   readonly backoffMultiplier: number
   /** One client at a time subscribes to a lite topic: a new one takes it over. */
   readonly liteExclusive: boolean
+  /** priority.factor: how many of 100 receives take the highest priority first. Left out: 100. */
   readonly priorityFactor?: number
+  /** lite.sub.client.quota: lite topics that one client may subscribe to, at most 10,000. 0 is the default, 2,000. */
   readonly liteSubscriptionQuota: number
 }
 
-/** As in the definition file. */
 export interface DeleteGroupRequest {
   readonly name: string
 }
 
-/** As in the definition file. */
 export interface DeleteGroupResponse {
+  /** Sentences for the operator when consumers of the group were still connected. The group is deleted in any case. */
   readonly warnings: readonly string[]
 }
 
-/** As in the definition file. */
 export type ListGroupsRequest = Readonly<Record<string, never>>
 
-/** As in the definition file. */
 export interface GroupSummary {
   readonly name: string
   readonly start: string
@@ -266,21 +328,20 @@ export interface GroupSummary {
   readonly backoffMultiplier: number
   /** One client at a time subscribes to a lite topic: a new one takes it over. */
   readonly liteExclusive: boolean
+  /** priority.factor: how many of 100 receives take the highest priority first. Left out: 100. */
   readonly priorityFactor?: number
+  /** lite.sub.client.quota: lite topics that one client may subscribe to, at most 10,000. 0 is the default, 2,000. */
   readonly liteSubscriptionQuota: number
 }
 
-/** As in the definition file. */
 export interface ListGroupsResponse {
   readonly groups: readonly GroupSummary[]
 }
 
-/** As in the definition file. */
 export interface DescribeGroupRequest {
   readonly name: string
 }
 
-/** As in the definition file. */
 export interface GroupQueueStatus {
   readonly topic: string
   readonly queueId: number
@@ -299,46 +360,13 @@ export interface GroupQueueStatus {
   readonly liteTopic?: string
 }
 
-/** As in the definition file. */
-export interface StartForwardRequest {
-  readonly from: string
-  readonly to: string
-  /** earliest, which is the default, or latest. */
-  readonly start: string
+export interface GroupDescription {
+  readonly summary: GroupSummary | null
+  readonly queues: readonly GroupQueueStatus[]
+  /** Absent from a member of an older version. */
+  readonly losses: RetentionLosses | null
 }
 
-/** As in the definition file. */
-export interface StopForwardRequest {
-  readonly from: string
-  readonly to: string
-}
-
-/** As in the definition file. */
-export type ForwardResponse = Readonly<Record<string, never>>
-
-/** As in the definition file. */
-export type ListForwardsRequest = Readonly<Record<string, never>>
-
-/** As in the definition file. */
-export interface ForwardStatus {
-  readonly from: string
-  readonly to: string
-  readonly startedMs: number
-  readonly forwarded: number
-  /** Messages that retention took away before they were sent. */
-  readonly missed: number
-  /** Messages that are still to be sent. */
-  readonly waiting: number
-  /** The topic that has to be opened before it goes on; empty when it goes on. */
-  readonly closedTopic: string
-}
-
-/** As in the definition file. */
-export interface ListForwardsResponse {
-  readonly forwards: readonly ForwardStatus[]
-}
-
-/** As in the definition file. */
 export interface ResetOffsetsRequest {
   readonly group: string
   readonly topic: string
@@ -350,18 +378,15 @@ export interface ResetOffsetsRequest {
   readonly queueId?: number
 }
 
-/** As in the definition file. */
+export interface ResetOffsetsResponse {
+  readonly queues: readonly QueueOffset[]
+}
+
 export interface QueueOffset {
   readonly queueId: number
   readonly offset: number
 }
 
-/** As in the definition file. */
-export interface ResetOffsetsResponse {
-  readonly queues: readonly QueueOffset[]
-}
-
-/** As in the definition file. */
 export interface RedriveDeadLettersRequest {
   readonly group: string
   /** The topic through which the group gets them; empty: the one they were sent to. */
@@ -369,40 +394,8 @@ export interface RedriveDeadLettersRequest {
   readonly max: number
 }
 
-/** As in the definition file. */
 export interface RedriveDeadLettersResponse {
   readonly moved: number
   /** Why it ended before all were moved; empty when they were. */
   readonly reason: string
-}
-
-/** As in the definition file. */
-export interface GroupDescription {
-  readonly summary: GroupSummary | null
-  readonly queues: readonly GroupQueueStatus[]
-  /** `null` from a member of an older version. */
-  readonly losses: RetentionLosses | null
-}
-
-/** The calls of the service: Admin. */
-export type AdminCalls = {
-  readonly DescribeMember: { readonly request: DescribeMemberRequest; readonly response: MemberStatus }
-  readonly CreateTopic: { readonly request: CreateTopicRequest; readonly response: CreateTopicResponse }
-  readonly UpdateTopic: { readonly request: UpdateTopicRequest; readonly response: CreateTopicResponse }
-  readonly DeleteTopic: { readonly request: DeleteTopicRequest; readonly response: DeleteTopicResponse }
-  readonly ListTopics: { readonly request: ListTopicsRequest; readonly response: ListTopicsResponse }
-  readonly DescribeTopic: { readonly request: DescribeTopicRequest; readonly response: TopicDescription }
-  readonly StartForward: { readonly request: StartForwardRequest; readonly response: ForwardResponse }
-  readonly StopForward: { readonly request: StopForwardRequest; readonly response: ForwardResponse }
-  readonly ListForwards: { readonly request: ListForwardsRequest; readonly response: ListForwardsResponse }
-  readonly CreateGroup: { readonly request: CreateGroupRequest; readonly response: CreateGroupResponse }
-  readonly UpdateGroup: { readonly request: UpdateGroupRequest; readonly response: CreateGroupResponse }
-  readonly DeleteGroup: { readonly request: DeleteGroupRequest; readonly response: DeleteGroupResponse }
-  readonly ListGroups: { readonly request: ListGroupsRequest; readonly response: ListGroupsResponse }
-  readonly DescribeGroup: { readonly request: DescribeGroupRequest; readonly response: GroupDescription }
-  readonly ResetOffsets: { readonly request: ResetOffsetsRequest; readonly response: ResetOffsetsResponse }
-  readonly RedriveDeadLetters: {
-    readonly request: RedriveDeadLettersRequest
-    readonly response: RedriveDeadLettersResponse
-  }
 }

@@ -1,8 +1,17 @@
 /**
- * The messages and calls of proto/dledger/v1/namesrv.proto as `protos.ts` decodes them.
+ * @generated from proto/dledger/v1/namesrv.proto by scripts/proto-types.mjs. Do not edit; run `npm run generate`.
  */
 
-/** As in the definition file. */
+/**
+ * Knows which broker groups exist, who their members are and who leads. Stateless: everything comes from
+ * the brokers, which register every 30 s and at once on a change of leader; entries expire after 120 s.
+ */
+export type NameServerCalls = {
+  readonly Register: { readonly request: RegisterRequest; readonly response: RegisterResponse }
+  readonly DescribeCluster: { readonly request: DescribeClusterRequest; readonly response: DescribeClusterResponse }
+  readonly DescribeTopicRoute: { readonly request: DescribeTopicRouteRequest; readonly response: DescribeTopicRouteResponse }
+}
+
 export interface BrokerMember {
   readonly id: number
   /** Where clients connect, host:port. */
@@ -28,7 +37,6 @@ export interface RegisterRequest {
   readonly cluster: string
 }
 
-/** As in the definition file. */
 export interface TopicEntry {
   readonly name: string
   /** As in apache.rocketmq.v2.MessageType. */
@@ -36,10 +44,8 @@ export interface TopicEntry {
   readonly queueCount: number
 }
 
-/** As in the definition file. */
 export type RegisterResponse = Readonly<Record<string, never>>
 
-/** As in the definition file. */
 export interface DescribeClusterRequest {
   /** Empty: all groups. */
   readonly group: string
@@ -47,7 +53,6 @@ export interface DescribeClusterRequest {
   readonly cluster: string
 }
 
-/** As in the definition file. */
 export interface BrokerGroup {
   readonly clusterId: string
   readonly group: string
@@ -60,7 +65,6 @@ export interface BrokerGroup {
   readonly cluster: string
 }
 
-/** As in the definition file. */
 export interface MemberLiveness {
   readonly memberId: number
   /** Milliseconds since the member registered last; absent when it never did. */
@@ -68,12 +72,10 @@ export interface MemberLiveness {
   readonly version: string
 }
 
-/** As in the definition file. */
 export interface DescribeClusterResponse {
   readonly groups: readonly BrokerGroup[]
 }
 
-/** As in the definition file. */
 export interface DescribeTopicRouteRequest {
   readonly topic: string
 }
@@ -82,17 +84,4 @@ export interface DescribeTopicRouteRequest {
 export interface DescribeTopicRouteResponse {
   readonly groups: readonly BrokerGroup[]
   readonly topic: TopicEntry | null
-}
-
-/** The calls of the service: NameServer. */
-export type NameServerCalls = {
-  readonly Register: { readonly request: RegisterRequest; readonly response: RegisterResponse }
-  readonly DescribeCluster: {
-    readonly request: DescribeClusterRequest
-    readonly response: DescribeClusterResponse
-  }
-  readonly DescribeTopicRoute: {
-    readonly request: DescribeTopicRouteRequest
-    readonly response: DescribeTopicRouteResponse
-  }
 }

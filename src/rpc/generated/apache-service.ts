@@ -1,8 +1,7 @@
 /**
- * The requests and responses of MessagingService of apache.rocketmq.v2 as `protos.ts` decodes them: one type for
- * each message of proto/apache/rocketmq/v2/service.proto. Enums are plain numbers, because a client may send
- * ones that this program does not know.
+ * @generated from proto/apache/rocketmq/v2/service.proto by scripts/proto-types.mjs. Do not edit; run `npm run generate`.
  */
+
 import type {
   Assignment,
   Duration,
@@ -46,6 +45,7 @@ export interface QueryAssignmentResponse {
 /** A client is alive. Producers have no group. */
 export interface HeartbeatRequest {
   readonly group?: Resource
+  /** Enum `ClientType`. */
   readonly clientType: number
 }
 
@@ -91,7 +91,9 @@ export interface EndTransactionRequest {
   readonly topic: Resource | null
   readonly messageId: string
   readonly transactionId: string
+  /** Enum `TransactionResolution`. */
   readonly resolution: number
+  /** Enum `TransactionSource`. */
   readonly source: number
   readonly traceContext: string
 }
@@ -129,7 +131,7 @@ export interface ReceiveMessageRequest {
 
 /** The stream holds the delivery time, each message, and one status. */
 export interface ReceiveMessageResponse {
-  /** Which of the following is set. */
+  /** The field of the oneof that is set. */
   readonly content?: 'status' | 'message' | 'deliveryTimestamp'
   readonly status?: Status
   readonly message?: Message
@@ -200,6 +202,7 @@ export interface ForwardMessageToDeadLetterQueueResponse {
 
 /** Changes the lite topics of a consumer. */
 export interface SyncLiteSubscriptionRequest {
+  /** Enum `LiteSubscriptionAction`. */
   readonly action: number
   readonly topic: Resource | null
   readonly group: Resource | null
@@ -225,7 +228,7 @@ export interface PullMessageRequest {
 
 /** The stream holds each message, the next offset, and one status. */
 export interface PullMessageResponse {
-  /** Which of the following is set. */
+  /** The field of the oneof that is set. */
   readonly content?: 'status' | 'message' | 'nextOffset'
   readonly status?: Status
   readonly message?: Message
@@ -259,6 +262,7 @@ export interface GetOffsetResponse {
 /** Asks for an offset of a queue by policy or by time. */
 export interface QueryOffsetRequest {
   readonly messageQueue: MessageQueue | null
+  /** Enum `QueryOffsetPolicy`. */
   readonly queryOffsetPolicy: number
   /** For the policy TIMESTAMP. */
   readonly timestamp?: Timestamp
@@ -312,15 +316,7 @@ export interface NotifyUnsubscribeLiteCommand {
 export interface TelemetryCommand {
   readonly status?: Status
   /** Settings go both ways; 3 and 4 come from clients, 5 to 9 from the server. */
-  readonly command?:
-    | 'settings'
-    | 'threadStackTrace'
-    | 'verifyMessageResult'
-    | 'recoverOrphanedTransactionCommand'
-    | 'printThreadStackTraceCommand'
-    | 'verifyMessageCommand'
-    | 'reconnectEndpointsCommand'
-    | 'notifyUnsubscribeLiteCommand'
+  readonly command?: 'settings' | 'threadStackTrace' | 'verifyMessageResult' | 'recoverOrphanedTransactionCommand' | 'printThreadStackTraceCommand' | 'verifyMessageCommand' | 'reconnectEndpointsCommand' | 'notifyUnsubscribeLiteCommand'
   readonly settings?: Settings
   readonly threadStackTrace?: ThreadStackTrace
   readonly verifyMessageResult?: VerifyMessageResult
@@ -331,44 +327,23 @@ export interface TelemetryCommand {
   readonly notifyUnsubscribeLiteCommand?: NotifyUnsubscribeLiteCommand
 }
 
-/** The calls of the service: MessagingService. */
+/** Every member of every group serves these calls. */
 export type MessagingServiceCalls = {
   readonly QueryRoute: { readonly request: QueryRouteRequest; readonly response: QueryRouteResponse }
   readonly Heartbeat: { readonly request: HeartbeatRequest; readonly response: HeartbeatResponse }
   readonly SendMessage: { readonly request: SendMessageRequest; readonly response: SendMessageResponse }
-  readonly QueryAssignment: {
-    readonly request: QueryAssignmentRequest
-    readonly response: QueryAssignmentResponse
-  }
-  readonly ReceiveMessage: {
-    readonly request: ReceiveMessageRequest
-    readonly response: ReceiveMessageResponse
-  }
+  readonly QueryAssignment: { readonly request: QueryAssignmentRequest; readonly response: QueryAssignmentResponse }
+  readonly ReceiveMessage: { readonly request: ReceiveMessageRequest; readonly response: ReceiveMessageResponse }
   readonly AckMessage: { readonly request: AckMessageRequest; readonly response: AckMessageResponse }
-  readonly ForwardMessageToDeadLetterQueue: {
-    readonly request: ForwardMessageToDeadLetterQueueRequest
-    readonly response: ForwardMessageToDeadLetterQueueResponse
-  }
+  readonly ForwardMessageToDeadLetterQueue: { readonly request: ForwardMessageToDeadLetterQueueRequest; readonly response: ForwardMessageToDeadLetterQueueResponse }
   readonly PullMessage: { readonly request: PullMessageRequest; readonly response: PullMessageResponse }
   readonly UpdateOffset: { readonly request: UpdateOffsetRequest; readonly response: UpdateOffsetResponse }
   readonly GetOffset: { readonly request: GetOffsetRequest; readonly response: GetOffsetResponse }
   readonly QueryOffset: { readonly request: QueryOffsetRequest; readonly response: QueryOffsetResponse }
-  readonly EndTransaction: {
-    readonly request: EndTransactionRequest
-    readonly response: EndTransactionResponse
-  }
+  readonly EndTransaction: { readonly request: EndTransactionRequest; readonly response: EndTransactionResponse }
   readonly Telemetry: { readonly request: TelemetryCommand; readonly response: TelemetryCommand }
-  readonly NotifyClientTermination: {
-    readonly request: NotifyClientTerminationRequest
-    readonly response: NotifyClientTerminationResponse
-  }
-  readonly ChangeInvisibleDuration: {
-    readonly request: ChangeInvisibleDurationRequest
-    readonly response: ChangeInvisibleDurationResponse
-  }
+  readonly NotifyClientTermination: { readonly request: NotifyClientTerminationRequest; readonly response: NotifyClientTerminationResponse }
+  readonly ChangeInvisibleDuration: { readonly request: ChangeInvisibleDurationRequest; readonly response: ChangeInvisibleDurationResponse }
   readonly RecallMessage: { readonly request: RecallMessageRequest; readonly response: RecallMessageResponse }
-  readonly SyncLiteSubscription: {
-    readonly request: SyncLiteSubscriptionRequest
-    readonly response: SyncLiteSubscriptionResponse
-  }
+  readonly SyncLiteSubscription: { readonly request: SyncLiteSubscriptionRequest; readonly response: SyncLiteSubscriptionResponse }
 }

@@ -1,0 +1,90 @@
+/**
+ * @generated from proto/dledger/v1/clients.proto by scripts/proto-types.mjs. Do not edit; run `npm run generate`.
+ */
+
+/**
+ * The programs that are connected to a broker group, on the client port of every member: every member answers for all
+ * clients, wherever their telemetry streams are. Errors as in dledger.v1.Admin: CLIENT_NOT_FOUND says that no member
+ * that can be reached has the client, TIMEOUT that it did not answer.
+ */
+export type ClientsCalls = {
+  readonly List: { readonly request: ListClientsRequest; readonly response: ClientList }
+  /** Where the client's threads are, as its library tells it. */
+  readonly Stack: { readonly request: ClientRequest; readonly response: ClientStack }
+  /** Has a consumer try one message, and tells what came of it. Nothing is acknowledged. */
+  readonly Verify: { readonly request: VerifyMessageRequest; readonly response: VerifyMessageResponse }
+  /** Tells a client to connect anew. Java and Node obey; nobody answers. */
+  readonly Reconnect: { readonly request: ClientRequest; readonly response: ReconnectResponse }
+}
+
+export interface ListClientsRequest {
+  /** Each empty for all: only consumers of this group, only clients that publish or read this topic. */
+  readonly group: string
+  readonly topic: string
+  /** Only consumers that subscribe to this lite topic of the topic. */
+  readonly liteTopic: string
+}
+
+export interface ClientSubscription {
+  readonly topic: string
+  /** As in apache.rocketmq.v2.FilterType: 1 TAG, 2 SQL. */
+  readonly expressionType: number
+  readonly expression: string
+}
+
+export interface ConnectedClient {
+  readonly clientId: string
+  /** producer, push, simple, pull, lite push or lite simple. */
+  readonly kind: string
+  /** Of the library. */
+  readonly language: string
+  readonly version: string
+  /** Where it is, host:port, and what it calls its host. */
+  readonly address: string
+  readonly hostname: string
+  /** The member that has its stream. */
+  readonly memberId: number
+  /** Of a consumer. */
+  readonly group: string
+  readonly subscriptions: readonly ClientSubscription[]
+  /** Of a producer. */
+  readonly topics: readonly string[]
+  readonly connectedMs: number
+  /** Since it was heard of last on its stream or by a heartbeat. */
+  readonly silentMs: number
+  /** Of a consumer of lite topics: those that it subscribes to, the first 100 of them, and how many they are. */
+  readonly liteTopics: readonly string[]
+  readonly liteTopicCount: number
+}
+
+export interface ClientList {
+  readonly clients: readonly ConnectedClient[]
+  /** Sentences about groups whose members do not subscribe to the same. */
+  readonly warnings: readonly string[]
+  /** Members that did not answer: their clients are missing here. */
+  readonly unreachable: readonly number[]
+}
+
+export interface ClientRequest {
+  readonly clientId: string
+}
+
+export interface ClientStack {
+  readonly text: string
+}
+
+export interface VerifyMessageRequest {
+  readonly clientId: string
+  /** Where the message stands. */
+  readonly topic: string
+  readonly queueId: number
+  readonly offset: number
+}
+
+export interface VerifyMessageResponse {
+  /** As in apache.rocketmq.v2.Code: 20000 it was consumed, 60000 it would come again. */
+  readonly code: number
+  readonly message: string
+}
+
+export type ReconnectResponse = Readonly<Record<string, never>>

@@ -1,0 +1,91 @@
+/**
+ * @generated from proto/dledger/v1/members.proto by scripts/proto-types.mjs. Do not edit; run `npm run generate`.
+ */
+
+/**
+ * The members of a broker group, on the client port of every member. What changes them is forwarded to the leader, one
+ * change at a time; a change that began goes on whoever leads. Errors as in dledger.v1.Admin: ILLEGAL_OPERATION says
+ * why it cannot be, BUSY that another change is under way, PEER_REFUSED that the new member is not there.
+ */
+export type MembersCalls = {
+  /** As the leader knows them, or this member if nobody leads. */
+  readonly List: { readonly request: ListMembersRequest; readonly response: MemberList }
+  /**
+   * Makes a member that runs, with an empty data folder and "join" in its configuration, a learner. It votes as soon as
+   * it has caught up, unless it only listens. The same again changes nothing.
+   */
+  readonly Add: { readonly request: AddMemberRequest; readonly response: AddMemberResponse }
+  /** The same, and when the new member votes the old one goes, in one change. */
+  readonly Replace: { readonly request: ReplaceMemberRequest; readonly response: AddMemberResponse }
+  /** A member that was removed is let in no more, and its id is never given again. */
+  readonly Remove: { readonly request: RemoveMemberRequest; readonly response: RemoveMemberResponse }
+  /** Lets another voter lead, without losing a command. */
+  readonly Transfer: { readonly request: TransferRequest; readonly response: TransferResponse }
+}
+
+export type ListMembersRequest = Readonly<Record<string, never>>
+
+export interface ListedMember {
+  readonly id: number
+  readonly peerEndpoint: string
+  readonly clientEndpoint: string
+  /** voter, learner, or leaving: a voter until the change that is under way is over. */
+  readonly role: string
+  /** A learner that becomes a voter as soon as it has caught up. */
+  readonly joining: boolean
+  /** The voter that is removed when this learner becomes a voter; 0 for none. */
+  readonly replaces: number
+  /** Known from the leader only, of others than itself. */
+  readonly matchIndex?: number
+  readonly silentMs?: number
+  readonly connected: boolean
+  /** Why it is refused or refuses, in one sentence; empty when all is well. */
+  readonly refusal: string
+}
+
+export interface MemberList {
+  readonly clusterId: string
+  readonly group: string
+  readonly members: readonly ListedMember[]
+  /** 0 while nobody leads; then this is what the asked member knows. */
+  readonly leaderId: number
+  readonly term: number
+  readonly lastIndex: number
+  /** Where the newest configuration stands in the log, 0 for the first one, and whether it is committed. */
+  readonly index: number
+  readonly committed: boolean
+  /** A new member gets this id or a higher one. */
+  readonly nextId: number
+}
+
+export interface AddMemberRequest {
+  /** next_id of the list, or higher. */
+  readonly id: number
+  /** host:port */
+  readonly peerEndpoint: string
+  readonly clientEndpoint: string
+  /** It never votes. */
+  readonly listens: boolean
+}
+
+export type AddMemberResponse = Readonly<Record<string, never>>
+
+export interface ReplaceMemberRequest {
+  readonly oldId: number
+  readonly id: number
+  readonly peerEndpoint: string
+  readonly clientEndpoint: string
+}
+
+export interface RemoveMemberRequest {
+  readonly id: number
+}
+
+export type RemoveMemberResponse = Readonly<Record<string, never>>
+
+export interface TransferRequest {
+  /** 0: whoever has most of the log. */
+  readonly to: number
+}
+
+export type TransferResponse = Readonly<Record<string, never>>

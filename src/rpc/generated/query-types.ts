@@ -1,0 +1,144 @@
+/**
+ * @generated from proto/dledger/v1/query.proto by scripts/proto-types.mjs. Do not edit; run `npm run generate`.
+ */
+
+/**
+ * Finds messages for people, on the client port of every member. Each call first asks the leader how far a read has
+ * to see, so an answer holds everything that was acknowledged before the call. Errors are gRPC statuses; the metadata
+ * key "dledger-code" names the error.
+ */
+export type QueryCalls = {
+  /** By message id, in all topics unless one is named. A dead letter has the id of its message. */
+  readonly GetMessage: { readonly request: GetMessageRequest; readonly response: MessagesResponse }
+  /** By key, the newest first. */
+  readonly QueryMessages: { readonly request: QueryMessagesRequest; readonly response: MessagesResponse }
+  /** By time, or by queue and offset, in the order in which they were stored. */
+  readonly BrowseMessages: { readonly request: BrowseMessagesRequest; readonly response: MessagesResponse }
+  /** What became of a message. */
+  readonly TraceMessage: { readonly request: TraceMessageRequest; readonly response: TraceMessageResponse }
+}
+
+export interface StoredMessage {
+  readonly topic: string
+  readonly queueId: number
+  readonly queueOffset: number
+  readonly messageId: string
+  readonly tag?: string
+  readonly keys: readonly string[]
+  /** As in apache.rocketmq.v2.MessageType. */
+  readonly messageType: number
+  readonly messageGroup?: string
+  readonly deliveryMs?: number
+  readonly bornMs: number
+  readonly bornHost: string
+  readonly storedMs: number
+  readonly properties: Readonly<Record<string, string>>
+  readonly bodyBytes: number
+  /** As it was sent; empty unless it was asked for. encoding is that of apache.rocketmq.v2. */
+  readonly body: Uint8Array
+  readonly bodyEncoding: number
+}
+
+export interface QueuePlace {
+  readonly queueId: number
+  readonly offset: number
+}
+
+/** A message that stands in no queue yet, so that nobody can get it. */
+export interface WaitingMessage {
+  /** Without a place. */
+  readonly message: StoredMessage | null
+  /** When it comes; of a half message when its producer is asked next or, once it is parked, since when nobody is. */
+  readonly dueMs: number
+  /** Of a half message: the transaction whose end it waits for. */
+  readonly transactionId: string
+  readonly parked: boolean
+}
+
+export interface MessagesResponse {
+  readonly messages: readonly StoredMessage[]
+  /** Where a browse goes on; empty when there is nothing more. */
+  readonly next: readonly QueuePlace[]
+  /** Of GetMessage, when no queue has the message. */
+  readonly waiting: WaitingMessage | null
+  /** Of GetMessage: so many messages wait that were not looked at for it. */
+  readonly waitingUnseen: number
+}
+
+export interface GetMessageRequest {
+  readonly messageId: string
+  /** Empty: all topics. */
+  readonly topic: string
+  readonly withBody: boolean
+}
+
+export interface QueryMessagesRequest {
+  readonly topic: string
+  readonly key: string
+  /** Stored from here to there, both included; 0 is no bound. */
+  readonly beginMs: number
+  readonly endMs: number
+  /** At most 64; 0 is 32. */
+  readonly messagesMax: number
+  readonly withBody: boolean
+}
+
+export interface BrowseMessagesRequest {
+  readonly topic: string
+  /** Left out: all queues. */
+  readonly queueId?: number
+  /** Where to start: an offset in each queue, a time, or where an earlier answer ended. Nothing is the oldest message. */
+  readonly offset?: number
+  readonly beginMs?: number
+  readonly next: readonly QueuePlace[]
+  /** 0 is no bound. */
+  readonly endMs: number
+  /** A filter as a consumer gives it: empty, tags, or SQL92. */
+  readonly tags: string
+  readonly sql: string
+  /** At most 64; 0 is 32. */
+  readonly messagesMax: number
+  readonly withBody: boolean
+}
+
+export interface TraceMessageRequest {
+  /** By id and, if it is in several, a topic; or by topic, queue and offset. */
+  readonly messageId: string
+  readonly topic: string
+  readonly queueId?: number
+  readonly queueOffset: number
+}
+
+export interface TraceGroup {
+  readonly group: string
+  /** waiting, inFlight, visible, done or dead. */
+  readonly state: string
+  readonly attempt: number
+  /** In log time; 0 unless it is in flight. */
+  readonly visibleMs: number
+  /** Where it stands in the dead letter topic. */
+  readonly deadLetter: StoredMessage | null
+}
+
+export interface TraceEvent {
+  /** delivered, repeated, acked, changed, renewed, released, dead or reset. */
+  readonly type: string
+  /** Log time. */
+  readonly atMs: number
+  readonly group: string
+  readonly attempt: number
+  /** 16 hexadecimal digits, a hash of the client's id; empty when it is nobody's. */
+  readonly client: string
+  /** Until when the message is invisible then. */
+  readonly visibleMs: number
+}
+
+export interface TraceMessageResponse {
+  readonly message: StoredMessage | null
+  readonly groups: readonly TraceGroup[]
+  /** What the log tells since the message came into its queue. */
+  readonly events: readonly TraceEvent[]
+  /** False: the scan of the log ended at its limit, and later events are missing. */
+  readonly eventsComplete: boolean
+  readonly logBytesRead: number
+}
