@@ -4,7 +4,7 @@
  */
 import { WireReader } from '../src/base/wire.ts'
 import { ackRequests, receiveRequests } from '../src/proxy/codecs.ts'
-import { Code } from '../src/rpc/apache-enums.ts'
+import { Code } from '../src/rpc/generated/apache-enums.ts'
 import { isAccepted } from './frame-reader.ts'
 import { END_STREAM, RawConnection } from './raw-connection.ts'
 import { field, frame, grpcFrame, headerBlock } from './request.ts'

@@ -6,7 +6,7 @@
 import { cutSendRequest } from '../src/proxy/send/cut-message.ts'
 import { deliverMessage } from '../src/proxy/receive/deliver-message.ts'
 import { codecOf } from '../src/rpc/protos.ts'
-import type { SendMessageRequest } from '../src/rpc/apache-service.ts'
+import type { SendMessageRequest } from '../src/rpc/generated/apache-service.ts'
 
 const CLIENT_ID = 'host-0a1b2c@4242@0@abcdefghijk'
 const NOW_MS = 1_790_000_000_000

@@ -8,7 +8,7 @@ import { parseSql } from '../src/broker/filter/sql/parse.ts'
 import { SqlFilter } from '../src/broker/filter/sql/sql-filter.ts'
 import { TagFilter } from '../src/broker/filter/tag-filter.ts'
 import type { MessageFilter } from '../src/broker/filter/message-filter.ts'
-import type { SendMessageRequest } from '../src/rpc/apache-service.ts'
+import type { SendMessageRequest } from '../src/rpc/generated/apache-service.ts'
 import { codecOf } from '../src/rpc/protos.ts'
 
 const ROUNDS = 300_000

@@ -4,7 +4,7 @@
  * ledger-ceiling FOLDER. Prints `ceiling on PORT`.
  */
 import type { Logger } from '../src/base/ports.ts'
-import type { AppendStreamResponse } from '../src/rpc/ledger-types.ts'
+import type { AppendStreamResponse } from '../src/rpc/generated/ledger-types.ts'
 import { codecOf } from '../src/rpc/protos.ts'
 import { startRpcServer } from '../src/rpc/transport/server.ts'
 import type { BidiStream } from '../src/rpc/service.ts'

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { openClient } from '../src/rpc/client.ts'
-import type { MembersCalls } from '../src/rpc/members-types.ts'
+import type { MembersCalls } from '../src/rpc/generated/members-types.ts'
 import { projectFolder, sleep, startLogged } from './children.ts'
 import { loopbackPlaces, type Member } from './cluster.ts'
 import { memberConfig } from './member-config.ts'

@@ -1,8 +1,8 @@
 /** What a run asks of the group itself. Topics and groups are made before a workload starts: any member takes these calls then. */
-import type { AdminCalls } from '../../src/rpc/admin-types.ts'
+import type { AdminCalls } from '../../src/rpc/generated/admin-types.ts'
 import { openClient } from '../../src/rpc/client.ts'
 import type { Draft } from '../../src/rpc/draft.ts'
-import type { MembersCalls } from '../../src/rpc/members-types.ts'
+import type { MembersCalls } from '../../src/rpc/generated/members-types.ts'
 
 const CALL_MS = 15_000
 

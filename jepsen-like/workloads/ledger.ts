@@ -1,7 +1,8 @@
 /** The ledger: appends with and without a key for repeats, compare-and-append, and reads to the end at every member. */
 import { BrokerError } from '../../src/base/errors.ts'
 import { openClient } from '../../src/rpc/client.ts'
-import { type LedgerCalls, WHEN_FULL } from '../../src/rpc/ledger-types.ts'
+import { WhenFull } from '../../src/rpc/generated/dledger-enums.ts'
+import type { LedgerCalls } from '../../src/rpc/generated/ledger-types.ts'
 import { checkLog } from '../checkers/log.ts'
 import { RovingClient } from '../clients/roving.ts'
 import type { SeenMessage } from '../history.ts'
@@ -27,7 +28,7 @@ export const LEDGER_WORKLOAD: Workload = {
   about: 'appends, compare-and-append and reads of a ledger at every member',
   async start(setting: WorkloadSetting): Promise<RunningWorkload> {
     await using client = openClient<LedgerCalls>({ service: SERVICE, address: setting.addresses[0] ?? '' })
-    const retention = { entriesMax: 0, bytesMax: 0, ageMsMax: 0, whenFull: WHEN_FULL.REFUSE }
+    const retention = { entriesMax: 0, bytesMax: 0, ageMsMax: 0, whenFull: WhenFull.WHEN_FULL_REFUSE }
     await client.call('CreateLedger', { name: LEDGER, retention }, { timeoutMs: CREATE_MS })
     return new LedgerRun(setting)
   },

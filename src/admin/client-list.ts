@@ -1,7 +1,7 @@
 /** The clients of a group of members as a person sees them, and what is odd about them. Pure. */
 import type { Session } from '../proxy/session/client-sessions.ts'
-import { ClientType, Language } from '../rpc/apache-enums.ts'
-import type { ConnectedClient, ListClientsRequest } from '../rpc/clients-types.ts'
+import { ClientType, Language } from '../rpc/generated/apache-enums.ts'
+import type { ConnectedClient, ListClientsRequest } from '../rpc/generated/clients-types.ts'
 
 const KINDS: Readonly<Record<number, string>> = {
   [ClientType.PRODUCER]: 'producer',

@@ -1,7 +1,7 @@
 /** Reads a ledger through whichever member answers, and goes on at the next one where the last broke off. */
 import { BrokerError } from '../base/errors.ts'
 import { openClient, type StreamingClient } from '../rpc/client.ts'
-import type { LedgerCalls, LedgerEntry, ReadRequest } from '../rpc/ledger-types.ts'
+import type { LedgerCalls, LedgerEntry, ReadRequest } from '../rpc/generated/ledger-types.ts'
 import type { Draft } from '../rpc/draft.ts'
 
 /** Every member in turn has failed so often without an entry in between: nobody is there. */

@@ -1,7 +1,7 @@
 /** What a status of apache.rocketmq.v2 means for a program of ours. Pure. */
 import { BrokerError, type ErrorCode } from '../base/errors.ts'
-import type { Status } from '../rpc/apache-definition.ts'
-import { Code } from '../rpc/apache-enums.ts'
+import type { Status } from '../rpc/generated/apache-definition.ts'
+import { Code } from '../rpc/generated/apache-enums.ts'
 
 const KNOWN: Readonly<Record<number, ErrorCode>> = {
   [Code.ILLEGAL_TOPIC]: 'ILLEGAL_TOPIC',

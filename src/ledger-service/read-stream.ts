@@ -2,7 +2,7 @@
 import { BrokerError } from '../base/errors.ts'
 import { LEDGER_ENTRY_BYTES_MAX } from '../base/limits.ts'
 import type { ReplyMemory } from '../base/memory-port.ts'
-import type { ReadRequest, ReadResponse } from '../rpc/ledger-types.ts'
+import type { ReadRequest, ReadResponse } from '../rpc/generated/ledger-types.ts'
 import type { MessageCodec } from '../rpc/protos.ts'
 import type { Flow } from '../rpc/service.ts'
 import type { EntryReader } from './entry-reader.ts'

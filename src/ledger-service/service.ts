@@ -19,17 +19,17 @@ import { Deadline } from '../routing/deadline.ts'
 import { Router } from '../routing/router.ts'
 import type { ByteBudget } from '../rpc/limits/byte-budget.ts'
 import type { Draft } from '../rpc/draft.ts'
-import {
-  type AppendResponse,
-  type AppendStreamResponse,
-  type LedgerCalls,
-  type LedgerStatus,
-  type ReadRequest,
-  type ReadResponse,
-  type RetentionMessage,
-  WHEN_FULL,
-} from '../rpc/ledger-types.ts'
-import type { MembersCalls } from '../rpc/members-types.ts'
+import { WhenFull } from '../rpc/generated/dledger-enums.ts'
+import type {
+  AppendResponse,
+  AppendStreamResponse,
+  LedgerCalls,
+  LedgerStatus,
+  ReadRequest,
+  ReadResponse,
+  RetentionMessage,
+} from '../rpc/generated/ledger-types.ts'
+import type { MembersCalls } from '../rpc/generated/members-types.ts'
 import { callsOf, codecOf } from '../rpc/protos.ts'
 import type { BidiStream, CallContext, Flow, Method } from '../rpc/service.ts'
 import { failureOf } from '../rpc/status.ts'
@@ -256,7 +256,7 @@ export class LedgerService {
   #status(ledger: LedgerView): Draft<LedgerStatus> {
     const { leader, term } = this.#options.leadership()
     const { entriesMax, bytesMax, ageMsMax, dropOldest } = ledger.retention
-    const whenFull = dropOldest ? WHEN_FULL.DROP_OLDEST : WHEN_FULL.REFUSE
+    const whenFull = dropOldest ? WhenFull.WHEN_FULL_DROP_OLDEST : WhenFull.WHEN_FULL_REFUSE
     return {
       name: ledger.name,
       firstIndex: ledger.firstIndex,
@@ -288,7 +288,7 @@ function retentionOf(message: RetentionMessage | null): Retention {
     entriesMax: 0,
     bytesMax: 0,
     ageMsMax: 0,
-    whenFull: WHEN_FULL.REFUSE,
+    whenFull: WhenFull.WHEN_FULL_REFUSE,
   }
   for (const limit of [entriesMax, bytesMax, ageMsMax]) {
     if (!Number.isSafeInteger(limit)) throw new BrokerError('BAD_REQUEST', 'a retention is beyond 2^53')
@@ -297,7 +297,7 @@ function retentionOf(message: RetentionMessage | null): Retention {
     entriesMax: entriesMax === 0 ? LEDGER_ENTRIES_MAX : entriesMax,
     bytesMax: bytesMax === 0 ? LEDGER_BYTES_DEFAULT : bytesMax,
     ageMsMax,
-    dropOldest: whenFull === WHEN_FULL.DROP_OLDEST,
+    dropOldest: whenFull === WhenFull.WHEN_FULL_DROP_OLDEST,
   }
 }
 

@@ -1,6 +1,6 @@
 /** The group as one access point, for clients that do not say which address they used. */
 import { isIP } from 'node:net'
-import type { Endpoints } from '../rpc/apache-definition.ts'
+import type { Endpoints } from '../rpc/generated/apache-definition.ts'
 
 /** apache.rocketmq.v2.AddressScheme. */
 const SCHEMES = { IPv4: 1, IPv6: 2, DOMAIN_NAME: 3 } as const

@@ -1,6 +1,6 @@
 /** What a member tells the name servers. */
 import { PROGRAM_VERSION } from '../observe/version.ts'
-import type { RegisterRequest } from '../rpc/namesrv-types.ts'
+import type { RegisterRequest } from '../rpc/generated/namesrv-types.ts'
 import type { MemberFacts } from '../admin/status/describe-member.ts'
 
 /** The group as this member knows it, and the topics if it leads. */

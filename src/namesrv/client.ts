@@ -7,7 +7,7 @@ import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import { openClient, type StreamingClient } from '../rpc/client.ts'
 import type { Draft } from '../rpc/draft.ts'
-import type { NameServerCalls, RegisterRequest } from '../rpc/namesrv-types.ts'
+import type { NameServerCalls, RegisterRequest } from '../rpc/generated/namesrv-types.ts'
 
 export const REGISTER_EVERY_MS = 30_000
 /** After a failure a name server is told again sooner, so that one that was restarted is soon complete. */

@@ -12,7 +12,7 @@ import type {
   MemberLiveness,
   RegisterRequest,
   TopicEntry,
-} from '../rpc/namesrv-types.ts'
+} from '../rpc/generated/namesrv-types.ts'
 
 /** A member that did not register for this long is forgotten (RocketMQ: brokerExpiredTime). */
 export const ENTRY_MS_MAX = 120_000

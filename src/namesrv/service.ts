@@ -1,6 +1,6 @@
 /** The calls of dledger.v1.NameServer over a route table. */
 import type { Clock, Logger } from '../base/ports.ts'
-import type { NameServerCalls, RegisterRequest } from '../rpc/namesrv-types.ts'
+import type { NameServerCalls, RegisterRequest } from '../rpc/generated/namesrv-types.ts'
 import type { Method } from '../rpc/service.ts'
 import { typedService } from '../rpc/typed-service.ts'
 import { RouteTable } from './route-table.ts'

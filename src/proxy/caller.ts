@@ -1,6 +1,6 @@
 /** Who is calling, and until when the answer must be there, read from what the transport knows of a call. */
 import { ANSWER_BEFORE_DEADLINE_MS, CLIENT_ID_BYTES_MAX } from '../base/limits.ts'
-import { Code } from '../rpc/apache-enums.ts'
+import { Code } from '../rpc/generated/apache-enums.ts'
 import type { CallContext } from '../rpc/service.ts'
 import type { CallHead, LeaderMethod } from '../routing/call-head.ts'
 import { refuse } from './refusal.ts'

@@ -1,6 +1,6 @@
 /** The codecs of the apache.rocketmq.v2 messages that the facade decodes or encodes as objects. */
 import { BrokerError } from '../base/errors.ts'
-import type { Subscription } from '../rpc/apache-definition.ts'
+import type { Subscription } from '../rpc/generated/apache-definition.ts'
 import type {
   AckMessageRequest,
   AckMessageResponse,
@@ -26,7 +26,7 @@ import type {
   SyncLiteSubscriptionRequest,
   TelemetryCommand,
   UpdateOffsetRequest,
-} from '../rpc/apache-service.ts'
+} from '../rpc/generated/apache-service.ts'
 import { codecOf, type MessageCodec } from '../rpc/protos.ts'
 
 function codec<Message extends object>(name: string): MessageCodec<Message> {

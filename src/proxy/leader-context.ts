@@ -7,7 +7,7 @@ import type { LeaderOperations } from '../broker/leader-port.ts'
 import type { LiteOperations } from '../broker/lite/lite-operations.ts'
 import type { OffsetOperations } from '../broker/consume/offset-operations.ts'
 import type { MachineView } from '../broker/machine/view.ts'
-import type { Endpoints } from '../rpc/apache-definition.ts'
+import type { Endpoints } from '../rpc/generated/apache-definition.ts'
 import type { ByteBudget } from '../rpc/limits/byte-budget.ts'
 import type { CallHead } from '../routing/call-head.ts'
 

@@ -5,7 +5,7 @@
  */
 import { GROUP_NAME_LENGTH_MAX, NAME_CHARACTERS, TOPIC_NAME_LENGTH_MAX } from '../base/limits.ts'
 import { isSystemGroup, isSystemTopic } from '../base/system-names.ts'
-import { Code } from '../rpc/apache-enums.ts'
+import { Code } from '../rpc/generated/apache-enums.ts'
 import { refuse } from './refusal.ts'
 
 /** Names that start so are made by the broker and carry two names. */

@@ -4,7 +4,7 @@
  */
 import { BytesError } from '../base/bytes.ts'
 import { BrokerError, type ErrorCode } from '../base/errors.ts'
-import { Code } from '../rpc/apache-enums.ts'
+import { Code } from '../rpc/generated/apache-enums.ts'
 import type { NotTakenReason } from '../rpc/service.ts'
 import { Refusal } from './refusal.ts'
 

@@ -1,5 +1,5 @@
 /** Durations and times of apache.rocketmq.v2, which have the same shape, as milliseconds and back. Pure. */
-import type { Duration } from './apache-definition.ts'
+import type { Duration } from './generated/apache-definition.ts'
 
 /** Whole milliseconds, rounded down, possibly negative; `undefined` when there is none. */
 export function durationMs(duration: Duration | null | undefined): number | undefined {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { connectedClient, isListed, subscriptionWarnings } from '../../src/admin/client-list.ts'
 import type { Session } from '../../src/proxy/session/client-sessions.ts'
-import type { Settings } from '../../src/rpc/apache-definition.ts'
+import type { Settings } from '../../src/rpc/generated/apache-definition.ts'
 import { FakeStream } from '../proxy/support/fake-stream.ts'
 
 const RESOURCE = { resourceNamespace: '' }

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { Timestamp } from '../../src/rpc/apache-definition.ts'
+import type { Timestamp } from '../../src/rpc/generated/apache-definition.ts'
 import { WireReader } from '../../src/base/wire.ts'
 import { varintBytes, WireWriter, writeMillis } from '../../src/base/wire-writer.ts'
 import { codecOf } from '../../src/rpc/protos.ts'

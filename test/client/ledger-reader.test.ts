@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { BrokerError, type ErrorCode } from '../../src/base/errors.ts'
 import { readEverywhere } from '../../src/client/ledger-reader.ts'
 import type { Draft } from '../../src/rpc/draft.ts'
-import type { ReadRequest, ReadResponse } from '../../src/rpc/ledger-types.ts'
+import type { ReadRequest, ReadResponse } from '../../src/rpc/generated/ledger-types.ts'
 
 type Part = { readonly indexes: readonly number[]; readonly end?: ErrorCode }
 

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { MessagingClient } from '../../src/client/messaging.ts'
 import type { Draft } from '../../src/rpc/draft.ts'
-import type { MessagingServiceCalls, SendMessageRequest } from '../../src/rpc/apache-service.ts'
+import type { MessagingServiceCalls, SendMessageRequest } from '../../src/rpc/generated/apache-service.ts'
 import type { ServiceClient } from '../../src/rpc/client.ts'
 
 const OK = { code: 20_000, message: 'OK' }

@@ -1,7 +1,7 @@
 /** What the small client for pulls asks of a member, and what it makes of the answers. */
 import { expect, test } from 'vitest'
 import { PullClient } from '../../src/client/pull-client.ts'
-import type { MessagingServiceCalls } from '../../src/rpc/apache-service.ts'
+import type { MessagingServiceCalls } from '../../src/rpc/generated/apache-service.ts'
 import type { ServiceClient } from '../../src/rpc/client.ts'
 
 const OK = { code: 20_000, message: 'OK' }

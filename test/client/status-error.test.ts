@@ -1,7 +1,7 @@
 /** What a status of the public protocol means for our programs. */
 import { expect, test } from 'vitest'
 import { errorOfStatus } from '../../src/client/status-error.ts'
-import { Code } from '../../src/rpc/apache-enums.ts'
+import { Code } from '../../src/rpc/generated/apache-enums.ts'
 
 test('OK is no error', () => {
   expect(errorOfStatus({ code: Code.OK, message: 'OK' })).toBeUndefined()

@@ -4,7 +4,7 @@
  */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { Code } from '../../src/rpc/apache-enums.ts'
+import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { callsOf, codecOf } from '../../src/rpc/protos.ts'
 import { GrpcCode, GrpcFailure } from '../../src/rpc/service.ts'
 import { OUTCOME_KEY } from '../../src/rpc/status.ts'

@@ -1,6 +1,6 @@
 /** Disks that fill up under a member: a small file system in memory for each. */
 import { afterEach, expect, test } from 'vitest'
-import { Code } from '../../src/rpc/apache-enums.ts'
+import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { until } from '../../jepsen-like/workloads/official-client.ts'
 import { Group, type GroupOptions, type Member } from './group.ts'
 import { startInVain } from './programs.ts'

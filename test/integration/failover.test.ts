@@ -4,7 +4,7 @@ import { afterEach, expect, test } from 'vitest'
 import { checkQueue } from '../../jepsen-like/checkers/queue.ts'
 import { History } from '../../jepsen-like/history.ts'
 import { DrainingConsumer, startProducer, until } from '../../jepsen-like/workloads/official-client.ts'
-import { Code } from '../../src/rpc/apache-enums.ts'
+import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { Group, type Member, sleep } from './group.ts'
 import { RawClient } from './raw-client.ts'
 

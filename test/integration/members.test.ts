@@ -2,7 +2,7 @@
 import { mkdirSync, rmSync } from 'node:fs'
 import { afterEach, expect, test } from 'vitest'
 import { until } from '../../jepsen-like/workloads/official-client.ts'
-import { Code } from '../../src/rpc/apache-enums.ts'
+import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { Group, type Member } from './group.ts'
 import { cli, editConfig } from './programs.ts'
 import { RawClient } from './raw-client.ts'

@@ -3,7 +3,7 @@ import { afterEach, expect, test } from 'vitest'
 import { until } from '../../jepsen-like/workloads/official-client.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import { MESSAGE_BODY_BYTES_MAX, REQUEST_BYTES_WAITING_MAX } from '../../src/base/limits.ts'
-import { Code } from '../../src/rpc/apache-enums.ts'
+import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { Group, sleep } from './group.ts'
 import { newMessageId, RawClient } from './raw-client.ts'
 

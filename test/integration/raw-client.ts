@@ -1,13 +1,13 @@
 /** apache.rocketmq.v2 as a test likes to call it: any field, any client id, one node. */
 import { randomBytes } from 'node:crypto'
-import type { Message } from '../../src/rpc/apache-definition.ts'
+import type { Message } from '../../src/rpc/generated/apache-definition.ts'
 import type {
   AckMessageResponse,
   MessagingServiceCalls,
   QueryRouteResponse,
   ReceiveMessageResponse,
   SendMessageResponse,
-} from '../../src/rpc/apache-service.ts'
+} from '../../src/rpc/generated/apache-service.ts'
 import { openClient, type ServiceClient } from '../../src/rpc/client.ts'
 import type { Draft } from '../../src/rpc/draft.ts'
 

@@ -1,6 +1,6 @@
 /** Messages that are held for long: renewed while their client lives, through the death of the leader. */
 import { expect, test } from 'vitest'
-import { Code } from '../../src/rpc/apache-enums.ts'
+import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { Group, type Member, sleep } from './group.ts'
 import { RawClient } from './raw-client.ts'
 

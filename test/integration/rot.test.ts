@@ -4,7 +4,7 @@ import { closeSync, openSync, readdirSync, readFileSync, readSync, writeSync } f
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Prng } from '../../src/base/prng.ts'
-import { Code } from '../../src/rpc/apache-enums.ts'
+import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { until } from '../../jepsen-like/workloads/official-client.ts'
 import { Group, type Member } from './group.ts'
 import { cli } from './programs.ts'

@@ -1,6 +1,6 @@
 /** A topic that was made is there, on every node, whoever dies meanwhile. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { Code } from '../../src/rpc/apache-enums.ts'
+import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { Group, type Member } from './group.ts'
 import { RawClient } from './raw-client.ts'
 

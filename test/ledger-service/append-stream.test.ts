@@ -5,7 +5,7 @@ import { BrokerError, type ErrorCode, type Outcome } from '../../src/base/errors
 import { AppendStream, type AppendOutcome } from '../../src/ledger-service/append-stream.ts'
 import type { LedgerAnswer, LedgerRequest } from '../../src/ledger-service/leader-calls.ts'
 import { readAppend } from '../../src/ledger-service/machine/append-codec.ts'
-import type { AppendRequest } from '../../src/rpc/ledger-types.ts'
+import type { AppendRequest } from '../../src/rpc/generated/ledger-types.ts'
 import { codecOf } from '../../src/rpc/protos.ts'
 import type { BidiStream } from '../../src/rpc/service.ts'
 import type { Draft } from '../../src/rpc/draft.ts'

@@ -5,7 +5,7 @@ import { BrokerError } from '../../src/base/errors.ts'
 import { LEDGER_APPEND_ENTRIES_MAX, LEDGER_ENTRY_BYTES_MAX } from '../../src/base/limits.ts'
 import { bodyOf, type CutAppend, cutAppend } from '../../src/ledger-service/cut-append.ts'
 import { readAppend } from '../../src/ledger-service/machine/append-codec.ts'
-import type { AppendRequest } from '../../src/rpc/ledger-types.ts'
+import type { AppendRequest } from '../../src/rpc/generated/ledger-types.ts'
 import { codecOf } from '../../src/rpc/protos.ts'
 
 const requests = codecOf<AppendRequest>('dledger.v1.AppendRequest')

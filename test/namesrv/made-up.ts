@@ -1,5 +1,5 @@
 /** Made-up registrations. */
-import type { RegisterRequest } from '../../src/rpc/namesrv-types.ts'
+import type { RegisterRequest } from '../../src/rpc/generated/namesrv-types.ts'
 
 /** The word of a member of a group of three that member 1 leads in term 2. */
 export function registration(memberId: number, changes: Partial<RegisterRequest> = {}): RegisterRequest {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { callerOf, dueMonoOf, headOf } from '../../src/proxy/caller.ts'
-import { Code } from '../../src/rpc/apache-enums.ts'
+import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { codeOf } from './support/code-of.ts'
 import { callContext } from './support/facade-world.ts'
 

@@ -3,7 +3,7 @@ import { InvariantError } from '../../src/base/assert.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import type { LeaderMethod } from '../../src/routing/call-head.ts'
 import { refusalReply, runLeaderCall } from '../../src/proxy/leader-calls.ts'
-import { Code } from '../../src/rpc/apache-enums.ts'
+import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { draftMessage, headFor, sendBytes, v2, world, type World } from './support/facade-world.ts'
 import { outline, receiveBytes } from './support/receive-world.ts'
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { checkGroup, checkTopic } from '../../src/proxy/names.ts'
-import { Code } from '../../src/rpc/apache-enums.ts'
+import { Code } from '../../src/rpc/generated/apache-enums.ts'
 
 test.each(['a', 'orders-2_%|x', 'x'.repeat(127), `%RETRY%${'x'.repeat(248)}`, `%DLQ%${'x'.repeat(250)}`])(
   'a topic may be named %s',

@@ -1,7 +1,10 @@
 import { describe, expect, test } from 'vitest'
 import { assignmentHere, queryAssignment } from '../../src/proxy/query-assignment.ts'
-import { Code, Permission } from '../../src/rpc/apache-enums.ts'
-import type { QueryAssignmentRequest, QueryAssignmentResponse } from '../../src/rpc/apache-service.ts'
+import { Code, Permission } from '../../src/rpc/generated/apache-enums.ts'
+import type {
+  QueryAssignmentRequest,
+  QueryAssignmentResponse,
+} from '../../src/rpc/generated/apache-service.ts'
 import type { Draft } from '../../src/rpc/draft.ts'
 import { codeOf } from './support/code-of.ts'
 import { GROUP, headFor, TOPIC, v2, world } from './support/facade-world.ts'

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { deliveryTimestampItem, statusBytes, statusReply } from '../../src/proxy/status-reply.ts'
-import type { Status } from '../../src/rpc/apache-definition.ts'
-import type { ReceiveMessageResponse } from '../../src/rpc/apache-service.ts'
+import type { Status } from '../../src/rpc/generated/apache-definition.ts'
+import type { ReceiveMessageResponse } from '../../src/rpc/generated/apache-service.ts'
 import { v2 } from './support/facade-world.ts'
 
 const STATUS = { code: 40002, message: 'größer als 127 Zeichen: '.repeat(9) }

@@ -5,7 +5,7 @@ import { InvariantError } from '../../src/base/assert.ts'
 import { BrokerError, type ErrorCode } from '../../src/base/errors.ts'
 import { Refusal } from '../../src/proxy/refusal.ts'
 import { commonStatus, isPassing, OK, statusOf } from '../../src/proxy/status.ts'
-import { Code } from '../../src/rpc/apache-enums.ts'
+import { Code } from '../../src/rpc/generated/apache-enums.ts'
 
 describe('a client is told', () => {
   test.each<readonly [code: ErrorCode, told: number]>([

@@ -4,7 +4,7 @@ import { millis, nodeId } from '../../src/base/brand.ts'
 import { Prng } from '../../src/base/prng.ts'
 import type { PeerClocks } from '../../src/broker/clock/clock-monitor.ts'
 import { release } from '../../src/proxy/session/client-calls.ts'
-import { Code } from '../../src/rpc/apache-enums.ts'
+import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import type {
   AckMessageRequest,
   ReceiveMessageRequest,
@@ -13,7 +13,7 @@ import type {
   SendMessageResponse,
   SyncLiteSubscriptionRequest,
   SyncLiteSubscriptionResponse,
-} from '../../src/rpc/apache-service.ts'
+} from '../../src/rpc/generated/apache-service.ts'
 import { codecOf } from '../../src/rpc/protos.ts'
 import { ManualClock } from '../support/manual-clock.ts'
 import { bodyText, groupWish, requestKey, SimBroker } from '../support/sim-broker.ts'

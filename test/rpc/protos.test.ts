@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import type { Message, SystemProperties } from '../../src/rpc/apache-definition.ts'
-import type { TelemetryCommand } from '../../src/rpc/apache-service.ts'
-import type { MemberLiveness } from '../../src/rpc/namesrv-types.ts'
+import type { Message, SystemProperties } from '../../src/rpc/generated/apache-definition.ts'
+import type { TelemetryCommand } from '../../src/rpc/generated/apache-service.ts'
+import type { MemberLiveness } from '../../src/rpc/generated/namesrv-types.ts'
 import { callsOf, codecOf } from '../../src/rpc/protos.ts'
 
 describe('a decoded message', () => {

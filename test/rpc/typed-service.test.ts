@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { BrokerError } from '../../src/base/errors.ts'
 import { openClient } from '../../src/rpc/client.ts'
-import type { NameServerCalls } from '../../src/rpc/namesrv-types.ts'
+import type { NameServerCalls } from '../../src/rpc/generated/namesrv-types.ts'
 import { GrpcCode } from '../../src/rpc/service.ts'
 import { typedService, type TypedHandlers } from '../../src/rpc/typed-service.ts'
 import { grpcClient, serve, unary } from './support/rpc-world.ts'

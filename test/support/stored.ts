@@ -1,7 +1,7 @@
 /** Stored messages as the facade makes them out of what a client sends. */
 import { cutSendRequest } from '../../src/proxy/send/cut-message.ts'
-import type { SystemProperties } from '../../src/rpc/apache-definition.ts'
-import type { SendMessageRequest } from '../../src/rpc/apache-service.ts'
+import type { SystemProperties } from '../../src/rpc/generated/apache-definition.ts'
+import type { SendMessageRequest } from '../../src/rpc/generated/apache-service.ts'
 import type { Draft } from '../../src/rpc/draft.ts'
 import { codecOf } from '../../src/rpc/protos.ts'
 

@@ -15,7 +15,7 @@ import type {
   MemberStatus,
   UpdateGroupRequest,
   UpdateTopicRequest,
-} from '../../rpc/admin-types.ts'
+} from '../../rpc/generated/admin-types.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import type { Method } from '../../rpc/service.ts'
 import { typedService } from '../../rpc/typed-service.ts'

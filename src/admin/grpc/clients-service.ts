@@ -17,7 +17,7 @@ import type {
   ListClientsRequest,
   VerifyMessageRequest,
   VerifyMessageResponse,
-} from '../../rpc/clients-types.ts'
+} from '../../rpc/generated/clients-types.ts'
 import type { Method } from '../../rpc/service.ts'
 import { typedService } from '../../rpc/typed-service.ts'
 import { connectedClient, isListed, subscriptionWarnings, withLiteTopics } from '../client-list.ts'

@@ -8,7 +8,7 @@ import type {
   RedriveDeadLettersResponse,
   ResetOffsetsRequest,
   ResetOffsetsResponse,
-} from '../../rpc/admin-types.ts'
+} from '../../rpc/generated/admin-types.ts'
 import type { AdminRouter } from '../../routing/admin-router.ts'
 import type { AdminCall } from '../../routing/internal-calls.ts'
 

@@ -2,7 +2,7 @@
 import { nodeId, type NodeId } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Draft } from '../../rpc/draft.ts'
-import type { MemberList, MembersCalls } from '../../rpc/members-types.ts'
+import type { MemberList, MembersCalls } from '../../rpc/generated/members-types.ts'
 import type { Method } from '../../rpc/service.ts'
 import { type TypedHandlers, typedService } from '../../rpc/typed-service.ts'
 import type { AdminRouter } from '../../routing/admin-router.ts'

@@ -18,8 +18,8 @@ import type { WaitingAnswer, WaitingMessages } from '../../broker/query/waiting-
 import { Admission } from '../../routing/admission.ts'
 import { filterOf } from '../../proxy/receive/filter-expression.ts'
 import { Refusal } from '../../proxy/refusal.ts'
-import type { Message } from '../../rpc/apache-definition.ts'
-import { FilterType } from '../../rpc/apache-enums.ts'
+import type { Message } from '../../rpc/generated/apache-definition.ts'
+import { FilterType } from '../../rpc/generated/apache-enums.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import { durationMs } from '../../rpc/durations.ts'
 import { codecOf } from '../../rpc/protos.ts'
@@ -31,7 +31,7 @@ import type {
   TraceGroup,
   TraceMessageRequest,
   TraceMessageResponse,
-} from '../../rpc/query-types.ts'
+} from '../../rpc/generated/query-types.ts'
 import type { Method } from '../../rpc/service.ts'
 import { type TypedHandlers, typedService } from '../../rpc/typed-service.ts'
 

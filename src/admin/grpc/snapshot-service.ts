@@ -3,7 +3,7 @@ import { broken } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { callsOf } from '../../rpc/protos.ts'
 import type { Flow, FlowMethod, Method } from '../../rpc/service.ts'
-import type { SnapshotPart } from '../../rpc/snapshot-types.ts'
+import type { SnapshotPart } from '../../rpc/generated/snapshot-types.ts'
 import { failureOf } from '../../rpc/status.ts'
 import { type SavedMember, saveRunning } from '../backup/snapshot-online.ts'
 

@@ -2,8 +2,8 @@
 import { BrokerError } from '../../base/errors.ts'
 import { readStoredHeader } from '../../broker/machine/queue/stored-message.ts'
 import type { HalfMessage, TransactionAdmin } from '../../broker/transaction/transaction-admin.ts'
-import type { Message } from '../../rpc/apache-definition.ts'
-import { Encoding } from '../../rpc/apache-enums.ts'
+import type { Message } from '../../rpc/generated/apache-definition.ts'
+import { Encoding } from '../../rpc/generated/apache-enums.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import { codecOf } from '../../rpc/protos.ts'
 import type { Method } from '../../rpc/service.ts'
@@ -14,7 +14,7 @@ import type {
   TransactionList,
   TransactionRequest,
   TransactionsCalls,
-} from '../../rpc/transactions-types.ts'
+} from '../../rpc/generated/transactions-types.ts'
 import { typedService } from '../../rpc/typed-service.ts'
 import type { AdminRouter } from '../../routing/admin-router.ts'
 import type { AdminCall } from '../../routing/internal-calls.ts'

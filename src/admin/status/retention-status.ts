@@ -1,7 +1,7 @@
 /** The grace period and the loss counters of retention, as `status` reports them. */
 import type { Broker } from '../../broker/broker.ts'
 import { ALL_GROUPS, NO_LOSSES } from '../../broker/machine/retention/losses.ts'
-import type { RetentionStatus } from '../../rpc/admin-types.ts'
+import type { RetentionStatus } from '../../rpc/generated/admin-types.ts'
 
 const GROUPS_NAMED_MAX = 5
 

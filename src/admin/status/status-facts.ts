@@ -1,5 +1,5 @@
 /** What `status` gathers and what it makes of it: plain data between gathering, judging and showing. */
-import type { MemberStatus } from '../../rpc/admin-types.ts'
+import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 
 /** One member as seen from here: its own words, or why there are none. */
 export interface MemberFacts {

@@ -4,8 +4,8 @@
  */
 import { BrokerError } from '../../base/errors.ts'
 import { describeError } from '../../client/error-description.ts'
-import type { MemberStatus } from '../../rpc/admin-types.ts'
-import type { BrokerGroup } from '../../rpc/namesrv-types.ts'
+import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
+import type { BrokerGroup } from '../../rpc/generated/namesrv-types.ts'
 import type { GroupFacts, MemberFacts } from './status-facts.ts'
 
 export const ASK_MS_MAX = 1_500

@@ -2,7 +2,7 @@
  * Judges a broker group by what its members said: a verdict, why, and what to do. Pure. "Degraded" is a word
  * of its own, because a group with a dead member works and is not well.
  */
-import type { MemberStatus } from '../../rpc/admin-types.ts'
+import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import { digestFault } from './status-digests.ts'
 import {
   committedBy,

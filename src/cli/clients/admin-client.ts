@@ -1,7 +1,7 @@
 /** What topic and group commands share: a client for dledger.v1.Admin and better words for unknown names. */
 import { BrokerError } from '../../base/errors.ts'
 import { FailoverClient } from '../../client/failover-client.ts'
-import type { AdminCalls } from '../../rpc/admin-types.ts'
+import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
 import { nearest } from '../output/suggest.ts'

@@ -2,7 +2,7 @@
 import { BrokerError } from '../../base/errors.ts'
 import { clientHash } from '../../broker/consume/client-liveness.ts'
 import { FailoverClient } from '../../client/failover-client.ts'
-import type { ClientsCalls } from '../../rpc/clients-types.ts'
+import type { ClientsCalls } from '../../rpc/generated/clients-types.ts'
 import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
 
 const CALL_MS = 5_000

@@ -2,7 +2,12 @@
 import { UsageError } from '../exit-codes.ts'
 import { FailoverClient } from '../../client/failover-client.ts'
 import type { Draft } from '../../rpc/draft.ts'
-import type { MessagesResponse, QueryCalls, StoredMessage, WaitingMessage } from '../../rpc/query-types.ts'
+import type {
+  MessagesResponse,
+  QueryCalls,
+  StoredMessage,
+  WaitingMessage,
+} from '../../rpc/generated/query-types.ts'
 import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
 import { countText, durationText } from '../output/format.ts'
 

@@ -7,7 +7,7 @@ import type {
   ClientsCalls,
   ConnectedClient,
   VerifyMessageResponse,
-} from '../../rpc/clients-types.ts'
+} from '../../rpc/generated/clients-types.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { durationText } from '../output/format.ts'

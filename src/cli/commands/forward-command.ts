@@ -1,6 +1,6 @@
 /** `topic forward` and `topic forwards`: sending what comes into a topic to another one as well. */
 import { type Command, Option } from 'commander'
-import type { ForwardStatus } from '../../rpc/admin-types.ts'
+import type { ForwardStatus } from '../../rpc/generated/admin-types.ts'
 import { withAdmin, withTopicHint } from '../clients/admin-client.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { say, terminalWidth } from '../output/terminal.ts'

@@ -5,7 +5,7 @@ import {
   LITE_SUBSCRIPTION_QUOTA_MAX,
   PRIORITY_FACTOR_MAX,
 } from '../../base/limits.ts'
-import type { GroupSummary } from '../../rpc/admin-types.ts'
+import type { GroupSummary } from '../../rpc/generated/admin-types.ts'
 import { countText } from '../output/format.ts'
 import { whole } from '../options/whole-option.ts'
 

@@ -1,6 +1,6 @@
 /** `group create|list|describe|delete` for consumer groups. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import type { GroupDescription, GroupSummary } from '../../rpc/admin-types.ts'
+import type { GroupDescription, GroupSummary } from '../../rpc/generated/admin-types.ts'
 import { withAdmin, withGroupHint } from '../clients/admin-client.ts'
 import { type BackoffWish, backoffOf, NO_BACKOFF, parseBackoff } from '../options/backoff-option.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'

@@ -1,6 +1,6 @@
 /** `group reset`: sets where a consumer group goes on in a topic. */
 import { type Command, InvalidArgumentError } from 'commander'
-import type { QueueOffset } from '../../rpc/admin-types.ts'
+import type { QueueOffset } from '../../rpc/generated/admin-types.ts'
 import { withAdmin, withGroupHint, withTopicHint } from '../clients/admin-client.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { whole } from '../options/whole-option.ts'

@@ -2,7 +2,8 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { LEDGER_BYTES_MAX, LEDGER_ENTRIES_MAX } from '../../base/limits.ts'
 import { FailoverClient } from '../../client/failover-client.ts'
-import { type LedgerCalls, type LedgerStatus, WHEN_FULL } from '../../rpc/ledger-types.ts'
+import { WhenFull } from '../../rpc/generated/dledger-enums.ts'
+import type { LedgerCalls, LedgerStatus } from '../../rpc/generated/ledger-types.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { addEntriesCommands } from './ledger-entries-command.ts'
 import { whole } from '../options/whole-option.ts'
@@ -80,7 +81,7 @@ function age(text: string): number {
 }
 
 async function create(name: string, options: CreateOptions): Promise<void> {
-  const whenFull = options.dropOldest === true ? WHEN_FULL.DROP_OLDEST : WHEN_FULL.REFUSE
+  const whenFull = options.dropOldest === true ? WhenFull.WHEN_FULL_DROP_OLDEST : WhenFull.WHEN_FULL_REFUSE
   const retention = { entriesMax: options.entries, bytesMax: options.bytes, ageMsMax: options.age, whenFull }
   const made = await withLedgers(options, async (client) => {
     await client.call('CreateLedger', { name, retention }, { timeoutMs: CALL_MS })
@@ -91,9 +92,11 @@ async function create(name: string, options: CreateOptions): Promise<void> {
 }
 
 function retentionText({ retention }: LedgerStatus): string {
+  if (retention === null) return 'an unknown number of entries'
   const parts = [`up to ${retention.entriesMax} entries`, sizeText(retention.bytesMax)]
   if (retention.ageMsMax > 0) parts.push(`${retention.ageMsMax / 1_000} s`)
-  const full = retention.whenFull === WHEN_FULL.DROP_OLDEST ? 'then drops the oldest' : 'then refuses'
+  const full =
+    retention.whenFull === WhenFull.WHEN_FULL_DROP_OLDEST ? 'then drops the oldest' : 'then refuses'
   return `${parts.join(', ')}, ${full}`
 }
 

@@ -7,7 +7,12 @@ import { LEDGER_APPEND_ENTRIES_MAX } from '../../base/limits.ts'
 import { FailoverClient } from '../../client/failover-client.ts'
 import { readEverywhere } from '../../client/ledger-reader.ts'
 import type { Draft } from '../../rpc/draft.ts'
-import type { AppendResponse, LedgerCalls, LedgerEntry, ReadRequest } from '../../rpc/ledger-types.ts'
+import type {
+  AppendResponse,
+  LedgerCalls,
+  LedgerEntry,
+  ReadRequest,
+} from '../../rpc/generated/ledger-types.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { whole } from '../options/whole-option.ts'
 import { dim, note, say } from '../output/terminal.ts'

@@ -10,7 +10,7 @@ import { forceSingleVoter, membersOf } from '../../dledger/membership/forced-rec
 import { openOfflineLog } from '../../dledger/log/offline-log.ts'
 import { initDirectory } from '../../member/storage/init-directory.ts'
 import { verifiedTables } from '../../admin/backup/snapshot-save.ts'
-import type { MemberStatus } from '../../rpc/admin-types.ts'
+import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import { loadBrokerConfig } from '../../config/config-file.ts'
 import { UsageError } from '../exit-codes.ts'
 import { listText } from '../output/format.ts'

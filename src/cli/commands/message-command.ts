@@ -5,7 +5,7 @@ import type {
   StoredMessage,
   TraceEvent,
   TraceMessageResponse,
-} from '../../rpc/query-types.ts'
+} from '../../rpc/generated/query-types.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { clientNames } from '../clients/client-names.ts'
 import {

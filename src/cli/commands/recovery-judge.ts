@@ -2,7 +2,7 @@
 import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
 import type { KnownMember } from '../../dledger/membership/known-members.ts'
 import { majorityOf } from '../../raft/quorum.ts'
-import type { MemberStatus } from '../../rpc/admin-types.ts'
+import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 
 export interface Survivor {
   readonly id: number

@@ -7,7 +7,7 @@ import type {
   TransactionDetail,
   TransactionList,
   TransactionsCalls,
-} from '../../rpc/transactions-types.ts'
+} from '../../rpc/generated/transactions-types.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { bytesText, durationText } from '../output/format.ts'
 import { whole } from '../options/whole-option.ts'

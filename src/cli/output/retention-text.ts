@@ -1,5 +1,5 @@
 /** Sentences about retention for `status` and `group describe`. */
-import type { RetentionLosses, RetentionStatus } from '../../rpc/admin-types.ts'
+import type { RetentionLosses, RetentionStatus } from '../../rpc/generated/admin-types.ts'
 import { countText, durationText, listText } from './format.ts'
 
 /** The grace period and the losses, if any. Neither changes the verdict: the broker group works as configured. */

@@ -6,7 +6,7 @@ import {
   LITE_TOPICS_PER_TOPIC_MAX,
 } from '../../base/limits.ts'
 import { MESSAGE_TYPE_LITE, MESSAGE_TYPE_PRIORITY, messageTypeName } from '../../broker/machine/index.ts'
-import type { QueueStatus, TopicDescription, TopicSummary } from '../../rpc/admin-types.ts'
+import type { QueueStatus, TopicDescription, TopicSummary } from '../../rpc/generated/admin-types.ts'
 import { countText, durationText, listText } from './format.ts'
 import { terminalWidth } from './terminal.ts'
 import { tableText } from './text-table.ts'

@@ -1,7 +1,7 @@
 /** Asks members and name servers over the network for `status`. One connection an address, kept for `--watch`. */
-import type { AdminCalls } from '../../rpc/admin-types.ts'
+import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
 import { openClient, type ServiceClient } from '../../rpc/client.ts'
-import type { NameServerCalls } from '../../rpc/namesrv-types.ts'
+import type { NameServerCalls } from '../../rpc/generated/namesrv-types.ts'
 import { type Ask, ASK_MS_MAX } from '../../admin/status/status-gather.ts'
 
 /** An `Ask` that must be closed. */

@@ -1,7 +1,7 @@
 /** ChangeInvisibleDuration at the leader: put a delivery off, or make it visible now. */
 import { INVISIBLE_MS_MAX } from '../../base/limits.ts'
 import { encodeReceiptHandle, parseReceiptHandle } from '../../broker/machine/consume/receipt-handle.ts'
-import { Code } from '../../rpc/apache-enums.ts'
+import { Code } from '../../rpc/generated/apache-enums.ts'
 import { changeRequests, changeResponses, readable } from '../codecs.ts'
 import { durationMs } from '../../rpc/durations.ts'
 import { refuseHandle } from './invalid-handle.ts'

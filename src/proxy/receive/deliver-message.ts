@@ -8,7 +8,7 @@ import { broken } from '../../base/assert.ts'
 import { utf8Text } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { readStoredHeader, type StoredHeader } from '../../broker/machine/queue/stored-message.ts'
-import { DigestType, Encoding } from '../../rpc/apache-enums.ts'
+import { DigestType, Encoding } from '../../rpc/generated/apache-enums.ts'
 import { WIRE_BYTES, WIRE_VARINT, WireReader } from '../../base/wire.ts'
 import { varintBytes, WireWriter, writeMillis } from '../../base/wire-writer.ts'
 

@@ -3,8 +3,8 @@ import type { MessageFilter } from '../../broker/filter/message-filter.ts'
 import { sqlFilterOf } from '../../broker/filter/sql/sql-filter.ts'
 import { SqlFault } from '../../broker/filter/sql/tree.ts'
 import { parseTagFilter } from '../../broker/filter/tag-filter.ts'
-import type { FilterExpression } from '../../rpc/apache-definition.ts'
-import { Code, FilterType } from '../../rpc/apache-enums.ts'
+import type { FilterExpression } from '../../rpc/generated/apache-definition.ts'
+import { Code, FilterType } from '../../rpc/generated/apache-enums.ts'
 import { refuse } from '../refusal.ts'
 
 /** A filter that is longer could not be meant. */

@@ -3,7 +3,7 @@
  * again until they hear that it is well, so a message that is over is well; one client sends no receipt handle.
  */
 import { parseReceiptHandle } from '../../broker/machine/consume/receipt-handle.ts'
-import { Code } from '../../rpc/apache-enums.ts'
+import { Code } from '../../rpc/generated/apache-enums.ts'
 import { forwardRequests } from '../codecs.ts'
 import { refuseHandle } from './invalid-handle.ts'
 import type { LeaderPart } from '../leader-context.ts'

@@ -2,7 +2,7 @@
  * The statuses for a receipt handle that is not accepted. Each text contains the name of the code: official clients put
  * only the number and the text into their errors, and programs match on the name.
  */
-import { Code } from '../../rpc/apache-enums.ts'
+import { Code } from '../../rpc/generated/apache-enums.ts'
 import { refuse } from '../refusal.ts'
 import type { ClientStatus } from '../status.ts'
 

@@ -4,9 +4,9 @@
  */
 import { millis } from '../../base/brand.ts'
 import type { OffsetPolicy, QueueName } from '../../broker/consume/offset-operations.ts'
-import type { MessageQueue } from '../../rpc/apache-definition.ts'
-import { Code, QueryOffsetPolicy } from '../../rpc/apache-enums.ts'
-import type { QueryOffsetRequest } from '../../rpc/apache-service.ts'
+import type { MessageQueue } from '../../rpc/generated/apache-definition.ts'
+import { Code, QueryOffsetPolicy } from '../../rpc/generated/apache-enums.ts'
+import type { QueryOffsetRequest } from '../../rpc/generated/apache-service.ts'
 import {
   getOffsetRequests,
   getOffsetResponses,

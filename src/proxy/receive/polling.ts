@@ -12,7 +12,7 @@ import {
   POLLING_MS_MAX,
   POLLING_MS_MIN,
 } from '../../base/limits.ts'
-import { Code } from '../../rpc/apache-enums.ts'
+import { Code } from '../../rpc/generated/apache-enums.ts'
 import { refuse } from '../refusal.ts'
 
 /** Half the request timeout of the official clients: what a client that names no polling time keeps back. */

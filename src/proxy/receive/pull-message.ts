@@ -4,7 +4,7 @@
  */
 import { RECEIVE_MESSAGES_MAX } from '../../base/limits.ts'
 import type { PulledMessage, PullRequest } from '../../broker/consume/offset-operations.ts'
-import type { PullMessageRequest } from '../../rpc/apache-service.ts'
+import type { PullMessageRequest } from '../../rpc/generated/apache-service.ts'
 import { pullRequests, pullResponses } from '../codecs.ts'
 import { deliverMessage } from './deliver-message.ts'
 import { filterOf } from './filter-expression.ts'

@@ -4,7 +4,7 @@
  */
 import { hash } from 'node:crypto'
 import type { Clock } from '../../base/ports.ts'
-import type { ReceiveMessageRequest } from '../../rpc/apache-service.ts'
+import type { ReceiveMessageRequest } from '../../rpc/generated/apache-service.ts'
 import type { CallContext, ServerStreamMethod, StreamReply } from '../../rpc/service.ts'
 import type { Admission } from '../../routing/admission.ts'
 import { type CallHead, REQUEST_KEY_BYTES } from '../../routing/call-head.ts'

@@ -14,7 +14,7 @@ import {
 } from '../../base/limits.ts'
 import { messageTypeName } from '../../broker/machine/index.ts'
 import { TIME_TO_LIVE_PROPERTY } from '../../broker/consume/time-to-live.ts'
-import { Code, MessageType } from '../../rpc/apache-enums.ts'
+import { Code, MessageType } from '../../rpc/generated/apache-enums.ts'
 import { refuse } from '../refusal.ts'
 import type { MessageScan } from './scan-message.ts'
 import { hasControl, hasPipe, isBlank, isReservedKey } from './text-rules.ts'

@@ -16,7 +16,7 @@ import {
   writeStoredHeader,
 } from '../../broker/machine/queue/stored-message.ts'
 import { tagHash } from '../../broker/filter/tag-filter.ts'
-import { Code, MessageType } from '../../rpc/apache-enums.ts'
+import { Code, MessageType } from '../../rpc/generated/apache-enums.ts'
 import { checkMessage } from './check-message.ts'
 import { MessageIdentity } from './message-identity.ts'
 import { checkTopic } from '../names.ts'

@@ -3,7 +3,7 @@
  * time while it is open. A resolution that is not specified leaves it open: it is checked again when that is due.
  */
 import { parseTransactionId } from '../../broker/machine/transaction/transaction-id.ts'
-import { Code, TransactionResolution } from '../../rpc/apache-enums.ts'
+import { Code, TransactionResolution } from '../../rpc/generated/apache-enums.ts'
 import { endTransactionRequests } from '../codecs.ts'
 import type { LeaderPart } from '../leader-context.ts'
 import { checkTopic } from '../names.ts'

@@ -1,6 +1,6 @@
 /** RecallMessage at the leader: takes a delayed message back that is not due yet. */
 import { utf8Text } from '../../base/bytes.ts'
-import { Code } from '../../rpc/apache-enums.ts'
+import { Code } from '../../rpc/generated/apache-enums.ts'
 import { recallRequests, recallResponses } from '../codecs.ts'
 import type { LeaderPart } from '../leader-context.ts'
 import { checkTopic } from '../names.ts'

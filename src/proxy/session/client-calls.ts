@@ -5,7 +5,7 @@
 import type { Receipt } from '../../broker/machine/commands.ts'
 import { parseReceiptHandle } from '../../broker/machine/consume/receipt-handle.ts'
 import type { MachineView } from '../../broker/machine/view.ts'
-import type { AckMessageRequest } from '../../rpc/apache-service.ts'
+import type { AckMessageRequest } from '../../rpc/generated/apache-service.ts'
 import { ackRequests, heartbeatRequests, subscriptions, terminationRequests } from '../codecs.ts'
 import type { LeaderPart } from '../leader-context.ts'
 import { checkGroup } from '../names.ts'

@@ -5,8 +5,8 @@
  */
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
-import { Code } from '../../rpc/apache-enums.ts'
-import type { TelemetryCommand } from '../../rpc/apache-service.ts'
+import { Code } from '../../rpc/generated/apache-enums.ts'
+import type { TelemetryCommand } from '../../rpc/generated/apache-service.ts'
 import type { ClientSessions, Session } from './client-sessions.ts'
 import { telemetryCommands } from '../codecs.ts'
 import { deliveredMessage } from '../receive/deliver-message.ts'

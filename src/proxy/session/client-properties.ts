@@ -5,7 +5,7 @@
  * Pure.
  */
 import { utf8 } from '../../base/bytes.ts'
-import { Code } from '../../rpc/apache-enums.ts'
+import { Code } from '../../rpc/generated/apache-enums.ts'
 import { refuse } from '../refusal.ts'
 
 const PAIRS_MAX = 32

@@ -3,7 +3,7 @@
  * publishes a topic. Nothing here outlives the streams, and nothing that a client must rely on depends on it.
  */
 import type { GroupPolicy } from '../../broker/machine/catalog/group-policy.ts'
-import type { Settings } from '../../rpc/apache-definition.ts'
+import type { Settings } from '../../rpc/generated/apache-definition.ts'
 import type { BidiStream } from '../../rpc/service.ts'
 import type { Caller } from '../caller.ts'
 

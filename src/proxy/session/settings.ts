@@ -12,8 +12,8 @@ import {
   RECEIVE_MESSAGES_MAX,
 } from '../../base/limits.ts'
 import { attributesOf, type GroupPolicy, plainPolicy, type RetryBackoff } from '../../broker/machine/index.ts'
-import type { Metric, RetryPolicy, Settings, Subscription } from '../../rpc/apache-definition.ts'
-import { ClientType, Language } from '../../rpc/apache-enums.ts'
+import type { Metric, RetryPolicy, Settings, Subscription } from '../../rpc/generated/apache-definition.ts'
+import { ClientType, Language } from '../../rpc/generated/apache-enums.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import { durationOf } from '../../rpc/durations.ts'
 

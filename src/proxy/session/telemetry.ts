@@ -6,9 +6,9 @@ import type { GroupPolicy } from '../../broker/machine/index.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { GroupView } from '../../broker/machine/view.ts'
-import type { Settings, Subscription } from '../../rpc/apache-definition.ts'
-import { ClientType, Code } from '../../rpc/apache-enums.ts'
-import type { TelemetryCommand } from '../../rpc/apache-service.ts'
+import type { Settings, Subscription } from '../../rpc/generated/apache-definition.ts'
+import { ClientType, Code } from '../../rpc/generated/apache-enums.ts'
+import type { TelemetryCommand } from '../../rpc/generated/apache-service.ts'
 import {
   type BidiMethod,
   type BidiStream,

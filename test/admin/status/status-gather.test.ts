@@ -2,8 +2,8 @@
 import { describe, expect, test } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { type Ask, gather } from '../../../src/admin/status/status-gather.ts'
-import type { BrokerGroup } from '../../../src/rpc/namesrv-types.ts'
-import type { MemberStatus } from '../../../src/rpc/admin-types.ts'
+import type { BrokerGroup } from '../../../src/rpc/generated/namesrv-types.ts'
+import type { MemberStatus } from '../../../src/rpc/generated/admin-types.ts'
 import { state } from '../../cli/made-up.ts'
 
 /** A network of members by address; every other address refuses, `namesrv:1` knows the groups. */

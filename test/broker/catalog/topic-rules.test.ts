@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { millis } from '../../../src/base/brand.ts'
 import { TOPIC_TYPE_MIXED } from '../../../src/broker/machine/index.ts'
 import { requireTypes } from '../../../src/broker/catalog/topic-rules.ts'
-import { MessageType } from '../../../src/rpc/apache-enums.ts'
+import { MessageType } from '../../../src/rpc/generated/apache-enums.ts'
 
 const { NORMAL, FIFO, DELAY, TRANSACTION, LITE, PRIORITY } = MessageType
 const ALL = [NORMAL, FIFO, DELAY, TRANSACTION, LITE, PRIORITY]

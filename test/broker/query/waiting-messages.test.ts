@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from 'vitest'
 import { WaitingMessages } from '../../../src/broker/query/waiting-messages.ts'
-import { MessageType } from '../../../src/rpc/apache-enums.ts'
+import { MessageType } from '../../../src/rpc/generated/apache-enums.ts'
 import { durationOf } from '../../../src/rpc/durations.ts'
 import { message, SimBroker } from '../../support/sim-broker.ts'
 import { storedFor } from '../../support/stored.ts'

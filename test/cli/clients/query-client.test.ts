@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { missingText } from '../../../src/cli/clients/query-client.ts'
-import type { StoredMessage } from '../../../src/rpc/query-types.ts'
+import type { StoredMessage } from '../../../src/rpc/generated/query-types.ts'
 
 const NOW_MS = Date.UTC(2026, 10, 1, 12)
 const message = { messageId: '01AB', topic: 'orders' } as StoredMessage

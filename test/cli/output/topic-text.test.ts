@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { readyText, topicText } from '../../../src/cli/output/topic-text.ts'
-import type { TopicDescription } from '../../../src/rpc/admin-types.ts'
-import { MessageType } from '../../../src/rpc/apache-enums.ts'
+import type { TopicDescription } from '../../../src/rpc/generated/admin-types.ts'
+import { MessageType } from '../../../src/rpc/generated/apache-enums.ts'
 
 const SUMMARY = {
   name: 't',

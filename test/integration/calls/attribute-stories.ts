@@ -1,6 +1,6 @@
 /** What the attributes of groups and topics do under the next leader. */
 import { expect } from 'vitest'
-import { Code, ClientType, MessageType } from '../../../src/rpc/apache-enums.ts'
+import { Code, ClientType, MessageType } from '../../../src/rpc/generated/apache-enums.ts'
 import { Stream } from './client-stories.ts'
 import {
   ADMIN,

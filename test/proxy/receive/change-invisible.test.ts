@@ -6,11 +6,11 @@ import {
   parseReceiptHandle,
 } from '../../../src/broker/machine/consume/receipt-handle.ts'
 import { changeInvisible, changeRefusal } from '../../../src/proxy/receive/change-invisible.ts'
-import { Code } from '../../../src/rpc/apache-enums.ts'
+import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import type {
   ChangeInvisibleDurationRequest,
   ChangeInvisibleDurationResponse,
-} from '../../../src/rpc/apache-service.ts'
+} from '../../../src/rpc/generated/apache-service.ts'
 import type { Draft } from '../../../src/rpc/draft.ts'
 import { headFor, v2, world, type World } from '../support/facade-world.ts'
 import { receiptAt } from '../support/receive-world.ts'

@@ -6,8 +6,8 @@ import { deliverMessage, receiptHandleOf } from '../../../src/proxy/receive/deli
 import { NO_NEW_MESSAGE } from '../../../src/proxy/receive/receive-message.ts'
 import { statusReply } from '../../../src/proxy/status-reply.ts'
 import { WireWriter } from '../../../src/base/wire-writer.ts'
-import type { Message } from '../../../src/rpc/apache-definition.ts'
-import type { ReceiveMessageResponse } from '../../../src/rpc/apache-service.ts'
+import type { Message } from '../../../src/rpc/generated/apache-definition.ts'
+import type { ReceiveMessageResponse } from '../../../src/rpc/generated/apache-service.ts'
 import { draftMessage, systemOf, v2 } from '../support/facade-world.ts'
 
 const responses = v2<ReceiveMessageResponse>('ReceiveMessageResponse')
@@ -160,7 +160,7 @@ test('whatever was sent comes out, with fields that nobody knows in their place'
         const item = deliver(storedOf(raw.done()))
         const message = decoded(item)
         expect(message.userProperties).toEqual(userProperties)
-        expect(message.body.equals(Buffer.from(body))).toBe(true)
+        expect(Buffer.from(body).equals(message.body)).toBe(true)
         expect(message.systemProperties).toMatchObject(given.system)
         for (const [field, bytes] of [...given.unknown, ...given.unknownSystem]) {
           const part = new WireWriter().bytes(field, bytes).done()

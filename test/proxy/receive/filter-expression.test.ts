@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { SqlFilter } from '../../../src/broker/filter/sql/sql-filter.ts'
 import { TagFilter } from '../../../src/broker/filter/tag-filter.ts'
 import { filterOf } from '../../../src/proxy/receive/filter-expression.ts'
-import { Code } from '../../../src/rpc/apache-enums.ts'
+import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import { codeOf } from '../support/code-of.ts'
 
 test('no expression, no type and TAG expressions are read as tags', () => {

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
 import { encodeReceiptHandle } from '../../../src/broker/machine/consume/receipt-handle.ts'
 import { runLeaderCall } from '../../../src/proxy/leader-calls.ts'
-import { Code } from '../../../src/rpc/apache-enums.ts'
+import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import type {
   ForwardMessageToDeadLetterQueueRequest,
   ForwardMessageToDeadLetterQueueResponse,
-} from '../../../src/rpc/apache-service.ts'
+} from '../../../src/rpc/generated/apache-service.ts'
 import type { Draft } from '../../../src/rpc/draft.ts'
 import { headFor, v2, type World, world } from '../support/facade-world.ts'
 import { receiptAt } from '../support/receive-world.ts'

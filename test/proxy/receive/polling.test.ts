@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { pollingMs } from '../../../src/proxy/receive/polling.ts'
-import { Code } from '../../../src/rpc/apache-enums.ts'
+import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import { codeOf } from '../support/code-of.ts'
 
 const NONE = undefined

@@ -6,14 +6,14 @@ import { ParkedPolls } from '../../../src/proxy/receive/parked-polls.ts'
 import { pullMethod } from '../../../src/proxy/receive/pull.ts'
 import { RequestKeys } from '../../../src/routing/request-keys.ts'
 import { Router, type RunHere } from '../../../src/routing/router.ts'
-import { Code } from '../../../src/rpc/apache-enums.ts'
+import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import type {
   GetOffsetResponse,
   PullMessageRequest,
   PullMessageResponse,
   QueryOffsetResponse,
   UpdateOffsetResponse,
-} from '../../../src/rpc/apache-service.ts'
+} from '../../../src/rpc/generated/apache-service.ts'
 import type { Draft } from '../../../src/rpc/draft.ts'
 import { settle } from '../../support/manual-clock.ts'
 import { callContext, FakeCluster, headFor, v2, world } from '../support/facade-world.ts'

@@ -2,11 +2,11 @@ import { expect, test } from 'vitest'
 import { LITE_SUBSCRIPTION_QUOTA_MAX, LITE_SUBSCRIPTION_SLACK } from '../../../src/base/limits.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { runLeaderCall } from '../../../src/proxy/leader-calls.ts'
-import { Code, LiteSubscriptionAction, OffsetOptionPolicy } from '../../../src/rpc/apache-enums.ts'
+import { Code, LiteSubscriptionAction, OffsetOptionPolicy } from '../../../src/rpc/generated/apache-enums.ts'
 import type {
   SyncLiteSubscriptionRequest,
   SyncLiteSubscriptionResponse,
-} from '../../../src/rpc/apache-service.ts'
+} from '../../../src/rpc/generated/apache-service.ts'
 import type { Draft } from '../../../src/rpc/draft.ts'
 import { headFor, v2, type World, world } from '../support/facade-world.ts'
 

@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest'
 import { checkMessage, messageTypeOf } from '../../../src/proxy/send/check-message.ts'
 import { Refusal } from '../../../src/proxy/refusal.ts'
 import { MessageScan } from '../../../src/proxy/send/scan-message.ts'
-import type { Message } from '../../../src/rpc/apache-definition.ts'
-import { Code, MessageType } from '../../../src/rpc/apache-enums.ts'
+import type { Message } from '../../../src/rpc/generated/apache-definition.ts'
+import { Code, MessageType } from '../../../src/rpc/generated/apache-enums.ts'
 import { draftMessage, systemOf, v2 } from '../support/facade-world.ts'
 
 const NOW_MS = 1_790_000_000_000

@@ -7,9 +7,9 @@ import { cutSendRequest, type CutRequest } from '../../../src/proxy/send/cut-mes
 import { deliverMessage } from '../../../src/proxy/receive/deliver-message.ts'
 import { Refusal } from '../../../src/proxy/refusal.ts'
 import { WireWriter } from '../../../src/base/wire-writer.ts'
-import type { Message, SystemProperties } from '../../../src/rpc/apache-definition.ts'
-import { Code } from '../../../src/rpc/apache-enums.ts'
-import type { ReceiveMessageResponse } from '../../../src/rpc/apache-service.ts'
+import type { Message, SystemProperties } from '../../../src/rpc/generated/apache-definition.ts'
+import { Code } from '../../../src/rpc/generated/apache-enums.ts'
+import type { ReceiveMessageResponse } from '../../../src/rpc/generated/apache-service.ts'
 import { codeOf } from '../support/code-of.ts'
 import { draftMessage, sendBytes, systemOf, v2 } from '../support/facade-world.ts'
 

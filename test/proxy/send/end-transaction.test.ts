@@ -3,12 +3,12 @@ import type { LogPosition } from '../../../src/base/brand.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { encodeTransactionId } from '../../../src/broker/machine/transaction/transaction-id.ts'
 import { runLeaderCall } from '../../../src/proxy/leader-calls.ts'
-import { Code } from '../../../src/rpc/apache-enums.ts'
+import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import type {
   EndTransactionRequest,
   EndTransactionResponse,
   SendMessageResponse,
-} from '../../../src/rpc/apache-service.ts'
+} from '../../../src/rpc/generated/apache-service.ts'
 import type { Draft } from '../../../src/rpc/draft.ts'
 import { draftMessage, headFor, sendBytes, systemOf, v2, world, type World } from '../support/facade-world.ts'
 

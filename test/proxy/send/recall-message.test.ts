@@ -3,8 +3,11 @@ import { millis } from '../../../src/base/brand.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { encodeRecallHandle } from '../../../src/proxy/send/recall-handle.ts'
 import { recallMessage } from '../../../src/proxy/send/recall-message.ts'
-import { Code } from '../../../src/rpc/apache-enums.ts'
-import type { RecallMessageRequest, RecallMessageResponse } from '../../../src/rpc/apache-service.ts'
+import { Code } from '../../../src/rpc/generated/apache-enums.ts'
+import type {
+  RecallMessageRequest,
+  RecallMessageResponse,
+} from '../../../src/rpc/generated/apache-service.ts'
 import { headFor, v2, world } from '../support/facade-world.ts'
 
 const requests = v2<RecallMessageRequest>('RecallMessageRequest')

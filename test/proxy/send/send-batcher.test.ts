@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { SendBatcher } from '../../../src/proxy/send/send-batcher.ts'
 import { Deadline } from '../../../src/routing/deadline.ts'
-import type { SendMessageResponse } from '../../../src/rpc/apache-service.ts'
+import type { SendMessageResponse } from '../../../src/rpc/generated/apache-service.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 import { sendRequests, v2 } from '../support/facade-world.ts'
 

@@ -3,8 +3,8 @@ import { millis } from '../../../src/base/brand.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { parseRecallHandle } from '../../../src/proxy/send/recall-handle.ts'
 import { sendMessage } from '../../../src/proxy/send/send-message.ts'
-import type { SendMessageResponse } from '../../../src/rpc/apache-service.ts'
-import { Code } from '../../../src/rpc/apache-enums.ts'
+import type { SendMessageResponse } from '../../../src/rpc/generated/apache-service.ts'
+import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import { draftMessage, headFor, sendBytes, systemOf, v2, world } from '../support/facade-world.ts'
 
 const responses = v2<SendMessageResponse>('SendMessageResponse')

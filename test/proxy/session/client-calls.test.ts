@@ -8,7 +8,7 @@ import {
   release,
 } from '../../../src/proxy/session/client-calls.ts'
 import type { LeaderPart } from '../../../src/proxy/leader-context.ts'
-import { Code } from '../../../src/rpc/apache-enums.ts'
+import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import { GROUP, headFor, v2, world, type World } from '../support/facade-world.ts'
 import { receiptAt } from '../support/receive-world.ts'
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { checkClientProperties } from '../../../src/proxy/session/client-properties.ts'
-import type { TelemetryCommand } from '../../../src/rpc/apache-service.ts'
-import { Code } from '../../../src/rpc/apache-enums.ts'
+import type { TelemetryCommand } from '../../../src/rpc/generated/apache-service.ts'
+import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import { v2 } from '../support/facade-world.ts'
 
 type Properties = Readonly<Record<string, string>>

@@ -2,9 +2,9 @@ import { millis } from '../../../src/base/brand.ts'
 import { type GroupPolicy, plainPolicy } from '../../../src/broker/machine/catalog/group-policy.ts'
 import { describe, expect, test } from 'vitest'
 import { mergeSettings } from '../../../src/proxy/session/settings.ts'
-import type { Settings } from '../../../src/rpc/apache-definition.ts'
-import type { TelemetryCommand } from '../../../src/rpc/apache-service.ts'
-import { ClientType, Language } from '../../../src/rpc/apache-enums.ts'
+import type { Settings } from '../../../src/rpc/generated/apache-definition.ts'
+import type { TelemetryCommand } from '../../../src/rpc/generated/apache-service.ts'
+import { ClientType, Language } from '../../../src/rpc/generated/apache-enums.ts'
 import { v2 } from '../support/facade-world.ts'
 
 const commands = v2<TelemetryCommand>('TelemetryCommand')

@@ -29,7 +29,7 @@ import type { GroupView, MachineView, TopicView } from '../../../src/broker/mach
 import type { CallHead, LeaderMethod } from '../../../src/routing/call-head.ts'
 import type { Cluster, LeaderPlace } from '../../../src/routing/cluster.ts'
 import type { LeaderContext } from '../../../src/proxy/leader-context.ts'
-import type { SendMessageRequest } from '../../../src/rpc/apache-service.ts'
+import type { SendMessageRequest } from '../../../src/rpc/generated/apache-service.ts'
 import type { Draft } from '../../../src/rpc/draft.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'
 import type { CallContext } from '../../../src/rpc/service.ts'

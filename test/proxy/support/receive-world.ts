@@ -3,7 +3,10 @@ import { millis, queueOffset } from '../../../src/base/brand.ts'
 import type { ReceivedMessage } from '../../../src/broker/leader-port.ts'
 import type { Receipt } from '../../../src/broker/machine/commands.ts'
 import { cutSendRequest } from '../../../src/proxy/send/cut-message.ts'
-import type { ReceiveMessageRequest, ReceiveMessageResponse } from '../../../src/rpc/apache-service.ts'
+import type {
+  ReceiveMessageRequest,
+  ReceiveMessageResponse,
+} from '../../../src/rpc/generated/apache-service.ts'
 import type { Draft } from '../../../src/rpc/draft.ts'
 import { draftMessage, sendBytes, v2 } from './facade-world.ts'
 

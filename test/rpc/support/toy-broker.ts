@@ -1,12 +1,12 @@
 /** Just enough of MessagingService, in memory, for an official client to send, receive and acknowledge. */
 import { crc32 } from '../../../src/base/crc32.ts'
-import type { Message } from '../../../src/rpc/apache-definition.ts'
+import type { Message } from '../../../src/rpc/generated/apache-definition.ts'
 import type {
   ReceiveMessageResponse,
   SendMessageRequest,
   TelemetryCommand,
-} from '../../../src/rpc/apache-service.ts'
-import { Code, DigestType, Permission } from '../../../src/rpc/apache-enums.ts'
+} from '../../../src/rpc/generated/apache-service.ts'
+import { Code, DigestType, Permission } from '../../../src/rpc/generated/apache-enums.ts'
 import { callsOf, codecOf } from '../../../src/rpc/protos.ts'
 import type { CallContext, Method } from '../../../src/rpc/service.ts'
 

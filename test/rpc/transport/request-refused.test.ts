@@ -1,8 +1,8 @@
 /** What clients are told about requests that the server does not take. */
 import { expect, test } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
-import { Code } from '../../../src/rpc/apache-enums.ts'
-import type { AckMessageResponse } from '../../../src/rpc/apache-service.ts'
+import { Code } from '../../../src/rpc/generated/apache-enums.ts'
+import type { AckMessageResponse } from '../../../src/rpc/generated/apache-service.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'
 import type { RpcServerOptions } from '../../../src/rpc/transport/server.ts'
 import { brokerErrorOf } from '../../../src/rpc/status.ts'

@@ -11,8 +11,8 @@ import type {
   GetConsumerRunningInfoResponse,
   GroupAccumulation,
   QueueTimeSpan,
-} from '../../../rpc/apache-admin-types.ts'
-import type { ConnectedClient } from '../../../rpc/clients-types.ts'
+} from '../../../rpc/generated/apache-admin-types.ts'
+import type { ConnectedClient } from '../../../rpc/generated/clients-types.ts'
 import type { Draft } from '../../../rpc/draft.ts'
 import { durationOf } from '../../../rpc/durations.ts'
 

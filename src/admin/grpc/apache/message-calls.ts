@@ -11,9 +11,9 @@ import type {
   AdminSendMessageRequest,
   ListMessageRequest,
   ListMessageResponse,
-} from '../../../rpc/apache-admin-types.ts'
-import type { Message } from '../../../rpc/apache-definition.ts'
-import { Encoding, FilterType } from '../../../rpc/apache-enums.ts'
+} from '../../../rpc/generated/apache-admin-types.ts'
+import type { Message } from '../../../rpc/generated/apache-definition.ts'
+import { Encoding, FilterType } from '../../../rpc/generated/apache-enums.ts'
 import type { Draft } from '../../../rpc/draft.ts'
 import { durationMs, durationOf } from '../../../rpc/durations.ts'
 import { codecOf } from '../../../rpc/protos.ts'

@@ -15,14 +15,13 @@ import { Refusal } from '../../../proxy/refusal.ts'
 import { OK, statusOf } from '../../../proxy/status.ts'
 import type {
   AdminSendMessageRequest,
-  Answered,
   ApacheAdminCalls,
   ResetGroupOffsetRequest,
   VerifyMessageRequest,
-} from '../../../rpc/apache-admin-types.ts'
-import type { Resource } from '../../../rpc/apache-definition.ts'
-import { Code } from '../../../rpc/apache-enums.ts'
-import type { ConnectedClient } from '../../../rpc/clients-types.ts'
+} from '../../../rpc/generated/apache-admin-types.ts'
+import type { Resource, Status } from '../../../rpc/generated/apache-definition.ts'
+import { Code } from '../../../rpc/generated/apache-enums.ts'
+import type { ConnectedClient } from '../../../rpc/generated/clients-types.ts'
 import type { Draft } from '../../../rpc/draft.ts'
 import { durationMs } from '../../../rpc/durations.ts'
 import { codecOf } from '../../../rpc/protos.ts'
@@ -43,6 +42,11 @@ const READ_MS_MAX = 10_000
 const LEVELS: readonly LogLevel[] = ['debug', 'debug', 'info', 'warn', 'error']
 /** Who sends when an operator does. */
 const SENDER = 'admin'
+
+/** The field that every response but `ChangeLogLevelResponse` has. */
+interface Answered {
+  readonly status: Status | null
+}
 
 const sent = codecOf<Answered>('apache.rocketmq.v2.SendMessageResponse')
 

@@ -9,9 +9,9 @@ import type {
   DescribeSubscriptionResponse,
   ListSubscriptionResponse,
   SubscriptionInfo,
-  SubscriptionRequest,
-} from '../../../rpc/apache-admin-types.ts'
-import type { ConnectedClient } from '../../../rpc/clients-types.ts'
+  ListSubscriptionRequest,
+} from '../../../rpc/generated/apache-admin-types.ts'
+import type { ConnectedClient } from '../../../rpc/generated/clients-types.ts'
 import type { Draft } from '../../../rpc/draft.ts'
 import { durationOf } from '../../../rpc/durations.ts'
 
@@ -31,7 +31,7 @@ interface Reading {
 export function listSubscription(
   view: MachineView,
   clients: readonly ConnectedClient[],
-  request: SubscriptionRequest,
+  request: ListSubscriptionRequest,
 ): Draft<ListSubscriptionResponse> {
   return {
     subscriptionInfo: readingsOf(view, request).map((reading) =>
@@ -44,7 +44,7 @@ export function listSubscription(
 export function describeSubscription(
   view: MachineView,
   clients: readonly ConnectedClient[],
-  request: SubscriptionRequest,
+  request: ListSubscriptionRequest,
 ): Draft<DescribeSubscriptionResponse> {
   return {
     clientSubscriptionInfo: readingsOf(view, request).flatMap((reading) => {
@@ -63,7 +63,7 @@ export function clientInfo(client: ConnectedClient): ClientInfo {
   return { clientId, version, language, hostname, egressIp: address, messageModel }
 }
 
-function readingsOf(view: MachineView, { topic, group }: SubscriptionRequest): Reading[] {
+function readingsOf(view: MachineView, { topic, group }: ListSubscriptionRequest): Reading[] {
   const readings: Reading[] = []
   for (const one of view.groups()) {
     if (group !== undefined && group.name !== one.name) continue

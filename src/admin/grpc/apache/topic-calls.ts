@@ -9,8 +9,11 @@ import {
 } from '../../../broker/machine/index.ts'
 import type { MachineView, TopicView } from '../../../broker/machine/view.ts'
 import { topicMissing } from '../../../broker/catalog/name-resolver.ts'
-import type { DescribeTopicStatusResponse, GetTopicRouteResponse } from '../../../rpc/apache-admin-types.ts'
-import type { Resource } from '../../../rpc/apache-definition.ts'
+import type {
+  DescribeTopicStatusResponse,
+  GetTopicRouteResponse,
+} from '../../../rpc/generated/apache-admin-types.ts'
+import type { Resource } from '../../../rpc/generated/apache-definition.ts'
 import type { Draft } from '../../../rpc/draft.ts'
 import { durationOf } from '../../../rpc/durations.ts'
 

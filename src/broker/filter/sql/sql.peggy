@@ -1,4 +1,4 @@
-// The grammar of SQL92 filters (RocketMQ: filter module, ExpressionType SQL92). `node scripts/sql-parser.mjs` makes
+// The grammar of SQL92 filters (RocketMQ: filter module, ExpressionType SQL92). `npm run generate` makes
 // sql-parser.ts out of it. Loosest first: OR; AND; equality; comparison; signs and NOT; a value or parentheses. Every
 // choice is decided by the next token, so that parsing takes time in proportion to the text. The actions call
 // `options.tree` (tree.ts), which checks what only makes sense for some operands.

@@ -4,7 +4,7 @@ import {
   listSubscription,
 } from '../../../../src/admin/grpc/apache/subscription-calls.ts'
 import { MESSAGE_TYPE_LITE } from '../../../../src/broker/machine/index.ts'
-import type { ConnectedClient } from '../../../../src/rpc/clients-types.ts'
+import type { ConnectedClient } from '../../../../src/rpc/generated/clients-types.ts'
 import { groupWish, SimBroker } from '../../../support/sim-broker.ts'
 
 const CLUSTERING = 1

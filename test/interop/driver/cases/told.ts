@@ -1,5 +1,5 @@
 /** What a push consumer is told while it runs: another back-off of its group, a message to try. */
-import { Code } from '../../../../src/rpc/apache-enums.ts'
+import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
 import type { Received } from '../agent.ts'
 import { type Case, must, pause, until } from '../case.ts'
 
