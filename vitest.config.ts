@@ -1,36 +1,86 @@
+/**
+ * Every test file belongs to one project. `npm test` runs `unit`, `isolated` and `smoke`; `.ci/run` runs the others too.
+ * `npx vitest run FILE` runs any file. Tests with real processes need `npm run build` first.
+ */
 import { defineConfig } from 'vitest/config'
 
-/** Tests that leave nothing running: they share processes, since starting one for each takes longer than the tests. */
-const SHARING = [
-  'base',
-  'broker/machine',
-  'broker/filter/sql',
-  'cli',
-  'client',
-  'jepsen-like',
-  'mutants',
-  'proxy',
-  'raft',
-  'routing',
-  'rpc',
-].map((folder) => `test/${folder}/**/*.test.ts`)
+/** Unit tests that change the state of their process, such as its timers. Each gets a process of its own. */
+const ISOLATED = ['test/store/**/*.test.ts', 'test/observe/**/*.test.ts', 'test/sim/service/*.test.ts']
 
-const EVERY = { testTimeout: 30_000, hookTimeout: 30_000, pool: 'forks' } as const
+/** Simulated tests that take too much CPU time for `npm test`. */
+const SLOW = [
+  'test/broker/**/{retention,retention-isolation,retention-grace,timer-retention,transaction-retention}.test.ts',
+  'test/broker/**/order-model.test.ts',
+  'test/dledger/**/{bit-flips,checkpoint-keeper}.test.ts',
+  'test/sim/sim.test.ts',
+  'test/sim/long/**/*.test.ts',
+]
+
+/** The tests with real processes that `npm test` runs. */
+const SMOKE = integration(['command-line', 'failover', 'metrics'])
+
+/** Tests with real processes that mostly wait and assert no short latency, so they can run side by side. */
+const CONCURRENT = integration([
+  'apache-admin',
+  'derived-data',
+  'every-call',
+  'fifo',
+  'folders',
+  'forward',
+  'ledger',
+  'message-options',
+  'namesrv',
+  'operator',
+  'push',
+  'query',
+  'recovery',
+  'renew',
+  'rot',
+  'topics',
+  'transaction',
+  'upgrade',
+])
+
+/** A file of these that no list above names runs alone, in the project `serial`. */
+const REAL_PROCESSES = ['test/integration/**/*.test.ts', 'test/fuzz/**/*.test.ts']
+
+const SHORT = { testTimeout: 30_000, hookTimeout: 30_000 }
+const LONG = { testTimeout: 120_000, hookTimeout: 60_000 }
 
 export default defineConfig({
   test: {
-    // Vitest leaves a processor free: half of what a small machine has.
-    maxWorkers: '100%',
+    reporters: ['minimal'],
+    onUnhandledError: (error) => !isClosedTelemetry(error.stack ?? ''),
     projects: [
-      { test: { ...EVERY, name: 'sharing', include: SHARING, isolate: false } },
-      {
-        test: {
-          ...EVERY,
-          name: 'apart',
-          include: ['test/**/*.test.ts'],
-          exclude: [...SHARING, 'test/integration/**', 'test/sim/long/**', 'test/fuzz/**', 'node_modules/**'],
-        },
-      },
+      project('unit', 0, '100%', {
+        ...SHORT,
+        include: ['test/**/*.test.ts'],
+        exclude: [...ISOLATED, ...SLOW, ...REAL_PROCESSES],
+        // Starting a process and importing the sources takes longer than most files do.
+        isolate: false,
+      }),
+      project('isolated', 0, '100%', { ...SHORT, include: ISOLATED }),
+      project('slow', 0, '100%', { ...LONG, include: SLOW }),
+      project('smoke', 1, 1, { ...LONG, include: SMOKE }),
+      project('concurrent', 2, 3, { ...LONG, include: CONCURRENT }),
+      project('serial', 3, 1, { ...LONG, include: REAL_PROCESSES, exclude: [...SMOKE, ...CONCURRENT] }),
     ],
   },
 })
+
+/** Projects with the same `groupOrder` run together, and lower groups finish first. */
+function project(name: string, groupOrder: number, maxWorkers: number | string, options: object) {
+  return { test: { ...options, name, maxWorkers, pool: 'forks', sequence: { groupOrder } } }
+}
+
+function integration(names: readonly string[]): string[] {
+  return names.map((name) => `test/integration/${name}.test.ts`)
+}
+
+/**
+ * The official client stops listening to a telemetry stream when it closes it. If the node is killed before that
+ * stream ends, the stream's error is unhandled. That says nothing about the node.
+ */
+function isClosedTelemetry(stack: string): boolean {
+  return stack.includes('UNAVAILABLE') && /rocketmq-client-nodejs.*TelemetrySession/.test(stack)
+}

@@ -1,6 +1,6 @@
 /** `npm run bench -- NAME`: sets the project up, compiles the benches and runs one. */
-import { compile, runNode, setUp } from './setup.mjs'
+import { compileTool, runNode, setUp } from './setup.mjs'
 
 setUp()
-compile('tsconfig.bench.json', ['src', 'bench'], 'dist-bench')
+compileTool(['bench'], ['src', 'bench'], 'dist-bench')
 process.exitCode = runNode(['dist-bench/bench/main.js', ...process.argv.slice(2)])

@@ -6,6 +6,7 @@ import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import {
   existsSync,
+  mkdirSync,
   readdirSync,
   readFileSync,
   renameSync,
@@ -23,6 +24,7 @@ const { nodeFault } = createRequire(import.meta.url)('../bin/node-version.cjs')
 export const ROOT = dirname(dirname(fileURLToPath(import.meta.url)))
 
 const INSTALL_MARK = join(ROOT, 'node_modules', '.dledger-setup')
+const TSC = join(ROOT, 'node_modules', 'typescript', 'bin', 'tsc')
 
 /** Installs and builds what is not up to date. Ends the process with one sentence when that fails. */
 export function setUp() {
@@ -32,17 +34,41 @@ export function setUp() {
   compile('tsconfig.build.json', ['src'], 'dist', join('scripts', 'bundle.mjs'))
 }
 
-/** Compiles `folders` to `out`, and runs `bundler` on it, unless it holds exactly what they would give. */
+/** Compiles `folders` to `out` with `config` and runs `bundler` on the result, unless `out` is up to date. */
 export function compile(config, folders, out, bundler) {
+  const inputs = [...folders.flatMap(sourcesBelow), config, ...(bundler === undefined ? [] : [bundler])]
+  build(out, inputs, (next) => {
+    const args = [TSC, '-p', config, '--noEmitOnError', '--outDir', next]
+    run(`compiling ${folders.join(' and ')} to ${out}`, args, () => remove(next))
+    if (bundler !== undefined) run('joining the files of each program', [bundler, next], () => remove(next))
+  })
+}
+
+/**
+ * Compiles a development tool to `out`, unless `out` is up to date: the files that `include` names and all that they
+ * import, which must lie in `folders`. Types are not checked, so a type error in a test cannot stop a tool.
+ */
+export function compileTool(include, folders, out) {
+  build(out, [...folders.flatMap(sourcesBelow), join('scripts', 'setup.mjs')], (next) => {
+    const config = {
+      extends: '../tsconfig.json',
+      compilerOptions: { noEmit: false, noCheck: true, rootDir: '..', outDir: '.', sourceMap: true },
+      include: include.map((path) => `../${path}`),
+      exclude: ['../**/*.test.ts'],
+    }
+    mkdirSync(join(ROOT, next), { recursive: true })
+    writeFileSync(join(ROOT, next, 'tsconfig.json'), JSON.stringify(config))
+    run(`compiling ${include.join(' and ')} to ${out}`, [TSC, '-p', next], () => remove(next))
+  })
+}
+
+/** Replaces `out` with the directory that `emit` fills, unless `out` was built from the same `inputs`. */
+function build(out, inputs, emit) {
   const mark = join(ROOT, out, '.dledger-build')
-  const tools = ['tsconfig.json', config, 'package-lock.json', ...(bundler === undefined ? [] : [bundler])]
-  const wanted = hashOf([...folders.flatMap(sourcesBelow), ...tools])
+  const wanted = hashOf([...inputs, 'tsconfig.json', 'package-lock.json'])
   if (textOf(mark) === wanted) return
   const next = `${out}-next-${process.pid}`
-  const tsc = join(ROOT, 'node_modules', 'typescript', 'bin', 'tsc')
-  const args = [tsc, '-p', config, '--noEmitOnError', '--outDir', next]
-  run(`compiling ${folders.join(' and ')} to ${out}`, args, () => remove(next))
-  if (bundler !== undefined) run('joining the files of each program', [bundler, next], () => remove(next))
+  emit(next)
   // Somebody else did the same meanwhile, and may run it already.
   if (textOf(mark) === wanted) return remove(next)
   // Sources look for the definition files beside their folder.

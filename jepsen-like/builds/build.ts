@@ -5,9 +5,8 @@
 import { execFileSync } from 'node:child_process'
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { compileAt, copySources } from '../../test/mutants/compile.ts'
-import { type Mutant, mutated } from '../../test/mutants/mutant.ts'
 import type { RunOptions } from '../options.ts'
+import { compileAt, copySources, mutated, type SourceEdit } from './sources.ts'
 
 /** The last released commit: a group must upgrade from it one member at a time. */
 export const RELEASED_COMMIT = 'f31595fe631f58eff3e87683b654d98d1bf2e3bb'
@@ -17,7 +16,7 @@ const UPGRADE = 'rolling-upgrade'
 const FOLDERS = ['bin', 'proto']
 
 /** Builds the sources of `root` with all these bugs in them. Throws with what the compiler says. */
-export function buildBroken(root: string, folder: string, bugs: readonly Mutant[]): void {
+export function buildBroken(root: string, folder: string, bugs: readonly SourceEdit[]): void {
   mkdirSync(folder, { recursive: true })
   copySources(root, folder)
   for (const name of FOLDERS) cpSync(join(root, name), join(folder, name), { recursive: true })

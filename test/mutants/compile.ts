@@ -1,8 +1,8 @@
 /** Compiling sources with bugs in them. As many at a time as there are files, one of each: a run of tsc costs seconds. */
-import { spawnSync } from 'node:child_process'
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type Mutant, mutated } from './mutant.ts'
+import { compileAt, copySources, mutated } from '../../jepsen-like/builds/sources.ts'
+import type { Mutant } from './mutant.ts'
 
 /** The mutants that do not compile, and what the compiler says. `root` is the folder of the project. */
 export function compileFaults(root: string, mutants: readonly Mutant[]): ReadonlyMap<Mutant, string> {
@@ -43,19 +43,4 @@ function faultsOfRound(root: string, place: string, round: readonly Mutant[]): M
   if (said === '') return new Map()
   const blamed = round.filter(({ file }) => said.includes(`src/${file}(`))
   return new Map((blamed.length > 0 ? blamed : round).map((mutant) => [mutant, said]))
-}
-
-/** Copies the sources of the project at `root`, and what the compiler must know of them, to the folder `place`. */
-export function copySources(root: string, place: string): void {
-  for (const name of ['src', 'tsconfig.json', 'tsconfig.build.json', 'package.json']) {
-    cpSync(join(root, name), join(place, name), { recursive: true })
-  }
-}
-
-/** Runs the compiler of the project at `root` on the sources at `place`; returns its complaints, '' without any. */
-export function compileAt(root: string, place: string, flags: readonly string[]): string {
-  const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc')
-  const args = [tsc, ...flags, '--pretty', 'false', '-p', join(place, 'tsconfig.build.json')]
-  const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd: place, encoding: 'utf8' })
-  return status === 0 ? '' : `${stdout}${stderr}`.trim() || `the compiler ended with ${status}`
 }

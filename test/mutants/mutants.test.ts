@@ -1,10 +1,10 @@
 /** The list of mutants by itself; `npm run mutants` runs the tests against each of them. */
 import { existsSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
+import { mutated } from '../../jepsen-like/builds/sources.ts'
 import { textOf } from '../support/tree.ts'
 import { MUTANTS } from './all-mutants.ts'
 import { readKillers } from './killers.ts'
-import { mutated } from './mutant.ts'
 
 describe('the mutants', () => {
   test.each(MUTANTS.map((mutant) => [`${mutant.file} ${mutant.bug}`, mutant] as const))(

@@ -129,7 +129,7 @@ function runVitest(root: string, report: string, variables: Record<string, strin
     vitest,
     'run',
     '--config',
-    'vitest.mutants.config.ts',
+    'test/mutants/vitest.config.ts',
     '--reporter=json',
     `--outputFile=${report}`,
   ]

@@ -1,4 +1,4 @@
-/** The simulator's seeds as tests that a mutant must fail. Run by vitest.mutants.config.ts only. */
+/** The simulator's seeds as tests that a mutant must fail. Run by test/mutants/vitest.config.ts only. */
 import { expect, test } from 'vitest'
 import { runOne } from '../sim/campaign.ts'
 import { chosenMutant } from './chosen.ts'

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { type Mutant, mutated } from './mutant.ts'
+import { mutated } from '../../jepsen-like/builds/sources.ts'
+import type { Mutant } from './mutant.ts'
 import { isEnough, verdictOf } from './verdict.ts'
 
 function reportOf(status: string, message = '', failure = 'AssertionError: 2'): string {

@@ -1,13 +1,15 @@
 /** The tests against one mutant (test/mutants): the bug is put in while the source is loaded, no file changes. */
+import { join } from 'node:path'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer } from 'vitest/node'
-import { chosenMutant, SEEDS_ONLY_VARIABLE } from './test/mutants/chosen.ts'
-import { readKillers } from './test/mutants/killers.ts'
-import { mutated } from './test/mutants/mutant.ts'
-import { testPatterns, testRank, UNREACHED } from './test/mutants/tests-of.ts'
+import { mutated } from '../../jepsen-like/builds/sources.ts'
+import { chosenMutant, SEEDS_ONLY_VARIABLE } from './chosen.ts'
+import { readKillers } from './killers.ts'
+import { testPatterns, testRank, UNREACHED } from './tests-of.ts'
 
+const root = join(import.meta.dirname, '..', '..')
 const mutant = chosenMutant()
-const killers = readKillers(import.meta.dirname)
+const killers = readKillers(root)
 
 class LikelyFirst extends BaseSequencer {
   override async sort(files: Parameters<BaseSequencer['sort']>[0]): ReturnType<BaseSequencer['sort']> {
@@ -17,6 +19,7 @@ class LikelyFirst extends BaseSequencer {
 }
 
 export default defineConfig({
+  root,
   plugins: [
     {
       name: 'mutant',

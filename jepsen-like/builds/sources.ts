@@ -1,0 +1,36 @@
+/** Copies, edits and compiles the project's sources in another directory, for broken builds and mutants. */
+import { spawnSync } from 'node:child_process'
+import { cpSync } from 'node:fs'
+import { join } from 'node:path'
+import { assert } from '../../src/base/assert.ts'
+
+/** A deliberate bug: one text of a source file and its replacement. */
+export interface SourceEdit {
+  /** The source file below `src/`. */
+  readonly file: string
+  /** A text that occurs in the file exactly once. */
+  readonly from: string
+  readonly to: string
+}
+
+/** The text of the source file with the edit applied. Throws unless the edit matches exactly once. */
+export function mutated(text: string, { file, from, to }: SourceEdit): string {
+  const places = text.split(from).length - 1
+  assert(places === 1, 'the text of a mutant occurs in its file once', { file, from, places })
+  return text.replace(from, () => to)
+}
+
+/** Copies the sources of the project at `root`, and what the compiler must know of them, to the folder `place`. */
+export function copySources(root: string, place: string): void {
+  for (const name of ['src', 'tsconfig.json', 'tsconfig.build.json', 'package.json']) {
+    cpSync(join(root, name), join(place, name), { recursive: true })
+  }
+}
+
+/** Runs the compiler of the project at `root` on the sources at `place`; returns its complaints, '' without any. */
+export function compileAt(root: string, place: string, flags: readonly string[]): string {
+  const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc')
+  const args = [tsc, ...flags, '--pretty', 'false', '-p', join(place, 'tsconfig.build.json')]
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd: place, encoding: 'utf8' })
+  return status === 0 ? '' : `${stdout}${stderr}`.trim() || `the compiler ended with ${status}`
+}
