@@ -2,13 +2,13 @@
  * Builds of the broker with a known bug each, and the short run that shows it. A judge that has never found anything
  * proves nothing: every one of these must be found out, and by the right violation.
  */
-import { type BugText, type Mutant, mutantsOf } from '../../test/mutants/mutant.ts'
+import type { SourceEdit } from '../builds/sources.ts'
 
 export interface Broken {
   readonly name: string
   /** What the build does wrong, in a sentence. */
   readonly bug: string
-  readonly mutants: readonly Mutant[]
+  readonly mutants: readonly SourceEdit[]
   /** Names as on the command line of a run. Each fault strikes as often as it is there. */
   readonly workload: string
   readonly nemesis: string
@@ -267,6 +267,6 @@ export const BROKEN: readonly Broken[] = [
   },
 ]
 
-function changes(...list: readonly Change[]): readonly Mutant[] {
-  return list.flatMap(([file, from, to]) => mutantsOf(file, null, [['', from, to] satisfies BugText]))
+function changes(...list: readonly Change[]): readonly SourceEdit[] {
+  return list.map(([file, from, to]) => ({ file, from, to }))
 }

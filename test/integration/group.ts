@@ -247,16 +247,26 @@ export function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms))
 }
 
+/** At least the number of workers of the project `concurrent` in vitest.config.ts. */
+const PORT_SETS = 4
 const given = new Set<number>()
 
 /** A port of this machine that nobody uses now, and that was not given before. */
 export async function freePort(): Promise<number> {
   for (;;) {
     const port = await anyPort()
-    if (given.has(port)) continue
+    if (given.has(port) || !isOfThisWorker(port)) continue
     given.add(port)
     return port
   }
+}
+
+/**
+ * Test files that run side by side draw from disjoint sets, so that none takes the port of another's stopped member.
+ * The lowest bit is ignored, because Linux prefers odd ports for listeners.
+ */
+function isOfThisWorker(port: number): boolean {
+  return (port >> 1) % PORT_SETS === Number(process.env['VITEST_POOL_ID'] ?? 0) % PORT_SETS
 }
 
 async function anyPort(): Promise<number> {

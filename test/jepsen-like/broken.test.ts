@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { chosenOf } from '../../jepsen-like/broken/broken.ts'
 import { BROKEN } from '../../jepsen-like/broken/list.ts'
 import { commandOf } from '../../jepsen-like/options.ts'
-import { mutated } from '../mutants/mutant.ts'
+import { mutated } from '../../jepsen-like/builds/sources.ts'
 import { textOf } from '../support/tree.ts'
 
 test.each(BROKEN.map((broken) => [broken.name, broken] as const))(
