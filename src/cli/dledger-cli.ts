@@ -17,19 +17,19 @@ import { addTransactionCommand } from './commands/transaction-command.ts'
 import { PROGRAM_VERSION } from '../observe/version.ts'
 
 const EXAMPLES = `Examples:
-  npm run cli -- status                         is the cluster well?
-  npm run cli -- topic create orders            make a topic
-  npm run cli -- produce orders "first"         send a message
-  npm run cli -- consume orders -g billing      receive it
-  npm run cli -- group describe billing         how far a group is
-  npm run cli -- dlq redrive billing            give a group its dead letters again
-  npm run cli -- message query orders --key k1   find messages
-  npm run cli -- trace ID                        what became of one
-  npm run cli -- ledger append events "first"    a replicated log for any program
+  npm run cli -- status                          show cluster health
+  npm run cli -- topic create orders             create a topic
+  npm run cli -- produce orders "first"          send a message
+  npm run cli -- consume orders -g billing       receive messages
+  npm run cli -- group describe billing          show the progress of a consumer group
+  npm run cli -- dlq redrive billing             redeliver its dead letters
+  npm run cli -- message query orders --key k1   find messages by key
+  npm run cli -- trace ID                        show the history of a message
+  npm run cli -- ledger append events "first"    append to a replicated log
 `
 
 const program = new Command('npm run cli --')
-  .description('Operates a running cluster.')
+  .description('Administers a dledger cluster.')
   .version(PROGRAM_VERSION, '-V, --version', 'show the version')
   .addHelpText('before', EXAMPLES)
 

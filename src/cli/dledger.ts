@@ -7,9 +7,9 @@ import { runProgram } from './run-program.ts'
 import { PROGRAM_VERSION } from '../observe/version.ts'
 
 const EXAMPLES = `Examples:
-  npm start                                     a development cluster on this machine
-  node bin/dledger.cjs broker -c n1.yaml        one member of a broker group
-  node bin/dledger.cjs namesrv -c ns.yaml       a name server
+  npm start                                 run a development cluster on this machine
+  node bin/dledger.cjs broker -c n1.yaml    run one member of a broker group
+  node bin/dledger.cjs namesrv -c ns.yaml   run a name server
 `
 
 const program = new Command('node bin/dledger.cjs')

@@ -17,12 +17,12 @@ import { note, say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
 
 const EXAMPLES = `Examples:
-  npm run cli -- client list                                       who is connected, and where
-  npm run cli -- client list -g billing                            the consumers of a group
-  npm run cli -- client show ID                                    everything about one
-  npm run cli -- client stack ID                                   where its threads are
-  npm run cli -- client verify ID -t orders -q 0 -o 17             have it try one message
-  npm run cli -- client reconnect ID                               have it connect anew
+  npm run cli -- client list                             list connected clients and their members
+  npm run cli -- client list -g billing                  list the consumers of a group
+  npm run cli -- client show ID                          show the details of a client
+  npm run cli -- client stack ID                         print its stack traces
+  npm run cli -- client verify ID -t orders -q 0 -o 17   ask it to process one message
+  npm run cli -- client reconnect ID                     ask it to reconnect
 `
 const CALL_MS = 12_000
 const CODE_OK = 20_000
@@ -45,25 +45,25 @@ type Call = <Name extends keyof ClientsCalls>(
 
 /** Adds the command with its verbs. */
 export function addClientCommand(program: Command): void {
-  const client = program.command('client').description('the producers and consumers that are connected')
+  const client = program.command('client').description('inspect connected producers and consumers')
   client.addHelpText('before', EXAMPLES)
   withCommonOptions(client.command('list'))
-    .description('all clients with a stream, on any member')
-    .option('-g, --group <GROUP>', 'only consumers of this group')
-    .option('-t, --topic <TOPIC>', 'only those that publish or read this topic')
+    .description('list the clients that have an open stream to any member')
+    .option('-g, --group <GROUP>', 'list only consumers of this group')
+    .option('-t, --topic <TOPIC>', 'list only clients that publish to or consume this topic')
     .action(list)
-  withCommonOptions(client.command('show <ID>')).description('one client').action(show)
+  withCommonOptions(client.command('show <ID>')).description('show the details of a client').action(show)
   withCommonOptions(client.command('stack <ID>'))
-    .description('where the threads of a client are, as its library tells it')
+    .description('print the stack traces that a client reports')
     .action(stack)
   withCommonOptions(client.command('verify <ID>'))
-    .description('have a consumer try one message; nothing is acknowledged')
-    .requiredOption('-t, --topic <TOPIC>', 'the topic of the message')
-    .requiredOption('-q, --queue <N>', 'its queue', whole(0, 65_535))
-    .requiredOption('-o, --offset <N>', 'its offset', whole(0, Number.MAX_SAFE_INTEGER))
+    .description('ask a consumer to process one message without acknowledging it')
+    .requiredOption('-t, --topic <TOPIC>', 'topic of the message')
+    .requiredOption('-q, --queue <N>', 'queue of the message', whole(0, 65_535))
+    .requiredOption('-o, --offset <N>', 'queue offset of the message', whole(0, Number.MAX_SAFE_INTEGER))
     .action(verify)
   withCommonOptions(client.command('reconnect <ID>'))
-    .description('tell a client to connect anew (Java and Node obey)')
+    .description('ask a client to reconnect (supported by the Java and Node clients)')
     .action(reconnect)
 }
 

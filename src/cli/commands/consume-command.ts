@@ -9,9 +9,9 @@ import { whole } from '../options/whole-option.ts'
 import { bold, note, say } from '../output/terminal.ts'
 
 const EXAMPLES = `Examples:
-  npm run cli -- consume hello -g me             shows messages until Ctrl-C
-  npm run cli -- consume hello -g me -n 10       ends after ten
-  npm run cli -- consume hello -g me --no-ack    leaves them for others
+  npm run cli -- consume hello -g me            print messages until Ctrl-C
+  npm run cli -- consume hello -g me -n 10      exit after 10 messages
+  npm run cli -- consume hello -g me --no-ack   do not acknowledge them
 `
 const BODY_TEXT_MAX = 2_000
 
@@ -24,10 +24,10 @@ interface ConsumeOptions extends CommonOptions {
 /** Adds the command. */
 export function addConsumeCommand(program: Command): void {
   withCommonOptions(program.command('consume <TOPIC>'))
-    .description('receive messages, for trying things')
-    .requiredOption('-g, --group <GROUP>', 'the consumer group; it is made if it is new')
-    .option('-n, --number <N>', 'end after so many messages', whole(1, Number.MAX_SAFE_INTEGER))
-    .option('--no-ack', 'do not acknowledge: the messages are delivered again')
+    .description('receive and print messages, for testing')
+    .requiredOption('-g, --group <GROUP>', 'consumer group; created automatically by default')
+    .option('-n, --number <N>', 'exit after N messages', whole(1, Number.MAX_SAFE_INTEGER))
+    .option('--no-ack', 'do not acknowledge, so that the messages are redelivered')
     .addHelpText('before', EXAMPLES)
     .action(consume)
 }

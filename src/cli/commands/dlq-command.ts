@@ -11,14 +11,14 @@ import { say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
 
 const EXAMPLES = `Examples:
-  npm run cli -- dlq list                             groups with dead letters
-  npm run cli -- dlq show billing                     the oldest ones
-  npm run cli -- dlq redrive billing                  the group gets all of them again
+  npm run cli -- dlq list                           list groups that have dead letters
+  npm run cli -- dlq show billing                   show the oldest dead letters
+  npm run cli -- dlq redrive billing                redeliver all of them to the group
   npm run cli -- dlq redrive billing --max 10
-  npm run cli -- dlq redrive billing --to orders2     through another topic that it reads
+  npm run cli -- dlq redrive billing --to orders2   redeliver through another topic that the group consumes
 
-A redriven message comes to this group alone, with all its attempts, and leaves the dead letters. When the
-command is broken off, the next one goes on from there.
+A redriven message leaves the dead-letter queue and is delivered only to this group, with its attempts reset.
+If the command is interrupted, run it again to continue.
 `
 const PREFIX = '%DLQ%'
 /** What one call gives back at most. */
@@ -31,17 +31,19 @@ interface MaxOption extends CommonOptions {
 
 /** Adds the command with its three verbs. */
 export function addDlqCommand(program: Command): void {
-  const dlq = program.command('dlq').description('dead letters: list, show and give back')
+  const dlq = program.command('dlq').description('list, show and redrive dead letters')
   dlq.addHelpText('before', EXAMPLES)
-  withCommonOptions(dlq.command('list [GROUP]')).description('groups with dead letters').action(list)
+  withCommonOptions(dlq.command('list [GROUP]'))
+    .description('list consumer groups that have dead letters')
+    .action(list)
   withCommonOptions(dlq.command('show <GROUP>'))
-    .description('the oldest dead letters of a group')
-    .option('--max <N>', 'so many (20)', whole(1, 10_000))
+    .description('show the oldest dead letters of a consumer group')
+    .option('--max <N>', 'maximum number to show (default: 20)', whole(1, 10_000))
     .action(show)
   withCommonOptions(dlq.command('redrive <GROUP>'))
-    .description('give a group its dead letters again')
-    .option('--to <TOPIC>', 'through this topic instead of the one they were sent to')
-    .option('--max <N>', 'only so many, the oldest ones', whole(1, Number.MAX_SAFE_INTEGER))
+    .description('redeliver dead letters to their consumer group')
+    .option('--to <TOPIC>', 'redeliver through this topic instead of the original one')
+    .option('--max <N>', 'redrive only the N oldest dead letters', whole(1, Number.MAX_SAFE_INTEGER))
     .addHelpText('before', EXAMPLES)
     .action(redrive)
 }

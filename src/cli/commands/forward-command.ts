@@ -7,12 +7,12 @@ import { say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
 
 const EXAMPLES = `Examples:
-  npm run cli -- topic forward orders orders2      what orders holds and what comes into it
-  npm run cli -- topic forward orders audit --start latest
-  npm run cli -- topic forwards                    how far they are
+  npm run cli -- topic forward orders orders2                copy existing and new messages
+  npm run cli -- topic forward orders audit --start latest   copy only new messages
+  npm run cli -- topic forwards                              show the progress
   npm run cli -- topic forward orders orders2 --stop
 
-Each message is sent once, whatever happens to the members; it goes on until it is stopped.
+Each message is copied exactly once, also across failovers and restarts. Forwarding continues until it is stopped.
 `
 
 interface ForwardOptions extends CommonOptions {
@@ -23,16 +23,18 @@ interface ForwardOptions extends CommonOptions {
 /** Adds both to the command `topic`. */
 export function addForwardCommands(topic: Command): void {
   withCommonOptions(topic.command('forward <FROM> <TO>'))
-    .description('send what comes into a topic to another one as well')
+    .description('continuously copy the messages of one topic to another')
     .addOption(
-      new Option('--start <WHERE>', 'with all that it holds, or with what comes from now on')
+      new Option('--start <WHERE>', 'start at the oldest message, or copy only new messages')
         .choices(['earliest', 'latest'])
         .default('earliest'),
     )
-    .option('--stop', 'end it; what was sent stays')
+    .option('--stop', 'stop forwarding; copied messages are kept')
     .addHelpText('before', EXAMPLES)
     .action(forward)
-  withCommonOptions(topic.command('forwards')).description('topics that are forwarded').action(list)
+  withCommonOptions(topic.command('forwards'))
+    .description('list forwarded topics and their progress')
+    .action(list)
 }
 
 async function forward(from: string, to: string, options: ForwardOptions): Promise<void> {

@@ -22,12 +22,12 @@ export function withAttributeOptions(command: Command): Command {
   return command
     .option(
       '--priority-factor <N>',
-      'percent of receives that go by priority, at first 100',
+      'percentage of receives served by priority (initially 100)',
       whole(0, PRIORITY_FACTOR_MAX),
     )
     .option(
       '--lite-quota <N>',
-      `lite topics for each client, at first ${LITE_SUBSCRIPTION_QUOTA}`,
+      `lite topic subscriptions per client (initially ${LITE_SUBSCRIPTION_QUOTA})`,
       whole(1, LITE_SUBSCRIPTION_QUOTA_MAX),
     )
 }

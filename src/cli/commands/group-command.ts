@@ -16,15 +16,15 @@ import { lossLines } from '../output/retention-text.ts'
 import { tableText } from '../output/text-table.ts'
 
 const EXAMPLES = `Examples:
-  npm run cli -- group create billing                               starts at the first message, or at the end where old ones are gone
+  npm run cli -- group create billing
   npm run cli -- group create billing --from earliest
   npm run cli -- group create billing --from 2026-11-01T12:00:00Z
-  npm run cli -- group create billing --fifo                        keeps the order in message groups
+  npm run cli -- group create billing --fifo                 deliver each message group in order
   npm run cli -- group create billing --attempts 5 --backoff 1s,10s,1m
   npm run cli -- group update billing --attempts 20
-  npm run cli -- group update billing --priority-factor 80          low priorities get a turn, too
+  npm run cli -- group update billing --priority-factor 80   keep low priorities from starving
   npm run cli -- group list
-  npm run cli -- group describe billing                             how far it is in each queue
+  npm run cli -- group describe billing                      show the progress in each queue
   npm run cli -- group reset billing --topic orders --to-time 2026-11-01T12:00:00Z
   npm run cli -- group delete billing
 `
@@ -45,43 +45,45 @@ interface CreateOptions extends CommonOptions, AttributeOptions {
 
 /** Adds the command with its verbs. */
 export function addGroupCommand(program: Command): void {
-  const group = program
-    .command('group')
-    .description('make, change, list, describe and delete consumer groups')
+  const group = program.command('group').description('manage consumer groups')
   group.addHelpText('before', EXAMPLES)
   withAttributeOptions(withCommonOptions(group.command('create <NAME>')))
-    .description('make a consumer group')
+    .description('create a consumer group')
     .addOption(
-      new Option('--from <PLACE>', 'earliest, latest or a time (ISO 8601)')
+      new Option('--from <PLACE>', 'start position: earliest, latest or an ISO 8601 time')
         .argParser(parseStart)
-        .default(parseStart('default'), 'the first message, or the end of a queue that has lost some'),
+        .default(parseStart('default'), 'earliest, or latest in a queue whose first messages were deleted'),
     )
     .addOption(
-      new Option('--attempts <N>', 'deliveries before a message is a dead letter')
+      new Option('--attempts <N>', 'delivery attempts before a message becomes a dead letter')
         .argParser(attemptCount)
         .default(0, '17'),
     )
-    .option('--fifo', 'messages of one message group one after the other', false)
-    .option('--lite-exclusive', 'a lite topic goes to the client that subscribed last', false)
+    .option('--fifo', 'deliver the messages of each message group in order', false)
+    .option('--lite-exclusive', 'deliver a lite topic only to its most recent subscriber', false)
     .addOption(
-      new Option('--backoff <DELAYS>', 'between deliveries: 1s,5s,30s or 1s..10m x2')
+      new Option('--backoff <DELAYS>', 'retry delays: a list (1s,5s,30s) or exponential (1s..10m x2)')
         .argParser(parseBackoff)
         .default(NO_BACKOFF, "RocketMQ's: 1s to 2h"),
     )
     .addHelpText('before', EXAMPLES)
     .action(create)
   withAttributeOptions(withCommonOptions(group.command('update <NAME>')))
-    .description('change how a group in use is delivered to')
-    .option('--attempts <N>', 'deliveries before a message is a dead letter', attemptCount)
-    .option('--backoff <DELAYS>', 'between deliveries: 1s,5s,30s or 1s..10m x2', parseBackoff)
+    .description('change the delivery settings of a consumer group')
+    .option('--attempts <N>', 'delivery attempts before a message becomes a dead letter', attemptCount)
+    .option(
+      '--backoff <DELAYS>',
+      'retry delays: a list (1s,5s,30s) or exponential (1s..10m x2)',
+      parseBackoff,
+    )
     .action(update)
-  withCommonOptions(group.command('list')).description('all consumer groups').action(list)
+  withCommonOptions(group.command('list')).description('list consumer groups').action(list)
   withCommonOptions(group.command('describe <NAME>'))
-    .description('how far one is in each queue')
+    .description('show the settings of a consumer group and its progress in each queue')
     .action(describe)
   addGroupReset(group)
   withCommonOptions(group.command('delete <NAME>'))
-    .description('delete a group with its offsets')
+    .description('delete a consumer group and its offsets')
     .action(remove)
 }
 

@@ -9,12 +9,12 @@ import { tableText } from '../output/text-table.ts'
 import { UsageError } from '../exit-codes.ts'
 
 const EXAMPLES = `Examples:
-  npm run cli -- group reset billing --topic orders --latest        skips everything that waits
-  npm run cli -- group reset billing --topic orders --earliest      begins anew
+  npm run cli -- group reset billing --topic orders --latest     skip the backlog
+  npm run cli -- group reset billing --topic orders --earliest   consume from the oldest message
   npm run cli -- group reset billing --topic orders --to-time 2026-11-01T12:00:00Z
   npm run cli -- group reset billing --topic orders --to-offset 1200 --queue 3
 
-What the group has in flight in these queues ends, and what it acknowledges of it counts no more.
+A reset cancels the group's in-flight deliveries in these queues and invalidates their receipt handles.
 `
 
 interface ResetOptions extends CommonOptions {
@@ -29,13 +29,13 @@ interface ResetOptions extends CommonOptions {
 /** Adds the verb to `group`. */
 export function addGroupReset(group: Command): void {
   withCommonOptions(group.command('reset <NAME>'))
-    .description('set where a group goes on in a topic')
-    .requiredOption('--topic <TOPIC>', 'the topic')
-    .option('--latest', 'skip all messages that are there')
-    .option('--earliest', 'begin with the oldest message')
-    .option('--to-time <TIME>', 'the first message stored at or after a time (ISO 8601)', time)
-    .option('--to-offset <N>', 'this offset', whole(0, Number.MAX_SAFE_INTEGER))
-    .option('--queue <N>', 'only this queue', whole(0, 65_535))
+    .description('reset the offsets of a consumer group in a topic')
+    .requiredOption('--topic <TOPIC>', 'topic whose offsets are reset')
+    .option('--latest', 'reset to the end, skipping all stored messages')
+    .option('--earliest', 'reset to the oldest message')
+    .option('--to-time <TIME>', 'reset to the first message stored at or after this ISO 8601 time', time)
+    .option('--to-offset <N>', 'reset to this queue offset', whole(0, Number.MAX_SAFE_INTEGER))
+    .option('--queue <N>', 'reset only this queue', whole(0, 65_535))
     .addHelpText('before', EXAMPLES)
     .action(reset)
 }

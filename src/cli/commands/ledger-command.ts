@@ -11,8 +11,8 @@ import { say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
 
 const EXAMPLES = `Examples:
-  npm run cli -- ledger create events                          keeps up to 1 GiB, then refuses
-  npm run cli -- ledger create audit --bytes 10GiB --age 30d   entries go after 30 days
+  npm run cli -- ledger create events                          keep up to 1 GiB, then reject appends
+  npm run cli -- ledger create audit --bytes 10GiB --age 30d   delete entries after 30 days
   npm run cli -- ledger create recent --entries 1000 --drop-oldest
   npm run cli -- ledger append events "first" "second"
   npm run cli -- ledger read events --from 1
@@ -32,23 +32,35 @@ interface CreateOptions extends CommonOptions {
 
 /** Adds the command with its verbs. */
 export function addLedgerCommand(program: Command): void {
-  const ledger = program.command('ledger').description('replicated logs for any program')
+  const ledger = program
+    .command('ledger')
+    .description('manage, append to and read ledgers (general-purpose replicated logs)')
   ledger.addHelpText('before', EXAMPLES)
   withCommonOptions(ledger.command('create <NAME>'))
-    .description('make a ledger')
-    .option('--entries <N>', 'keep at most so many', whole(1, LEDGER_ENTRIES_MAX), 0)
+    .description('create a ledger')
     .addOption(
-      new Option('--bytes <SIZE>', 'keep at most so much, such as 10GiB').argParser(bytes).default(0),
+      new Option('--entries <N>', 'maximum number of entries')
+        .argParser(whole(1, LEDGER_ENTRIES_MAX))
+        .default(0, String(LEDGER_ENTRIES_MAX)),
     )
-    .addOption(new Option('--age <TIME>', 'keep them so long, such as 12h or 30d').argParser(age).default(0))
-    .option('--drop-oldest', 'when it is full the oldest entries go; otherwise appends are refused')
+    .addOption(
+      new Option('--bytes <SIZE>', 'maximum size, such as 10GiB').argParser(bytes).default(0, '1GiB'),
+    )
+    .addOption(
+      new Option('--age <TIME>', 'maximum age of entries, such as 12h or 30d')
+        .argParser(age)
+        .default(0, 'no limit'),
+    )
+    .option('--drop-oldest', 'at a limit, delete the oldest entries instead of rejecting appends')
     .action(create)
   addEntriesCommands(ledger)
-  withCommonOptions(ledger.command('list')).description('all ledgers').action(list)
-  withCommonOptions(ledger.command('status <NAME>')).description('one ledger').action(status)
+  withCommonOptions(ledger.command('list')).description('list ledgers').action(list)
+  withCommonOptions(ledger.command('status <NAME>'))
+    .description('show the retention and the first and last index of a ledger')
+    .action(status)
   withCommonOptions(ledger.command('trim <NAME>'))
-    .argument('<INDEX>', 'the first that stays', whole(1, Number.MAX_SAFE_INTEGER))
-    .description('let the entries before an index go')
+    .argument('<INDEX>', 'first index to keep', whole(1, Number.MAX_SAFE_INTEGER))
+    .description('delete the entries before an index')
     .action(trim)
   withCommonOptions(ledger.command('delete <NAME>')).description('delete a ledger').action(remove)
 }

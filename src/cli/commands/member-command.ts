@@ -17,11 +17,12 @@ const EXAMPLES = `Examples:
   npm run cli -- member add --id 4 --peer 10.0.0.4:40911 --client 10.0.0.4:8081
   npm run cli -- member remove 2
   npm run cli -- member transfer 1
-  npm run cli -- member init -c n1.yaml --cluster-id prod-1    found a group: once for each member
-  npm run cli -- member recover -c n1.yaml                     the majority is lost for good
+  npm run cli -- member init -c n1.yaml --cluster-id prod-1   bootstrap a group: run once per member
+  npm run cli -- member recover -c n1.yaml                    recover from the loss of a majority
 
-To replace a member whose data folder is lost: start a new one with an empty folder, a new id and in its
-configuration "join: CLUSTER" (member list shows the cluster id) instead of "bootstrap"; then member replace.
+To replace a member whose data directory is lost, start a new member with an empty directory, a new id and
+"join: CLUSTER_ID" instead of "bootstrap" in its configuration. Then run "member replace".
+"member list" shows the cluster id.
 `
 /** For each member that is tried: longer than a change may take until it is committed. */
 const CALL_MS = 20_000
@@ -50,38 +51,38 @@ interface ReplaceOptions extends NewOptions {
 
 /** Adds the command with its verbs. */
 export function addMemberCommand(program: Command): void {
-  const member = program.command('member').description('who belongs to a group, and changes of that')
+  const member = program.command('member').description('manage the members of a broker group')
   const id = whole(1, 65_535)
   member.addHelpText('before', EXAMPLES)
-  withCommonOptions(member.command('list')).description('the members of the group').action(list)
+  withCommonOptions(member.command('list')).description('list the members of the broker group').action(list)
   withNew(member.command('add'))
-    .description('make a running member with an empty folder one of the group')
-    .option('--id <ID>', 'its id, the next one if not given', id)
-    .option('--learner', 'it gets the log and serves, and never votes')
+    .description('add a running member that has an empty data directory')
+    .option('--id <ID>', 'id of the new member (default: the next unused id)', id)
+    .option('--learner', 'add it as a learner, which replicates the log and serves clients but does not vote')
     .action(add)
   withNew(member.command('replace'))
-    .argument('<ID>', 'the member that goes', id)
-    .description('put a new member in the place of another one')
-    .option('--new-id <ID>', 'the id of the new one, the next one if not given', id)
+    .argument('<ID>', 'id of the member to replace', id)
+    .description('replace a member with a new one')
+    .option('--new-id <ID>', 'id of the new member (default: the next unused id)', id)
     .action(replace)
   withCommonOptions(member.command('remove'))
-    .argument('<ID>', 'the member that goes', id)
-    .description('let a member go, for good')
+    .argument('<ID>', 'id of the member to remove', id)
+    .description('remove a member permanently')
     .action(remove)
   withCommonOptions(member.command('transfer'))
-    .argument('[ID]', 'who is to lead, whoever is ready if not given', id)
-    .description('let another member lead')
+    .argument('[ID]', 'id of the new leader (default: any member that is ready)', id)
+    .description('transfer leadership to another member')
     .action(transfer)
   addOfflineMemberCommands(member)
 }
 
 function withNew(command: Command): Command {
   return withCommonOptions(command)
-    .requiredOption('--peer <HOST:PORT>', 'where the other members reach it', endpoint)
-    .requiredOption('--client <HOST:PORT>', 'where clients reach it', endpoint)
+    .requiredOption('--peer <HOST:PORT>', 'peer address of the new member', endpoint)
+    .requiredOption('--client <HOST:PORT>', 'client address of the new member', endpoint)
     .option(
       '--wait <SECONDS>',
-      'wait so long until it has caught up, 0: not at all',
+      'maximum time to wait for the new member to catch up; 0 does not wait',
       whole(0, 86_400),
       WAIT_SECONDS,
     )

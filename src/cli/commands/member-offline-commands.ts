@@ -43,21 +43,21 @@ export function addOfflineMemberCommands(member: Command): void {
     member
       .command(name)
       .description(description)
-      .requiredOption('-c, --config <FILE>', 'the configuration (YAML) of the member, which is stopped')
-      .option('--json', 'print JSON')
+      .requiredOption('-c, --config <FILE>', 'YAML configuration of the member, which must be stopped')
+      .option('--json', 'print the result as JSON')
   const confirmation = [
     '--accept-data-loss',
-    'do it; without this flag it only says what may be lost',
+    'apply the change; without this flag, only report what may be lost',
   ] as const
-  offline('init', 'create the data folder of a founding member, once')
-    .requiredOption('--cluster-id <ID>', 'a new id, the same for all founding members', clusterIdOption)
+  offline('init', 'create the data directory of a founding member; run once')
+    .requiredOption('--cluster-id <ID>', 'new cluster id, the same for all founding members', clusterIdOption)
     .action(init)
-  offline('recover', 'after a majority is lost for good, make this member the only voter')
+  offline('recover', 'make this member the only voter after a majority is permanently lost')
     .option(...confirmation)
     .action((options: GuardedOptions) =>
       withStoppedMember(loadBrokerConfig(options.config), (stopped) => recover(stopped, options)),
     )
-  offline('clear-doubt', 'let a member whose log ended in damage vote as if it had lost nothing')
+  offline('clear-doubt', 'let a member whose last log write is corrupt vote as if it had lost nothing')
     .option(...confirmation)
     .action((options: GuardedOptions) =>
       withStoppedMember(loadBrokerConfig(options.config), (stopped) => clearDoubt(stopped, options)),

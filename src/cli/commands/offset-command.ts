@@ -9,16 +9,18 @@ import { tableText } from '../output/text-table.ts'
 const EXAMPLES = `Examples:
   npm run cli -- offset show billing
 
-DONE: all before it is consumed. KEPT: what a group that pulls has stored itself. MISSED: messages that
-retention took away before the group was given them.
+Columns:
+  DONE     all messages before this offset are consumed
+  KEPT     the offset stored by a pull consumer
+  MISSED   messages that retention deleted before they were delivered to the group
 `
 
 /** Adds the command. */
 export function addOffsetCommand(program: Command): void {
-  const offset = program.command('offset').description('where consumer groups stand')
+  const offset = program.command('offset').description('inspect the offsets of consumer groups')
   offset.addHelpText('before', EXAMPLES)
   withCommonOptions(offset.command('show <GROUP>'))
-    .description('the offsets of a group in each queue')
+    .description('show the offsets of a consumer group in each queue')
     .addHelpText('before', EXAMPLES)
     .action(show)
 }

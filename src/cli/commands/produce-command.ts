@@ -10,10 +10,10 @@ import { whole } from '../options/whole-option.ts'
 const EXAMPLES = `Examples:
   npm run cli -- produce hello "first message"
   npm run cli -- produce hello "paid" --tag payment --key order-1
-  npm run cli -- produce hello --count 1000 --size 1024    a thousand messages of 1 KiB
-  npm run cli -- produce later "remind me" --delay 30      to a topic that was made with --type DELAY
-  npm run cli -- produce carts "add" --message-group ann    ... with --type FIFO
-  npm run cli -- produce jobs "urgent" --priority 7         ... with --type PRIORITY
+  npm run cli -- produce hello --count 1000 --size 1024    send 1,000 messages of 1 KiB
+  npm run cli -- produce later "remind me" --delay 30      requires a DELAY topic
+  npm run cli -- produce carts "add" --message-group ann   requires a FIFO topic
+  npm run cli -- produce jobs "urgent" --priority 7        requires a PRIORITY topic
 `
 const IN_FLIGHT_MAX = 32
 /** Well below what a member queues for its leader, so that large bodies are not refused as busy. */
@@ -36,31 +36,28 @@ interface ProduceOptions extends CommonOptions {
 /** Adds the command. */
 export function addProduceCommand(program: Command): void {
   withCommonOptions(program.command('produce <TOPIC> [BODY]'))
-    .description('send messages, for trying things')
-    .option('--tag <TAG>', 'a tag that consumers can filter by')
-    .option('--key <KEY>', 'a key to find the message by')
+    .description('send messages, for testing')
+    .option('--tag <TAG>', 'message tag, for consumer filters')
+    .option('--key <KEY>', 'message key, for queries')
     .option(
       '--count <N>',
-      'how many; each body gets its number when there are several',
+      'number of messages; if more than one, the bodies are numbered',
       whole(1, COUNT_MAX),
       1,
     )
-    .option(
-      '--delay <SECONDS>',
-      'deliver so much later, in a topic of type DELAY',
-      whole(1, DELAY_MS_MAX / 1000),
+    .option('--delay <SECONDS>', 'delay the delivery (DELAY topics)', whole(1, DELAY_MS_MAX / 1000))
+    .addOption(
+      new Option('--message-group <NAME>', 'message group whose order is kept (FIFO topics)').conflicts([
+        'delay',
+        'priority',
+      ]),
     )
     .addOption(
-      new Option('--message-group <NAME>', 'keep the order of this group, in a topic of type FIFO').conflicts(
-        ['delay', 'priority'],
-      ),
-    )
-    .addOption(
-      new Option('--priority <N>', 'the highest come first, in a topic of type PRIORITY')
+      new Option('--priority <N>', 'priority; higher values are delivered first (PRIORITY topics)')
         .argParser(whole(0, PRIORITY_MAX))
         .conflicts('delay'),
     )
-    .option('--size <BYTES>', 'fill bodies up to this size', whole(1, MESSAGE_BODY_BYTES_MAX))
+    .option('--size <BYTES>', 'pad each body to this size', whole(1, MESSAGE_BODY_BYTES_MAX))
     .addHelpText('before', EXAMPLES)
     .action(produce)
 }

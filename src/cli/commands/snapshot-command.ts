@@ -36,11 +36,12 @@ import {
 import { note, say } from '../output/terminal.ts'
 
 const EXAMPLES = `Examples:
-  npm run cli -- snapshot save orders.dls -e HOST:PORT     what that member holds at this moment; it runs on
-  npm run cli -- snapshot save orders.dls -c n2.yaml       member 2 is stopped; its group goes on
-  npm run cli -- snapshot inspect orders.dls               what it is, and whether it is whole
+  npm run cli -- snapshot save orders.dls -e HOST:PORT   back up a running member
+  npm run cli -- snapshot save orders.dls -c n2.yaml     back up a stopped member
+  npm run cli -- snapshot inspect orders.dls             verify and describe the backup
   npm run cli -- snapshot restore orders.dls -c new1.yaml --cluster-id prod-2
-                                                           once for each member of the new group, then start them
+
+Run "snapshot restore" once for each member of the new group, then start the members.
 `
 
 /** A backup may take long; a member lets go of what it holds for one when this is over. */
@@ -65,31 +66,31 @@ interface ConfigOptions {
 export function addSnapshotCommand(program: Command): void {
   const snapshot = program
     .command('snapshot')
-    .description('save a group to a file, and make a new one from it')
+    .description('back up a broker group to a file, and restore it as a new group')
   snapshot.addHelpText('before', EXAMPLES)
   snapshot
     .command('save <FILE>')
-    .description('save what a member holds')
-    .option('-e, --endpoint <HOST:PORT>', 'a member that runs')
-    .option('-c, --config <FILE>', 'the configuration (YAML) of a member that is stopped')
-    .option('--allow-incomplete', 'with --config: save a damaged log up to the damage')
-    .option('--json', 'print JSON')
+    .description('write the log and tables of a member to a backup file')
+    .option('-e, --endpoint <HOST:PORT>', 'client address of a running member')
+    .option('-c, --config <FILE>', 'YAML configuration of a stopped member')
+    .option('--allow-incomplete', 'with --config: save a corrupt log up to the corruption')
+    .option('--json', 'print the result as JSON')
     .action(save)
   snapshot
     .command('inspect <FILE>')
-    .description('read a saved group and check every byte of it')
-    .option('--json', 'print JSON')
+    .description('verify and describe a backup file')
+    .option('--json', 'print the result as JSON')
     .action(inspect)
   snapshot
     .command('restore <FILE>')
-    .description('make the data folder of a member of a new group')
-    .requiredOption('-c, --config <FILE>', 'its configuration (YAML)')
+    .description('create the data directory of a member of a new group from a backup')
+    .requiredOption('-c, --config <FILE>', 'YAML configuration of the new member')
     .option(
       '--cluster-id <ID>',
-      'a new id, the same for all members; else the one under bootstrap',
+      'new cluster id, the same for all members (default: "bootstrap" in the configuration)',
       clusterIdOption,
     )
-    .option('--json', 'print JSON')
+    .option('--json', 'print the result as JSON')
     .action(restore)
 }
 

@@ -14,17 +14,17 @@ import { tableText } from '../output/text-table.ts'
 import { PERMISSIONS, readyText, topicText } from '../output/topic-text.ts'
 
 const EXAMPLES = `Examples:
-  npm run cli -- topic create orders               a topic with ${QUEUES_PER_TOPIC_DEFAULT} queues
+  npm run cli -- topic create orders                              create a topic with ${QUEUES_PER_TOPIC_DEFAULT} queues
   npm run cli -- topic create orders --queues 16
-  npm run cli -- topic create payments --type FIFO   one message group's messages keep their order
-  npm run cli -- topic create alerts --type PRIORITY --queues 4   the highest of four priorities comes first
-  npm run cli -- topic create sessions --type LITE   many light topics by name in one
-  npm run cli -- topic update orders --queues 16   queues can be added while it is used
+  npm run cli -- topic create payments --type FIFO                keep the order within each message group
+  npm run cli -- topic create alerts --type PRIORITY --queues 4   use four priority levels
+  npm run cli -- topic create sessions --type LITE                create a parent for lite topics
+  npm run cli -- topic update orders --queues 16                  add queues while the topic is in use
   npm run cli -- topic update orders --permission read --retention 12h
-  npm run cli -- topic update sessions --lite-expiration 2h   idle lite topics end after that time
+  npm run cli -- topic update sessions --lite-expiration 2h       delete idle lite topics after 2 hours
   npm run cli -- topic list
-  npm run cli -- topic describe orders             its queues and who reads it
-  npm run cli -- topic forward orders orders2      what comes into one also comes into the other
+  npm run cli -- topic describe orders                            show its queues and consumer groups
+  npm run cli -- topic forward orders orders2                     copy its messages to another topic
   npm run cli -- topic delete orders
 `
 
@@ -38,36 +38,36 @@ interface CreateOptions extends CommonOptions {
 
 /** Adds the command with its verbs. */
 export function addTopicCommand(program: Command): void {
-  const topic = program
-    .command('topic')
-    .description('make, change, list, describe, forward and delete topics')
+  const topic = program.command('topic').description('manage topics')
   topic.addHelpText('before', EXAMPLES)
   withCommonOptions(topic.command('create <NAME>'))
-    .description('make a topic')
-    .addOption(new Option('--type <TYPE>', 'what it holds').choices(TYPES).default('NORMAL'))
+    .description('create a topic')
+    .addOption(new Option('--type <TYPE>', 'message type of the topic').choices(TYPES).default('NORMAL'))
     .option(
       '--queues <N>',
-      `1 to ${QUEUES_PER_TOPIC_MAX}, else ${QUEUES_PER_TOPIC_DEFAULT}; LITE: 1`,
+      `number of queues, 1 to ${QUEUES_PER_TOPIC_MAX} (default: ${QUEUES_PER_TOPIC_DEFAULT}; a LITE topic has 1)`,
       queueCount,
     )
     .addOption(expirationOption())
     .addHelpText('before', EXAMPLES)
     .action(create)
   withCommonOptions(topic.command('update <NAME>'))
-    .description('change a topic in use')
-    .option('--queues <N>', 'as many as it has, or more', queueCount)
-    .addOption(new Option('--permission <WHAT>', 'who may use it').choices(PERMISSIONS))
+    .description('change the settings of a topic')
+    .option('--queues <N>', 'new number of queues; it cannot decrease', queueCount)
+    .addOption(new Option('--permission <WHAT>', 'operations that clients may perform').choices(PERMISSIONS))
     .option(
       '--retention <TIME>',
-      'how long messages stay, such as 12h, or log: as long as the log, the longest',
+      'retention time, such as 12h, or "log" for that of the log, which is the maximum',
       retention,
     )
     .addOption(expirationOption())
     .action(update)
-  withCommonOptions(topic.command('list')).description('all topics').action(list)
-  withCommonOptions(topic.command('describe <NAME>')).description('one topic and its queues').action(describe)
+  withCommonOptions(topic.command('list')).description('list topics').action(list)
+  withCommonOptions(topic.command('describe <NAME>'))
+    .description('show the settings, queues and consumer groups of a topic')
+    .action(describe)
   withCommonOptions(topic.command('delete <NAME>'))
-    .description('delete a topic with its messages')
+    .description('delete a topic and its messages')
     .action(remove)
   addForwardCommands(topic)
 }
@@ -76,7 +76,7 @@ function expirationOption(): Option {
   const help = 'give whole minutes such as 30m, 12h or 30d, or default.'
   const option = new Option(
     '--lite-expiration <TIME>',
-    'LITE: when idle lite topics end, 1m to 30d, or default',
+    'idle time after which a lite topic is deleted: 1m to 30d, or "default" (LITE topics)',
   )
   return option.argParser((text) => (text === 'default' ? 0 : durationMs(text, help)))
 }

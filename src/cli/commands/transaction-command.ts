@@ -15,11 +15,11 @@ import { note, say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
 
 const EXAMPLES = `Examples:
-  npm run cli -- transaction list                      what is open, the oldest first
-  npm run cli -- transaction list --parked             what no producer has decided
-  npm run cli -- transaction show ID                   with its message
-  npm run cli -- transaction commit ID                 the message becomes visible
-  npm run cli -- transaction rollback ID               the message is gone
+  npm run cli -- transaction list            list open transactions, oldest first
+  npm run cli -- transaction list --parked   list those that no producer resolved
+  npm run cli -- transaction show ID         show one with its message
+  npm run cli -- transaction commit ID       make the message visible
+  npm run cli -- transaction rollback ID     discard the message
 `
 const CALL_MS = 12_000
 
@@ -37,25 +37,23 @@ type Call = <Name extends keyof TransactionsCalls>(
 
 /** Adds the command with its verbs. */
 export function addTransactionCommand(program: Command): void {
-  const transaction = program
-    .command('transaction')
-    .description('transactions that were not ended, and an end in the place of their producers')
+  const transaction = program.command('transaction').description('inspect and resolve open transactions')
   transaction.addHelpText('before', EXAMPLES)
   withCommonOptions(transaction.command('list'))
-    .description('open transactions, the oldest first')
-    .option('-t, --topic <TOPIC>', 'only of this topic')
-    .option('--parked', 'only those that were checked as often as they may be')
-    .option('-n, --limit <N>', 'at most so many', whole(1, 1_000), 100)
-    .option('--after <ID>', 'only younger ones than this one')
+    .description('list open transactions, oldest first')
+    .option('-t, --topic <TOPIC>', 'list only transactions of this topic')
+    .option('--parked', 'list only transactions that have reached the maximum number of checks')
+    .option('-n, --limit <N>', 'maximum number of transactions', whole(1, 1_000), 100)
+    .option('--after <ID>', 'list only transactions newer than this one')
     .action(list)
   withCommonOptions(transaction.command('show <ID>'))
-    .description('one transaction with its message')
+    .description('show a transaction and its message')
     .action(show)
   withCommonOptions(transaction.command('commit <ID>'))
-    .description('make the message visible, in the place of its producer')
+    .description('commit a transaction on behalf of its producer')
     .action((id: string, options: CommonOptions) => end(id, true, options))
   withCommonOptions(transaction.command('rollback <ID>'))
-    .description('throw the message away, in the place of its producer')
+    .description('roll back a transaction on behalf of its producer')
     .action((id: string, options: CommonOptions) => end(id, false, options))
 }
 

@@ -13,10 +13,10 @@ import { say } from '../output/terminal.ts'
 import { whole } from '../options/whole-option.ts'
 
 const EXAMPLES = `Examples:
-  npm start                          one name server, three members, data in ${DEV_FOLDER}
-  npm start -- --nodes 1             one member
-  npm start -- --port 18081          other ports for clients: 18081, 18082, 18083
-  npm start -- --reset               delete the data and begin anew
+  npm start                   run a name server and three members, with data in ${DEV_FOLDER}
+  npm start -- --nodes 1      run a single member
+  npm start -- --port 18081   use the client ports 18081, 18082 and 18083
+  npm start -- --reset        delete the data and start a new cluster
 `
 
 /** npm sends its own copy of a Ctrl-C that has come already. */
@@ -39,13 +39,13 @@ export function addDevCommand(program: Command): void {
   program
     .command('dev')
     .description('run a development cluster on this machine')
-    .option('--nodes <N>', 'members of the group, 1 or 3 (3)', nodeCount)
-    .option('--port <PORT>', 'first port for clients', port, DEV_SHAPE.port)
+    .option('--nodes <N>', 'number of members, 1 or 3 (default: 3)', nodeCount)
+    .option('--port <PORT>', 'client port of the first member', port, DEV_SHAPE.port)
     .option('--namesrv-port <PORT>', 'port of the name server', port, DEV_SHAPE.namesrvPort)
-    .option('--peer-port <PORT>', 'first port between members', port, DEV_SHAPE.peerPort)
-    .option('--data <FOLDER>', 'where data and logs are kept', DEV_FOLDER)
-    .option('--reset', 'delete the data folder first, after asking')
-    .option('--yes', 'do not ask')
+    .option('--peer-port <PORT>', 'peer port of the first member', port, DEV_SHAPE.peerPort)
+    .option('--data <FOLDER>', 'directory for data and logs', DEV_FOLDER)
+    .option('--reset', 'delete the data directory before starting, after confirmation')
+    .option('--yes', 'skip the confirmation')
     .addHelpText('before', EXAMPLES)
     .action(dev)
 }

@@ -13,9 +13,9 @@ export function withCommonOptions(command: Command): Command {
   return command
     .option(
       '-e, --endpoints <HOST:PORT,...>',
-      `members to ask, or DLEDGER_ENDPOINTS (default: the development cluster, port ${CONFIG_DEFAULTS.clientPort})`,
+      `members to contact (default: DLEDGER_ENDPOINTS, or the development cluster on port ${CONFIG_DEFAULTS.clientPort})`,
     )
-    .option('--json', 'answer in JSON')
+    .option('--json', 'print the result as JSON')
 }
 
 /** The addresses that the options, the environment or the development cluster name. */

@@ -7,7 +7,7 @@ import { say } from '../output/terminal.ts'
 
 const EXAMPLES = `Examples:
   node bin/dledger.cjs broker -c n1.yaml
-  node bin/dledger.cjs broker -c n1.yaml --print-config    check the file and show what holds
+  node bin/dledger.cjs broker -c n1.yaml --print-config   validate and print the configuration
 `
 
 interface BrokerOptions {
@@ -20,8 +20,8 @@ export function addBrokerCommand(program: Command): void {
   program
     .command('broker')
     .description('run one member of a broker group')
-    .requiredOption('-c, --config <FILE>', 'its configuration (YAML)')
-    .option('--print-config', 'show the effective configuration and end')
+    .requiredOption('-c, --config <FILE>', 'YAML configuration file')
+    .option('--print-config', 'print the effective configuration and exit')
     .addHelpText('before', EXAMPLES)
     .action(runBroker)
 }

@@ -6,7 +6,7 @@ import { runServer } from './server-process.ts'
 import { say } from '../output/terminal.ts'
 
 const EXAMPLES = `Examples:
-  node bin/dledger.cjs namesrv                       on 127.0.0.1:9876
+  node bin/dledger.cjs namesrv   listen on 127.0.0.1:9876
   node bin/dledger.cjs namesrv -c namesrv.yaml
   node bin/dledger.cjs namesrv -c namesrv.yaml --print-config
 `
@@ -22,8 +22,8 @@ export function addNamesrvCommand(program: Command): void {
   program
     .command('namesrv')
     .description('run a name server')
-    .option('-c, --config <FILE>', 'its configuration (YAML)')
-    .option('--print-config', 'show the effective configuration and end')
+    .option('-c, --config <FILE>', 'YAML configuration file')
+    .option('--print-config', 'print the effective configuration and exit')
     .addHelpText('before', EXAMPLES)
     .action(runNamesrv)
 }

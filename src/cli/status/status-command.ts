@@ -12,12 +12,12 @@ import { dim, paintVerdict, say, terminalWidth } from '../output/terminal.ts'
 const CLEAR = '\u001b[H\u001b[J'
 
 const EXAMPLES = `Examples:
-  npm run cli -- status                              the development cluster
-  npm run cli -- status --endpoints 10.0.0.1:8081    any member or name server will do
-  npm run cli -- status --watch                      again every second
-  npm run cli -- status --json                       for scripts
+  npm run cli -- status                             check the development cluster
+  npm run cli -- status --endpoints 10.0.0.1:8081   contact any member or name server
+  npm run cli -- status --watch                     refresh every second
+  npm run cli -- status --json                      print JSON for scripts
 
-The exit code is 0 healthy, 1 degraded, 2 no leader, 3 unreachable, 64 wrong usage.
+Exit codes: 0 healthy, 1 degraded, 2 no leader, 3 unreachable, 64 usage error.
 `
 
 interface StatusOptions extends CommonOptions {
@@ -27,8 +27,8 @@ interface StatusOptions extends CommonOptions {
 /** Adds the command. */
 export function addStatusCommand(program: Command): void {
   withCommonOptions(program.command('status'))
-    .description('is the cluster well? why not, and what to do')
-    .option('-w, --watch [SECONDS]', 'show it again every so many seconds (1)', watchSeconds)
+    .description('show cluster health, with the cause and remedy of each problem')
+    .option('-w, --watch [SECONDS]', 'refresh at this interval (default: 1)', watchSeconds)
     .addHelpText('before', EXAMPLES)
     .action(async (options: StatusOptions) => {
       process.exitCode = await status(options)
