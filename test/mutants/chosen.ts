@@ -5,8 +5,8 @@ import type { Mutant } from './mutant.ts'
 
 /** The variable that holds the place in the list. Not set: the sources as they are. */
 export const MUTANT_VARIABLE = 'DLEDGER_MUTANT'
-/** The variable that says `1` when only the simulator's seeds are to see the mutant. */
-export const SEEDS_ONLY_VARIABLE = 'DLEDGER_MUTANT_SEEDS_ONLY'
+/** The variable that holds the patterns of the test files to run, separated by spaces. */
+export const TESTS_VARIABLE = 'DLEDGER_MUTANT_TESTS'
 
 /** `null` when the sources run as they are. */
 export function chosenMutant(): Mutant | null {

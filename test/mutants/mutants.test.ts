@@ -1,10 +1,12 @@
 /** The list of mutants by itself; `npm run mutants` runs the tests against each of them. */
 import { existsSync } from 'node:fs'
+import { dirname } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { mutated } from '../../jepsen-like/builds/sources.ts'
-import { textOf } from '../support/tree.ts'
+import { filesBelow, textOf } from '../support/tree.ts'
 import { MUTANTS } from './all-mutants.ts'
 import { readKillers } from './killers.ts'
+import { testPatterns } from './tests-of.ts'
 
 describe('the mutants', () => {
   test.each(MUTANTS.map((mutant) => [`${mutant.file} ${mutant.bug}`, mutant] as const))(
@@ -14,6 +16,18 @@ describe('the mutants', () => {
       expect(mutated(text, mutant)).not.toBe(text)
     },
   )
+
+  test('each meet at least one test file, and the one that killed them', () => {
+    const killers = readKillers('.')
+    const files = filesBelow(['test']).filter((file) => /(\.test|\/seeds)\.ts$/.test(file))
+    const known = new Set([...files, ...files.map((file) => `${dirname(file)}/*.test.ts`)])
+    for (const mutant of MUTANTS) {
+      const patterns = testPatterns(mutant, killers, false).filter((pattern) => known.has(pattern))
+      expect(patterns, mutant.bug).not.toEqual([])
+      const killer = killers[mutant.bug]
+      if (killer !== undefined) expect(patterns, mutant.bug).toContain(killer)
+    }
+  })
 
   test('have names of their own', () => {
     expect(new Set(MUTANTS.map(({ bug }) => bug)).size).toBe(MUTANTS.length)

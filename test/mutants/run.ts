@@ -16,17 +16,18 @@ import { parseArgs } from 'node:util'
 import { unreachable } from '../../src/base/assert.ts'
 import { Prng } from '../../src/base/prng.ts'
 import { MUTANTS } from './all-mutants.ts'
-import { MUTANT_VARIABLE, SEEDS_ONLY_VARIABLE } from './chosen.ts'
+import { MUTANT_VARIABLE, TESTS_VARIABLE } from './chosen.ts'
 import { compileFaults } from './compile.ts'
-import { noteKillers } from './killers.ts'
+import { noteKillers, readKillers } from './killers.ts'
 import type { Mutant } from './mutant.ts'
+import { baselinePatterns, testPatterns } from './tests-of.ts'
 import { isEnough, type Verdict, verdictOf } from './verdict.ts'
 
 const AT_A_TIME = 2
 /** A mutant that makes the tests hang is given up. */
 const RUN_MS_MAX = 180_000
 /** Without a mutant every test runs to its end. */
-const SOUND_MS_MAX = 480_000
+const SOUND_MS_MAX = 1_200_000
 
 interface Options {
   readonly root: string
@@ -67,10 +68,14 @@ export async function main(root: string, args: readonly string[]): Promise<numbe
 
 async function runAll(mutants: readonly Mutant[], options: Options): Promise<number> {
   const faults = compileFaults(options.root, mutants)
-  const { verdict: sound } = await testsOf(null, options)
-  if (sound.type !== 'passed') {
-    console.log(`Without any mutant the tests do not pass: ${howOf(sound)}`)
-    return 1
+  const noted = readKillers(options.root)
+  const baseline = baselinePatterns(mutants, noted, options.seedsOnly)
+  if (baseline.length > 0) {
+    const { verdict } = await testsOf(null, baseline, options)
+    if (verdict.type !== 'passed') {
+      console.log(`Without any mutant the tests do not pass: ${howOf(verdict)}`)
+      return 1
+    }
   }
   const waiting = [...mutants]
   const endsAt = performance.now() + options.seconds * 1000
@@ -84,7 +89,7 @@ async function runAll(mutants: readonly Mutant[], options: Options): Promise<num
       const fault = faults.get(mutant)
       const { verdict, seconds } =
         fault === undefined
-          ? await testsOf(mutant, options)
+          ? await testsOf(mutant, testPatterns(mutant, noted, options.seedsOnly), options)
           : { verdict: { type: 'broken', reason: `it does not compile: ${fault}` } as const, seconds: 0 }
       if (verdict.type === 'killed') {
         killed++
@@ -114,12 +119,13 @@ function shuffled(mutants: readonly Mutant[], prng: Prng): Mutant[] {
 /** Runs the tests that may see a mutant, in a process of their own: the bug is in the modules. */
 async function testsOf(
   mutant: Mutant | null,
-  { root, seedsOnly, reports }: Options,
+  patterns: readonly string[],
+  { root, reports }: Options,
 ): Promise<{ readonly verdict: Verdict; readonly seconds: number }> {
   const place = mutant === null ? '' : String(MUTANTS.indexOf(mutant))
   const report = join(reports, `${place}.json`)
   const start = performance.now()
-  await runVitest(root, report, { [MUTANT_VARIABLE]: place, [SEEDS_ONLY_VARIABLE]: seedsOnly ? '1' : '' })
+  await runVitest(root, report, { [MUTANT_VARIABLE]: place, [TESTS_VARIABLE]: patterns.join(' ') })
   return { verdict: verdictOf(textOf(report), root), seconds: (performance.now() - start) / 1000 }
 }
 

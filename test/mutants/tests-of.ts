@@ -1,58 +1,33 @@
-/** Which tests may see a mutant, and in which order they are asked. */
+/** Which tests run against a mutant, and in which order. */
+import { dirname } from 'node:path/posix'
 import type { Killers } from './killers.ts'
 import type { Mutant } from './mutant.ts'
 
 const SEEDS = 'test/mutants/seeds.ts'
 
-/** Order is planned and applied together. */
-const ORDER_TESTS = 'test/broker/order-*.test.ts'
-
-const RETENTION_TESTS = 'test/broker/retention-*.test.ts'
-
-const TIME_TO_LIVE_TESTS = 'test/broker/consume/time-to-live.test.ts'
-
-/** Patterns of the test files of each folder below `src/`; the first folder that fits counts. */
-const FOLDERS: readonly (readonly [folder: string, patterns: readonly string[]])[] = [
-  ['base/', ['test/base/*.test.ts']],
-  ['raft/', ['test/raft/*.test.ts', 'test/scenario.test.ts']],
-  ['broker/machine/needed-places', ['test/broker/retention/retention.test.ts']],
-  ['broker/machine/floor', ['test/broker/machine/*.test.ts', ORDER_TESTS, RETENTION_TESTS]],
-  ['broker/retention', [RETENTION_TESTS]],
-  ['broker/move-budget', ['test/broker/retention/move-budget.test.ts']],
-  ['broker/leader-clock', ['test/broker/clock/leader-clock.test.ts']],
-  ['broker/reply-size', ['test/broker/consume/reply-size.test.ts']],
-  ['rpc/', ['test/rpc/limits/budgeted-calls.test.ts', 'test/rpc/limits/connection-limit.test.ts']],
-  ['broker/machine/', ['test/broker/machine/*.test.ts', ORDER_TESTS]],
-  ['broker/order', [ORDER_TESTS]],
-  ['broker/lite', ['test/broker/lite/lite.test.ts']],
-  ['broker/sql/', ['test/broker/filter/sql/*.test.ts']],
-  ['broker/query/', ['test/broker/query/*.test.ts']],
-  ['broker/forward', ['test/broker/forward/forwarder.test.ts']],
-  ['broker/log-clock', ['test/broker/clock/log-clock.test.ts', 'test/broker/clock/outage.test.ts']],
-  ['broker/activation', ['test/broker/activation.test.ts']],
-  ['broker/time-to-live', [TIME_TO_LIVE_TESTS]],
-  ['broker/receivers', [TIME_TO_LIVE_TESTS, 'test/broker/consume/receivers.test.ts']],
-  ['ledger/machine/', ['test/ledger/machine/*.test.ts']],
-  ['proxy/gathered-sends', ['test/proxy/send/send-batcher.test.ts']],
-  ['proxy/receive', ['test/proxy/receive/receive.test.ts']],
-  ['dledger/peers/', ['test/dledger/peers/*.test.ts']],
-  ['dledger/state/', ['test/dledger/state/*.test.ts']],
-  ['dledger/', ['test/dledger/*.test.ts']],
-  ['member/', ['test/member/*.test.ts']],
-  ['store/', ['test/store/*.test.ts']],
-]
-
-/** Runs the compiled program, where no mutant is. */
+/** Runs the compiled program, which contains no mutant. */
 export const UNREACHED = ['test/store/thread-pool.test.ts']
 
-/** Patterns of the test files for a mutant; without one, of all that any mutant needs but the seeds. */
-export function testPatterns(mutant: Mutant | null, seedsOnly: boolean): readonly string[] {
-  if (mutant === null) return FOLDERS.flatMap(([, patterns]) => patterns)
+/**
+ * Patterns of the test files for a mutant: its killer in `killers.json`, the test directory that mirrors its source
+ * directory, and the simulator's seeds. If only a test elsewhere kills a new mutant, add it to `killers.json`.
+ */
+export function testPatterns(mutant: Mutant, killers: Killers, seedsOnly: boolean): readonly string[] {
   const seeds = mutant.simulated === null ? [] : [SEEDS]
   // The mutants of the service ring exist to show that the simulator finds them.
   if (seedsOnly || mutant.simulated === 'service') return seeds
-  const found = FOLDERS.find(([folder]) => mutant.file.startsWith(folder))
-  return [...(found?.[1] ?? []), ...seeds]
+  const killer = killers[mutant.bug]
+  return [...(killer === undefined ? [] : [killer]), `test/${dirname(mutant.file)}/*.test.ts`, ...seeds]
+}
+
+/** Patterns of the tests that must pass on the unchanged sources: all that these mutants meet, except the seeds. */
+export function baselinePatterns(
+  mutants: readonly Mutant[],
+  killers: Killers,
+  seedsOnly: boolean,
+): readonly string[] {
+  const patterns = mutants.flatMap((mutant) => testPatterns(mutant, killers, seedsOnly))
+  return [...new Set(patterns)].filter((pattern) => pattern !== SEEDS)
 }
 
 /**

@@ -3,9 +3,9 @@ import { join } from 'node:path'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer } from 'vitest/node'
 import { mutated } from '../../jepsen-like/builds/sources.ts'
-import { chosenMutant, SEEDS_ONLY_VARIABLE } from './chosen.ts'
+import { chosenMutant, TESTS_VARIABLE } from './chosen.ts'
 import { readKillers } from './killers.ts'
-import { testPatterns, testRank, UNREACHED } from './tests-of.ts'
+import { testRank, UNREACHED } from './tests-of.ts'
 
 const root = join(import.meta.dirname, '..', '..')
 const mutant = chosenMutant()
@@ -29,7 +29,7 @@ export default defineConfig({
     },
   ],
   test: {
-    include: [...testPatterns(mutant, process.env[SEEDS_ONLY_VARIABLE] === '1')],
+    include: process.env[TESTS_VARIABLE]?.split(' ') ?? [],
     exclude: [...UNREACHED],
     testTimeout: 20_000,
     hookTimeout: 20_000,
