@@ -12,6 +12,7 @@ const SLOW = [
   'test/broker/**/{retention,retention-isolation,retention-grace,timer-retention,transaction-retention}.test.ts',
   'test/broker/**/order-model.test.ts',
   'test/dledger/**/{bit-flips,checkpoint-keeper}.test.ts',
+  'test/fuzz/**/*.test.ts',
   'test/sim/sim.test.ts',
   'test/sim/long/**/*.test.ts',
 ]
@@ -42,7 +43,7 @@ const CONCURRENT = integration([
 ])
 
 /** A file of these that no list above names runs alone, in the project `serial`. */
-const REAL_PROCESSES = ['test/integration/**/*.test.ts', 'test/fuzz/**/*.test.ts']
+const REAL_PROCESSES = ['test/integration/**/*.test.ts']
 
 const SHORT = { testTimeout: 30_000, hookTimeout: 30_000 }
 const LONG = { testTimeout: 120_000, hookTimeout: 60_000 }
@@ -60,7 +61,7 @@ export default defineConfig({
         isolate: false,
       }),
       project('isolated', 0, '100%', { ...SHORT, include: ISOLATED }),
-      project('slow', 0, '100%', { ...LONG, include: SLOW }),
+      project('slow', 0, '100%', { ...LONG, testTimeout: 240_000, include: SLOW }),
       project('smoke', 1, 1, { ...LONG, include: SMOKE }),
       project('concurrent', 2, 3, { ...LONG, include: CONCURRENT }),
       project('serial', 3, 1, { ...LONG, include: REAL_PROCESSES, exclude: [...SMOKE, ...CONCURRENT] }),

@@ -16,7 +16,7 @@ import type { RunOptions } from '../options.ts'
 import { escaped, page, table } from '../report/page.ts'
 import type { Verdict } from '../verdict.ts'
 import { type Aim, aimsOf } from './numbers.ts'
-import { dealt, type Scenario } from './plan.ts'
+import { dealt, sampleOf, type Scenario } from './plan.ts'
 
 const AT_A_TIME = 2
 const NOT_BEGUN = 2
@@ -31,7 +31,7 @@ export async function campaign(folder: string, asked: RunOptions): Promise<numbe
   const isPossible = possibleFor(options)
   const kinds = FAULTS.filter((fault) => options.faults.includes(fault.name) && isPossible(fault))
   const minutes = (): number => (performance.now() - started) / 60_000
-  const scenarios = dealt(new Prng(options.seed), kinds, options.runs)
+  const scenarios = sampleOf(dealt(new Prng(options.seed), kinds, options.runs), options.sample)
   const runs = await workOff(scenarios, AT_A_TIME, async (scenario) => {
     if (performance.now() - started > LAST_BEGIN_MS) return undefined
     const ended = await runOne(folder, { name: `seed-${scenario.seed}`, args: argsOf(scenario, options) })
@@ -41,7 +41,7 @@ export async function campaign(folder: string, asked: RunOptions): Promise<numbe
   const ended = runs.filter((run) => run !== undefined)
   const summaries = ended.flatMap(({ summary }) => summary ?? [])
   const leaderKinds = kinds.filter(({ target }) => target === 'leader').map(({ name }) => name)
-  const aims = aimsOf(summaries, options.runs, leaderKinds, minutes())
+  const aims = options.sample < options.runs ? [] : aimsOf(summaries, options.runs, leaderKinds, minutes())
   const text = textOf(ended, aims, leftOut(options.faults, FAULTS, isPossible))
   writeFileSync(join(folder, 'summary.txt'), text)
   const failed = ended.filter((run) => verdictOf(run) === false).length

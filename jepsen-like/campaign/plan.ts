@@ -80,6 +80,11 @@ export function dealt(prng: Prng, kinds: readonly Dealable[], count: number): re
   return [...aged, ...young]
 }
 
+/** `count` evenly spaced scenarios of a plan, or all of them. The first is included: it has the storage faults. */
+export function sampleOf(plan: readonly Scenario[], count: number): readonly Scenario[] {
+  return plan.filter((_, place) => (place * count) % plan.length < count)
+}
+
 function handsOf(prng: Prng, cards: readonly string[], count: number): string[][] {
   if (count === 0) return []
   const deck = [...cards]

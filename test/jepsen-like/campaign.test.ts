@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { aimsOf } from '../../jepsen-like/campaign/numbers.ts'
-import { dealt } from '../../jepsen-like/campaign/plan.ts'
+import { dealt, sampleOf } from '../../jepsen-like/campaign/plan.ts'
 import { BOUNDARIES } from '../../jepsen-like/cluster/aging.ts'
 import { FAULTS } from '../../jepsen-like/nemesis/faults.ts'
 import { STORAGE_FAULTS } from '../../jepsen-like/nemesis/storage-faults.ts'
@@ -33,6 +33,15 @@ test('whatever the seed, the faults of 25 runs reach every number', () => {
     const missed = aimsOf(summariesOf(seed), RUNS, LEADER_KINDS, 10).filter(({ isMet }) => !isMet)
     expect(missed).toEqual([])
   }
+})
+
+test('a sample is a fixed part of the plan with one storage scenario', () => {
+  const plan = dealt(new Prng(1), FAULTS, RUNS)
+  const sample = sampleOf(plan, 4)
+  expect(sample.map((scenario) => plan.indexOf(scenario))).toEqual([0, 7, 13, 19])
+  expect(sample.filter(({ startNear }) => startNear !== '')).toHaveLength(1)
+  expect(sampleOf(plan, RUNS)).toEqual(plan)
+  expect(sampleOf(plan, RUNS + 1)).toEqual(plan)
 })
 
 test('a run that is missing, too few operations and too long a time are told', () => {
