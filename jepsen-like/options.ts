@@ -27,8 +27,9 @@ npm run jepsen -- silent-leader [--rounds 10]
                                  how long writes pause when the leader falls silent
 npm run jepsen -- broken [--only NAME,NAME]
                                  breaks builds with a known bug each, every one of which must be caught
-npm run jepsen -- campaign [--seed 7] [--runs 25]
-                                 many short runs, two at a time, all kinds of faults and workloads
+npm run jepsen -- campaign [--seed 7] [--runs 25] [--sample N]
+                                 many short runs, two at a time, all kinds of faults and workloads;
+                                 --sample runs only N of them, evenly spaced, and judges no totals
 npm run jepsen -- clean          removes what killed runs left behind
 
 The exit code is 0 for true, 1 for false, 2 for unknown, 64 for wrong usage.
@@ -42,6 +43,8 @@ export interface RunOptions {
   readonly rate: number
   readonly rounds: number
   readonly runs: number
+  /** How many of a campaign's runs are executed; at least `runs` means all. */
+  readonly sample: number
   readonly folder: string
   readonly ci: boolean
   readonly once: boolean
@@ -78,6 +81,7 @@ export function commandOf(args: readonly string[]): Command | string {
         rate: { type: 'string', default: '300' },
         rounds: { type: 'string', default: '10' },
         runs: { type: 'string', default: '25' },
+        sample: { type: 'string' },
         once: { type: 'boolean', default: false },
         build: { type: 'string', default: '' },
         nodes: { type: 'string', default: '' },
@@ -107,6 +111,7 @@ export function commandOf(args: readonly string[]): Command | string {
       rate: positive('rate', values.rate),
       rounds: positive('rounds', values.rounds),
       runs: positive('runs', values.runs),
+      sample: positive('sample', values.sample ?? values.runs),
       folder: values.folder,
       ci: values.ci,
       once: values.once,
@@ -139,11 +144,12 @@ export function commandLine(options: RunOptions): string {
 
 /** The command line that repeats many runs. */
 export function commandLineOfMany(name: 'broken' | 'campaign', options: RunOptions): string {
-  const { seed, rate, runs, only, ci, upgradeFrom } = options
+  const { seed, rate, runs, sample, only, ci, upgradeFrom } = options
   const own = name === 'campaign' ? [`--runs ${runs}`] : only === '' ? [] : [`--only ${only}`]
   const more = [
     ...own,
     ...(upgradeFrom === '' ? [] : [`--upgrade-from ${upgradeFrom}`]),
+    ...(name === 'campaign' && sample < runs ? [`--sample ${sample}`] : []),
     ...(ci ? ['--ci'] : []),
   ]
   return [`npm run jepsen -- ${name} --seed ${seed} --rate ${rate}`, ...more].join(' ')
