@@ -55,11 +55,6 @@ export function buildCommit(root: string, folder: string, commit: string): void 
   finish(root, folder)
 }
 
-/** What Node runs to start a member of the build in this folder. */
-export function programOf(folder: string): string {
-  return join(folder, 'bin', 'dledger.cjs')
-}
-
 function finish(root: string, folder: string): void {
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
   const said = compileAt(root, folder, ['--outDir', join(folder, 'dist')])

@@ -2,7 +2,11 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { projectFolder } from '../../bench/children.ts'
-import { programOf } from '../builds/build.ts'
+
+/** What Node runs to start a member of the build in this folder. */
+export function programOf(folder: string): string {
+  return join(folder, 'bin', 'dledger.cjs')
+}
 
 export class Programs {
   readonly #folder: string
