@@ -4,11 +4,12 @@ import protobuf from 'protobufjs'
 import { expect, test } from 'vitest'
 import type { Message, OffsetOption, Subscription } from '../../src/rpc/generated/apache-definition.ts'
 import * as apacheEnums from '../../src/rpc/generated/apache-enums.ts'
+import * as dledgerEnums from '../../src/rpc/generated/dledger-enums.ts'
 import { codecOf, PROTO_FOLDER } from '../../src/rpc/protos.ts'
 
 const root = new protobuf.Root()
 root.resolvePath = (_origin, target) => join(PROTO_FOLDER, target)
-root.loadSync('apache/rocketmq/v2/admin.proto', { keepCase: true })
+root.loadSync(['apache/rocketmq/v2/admin.proto', 'dledger/v1/ledger.proto'], { keepCase: true })
 
 const NESTED: Readonly<Record<string, string>> = {
   OffsetOptionPolicy: 'OffsetOption.Policy',
@@ -16,9 +17,12 @@ const NESTED: Readonly<Record<string, string>> = {
   GetTopicRouteRequestNetworkType: 'GetTopicRouteRequest.NetworkType',
 }
 
-test.each(Object.entries(apacheEnums))('%s has the names and numbers of the .proto file', (name, values) => {
-  expect(values).toEqual(root.lookupEnum(`apache.rocketmq.v2.${NESTED[name] ?? name}`).values)
-})
+test.each(Object.entries({ ...apacheEnums, ...dledgerEnums }))(
+  '%s has the names and numbers of the .proto file',
+  (name, values) => {
+    expect(values).toEqual(root.lookupEnum(NESTED[name] ?? name).values)
+  },
+)
 
 test('absent messages decode to null, and absent maps and bytes are empty', () => {
   const expected: Message = { topic: null, userProperties: {}, systemProperties: null, body: Buffer.alloc(0) }
