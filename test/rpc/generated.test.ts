@@ -1,4 +1,4 @@
-/** The generated types and constants describe what `protos.ts` decodes. The compiler checks each expected value. */
+/** The generated types and constants describe what `protos.ts` decodes. */
 import { join } from 'node:path'
 import protobuf from 'protobufjs'
 import { expect, test } from 'vitest'
