@@ -18,55 +18,56 @@ import {
 } from './support/source-rules.ts'
 import { filesBelow, has, textOf } from './support/tree.ts'
 
-/** What each layer may import beside itself. Imports go down only. */
+const FOUNDATIONS = ['base', 'config', 'store', 'observe', 'rpc']
+const BROKER = ['broker', 'broker/machine']
+
+/** Each decodes one protocol and calls the layers below. None imports another. */
+const FRONT_ENDS = ['proxy', 'ledger-service', 'admin/grpc', 'http']
+
+/** What each layer may import beside itself. Imports go down only, so a layer names only layers listed before it. */
 const LAYERS: Layers = {
   base: [],
-  raft: ['base'],
-  'broker/machine': ['base'],
+  config: ['base'],
   store: ['base'],
-  http2: ['base'],
-  rpc: ['base', 'http2'],
-  observe: ['base'],
-  dledger: ['base', 'raft', 'store', 'rpc'],
-  namesrv: ['base', 'rpc'],
+  observe: ['base', 'config'],
+  'rpc/http2': ['base'],
+  rpc: ['base', 'rpc/http2'],
+
+  raft: ['base'],
+  dledger: ['base', 'store', 'rpc', 'raft'],
+
+  // The ledger machine is a part of the replicated state, so it lies below the broker, which loads it.
+  'broker/machine': ['base'],
+  'ledger-service/machine': ['base', 'broker/machine'],
+  broker: ['base', 'config', 'dledger', 'broker/machine', 'ledger-service/machine'],
+  namesrv: ['base', 'config', 'rpc'],
   client: ['base', 'rpc'],
-  broker: ['base', 'broker/machine', 'dledger', 'store', 'rpc', 'namesrv'],
-  proxy: ['base', 'rpc', 'broker', 'broker/machine'],
-  'ledger/machine': ['base', 'broker/machine'],
-  ledger: ['base', 'rpc', 'dledger', 'broker', 'broker/machine', 'proxy', 'ledger/machine'],
+
+  routing: ['base', 'config', 'observe', 'raft', 'dledger', ...BROKER],
+  admin: [...FOUNDATIONS, 'raft', 'dledger', ...BROKER, 'client', 'routing'],
+
+  proxy: ['base', 'config', 'observe', 'rpc', ...BROKER, 'routing', 'admin', 'admin/grpc'],
+  'ledger-service': ['base', 'rpc', 'dledger', ...BROKER, 'ledger-service/machine', 'routing'],
+  'admin/grpc': ['base', 'rpc', ...BROKER, 'routing', 'admin'],
+  http: ['base'],
+
   member: [
-    'observe',
-    'base',
+    ...FOUNDATIONS,
     'raft',
-    'broker/machine',
-    'store',
-    'rpc',
     'dledger',
+    ...BROKER,
+    'ledger-service/machine',
     'namesrv',
-    'client',
-    'broker',
-    'proxy',
-    'ledger/machine',
-    'ledger',
+    'routing',
+    'admin',
+    ...FRONT_ENDS,
   ],
-  cli: [
-    'base',
-    'raft',
-    'broker/machine',
-    'store',
-    'rpc',
-    'observe',
-    'dledger',
-    'namesrv',
-    'client',
-    'broker',
-    'proxy',
-    'member',
-  ],
+  cli: [...FOUNDATIONS, 'raft', 'dledger', ...BROKER, 'namesrv', 'client', 'admin', 'member'],
 }
 
 /** Folders whose files reach nothing outside, and the one file that may: it checksums with `node:zlib`. */
-const PURE_FOLDERS = ['base', 'raft', 'broker/machine', 'ledger/machine']
+const PURE_FOLDERS = ['base', 'raft', 'broker/machine', 'ledger-service/machine']
+const PURE_FILES = ['config/config.ts']
 const IMPURE_FILES = ['base/crc32.ts']
 
 /** The programs: what they do not reach is dead. */
@@ -76,6 +77,24 @@ const ENTRIES = ['cli/dledger.ts', 'cli/dledger-cli.ts']
 const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
   ['cli/', 'test/integration starts the programs as a user does'],
   ['member/', 'test/integration starts whole members'],
+  ...[
+    'admin/grpc/snapshot-service.ts',
+    'admin/status/describe-member.ts',
+    'admin/status/member-metrics.ts',
+    'admin/status/registration.ts',
+    'dledger/membership/init-directory.ts',
+    'routing/peer-link.ts',
+  ].map((path) => [path, 'test/integration starts whole members'] as const),
+  ...[
+    'admin/client-admin.ts',
+    'admin/consume-calls.ts',
+    'admin/grpc/clients-service.ts',
+    'admin/grpc/transactions-service.ts',
+    'broker/filter/parse-filter.ts',
+    'ledger-service/forwarding.ts',
+    'proxy/access-point.ts',
+    'routing/producer-relay.ts',
+  ].map((path) => [path, 'test/integration calls the services of whole members'] as const),
 ]
 
 const sources = new Map(
@@ -106,7 +125,7 @@ function faultsOf(check: (file: string, text: string) => readonly string[]): str
 function isPure(file: string): boolean {
   if (IMPURE_FILES.includes(file)) return false
   const folder = PURE_FOLDERS.some((pure) => file.startsWith(`${pure}/`))
-  return folder || declaresPurity(sources.get(file) ?? '')
+  return folder || PURE_FILES.includes(file) || declaresPurity(sources.get(file) ?? '')
 }
 
 describe('the import graph', () => {

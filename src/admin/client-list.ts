@@ -1,47 +1,7 @@
 /** The clients of a group of members as a person sees them, and what is odd about them. Pure. */
-import type { Session } from '../proxy/session/client-sessions.ts'
-import { ClientType, Language } from '../rpc/generated/apache-enums.ts'
 import type { ConnectedClient, ListClientsRequest } from '../rpc/generated/clients-types.ts'
 
-const KINDS: Readonly<Record<number, string>> = {
-  [ClientType.PRODUCER]: 'producer',
-  [ClientType.PUSH_CONSUMER]: 'push',
-  [ClientType.SIMPLE_CONSUMER]: 'simple',
-  [ClientType.PULL_CONSUMER]: 'pull',
-  [ClientType.LITE_PUSH_CONSUMER]: 'lite push',
-  [ClientType.LITE_SIMPLE_CONSUMER]: 'lite simple',
-}
-
 const LITE_TOPICS_TOLD_MAX = 100
-
-const LANGUAGES = new Map<number, string>(Object.entries(Language).map(([name, number]) => [number, name]))
-
-/** One client of a member, at a monotonic time of it. */
-export function connectedClient(session: Session, memberId: number, mono: number): ConnectedClient {
-  const { caller, peer, settings } = session
-  const { subscription, publishing, userAgent } = settings
-  const language = LANGUAGES.get(userAgent?.language ?? 0)
-  return {
-    clientId: caller.clientId,
-    kind: KINDS[settings.clientType ?? 0] ?? (subscription === undefined ? 'producer' : 'push'),
-    language: userAgent?.language ? (language ?? '') : caller.language,
-    version: userAgent?.version || caller.clientVersion,
-    address: peer,
-    hostname: userAgent?.hostname ?? '',
-    memberId,
-    group: subscription?.group?.name ?? '',
-    subscriptions: (subscription?.subscriptions ?? []).map(({ topic, expression }) => ({
-      topic: topic?.name ?? '',
-      expressionType: expression?.type ?? 0,
-      expression: expression?.expression ?? '',
-    })),
-    topics: subscription === undefined ? (publishing?.topics ?? []).map(({ name }) => name) : [],
-    connectedMs: Math.round(mono - session.connectedMono),
-    silentMs: Math.round(mono - session.heardMono),
-    liteTopics: [],
-    liteTopicCount: 0,
-  }
-}
 
 /** The client with the lite topics that it subscribes to, by the log. */
 export function withLiteTopics(client: ConnectedClient, names: readonly string[]): ConnectedClient {

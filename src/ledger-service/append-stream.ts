@@ -11,9 +11,9 @@ import { bufferPool } from '../base/buffer-pool.ts'
 import { BrokerError } from '../base/errors.ts'
 import { ENTRY_BYTES_TARGET, LEDGER_APPEND_ENTRIES_MAX } from '../base/limits.ts'
 import type { BidiStream } from '../rpc/service.ts'
-import { isPassing } from '../proxy/status.ts'
 import { bodyOf, type CutAppend, cutAppend } from './cut-append.ts'
 import type { LedgerAnswer, LedgerRequest } from './leader-calls.ts'
+import { isPassing } from '../routing/retry.ts'
 
 /** The client is not read from while so many of its requests or bytes are under way. */
 const UNDER_WAY_MAX = 4_096

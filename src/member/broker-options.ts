@@ -4,9 +4,9 @@ import type { BrokerConfig } from '../config/config.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { BrokerOptions } from '../broker/broker.ts'
 import type { Raft } from '../raft/index.ts'
-import { examineRows } from './storage/load-machine.ts'
-import type { PeerLink } from './peers/peer-link.ts'
-import type { MemberStorage } from './storage/storage.ts'
+import { examineRows } from '../broker/load-machine.ts'
+import type { PeerLink } from '../routing/peer-link.ts'
+import type { MemberStorage } from './storage.ts'
 
 export interface BrokerParts {
   readonly config: BrokerConfig

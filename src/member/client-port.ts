@@ -18,6 +18,12 @@ const SERVICES = [
   'grpc.health.v1.Health',
 ] as const
 
+/** The calls that a member serves beyond its connection limit. */
+export const STATUS_PATHS: ReadonlySet<string> = new Set([
+  '/dledger.v1.Admin/DescribeMember',
+  '/grpc.health.v1.Health/Check',
+])
+
 export interface ClientPortOptions {
   readonly cluster: GroupCluster
   /** The methods of the services. */

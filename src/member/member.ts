@@ -19,14 +19,14 @@ import { Proxy } from '../proxy/proxy.ts'
 import type { RoleChange } from '../raft/types.ts'
 import { type RpcServer, startRpcServer } from '../rpc/transport/server.ts'
 import { AdminService } from '../admin/grpc/admin-service.ts'
-import { ApacheAdmin } from '../admin/grpc/apache/service.ts'
+import { ApacheAdmin } from '../proxy/admin/service.ts'
 import { AdminRouter } from '../routing/admin-router.ts'
 import { brokerOptions } from './broker-options.ts'
-import { clientPortMethods } from './client-port.ts'
+import { clientPortMethods, STATUS_PATHS } from './client-port.ts'
 import { MemberClients } from './clients.ts'
-import { ConnectionMonitor } from './peers/connection-monitor.ts'
+import { ConnectionMonitor } from '../dledger/peers/connection-monitor.ts'
 import { describeMember, type MemberFacts } from '../admin/status/describe-member.ts'
-import { FoundingGuard } from './peers/founding-guard.ts'
+import { FoundingGuard } from '../dledger/membership/founding-guard.ts'
 import { GroupCluster } from '../routing/group-cluster.ts'
 import type { AdminCall, InternalHandlers } from '../routing/internal-calls.ts'
 import { leaderContextOf } from './leader-context.ts'
@@ -35,16 +35,17 @@ import { MemberChanges } from '../admin/member-changes.ts'
 import { MembersService } from '../admin/grpc/members-service.ts'
 import { memberMetrics } from '../admin/status/member-metrics.ts'
 import { openRaft } from './open-raft.ts'
-import { Overload, STATUS_PATHS } from './overload.ts'
+import { Overload } from '../admin/status/overload.ts'
 import { ownCertificate } from './own-certificate.ts'
-import { addressOf, PeerLink } from './peers/peer-link.ts'
-import type { Rebuilds } from './storage/rebuilds.ts'
-import { registration } from './registration.ts'
+import { addressOf, PeerLink } from '../routing/peer-link.ts'
+import type { Rebuilds } from '../dledger/tables/rebuilds.ts'
+import { registration } from '../admin/status/registration.ts'
 import { MemberQueries } from './queries.ts'
 import { openScrub } from './scrub.ts'
 import { drainClients } from '../routing/drain.ts'
 import { snapshotMethods } from '../admin/grpc/snapshot-service.ts'
-import { type MemberStorage, openStorage } from './storage/storage.ts'
+import { type MemberStorage, openStorage } from './storage.ts'
+import { answerLedgerCall } from '../ledger-service/forwarding.ts'
 
 /** What is in the log of a leader that stops gets this long to be answered before another one is to lead. */
 const HAND_OVER_MS = 1_000
@@ -389,8 +390,7 @@ class Member implements RunningMember {
       fetchLog: (first, bytesMax) => this.#storage.log.care.serve(first, bytesMax),
       stateCall: (from, request) => this.#broker.ledger.states.answer(from, request),
       check: async (topic, id, stored) => this.#proxy.commands.check(topic, id, stored),
-      ledgerCall: ({ request, term }) =>
-        budget.during(request.byteLength, () => this.#ledgers.leaderPart.run(request, term)),
+      ledgerCall: (request) => answerLedgerCall(this.#ledgers.leaderPart, budget, request),
     }
   }
 

@@ -10,7 +10,7 @@ import {
   INFLIGHT_APPENDS_MAX,
 } from '../base/limits.ts'
 import { Raft } from '../raft/index.ts'
-import type { MemberStorage } from './storage/storage.ts'
+import type { MemberStorage } from './storage.ts'
 
 export function openRaft({ id, raft: times }: BrokerConfig, storage: MemberStorage): Raft {
   const { log, meta, machine, identity, configurations } = storage

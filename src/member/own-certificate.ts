@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { BrokerConfig } from '../config/config.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import { keptCertificate, loadCertificate, type ServerCertificate } from '../rpc/tls/certificate.ts'
-import { addressOf } from './peers/peer-link.ts'
+import { addressOf } from '../routing/peer-link.ts'
 
 /** The configured certificate, or one that is made at the first start and kept in the data folder. */
 export async function ownCertificate(

@@ -10,7 +10,7 @@ import { Queries } from '../broker/query/queries.ts'
 import { WaitingMessages } from '../broker/query/waiting-messages.ts'
 import { LevelKv } from '../store/level-kv.ts'
 import { QueryService } from '../admin/grpc/query-service.ts'
-import type { Rebuilds } from './storage/rebuilds.ts'
+import type { Rebuilds } from '../dledger/tables/rebuilds.ts'
 
 /** The folder below the data folder. */
 const FOLDER = 'index'

@@ -3,7 +3,7 @@ import type { BrokerConfig } from '../config/config.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import { Scrub } from '../dledger/repair/scrub.ts'
 import { ScrubFile } from '../dledger/repair/scrub-file.ts'
-import type { MemberStorage } from './storage/storage.ts'
+import type { MemberStorage } from './storage.ts'
 
 const HOUR_MS = 3_600_000
 /** What is kept is read so many times at least before it goes. */

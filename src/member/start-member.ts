@@ -7,7 +7,7 @@ import type { BrokerConfig } from '../config/config.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import { TablesDamaged } from '../dledger/tables/tables-damaged.ts'
 import { type MemberEvents, openMember, type RunningMember } from './member.ts'
-import { Rebuilds } from './storage/rebuilds.ts'
+import { Rebuilds } from '../dledger/tables/rebuilds.ts'
 
 /** Starts a member. Throws `BrokerError` with one sentence when it cannot start. */
 export async function startMember(

@@ -1,16 +1,10 @@
-/** Who is calling, and until when the answer must be there, read from what the transport knows of a call. */
-import { ANSWER_BEFORE_DEADLINE_MS, CLIENT_ID_BYTES_MAX } from '../base/limits.ts'
+/** Who is calling, read from what the transport knows of a call. */
+import { CLIENT_ID_BYTES_MAX } from '../base/limits.ts'
 import { Code } from '../rpc/generated/apache-enums.ts'
 import type { CallContext } from '../rpc/service.ts'
 import type { CallHead, LeaderMethod } from '../routing/call-head.ts'
 import { refuse } from './refusal.ts'
 
-/** Of the time that a client gives, so much stays for the way back of the answer, however short it is. */
-const RESERVE_MS_MIN = 300
-/** How long a call without a deadline waits for a leader. */
-const WITHOUT_DEADLINE_MS = 10_000
-/** A call with a far deadline is not kept longer: its client can ask again. */
-const WAIT_MS_MAX = 60_000
 const HEADER_CHARACTERS_MAX = 256
 
 /** The client, as its metadata names it. */
@@ -52,15 +46,4 @@ export function headOf(caller: Caller, method: LeaderMethod, requestKey: Uint8Ar
     clientVersion: caller.clientVersion,
     userAgent: caller.userAgent,
   }
-}
-
-/**
- * The monotonic time at which the answer must go out: half a second before the deadline, less before a near
- * one but never less than 300 ms.
- */
-export function dueMonoOf(deadlineMono: number, nowMono: number): number {
-  const left = deadlineMono - nowMono
-  if (left === Number.POSITIVE_INFINITY) return nowMono + WITHOUT_DEADLINE_MS
-  const reserve = Math.max(RESERVE_MS_MIN, Math.min(ANSWER_BEFORE_DEADLINE_MS, left / 2))
-  return nowMono + Math.min(Math.max(0, left - reserve), WAIT_MS_MAX)
 }

@@ -20,10 +20,11 @@ import { queryRoute } from './query-route.ts'
 import { recallMessage } from './send/recall-message.ts'
 import { receiveMessage, statusItems } from './receive/receive-message.ts'
 import { sendMessage } from './send/send-message.ts'
-import { isMomentary, isPassing, statusOf, type ClientStatus } from './status.ts'
+import { statusOf, type ClientStatus } from './status.ts'
 import { statusReply } from './status-reply.ts'
 import { syncLite } from './receive/sync-lite.ts'
 import type { Signal } from '../base/signal.ts'
+import { isMomentary, isPassing } from '../routing/retry.ts'
 
 const PARTS: Readonly<Record<LeaderMethod, LeaderPart>> = {
   sendMessage,

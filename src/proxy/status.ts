@@ -57,15 +57,6 @@ const CODES: Readonly<Record<ErrorCode, number>> = {
   CONFIG_INVALID: Code.INTERNAL_SERVER_ERROR,
 }
 
-/** These tell of the way to the leader and not of the request: another try may go well. */
-const PASSING: ReadonlySet<ErrorCode> = new Set(['NOT_LEADER', 'NO_LEADER', 'TIMEOUT', 'CANCELLED', 'CLOSED'])
-
-/**
- * These tell of what the leader takes at this moment and not of the request: an earlier try of the same call may have
- * gone well.
- */
-const MOMENTARY: ReadonlySet<ErrorCode> = new Set(['BUSY', 'DISK_FULL', 'LIMIT_REACHED', 'FORBIDDEN'])
-
 /**
  * The status for what was thrown. An outcome that is unknown is always PROXY_TIMEOUT: never a failure.
  * Anything that is no refusal of ours is thrown again.
@@ -83,16 +74,6 @@ export function statusOf(error: unknown): ClientStatus {
 /** The status for a request that the server did not take: surely nothing of it was done. */
 export function notTaken(reason: NotTakenReason, message: string): ClientStatus {
   return { code: reason === 'tooLarge' ? Code.PAYLOAD_TOO_LARGE : Code.TOO_MANY_REQUESTS, message }
-}
-
-/** Whether the request may be tried again, at another leader or later, before its client is answered. */
-export function isPassing(error: unknown): error is BrokerError {
-  return error instanceof BrokerError && (error.outcome === 'unknown' || PASSING.has(error.code))
-}
-
-/** Whether the request was refused only for what the leader takes at this moment. */
-export function isMomentary(error: unknown): error is BrokerError {
-  return error instanceof BrokerError && MOMENTARY.has(error.code)
 }
 
 /** The common status of all entries of an answer: MULTIPLE_RESULTS when they differ. */

@@ -3,8 +3,16 @@
  * is gone.
  */
 import { BrokerError } from '../base/errors.ts'
+import { ANSWER_BEFORE_DEADLINE_MS } from '../base/limits.ts'
 import type { Clock } from '../base/ports.ts'
 import { Aborter, type Signal } from '../base/signal.ts'
+
+/** Of the time that a client gives, so much stays for the way back of the answer, however short it is. */
+const RESERVE_MS_MIN = 300
+/** How long a call without a deadline waits for a leader. */
+const WITHOUT_DEADLINE_MS = 10_000
+/** A call with a far deadline is not kept longer: its client can ask again. */
+const WAIT_MS_MAX = 60_000
 
 /** Thrown into whatever a call waits for when its time is over. */
 export class DeadlineExceeded extends BrokerError {
@@ -83,4 +91,15 @@ export class Deadline {
     this.#aborter?.abort(reason)
     this.#giveUp?.(reason)
   }
+}
+
+/**
+ * The monotonic time at which the answer must go out: half a second before the deadline, less before a near
+ * one but never less than 300 ms.
+ */
+export function dueMonoOf(deadlineMono: number, nowMono: number): number {
+  const left = deadlineMono - nowMono
+  if (left === Number.POSITIVE_INFINITY) return nowMono + WITHOUT_DEADLINE_MS
+  const reserve = Math.max(RESERVE_MS_MIN, Math.min(ANSWER_BEFORE_DEADLINE_MS, left / 2))
+  return nowMono + Math.min(Math.max(0, left - reserve), WAIT_MS_MAX)
 }

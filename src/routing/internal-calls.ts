@@ -30,16 +30,6 @@ import {
 } from '../dledger/repair/repair-codec.ts'
 import { decodeConfiguration, encodeConfiguration } from '../dledger/membership/configuration-codec.ts'
 import type { PeerTransport } from '../dledger/peers/index.ts'
-import {
-  decodeLedgerAnswer,
-  decodeLedgerCall,
-  encodeLedgerAnswer,
-  encodeLedgerCall,
-  type LedgerAnswer,
-  type LedgerCall,
-  type LedgerHead,
-  type LedgerRequest,
-} from '../ledger-service/leader-calls.ts'
 import { type CallHead, decodeCallHead, encodeCallHead } from './call-head.ts'
 import type { ConfigurationAt } from '../raft/types.ts'
 
@@ -87,7 +77,8 @@ export interface InternalHandlers {
   /** The room on this member's disk. */
   space(): Promise<DiskSpace>
   stateCall(from: NodeId, request: Uint8Array): Promise<Uint8Array>
-  ledgerCall(call: LedgerCall): Promise<LedgerAnswer>
+  /** The ledger service owns the format of the request and of the answer. */
+  ledgerCall(request: Uint8Array): Promise<Uint8Array>
   /** Asks a producer with a stream on this member about a transaction. False when there is none. */
   check(topic: string, transactionId: string, stored: Uint8Array): Promise<boolean>
 }
@@ -134,7 +125,7 @@ export async function answerCall(
         return [Uint8Array.of(asked ? 1 : 0)]
       }
       case LEDGER_CALL:
-        return [encodeLedgerAnswer(await handlers.ledgerCall(decodeLedgerCall(body)))]
+        return [await handlers.ledgerCall(body)]
       default:
         throw new BrokerError('NOT_IMPLEMENTED', `this member does not know the call of kind ${kind}`)
     }
@@ -178,22 +169,14 @@ export class InternalCalls {
     return JSON.parse(utf8Text(await this.#transport.call(to, ADMIN_CALL, [body], { timeoutMs })))
   }
 
-  async ledgerCall(
+  /** Forwards an encoded call of the ledger service and returns the encoded answer. */
+  ledgerCall(
     to: NodeId,
-    head: LedgerHead,
-    request: LedgerRequest,
+    request: readonly Uint8Array[],
+    timeoutMs: number,
     signal: Signal,
-  ): Promise<LedgerAnswer> {
-    const timeoutMs = Math.max(1, head.remainingMs)
-    const chunks = encodeLedgerCall(head, request)
-    const answer = await this.#transport.call(to, LEDGER_CALL, chunks, { timeoutMs, signal })
-    try {
-      return decodeLedgerAnswer(answer)
-    } catch (cause) {
-      if (!(cause instanceof BytesError)) throw cause
-      const message = `member ${to} answered what this one cannot read`
-      throw new BrokerError('CLOSED', message, { outcome: 'unknown', cause })
-    }
+  ): Promise<Uint8Array> {
+    return this.#transport.call(to, LEDGER_CALL, request, { timeoutMs, signal })
   }
 
   /** Tells the other member who belongs to the group. */

@@ -9,7 +9,7 @@ import type { Admission } from './admission.ts'
 import type { CallHead } from './call-head.ts'
 import type { Cluster } from './cluster.ts'
 import { DeadlineExceeded, type Deadline } from './deadline.ts'
-import { isMomentary, isPassing } from '../proxy/status.ts'
+import { isMomentary, isPassing } from './retry.ts'
 
 /** Runs a call's leader part on this node. */
 export type RunHere<Head = CallHead, Request = Uint8Array, Reply = readonly Uint8Array[]> = (

@@ -1,8 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import { connectedClient, isListed, subscriptionWarnings } from '../../src/admin/client-list.ts'
+import { isListed, subscriptionWarnings } from '../../src/admin/client-list.ts'
 import type { Session } from '../../src/proxy/session/client-sessions.ts'
 import type { Settings } from '../../src/rpc/generated/apache-definition.ts'
 import { FakeStream } from '../proxy/support/fake-stream.ts'
+import { connectedClient } from '../../src/proxy/session/local-clients.ts'
 
 const RESOURCE = { resourceNamespace: '' }
 const NOTHING: Settings = { userAgent: null, metric: null, clientProperties: {} }

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { callerOf, dueMonoOf, headOf } from '../../src/proxy/caller.ts'
+import { callerOf, headOf } from '../../src/proxy/caller.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { codeOf } from './support/code-of.ts'
 import { callContext } from './support/facade-world.ts'
@@ -29,18 +29,5 @@ describe('a caller', () => {
       Code.REQUEST_HEADER_FIELDS_TOO_LARGE,
     )
     expect(callerOf(callContext(0, { 'x-mq-language': long })).language.length).toBe(256)
-  })
-})
-
-describe('the answer is due', () => {
-  test.each([
-    ['half a second before the usual deadline', 3000, 2500],
-    ['less before a near one', 800, 400],
-    ['but 300 ms at least', 500, 200],
-    ['at once when there is no time', 200, 0],
-    ['after 10 s without a deadline', Number.POSITIVE_INFINITY, 10_000],
-    ['after a minute at the latest', 3600_000, 60_000],
-  ])('%s', (_, leftMs, dueMs) => {
-    expect(dueMonoOf(1000 + leftMs, 1000)).toBe(1000 + dueMs)
   })
 })

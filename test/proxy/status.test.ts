@@ -4,7 +4,7 @@ import { BytesError } from '../../src/base/bytes.ts'
 import { InvariantError } from '../../src/base/assert.ts'
 import { BrokerError, type ErrorCode } from '../../src/base/errors.ts'
 import { Refusal } from '../../src/proxy/refusal.ts'
-import { commonStatus, isPassing, OK, statusOf } from '../../src/proxy/status.ts'
+import { commonStatus, OK, statusOf } from '../../src/proxy/status.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
 
 describe('a client is told', () => {
@@ -41,15 +41,6 @@ describe('a client is told', () => {
   })
 })
 
-test('what tells of the way to the leader may be tried again', () => {
-  expect(isPassing(new BrokerError('NOT_LEADER', ''))).toBe(true)
-  expect(isPassing(new BrokerError('CLOSED', ''))).toBe(true)
-  expect(isPassing(new BrokerError('STORAGE_FAILED', '', { outcome: 'unknown' }))).toBe(true)
-  expect(isPassing(new BrokerError('BUSY', ''))).toBe(false)
-  expect(isPassing(new BrokerError('TOPIC_NOT_FOUND', ''))).toBe(false)
-  expect(isPassing(new Refusal(40000, ''))).toBe(false)
-})
-
 test('entries that differ give MULTIPLE_RESULTS, and no entries an error', () => {
   const bad = { code: Code.INVALID_RECEIPT_HANDLE, message: 'old' }
   expect(commonStatus([OK, OK])).toEqual(OK)
@@ -61,6 +52,8 @@ test('entries that differ give MULTIPLE_RESULTS, and no entries an error', () =>
 test('no answer says that a message is stored but not safe: no code of the facade names one of these statuses', () => {
   const folder = new URL('../../src/proxy/', import.meta.url)
   const never = /MASTER_PERSISTENCE_TIMEOUT|SLAVE_PERSISTENCE_TIMEOUT|HA_NOT_AVAILABLE/
-  const named = readdirSync(folder).filter((file) => never.test(readFileSync(new URL(file, folder), 'utf8')))
+  const named = readdirSync(folder, { encoding: 'utf8', recursive: true })
+    .filter((file) => file.endsWith('.ts'))
+    .filter((file) => never.test(readFileSync(new URL(file, folder), 'utf8')))
   expect(named).toEqual([])
 })

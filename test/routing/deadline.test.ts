@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { DeadlineExceeded, Deadline } from '../../src/routing/deadline.ts'
+import { DeadlineExceeded, Deadline, dueMonoOf } from '../../src/routing/deadline.ts'
 import { ManualClock } from '../support/manual-clock.ts'
 
 const never = new Promise<never>(() => undefined)
@@ -65,4 +65,17 @@ test('closing leaves no timer and no listener', () => {
   patience.close()
   client.abort()
   expect([clock.timers, patience.over]).toEqual([0, undefined])
+})
+
+describe('the answer is due', () => {
+  test.each([
+    ['half a second before the usual deadline', 3000, 2500],
+    ['less before a near one', 800, 400],
+    ['but 300 ms at least', 500, 200],
+    ['at once when there is no time', 200, 0],
+    ['after 10 s without a deadline', Number.POSITIVE_INFINITY, 10_000],
+    ['after a minute at the latest', 3600_000, 60_000],
+  ])('%s', (_, leftMs, dueMs) => {
+    expect(dueMonoOf(1000 + leftMs, 1000)).toBe(1000 + dueMs)
+  })
 })

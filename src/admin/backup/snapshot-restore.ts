@@ -21,7 +21,7 @@ import {
 } from '../../dledger/log/files/segment.ts'
 import { type SnapshotFrame, type SnapshotManifest, tailOf } from '../../dledger/snapshot/snapshot-frames.ts'
 import { SyncedMark } from '../../dledger/log/files/synced-mark.ts'
-import { loadMachine } from '../../member/storage/load-machine.ts'
+import { loadMachine } from '../../broker/load-machine.ts'
 
 export interface NewFolder {
   readonly disk: Disk

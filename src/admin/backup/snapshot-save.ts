@@ -14,7 +14,7 @@ import { openOfflineLog } from '../../dledger/log/offline-log.ts'
 import { type LogShape, type SegmentFiles, segmentStart } from '../../dledger/log/files/segment.ts'
 import { SnapshotEncoder, type SnapshotManifest, tailFields } from '../../dledger/snapshot/snapshot-frames.ts'
 import { readFully } from '../../store/read-fully.ts'
-import { examineRows } from '../../member/storage/load-machine.ts'
+import { examineRows } from '../../broker/load-machine.ts'
 
 /** How much of the log a frame holds. */
 const LOG_FRAME_BYTES = 1024 * 1024

@@ -2,7 +2,7 @@
 import { BrokerError } from '../../base/errors.ts'
 import type { KvRows } from '../../base/ports.ts'
 import type { SnapshotFrame, SnapshotManifest } from '../../dledger/snapshot/snapshot-frames.ts'
-import { examineRows } from '../../member/storage/load-machine.ts'
+import { examineRows } from '../../broker/load-machine.ts'
 
 /** Reads every frame and returns the manifest. Throws DATA_DAMAGED unless the rows give the digest that it names. */
 export async function verifySnapshot(frames: AsyncIterable<SnapshotFrame>): Promise<SnapshotManifest> {

@@ -20,7 +20,7 @@ import type { Draft } from '../../rpc/draft.ts'
 import type { Method } from '../../rpc/service.ts'
 import { typedService } from '../../rpc/typed-service.ts'
 import type { AdminRouter } from '../../routing/admin-router.ts'
-import { isConsumeCall, redriveDeadLetters, resetOffsets, runConsumeCall } from './consume-calls.ts'
+import { isConsumeCall, redriveDeadLetters, resetOffsets, runConsumeCall } from '../consume-calls.ts'
 import type { AdminCall, InternalCalls } from '../../routing/internal-calls.ts'
 
 /** A change waits this long for the other members to serve it. */

@@ -16,10 +16,7 @@ import { holdsOldMessages } from '../../broker/machine/catalog/topics.ts'
 import { retryTopicsOf, standsNow, traceLog } from '../../broker/query/trace.ts'
 import type { WaitingAnswer, WaitingMessages } from '../../broker/query/waiting-messages.ts'
 import { Admission } from '../../routing/admission.ts'
-import { filterOf } from '../../proxy/receive/filter-expression.ts'
-import { Refusal } from '../../proxy/refusal.ts'
 import type { Message } from '../../rpc/generated/apache-definition.ts'
-import { FilterType } from '../../rpc/generated/apache-enums.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import { durationMs } from '../../rpc/durations.ts'
 import { codecOf } from '../../rpc/protos.ts'
@@ -34,6 +31,7 @@ import type {
 } from '../../rpc/generated/query-types.ts'
 import type { Method } from '../../rpc/service.ts'
 import { type TypedHandlers, typedService } from '../../rpc/typed-service.ts'
+import { parseFilter } from '../../broker/filter/parse-filter.ts'
 
 /** A query waits so long for the leader, for this member and for its index; and so long a scan of the log takes. */
 const WAIT_MS_MAX = 10_000
@@ -215,14 +213,7 @@ function startOf({ next, offset, beginMs }: BrowseMessagesRequest): BrowseStart 
 }
 
 function browseFilter({ tags, sql }: BrowseMessagesRequest): MessageFilter {
-  try {
-    return filterOf(
-      sql === '' ? { type: FilterType.TAG, expression: tags } : { type: FilterType.SQL, expression: sql },
-    )
-  } catch (error) {
-    if (!(error instanceof Refusal)) throw error
-    throw new BrokerError('BAD_REQUEST', error.message, { cause: error })
-  }
+  return sql === '' ? parseFilter('tag', tags) : parseFilter('sql', sql)
 }
 
 function boundOf(endMs: number): number {

@@ -12,13 +12,15 @@ import type { ScrubState } from '../../dledger/repair/scrub.ts'
 import { PROGRAM_VERSION } from '../../observe/version.ts'
 import type { LogCondition, MemberStatus, PeerStatus } from '../../rpc/generated/admin-types.ts'
 import type { Draft } from '../../rpc/draft.ts'
-import type { Overload } from '../../member/overload.ts'
+import type { Overload } from './overload.ts'
 import { retentionStatus } from './retention-status.ts'
-import type { MemberStorage } from '../../member/storage/storage.ts'
+import type { LogStore } from '../../dledger/log/log-store.ts'
+import type { IdentityStore } from '../../dledger/membership/identity-store.ts'
+import type { Rebuilds } from '../../dledger/tables/rebuilds.ts'
 
 export interface MemberFacts {
   readonly config: BrokerConfig
-  readonly storage: MemberStorage
+  readonly storage: { readonly identity: IdentityStore; readonly log: LogStore; readonly rebuilds: Rebuilds }
   readonly broker: Broker
   readonly clock: Clock
   readonly startedMono: number

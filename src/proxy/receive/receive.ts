@@ -19,8 +19,9 @@ import { pollingMs } from './polling.ts'
 import { emptyItems, NO_NEW_MESSAGE, wishOf } from './receive-message.ts'
 import type { RequestKeys } from '../../routing/request-keys.ts'
 import type { Router } from '../../routing/router.ts'
-import { isPassing, statusOf } from '../status.ts'
+import { statusOf } from '../status.ts'
 import { statusReply } from '../status-reply.ts'
+import { isPassing } from '../../routing/retry.ts'
 
 /** The leader answers when the polling time is over; this much later the client's node does it itself. */
 const BACKSTOP_MS = 30

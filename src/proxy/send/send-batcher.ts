@@ -8,7 +8,7 @@ import { BrokerError } from '../../base/errors.ts'
 import { WIRE_BYTES, WireReader } from '../../base/wire.ts'
 import type { Deadline } from '../../routing/deadline.ts'
 import { SendOrder } from './send-order.ts'
-import { isMomentary, isPassing } from '../status.ts'
+import { isMomentary, isPassing } from '../../routing/retry.ts'
 
 /** `SendMessageRequest.messages`, and the answer's status and entries. */
 const MESSAGES = 1

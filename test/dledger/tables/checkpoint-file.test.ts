@@ -9,7 +9,7 @@ import {
   writeCheckpoint,
 } from '../../../src/dledger/tables/checkpoint-file.ts'
 import type { Row } from '../../../src/dledger/snapshot/row-pages.ts'
-import { examineRows } from '../../../src/member/storage/load-machine.ts'
+import { examineRows } from '../../../src/broker/load-machine.ts'
 import { NodeDisk } from '../../../src/store/node-disk.ts'
 import { SimDisk } from '../../support/sim-disk.ts'
 

@@ -1,0 +1,99 @@
+/** The limits that protect a member from its clients, and how `status` and the metrics report them. */
+import type { Clock, Logger } from '../../base/ports.ts'
+import type { Family } from '../../observe/prometheus.ts'
+import { ByteBudget } from '../../rpc/limits/byte-budget.ts'
+import { ConnectionLimit } from '../../rpc/limits/connection-limit.ts'
+import { type Descriptors, processDescriptors } from '../../rpc/limits/file-descriptors.ts'
+import { RefusalLog } from '../../rpc/limits/refusal-log.ts'
+
+const PREFIX = 'rocketmq_dledger_'
+
+/** One for each member. */
+export class Overload {
+  readonly budget: ByteBudget
+  readonly connections: ConnectionLimit
+  readonly peerRefusals: RefusalLog
+  readonly metricsRefusals: RefusalLog
+
+  constructor(
+    memoryBytes: number,
+    clock: Clock,
+    logger: Logger,
+    descriptors: Descriptors = processDescriptors(),
+  ) {
+    this.budget = new ByteBudget(memoryBytes, clock, logger)
+    this.connections = new ConnectionLimit({ descriptors, clock, logger, hasOverflow: true })
+    this.peerRefusals = new RefusalLog(clock, logger, 'unidentified connection to the peer port closed')
+    this.metricsRefusals = new RefusalLog(clock, logger, 'connection to the metrics port closed')
+  }
+
+  /** A sentence with a remedy for each limit that refused something in the last minute. */
+  problems(): string[] {
+    const { budget, connections } = this
+    const problems: string[] = []
+    if (connections.refused.isRecent) {
+      const remedy = connections.isBoundByDescriptors
+        ? `raise the open file limit (ulimit -n is ${connections.descriptorLimit}, storage and peers use ${connections.ownDescriptors})`
+        : 'spread the clients over more members'
+      problems.push(
+        `client connections were refused in the last minute (${connections.refused.total} since the start; ${connections.count} of ${connections.max} are open): ${remedy}`,
+      )
+    }
+    if (budget.refused.isRecent || budget.evicted.isRecent) {
+      problems.push(
+        `client calls exceeded their ${budget.limitBytes} bytes of memory in the last minute (${budget.refused.total} refused and ${budget.evicted.total} stalled calls evicted since the start): stop the clients that do not finish sending or reading, or raise clients.memoryBytes`,
+      )
+    }
+    for (const [port, refusals] of [
+      ['peer', this.peerRefusals],
+      ['metrics', this.metricsRefusals],
+    ] as const) {
+      if (!refusals.isRecent) continue
+      problems.push(
+        `the ${port} port had too many connections in the last minute (${refusals.total} closed since the start): find what connects to it, or restrict it with a firewall`,
+      )
+    }
+    return problems
+  }
+
+  metrics(): readonly Family[] {
+    const { budget, connections } = this
+    const { descriptorLimit } = connections
+    return [
+      gauge('client_connections', 'Open client connections.', connections.count),
+      gauge('client_connections_max', 'Client connections that are accepted at most.', connections.max),
+      gauge(
+        'descriptors_max',
+        'The open file limit of the process; 0 without one.',
+        Number.isFinite(descriptorLimit) ? descriptorLimit : 0,
+      ),
+      gauge('descriptors_own', 'Open descriptors other than client connections.', connections.ownDescriptors),
+      counter('refused_connections_total', 'Connections beyond the limit of a listener.', 'listener', {
+        client: connections.refused,
+        peer: this.peerRefusals,
+        metrics: this.metricsRefusals,
+      }),
+      gauge('client_memory_bytes', 'Bytes held for client calls, inbound and outbound.', budget.usedBytes),
+      gauge('client_memory_max_bytes', 'The budget for them: clients.memoryBytes.', budget.limitBytes),
+      gauge('client_memory_waiting_reads', 'Log reads that wait for the budget.', budget.waitingReads),
+      counter('client_memory_rejections_total', 'Calls that the budget ended.', 'reason', {
+        refused: budget.refused,
+        evicted: budget.evicted,
+      }),
+    ]
+  }
+}
+
+function gauge(name: string, help: string, value: number): Family {
+  return { type: 'gauge', name: `${PREFIX}${name}`, help, samples: [{ value }] }
+}
+
+function counter(
+  name: string,
+  help: string,
+  label: string,
+  logs: Readonly<Record<string, RefusalLog>>,
+): Family {
+  const samples = Object.entries(logs).map(([key, { total }]) => ({ labels: { [label]: key }, value: total }))
+  return { type: 'counter', name: `${PREFIX}${name}`, help, samples }
+}

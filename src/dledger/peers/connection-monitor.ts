@@ -1,0 +1,49 @@
+/** What the connections to the other members tell: who is gone, who refuses whom. */
+import type { NodeId } from '../../base/brand.ts'
+import type { Clock } from '../../base/ports.ts'
+import type { ConnectionEvent } from './index.ts'
+import { PeerFailureDetector } from './peer-failure-detector.ts'
+
+/** A refused peer dials again and again, so a refusal that has not recurred for this long is over. */
+const REFUSAL_STALE_MS = 10_000
+
+/** The log as connections change it. */
+export interface WatchedLog {
+  gone(peer: NodeId): void
+  unreachable(peer: NodeId): void
+  refuse(reason: string): void
+}
+
+export class ConnectionMonitor {
+  readonly #refusals = new Map<NodeId, { readonly reason: string; readonly mono: number }>()
+  readonly #watch = new PeerFailureDetector()
+  readonly #log: WatchedLog
+  readonly #clock: Clock
+
+  constructor(log: WatchedLog, clock: Clock) {
+    this.#log = log
+    this.#clock = clock
+  }
+
+  /** Why this member and `peer` refuse each other, in one sentence; empty if they do not. */
+  refusalOf(peer: NodeId, isConnected: boolean): string {
+    const refusal = this.#refusals.get(peer)
+    if (refusal === undefined) return ''
+    return isConnected && this.#clock.mono() - refusal.mono > REFUSAL_STALE_MS ? '' : refusal.reason
+  }
+
+  changed(event: ConnectionEvent): void {
+    if (this.#watch.sees(event)) this.#log.gone(event.peer)
+    if (event.type === 'up') {
+      this.#refusals.delete(event.peer)
+      return
+    }
+    if (event.type === 'refused') {
+      this.#refusals.set(event.peer, { reason: event.reason, mono: this.#clock.mono() })
+      if (event.refused === 'own' && event.folderRefused) this.#log.refuse(event.reason)
+      return
+    }
+    const lost = event.type === 'down' && event.channel === 'raft' && event.direction === 'out'
+    if (lost) this.#log.unreachable(event.peer)
+  }
+}

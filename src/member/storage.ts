@@ -1,0 +1,133 @@
+/**
+ * Opens what a member keeps in its data folder, in the order that a crash at any point allows: lock, identity,
+ * vote, tables, machine, log. The tables come before the
+ * log, since they know how far it is committed. A folder without identity is made new only when the configuration founds a
+ * cluster, or joins one under a new id; otherwise it is refused, since an empty folder may have held votes and messages.
+ */
+import { randomUUID } from 'node:crypto'
+import { join } from 'node:path'
+import { nodeId, type NodeId } from '../base/brand.ts'
+import type { BrokerConfig } from '../config/config.ts'
+import { BrokerError } from '../base/errors.ts'
+import type { Clock, Disk, Kv, Logger } from '../base/ports.ts'
+import type { BrokerMachine } from '../broker/machine/index.ts'
+import { IdentityStore } from '../dledger/membership/identity-store.ts'
+import { type LogRepair, LogStore } from '../dledger/log/log-store.ts'
+import { MetaStore } from '../dledger/log/files/meta-store.ts'
+import { openOrFetchState } from '../dledger/snapshot/state-fetcher.ts'
+import type { StateOptions } from '../dledger/snapshot/state-transfer.ts'
+import { recoverTables } from '../dledger/tables/table-recovery.ts'
+import type { LedgerMachine } from '../ledger-service/machine/index.ts'
+import type { ConfigurationAt } from '../raft/types.ts'
+import { examineRows, type LoadedMachine, loadVerifiedMachine } from '../broker/load-machine.ts'
+import { Rebuilds } from '../dledger/tables/rebuilds.ts'
+import { FolderLock } from '../store/folder-lock.ts'
+import { LevelKv } from '../store/level-kv.ts'
+import { NodeDisk } from '../store/node-disk.ts'
+
+/** Everything that was opened; closed by the member. */
+export interface MemberStorage {
+  readonly disk: Disk
+  readonly lock: FolderLock
+  readonly identity: IdentityStore
+  readonly meta: MetaStore
+  readonly log: LogStore
+  /** The configurations of this group in the log. */
+  readonly configurations: readonly ConfigurationAt[]
+  readonly kv: Kv
+  readonly machine: BrokerMachine
+  /** The ledgers, a part of the machine. */
+  readonly ledgers: LedgerMachine
+  readonly rebuilds: Rebuilds
+}
+
+/** What storage needs of the link to the other members. */
+export interface StorageLink {
+  /** Called as soon as the identity of the folder is known, before anything is repaired. */
+  open(identity: IdentityStore): void
+  repair(): LogRepair
+  states(): Pick<StateOptions, 'link' | 'source'>
+}
+
+/**
+ * Throws FOLDER_REFUSED, DATA_DAMAGED or STORAGE_FAILED with one sentence for a person. `onFailure` hears of
+ * a failure of the disk under the log or the vote later on, after which the member must stop. A log that is
+ * damaged is repaired over `link`, as long as that takes. Tables that are damaged or missing are rebuilt.
+ */
+export async function openStorage(
+  config: BrokerConfig,
+  clock: Clock,
+  logger: Logger,
+  onFailure: (error: BrokerError) => void,
+  link: StorageLink,
+  rebuilds: Rebuilds = new Rebuilds(),
+): Promise<MemberStorage> {
+  const lock = await FolderLock.take(config.dataFolder)
+  const disk = new NodeDisk(config.dataFolder)
+  const file = config.members.map((member) => nodeId(member.id)).sort((a, b) => a - b)
+  const clusterId = config.bootstrap ?? config.join
+  const members = config.join === undefined ? file : []
+  const expected = { group: config.group, memberId: nodeId(config.id), members, clusterId }
+  const known = await IdentityStore.load(disk, expected)
+  const create = known === undefined
+  if (!create) link.open(known)
+  if (create && clusterId === undefined) throw emptyFolder(config)
+  const meta = await MetaStore.open(disk, { create, onFailure }, logger)
+  const tablesPath = join(config.dataFolder, 'tables')
+  const repair = link.repair()
+  const { segmentBytes, catchUpBytesPerSecond } = config.log
+  const options = { clock, create, onFailure, segmentBytes, term: meta.hardState.term, repair }
+  const stateLogger = logger.child({ part: 'state' })
+  const open = async (): Promise<LoadedMachine & { readonly kv: Kv; readonly log: LogStore }> => {
+    const loaded = await recoverTables({
+      disk,
+      open: () => LevelKv.open(tablesPath),
+      destroy: () => LevelKv.destroy(tablesPath),
+      load: loadVerifiedMachine,
+      hasPeers: () => !create && repair.source.peers.length > 0,
+      knownDamage: rebuilds.pendingDamage,
+      rebuilding: () => rebuilds.tableCount++,
+      logger: stateLogger,
+    })
+    rebuilds.opened(clock.mono())
+    const committedIndex = loaded.machine.appliedIndex
+    try {
+      const log = await LogStore.open(disk, { ...options, committedIndex }, logger.child({ part: 'log' }))
+      return { ...loaded, log }
+    } catch (error) {
+      await loaded.kv.close()
+      throw error
+    }
+  }
+  const { kv, machine, ledgers, log } = await openOrFetchState(open, () => ({
+    ...link.states(),
+    disk,
+    clock,
+    examine: examineRows,
+    bytesPerSecond: catchUpBytesPerSecond,
+    log: options,
+    logger: stateLogger,
+    signal: repair.signal,
+  }))
+  const identity = known ?? (await IdentityStore.create(disk, expected, randomUUID()))
+  const { members: founders, foundedAt = 0 } = identity.identity
+  const configurations = log.configurations.filter(({ index }) => index > foundedAt)
+  if (configurations.length === 0) checkFounders(founders, file)
+  if (create) link.open(identity)
+  return { disk, lock, identity, meta, log, configurations, kv, machine, ledgers, rebuilds }
+}
+
+/** A file that names others than the founders is meant for another group, or was to change this one. */
+function checkFounders(founders: readonly NodeId[], file: readonly NodeId[]): void {
+  if (founders.length === 0 || founders.join() === file.join()) return
+  const [were, are] = [founders.join(', '), file.join(', ')]
+  const message = `The data folder belongs to members ${were}, not to members ${are}; members change by "npm run cli -- member add" and "npm run cli -- member replace".`
+  throw new BrokerError('FOLDER_REFUSED', message)
+}
+
+function emptyFolder(config: BrokerConfig): BrokerError {
+  return new BrokerError(
+    'FOLDER_REFUSED',
+    `data folder ${config.dataFolder} is empty and the configuration founds no cluster: put the member's own folder back, run "npm run cli -- member init" once for each member of a new group, or "join" the id of a cluster to become a new member of it under a new id (docs/recovery.md)`,
+  )
+}

@@ -1,0 +1,108 @@
+/**
+ * The calls of apache.rocketmq.v2.Admin about subscriptions and connected consumers: what groups read, by the log, and
+ * what their members say, by their streams. Pure.
+ */
+import { MESSAGE_TYPE_LITE } from '../../broker/machine/index.ts'
+import type { GroupView, MachineView } from '../../broker/machine/view.ts'
+import type {
+  ClientInfo,
+  DescribeSubscriptionResponse,
+  ListSubscriptionResponse,
+  SubscriptionInfo,
+  ListSubscriptionRequest,
+} from '../../rpc/generated/apache-admin-types.ts'
+import type { ConnectedClient } from '../../rpc/generated/clients-types.ts'
+import type { Draft } from '../../rpc/draft.ts'
+import { durationOf } from '../../rpc/durations.ts'
+
+/** As in the definition file. Members of a group share its messages; of lite topics each reads those it chose. */
+const CLUSTERING = 1
+const LITE_SELECTIVE = 3
+const ALL = { type: 1, expression: '*' }
+
+/** A group and a topic that it reads. */
+interface Reading {
+  readonly group: GroupView
+  readonly topic: string
+  readonly messageModel: number
+}
+
+/** Each group and topic once; both may be asked for. */
+export function listSubscription(
+  view: MachineView,
+  clients: readonly ConnectedClient[],
+  request: ListSubscriptionRequest,
+): Draft<ListSubscriptionResponse> {
+  return {
+    subscriptionInfo: readingsOf(view, request).map((reading) =>
+      info(reading, membersOf(reading, clients), view.now),
+    ),
+  }
+}
+
+/** Each connected client with each of its subscriptions that is asked for. */
+export function describeSubscription(
+  view: MachineView,
+  clients: readonly ConnectedClient[],
+  request: ListSubscriptionRequest,
+): Draft<DescribeSubscriptionResponse> {
+  return {
+    clientSubscriptionInfo: readingsOf(view, request).flatMap((reading) => {
+      const members = membersOf(reading, clients)
+      return members.map((client) => ({
+        clientInfo: clientInfo(client),
+        subscriptionInfo: { ...info(reading, members, view.now), expression: wishOf(client, reading.topic) },
+      }))
+    }),
+  }
+}
+
+export function clientInfo(client: ConnectedClient): ClientInfo {
+  const { clientId, version, language, hostname, address, kind } = client
+  const messageModel = kind.startsWith('lite') ? LITE_SELECTIVE : CLUSTERING
+  return { clientId, version, language, hostname, egressIp: address, messageModel }
+}
+
+function readingsOf(view: MachineView, { topic, group }: ListSubscriptionRequest): Reading[] {
+  const readings: Reading[] = []
+  for (const one of view.groups()) {
+    if (group !== undefined && group.name !== one.name) continue
+    for (const id of one.topics) {
+      const read = view.topicById(id)
+      if (read === undefined || (topic !== undefined && topic.name !== read.name)) continue
+      const messageModel = read.messageType === MESSAGE_TYPE_LITE ? LITE_SELECTIVE : CLUSTERING
+      readings.push({ group: one, topic: read.name, messageModel })
+    }
+  }
+  return readings
+}
+
+function membersOf({ group, topic }: Reading, clients: readonly ConnectedClient[]): ConnectedClient[] {
+  return clients.filter(
+    (client) => client.group === group.name && client.subscriptions.some((one) => one.topic === topic),
+  )
+}
+
+function wishOf(client: ConnectedClient | undefined, topic: string): { type: number; expression: string } {
+  const wish = client?.subscriptions.find((one) => one.topic === topic)
+  return wish === undefined ? ALL : { type: wish.expressionType, expression: wish.expression }
+}
+
+function info(
+  { group, topic, messageModel }: Reading,
+  members: readonly ConnectedClient[],
+  nowMs: number,
+): Draft<SubscriptionInfo> {
+  const wishes = new Set(members.map((client) => JSON.stringify(wishOf(client, topic))))
+  const latest = Math.min(...members.map((client) => client.connectedMs))
+  const updatedMs = members.length === 0 ? group.createdAt : nowMs - latest
+  return {
+    group: { name: group.name },
+    topic: { name: topic },
+    expression: wishOf(members[0], topic),
+    online: members.length > 0,
+    lastUpdateTimestamp: durationOf(updatedMs),
+    messageModel,
+    subscriptionConsistency: wishes.size <= 1,
+  }
+}

@@ -1,0 +1,29 @@
+import { expect, test } from 'vitest'
+import { Overload } from '../../../src/admin/status/overload.ts'
+import { exposition } from '../../../src/observe/prometheus.ts'
+import { RECENT_MS } from '../../../src/rpc/limits/refusal-log.ts'
+import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
+
+test('each limit that refuses shows in status for a minute, with its remedy, and in the metrics for good', async () => {
+  const clock = new ManualClock()
+  const overload = new Overload(1_000, clock, new QuietLogger(), { limit: 100, countOpen: async () => 50 })
+  await overload.connections.start()
+  expect(overload.problems()).toEqual([])
+  overload.connections.admit({ destroy: () => undefined, once: () => undefined })
+  overload.budget.acquire(1_001)
+  overload.peerRefusals.add()
+  overload.metricsRefusals.add()
+  expect(overload.problems()).toEqual([
+    expect.stringContaining('raise the open file limit (ulimit -n is 100, storage and peers use 50)'),
+    expect.stringContaining('raise clients.memoryBytes'),
+    expect.stringContaining('the peer port'),
+    expect.stringContaining('the metrics port'),
+  ])
+  clock.advance(RECENT_MS)
+  expect(overload.problems()).toEqual([])
+  const page = exposition(overload.metrics(), {})
+  for (const listener of ['client', 'peer', 'metrics']) {
+    expect(page).toContain(`rocketmq_dledger_refused_connections_total{listener="${listener}"} 1`)
+  }
+  expect(page).toContain('rocketmq_dledger_client_memory_rejections_total{reason="refused"} 1')
+})

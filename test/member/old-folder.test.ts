@@ -1,0 +1,181 @@
+/** Data folders of earlier programs, opened by this one. */
+import { cpSync, createReadStream, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { logIndex, nodeId, term } from '../../src/base/brand.ts'
+import type { BrokerConfig } from '../../src/config/config.ts'
+import { SEGMENT_BYTES } from '../../src/base/limits.ts'
+import { parseBrokerConfig } from '../../src/config/config-file.ts'
+import { encodeConfiguration } from '../../src/dledger/membership/configuration-codec.ts'
+import { readSnapshot } from '../../src/dledger/snapshot/snapshot-frames.ts'
+import { loadMachine } from '../../src/broker/load-machine.ts'
+import { restoreSnapshot } from '../../src/admin/backup/snapshot-restore.ts'
+import { type MemberStorage, openStorage } from '../../src/member/storage.ts'
+import { ManualClock, QuietLogger } from '../support/manual-clock.ts'
+import { SimDisk } from '../support/sim-disk.ts'
+import { SimKv } from '../support/sim-kv.ts'
+
+const FORMATS = join(import.meta.dirname, '..', '..', 'formats')
+let folder: string
+
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'dledger-old-'))
+  useFolder('folder-1')
+})
+
+afterEach(() => {
+  rmSync(folder, { recursive: true, force: true })
+})
+
+function useFolder(name: string): void {
+  rmSync(folder, { recursive: true })
+  cpSync(join(FORMATS, name), folder, { recursive: true })
+}
+
+function config(ids: readonly number[], group: string): BrokerConfig {
+  const members = ids.map((id) => `{ id: ${id}, client: 'a:${id}', peer: 'b:${id}' }`).join(', ')
+  return parseBrokerConfig(`{ group: ${group}, id: 1, data: '${folder}', members: [${members}] }`, 'n.yaml')
+}
+
+async function opened(ids: readonly number[], group = 'broker-old'): Promise<MemberStorage> {
+  const source = { peers: [], fetch }
+  const link = {
+    open: () => undefined,
+    repair: () => ({ source, signal, recovering }),
+    states: () => ({ source, link: { call: fetch } }),
+  }
+  const failed = (error: unknown): void => {
+    throw error
+  }
+  return openStorage(config(ids, group), new ManualClock(), new QuietLogger(), failed, link)
+}
+
+const signal = new AbortController().signal
+const recovering = (): void => undefined
+const fetch = (): Promise<never> => Promise.reject(new Error('there is no peer'))
+
+async function closed({ log, meta, kv, lock }: MemberStorage): Promise<void> {
+  await log.close()
+  await meta.close()
+  await kv.close()
+  await lock.release()
+}
+
+test('a folder of the first format opens: its founders are the group until its log says otherwise', async () => {
+  const storage = await opened([1])
+  expect(storage.configurations).toEqual([])
+  expect(storage.identity.identity).toMatchObject({ formatVersion: 1, members: [1], clusterId: 'format-1' })
+  expect(storage.rebuilds.tableCount).toBe(0)
+  expect([...storage.machine.topics()].map(({ name }) => name)).toContain('orders')
+  expect(storage.machine.level).toBe(1)
+  await closed(storage)
+})
+
+test('a folder of the second level of formats opens with all that is in it', async () => {
+  useFolder('folder-2')
+  const storage = await opened([1])
+  const { machine, ledgers } = storage
+  expect(storage.rebuilds.tableCount).toBe(0)
+  expect(machine.level).toBe(2)
+  expect([...machine.topics()].map(({ name }) => name)).toEqual(['later', 'orders', 'copy'])
+  expect(machine.timers.count).toBe(1)
+  expect([...machine.forwards()]).toHaveLength(1)
+  expect(ledgers.ledger('events')).toMatchObject({ firstIndex: 1, nextIndex: 3 })
+  await closed(storage)
+})
+
+test('a folder of format 2 opens: its log says who belongs to the group, and it knows where they are', async () => {
+  useFolder('folder-3')
+  const storage = await opened([1, 2, 3], 'broker-test')
+  const { identity } = storage.identity
+  expect(identity).toMatchObject({ formatVersion: 2, members: [1], known: [{ id: 1 }] })
+  expect(Object.keys(identity.peers)).toEqual(['2'])
+  expect(storage.rebuilds.tableCount).toBe(0)
+  const last = storage.configurations.at(-1)?.configuration
+  expect(last).toMatchObject({ voters: [1], votersOutgoing: [], learners: [] })
+  expect([...storage.machine.topics()].map(({ name }) => name)).toEqual(['orders'])
+  await closed(storage)
+})
+
+test('a saved group of the first format is restored with the digest that it says', async () => {
+  const kv = new SimKv()
+  const shape = { segmentBytes: SEGMENT_BYTES, recordBytesMax: 1 << 20, writeBytesMax: 1 << 21 }
+  const into = { disk: new SimDisk(), kv, clock: new ManualClock(), logger: new QuietLogger(), shape }
+  const frames = readSnapshot(createReadStream(join(FORMATS, 'group-1.dls')))
+  const manifest = await restoreSnapshot(frames, into)
+  expect(manifest).toMatchObject({ formatVersion: 1, group: 'broker-test', members: [1], appliedIndex: 11 })
+  const { machine } = await loadMachine(kv)
+  expect(machine.digests().applied).toEqual({ index: 11, digest: 'ac6296e55946b432' })
+})
+
+test('a folder of the third level of formats opens, and knows how long nobody led', async () => {
+  useFolder('folder-4')
+  const storage = await opened([1])
+  const { machine } = storage
+  expect(storage.rebuilds.tableCount).toBe(0)
+  expect(machine.level).toBe(3)
+  expect(machine.pausedMs).toBeGreaterThan(5_000)
+  expect(machine.topic('sessions')?.messageType).toBe(5)
+  const [queue = 0] = machine.topic('orders')?.queues ?? []
+  expect(machine.consumer(machine.group('billing')?.id ?? 0, queue)?.inFlight).toBe(1)
+  await closed(storage)
+})
+
+test('a folder of the fourth level of formats opens with its attributes and its digest', async () => {
+  useFolder('folder-5')
+  const storage = await opened([1])
+  const { machine } = storage
+  expect(storage.rebuilds.tableCount).toBe(0)
+  expect(machine.level).toBe(4)
+  expect(machine.digests().applied).toEqual({ index: 31, digest: 'e7deba7f0cf55dbf' })
+  expect(machine.topic('visits')?.liteExpirationMs).toBe(7_200_000)
+  expect(machine.group('billing')?.policy.priorityFactor).toBe(80)
+  expect(machine.group('desks')?.policy.liteSubscriptionQuota).toBe(50)
+  await closed(storage)
+})
+
+test('a directory of format level 5 opens with its clock correction, its losses and its digest', async () => {
+  useFolder('folder-6')
+  const storage = await opened([1])
+  const { machine } = storage
+  expect(storage.rebuilds.tableCount).toBe(0)
+  expect(machine.level).toBe(5)
+  expect(machine.digests().applied).toEqual({ index: 75, digest: 'e81e5f3e7476145e' })
+  expect(machine.setBackMs).toBe(3_599_954)
+  expect(machine.losses().get(machine.group('slow')?.id ?? 0)).toMatchObject({ undelivered: 1 })
+  await closed(storage)
+})
+
+test('a file that names other members than the founders is refused as long as there was no change', async () => {
+  await expect(opened([1, 2])).rejects.toThrow('belongs to members 1, not to members 1, 2')
+})
+
+test('after a change the members that the file names are of no account', async () => {
+  const first = await opened([1])
+  const configuration = { voters: [nodeId(1)], votersOutgoing: [], learners: [nodeId(2)] }
+  const index = logIndex(first.log.lastIndex + 1)
+  const body = [encodeConfiguration(configuration)]
+  const records = [first.log.prepareRecord(term(9), index, body, configuration)]
+  await first.log.write([{ cut: null, records }])
+  await closed(first)
+  const second = await opened([1, 2, 3])
+  expect(second.configurations).toEqual([{ index, configuration }])
+  await closed(second)
+})
+
+test('configurations of the group that was saved do not count in the one that was restored from it', async () => {
+  const first = await opened([1])
+  const configuration = { voters: [nodeId(7)], votersOutgoing: [], learners: [] }
+  const index = logIndex(first.log.lastIndex + 1)
+  const body = [encodeConfiguration(configuration)]
+  const records = [first.log.prepareRecord(term(9), index, body, configuration)]
+  await first.log.write([{ cut: null, records }])
+  await closed(first)
+  const file = join(folder, 'identity.json')
+  const identity = JSON.parse(readFileSync(file, 'utf8')) as object
+  writeFileSync(file, JSON.stringify({ ...identity, formatVersion: 2, foundedAt: index }))
+  const second = await opened([1])
+  expect(second.configurations).toEqual([])
+  await closed(second)
+})
