@@ -77,6 +77,7 @@ const ENTRIES = ['cli/dledger.ts', 'cli/dledger-cli.ts']
 const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
   ['cli/', 'test/integration starts the programs as a user does'],
   ['member/', 'test/integration starts whole members'],
+  ['rpc/generated/', 'the generator is tested, and its output is compared with proto/'],
   ...[
     'admin/grpc/snapshot-service.ts',
     'admin/status/describe-member.ts',
