@@ -1,6 +1,6 @@
 /** Turns what the schema found into sentences: which key, what was expected, what is there. */
 import type { z } from 'zod'
-import { nearest } from '../cli/output/suggest.ts'
+import { nearest } from '../base/suggest.ts'
 
 /** One or more sentences for one fault. `input` is what the file holds, `schema` names the known keys. */
 export function configErrorText(issue: z.core.$ZodIssue, input: unknown, schema: z.ZodType): string[] {

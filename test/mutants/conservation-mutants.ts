@@ -30,7 +30,7 @@ const BUGS: readonly Bug[] = [
   ],
   [
     3,
-    'member/storage/load-machine.ts',
+    'broker/load-machine.ts',
     'runs on tables that it found damaged at its start',
     'if (problem !== undefined) throw new TablesDamaged(problem)',
     "if (problem === '') throw new TablesDamaged(problem)",

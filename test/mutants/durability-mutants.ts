@@ -62,7 +62,7 @@ export const DURABILITY_MUTANTS = [
       'this.#waitingBytes',
     ],
   ]),
-  ...mutantsOf('member/peers/founding-guard.ts', null, [
+  ...mutantsOf('dledger/membership/founding-guard.ts', null, [
     ['founds a group without asking its peers', 'storage.log.lastIndex > 0', 'storage.log.lastIndex >= 0'],
   ]),
 ]

@@ -29,7 +29,7 @@ export const MEMBER_MUTANTS = [
       'this.#isCommitted',
     ],
   ]),
-  ...mutantsOf('member/peers/peer-admission.ts', null, [
+  ...mutantsOf('dledger/membership/peer-admission.ts', null, [
     [
       'lets in another folder than the member joined with',
       "if (folder === '' || folder === folderId) return null",

@@ -4,7 +4,7 @@ import { FailoverClient } from '../../client/failover-client.ts'
 import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
-import { nearest } from '../output/suggest.ts'
+import { nearest } from '../../base/suggest.ts'
 
 /** For each member that is tried. Longer than an election. */
 const CALL_MS = 5_000

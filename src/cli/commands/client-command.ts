@@ -12,7 +12,7 @@ import type { Draft } from '../../rpc/draft.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { durationText } from '../output/format.ts'
 import { whole } from '../options/whole-option.ts'
-import { nearest } from '../output/suggest.ts'
+import { nearest } from '../../base/suggest.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
 
