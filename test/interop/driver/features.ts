@@ -18,23 +18,21 @@ export type Feature =
 
 /** Why a library lacks a feature. What is not here it has. */
 export const LACKS: Readonly<Record<LanguageName, Readonly<Partial<Record<Feature, string>>>>> = {
-  node: { verify: 'it answers that this is not implemented' },
+  node: { verify: 'the library replies that this is not implemented' },
   java: {},
   go: {
-    'fifo-retry':
-      'while a message that the listener refused waits for its next try, later ones of the same batch are consumed',
-    verify: 'it answers that this is not implemented',
+    'fifo-retry': 'later messages of a batch are consumed while a failed message waits for its retry',
+    verify: 'the library replies that this is not implemented',
   },
-  python: { verify: 'it passes over the command' },
+  python: { verify: 'the library ignores the command' },
   rust: {
-    push: 'the published crate has a simple consumer only',
-    change: 'the simple consumer of the published crate cannot change the invisible time',
-    recall: 'a send gives no recall handle and there is no call to recall',
-    tls: 'the option only changes the address to https, the TLS settings are left out in the source',
-    'send-retry':
-      'a send is tried once: those in flight when its node dies fail, until it is connected again',
-    priority: 'the message builder knows no priority',
-    lite: 'the message builder knows no lite topic',
+    push: 'the crate has only a simple consumer',
+    change: 'the simple consumer cannot change the invisible time',
+    recall: 'a send returns no recall handle, and there is no recall call',
+    tls: 'the option only switches the address to https and does not configure TLS',
+    'send-retry': 'a send is attempted once, so sends fail from the loss of its member until it reconnects',
+    priority: 'the message builder has no priority',
+    lite: 'the message builder has no lite topic',
   },
 }
 

@@ -55,19 +55,19 @@ export class Results {
   }
 }
 
-/** The tables of docs/interop.md. */
+/** The tables of docs/internals/interop-tests.md. */
 export function tables(): string {
   const cases = CASES.map((one) => `| \`${one.name}\` | ${one.about} |`)
   const lacks = LANGUAGES.map(({ name, library }) => {
     const list = Object.entries(LACKS[name]).map(([feature, why]) => `${feature}: ${why}`)
-    return `| ${name} | ${library} | ${list.join('; ') || 'nothing of the above'} |`
+    return `| ${name} | ${library} | ${list.join('; ') || 'none'} |`
   })
   return [
-    '| case | what holds |',
+    '| Case | Checks |',
     '|---|---|',
     ...cases,
     '',
-    '| language | library | lacks |',
+    '| Language | Library | Missing features |',
     '|---|---|---|',
     ...lacks,
   ].join('\n')

@@ -6,7 +6,7 @@ const INVISIBLE_MS = 15_000
 /** Messages of push consumers are hidden for 60 s at a time: what comes again earlier was not due. */
 const PUSH_AGAIN_MS_MIN = 59_000
 const LOOPS = 2
-/** One letter each: a library subscribes to the letters of a name (docs/interop.md). */
+/** One letter each: a library subscribes to the letters of a name (docs/using/clients.md). */
 const LITE_TOPICS = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']
 const DRAIN_MS_MAX = 90_000
 /** How long after the last message came its acknowledgement may take, with the tries of the library. */

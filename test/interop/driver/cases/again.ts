@@ -11,8 +11,7 @@ const DEAD_MS_MAX = 60_000
 
 export const REDELIVERY: Case = {
   name: 'redelivery',
-  about:
-    'what a simple consumer does not acknowledge comes again when its invisible time ends, then never again',
+  about: 'An unacknowledged message is redelivered when its invisible time ends, and not again afterward.',
   needs: [],
   async run(setting) {
     const { consumer, body } = await oneSent(setting)
@@ -27,7 +26,7 @@ export const REDELIVERY: Case = {
 
 export const CHANGE: Case = {
   name: 'change-invisible',
-  about: 'a changed invisible time counts: the message comes again at the new time',
+  about: 'After its invisible time is changed, a message is redelivered at the new time.',
   needs: ['change'],
   async run(setting) {
     const { consumer, body } = await oneSent(setting)
@@ -43,7 +42,7 @@ export const CHANGE: Case = {
 
 export const RETRY: Case = {
   name: 'retry',
-  about: 'what a listener refuses comes again, with rising attempts and a pause, until it takes it',
+  about: 'A failed message is redelivered after a pause, with increasing attempts, until it succeeds.',
   needs: ['push'],
   async run(setting) {
     const [topic, group] = [await setting.topic(), await setting.group()]
@@ -68,7 +67,8 @@ export const RETRY: Case = {
 
 export const DLQ: Case = {
   name: 'dlq',
-  about: 'after the last attempt a message is in the dead letter topic of its group, once, and nowhere else',
+  about:
+    'After its last attempt, a message is in the dead-letter topic of its group, once, and nowhere else.',
   needs: [],
   async run(setting) {
     const [topic, group] = [await setting.topic(), await setting.group({ attemptsMax: 2 })]

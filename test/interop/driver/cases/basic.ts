@@ -9,7 +9,7 @@ const COLOUR = 'grün'
 
 export const NORMAL: Case = {
   name: 'normal',
-  about: 'every field of a message arrives as it was sent, small and large, each once',
+  about: 'Every field of small and large messages arrives unchanged, exactly once.',
   needs: [],
   async run(setting) {
     const [topic, group] = [await setting.topic(), await setting.group()]
@@ -41,7 +41,7 @@ export const NORMAL: Case = {
 
 export const SIMPLE: Case = {
   name: 'simple',
-  about: 'two simple consumers of a group share the messages, none comes to both',
+  about: 'Two simple consumers of one group share the messages, and none goes to both.',
   needs: [],
   async run(setting) {
     const [topic, group] = [await setting.topic(), await setting.group()]
@@ -63,7 +63,7 @@ export const SIMPLE: Case = {
 
 export const PUSH: Case = {
   name: 'push',
-  about: 'a push consumer gets each of 200 messages once, those sent before its start too',
+  about: 'A push consumer receives each of 200 messages once, including those sent before it started.',
   needs: ['push'],
   async run(setting) {
     const [topic, group] = [await setting.topic(), await setting.group()]
@@ -84,7 +84,7 @@ export const PUSH: Case = {
 
 export const TAG: Case = {
   name: 'tag',
-  about: 'a consumer of `A || B` gets A and B only, another group of the topic gets all',
+  about: 'A consumer of the tags A and B receives only those, while another group receives all.',
   needs: [],
   async run(setting) {
     const topic = await setting.topic()
@@ -110,7 +110,7 @@ export const TAG: Case = {
 
 export const SQL: Case = {
   name: 'sql',
-  about: 'SQL filters on properties: comparison, IN, IS NULL, AND, OR, NOT',
+  about: 'SQL filters on properties support comparisons, IN, IS NULL, AND, OR and NOT.',
   needs: [],
   async run(setting) {
     const topic = await setting.topic()

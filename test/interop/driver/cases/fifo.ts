@@ -7,7 +7,7 @@ const MS_MAX = 60_000
 
 export const FIFO: Case = {
   name: 'fifo',
-  about: 'messages of a group come in order, also around one that is refused twice; other groups do not wait',
+  about: 'A message group stays in order around a message that fails twice, and blocks no other group.',
   needs: [],
   async run(setting) {
     const [topic, group] = [await setting.topic('fifo'), await setting.group({ fifo: true })]

@@ -6,7 +6,7 @@ const EACH = 20
 
 export const LITE: Case = {
   name: 'lite',
-  about: 'each consumer gets the messages of the lite topics that it subscribes to, in order, and no others',
+  about: 'Each consumer receives exactly the lite topics that it subscribes to, in order.',
   needs: ['lite'],
   async run(setting) {
     const [topic, group] = [await setting.topic('lite'), await setting.group()]

@@ -7,7 +7,7 @@ const PRIORITIES = [1, 2, 3]
 
 export const PRIORITY: Case = {
   name: 'priority',
-  about: 'of what waits, messages of a higher priority come first',
+  about: 'Among waiting messages, those with a higher priority arrive first.',
   needs: ['priority'],
   async run(setting) {
     const [topic, group] = [await setting.topic('priority'), await setting.group()]

@@ -10,7 +10,7 @@ const LATE_MS_MAX = 2_000
 
 export const DELAY: Case = {
   name: 'delay',
-  about: 'messages with a delivery time come then, never before, each once',
+  about: 'A delayed message arrives once, at its delivery time and never earlier.',
   needs: [],
   async run(setting) {
     const [topic, group] = [await setting.topic('delay'), await setting.group()]
@@ -32,7 +32,7 @@ export const DELAY: Case = {
 
 export const RECALL: Case = {
   name: 'recall',
-  about: 'a message that was recalled before its time never comes, the others do',
+  about: 'A message recalled before its delivery time never arrives, while the others do.',
   needs: ['recall'],
   async run(setting) {
     const [topic, group] = [await setting.topic('delay'), await setting.group()]

@@ -13,7 +13,7 @@ const RECEIVE_MS_MAX = 30_000
 
 export const BACK_OFF: Case = {
   name: 'back-off',
-  about: 'a changed back-off of a group counts at once for a push consumer that runs',
+  about: 'A change to the back-off of a group takes effect immediately in a running push consumer.',
   needs: ['push'],
   async run(setting) {
     const [topic, group] = [await setting.topic(), await setting.group({ backoffDelaysMs: [FIRST_DELAY_MS] })]
@@ -35,7 +35,7 @@ export const BACK_OFF: Case = {
 
 export const VERIFY: Case = {
   name: 'verify',
-  about: 'an operator has a push consumer try a message that it had, and is told whether it could',
+  about: 'An operator can make a push consumer process a message again, and gets the result.',
   needs: ['push', 'verify'],
   async run(setting) {
     const [topic, group] = [await setting.topic(), await setting.group()]

@@ -8,7 +8,7 @@ const CHECK_MS_MAX = 120_000
 
 export const TRANSACTION: Case = {
   name: 'transaction',
-  about: 'committed ones come, rolled back ones never; for those left open the producer is asked and obeyed',
+  about: 'Committed messages arrive, rolled-back ones never do, and the producer resolves open ones.',
   needs: [],
   async run(setting) {
     const [topic, group] = [await setting.topic('transaction'), await setting.group()]
