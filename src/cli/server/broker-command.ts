@@ -39,7 +39,7 @@ async function runBroker(options: BrokerOptions): Promise<void> {
   const { logger, flush, setLevel } = openLogger({ level: config.logLevel, file: config.logFile, fields })
   if (config.bootstrap !== undefined) {
     const remedy =
-      'remove "bootstrap" from the configuration once the group runs; found new groups with "member init" (docs/recovery.md)'
+      'remove "bootstrap" from the configuration once the group runs; found new groups with "member init" (docs/operating/recovery.md)'
     logger.warn({ remedy }, 'bootstrap can found an empty group after data loss')
   }
   const clock = new RealClock()
