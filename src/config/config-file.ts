@@ -22,7 +22,7 @@ const path = z
 const flag = z.boolean({ error: 'true or false' })
 const logLevel = z.enum(['debug', 'info', 'warn', 'error'], { error: 'debug, info, warn or error' })
 
-/** RocketMQ's names: taken, so that its files need no change, and without effect (docs/operations.md says why). */
+/** RocketMQ's names: taken, so that its files need no change, and without effect (docs/operating/operations.md). */
 const FLUSH_TYPES = ['SYNC_FLUSH', 'ASYNC_FLUSH'] as const
 const BROKER_ROLES = ['SYNC_MASTER', 'ASYNC_MASTER', 'SLAVE'] as const
 

@@ -128,6 +128,6 @@ function checkFounders(founders: readonly NodeId[], file: readonly NodeId[]): vo
 function emptyFolder(config: BrokerConfig): BrokerError {
   return new BrokerError(
     'FOLDER_REFUSED',
-    `data folder ${config.dataFolder} is empty and the configuration founds no cluster: put the member's own folder back, run "npm run cli -- member init" once for each member of a new group, or "join" the id of a cluster to become a new member of it under a new id (docs/recovery.md)`,
+    `data folder ${config.dataFolder} is empty and the configuration founds no cluster: put the member's own folder back, run "npm run cli -- member init" once for each member of a new group, or "join" the id of a cluster to become a new member of it under a new id (docs/operating/recovery.md)`,
   )
 }

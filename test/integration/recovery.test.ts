@@ -1,4 +1,4 @@
-/** The procedures of docs/recovery.md with real members. */
+/** The procedures of docs/operating/recovery.md with real members. */
 import { cpSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'

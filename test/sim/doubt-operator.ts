@@ -1,4 +1,4 @@
-/** The operator who follows the advice of `status` when a doubt blocks every election (docs/recovery.md). */
+/** The operator who follows the advice of `status` when a doubt blocks every election (docs/operating/recovery.md). */
 import { assert } from '../../src/base/assert.ts'
 import { abandonDoubt } from '../../src/dledger/repair/doubt-file.ts'
 import { QuietLogger } from '../support/manual-clock.ts'

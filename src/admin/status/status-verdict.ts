@@ -140,7 +140,7 @@ function electionAdvice(voters: readonly MemberFacts[]): string {
   const needed = majorityOf(count)
   const voting = voters.filter(({ status }) => status !== undefined && status.role !== 'refused')
   if (voting.length < needed) {
-    return `start at least ${needed - voting.length} more of the ${count} members: ${needed} are needed to elect a leader. If their data is lost for good, stop a survivor and run: npm run cli -- member recover -c ITS.yaml (docs/recovery.md)`
+    return `start at least ${needed - voting.length} more of the ${count} members: ${needed} are needed to elect a leader. If their data is lost for good, stop a survivor and run: npm run cli -- member recover -c ITS.yaml (docs/operating/recovery.md)`
   }
   const inDoubt = voting.filter(({ status }) => status?.logCondition?.inDoubt === true)
   const lacking = needed - (voting.length - inDoubt.length)
@@ -149,7 +149,7 @@ function electionAdvice(voters: readonly MemberFacts[]): string {
   }
   const absent = voters.filter((member) => !voting.includes(member)).map(memberName)
   const cleared = inDoubt.slice(0, lacking).map(memberName)
-  return `a vote in doubt counts only when all members vote, so the election needs ${absent.join(' and ')}. If that member is lost, or keeps logging "repair waits for a peer that has the record", waiting does not help: stop ${cleared.join(' and ')} and run there: npm run cli -- member clear-doubt -c ITS.yaml. It says what may be lost before it removes log/doubt (docs/recovery.md)`
+  return `a vote in doubt counts only when all members vote, so the election needs ${absent.join(' and ')}. If that member is lost, or keeps logging "repair waits for a peer that has the record", waiting does not help: stop ${cleared.join(' and ')} and run there: npm run cli -- member clear-doubt -c ITS.yaml. It says what may be lost before it removes log/doubt (docs/operating/recovery.md)`
 }
 
 function ownFindings(member: MemberFacts, lead: Leadership, answering: readonly MemberFacts[]): Finding[] {

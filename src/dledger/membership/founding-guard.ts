@@ -56,7 +56,7 @@ export class FoundingGuard {
     if (this.admitsRaft()) return []
     const ids = [...this.#pending.keys()].join(', ')
     return [
-      `the log of this member is empty, and it founds no group until these members accept it: ${ids}. Start them or correct their configuration; one that is stopped is waited for only ${FOUNDING_WAIT_MS / 1000} s after this member's start. If the group had data, see docs/recovery.md`,
+      `the log of this member is empty, and it founds no group until these members accept it: ${ids}. Start them or correct their configuration; one that is stopped is waited for only ${FOUNDING_WAIT_MS / 1000} s after this member's start. If the group had data, see docs/operating/recovery.md`,
     ]
   }
 
