@@ -5,6 +5,7 @@ import {
   deadFiles,
   importGraph,
   layerFaults,
+  layerOf,
   type Layers,
   testedFiles,
 } from './support/import-graph.ts'
@@ -46,9 +47,9 @@ const LAYERS: Layers = {
   routing: ['base', 'config', 'observe', 'raft', 'dledger', ...BROKER],
   admin: [...FOUNDATIONS, 'raft', 'dledger', ...BROKER, 'client', 'routing'],
 
-  proxy: ['base', 'config', 'observe', 'rpc', ...BROKER, 'routing', 'admin', 'admin/grpc'],
+  proxy: ['base', 'config', 'observe', 'rpc', ...BROKER, 'routing', 'admin'],
   'ledger-service': ['base', 'rpc', 'dledger', ...BROKER, 'ledger-service/machine', 'routing'],
-  'admin/grpc': ['base', 'rpc', ...BROKER, 'routing', 'admin'],
+  'admin/grpc': ['base', 'rpc', ...BROKER, 'admin'],
   http: ['base'],
 
   member: [
@@ -65,6 +66,11 @@ const LAYERS: Layers = {
   cli: [...FOUNDATIONS, 'raft', 'dledger', ...BROKER, 'namesrv', 'client', 'admin', 'member'],
 }
 
+/** What administration may use of `rpc`: the plain types of dledger.v1, and the limits that it reports. */
+const PROTOCOL_FREE_RPC = /^rpc\/(?:generated\/(?!apache-)|draft\.ts$|limits\/)/
+/** The one exception: the storage format of a message is `apache.rocketmq.v2.Message`. */
+const STORED_MESSAGE_DECODER = 'admin/message-details.ts'
+
 /** Folders whose files reach nothing outside, and the one file that may: it checksums with `node:zlib`. */
 const PURE_FOLDERS = ['base', 'raft', 'broker/machine', 'ledger-service/machine']
 const PURE_FILES = ['config/config.ts']
@@ -77,25 +83,14 @@ const ENTRIES = ['cli/dledger.ts', 'cli/dledger-cli.ts']
 const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
   ['cli/', 'test/integration starts the programs as a user does'],
   ['member/', 'test/integration starts whole members'],
-  ['rpc/generated/', 'the generator is tested, and its output is compared with proto/'],
   ...[
     'admin/grpc/snapshot-service.ts',
-    'admin/status/describe-member.ts',
     'admin/status/member-metrics.ts',
     'admin/status/registration.ts',
     'dledger/membership/init-directory.ts',
+    'routing/admin-router.ts',
     'routing/peer-link.ts',
   ].map((path) => [path, 'test/integration starts whole members'] as const),
-  ...[
-    'admin/client-admin.ts',
-    'admin/consume-calls.ts',
-    'admin/grpc/clients-service.ts',
-    'admin/grpc/transactions-service.ts',
-    'broker/filter/parse-filter.ts',
-    'ledger-service/forwarding.ts',
-    'proxy/access-point.ts',
-    'routing/producer-relay.ts',
-  ].map((path) => [path, 'test/integration calls the services of whole members'] as const),
 ]
 
 const sources = new Map(
@@ -132,6 +127,30 @@ function isPure(file: string): boolean {
 describe('the import graph', () => {
   test('imports go down the layers', () => {
     expect(layerFaults(graph, LAYERS)).toEqual([])
+  })
+
+  test('a layer names only layers below it, and no front end names another', () => {
+    const order = Object.keys(LAYERS)
+    const faults = Object.entries(LAYERS).flatMap(([layer, imports], at) =>
+      imports
+        .filter(
+          (other) =>
+            !order.slice(0, at).includes(other) || (FRONT_ENDS.includes(layer) && FRONT_ENDS.includes(other)),
+        )
+        .map((other) => `${layer} names ${other}`),
+    )
+    expect(faults).toEqual([])
+  })
+
+  test('administration outside admin/grpc uses no client protocol', () => {
+    const faults = [...graph]
+      .filter(([file]) => layerOf(file, LAYERS) === 'admin' && file !== STORED_MESSAGE_DECODER)
+      .flatMap(([file, targets]) =>
+        [...targets]
+          .filter((target) => target.startsWith('rpc/') && !PROTOCOL_FREE_RPC.test(target))
+          .map((target) => `${file} imports ${target}`),
+      )
+    expect(faults).toEqual([])
   })
 
   test('no files import one another in a circle', () => {

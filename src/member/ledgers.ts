@@ -8,16 +8,17 @@ import { LedgerService } from '../ledger-service/service.ts'
 import { Sweeper } from '../ledger-service/sweeper.ts'
 import type { ByteBudget } from '../rpc/limits/byte-budget.ts'
 import type { GroupCluster } from '../routing/group-cluster.ts'
-import type { MembersService } from '../admin/grpc/members-service.ts'
+import type { MemberAdmin } from '../admin/member-admin.ts'
 import type { InternalCalls } from '../routing/internal-calls.ts'
 import { ledgerCluster } from '../ledger-service/forwarding.ts'
+import { membersHandlers } from '../admin/grpc/members-service.ts'
 
 export interface MemberLedgersOptions {
   readonly view: LedgersView
   readonly broker: Broker
   readonly cluster: GroupCluster
   readonly calls: InternalCalls
-  readonly members: MembersService
+  readonly members: MemberAdmin
   readonly budget: ByteBudget
   readonly clock: Clock
   readonly logger: Logger
@@ -43,7 +44,7 @@ export function openLedgers(options: MemberLedgersOptions): MemberLedgers {
   const service = new LedgerService({
     ...shared,
     leaderPart,
-    members: members.calls,
+    members: membersHandlers(members),
     budget: options.budget,
     cluster: ledgerCluster(options.cluster, () => broker.ledger.role.leader, options.calls),
     leadership: () => broker.ledger.role,

@@ -18,21 +18,17 @@ import { runLeaderCall } from '../proxy/leader-calls.ts'
 import { Proxy } from '../proxy/proxy.ts'
 import type { RoleChange } from '../raft/types.ts'
 import { type RpcServer, startRpcServer } from '../rpc/transport/server.ts'
-import { AdminService } from '../admin/grpc/admin-service.ts'
 import { ApacheAdmin } from '../proxy/admin/service.ts'
-import { AdminRouter } from '../routing/admin-router.ts'
 import { brokerOptions } from './broker-options.ts'
 import { clientPortMethods, STATUS_PATHS } from './client-port.ts'
-import { MemberClients } from './clients.ts'
 import { ConnectionMonitor } from '../dledger/peers/connection-monitor.ts'
 import { describeMember, type MemberFacts } from '../admin/status/describe-member.ts'
 import { FoundingGuard } from '../dledger/membership/founding-guard.ts'
 import { GroupCluster } from '../routing/group-cluster.ts'
-import type { AdminCall, InternalHandlers } from '../routing/internal-calls.ts'
+import type { InternalHandlers } from '../routing/internal-calls.ts'
 import { leaderContextOf } from './leader-context.ts'
 import { type MemberLedgers, openLedgers } from './ledgers.ts'
 import { MemberChanges } from '../admin/member-changes.ts'
-import { MembersService } from '../admin/grpc/members-service.ts'
 import { memberMetrics } from '../admin/status/member-metrics.ts'
 import { openRaft } from './open-raft.ts'
 import { Overload } from '../admin/status/overload.ts'
@@ -46,6 +42,14 @@ import { drainClients } from '../routing/drain.ts'
 import { snapshotMethods } from '../admin/grpc/snapshot-service.ts'
 import { type MemberStorage, openStorage } from './storage.ts'
 import { answerLedgerCall } from '../ledger-service/forwarding.ts'
+import { adminMethods } from '../admin/grpc/admin-service.ts'
+import { clientsMethods } from '../admin/grpc/clients-service.ts'
+import { membersMethods } from '../admin/grpc/members-service.ts'
+import { queryMethods } from '../admin/grpc/query-service.ts'
+import { transactionsMethods } from '../admin/grpc/transactions-service.ts'
+import { Administration } from '../admin/administration.ts'
+import { localClients } from '../proxy/session/local-clients.ts'
+import { ProducerRelay } from '../routing/producer-relay.ts'
 
 /** What is in the log of a leader that stops gets this long to be answered before another one is to lead. */
 const HAND_OVER_MS = 1_000
@@ -109,12 +113,11 @@ class Member implements RunningMember {
   readonly #overload: Overload
   readonly #broker: Broker
   readonly #cluster: GroupCluster
-  readonly #adminService: AdminService
+  readonly #admin: Administration
   readonly #changes: MemberChanges
-  readonly #membersService: MembersService
   readonly #context: LeaderContext
   readonly #proxy: Proxy
-  readonly #clients: MemberClients
+  readonly #relay: ProducerRelay
   readonly #ledgers: MemberLedgers
   #queries: MemberQueries | null = null
   readonly #connections: ConnectionMonitor
@@ -152,12 +155,6 @@ class Member implements RunningMember {
     this.#connections = new ConnectionMonitor(this.#broker.ledger, clock)
     this.#founding = new FoundingGuard(storage, clock, (error) => events.failed(error))
     this.#cluster = new GroupCluster(this.#ownId, this.#broker.ledger, calls)
-    const atLeader = new AdminRouter({
-      cluster: this.#cluster,
-      calls,
-      leader: () => this.#broker.ledger.role.leader,
-      run: (call) => this.#adminCall(call),
-    })
     this.#changes = new MemberChanges({
       ownId: this.#ownId,
       ledger: this.#broker.ledger,
@@ -168,27 +165,11 @@ class Member implements RunningMember {
       clock,
       logger: logger.child({ part: 'members' }),
     })
-    this.#membersService = new MembersService({
-      changes: this.#changes,
-      atLeader,
-      facts: () => this.#facts(),
-    })
-    this.#adminService = new AdminService({
-      ownId: this.#ownId,
-      members: () => this.#link.members.members.map(({ id }) => id),
-      broker: this.#broker,
-      admin: new CatalogAdmin(this.#broker.machine, this.#broker.ledger, config.retention),
-      atLeader,
-      calls,
-      describeMember: () => describeMember(this.#facts()),
-      deleteGroup: (name, remove) =>
-        this.#clients.service.deleteGroup(name, config.groups.autoCreate, remove),
-    })
     this.#context = leaderContextOf({
       config,
       broker: this.#broker,
       clientAddresses: () => this.#link.members.members.map(({ client }) => client),
-      createTopic: (name) => this.#adminService.createDefaultTopic(name),
+      createTopic: (name) => this.#admin.broker.createDefaultTopic(name),
       budget: this.#overload.budget,
     })
     this.#proxy = new Proxy({
@@ -196,23 +177,29 @@ class Member implements RunningMember {
       context: this.#context,
       logger: logger.child({ part: 'proxy' }),
     })
-    this.#clients = new MemberClients({
+    const members = (): NodeId[] => link.members.members.map(({ id }) => id)
+    this.#admin = new Administration({
       ownId: this.#ownId,
-      members: () => this.#link.members.members.map(({ id }) => id),
+      members,
       broker: this.#broker,
-      proxy: this.#proxy,
-      atLeader,
+      catalog: new CatalogAdmin(this.#broker.machine, this.#broker.ledger, config.retention),
+      changes: this.#changes,
+      cluster: this.#cluster,
       calls,
+      localClients: localClients(this.#proxy, this.#ownId, clock),
+      facts: () => this.#facts(),
+      autoCreateGroups: config.groups.autoCreate,
       clock,
       logger: logger.child({ part: 'clients' }),
     })
+    this.#relay = new ProducerRelay({ ownId: this.#ownId, members, commands: this.#proxy.commands, calls })
     this.#scrub = openScrub(config, storage, clock, logger.child({ part: 'log' }))
     this.#ledgers = openLedgers({
       view: storage.ledgers,
       broker: this.#broker,
       cluster: this.#cluster,
       calls,
-      members: this.#membersService,
+      members: this.#admin.members,
       budget: this.#overload.budget,
       clock,
       logger: logger.child({ part: 'ledger' }),
@@ -243,7 +230,7 @@ class Member implements RunningMember {
       dataFolder: this.#config.dataFolder,
       rebuilds: this.#storage.rebuilds,
       broker: this.#broker,
-      readIndex: () => this.#adminService.readIndex(),
+      readIndex: () => this.#admin.broker.readIndex(),
       clock: this.#clock,
       logger: this.#logger.child({ part: 'index' }),
     })
@@ -256,7 +243,7 @@ class Member implements RunningMember {
       const onRefused = (): void => this.#overload.metricsRefusals.add()
       this.#metrics = await startMetricsEndpoint(addressOf(metrics), () => this.#metricsPage(), onRefused)
     }
-    this.#clients.start()
+    this.#admin.clients.start()
     this.#registering = this.#registrar.run(this.#stop.signal)
     const away = { cluster: this.#cluster, clock: this.#clock, sendAway: () => this.#rpc?.sendAway() }
     this.#sendingAway = drainClients(away, this.#stop.signal)
@@ -275,11 +262,12 @@ class Member implements RunningMember {
         cluster: this.#cluster,
         served: [
           ...this.#proxy.methods,
-          ...this.#adminService.methods(),
-          ...this.#membersService.methods(),
-          ...this.#clients.methods(),
+          ...adminMethods(this.#admin.broker, () => describeMember(this.#facts())),
+          ...membersMethods(this.#admin.members),
+          ...clientsMethods(this.#admin.clients),
+          ...transactionsMethods(this.#admin.transactions),
           ...this.#ledgers.service.methods(),
-          ...queries.service.methods(),
+          ...queryMethods(queries.admin),
           ...this.#apacheAdmin(queries).methods(),
           ...snapshotMethods({
             freeze: () => this.#broker.ledger.states.freeze(),
@@ -307,7 +295,7 @@ class Member implements RunningMember {
     this.#proxy.endPolls()
     await closed
     await this.#proxy.close()
-    this.#clients.stop()
+    this.#admin.clients.stop()
     this.#ledgers.sweeper.stop()
     this.#changes.stop()
     await this.#queries?.close()
@@ -319,15 +307,15 @@ class Member implements RunningMember {
     await this.#storage.lock.release()
   }
 
-  #apacheAdmin({ queries, service }: MemberQueries): ApacheAdmin {
+  #apacheAdmin({ queries, admin }: MemberQueries): ApacheAdmin {
     const { cluster, group } = this.#config
     return new ApacheAdmin({
       broker: this.#broker,
-      adminService: this.#adminService,
+      brokerAdmin: this.#admin.broker,
       proxy: this.#proxy,
       queries,
-      queryService: service,
-      clients: this.#clients.service,
+      queryAdmin: admin,
+      clients: this.#admin.clients,
       setLogLevel: (level) => this.#events.setLogLevel(level),
       clock: this.#clock,
       cluster,
@@ -348,7 +336,7 @@ class Member implements RunningMember {
         raft,
         clock: this.#clock,
         logger: this.#logger.child({ part: 'raft' }),
-        relay: { check: (topic, id, stored) => this.#clients.relay.check(topic, id, stored) },
+        relay: { check: (topic, id, stored) => this.#relay.check(topic, id, stored) },
       }),
       {
         roleChanged: (change) => {
@@ -370,7 +358,7 @@ class Member implements RunningMember {
           this.#link.appliedTo(this.#storage.machine.appliedIndex)
           this.#ledgers.service.changed(this.#storage.ledgers.takeChanged())
         },
-        liteTaken: (taken) => this.#clients.service.liteTaken(taken),
+        liteTaken: (taken) => this.#admin.clients.liteTaken(taken),
         stateTaken: () => this.#events.stateTaken(),
         failed: (error) => this.#events.failed(error),
       },
@@ -383,7 +371,7 @@ class Member implements RunningMember {
     return {
       clientCall: (head, request, aborted) =>
         budget.during(request.byteLength, () => runLeaderCall(this.#context, head, request, aborted)),
-      adminCall: (call) => this.#adminCall(call),
+      adminCall: (call) => this.#admin.run(call),
       waitApplied: (index, aborted) => this.#broker.ledger.waitApplied(index, aborted),
       clock: () => this.#clock.wall(),
       space: async () => this.#broker.diskGuard.space,
@@ -392,11 +380,6 @@ class Member implements RunningMember {
       check: async (topic, id, stored) => this.#proxy.commands.check(topic, id, stored),
       ledgerCall: (request) => answerLedgerCall(this.#ledgers.leaderPart, budget, request),
     }
-  }
-
-  #adminCall(call: AdminCall): Promise<unknown> {
-    const part = [this.#membersService, this.#clients].find((one) => one.knows(call))
-    return part === undefined ? this.#adminService.runAny(call) : part.run(call)
   }
 
   #membersChanged(members: LoggedMembers): void {
@@ -433,7 +416,7 @@ class Member implements RunningMember {
       overload: this.#overload,
       refusalOf: (peer, isConnected) => this.#connections.refusalOf(peer, isConnected),
       foundingProblems: this.#founding.problems(),
-      clientWarnings: this.#clients.warnings,
+      clientWarnings: this.#admin.clients.warnings,
     }
   }
 }

@@ -1,4 +1,4 @@
-/** The queries of one member: the folder of its message index, which may be lost at any time, and the service. */
+/** The queries of one member: the folder of its message index, which may be lost at any time, and the operations on it. */
 import { join } from 'node:path'
 import type { LogIndex } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
@@ -9,7 +9,7 @@ import { MessageIndex } from '../broker/query/message-index.ts'
 import { Queries } from '../broker/query/queries.ts'
 import { WaitingMessages } from '../broker/query/waiting-messages.ts'
 import { LevelKv } from '../store/level-kv.ts'
-import { QueryService } from '../admin/grpc/query-service.ts'
+import { QueryAdmin } from '../admin/query-admin.ts'
 import type { Rebuilds } from '../dledger/tables/rebuilds.ts'
 
 /** The folder below the data folder. */
@@ -27,7 +27,7 @@ export interface MemberQueriesOptions {
 
 export class MemberQueries {
   readonly index: MessageIndex
-  readonly service: QueryService
+  readonly admin: QueryAdmin
   readonly queries: Queries
   readonly #directory: IndexDirectory
   readonly #stop = new AbortController()
@@ -43,7 +43,7 @@ export class MemberQueries {
     this.index = index
     const { machine, ledger } = options.broker
     this.queries = new Queries({ view: machine, reader, index })
-    this.service = new QueryService({
+    this.admin = new QueryAdmin({
       queries: this.queries,
       waiting: new WaitingMessages({ view: machine, log: ledger, reader, clock: options.clock }),
       view: machine,

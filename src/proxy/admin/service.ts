@@ -27,10 +27,9 @@ import { durationMs } from '../../rpc/durations.ts'
 import { codecOf } from '../../rpc/protos.ts'
 import type { CallContext, Method } from '../../rpc/service.ts'
 import { typedService } from '../../rpc/typed-service.ts'
-import type { AdminService } from '../../admin/grpc/admin-service.ts'
+import type { BrokerAdmin } from '../../admin/broker-admin.ts'
 import { type ClientAdmin, EVERYBODY } from '../../admin/client-admin.ts'
-import { resetOffsets } from '../../admin/consume-calls.ts'
-import type { QueryService } from '../../admin/grpc/query-service.ts'
+import type { QueryAdmin } from '../../admin/query-admin.ts'
 import { describeAccumulation, runningInfo, timeSpan } from './group-calls.ts'
 import { listMessages, sendRequestOf } from './message-calls.ts'
 import { clientInfo, describeSubscription, listSubscription } from './subscription-calls.ts'
@@ -52,10 +51,10 @@ const sent = codecOf<Answered>('apache.rocketmq.v2.SendMessageResponse')
 
 export interface ApacheAdminOptions {
   readonly broker: Broker
-  readonly adminService: AdminService
+  readonly brokerAdmin: BrokerAdmin
   readonly proxy: Proxy
   readonly queries: Queries
-  readonly queryService: QueryService
+  readonly queryAdmin: QueryAdmin
   readonly clients: ClientAdmin
   readonly setLogLevel: (level: LogLevel) => void
   readonly clock: Clock
@@ -76,8 +75,8 @@ export class ApacheAdmin {
 
   /** The methods for the client port. */
   methods(): readonly Method[] {
-    const { broker, adminService, queries, queryService, clients, address } = this.#options
-    const { admin } = adminService
+    const { broker, brokerAdmin, queries, queryAdmin, clients, address } = this.#options
+    const { catalog } = brokerAdmin
     const { machine: view, reader } = broker
     return typedService<ApacheAdminCalls>('apache.rocketmq.v2.Admin', {
       ChangeLogLevel: async (_context, { level }) => ({ remark: this.#setLogLevel(level) }),
@@ -97,18 +96,17 @@ export class ApacheAdmin {
         }),
       DeleteSubscription: (_context, { group, topic }) =>
         answered(async () => {
-          const request = { group: checkGroup(group?.name), topic: checkTopic(topic?.name) }
-          await adminService.atLeader.call({ method: 'leaveTopic', request })
+          await brokerAdmin.leaveTopic(checkGroup(group?.name), checkTopic(topic?.name))
           return {}
         }),
       DescribeGroupAccumulation: (_context, { group, topics, liteTopic }) =>
         this.#read(() => {
-          const { queues } = admin.describeGroup(checkGroup(group?.name))
+          const { queues } = catalog.describeGroup(checkGroup(group?.name))
           return describeAccumulation({ view, reader }, queues, namesOf(topics), liteTopic)
         }),
       QueryTimeSpan: (_context, { group, topics }) =>
         this.#read(async () => {
-          const { queues } = admin.describeGroup(checkGroup(group?.name))
+          const { queues } = catalog.describeGroup(checkGroup(group?.name))
           const names = namesOf(topics)
           const asked = queues.filter(({ topic }) => names.length === 0 || names.includes(topic))
           const queueTimeSpanList = await Promise.all(asked.map((queue) => timeSpan({ view, reader }, queue)))
@@ -122,7 +120,7 @@ export class ApacheAdmin {
         }),
       GetConsumerRunningInfo: (_context, { group, clientId }) =>
         this.#read(async () => {
-          const { queues } = admin.describeGroup(checkGroup(group?.name))
+          const { queues } = catalog.describeGroup(checkGroup(group?.name))
           const members = await this.#clients(group)
           return runningInfo(
             members.find((client) => client.clientId === clientId),
@@ -133,7 +131,7 @@ export class ApacheAdmin {
         answered(async () => ({ threadStackTrace: (await clients.stack(clientId)).text })),
       VerifyMessage: (_context, request) => this.#read((signal) => this.#verify(request, signal)),
       QueryMessage: (_context, request) =>
-        answered(() => queryService.read((signal) => listMessages(queries, request, address, signal))),
+        answered(() => queryAdmin.read((signal) => listMessages(queries, request, address, signal))),
       AdminSendMessage: (context, request) => answered(() => this.#send(context, request)),
       GetProxyRuntimeStats: () =>
         answered(async () => {
@@ -153,10 +151,10 @@ export class ApacheAdmin {
 
   /** An answer from this member's own state, once it holds all that was acknowledged before. */
   #read<T extends object>(make: (signal: AbortSignal) => T | Promise<T>): Promise<T & Answered> {
-    const { adminService } = this.#options
+    const { brokerAdmin } = this.#options
     return answered(async () => {
       const signal = AbortSignal.timeout(READ_MS_MAX)
-      await adminService.caughtUp(signal)
+      await brokerAdmin.caughtUp(signal)
       return make(signal)
     })
   }
@@ -176,7 +174,7 @@ export class ApacheAdmin {
     const value = durationMs(resetTimestamp)
     if (value === undefined) throw new BrokerError('BAD_REQUEST', 'the time to go back to is missing')
     const wish = { group: checkGroup(group?.name), topic: checkTopic(topic?.name), to: 'time', value }
-    await resetOffsets(this.#options.adminService.atLeader, wish)
+    await this.#options.brokerAdmin.resetOffsets(wish)
     return {}
   }
 

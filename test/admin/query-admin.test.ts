@@ -1,13 +1,13 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { QUERIES_MAX } from '../../../src/base/limits.ts'
-import type { ListMessageResponse } from '../../../src/rpc/generated/apache-admin-types.ts'
-import { Code } from '../../../src/rpc/generated/apache-enums.ts'
-import { callsOf } from '../../../src/rpc/protos.ts'
-import type { MessagesResponse, TraceMessageResponse } from '../../../src/rpc/generated/query-types.ts'
-import { type SimAdmin, simAdmin } from '../../support/sim-admin.ts'
-import { delayed, message, requestKey, SimBroker } from '../../support/sim-broker.ts'
-import { SimFacade } from '../../support/sim-facade.ts'
-import { storedFor } from '../../support/stored.ts'
+import { QUERIES_MAX } from '../../src/base/limits.ts'
+import type { ListMessageResponse } from '../../src/rpc/generated/apache-admin-types.ts'
+import { Code } from '../../src/rpc/generated/apache-enums.ts'
+import { callsOf } from '../../src/rpc/protos.ts'
+import type { MessagesResponse, TraceMessageResponse } from '../../src/rpc/generated/query-types.ts'
+import { type SimAdmin, simAdmin } from '../support/sim-admin.ts'
+import { delayed, message, requestKey, SimBroker } from '../support/sim-broker.ts'
+import { SimFacade } from '../support/sim-facade.ts'
+import { storedFor } from '../support/stored.ts'
 
 const LARGE = 'x'.repeat(1_500_000)
 let sim: SimBroker

@@ -1,0 +1,80 @@
+/** The administration operations of one member, and the dispatch of the calls that members forward to each other. */
+import type { NodeId } from '../base/brand.ts'
+import type { Clock, Logger } from '../base/ports.ts'
+import type { Broker } from '../broker/broker.ts'
+import type { CatalogAdmin } from '../broker/catalog/catalog-admin.ts'
+import { TransactionAdmin } from '../broker/transaction/transaction-admin.ts'
+import { AdminRouter } from '../routing/admin-router.ts'
+import type { GroupCluster } from '../routing/group-cluster.ts'
+import type { AdminCall, InternalCalls } from '../routing/internal-calls.ts'
+import { BrokerAdmin } from './broker-admin.ts'
+import { ClientAdmin, type LocalClients } from './client-admin.ts'
+import { MemberAdmin } from './member-admin.ts'
+import type { MemberChanges } from './member-changes.ts'
+import type { MemberFacts } from './status/describe-member.ts'
+import { TransactionOperations } from './transaction-operations.ts'
+
+export interface AdministrationOptions {
+  readonly ownId: NodeId
+  readonly members: () => readonly NodeId[]
+  readonly broker: Broker
+  readonly catalog: CatalogAdmin
+  readonly changes: MemberChanges
+  readonly cluster: GroupCluster
+  readonly calls: InternalCalls
+  readonly localClients: LocalClients
+  readonly facts: () => MemberFacts
+  /** The setting `groups.autoCreate`. */
+  readonly autoCreateGroups: boolean
+  readonly clock: Clock
+  /** For events about clients. */
+  readonly logger: Logger
+}
+
+/** Shared by all front ends. The owner starts and stops `clients`. */
+export class Administration {
+  readonly broker: BrokerAdmin
+  readonly members: MemberAdmin
+  readonly clients: ClientAdmin
+  readonly transactions: TransactionOperations
+
+  constructor(options: AdministrationOptions) {
+    const { ownId, members, broker, catalog, changes, cluster, calls, facts, clock, logger } = options
+    const { machine, ledger, reader, operations } = broker
+    const atLeader = new AdminRouter({
+      cluster,
+      calls,
+      leader: () => ledger.role.leader,
+      run: (call) => this.run(call),
+    })
+    this.broker = new BrokerAdmin({
+      ownId,
+      members,
+      broker,
+      catalog,
+      atLeader,
+      calls,
+      deleteGroup: (name, remove) => this.clients.deleteGroup(name, options.autoCreateGroups, remove),
+    })
+    this.members = new MemberAdmin({ changes, atLeader, facts })
+    this.clients = new ClientAdmin({
+      ownId,
+      members,
+      broker,
+      local: options.localClients,
+      calls,
+      clock,
+      logger,
+    })
+    this.transactions = new TransactionOperations(
+      new TransactionAdmin(machine, ledger, reader, operations),
+      atLeader,
+    )
+  }
+
+  /** Runs a routed call on this member. Throws NOT_IMPLEMENTED for an unknown one. */
+  run(call: AdminCall): Promise<unknown> {
+    const part = [this.members, this.clients, this.transactions].find((one) => one.knows(call))
+    return (part ?? this.broker).run(call)
+  }
+}

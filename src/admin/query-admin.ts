@@ -1,0 +1,237 @@
+/**
+ * Message queries on any member: the leader says how far a read must see, and this member answers from its own
+ * queues, index and log.
+ */
+import type { LogIndex, LogPosition } from '../base/brand.ts'
+import { BrokerError } from '../base/errors.ts'
+import { QUERIES_MAX, QUERY_BYTES_MAX, QUERY_MESSAGES_MAX } from '../base/limits.ts'
+import type { MachineView } from '../broker/machine/view.ts'
+import type { MessageFilter } from '../broker/filter/message-filter.ts'
+import type { MessageReader } from '../broker/queue/message-reader.ts'
+import type { MessagePlace } from '../broker/query/message-place.ts'
+import { positionByTime } from '../broker/query/position-by-time.ts'
+import type { BrowseStart, FoundMessage, Queries } from '../broker/query/queries.ts'
+import { holdsOldMessages } from '../broker/machine/catalog/topics.ts'
+import { retryTopicsOf, standsNow, traceLog } from '../broker/query/trace.ts'
+import type { WaitingAnswer, WaitingMessages } from '../broker/query/waiting-messages.ts'
+import { Admission } from '../routing/admission.ts'
+import type { Draft } from '../rpc/draft.ts'
+import type {
+  BrowseMessagesRequest,
+  GetMessageRequest,
+  MessagesResponse,
+  QueryMessagesRequest,
+  StoredMessage,
+  TraceGroup,
+  TraceMessageRequest,
+  TraceMessageResponse,
+} from '../rpc/generated/query-types.ts'
+import { parseFilter } from '../broker/filter/parse-filter.ts'
+import { storedMessage } from './message-details.ts'
+
+/** A query waits so long for the leader, for this member and for its index; and so long a scan of the log takes. */
+const WAIT_MS_MAX = 10_000
+const TRACE_MS_MAX = 5_000
+const MESSAGES_DEFAULT = 32
+
+export interface QueryAdminOptions {
+  readonly queries: Queries
+  readonly waiting: WaitingMessages
+  readonly view: MachineView
+  readonly reader: MessageReader
+  /** How far a read must see that begins now, as the leader says. */
+  readonly readIndex: () => Promise<LogIndex>
+  readonly waitApplied: (index: LogIndex, signal: AbortSignal) => Promise<void>
+  /** The bodies of applied entries that start at or behind a position. */
+  readonly bodiesFrom: (position: LogPosition) => AsyncIterable<Uint8Array>
+}
+
+export class QueryAdmin {
+  readonly #options: QueryAdminOptions
+  readonly #admission = new Admission(QUERIES_MAX, Number.MAX_SAFE_INTEGER)
+
+  constructor(options: QueryAdminOptions) {
+    this.#options = options
+  }
+
+  /** The messages with an id, or else the delayed or half message that has it. */
+  byId({ messageId, topic, withBody }: GetMessageRequest): Promise<Draft<MessagesResponse>> {
+    const { queries, waiting } = this.#options
+    return this.read(async (signal) => {
+      if (messageId === '') throw new BrokerError('BAD_REQUEST', 'give the id of a message')
+      const found = await queries.byId(messageId, topic || null, signal)
+      return found.length > 0
+        ? answer(queries.messages(found), withBody)
+        : waitingAnswer(await waiting.byId(messageId, topic || null, signal), withBody)
+    })
+  }
+
+  byKey(request: QueryMessagesRequest): Promise<Draft<MessagesResponse>> {
+    const { topic, key, beginMs, endMs, messagesMax, withBody } = request
+    const { queries } = this.#options
+    return this.read(async (signal) => {
+      if (key === '' || /\s/.test(key)) throw new BrokerError('BAD_REQUEST', 'give one key without blanks')
+      const query = { topic, key, beginMs, endMs: boundOf(endMs), messagesMax: countOf(messagesMax) }
+      return answer(queries.messages(await queries.byKey(query, signal)), withBody)
+    })
+  }
+
+  browse(request: BrowseMessagesRequest): Promise<Draft<MessagesResponse>> {
+    return this.read(() => this.#browse(request))
+  }
+
+  trace(request: TraceMessageRequest): Promise<Draft<TraceMessageResponse>> {
+    return this.read((signal) => this.#trace(request, signal))
+  }
+
+  /** Runs a query once this member holds all that was acknowledged before it. Throws BUSY when too many run. */
+  async read<T>(query: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    this.#admission.enter(0)
+    try {
+      const signal = AbortSignal.timeout(WAIT_MS_MAX)
+      await this.#options.waitApplied(await this.#options.readIndex(), signal)
+      return await query(signal)
+    } finally {
+      this.#admission.leave(0)
+    }
+  }
+
+  async #browse(request: BrowseMessagesRequest): Promise<Draft<MessagesResponse>> {
+    const found = await this.#options.queries.browse({
+      topic: request.topic,
+      queueId: request.queueId ?? null,
+      start: startOf(request),
+      endMs: boundOf(request.endMs),
+      filter: browseFilter(request),
+      messagesMax: countOf(request.messagesMax),
+    })
+    return { ...(await answer(found.messages, request.withBody)), next: found.next }
+  }
+
+  async #trace(request: TraceMessageRequest, signal: AbortSignal): Promise<Draft<TraceMessageResponse>> {
+    const { view, bodiesFrom } = this.#options
+    const found = await this.#traced(request, signal)
+    const { messageId } = storedMessage(found, false)
+    const find = async (retryTopic: string): Promise<readonly MessagePlace[]> =>
+      messageId ? this.#options.queries.byId(messageId, retryTopic, signal) : []
+    const stands = await standsNow(view, found, find)
+    const returned: MessagePlace[] = []
+    for (const retryTopic of retryTopicsOf(view, stands)) returned.push(...(await find(retryTopic)))
+    const others = returned.filter(({ queue, offset }) => queue !== found.queue || offset !== found.offset)
+    const position = await this.#positionOf(found)
+    const { events, bytesRead, complete } = await traceLog(
+      bodiesFrom,
+      position,
+      [found, ...others.slice(0, QUERY_MESSAGES_MAX)],
+      AbortSignal.timeout(TRACE_MS_MAX),
+    )
+    const groups: Draft<TraceGroup>[] = []
+    for (const { group, state, attempt, visibleAtMs, deadLetterTopic } of stands) {
+      const dead = state === 'done' ? await this.#deadLetter(found, deadLetterTopic, signal) : null
+      groups.push({
+        group,
+        state: dead === null ? state : 'dead',
+        attempt,
+        visibleMs: visibleAtMs,
+        deadLetter: dead,
+      })
+    }
+    return {
+      message: storedMessage(found, false),
+      groups,
+      events: events.map(({ groupId, visibleAtMs, ...event }) => ({
+        ...event,
+        group: view.groupById(groupId)?.name ?? `deleted group ${groupId}`,
+        visibleMs: visibleAtMs,
+      })),
+      eventsComplete: complete && returned.length < QUERY_MESSAGES_MAX,
+      logBytesRead: bytesRead,
+    }
+  }
+
+  /** The one message that a trace asks for. */
+  async #traced(request: TraceMessageRequest, signal: AbortSignal): Promise<FoundMessage> {
+    const { messageId, topic, queueId, queueOffset } = request
+    const { queries, waiting } = this.#options
+    if (queueId !== undefined) {
+      const found = await queries.at(topic, queueId, queueOffset)
+      if (found !== undefined) return found
+      throw new BrokerError('OFFSET_NOT_FOUND', `topic "${topic}" has no message there`)
+    }
+    if (messageId === '')
+      throw new BrokerError('BAD_REQUEST', 'give a message id, or a topic, queue and offset')
+    const all = await queries.byId(messageId, topic === '' ? null : topic, signal)
+    // A dead letter is the end of the way of its message; a topic that another is forwarded to has it later.
+    const byAge = all.toSorted((one, other) => one.storedAtMs - other.storedAtMs)
+    const first = byAge.find((one) => !holdsOldMessages(one.topic)) ?? byAge[0]
+    const found = first && (await queries.at(first.topic, first.queueId, first.offset))
+    if (found !== undefined) return found
+    const late = await waiting.byId(messageId, topic || null, signal)
+    const text =
+      late.found === undefined
+        ? `there is no message with id "${messageId}"`
+        : `message "${messageId}" is in no queue yet, so nobody got it; "message get" says what it waits for`
+    throw new BrokerError('OFFSET_NOT_FOUND', text)
+  }
+
+  /** Where in the log the message came into its queue. The bytes of one that came late may stand anywhere. */
+  async #positionOf({ queue, offset }: FoundMessage): Promise<LogPosition> {
+    const { reader, view, bodiesFrom } = this.#options
+    const { sinceSeconds = 0 } = (await reader.entry(queue, offset)) ?? {}
+    if (sinceSeconds > 0) return positionByTime(bodiesFrom, view.floors.position, 1_000 * sinceSeconds)
+    const pointer = await reader.pointer(queue, offset)
+    return pointer?.position ?? view.floors.position
+  }
+
+  async #deadLetter(
+    found: FoundMessage,
+    topic: string | null,
+    signal: AbortSignal,
+  ): Promise<Draft<StoredMessage> | null> {
+    const { messageId } = storedMessage(found, false)
+    if (topic === null || !messageId) return null
+    const { queries } = this.#options
+    const [place] = await queries.byId(messageId, topic, signal)
+    const dead = place && (await queries.at(topic, place.queueId, place.offset))
+    return dead === undefined ? null : storedMessage(dead, false)
+  }
+}
+
+function startOf({ next, offset, beginMs }: BrowseMessagesRequest): BrowseStart {
+  if (next.length > 0) return { from: 'places', places: next }
+  if (offset !== undefined) return { from: 'offset', offset }
+  return beginMs === undefined ? { from: 'offset', offset: 0 } : { from: 'time', timeMs: beginMs }
+}
+
+function browseFilter({ tags, sql }: BrowseMessagesRequest): MessageFilter {
+  return sql === '' ? parseFilter('tag', tags) : parseFilter('sql', sql)
+}
+
+function boundOf(endMs: number): number {
+  return endMs === 0 ? Number.POSITIVE_INFINITY : endMs
+}
+
+function countOf(messagesMax: number): number {
+  return messagesMax === 0 ? MESSAGES_DEFAULT : messagesMax
+}
+
+/** Bodies as long as they fit an answer; what has none says how long its body is. */
+async function answer(
+  found: AsyncIterable<FoundMessage> | Iterable<FoundMessage>,
+  withBody: boolean,
+): Promise<Draft<MessagesResponse>> {
+  const shown: Draft<StoredMessage>[] = []
+  let bytes = 0
+  for await (const one of found) {
+    bytes += one.stored.byteLength
+    shown.push(storedMessage(one, withBody && (shown.length === 0 || bytes <= QUERY_BYTES_MAX)))
+  }
+  return { messages: shown, next: [] }
+}
+
+function waitingAnswer({ found, unseen }: WaitingAnswer, withBody: boolean): Draft<MessagesResponse> {
+  if (found === undefined) return { messages: [], next: [], waitingUnseen: unseen }
+  const { dueMs, transactionId, parked, ...stored } = found
+  const message = storedMessage({ ...stored, queueId: 0, offset: 0 }, withBody)
+  return { messages: [], next: [], waiting: { message, dueMs, transactionId, parked } }
+}

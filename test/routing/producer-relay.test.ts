@@ -1,0 +1,36 @@
+import { expect, test } from 'vitest'
+import { nodeId } from '../../src/base/brand.ts'
+import { BrokerError } from '../../src/base/errors.ts'
+import { ProducerRelay } from '../../src/routing/producer-relay.ts'
+
+/** Member 1 is local and member 2 is unreachable. Returns the result and the members asked, for each of two checks. */
+async function checkTwice(withProducers: readonly number[]): Promise<unknown[]> {
+  const asked: number[] = []
+  const ask = (member: number): boolean => {
+    asked.push(member)
+    if (member === 2) throw new BrokerError('CLOSED', 'unreachable')
+    return withProducers.includes(member)
+  }
+  const relay = new ProducerRelay({
+    ownId: nodeId(1),
+    members: () => [1, 2, 3].map(nodeId),
+    commands: { check: () => ask(1) },
+    calls: { check: async (member) => ask(member) },
+  })
+  const check = async () => [await relay.check('orders', 'id', new Uint8Array(0)), asked.splice(0)]
+  return [await check(), await check()]
+}
+
+test('checks start at each member in turn and skip an unreachable one', async () => {
+  expect(await checkTwice([1, 3])).toEqual([
+    [true, [1]],
+    [true, [2, 3]],
+  ])
+})
+
+test('a check fails after every member was asked once', async () => {
+  expect(await checkTwice([])).toEqual([
+    [false, [1, 2, 3]],
+    [false, [2, 3, 1]],
+  ])
+})
