@@ -7,22 +7,25 @@ import { Queries } from '../../src/broker/query/queries.ts'
 import { WaitingMessages } from '../../src/broker/query/waiting-messages.ts'
 import { KnownMembers } from '../../src/dledger/membership/known-members.ts'
 import { PeerTransport } from '../../src/dledger/peers/index.ts'
-import { AdminService } from '../../src/admin/grpc/admin-service.ts'
 import { ApacheAdmin } from '../../src/proxy/admin/service.ts'
-import { AdminRouter } from '../../src/routing/admin-router.ts'
-import { MemberClients } from '../../src/member/clients.ts'
 import { GroupCluster } from '../../src/routing/group-cluster.ts'
 import { InternalCalls } from '../../src/routing/internal-calls.ts'
 import { openLedgers } from '../../src/member/ledgers.ts'
 import { MemberChanges } from '../../src/admin/member-changes.ts'
-import { MembersService } from '../../src/admin/grpc/members-service.ts'
-import { QueryService } from '../../src/admin/grpc/query-service.ts'
+import { QueryAdmin } from '../../src/admin/query-admin.ts'
 import { ByteBudget } from '../../src/rpc/limits/byte-budget.ts'
 import type { Method } from '../../src/rpc/service.ts'
 import { QuietLogger } from './manual-clock.ts'
 import type { SimBroker } from './sim-broker.ts'
 import type { SimFacade } from './sim-facade.ts'
 import { SimKv } from './sim-kv.ts'
+import { adminMethods } from '../../src/admin/grpc/admin-service.ts'
+import { clientsMethods } from '../../src/admin/grpc/clients-service.ts'
+import { membersMethods } from '../../src/admin/grpc/members-service.ts'
+import { queryMethods } from '../../src/admin/grpc/query-service.ts'
+import { transactionsMethods } from '../../src/admin/grpc/transactions-service.ts'
+import { Administration } from '../../src/admin/administration.ts'
+import { localClients } from '../../src/proxy/session/local-clients.ts'
 
 const OWN = nodeId(1)
 const MEMBERS: readonly NodeId[] = [OWN]
@@ -39,28 +42,28 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
   const calls = new InternalCalls(nobody(sim, logger))
   const cluster = new GroupCluster(OWN, broker.ledger, calls)
   const members = () => MEMBERS
-  const atLeader: AdminRouter = new AdminRouter({
+  const administration = new Administration({
+    ownId: OWN,
+    members,
+    broker,
+    catalog: admin,
+    changes: changesOf(sim),
     cluster,
     calls,
-    leader: () => OWN,
-    run: (call) =>
-      [clients, membersService].find((one) => one.knows(call))?.run(call) ?? adminService.runAny(call),
+    localClients: localClients(facade.proxy, OWN, clock),
+    facts: () => {
+      throw new BrokerError('NOT_IMPLEMENTED', 'a simulated member has no data folder')
+    },
+    autoCreateGroups: true,
+    clock,
+    logger,
   })
-  const shared = { ownId: OWN, members, broker, calls, atLeader }
-  const adminService: AdminService = new AdminService({
-    ...shared,
-    admin,
-    describeMember: () => ({}),
-    deleteGroup: (name, remove) => clients.service.deleteGroup(name, true, remove),
-  })
-  const clients = new MemberClients({ ...shared, proxy: facade.proxy, clock, logger })
-  const membersService = membersOf(sim, atLeader)
   const ledgers = openLedgers({
     view: sim.ledgers,
     broker,
     cluster,
     calls,
-    members: membersService,
+    members: administration.members,
     budget: new ByteBudget(CLIENT_MEMORY_BYTES_DEFAULT, clock, logger),
     clock,
     logger,
@@ -78,22 +81,22 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
   const stop = new AbortController()
   const running = index.run(stop.signal)
   const queries = new Queries({ view, reader, index })
-  const queryService = new QueryService({
+  const queryAdmin = new QueryAdmin({
     queries,
     waiting: new WaitingMessages({ view, log: broker.ledger, reader, clock }),
     view,
     reader,
-    readIndex: () => adminService.readIndex(),
+    readIndex: () => administration.broker.readIndex(),
     waitApplied: (applied, signal) => broker.ledger.waitApplied(applied, signal),
     bodiesFrom: (position) => broker.ledger.kept.bodiesFrom(position),
   })
   const service = new ApacheAdmin({
     broker,
-    adminService,
+    brokerAdmin: administration.broker,
     proxy: facade.proxy,
     queries,
-    queryService,
-    clients: clients.service,
+    queryAdmin,
+    clients: administration.clients,
     setLogLevel: () => undefined,
     clock,
     cluster: 'test',
@@ -101,9 +104,15 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
     address: '127.0.0.1:8081',
   })
   return {
-    methods: [service, queryService, adminService, clients, membersService, ledgers.service].flatMap((one) =>
-      one.methods(),
-    ),
+    methods: [
+      ...service.methods(),
+      ...queryMethods(queryAdmin),
+      ...adminMethods(administration.broker, () => ({})),
+      ...clientsMethods(administration.clients),
+      ...transactionsMethods(administration.transactions),
+      ...membersMethods(administration.members),
+      ...ledgers.service.methods(),
+    ],
     close: async () => {
       stop.abort()
       await sim.finish(running)
@@ -111,9 +120,9 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
   }
 }
 
-/** Nobody who is to be added answers, and there is no data folder to tell of in a list. */
-function membersOf({ broker, clock, logger }: SimBroker, atLeader: AdminRouter): MembersService {
-  const changes = new MemberChanges({
+/** Nobody who is to be added answers. */
+function changesOf({ broker, clock, logger }: SimBroker): MemberChanges {
+  return new MemberChanges({
     ownId: OWN,
     ledger: broker.ledger,
     members: new KnownMembers(MEMBERS, []),
@@ -123,10 +132,6 @@ function membersOf({ broker, clock, logger }: SimBroker, atLeader: AdminRouter):
     clock,
     logger,
   })
-  const facts = (): never => {
-    throw new BrokerError('NOT_IMPLEMENTED', 'a simulated member has no data folder')
-  }
-  return new MembersService({ changes, atLeader, facts })
 }
 
 /** The way to other members, of whom there are none. It is never started. */
