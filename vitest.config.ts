@@ -5,20 +5,22 @@
 import { defineConfig } from 'vitest/config'
 
 /** Unit tests that change the state of their process, such as its timers. Each gets a process of its own. */
-const ISOLATED = ['test/store/**/*.test.ts', 'test/observe/**/*.test.ts', 'test/sim/service/*.test.ts']
+const ISOLATED = ['test/store/**/*.test.ts', 'test/observe/**/*.test.ts']
 
 /** Simulated tests that take too much CPU time for `npm test`. */
 const SLOW = [
-  'test/broker/**/{retention,retention-isolation,retention-grace,timer-retention,transaction-retention}.test.ts',
-  'test/broker/**/order-model.test.ts',
-  'test/dledger/**/{bit-flips,checkpoint-keeper}.test.ts',
-  'test/fuzz/**/*.test.ts',
-  'test/sim/sim.test.ts',
-  'test/sim/long/**/*.test.ts',
-]
+  'broker/consume/arrivals',
+  'broker/fifo/order-model',
+  'broker/lite/lite',
+  'broker/machine/{machine,model,timer/timer-sums}',
+  'broker/retention/{retention,retention-isolation,retention-grace,timer-retention,transaction-retention}',
+  'dledger/{server,log/log-recovery,repair/bit-flips,tables/checkpoint-keeper}',
+  'fuzz/*',
+  'sim/{sim,weather,long/*,service/seed}',
+].map((name) => `test/${name}.test.ts`)
 
 /** The tests with real processes that `npm test` runs. */
-const SMOKE = integration(['command-line', 'failover', 'metrics'])
+const SMOKE = integration(['command-line', 'metrics', 'topics'])
 
 /** Tests with real processes that mostly wait and assert no short latency, so they can run side by side. */
 const CONCURRENT = integration([
@@ -37,7 +39,6 @@ const CONCURRENT = integration([
   'recovery',
   'renew',
   'rot',
-  'topics',
   'transaction',
   'upgrade',
 ])
