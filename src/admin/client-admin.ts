@@ -15,8 +15,7 @@ import type {
   VerifyMessageRequest,
   VerifyMessageResponse,
 } from '../rpc/generated/clients-types.ts'
-import { isListed, subscriptionWarnings, withLiteTopics } from './client-list.ts'
-import { deletionWarnings } from './group-deletion.ts'
+import { isListed, subscriptionWarnings, withLiteTopics, deletionWarnings } from './client-list.ts'
 import type { AdminCall, InternalCalls } from '../routing/internal-calls.ts'
 import type { Broker } from '../broker/broker.ts'
 import { queueOf } from '../broker/catalog/topic-queues.ts'

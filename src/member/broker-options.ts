@@ -1,12 +1,20 @@
 /** What the broker of a member stands on: its files, its links and its configuration. */
+import { randomInt } from 'node:crypto'
 import { nodeId, type NodeId } from '../base/brand.ts'
 import type { BrokerConfig } from '../config/config.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { BrokerOptions } from '../broker/broker.ts'
-import type { Raft } from '../raft/index.ts'
+import { Raft } from '../raft/index.ts'
 import { examineRows } from '../broker/load-machine.ts'
 import type { PeerLink } from '../routing/peer-link.ts'
 import type { MemberStorage } from './storage.ts'
+import {
+  APPEND_BYTES_MAX,
+  APPEND_ENTRIES_MAX,
+  EMPTY_PEER_ENTRIES_MAX,
+  INFLIGHT_APPEND_BYTES_MAX,
+  INFLIGHT_APPENDS_MAX,
+} from '../base/limits.ts'
 
 export interface BrokerParts {
   readonly config: BrokerConfig
@@ -51,4 +59,33 @@ export function brokerOptions(parts: BrokerParts): BrokerOptions {
     transactions: config.transactions,
     relay,
   }
+}
+
+/** The Raft core of a member, from what its storage holds. */
+export function openRaft({ id, raft: times }: BrokerConfig, storage: MemberStorage): Raft {
+  const { log, meta, machine, identity, configurations } = storage
+  return new Raft({
+    id: nodeId(id),
+    voters: identity.identity.members,
+    priorities: new Map(Object.entries(times.priorities).map(([of, wish]) => [nodeId(Number(of)), wish])),
+    seed: randomInt(2 ** 47),
+    electionTicksMin: times.electionTicksMin,
+    electionTicksMax: times.electionTicksMax,
+    heartbeatTicks: times.heartbeatTicks,
+    inflightCountMax: INFLIGHT_APPENDS_MAX,
+    inflightBytesMax: INFLIGHT_APPEND_BYTES_MAX,
+    appendEntriesMax: APPEND_ENTRIES_MAX,
+    appendBytesMax: APPEND_BYTES_MAX,
+    emptyPeerEntriesMax: EMPTY_PEER_ENTRIES_MAX,
+    recovered: {
+      hardState: meta.hardState,
+      doubtTerm: log.care.doubtTerm,
+      base: log.base,
+      lastIndex: log.lastIndex,
+      termRuns: log.termRuns,
+      configurations,
+      appliedIndex: machine.appliedIndex,
+      sizeOf: (index) => log.sizeOf(index),
+    },
+  })
 }

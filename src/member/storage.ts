@@ -24,6 +24,8 @@ import { Rebuilds } from '../dledger/tables/rebuilds.ts'
 import { FolderLock } from '../store/folder-lock.ts'
 import { LevelKv } from '../store/level-kv.ts'
 import { NodeDisk } from '../store/node-disk.ts'
+import { Scrub } from '../dledger/repair/scrub.ts'
+import { ScrubFile } from '../dledger/repair/scrub-file.ts'
 
 /** Everything that was opened; closed by the member. */
 export interface MemberStorage {
@@ -130,4 +132,24 @@ function emptyFolder(config: BrokerConfig): BrokerError {
     'FOLDER_REFUSED',
     `data folder ${config.dataFolder} is empty and the configuration founds no cluster: put the member's own folder back, run "npm run cli -- member init" once for each member of a new group, or "join" the id of a cluster to become a new member of it under a new id (docs/operating/recovery.md)`,
   )
+}
+
+const HOUR_MS = 3_600_000
+/** What is kept is read so many times at least before it goes. */
+const READS_MIN = 3
+
+/** One pass takes the configured period, or a third of the retention time if that is less. */
+export function openScrub(
+  { log, retention }: Pick<BrokerConfig, 'log' | 'retention'>,
+  storage: Pick<MemberStorage, 'log' | 'disk'>,
+  clock: Clock,
+  logger: Logger,
+): Scrub {
+  return new Scrub({
+    log: storage.log.care,
+    file: new ScrubFile(storage.disk),
+    periodMs: Math.min(log.scrubPeriodMs, (retention.hours * HOUR_MS) / READS_MIN),
+    clock,
+    logger,
+  })
 }

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { isListed, subscriptionWarnings } from '../../src/admin/client-list.ts'
+import { isListed, subscriptionWarnings, deletionWarnings } from '../../src/admin/client-list.ts'
 import type { Session } from '../../src/proxy/session/client-sessions.ts'
 import type { Settings } from '../../src/rpc/generated/apache-definition.ts'
 import { FakeStream } from '../proxy/support/fake-stream.ts'
@@ -97,4 +97,22 @@ describe('subscriptions of a group', () => {
       'members of consumer group g differ in what they subscribe to: a and 1 more: orders *; c: orders paid; d: nothing',
     ])
   })
+})
+
+test('an idle group is deleted without a warning', () => {
+  expect(deletionWarnings('g', { clientIds: [], unreachable: [] }, true)).toEqual([])
+})
+
+test('the warning counts each client once, names a few, and says what they will do', () => {
+  const use = { clientIds: ['a', 'b', 'a', 'c', 'd'], unreachable: [] }
+  expect(deletionWarnings('g', use, true)).toEqual([
+    expect.stringMatching(/has 4 connected clients \(a, b, c, \.\.\.\).*acknowledged messages again/),
+  ])
+  expect(deletionWarnings('g', use, false)).toEqual([expect.stringContaining('fails until')])
+})
+
+test('a member that could not be asked is named', () => {
+  expect(deletionWarnings('g', { clientIds: [], unreachable: [3] }, true)).toEqual([
+    expect.stringContaining('Member 3 could not be asked'),
+  ])
 })

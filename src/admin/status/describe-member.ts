@@ -10,13 +10,18 @@ import { diskHealthProblems } from '../../dledger/replication/disk-health.ts'
 import type { KnownMembers } from '../../dledger/membership/known-members.ts'
 import type { ScrubState } from '../../dledger/repair/scrub.ts'
 import { PROGRAM_VERSION } from '../../observe/version.ts'
-import type { LogCondition, MemberStatus, PeerStatus } from '../../rpc/generated/admin-types.ts'
+import type {
+  LogCondition,
+  MemberStatus,
+  PeerStatus,
+  RetentionStatus,
+} from '../../rpc/generated/admin-types.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import type { Overload } from './overload.ts'
-import { retentionStatus } from './retention-status.ts'
 import type { LogStore } from '../../dledger/log/log-store.ts'
 import type { IdentityStore } from '../../dledger/membership/identity-store.ts'
 import type { Rebuilds } from '../../dledger/tables/rebuilds.ts'
+import { ALL_GROUPS, NO_LOSSES } from '../../broker/machine/retention/losses.ts'
 
 export interface MemberFacts {
   readonly config: BrokerConfig
@@ -193,4 +198,17 @@ function ownStanding({ members, config, storage }: MemberFacts): string[] {
   const isMember = members.members.some((member) => member.id === id)
   if (isMember || storage.identity.identity.members.length > 0) return []
   return ['this member waits to be made one of the group: npm run cli -- member add, or member replace']
+}
+
+const GROUPS_NAMED_MAX = 5
+
+/** Names the consumer groups with the most recent losses, the latest first. */
+export function retentionStatus({ machine, grace }: Pick<Broker, 'machine' | 'grace'>): RetentionStatus {
+  const losses = machine.losses()
+  const latestFirst = [...losses].sort(([, one], [, other]) => other.lastAtMs - one.lastAtMs)
+  return {
+    graceRemainingMs: grace.remainingMs,
+    losses: losses.get(ALL_GROUPS) ?? NO_LOSSES,
+    groups: latestFirst.flatMap(([id]) => machine.groupById(id)?.name ?? []).slice(0, GROUPS_NAMED_MAX),
+  }
 }

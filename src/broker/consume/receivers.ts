@@ -13,7 +13,6 @@ import { BrokerError } from '../../base/errors.ts'
 import { RECEIVE_BYTES_MAX, RECEIVERS_PARKED_MAX } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { Chosen } from './claim-planner.ts'
-import { readClaimed } from './claimed-message.ts'
 import type { MessageLookup, Missing } from '../filter/filter-reads.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import type { ReceivedMessage, ReceiveRequest } from '../leader-port.ts'
@@ -27,14 +26,15 @@ import type {
   TopicId,
 } from '../machine/commands.ts'
 import { encodeCommand, MESSAGE_TYPE_LITE } from '../machine/index.ts'
-import { isRetryTopic } from '../machine/catalog/topics.ts'
+import { isDeadLetterTopic, isRetryTopic } from '../machine/catalog/topics.ts'
 import type { MachineView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
-import { type Caller, NOTHING_FETCHED, type Room, LongPolls, type Waiting } from './long-poll.ts'
+import { type Caller, LongPolls, NOTHING_FETCHED, type Room, type Waiting } from './long-poll.ts'
 import { receiverOf, type RoundPlan, roundPlanner } from './receive-round.ts'
 import { isExpired } from './time-to-live.ts'
 import { isReadable } from '../catalog/topic-rules.ts'
+import { attemptOf } from '../machine/consume/delivery-number.ts'
 
 /**
  * So long a room waits when its claims came back empty twice. The first time something has changed since they were
@@ -413,4 +413,34 @@ function bytesOf(chosen: readonly Chosen[]): number {
 
 function pointerOf(chosen: readonly Chosen[], message: ClaimedMessage): Pointer | undefined {
   return chosen.find((one) => one.queue === message.queue && one.offset === message.offset)?.pointer
+}
+
+interface ClaimSource {
+  readonly view: MachineView
+  readonly reader: MessageReader
+}
+
+/**
+ * Reads a claimed message for its receiver; `undefined` when retention ended the claim meanwhile. `known`: the
+ * message's pointer, if the caller has it.
+ */
+async function readClaimed(
+  { view, reader }: ClaimSource,
+  { groupId, topicId }: { readonly groupId: GroupId; readonly topicId: TopicId },
+  message: ClaimedMessage,
+  known: Pointer | undefined,
+): Promise<ReceivedMessage | undefined> {
+  const { offset, attempt, deadline } = message
+  const stored = await reader.read(message.queue, offset, known)
+  if (stored === undefined) return undefined
+  const topic = view.topicById(topicId)?.name ?? ''
+  return {
+    stored,
+    queueId: view.queue(message.queue)?.queueId ?? 0,
+    offset,
+    attempt: attemptOf(attempt) - (message.uncounted ?? 0),
+    receipt: { groupId, queue: message.queue, offset, attempt, deadline },
+    topic,
+    deadLetter: isDeadLetterTopic(topic),
+  }
 }

@@ -2,10 +2,11 @@
  * Filters by tag (RocketMQ: FilterType TAG). `a || b` asks for messages with one of these tags, compared
  * exactly; a message without a tag has none of them. Pure.
  */
-import { utf8 } from '../../base/bytes.ts'
+import { utf8, utf8Text } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
 import type { MessageFilter } from './message-filter.ts'
-import { tagOf } from '../queue/stored-tag.ts'
+import { WIRE_BYTES, WireError, WireReader } from '../../base/wire.ts'
+import { readStoredHeader } from '../machine/queue/stored-message.ts'
 
 /** Takes every message. */
 export const ALL_MESSAGES: MessageFilter = {
@@ -52,4 +53,29 @@ export function parseTagFilter(expression: string): MessageFilter | undefined {
     .map((tag) => tag.trim())
     .filter((tag) => tag !== '')
   return tags.length === 0 ? undefined : new TagFilter(tags)
+}
+
+/** `SystemProperties.tag`. */
+const TAG_FIELD = 1
+
+/**
+ * The tag of a stored message; `undefined` without one. The facade has checked the bytes before they were
+ * stored; were they no protobuf message after all, there would be no tag.
+ */
+function tagOf(stored: Uint8Array): string | undefined {
+  const header = readStoredHeader(stored)
+  if (header === undefined) return undefined
+  const start = header.headerBytes + header.systemStart
+  const reader = new WireReader(stored, start, start + header.systemLength)
+  let tag: string | undefined
+  try {
+    while (reader.next()) {
+      const isTag = reader.field === TAG_FIELD && reader.wireType === WIRE_BYTES
+      if (isTag) tag = utf8Text(stored.subarray(reader.valueStart, reader.valueEnd))
+    }
+  } catch (error) {
+    if (error instanceof WireError) return undefined
+    throw error
+  }
+  return tag
 }

@@ -24,7 +24,6 @@ import type { ForwardCommand } from './forward/forward-commands.ts'
 import type { GroupPolicy } from './catalog/group-policy.ts'
 import type { SetGrace } from './retention/grace.ts'
 import type { LiteCommand } from './lite/lite-commands.ts'
-import type { CreateTopic, DeleteTopic, UpdateTopic } from './catalog/topic-commands.ts'
 import type { EndReply, TransactionCommand, TransactionNumber } from './transaction/transaction-commands.ts'
 
 export type {
@@ -39,7 +38,6 @@ export type {
   TopicId,
 } from './primitives.ts'
 export type { QueuePlace, RedriveItem } from './consume/consume-commands.ts'
-export type { CreateTopic, DeleteTopic, UpdateTopic } from './catalog/topic-commands.ts'
 
 /** Where a new group starts to read a topic. `default`: 0 if nothing was ever removed, else the end. */
 export type StartPolicy =
@@ -382,3 +380,31 @@ export type Reply =
   | InProgress
   /** The answer of a command that belongs to another machine in the same log. */
   | { readonly type: 'part'; readonly reply: PartReply }
+
+export interface CreateTopic {
+  readonly type: 'createTopic'
+  readonly name: string
+  /** What the topic takes, see `topics.ts`: as in apache.rocketmq.v2, or `TOPIC_TYPE_MIXED`. */
+  readonly messageType: number
+  readonly queueCount: number
+  /** After what time its idle lite topics end; left out: after the usual times (`lite-idle.ts`). */
+  readonly liteExpirationMs?: Millis
+}
+
+/** Changes a topic in use. `null` leaves as it is. */
+export interface UpdateTopic {
+  readonly type: 'updateTopic'
+  readonly name: string
+  readonly queueCount: number | null
+  /** As in apache.rocketmq.v2: 1 NONE, 2 READ, 3 WRITE, 4 READ_WRITE. */
+  readonly permission: number | null
+  /** How long its messages stay; 0: as long as the log keeps them. */
+  readonly retentionMs: Millis | null
+  /** After what time its idle lite topics end; 0: after the usual times. Left out: as it is. */
+  readonly liteExpirationMs?: Millis
+}
+
+export interface DeleteTopic {
+  readonly type: 'deleteTopic'
+  readonly name: string
+}

@@ -29,7 +29,6 @@ import type { Lane } from './fifo/lane.ts'
 import { isUnused } from './lite/lite-idle.ts'
 import { liteKeyOf } from './lite/lite-topics.ts'
 import { neededMessages } from './retention/needed-messages.ts'
-import { messageState } from './consume/message-state.ts'
 import type { QueuePlace } from './fifo/parked.ts'
 import type { TransactionNumber } from './transaction/transaction-commands.ts'
 import type {
@@ -428,4 +427,16 @@ function nextOf({ open, parked }: Lane<Claim>, max: number): QueuePlace[] {
   }
   places.push(...parked.first(max - places.length))
   return places
+}
+
+/** The state of a message for a group; `undefined` when the group does not read the queue. Walks the lanes of a fifo group. */
+function messageState(state: MachineState, groupId: GroupId, place: QueuePlace): MessageStand | undefined {
+  const consumer = state.groups.consumer(groupId, place.queue)
+  if (consumer === undefined) return undefined
+  const claim = consumer.inFlight.get(place.offset)
+  if (claim?.acked === true) return 'done'
+  if (claim !== undefined) return claim.visibleAt > state.ledNow ? 'inFlight' : 'visible'
+  if (place.offset >= consumer.cursor) return 'waiting'
+  for (const { parked } of consumer.book?.lanes.values() ?? []) if (parked.has(place)) return 'waiting'
+  return 'done'
 }

@@ -8,7 +8,7 @@
  * A round walks the steps of docs/reference/machine-formats.md, "The retention floor". Each step is a command, and each
  * can be done again: a round that breaks off is begun anew, here or by the next leader.
  */
-import { millis, type LogPosition, type Millis } from '../../base/brand.ts'
+import { type LogPosition, millis, type Millis } from '../../base/brand.ts'
 import type { RetentionConfig } from '../../config/config.ts'
 import type { JobHealth } from '../../base/job-health.ts'
 import { RETENTION_CHECK_MS, STRANDED_MAX } from '../../base/limits.ts'
@@ -18,7 +18,6 @@ import { proposeUntilFinished } from '../bulk-driver.ts'
 import { encodeCommand, PART_MOVES_LEVEL } from '../machine/index.ts'
 import { timesOf } from '../machine/codec/entry-codec.ts'
 import { floorTarget } from './floor-target.ts'
-import { earliestStamp } from './earliest-stamp.ts'
 import { LeaderJob } from '../leader-job.ts'
 import type { GroupId } from '../machine/commands.ts'
 import { ALL_GROUPS, type Losses, NO_LOSSES } from '../machine/retention/losses.ts'
@@ -295,4 +294,19 @@ export class Retention {
     }
     return undefined
   }
+}
+
+/**
+ * A lower bound on the stamps in `bodies`, the entries from some position to the end of the log. Stamps are not
+ * monotonic where log time was set back.
+ */
+async function earliestStamp(
+  bodies: AsyncIterable<Uint8Array>,
+  view: Pick<MachineView, 'now' | 'setBackMs'>,
+): Promise<Millis> {
+  for await (const body of bodies) {
+    const times = timesOf(body)
+    if (times !== undefined) return millis(Math.max(0, times.stampMs - (view.setBackMs - times.setBackMs)))
+  }
+  return view.now
 }

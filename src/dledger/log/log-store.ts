@@ -8,7 +8,7 @@
  */
 import { assert } from '../../base/assert.ts'
 import { bufferPool } from '../../base/buffer-pool.ts'
-import { type LogIndex, type LogPosition, logIndex, logPosition, type Term, term } from '../../base/brand.ts'
+import { type LogIndex, logIndex, type LogPosition, logPosition, type Term, term } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { TAIL_CACHE_BYTES_MAX } from '../../base/limits.ts'
 import type { Disk, Logger } from '../../base/ports.ts'
@@ -25,7 +25,6 @@ import {
   refuseExisting,
   shapeOf,
 } from './log-options.ts'
-import { checkContinues } from './continuity.ts'
 import { LogBytes } from './log-bytes.ts'
 import { LogIntegrity, recoveryRepair } from '../repair/log-integrity.ts'
 import { LogReader } from './log-reader.ts'
@@ -374,5 +373,28 @@ export class LogStore {
       into.set(record.bytes, at)
     }
     return at
+  }
+}
+
+/** Throws DATA_DAMAGED when `records` do not continue the record at index `keep`. */
+function checkContinues(
+  log: RecordIndex,
+  keep: number,
+  records: readonly LogRecord[],
+  segmentBytes: number,
+): void {
+  let chain = log.headerCrcOf(keep)
+  let end: number = log.endOf(keep)
+  let index = keep
+  for (const record of records) {
+    index++
+    assert(record.index === index, 'adopted records have no gap', { index, got: record.index })
+    const position = placeRecord(end, record.size, segmentBytes)
+    if (record.chain !== chain || record.position !== position) {
+      const message = `The record of index ${index} from the leader does not continue the log of this member.`
+      throw new BrokerError('DATA_DAMAGED', message)
+    }
+    chain = record.headerCrc
+    end = position + record.size
   }
 }
