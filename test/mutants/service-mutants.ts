@@ -65,10 +65,8 @@ export const SERVICE_MUTANTS = [
   ...mutantsOf('dledger/repair/repair-server.ts', null, [
     ['gives a peer what is not durable here', 'first > durableIndex)', 'first > log.index.lastIndex)'],
   ]),
-  ...mutantsOf('dledger/log/continuity.ts', 'node', [
-    ['adopts records of another history', 'record.chain !== chain ||', ''],
-  ]),
   ...mutantsOf('dledger/log/log-store.ts', 'node', [
+    ['adopts records of another history', 'record.chain !== chain ||', ''],
     [
       'reads from the disk what is cut already',
       'for (const cut of this.#cuts) end = Math.min(end, cut.position)',
