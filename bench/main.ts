@@ -9,6 +9,10 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
     'SendMessage against a no-op server: rate, latency, CPU (--seconds 5 --rounds 3 --through leader|all)',
   ],
   [
+    'transports',
+    'send rate of three members on each gRPC transport, and their ratio (--seconds 4 --rounds 3)',
+  ],
+  [
     'ledger',
     'AppendStream of a ledger against three files with fdatasync: rate, latency, CPU (--seconds 4 --rounds 3)',
   ],

@@ -8,7 +8,13 @@ import { dirname, isAbsolute, resolve } from 'node:path'
 import { parseDocument, stringify } from 'yaml'
 import { z } from 'zod'
 import { CLIENT_MEMORY_BYTES_MIN, DELAY_MS_MAX } from '../base/limits.ts'
-import { type BrokerConfig, CONFIG_DEFAULTS, type NamesrvConfig, splitEndpoint } from './config.ts'
+import {
+  type BrokerConfig,
+  CONFIG_DEFAULTS,
+  type NamesrvConfig,
+  splitEndpoint,
+  TRANSPORTS,
+} from './config.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import { configErrorText } from './config-errors.ts'
 
@@ -107,6 +113,7 @@ const brokerSchema = part({
   bootstrap: name.optional(),
   join: name.optional(),
   tls: part({ cert: path, key: path }).optional(),
+  transport: oneOf(TRANSPORTS).default(CONFIG_DEFAULTS.transport),
   flushDiskType: oneOf(FLUSH_TYPES).optional(),
   brokerRole: oneOf(BROKER_ROLES).optional(),
   topics: part({ autoCreate: flag.default(CONFIG_DEFAULTS.topics.autoCreate) }).prefault({}),

@@ -90,6 +90,12 @@ export interface RaftConfig {
 /** How much a program writes to its log file. */
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error'
 
+/** What speaks gRPC on the client port: the built-in HTTP/2 server or that of `@grpc/grpc-js`. */
+export const TRANSPORTS = ['builtin', 'grpc-js'] as const
+
+/** One of `TRANSPORTS`. */
+export type TransportName = (typeof TRANSPORTS)[number]
+
 /** Everything that one member of a broker group needs to start. */
 export interface BrokerConfig {
   /** The name that people give the whole installation; the name servers' answers carry it. */
@@ -126,6 +132,7 @@ export interface BrokerConfig {
   readonly join: string | undefined
   /** The certificate of the client port. `undefined`: one is made at the first start. */
   readonly tls: TlsFiles | undefined
+  readonly transport: TransportName
   readonly topics: { readonly autoCreate: boolean }
   readonly groups: { readonly autoCreate: boolean }
   /** `memoryBytes` bounds the bytes held for all client calls, inbound and outbound. */
@@ -173,6 +180,7 @@ export const CONFIG_DEFAULTS = {
   topics: { autoCreate: false },
   groups: { autoCreate: true },
   clients: { memoryBytes: CLIENT_MEMORY_BYTES_DEFAULT },
+  transport: 'builtin',
   logLevel: 'info',
 } as const satisfies {
   readonly raft: RaftConfig

@@ -1,7 +1,13 @@
-/** A name server as a process runs it: one port, no data. */
+/** A name server as a process runs it: one port on `@grpc/grpc-js`, no data. */
+import type { Server } from '@grpc/grpc-js'
+import { ReflectionService } from '@grpc/reflection'
+import { loadSync } from '@grpc/proto-loader'
+import { HealthImplementation, protoPath as HEALTH_PROTO } from 'grpc-health-check'
 import { type NamesrvConfig, splitEndpoint } from '../config/config.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { Clock, Logger } from '../base/ports.ts'
+import { grpcJsTransport } from '../rpc/grpc-js/transport.ts'
+import { PROTO_FOLDER } from '../rpc/protos.ts'
 import { type RpcServer, startRpcServer } from '../rpc/transport/server.ts'
 import { nameService } from './service.ts'
 
@@ -20,7 +26,18 @@ export async function startNameServer(
   if (place === undefined) throw new BrokerError('CONFIG_INVALID', `"${config.listen}" is not host:port`)
   const statusPaths = new Set(['/dledger.v1.NameServer/DescribeCluster'])
   const methods = nameService(dependencies)
-  const server = await startRpcServer({ ...place, ...dependencies, methods, statusPaths })
+  const transport = grpcJsTransport(addStandardServices)
+  const server = await startRpcServer({ ...place, ...dependencies, methods, statusPaths, transport })
   dependencies.logger.info({ listen: config.listen }, 'name server ready')
   return server
+}
+
+/** Adds health and reflection. A name server has nothing to recover, so it is healthy whenever it answers. */
+function addStandardServices(server: Server): void {
+  new HealthImplementation({ '': 'SERVING', 'dledger.v1.NameServer': 'SERVING' }).addToServer(server)
+  const files = ['dledger/v1/namesrv.proto', HEALTH_PROTO]
+  const definitions = loadSync(files, { keepCase: true, includeDirs: [PROTO_FOLDER] })
+  new ReflectionService(definitions, {
+    services: ['dledger.v1.NameServer', 'grpc.health.v1.Health'],
+  }).addToServer(server)
 }

@@ -95,7 +95,16 @@ export class Connection implements FrameSink, StreamHost {
 
   /** Resets the streams that wait for the client and have not moved since the last time. */
   resetStalled(): void {
-    for (const stream of this.#streams.values()) if (stream.hasStalled()) stream.reset(Http2Code.cancel)
+    for (const stream of this.streams()) {
+      if (!stream.hasStalled()) continue
+      stream.user.stalled?.()
+      stream.reset(Http2Code.cancel)
+    }
+  }
+
+  /** The open streams. */
+  streams(): Iterable<Stream> {
+    return this.#streams.values()
   }
 
   /**

@@ -16,6 +16,8 @@ export interface StreamUser {
   drained(): void
   /** Bytes arrived while the stream is paused: `heldBytes` grew. */
   buffered?(): void
+  /** The stream has waited too long for its client. The user may end it with a status; otherwise it is reset. */
+  stalled?(): void
   /** Over in both directions, reset, or its connection is gone. */
   closed(): void
 }
@@ -140,13 +142,16 @@ export class Stream {
     this.close()
   }
 
-  /** Ends the response at once with a last header block, which needs no window. What waits is lost. */
-  abort(block: Uint8Array): void {
+  /**
+   * Ends the response at once with a last header block, which needs no window. What waits is lost. `mustFree`: the
+   * connection is closed too if that is the only way to free the stream's buffers.
+   */
+  abort(block: Uint8Array, mustFree = true): void {
     if (this.#closed) return
     this.#host.sendHeaders(this, block, true)
     if (!this.inputEnded) this.#host.sendReset(this, Http2Code.noError)
     // A blocked socket would deliver no status, and keeps views of the buffers that are to be freed.
-    this.#host.closeIfBlocked(this)
+    if (mustFree) this.#host.closeIfBlocked(this)
     this.close()
   }
 

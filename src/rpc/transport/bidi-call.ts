@@ -13,7 +13,7 @@ import { type BidiMethod, type BidiStream, GrpcCode, GrpcFailure } from '../serv
 const WAITING_MESSAGES_MAX = 64
 const WAITING_BYTES_MAX = 1024 * 1024
 /** A client that leaves so many bytes unread loses its stream. */
-const PENDING_BYTES_MAX = 8 * 1024 * 1024
+export const PENDING_BYTES_MAX = 8 * 1024 * 1024
 
 /** Runs a bidirectional method on a stream. */
 export class BidiCall extends Call implements BidiStream {
@@ -36,7 +36,7 @@ export class BidiCall extends Call implements BidiStream {
   ) {
     super(host, ends, stream, headers)
     this.#handle = handle
-    this.#reader = new MessageReader(host.requestBytesMax)
+    this.#reader = new MessageReader(host.requestBytesMax, this)
     this.#onClose = onClose
   }
 

@@ -3,7 +3,7 @@
  * client. Nothing is made before it is asked for: the usual call costs two objects.
  */
 import { InvariantError } from '../../base/assert.ts'
-import { BrokerError, messageOf } from '../../base/errors.ts'
+import { BrokerError, type Outcome } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { Aborter, type Signal } from '../../base/signal.ts'
 import type { HeaderList } from '../http2/header-field.ts'
@@ -16,20 +16,26 @@ import {
   type Evictable,
   SMALL_CALL_BYTES_MAX,
 } from '../limits/byte-budget.ts'
-import { apart, framed, MessageReader, onlyMessage } from './framing.ts'
-import { failureTrailers, OK_TRAILERS, RESPONSE_HEADERS, timeoutMs, trailersOnly } from './headers.ts'
+import { deadlinePassed, evicted, stalled, unexpected } from './call-errors.ts'
+import { inflate } from './compression.ts'
+import { apart, framed, type Inflater, MessageReader, onlyMessage } from './framing.ts'
+import {
+  failureTrailers,
+  OK_TRAILERS,
+  RESPONSE_HEADERS,
+  TIMEOUT_MS_MAX,
+  timeoutMs,
+  trailersOnly,
+} from './headers.ts'
 import { RequestRefused } from './request-refused.ts'
 import { type CallContext, GrpcCode, GrpcFailure, type NotTakenReply } from '../service.ts'
 import { failureOf } from '../status.ts'
-
-/** A timer goes no further; a call that may last longer than these 24 days has no deadline. */
-const TIMER_MS_MAX = 2 ** 31 - 1
 
 /** So many requests may each keep a whole read of 64 KiB. */
 const VIEWS_MAX = 1_024
 
 /** A stream can last as long as its client likes, so a request above this size counts as waiting for the client. */
-const STREAM_REQUEST_BYTES_MAX = 4 * 1024
+export const STREAM_REQUEST_BYTES_MAX = 4 * 1024
 
 /** What all calls of a server share. */
 export interface CallHost {
@@ -48,7 +54,7 @@ export interface Ends {
 }
 
 /** The part that all kinds of calls share. */
-export abstract class Call implements CallContext, StreamUser, Evictable {
+export abstract class Call implements CallContext, StreamUser, Evictable, Inflater {
   protected readonly stream: Stream
   protected readonly host: CallHost
   /** What waits for the client, in either direction. Rule: nothing once the stream is closed. */
@@ -58,6 +64,7 @@ export abstract class Call implements CallContext, StreamUser, Evictable {
   readonly #arrivedMono: number
   #aborter: Aborter | undefined
   #disarmDeadline: (() => void) | undefined
+  #watchesDeadline = false
   #ended = false
 
   constructor(host: CallHost, ends: Ends, stream: Stream, headers: HeaderList) {
@@ -130,10 +137,35 @@ export abstract class Call implements CallContext, StreamUser, Evictable {
 
   /** Ends the call with RESOURCE_EXHAUSTED. The outcome is unknown to the client: its handler has run. */
   evict(): void {
-    const error = new BrokerError('BUSY', BUDGET_EXHAUSTED, { outcome: 'unknown' })
-    const trailers = failureTrailers(failureOf(error))
-    this.#ended = true
-    this.stream.abort(this.stream.headersSent ? headerBlock(trailers) : trailersOnly(trailers))
+    this.#terminate(evicted(), true)
+  }
+
+  /** Ends the call with UNAVAILABLE, which clients retry. */
+  stalled(): void {
+    this.#terminate(stalled(this.outcome), false)
+  }
+
+  /** The result is charged to the budget at once, so one chunk of many messages cannot exceed it. */
+  inflate(message: Buffer): Buffer {
+    const inflated = inflate(message, this.metadata('grpc-encoding'), this.host.requestBytesMax)
+    if (this.held.resize(this.held.bytes + inflated.byteLength)) return inflated
+    throw this.outcome === 'none' ? new RequestRefused('busy', BUDGET_EXHAUSTED) : failureOf(evicted())
+  }
+
+  /** Starts the deadline timer, unless the call arrived after `arrivedMonoMax`: then it returns false. */
+  watchDeadline(arrivedMonoMax = Infinity): boolean {
+    if (this.#watchesDeadline) return true
+    if (this.#arrivedMono > arrivedMonoMax) return false
+    this.#watchesDeadline = true
+    const waitMs = this.deadlineMono - this.host.clock.mono()
+    if (waitMs <= TIMEOUT_MS_MAX)
+      this.#disarmDeadline = this.host.clock.timer(Math.max(0, waitMs), () => this.#expire())
+    return true
+  }
+
+  /** What the client may assume if the call is ended now. */
+  protected get outcome(): Outcome {
+    return 'unknown'
   }
 
   /** Charges a response until the stream closes. A small one always fits: the work that it reports is done. */
@@ -175,7 +207,7 @@ export abstract class Call implements CallContext, StreamUser, Evictable {
   protected fail(error: unknown): void {
     if (error instanceof InvariantError) throw error
     if (this.ended) return
-    const failure = error instanceof GrpcFailure ? error : this.#unexpected(error)
+    const failure = error instanceof GrpcFailure ? error : unexpected(error, this, this.host.logger)
     const trailers = failureTrailers(failure)
     this.#ended = true
     this.stream.resume()
@@ -183,10 +215,18 @@ export abstract class Call implements CallContext, StreamUser, Evictable {
     else this.stream.respond(trailersOnly(trailers), true)
   }
 
-  #unexpected(error: unknown): GrpcFailure {
-    const facts = { path: this.metadata(':path'), peer: this.peer, error: messageOf(error) }
-    this.host.logger.error(facts, 'a call failed unexpectedly')
-    return new GrpcFailure(GrpcCode.INTERNAL, 'the call failed unexpectedly')
+  /** Ends the call now and drops what the client has not read. */
+  #terminate(error: BrokerError, mustFree: boolean): void {
+    const trailers = failureTrailers(failureOf(error))
+    this.#ended = true
+    this.stream.abort(this.stream.headersSent ? headerBlock(trailers) : trailersOnly(trailers), mustFree)
+  }
+
+  #expire(): void {
+    const error = deadlinePassed(this.outcome)
+    this.#aborter ??= new Aborter()
+    this.#aborter.abort(error)
+    this.#terminate(error, false)
   }
 
   #makeAborter(): Aborter {
@@ -195,10 +235,7 @@ export abstract class Call implements CallContext, StreamUser, Evictable {
       this.#abortUnlessDone(aborter)
       return aborter
     }
-    const waitMs = this.deadlineMono - this.host.clock.mono()
-    const late = (): void =>
-      aborter.abort(new BrokerError('TIMEOUT', 'the deadline of the client has passed'))
-    if (waitMs <= TIMER_MS_MAX) this.#disarmDeadline = this.host.clock.timer(Math.max(0, waitMs), late)
+    this.watchDeadline()
     return aborter
   }
 
@@ -241,6 +278,10 @@ export abstract class SingleRequestCall extends Call {
   /** Whether the client decides how long the handler runs. */
   protected get isStream(): boolean {
     return false
+  }
+
+  protected override get outcome(): Outcome {
+    return this.#hasRun ? 'unknown' : 'none'
   }
 
   override evict(): void {
@@ -298,7 +339,7 @@ export abstract class SingleRequestCall extends Call {
 
   #gather(chunk: Buffer): readonly Buffer[] {
     if (this.#reader === undefined) {
-      this.#reader = new MessageReader(this.host.requestBytesMax)
+      this.#reader = new MessageReader(this.host.requestBytesMax, this)
     }
     this.#hold(chunk.byteLength)
     return this.#reader.push(chunk)

@@ -6,6 +6,7 @@ import { BrokerError } from '../../base/errors.ts'
 import type { HeaderList } from '../http2/header-field.ts'
 import type { Stream } from '../http2/stream.ts'
 import { type CallHost, type Ends, SingleRequestCall } from './call.ts'
+import { draining } from './call-errors.ts'
 import { framed } from './framing.ts'
 import type { Flow, FlowMethod } from '../service.ts'
 import { failureOf } from '../status.ts'
@@ -50,7 +51,7 @@ export class FlowCall extends SingleRequestCall implements Flow {
 
   /** The server stops: the response breaks off, which the client can tell from its end. */
   end(): void {
-    this.fail(failureOf(new BrokerError('CLOSED', 'the member stops; go on at another one')))
+    this.fail(failureOf(draining()))
     this.#stop()
   }
 

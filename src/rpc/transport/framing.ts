@@ -1,7 +1,7 @@
 /**
  * Length-prefixed messages as gRPC carries them inside the DATA of a stream:
  *
- *   u8  compressed: 0, as no compression is offered
+ *   u8  1 if the message is compressed, else 0; responses are never compressed
  *   u32 length of the message
  *   ... message
  *
@@ -10,10 +10,11 @@
 import { broken } from '../../base/assert.ts'
 import { bufferPool } from '../../base/buffer-pool.ts'
 import { joinLast } from '../../base/kept-chunks.ts'
-import { RequestRefused } from './request-refused.ts'
+import { messageTooLarge } from './request-refused.ts'
 import { GrpcCode, GrpcFailure } from '../service.ts'
 
-const HEAD_BYTES = 5
+/** The size of a message's prefix. */
+export const HEAD_BYTES = 5
 /** Items up to this size are copied together, larger ones are written as they are. */
 const COPY_BYTES_MAX = 32 * 1024
 /** A message keeps at most so many times its size. */
@@ -98,16 +99,26 @@ function headOf(length: number): Buffer {
   return head
 }
 
+/** Decompresses the messages of one call. */
+export interface Inflater {
+  /** Throws `GrpcFailure` when the message cannot be accepted. */
+  inflate(message: Buffer): Buffer
+}
+
 /** Puts messages together from chunks of any size. Holds no more than one message and one chunk. */
 export class MessageReader {
   readonly #bytesMax: number
+  readonly #inflater: Inflater | undefined
   #chunks: Buffer[] = []
   #held = 0
   #needed = HEAD_BYTES
   #inMessage = false
+  #isCompressed = false
 
-  constructor(bytesMax: number) {
+  /** Without `inflater` a compressed message is an error. */
+  constructor(bytesMax: number, inflater?: Inflater) {
     this.#bytesMax = bytesMax
+    this.#inflater = inflater
   }
 
   /** Bytes that wait for the rest of their message. */
@@ -117,7 +128,7 @@ export class MessageReader {
 
   /**
    * Takes the next bytes and returns the messages that are complete now. Throws `GrpcFailure`:
-   * UNIMPLEMENTED for a compressed message, `RequestRefused` for one beyond the limit, before it arrives.
+   * what the inflater throws, INTERNAL for an invalid prefix, `RequestRefused` for a message beyond the limit, before it arrives.
    */
   push(chunk: Buffer): Buffer[] {
     const messages: Buffer[] = []
@@ -125,7 +136,7 @@ export class MessageReader {
     this.#held += chunk.byteLength
     while (this.#held >= this.#needed) {
       const bytes = this.#take(this.#needed)
-      if (this.#inMessage) messages.push(bytes)
+      if (this.#inMessage) messages.push(this.#isCompressed ? this.#inflated(bytes) : bytes)
       this.#needed = this.#inMessage ? HEAD_BYTES : this.#lengthIn(bytes)
       this.#inMessage = !this.#inMessage
     }
@@ -138,11 +149,20 @@ export class MessageReader {
     return !this.#inMessage && this.#held === 0
   }
 
+  #inflated(message: Buffer): Buffer {
+    if (this.#inflater === undefined)
+      throw new GrpcFailure(GrpcCode.INTERNAL, 'unexpected compressed message')
+    return this.#inflater.inflate(message)
+  }
+
   #lengthIn(head: Buffer): number {
-    if (head[0] !== 0) throw new GrpcFailure(GrpcCode.UNIMPLEMENTED, 'compressed messages are not accepted')
+    const flag = head.readUInt8(0)
+    if (flag > 1)
+      throw new GrpcFailure(GrpcCode.INTERNAL, `the compressed flag of a message is ${flag}, not 0 or 1`)
+    this.#isCompressed = flag === 1
     const length = head.readUInt32BE(1)
     if (length <= this.#bytesMax) return length
-    throw new RequestRefused('tooLarge', `a message of ${length} bytes is larger than ${this.#bytesMax}`)
+    throw messageTooLarge(length, this.#bytesMax)
   }
 
   #take(size: number): Buffer {

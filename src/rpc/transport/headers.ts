@@ -4,6 +4,7 @@
 import type { HeaderList } from '../http2/header-field.ts'
 import { type Fields, headerBlock } from '../http2/hpack-encoder.ts'
 import type { GrpcFailure } from '../service.ts'
+import { ACCEPTED_ENCODINGS } from './compression.ts'
 
 const CONTENT_TYPE = 'application/grpc'
 const UNIT_MS: Readonly<Record<string, number>> = {
@@ -18,13 +19,17 @@ const UNIT_MS: Readonly<Record<string, number>> = {
 /** The size of one request's headers: names, values and 32 bytes for each (RFC 9113 section 6.5.2). */
 export const HEADERS_BYTES_MAX = 16 * 1024
 
+/** The range of a Node timer. A call that may last longer than these 24 days has no deadline. */
+export const TIMEOUT_MS_MAX = 2 ** 31 - 1
+
 /** Clients take 8 KiB of trailers (gRPC), and a character may need nine bytes. */
-const MESSAGE_LENGTH_MAX = 512
+export const MESSAGE_LENGTH_MAX = 512
 
 /** The headers of every gRPC response. */
 const RESPONSE_FIELDS: Fields = [
   [':status', '200'],
   ['content-type', 'application/grpc+proto'],
+  ['grpc-accept-encoding', ACCEPTED_ENCODINGS],
 ]
 
 /** The headers of every response that has messages, encoded. */

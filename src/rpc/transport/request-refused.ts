@@ -16,3 +16,13 @@ export class RequestRefused extends GrpcFailure {
     this.reason = reason
   }
 }
+
+/** The refusal of a message whose prefix announces more than `bytesMax`. */
+export function messageTooLarge(bytes: number, bytesMax: number): RequestRefused {
+  return new RequestRefused('tooLarge', `a message of ${bytes} bytes is larger than ${bytesMax}`)
+}
+
+/** The refusal of a call on a connection beyond the connection limit. */
+export function tooManyConnections(): RequestRefused {
+  return new RequestRefused('busy', 'the server has reached its limit of client connections')
+}

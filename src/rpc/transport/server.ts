@@ -1,6 +1,6 @@
 /**
- * The gRPC server: one port for plaintext and TLS, told apart by the first byte. It runs on
- * `src/rpc/http2` (docs/decisions/0012). It knows no messages: methods take and give bytes.
+ * The gRPC server: one port for plaintext and TLS, told apart by the first byte. It owns the listener, TLS, the
+ * connection limit and shutdown; a `Transport` speaks HTTP/2 on each connection (docs/decisions/0012). It knows no messages: methods take and give bytes.
  */
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net'
 import { once } from 'node:events'
@@ -8,12 +8,12 @@ import { assert } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { CLIENT_MEMORY_BYTES_DEFAULT, REQUEST_BYTES_MAX } from '../../base/limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
-import { Turns } from '../../base/turns.ts'
 import { ByteBudget } from '../limits/byte-budget.ts'
 import { ConnectionLimit } from '../limits/connection-limit.ts'
 import { processDescriptors } from '../limits/file-descriptors.ts'
 import { type KeyAndCertificate, listenFirst, refuseHttp1, type Speech, TlsGate } from './port-gate.ts'
-import { type Overflow, Session, type SessionHost } from './session.ts'
+import { builtinTransport } from './builtin-transport.ts'
+import type { Overflow, Transport, TransportConnection, TransportFactory } from './transport.ts'
 import type { Method } from '../service.ts'
 
 /** A connection beyond the limit is told to leave after this time, and closed after twice as long. */
@@ -30,6 +30,8 @@ export interface RpcServerOptions {
   /** 0 takes any free port. */
   readonly port: number
   readonly methods: readonly Method[]
+  /** Default: the built-in HTTP/2. */
+  readonly transport?: TransportFactory
   readonly clock: Clock
   readonly logger: Logger
   /** Without it connections that begin with TLS are closed. */
@@ -70,26 +72,22 @@ export interface RpcServer extends AsyncDisposable {
 
 /** Listens and serves. Rejects with `BrokerError` CONFIG_INVALID when the address cannot be used. */
 export async function startRpcServer(options: RpcServerOptions): Promise<RpcServer> {
-  const server = new Http2RpcServer(options)
+  const server = new PortServer(options)
   await server.listen()
   return server
 }
 
-class Http2RpcServer implements RpcServer, SessionHost {
+class PortServer implements RpcServer {
   readonly clock: Clock
   readonly logger: Logger
-  readonly requestBytesMax: number
   readonly prefaceMsMax: number
-  readonly turns: Turns
-  readonly budget: ByteBudget
-  handling = 0
-  readonly methods: ReadonlyMap<string, Method>
+  readonly #transport: Transport
   readonly #options: RpcServerOptions
   readonly #listener: Server
   readonly #sockets = new Set<Socket>()
   /** Sockets that have not said yet what they speak. */
   readonly #silent = new Set<Socket>()
-  readonly #sessions = new Set<Session>()
+  readonly #sessions = new Set<TransportConnection>()
   readonly #tls: TlsGate | undefined
   readonly #limit: ConnectionLimit
   /** Connections beyond the limit, by `endsOf`: TLS wraps a socket in another one. */
@@ -100,18 +98,23 @@ class Http2RpcServer implements RpcServer, SessionHost {
   constructor(options: RpcServerOptions) {
     this.#options = options
     this.clock = options.clock
-    this.turns = new Turns(() => options.clock.mono(), setImmediate)
     this.logger = options.logger
     const { clock, logger, connectionsMax, statusPaths } = options
-    this.budget = options.budget ?? new ByteBudget(CLIENT_MEMORY_BYTES_DEFAULT, clock, logger)
     const hasOverflow = statusPaths !== undefined
     this.#limit =
       options.connectionLimit ??
       new ConnectionLimit({ descriptors: processDescriptors(), clock, logger, connectionsMax, hasOverflow })
-    this.requestBytesMax = options.requestBytesMax ?? REQUEST_BYTES_MAX
     this.prefaceMsMax = options.prefaceMsMax ?? PREFACE_MS_MAX
-    this.methods = new Map(options.methods.map((method) => [method.path, method]))
-    assert(this.methods.size === options.methods.length, 'each path has one method')
+    const methods = new Map(options.methods.map((method) => [method.path, method]))
+    assert(methods.size === options.methods.length, 'each path has one method')
+    this.#transport = (options.transport ?? builtinTransport)({
+      clock,
+      logger,
+      methods,
+      budget: options.budget ?? new ByteBudget(CLIENT_MEMORY_BYTES_DEFAULT, clock, logger),
+      requestBytesMax: options.requestBytesMax ?? REQUEST_BYTES_MAX,
+      prefaceMsMax: this.prefaceMsMax,
+    })
     if (options.certificate !== undefined) {
       this.#tls = new TlsGate(options.certificate, this.prefaceMsMax, (socket) => this.#serve(socket))
     }
@@ -167,6 +170,7 @@ class Http2RpcServer implements RpcServer, SessionHost {
     const disarm = this.clock.timer(graceMs, cut)
     await closed
     disarm()
+    this.#transport.close()
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -224,11 +228,11 @@ class Http2RpcServer implements RpcServer, SessionHost {
   #serve(socket: Socket): void {
     const overflow = this.#overflowOf(socket)
     const disarm = overflow && this.clock.timer(OVERFLOW_MS, () => session.drain())
-    const onClose = (closed: Session): void => {
-      this.#sessions.delete(closed)
+    const onClose = (): void => {
+      this.#sessions.delete(session)
       disarm?.()
     }
-    const session: Session = new Session(this, socket, onClose, overflow)
+    const session: TransportConnection = this.#transport.serve(socket, onClose, overflow)
     this.#sessions.add(session)
     if (this.#closing) session.drain()
   }

@@ -9,21 +9,28 @@ import type { ConnectionUser } from '../http2/connection-user.ts'
 import type { HeaderList } from '../http2/header-field.ts'
 import type { Stream } from '../http2/stream.ts'
 import { BidiCall } from './bidi-call.ts'
-import type { CallHost, Ends } from './call.ts'
+import { Call, type CallHost, type Ends } from './call.ts'
+import type { DeadlineSweep } from './deadline-sweep.ts'
 import { FlowCall } from './flow-call.ts'
 import { failureTrailers, HEADERS_BYTES_MAX, refusalOf, statusOnly, trailersOnly } from './headers.ts'
-import { RequestRefused } from './request-refused.ts'
+import { tooManyConnections } from './request-refused.ts'
 import { GrpcCode, GrpcFailure, type Method } from '../service.ts'
 import { ServerStreamCall } from './server-stream-call.ts'
+import {
+  CALLS_PER_CONNECTION_MAX,
+  CONNECTION_WINDOW_BYTES,
+  endsOf,
+  type Overflow,
+  type TransportConnection,
+} from './transport.ts'
 import { UnaryCall } from './unary-call.ts'
 
 const MIB = 1024 * 1024
 const LIMITS = {
-  // More calls than that wait in the client.
-  streamsMax: 2048,
+  streamsMax: CALLS_PER_CONNECTION_MAX,
   // Room for a batch, so that it does not wait for a round trip every 64 KiB.
   streamWindowBytes: 4 * MIB,
-  connectionWindowBytes: 16 * MIB,
+  connectionWindowBytes: CONNECTION_WINDOW_BYTES,
   headersBytesMax: HEADERS_BYTES_MAX,
 } as const
 const PING = new Uint8Array(8)
@@ -34,18 +41,11 @@ export interface SessionHost extends CallHost {
   /** A client that has not sent its settings by then is closed. */
   readonly prefaceMsMax: number
   readonly turns: Turns
-}
-
-/** The terms of a connection beyond the server's limit. */
-export interface Overflow {
-  /** The only calls that are served. */
-  readonly paths: ReadonlySet<string>
-  /** Called once, at the first other call. */
-  readonly onOtherCall: () => void
+  readonly deadlines: DeadlineSweep
 }
 
 /** Serves the calls of one connection until it closes. */
-export class Session implements ConnectionUser {
+export class Session implements ConnectionUser, TransportConnection {
   readonly #host: SessionHost
   readonly #connection: Connection
   readonly #ends: Ends
@@ -57,17 +57,15 @@ export class Session implements ConnectionUser {
   readonly #overflow: Overflow | undefined
   #sawOtherCall = false
   #pinging = false
+  #awaitsSweep = false
   #isDraining = false
 
   /** Takes over a socket that begins with an HTTP/2 preface. `onClose` is called when it is closed. */
-  constructor(host: SessionHost, socket: Socket, onClose: (session: Session) => void, overflow?: Overflow) {
+  constructor(host: SessionHost, socket: Socket, onClose: () => void, overflow?: Overflow) {
     this.#host = host
     this.#overflow = overflow
-    this.#onClose = () => onClose(this)
-    this.#ends = {
-      peer: `${hostText(socket.remoteAddress)}:${socket.remotePort ?? 0}`,
-      localAddress: `${hostText(socket.localAddress)}:${socket.localPort ?? 0}`,
-    }
+    this.#onClose = onClose
+    this.#ends = endsOf(socket)
     this.#disarmPreface = host.clock.timer(host.prefaceMsMax, () => this.destroy())
     this.#connection = new Connection(
       socket,
@@ -103,6 +101,14 @@ export class Session implements ConnectionUser {
     this.#connection.ping(PING)
   }
 
+  /** For `DeadlineSweep`. */
+  watchDeadlines(arrivedMonoMax: number): void {
+    this.#awaitsSweep = false
+    for (const { user } of this.#connection.streams()) {
+      if (user instanceof Call && !user.watchDeadline(arrivedMonoMax)) this.#sweepLater()
+    }
+  }
+
   heard(): void {
     this.#pinging = false
   }
@@ -136,6 +142,7 @@ export class Session implements ConnectionUser {
       this.#refuseOverflow(stream, this.#overflow)
       return
     }
+    this.#sweepLater()
     switch (method.type) {
       case 'unary':
         new UnaryCall(method, this.#host, this.#ends, stream, headers).start()
@@ -162,9 +169,14 @@ export class Session implements ConnectionUser {
     }
   }
 
+  #sweepLater(): void {
+    if (this.#awaitsSweep) return
+    this.#awaitsSweep = true
+    this.#host.deadlines.add(this)
+  }
+
   #refuseOverflow(stream: Stream, overflow: Overflow): void {
-    const failure = new RequestRefused('busy', 'the server has reached its limit of client connections')
-    stream.respond(trailersOnly(failureTrailers(failure)), true)
+    stream.respond(trailersOnly(failureTrailers(tooManyConnections())), true)
     if (!this.#sawOtherCall) overflow.onOtherCall()
     this.#sawOtherCall = true
     this.drain()
@@ -177,10 +189,4 @@ function unknownPath(path: string): GrpcFailure {
 
 function tooLarge(): GrpcFailure {
   return new GrpcFailure(GrpcCode.RESOURCE_EXHAUSTED, `metadata is larger than ${HEADERS_BYTES_MAX} bytes`)
-}
-
-function hostText(address: string | undefined): string {
-  if (address === undefined) return ''
-  const plain = address.startsWith('::ffff:') ? address.slice('::ffff:'.length) : address
-  return plain.includes(':') ? `[${plain}]` : plain
 }

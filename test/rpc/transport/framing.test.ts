@@ -63,7 +63,7 @@ test('a message that comes byte by byte is kept in a few buffers', () => {
   expect(read[0]?.equals(message)).toBe(true)
 })
 
-test('a message beyond the limit or a compressed one is refused by its prefix', () => {
+test('a message beyond the limit or with an invalid flag is refused by its prefix', () => {
   const refusal = (bytes: number[]): unknown => {
     try {
       return new MessageReader(LIMIT).push(Buffer.from(bytes))
@@ -73,7 +73,7 @@ test('a message beyond the limit or a compressed one is refused by its prefix', 
   }
   expect(refusal([0, 0, 3, 13, 65])).toMatchObject({ code: GrpcCode.RESOURCE_EXHAUSTED })
   expect(refusal([0, 0, 3, 13, 64])).toEqual([])
-  expect(refusal([1, 0, 0, 0, 0])).toMatchObject({ code: GrpcCode.UNIMPLEMENTED })
+  expect(refusal([2, 0, 0, 0, 1])).toMatchObject({ code: GrpcCode.INTERNAL })
 })
 
 test('the short way takes exactly one whole message', () => {

@@ -100,11 +100,11 @@ test('a client that takes nothing for long loses the reply', async () => {
   const session = connect(`http://127.0.0.1:${server.port}`, { settings: { initialWindowSize: 0 } })
   const stream = session.request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc' })
   stream.on('error', () => undefined)
+  const trailers = new Promise((resolve) => stream.once('trailers', resolve))
   stream.end(framed(Buffer.from('go')))
   await until(() => fates.length > 0)
   expect(fates).toEqual(['lost'])
-  await until(() => stream.closed)
-  expect(stream.rstCode).toBe(8)
+  expect(await trailers).toMatchObject({ 'grpc-status': String(status.UNAVAILABLE) })
   session.destroy()
 })
 

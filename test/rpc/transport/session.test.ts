@@ -73,7 +73,7 @@ test.each([
 })
 
 test.each([
-  ['a compressed message', Buffer.from([1, 0, 0, 0, 1, 65]), '12'],
+  ['a compressed message without grpc-encoding', Buffer.from([1, 0, 0, 0, 1, 65]), '13'],
   ['no message', Buffer.alloc(0), '13'],
   ['half a message', framed(Buffer.from('abc')).subarray(0, 6), '13'],
   ['half a prefix', Buffer.from([0, 0]), '13'],
@@ -154,7 +154,7 @@ test('a request that is left half sent is ended, and its connection lives on', a
   const from = session(server.port)
   const half = post(from)
   half.write(framed(Buffer.from('abc')).subarray(0, 6))
-  expect((await outcome(half)).resetCode).toBe(constants.NGHTTP2_CANCEL)
+  expect((await outcome(half)).headers['grpc-status']).toBe(String(status.UNAVAILABLE))
   const next = post(from)
   next.end(framed(Buffer.from('on')))
   expect((await outcome(next)).body).toEqual(framed(Buffer.from('on')))

@@ -1,0 +1,120 @@
+/**
+ * The transport on the server of `@grpc/grpc-js` (docs/decisions/0012). Accepted sockets are injected into the library,
+ * and an interceptor hands each call of a `Method` to `GrpcJsCall`.
+ */
+import type { Http2Server, IncomingHttpHeaders, ServerHttp2Session, ServerHttp2Stream } from 'node:http2'
+import type { Socket } from 'node:net'
+import {
+  type ConnectionInjector,
+  Server,
+  ServerCredentials,
+  ServerInterceptingCall,
+  type ServerInterceptingCallInterface,
+} from '@grpc/grpc-js'
+import { broken } from '../../base/assert.ts'
+import { TIMEOUT_MS_MAX, timeoutMs } from '../transport/headers.ts'
+import { tooManyConnections } from '../transport/request-refused.ts'
+import {
+  CALLS_PER_CONNECTION_MAX,
+  type Overflow,
+  type Transport,
+  type TransportConnection,
+  type TransportFactory,
+  type TransportOptions,
+} from '../transport/transport.ts'
+import { type Arrival, GrpcJsCall, statusOf } from './call.ts'
+import { GrpcJsConnection } from './connection.ts'
+
+/** `addServices` can register services that are written for grpc-js, such as its health and reflection libraries. */
+export function grpcJsTransport(addServices?: (server: Server) => void): TransportFactory {
+  return (options) => new GrpcJsTransport(options, addServices)
+}
+
+class GrpcJsTransport implements Transport {
+  readonly #options: TransportOptions
+  readonly #server: Server
+  readonly #injector: ConnectionInjector
+  readonly #http2: Http2Server
+  /** The stream that grpc-js is dispatching. It runs interceptors synchronously within the `stream` event. */
+  #arrival: (Arrival & { readonly connection: GrpcJsConnection }) | undefined
+  readonly #connections = new WeakMap<object, GrpcJsConnection>()
+
+  constructor(options: TransportOptions, addServices: ((server: Server) => void) | undefined) {
+    this.#options = options
+    this.#server = new Server({
+      'grpc.enable_channelz': 0,
+      'grpc.max_concurrent_streams': CALLS_PER_CONNECTION_MAX,
+      'grpc.max_receive_message_length': options.requestBytesMax,
+      'grpc.max_send_message_length': -1,
+      interceptors: [({ path }, call) => this.#intercept(path, call)],
+    })
+    const intercepted = (): never => broken('the interceptor serves every method')
+    for (const path of options.methods.keys()) {
+      this.#server.register(path, intercepted, asBuffer, asBuffer, 'bidi')
+    }
+    addServices?.(this.#server)
+    // TLS has been terminated by the port.
+    this.#injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure())
+    this.#http2 = http2ServerOf(this.#server)
+    this.#http2.prependListener('stream', (stream, headers) => this.#arrive(stream, headers))
+  }
+
+  serve(socket: Socket, onClose: () => void, overflow: Overflow | undefined): TransportConnection {
+    const sessions: ServerHttp2Session[] = []
+    this.#http2.once('session', (created) => sessions.push(created))
+    this.#injector.injectConnection(socket)
+    const session = sessions[0] ?? broken('an injected connection has a session at once')
+    const connection = new GrpcJsConnection(this.#options, socket, session, overflow)
+    this.#connections.set(session, connection)
+    socket.once('close', onClose)
+    return connection
+  }
+
+  close(): void {
+    this.#server.forceShutdown()
+  }
+
+  #arrive(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
+    const connection =
+      this.#connections.get(stream.session ?? this) ?? broken('a new stream has a connection')
+    const timeout = timeoutMs(headers['grpc-timeout']?.toString())
+    // grpc-js truncates a timeout to 32 bits, so one of years, as on a telemetry stream, could expire at once.
+    if (timeout > TIMEOUT_MS_MAX || this.#options.methods.has(headers[':path'] ?? ''))
+      delete headers['grpc-timeout']
+    this.#arrival = { connection, stream, headers, timeoutMs: timeout, ends: connection.ends }
+  }
+
+  #intercept(path: string, call: ServerInterceptingCallInterface): ServerInterceptingCall {
+    const arrival = this.#arrival ?? broken('a call is intercepted while its stream is dispatched')
+    this.#arrival = undefined
+    const { connection, stream } = arrival
+    const method = this.#options.methods.get(path)
+    if (!connection.serves(path)) {
+      call.sendStatus(statusOf(tooManyConnections()))
+      connection.redirect()
+    } else if (method === undefined) {
+      connection.addLibraryCall(stream, call)
+      return new ServerInterceptingCall(call)
+    } else {
+      const served = new GrpcJsCall(this.#options, method, call, arrival)
+      served.start()
+      connection.add(stream, served)
+    }
+    // A `start` that does not continue keeps the registered handler from running.
+    return new ServerInterceptingCall(call, { start: () => undefined })
+  }
+}
+
+function asBuffer(bytes: Uint8Array): Buffer {
+  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+}
+
+/**
+ * The one use of a private field of grpc-js, whose version is pinned. Its public interface cannot drain a single
+ * connection, count the bytes of an incomplete request or correct `grpc-timeout`.
+ */
+function http2ServerOf(server: Server): Http2Server {
+  const servers = Reflect.get(server, 'http2Servers') as ReadonlyMap<Http2Server, unknown> | undefined
+  const [only] = servers?.keys() ?? []
+  return only ?? broken('grpc-js keeps the HTTP/2 server of an injector in http2Servers')
+}

@@ -1,0 +1,67 @@
+/** The interface between the server's port (`server.ts`) and the implementation of gRPC on its connections. */
+import type { Socket } from 'node:net'
+import type { Clock, Logger } from '../../base/ports.ts'
+import type { ByteBudget } from '../limits/byte-budget.ts'
+import type { Method } from '../service.ts'
+import type { Ends } from './call.ts'
+
+/** Further calls wait in the client. */
+export const CALLS_PER_CONNECTION_MAX = 2048
+/** The HTTP/2 receive window of a connection. */
+export const CONNECTION_WINDOW_BYTES = 16 * 1024 * 1024
+
+/** What a server gives its transport. */
+export interface TransportOptions {
+  readonly clock: Clock
+  readonly logger: Logger
+  /** By path. */
+  readonly methods: ReadonlyMap<string, Method>
+  readonly budget: ByteBudget
+  /** The limit of one request message, before and after decompression. */
+  readonly requestBytesMax: number
+  /** A client that has not sent its HTTP/2 settings by then is closed. */
+  readonly prefaceMsMax: number
+}
+
+/** Creates the transport of one server. */
+export type TransportFactory = (options: TransportOptions) => Transport
+
+/** Serves calls on connections that the server has accepted. */
+export interface Transport {
+  /** Takes over a plaintext or TLS socket that begins with an HTTP/2 preface. Calls `onClose` once it is closed. */
+  serve(socket: Socket, onClose: () => void, overflow: Overflow | undefined): TransportConnection
+  /** Called after all connections have closed. */
+  close(): void
+}
+
+/** One client connection. */
+export interface TransportConnection {
+  /** Sends GOAWAY, ends open-ended streams, and closes when the other calls have ended. */
+  drain(): void
+  /** Closes the connection and all its calls now. */
+  destroy(): void
+  /** Called at intervals: closes a connection that was silent since the last time, and ends stalled calls. */
+  ping(): void
+}
+
+/** The terms of a connection beyond the server's limit. */
+export interface Overflow {
+  /** The only calls that are served. */
+  readonly paths: ReadonlySet<string>
+  /** Called once, at the first other call. */
+  readonly onOtherCall: () => void
+}
+
+/** The addresses of a socket as handlers see them. */
+export function endsOf(socket: Socket): Ends {
+  return {
+    peer: `${hostText(socket.remoteAddress)}:${socket.remotePort ?? 0}`,
+    localAddress: `${hostText(socket.localAddress)}:${socket.localPort ?? 0}`,
+  }
+}
+
+function hostText(address: string | undefined): string {
+  if (address === undefined) return ''
+  const plain = address.startsWith('::ffff:') ? address.slice('::ffff:'.length) : address
+  return plain.includes(':') ? `[${plain}]` : plain
+}
