@@ -113,7 +113,7 @@ const brokerSchema = part({
   bootstrap: name.optional(),
   join: name.optional(),
   tls: part({ cert: path, key: path }).optional(),
-  transport: oneOf(TRANSPORTS).default(CONFIG_DEFAULTS.transport),
+  transport: z.enum(TRANSPORTS, { error: TRANSPORTS.join(' or ') }).default(CONFIG_DEFAULTS.transport),
   flushDiskType: oneOf(FLUSH_TYPES).optional(),
   brokerRole: oneOf(BROKER_ROLES).optional(),
   topics: part({ autoCreate: flag.default(CONFIG_DEFAULTS.topics.autoCreate) }).prefault({}),

@@ -176,3 +176,11 @@ describe('each fault names the key, what is there and what was expected', () => 
     )
   })
 })
+
+test('the transport is builtin unless the file selects grpc-js', () => {
+  expect(parseBrokerConfig(GOOD, '/etc/n2.yaml').transport).toBe('builtin')
+  expect(parseBrokerConfig(`${GOOD}transport: grpc-js`, '/etc/n2.yaml').transport).toBe('grpc-js')
+  expect(faultsOf(`${GOOD}transport: quic`)).toMatch(
+    /key "transport" is "quic", expected builtin or grpc-js$/,
+  )
+})

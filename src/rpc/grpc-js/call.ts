@@ -3,7 +3,12 @@
  * promises of `service.ts` and charges the byte budget with what it can see.
  */
 import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2'
-import { Metadata, type ServerInterceptingCallInterface, type StatusObject } from '@grpc/grpc-js'
+import {
+  Metadata,
+  type ServerInterceptingCallInterface,
+  status as Status,
+  type StatusObject,
+} from '@grpc/grpc-js'
 import { InvariantError, unreachable } from '../../base/assert.ts'
 import { BrokerError, type Outcome } from '../../base/errors.ts'
 import { Aborter, type Signal } from '../../base/signal.ts'
@@ -307,7 +312,7 @@ export class GrpcJsCall implements CallContext, Evictable {
   }
 
   #finish(): void {
-    this.#end({ code: GrpcCode.OK, details: '' })
+    this.#end({ code: Status.OK, details: '' })
   }
 
   /** Ends the call with anything that was thrown. An `InvariantError` ends the process. */
@@ -365,6 +370,7 @@ export function statusOf(failure: GrpcFailure): StatusObject {
   for (const [name, value] of Object.entries(failure.metadata)) metadata.set(name, percentEncoded(value))
   // The round trip through UTF-8 replaces half of a surrogate pair, for which grpc-js would throw.
   const details = Buffer.from(failure.message.slice(0, MESSAGE_LENGTH_MAX)).toString()
+  // oxlint-disable-next-line typescript/no-unsafe-enum-assignment -- Both types list the gRPC status numbers.
   return { code: failure.code, details, metadata }
 }
 
