@@ -30,6 +30,7 @@ const CONCURRENT = integration([
   'fifo',
   'folders',
   'forward',
+  'grpc-js-transport',
   'ledger',
   'message-options',
   'namesrv',

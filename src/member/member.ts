@@ -17,6 +17,7 @@ import type { LeaderContext } from '../proxy/leader-context.ts'
 import { runLeaderCall } from '../proxy/leader-calls.ts'
 import { Proxy } from '../proxy/proxy.ts'
 import type { RoleChange } from '../raft/types.ts'
+import { loadTransport } from '../rpc/transport/load-transport.ts'
 import { type RpcServer, startRpcServer } from '../rpc/transport/server.ts'
 import { ApacheAdmin } from '../proxy/admin/service.ts'
 import { brokerOptions, openRaft } from './broker-options.ts'
@@ -252,6 +253,7 @@ class Member implements RunningMember {
   async #serve(queries: MemberQueries): Promise<RpcServer> {
     return startRpcServer({
       ...addressOf(this.#config.listen.client),
+      transport: await loadTransport(this.#config.transport),
       certificate: await ownCertificate(this.#config, this.#clock, this.#logger),
       budget: this.#overload.budget,
       connectionLimit: this.#overload.connections,
