@@ -56,7 +56,19 @@ class GrpcJsTransport implements Transport {
     // TLS has been terminated by the port.
     this.#injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure())
     this.#http2 = http2ServerOf(this.#server)
-    this.#http2.prependListener('stream', (stream, headers) => this.#arrive(stream, headers))
+    const dispatch = this.#http2.listeners('stream')[0] ?? broken('grpc-js listens for streams')
+    this.#http2
+      .removeAllListeners('stream')
+      .on('stream', (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => {
+        stream.on('error', () => undefined)
+        // A reset can arrive in the same read as the headers. grpc-js would throw when it answers such a stream.
+        if (stream.destroyed || stream.closed) {
+          stream.destroy()
+          return
+        }
+        this.#arrive(stream, headers)
+        dispatch(stream, headers)
+      })
   }
 
   serve(socket: Socket, onClose: () => void, overflow: Overflow | undefined): TransportConnection {
