@@ -3,9 +3,11 @@ import { type ClientHttp2Session, connect } from 'node:http2'
 import { setTimeout as wait } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { Prng } from '../../src/base/prng.ts'
+import { TRANSPORTS } from '../../src/config/config.ts'
+import { loadTransport } from '../../src/rpc/transport/load-transport.ts'
 import { framed } from '../../src/rpc/transport/framing.ts'
 import type { Method } from '../../src/rpc/service.ts'
-import { grpcClient, serve, unary, until } from './support/rpc-world.ts'
+import { budgetOf, grpcClient, serve, unary, until } from './support/rpc-world.ts'
 
 const SEEDS = [1, 2, 3, 4]
 const ROUNDS = 8
@@ -66,17 +68,23 @@ async function hostileClient(port: number, prng: Prng): Promise<void> {
   }
 }
 
-test('the server outlives them, tells the fate of each reply once, and forgets their connections', async () => {
-  const fates = { started: 0, told: 0 }
-  await using server = await serve(methods(new Prng(99), fates), { pingEveryMs: 500 })
-  await Promise.all(SEEDS.map((seed) => hostileClient(server.port, new Prng(seed))))
-  const client = grpcClient(server.port)
-  const answers = await Promise.allSettled(
-    Array.from({ length: 20 }, () => unary(client, '/t.T/Unary', Buffer.from('still here'))),
-  )
-  expect(answers.some((answer) => answer.status === 'fulfilled')).toBe(true)
-  client.close()
-  await until(() => server.connections === 0)
-  await until(() => fates.told === fates.started)
-  expect(fates.started).toBeGreaterThan(0)
-})
+test.each(TRANSPORTS)(
+  '%s outlives them, reports the fate of each reply once, and frees what they held',
+  async (name) => {
+    const budget = budgetOf(256_000_000)
+    const transport = await loadTransport(name)
+    const fates = { started: 0, told: 0 }
+    await using server = await serve(methods(new Prng(99), fates), { pingEveryMs: 500, budget, transport })
+    await Promise.all(SEEDS.map((seed) => hostileClient(server.port, new Prng(seed))))
+    const client = grpcClient(server.port)
+    const answers = await Promise.allSettled(
+      Array.from({ length: 20 }, () => unary(client, '/t.T/Unary', Buffer.from('still here'))),
+    )
+    expect(answers.some((answer) => answer.status === 'fulfilled')).toBe(true)
+    client.close()
+    await until(() => server.connections === 0)
+    await until(() => fates.told === fates.started)
+    await until(() => budget.usedBytes === 0)
+    expect(fates.started).toBeGreaterThan(0)
+  },
+)

@@ -374,6 +374,19 @@ describe.each(TRANSPORTS)('transport %s', (name) => {
     expect((await call(server, framed(hello))).code).toBe(status.OK)
   })
 
+  test('a long poll on a drained connection outlives pings', async () => {
+    const entered = new Gate()
+    const poll = unaryOf(() => {
+      entered.open()
+      return wait(1_000, hello)
+    })
+    const server = await start([poll], { pingEveryMs: 250 })
+    const result = call(server, framed(hello))
+    await entered.promise
+    server.sendAway()
+    expect((await result).code).toBe(status.OK)
+  })
+
   test('beyond the connection limit only status calls are served', async () => {
     const statusPath = '/test.Service/Status'
     const server = await start([echo, { ...echo, path: statusPath }], {

@@ -96,6 +96,11 @@ export class GrpcJsCall implements CallContext, Evictable {
     return this.#aborter
   }
 
+  get owesAnswer(): boolean {
+    const { type } = this.#method
+    return (type === 'unary' || type === 'serverStream') && this.#hasRun && !this.#ended
+  }
+
   /** Node joins the values of a repeated header with commas. */
   metadata(name: string): string | undefined {
     return this.#headers[name]?.toString()

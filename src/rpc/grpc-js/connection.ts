@@ -21,6 +21,8 @@ const LIBRARY_CALL_BYTES_MAX = 64 * 1024
 
 /** What a connection asks of its calls. */
 export interface OpenCall {
+  /** A handler is preparing the one reply of the call. */
+  readonly owesAnswer: boolean
   /** Ends the call if it would not end by itself. */
   drain(): void
   /** Ends the call if it has waited for its client since the last check. */
@@ -88,7 +90,11 @@ export class GrpcJsConnection implements TransportConnection {
       end(new RequestRefused('tooLarge', `the requests of this call exceed ${LIBRARY_CALL_BYTES_MAX} bytes`))
     }
     stream.prependListener('data', count)
-    this.add(stream, { drain: () => end(failureOf(draining())), checkStalled: () => undefined })
+    this.add(stream, {
+      owesAnswer: false,
+      drain: () => end(failureOf(draining())),
+      checkStalled: () => undefined,
+    })
   }
 
   drain(): void {
@@ -107,9 +113,9 @@ export class GrpcJsConnection implements TransportConnection {
       return
     }
     for (const call of this.#calls) call.checkStalled()
-    // Node sends no PING after GOAWAY, so the silence of a draining client proves nothing while it has calls.
-    if (this.#session.closed && this.#calls.size > 0) return
-    this.#bytesRead = this.#socket.bytesRead
+    // Node sends no PING after GOAWAY, so a client that waits for an answer is then allowed to be silent.
+    const mayBeSilent = this.#session.closed && [...this.#calls].some((call) => call.owesAnswer)
+    this.#bytesRead = mayBeSilent ? -1 : this.#socket.bytesRead
     if (!this.#session.destroyed) this.#session.ping(() => undefined)
   }
 }
