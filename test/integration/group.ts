@@ -114,7 +114,12 @@ export class Group {
     const group = new Group(members, folder)
     for (const member of members) group.#writeConfig(member, options.config ?? {})
     for (const member of members) member.start()
-    await group.healthy()
+    try {
+      await group.healthy()
+    } catch (error) {
+      await group.close()
+      throw error
+    }
     return group
   }
 
