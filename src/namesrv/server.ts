@@ -2,7 +2,7 @@
 import type { Server } from '@grpc/grpc-js'
 import { ReflectionService } from '@grpc/reflection'
 import { loadSync } from '@grpc/proto-loader'
-import { HealthImplementation, protoPath as HEALTH_PROTO } from 'grpc-health-check'
+import { HealthImplementation } from 'grpc-health-check'
 import { type NamesrvConfig, splitEndpoint } from '../config/config.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { Clock, Logger } from '../base/ports.ts'
@@ -35,7 +35,8 @@ export async function startNameServer(
 /** Adds health and reflection. A name server has nothing to recover, so it is healthy whenever it answers. */
 function addStandardServices(server: Server): void {
   new HealthImplementation({ '': 'SERVING', 'dledger.v1.NameServer': 'SERVING' }).addToServer(server)
-  const files = ['dledger/v1/namesrv.proto', HEALTH_PROTO]
+  // Not the library's health.proto: proto-loader misnames the entry type of its map, and grpcurl rejects that.
+  const files = ['dledger/v1/namesrv.proto', 'grpc/health/v1/health.proto']
   const definitions = loadSync(files, { keepCase: true, includeDirs: [PROTO_FOLDER] })
   new ReflectionService(definitions, {
     services: ['dledger.v1.NameServer', 'grpc.health.v1.Health'],

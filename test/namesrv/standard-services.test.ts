@@ -51,10 +51,14 @@ test.each(['v1', 'v1alpha'])('reflection %s lists and describes the service', as
   const { encode } = codecOf<{ listServices?: string; fileContainingSymbol?: string }>(`${name}Request`)
   const stream = client.makeBidiStreamRequest(`/${name}/ServerReflectionInfo`, encode, same)
   stream.write({ listServices: '*' })
+  stream.write({ fileContainingSymbol: 'grpc.health.v1.Health' })
   stream.end({ fileContainingSymbol: 'dledger.v1.NameServer' })
-  const [list, file] = (await stream.toArray()).map(String)
+  const [list, health, file] = (await stream.toArray()).map(String)
   expect(list).toContain('dledger.v1.NameServer')
   expect(file).toContain('DescribeTopicRoute')
+  expect(health).toContain('HealthCheckRequest')
+  // Its map would be described with an entry type that grpcurl rejects.
+  expect(health).not.toContain('HealthListResponse')
 })
 
 test('a client of HTTP/1 is told what the port speaks', async () => {
