@@ -31,7 +31,6 @@ const CONCURRENT = integration([
   'folders',
   'forward',
   'grpc-js-transport',
-  'ledger',
   'message-options',
   'namesrv',
   'operator',
