@@ -72,7 +72,8 @@ export default defineConfig({
 
 /** Projects with the same `groupOrder` run together, and lower groups finish first. */
 function project(name: string, groupOrder: number, maxWorkers: number | string, options: object) {
-  return { test: { ...options, name, maxWorkers, pool: 'forks', sequence: { groupOrder } } }
+  const setupFiles = ['test/support/property-seed.ts']
+  return { test: { ...options, name, maxWorkers, setupFiles, pool: 'forks', sequence: { groupOrder } } }
 }
 
 function integration(names: readonly string[]): string[] {

@@ -16,7 +16,7 @@ import { ManualClock, QuietLogger } from '../support/manual-clock.ts'
 import { SimDisk } from '../support/sim-disk.ts'
 import { SimKv } from '../support/sim-kv.ts'
 
-const FORMATS = join(import.meta.dirname, '..', '..', 'formats')
+const FORMATS = join(import.meta.dirname, '..', 'formats')
 let folder: string
 
 beforeEach(() => {
