@@ -30,6 +30,11 @@ export class AckLatency {
     this.#index = 0
   }
 
+  /** The ticks since the last timed append was sent; 0 while that one is unacknowledged. */
+  idleTicks(now: number): number {
+    return this.#index === 0 ? now - this.#sentTick : 0
+  }
+
   /** The recent peak, or the age of the unacknowledged append if that is longer. */
   ticks(now: number): number {
     return this.#index === 0 ? this.#peakTicks : Math.max(this.#peakTicks, now - this.#sentTick)

@@ -15,6 +15,8 @@ const EXTENSION_TIMEOUTS_MAX = 6
 const SLOWER_FACTOR = 8
 /** A leader steps down after a write of this many times `electionTicksMax`, whatever the other disks do. */
 const HUNG_TIMEOUTS = 16
+/** An idle group takes no new samples, so one of this age, in units of `electionTicksMax`, no longer prevents a transfer. */
+const STALE_TIMEOUTS = 5
 
 /**
  * Term and vote became durable. If that was slow, the other nodes are probably as slow, so this node allows the
@@ -47,7 +49,10 @@ export function isLeaderDiskTooSlow(core: Core, leading: Leading): boolean {
 
 /** Could this voter persist its vote before the leader abandons a transfer to it? */
 export function isFastEnoughToLead(core: Core, leading: Leading, voter: NodeId): boolean {
-  return ELECTION_WRITES * ackTicksOf(leading, voter) < core.options.electionTicksMin
+  const { electionTicksMin, electionTicksMax } = core.options
+  const idleTicks = leading.progress.get(voter)?.ackLatency.idleTicks(leading.rounds.ticks) ?? 0
+  if (idleTicks >= STALE_TIMEOUTS * electionTicksMax) return true
+  return ELECTION_WRITES * ackTicksOf(leading, voter) < electionTicksMin
 }
 
 /** How long a peer takes to acknowledge entries. Infinite for the leader itself and for a peer that does not replicate. */

@@ -45,6 +45,21 @@ describe.each<[string, (group: TimedGroup, id: number) => number]>([
   })
 })
 
+test('a preferred voter whose last acknowledgement was slow still gets the leadership of an idle group', () => {
+  const priorities = new Map([[nodeId(3), 1]])
+  const group = new TimedGroup(1, (options) => new Raft({ ...options, priorities }))
+  const preferred = group.nodes[2] as TimedNode
+  preferred.syncMs = () => 400
+  group.elect(10_000)
+  group.run(1_000)
+  expect(group.leader?.id).not.toBe(3)
+  group.isIdle = true
+  group.run(1_000)
+  preferred.syncMs = () => 1
+  group.run(10_000)
+  expect(group.leader?.id).toBe(3)
+})
+
 test.each(SEEDS)('a leader stays when all disks become slow at once (seed %i)', (seed) => {
   const group = new TimedGroup(seed)
   const leader = group.elect(5_000)

@@ -31,6 +31,8 @@ export class TimedGroup {
   readonly prng: Prng
   readonly nodes: readonly TimedNode[]
   now = 0
+  /** No leader proposes anything. */
+  isIdle = false
   readonly #events = new Map<number, (() => void)[]>()
 
   constructor(
@@ -81,10 +83,10 @@ export class TimedGroup {
     for (const other of this.nodes) this.#step(other, { type: 'gone', peer: node.id })
   }
 
-  /** A leader proposes whenever its disk is idle, so the group is always under load. */
+  /** A leader proposes whenever its disk is idle, so the group is under load unless it is idle. */
   #tick(node: TimedNode): void {
     this.#step(node, { type: 'tick' })
-    if (!node.isWriting && node === this.leader)
+    if (!this.isIdle && !node.isWriting && node === this.leader)
       this.#step(node, { type: 'propose', payloads: [{ size: 100 }] })
     this.#after(tickMs, () => this.#tick(node))
   }
