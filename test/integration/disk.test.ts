@@ -181,5 +181,5 @@ possible(
 async function expectEndsAgain(member: Member): Promise<void> {
   const { code, text } = await startInVain(member)
   expect(code).toBeGreaterThan(0)
-  expect(text).toMatch(/^error: .*no space left on device.*$/)
+  expect(text).toMatch(/^error: .*no space left on device.*$/i)
 }

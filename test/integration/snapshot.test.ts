@@ -33,8 +33,9 @@ async function send(names: readonly string[]): Promise<void> {
 test('a group that was saved from one stopped member is a new group with all that it held', async () => {
   const names = Array.from({ length: 100 }, (_, n) => `m${n}`)
   await send(names)
-  await group.healthy()
-  const source = group.member(3)
+  const leader = await group.healthy()
+  // A leader that stops hands over, which adds an entry between the two backups.
+  const source = group.member(leader.id === 3 ? 2 : 3)
   const running = await cli('snapshot', 'save', file, '-c', source.configFile)
   expect(running.code).not.toBe(0)
   const whileItRuns = `${file}.running`
