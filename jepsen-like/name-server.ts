@@ -3,6 +3,7 @@ import type { ChildProcess } from 'node:child_process'
 import { sleep } from '../bench/children.ts'
 import { BrokerError } from '../src/base/errors.ts'
 import { NameServerClients } from '../src/namesrv/client.ts'
+import type { BrokerGroup } from '../src/rpc/generated/namesrv-types.ts'
 
 const POLL_MS = 200
 const CALL_MS = 2_000
@@ -42,7 +43,10 @@ async function toldBy(clients: NameServerClients, address: string): Promise<stri
   try {
     const asked = { group: '', cluster: '' }
     const { groups } = await clients.call(address, 'DescribeCluster', asked, { timeoutMs: CALL_MS })
-    const group = groups.find(({ topicCount }) => topicCount > 0)
+    // After a restore, the former cluster stays listed until its registrations expire.
+    const [group] = groups
+      .filter(({ topicCount }) => topicCount > 0)
+      .sort((a, b) => silentMsOf(a) - silentMsOf(b))
     if (group === undefined) return 'knows no group with topics'
     return wordsOf(
       group.leaderId,
@@ -52,6 +56,10 @@ async function toldBy(clients: NameServerClients, address: string): Promise<stri
     if (!(error instanceof BrokerError)) throw error
     return `does not answer (${error.message})`
   }
+}
+
+function silentMsOf({ liveness }: BrokerGroup): number {
+  return Math.min(...liveness.map(({ silentMs }) => silentMs ?? Number.MAX_SAFE_INTEGER))
 }
 
 function wordsOf(leaderId: number, memberIds: readonly number[]): string {

@@ -5,6 +5,7 @@ import { startNameServer } from '../../src/namesrv/server.ts'
 import { RealClock } from '../../src/store/real-clock.ts'
 import { registration } from '../namesrv/made-up.ts'
 import { silentLogger } from '../namesrv/silent-logger.ts'
+import { ManualClock } from '../support/manual-clock.ts'
 
 const MEMBERS = [1, 2, 3]
 
@@ -28,6 +29,20 @@ test('one that started again and was told nothing yet, or old things, does not s
   expect(await toldAfter([], 1)).toBe('the name server knows no group with topics')
   expect(await toldAfter([2], 1)).toBe('the name server knows no group with topics')
   expect(await toldAfter(MEMBERS, 3)).toBe('the name server tells that 1 leads 1, 2, 3')
+})
+
+test('after a restore the cluster that registered last counts', async () => {
+  const clock = new ManualClock()
+  await using server = await startNameServer({ listen: '127.0.0.1:0' }, { clock, logger: silentLogger })
+  const address = `127.0.0.1:${server.port}`
+  const clients = new NameServerClients()
+  const { signal } = new AbortController()
+  await clients.register(address, { ...registration(1), clusterId: 'a-saved' }, signal)
+  clock.advance(100)
+  const restored = { ...registration(1), clusterId: 'b-restored', memberId: 2, leaderId: 2 }
+  await clients.register(address, restored, signal)
+  clients.close()
+  expect(await unservedBy(address, 2, MEMBERS, 0)).toBe('')
 })
 
 test('one that is dead does not serve', async () => {
