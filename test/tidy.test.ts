@@ -32,7 +32,7 @@ const LAYERS: Layers = {
   store: ['base'],
   observe: ['base', 'config'],
   'rpc/http2': ['base'],
-  rpc: ['base', 'rpc/http2'],
+  rpc: ['base', 'store', 'rpc/http2'],
 
   raft: ['base'],
   dledger: ['base', 'store', 'rpc', 'raft'],

@@ -3,11 +3,12 @@
  * here and kept in a folder, so that clients trust the authority once.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto'
-import { chmod, mkdir, open, readFile, rename, writeFile } from 'node:fs/promises'
+import { chmod, readFile, writeFile } from 'node:fs/promises'
 import { isIP } from 'node:net'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { BrokerError } from '../../base/errors.ts'
+import { makeDirectoryDurably, renameDurably } from '../../store/durable-files.ts'
 import { type CertificatePair, makeCertificate } from './certificate-maker.ts'
 
 const DAY_MS = 24 * 3600_000
@@ -131,26 +132,15 @@ function isCertificate(pem: string): boolean {
 }
 
 async function store(folder: string, name: string, pair: CertificatePair): Promise<CertificatePair> {
-  await mkdir(folder, { recursive: true, mode: 0o700 })
+  await makeDirectoryDurably(folder)
   await replace(join(folder, `${name}.key`), pair.key, KEY_MODE)
   await replace(join(folder, `${name}.crt`), pair.cert, 0o644)
-  await syncDirectory(folder)
   return pair
 }
 
-/** Clients trust the authority, so a power failure must not replace it. Windows cannot sync a directory. */
-async function syncDirectory(path: string): Promise<void> {
-  if (process.platform === 'win32') return
-  const directory = await open(path, 'r')
-  try {
-    await directory.sync()
-  } finally {
-    await directory.close()
-  }
-}
-
+/** Clients trust the authority, so a power failure must not replace it. */
 async function replace(path: string, text: string, mode: number): Promise<void> {
   await writeFile(`${path}.new`, text, { mode, flush: true })
   await chmod(`${path}.new`, mode)
-  await rename(`${path}.new`, path)
+  await renameDurably(`${path}.new`, path)
 }
