@@ -1,6 +1,6 @@
 /** Send with retry, receive and acknowledge, with the light client: several senders and receivers of one topic. */
-import { adminOf } from '../../bench/admin.ts'
 import { BrokerError } from '../../src/base/errors.ts'
+import { createGroup, createTopic } from '../clients/admin.ts'
 import { newMessageId } from '../clients/light.ts'
 import type { HistoryEvent } from '../history.ts'
 import { ownName } from '../own-name.ts'
@@ -23,7 +23,11 @@ export const QUEUE: Workload = {
   about: 'the light client sends with retry, receives and acknowledges',
   topics: [{ name: TOPIC, messageType: 1, queueCount: QUEUES }],
   async start(setting: WorkloadSetting): Promise<RunningWorkload> {
-    await adminOf(setting.addresses[0] ?? '').createTopic(TOPIC, 1, QUEUES)
+    const address = setting.addresses[0] ?? ''
+    await createTopic(address, TOPIC, 1, QUEUES)
+    // The queues of an aged group have lost their start, so by default a new consumer group would begin at their end
+    // and skip the messages that were stored before its first receive.
+    await createGroup(address, { name: GROUP, start: 'earliest' })
     return new QueueRun(setting)
   },
 }
