@@ -1,4 +1,37 @@
-/** The launcher of the `dledger` program. This file is as far from the package root as the bundled programs are. */
+/**
+ * Where the programs are, and the words with which this user runs them. This file is as far from the package root as
+ * the bundled programs are.
+ */
+import { dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
+/** The launcher of the `dledger` program. */
 export const PROGRAM_PATH = fileURLToPath(new URL('../../bin/dledger.cjs', import.meta.url))
+
+/** The npm scripts of a checkout start here. An installed package has no such directory. */
+const SCRIPTS_PATH = fileURLToPath(new URL('../../scripts', import.meta.url))
+
+/** The words before a command of the CLI, for hints. `entry` is the script that Node was started with. */
+export function cliCommand(entry: string | undefined = process.argv[1]): string {
+  return isNpmScript(entry) ? 'npm run cli --' : 'dledger-cli'
+}
+
+/** The words before a server command, such as `broker`, for hints. */
+export function serverCommand(entry: string | undefined = process.argv[1]): string {
+  return isNpmScript(entry) ? 'node bin/dledger.cjs' : 'dledger'
+}
+
+/** The command that starts the development cluster with `flags`, for hints. */
+export function devCommand(flags: string = '', entry: string | undefined = process.argv[1]): string {
+  if (!isNpmScript(entry)) return `dledger dev ${flags}`.trimEnd()
+  return flags === '' ? 'npm start' : `npm start -- ${flags}`
+}
+
+/** Rewrites the indented example lines of a help text, so that each starts with the words that this user types. */
+export function localizeExamples(help: string, entry: string | undefined = process.argv[1]): string {
+  return help.replaceAll(/^ {2}(?:dledger-cli|npm run cli --) /gm, `  ${cliCommand(entry)} `)
+}
+
+function isNpmScript(entry: string | undefined): boolean {
+  return entry !== undefined && dirname(entry) === SCRIPTS_PATH
+}
