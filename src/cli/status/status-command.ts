@@ -1,5 +1,8 @@
 /** `status`: gathers, judges and shows the state of the cluster, once or again and again. */
-import { type Command, InvalidArgumentError } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { RealClock } from '../../store/real-clock.ts'
+import { durationMs } from '../options/duration-option.ts'
+import { hasReached, waitForVerdict } from './status-wait.ts'
 import { EXIT } from '../exit-codes.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { openStatusClient } from './status-client.ts'
@@ -7,21 +10,27 @@ import { gather } from '../../admin/status/status-gather.ts'
 import { type GroupVerdict, VERDICTS, worstOf } from '../../admin/status/status-facts.ts'
 import { judgeGroup } from '../../admin/status/status-verdict.ts'
 import { statusJson, statusText } from './status-render.ts'
-import { dim, paintVerdict, say, terminalWidth } from '../output/terminal.ts'
+import { dim, note, paintVerdict, say, terminalWidth } from '../output/terminal.ts'
 
 const CLEAR = '\u001b[H\u001b[J'
+const WAIT_MS_DEFAULT = 60_000
 
 const EXAMPLES = `Examples:
   npm run cli -- status                             check the development cluster
   npm run cli -- status --endpoints 10.0.0.1:8081   contact any member or name server
   npm run cli -- status --watch                     refresh every second
+  npm run cli -- status --wait healthy              wait up to --timeout (default: 60s)
   npm run cli -- status --json                      print JSON for scripts
 
 Exit codes: 0 healthy, 1 degraded, 2 no leader, 3 unreachable, 64 usage error.
+With --wait: 0 when the verdict is reached, otherwise the code of the last verdict.
 `
 
 interface StatusOptions extends CommonOptions {
   readonly watch?: number | true
+  readonly wait?: 'healthy' | 'degraded'
+  /** In milliseconds. */
+  readonly timeout?: number
 }
 
 /** Adds the command. */
@@ -29,6 +38,12 @@ export function addStatusCommand(program: Command): void {
   withCommonOptions(program.command('status'))
     .description('show cluster health, with the cause and remedy of each problem')
     .option('-w, --watch [SECONDS]', 'refresh at this interval (default: 1)', watchSeconds)
+    .addOption(
+      new Option('--wait <VERDICT>', 'wait until every group has this verdict or a better one')
+        .choices(['healthy', 'degraded'])
+        .conflicts('watch'),
+    )
+    .option('--timeout <DURATION>', 'the longest time to wait (default: 60s)', (text) => durationMs(text))
     .addHelpText('before', EXAMPLES)
     .action(async (options: StatusOptions) => {
       process.exitCode = await status(options)
@@ -39,9 +54,18 @@ async function status(options: StatusOptions): Promise<number> {
   const { addresses } = endpointsOf(options)
   const seconds = options.watch === true ? 1 : (options.watch ?? 0)
   const ask = openStatusClient()
+  const check = async (): Promise<GroupVerdict[]> => (await gather(addresses, ask)).map(judgeGroup)
   try {
+    if (options.wait !== undefined) {
+      const timeoutMs = options.timeout ?? WAIT_MS_DEFAULT
+      const groups = await waitForVerdict(check, options.wait, timeoutMs, new RealClock())
+      show(groups, options)
+      if (hasReached(groups, options.wait)) return EXIT.ok
+      note(`error: the cluster did not become ${options.wait} within ${timeoutMs / 1_000} s`)
+      return codeOf(groups)
+    }
     for (;;) {
-      const groups = (await gather(addresses, ask)).map(judgeGroup)
+      const groups = await check()
       show(groups, options)
       if (options.watch === undefined) return codeOf(groups)
       await new Promise((resolve) => setTimeout(resolve, 1_000 * seconds))
