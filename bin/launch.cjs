@@ -7,11 +7,11 @@ const { pathToFileURL } = require('node:url')
 const { nodeFault } = require('./node-version.cjs')
 
 const CONFIG_CODE = 78
+const ROOT = path.join(__dirname, '..')
 
 module.exports = function launch(program) {
-  const main = path.join(__dirname, '..', 'dist', 'cli', `${program}.js`)
-  const fault =
-    nodeFault() || (existsSync(main) ? '' : `${program} is not built yet: run "npm run build" in its folder`)
+  const main = path.join(ROOT, 'dist', 'cli', `${program}.js`)
+  const fault = nodeFault() || (existsSync(main) ? '' : buildFault(program))
   if (fault !== '') {
     console.error(fault)
     process.exitCode = CONFIG_CODE
@@ -21,4 +21,15 @@ module.exports = function launch(program) {
     console.error(error)
     process.exitCode = 1
   })
+}
+
+/** A checkout can be built. An installed package has no sources, so it must be packed again. */
+function buildFault(program) {
+  if (existsSync(path.join(ROOT, 'scripts', 'build.mjs'))) {
+    return `${program} is not built yet: run "npm run build" in ${ROOT}`
+  }
+  return (
+    `${program} was installed without its compiled code, because npm did not run the "prepare" script (ignore-scripts). ` +
+    'In a clone of the repository, run "npm run build" and "npm pack", then install that tarball, which needs no scripts.'
+  )
 }

@@ -1,17 +1,14 @@
-/** The oldest Node that runs this project. Written so that very old ones can still read it. */
+/** The versions of Node that run this project. Written so that very old ones can still read it. */
 'use strict'
 
-var OLDEST = [20, 15, 0]
-
-/** One sentence when this Node is too old, otherwise an empty text. */
+/** One sentence when this Node is not supported, otherwise an empty text. Keep it equal to `engines` in package.json. */
 module.exports.nodeFault = function nodeFault(version) {
   var running = version || process.versions.node
   var parts = running.split('.').map(Number)
-  for (var at = 0; at < OLDEST.length; at++) {
-    if (parts[at] > OLDEST[at]) return ''
-    if (parts[at] < OLDEST[at]) {
-      return 'dledger needs Node ' + OLDEST.join('.') + ' or newer, this is ' + running + ': see nodejs.org'
-    }
-  }
-  return ''
+  var major = parts[0]
+  var minor = parts[1]
+  // `zlib.crc32` was added in 22.2.0 and backported to 20.15.0, but not to 21.
+  if (major > 22 || (major === 22 && minor >= 2) || (major === 20 && minor >= 15)) return ''
+  var oldest = major > 20 ? '22.2.0' : '20.15.0'
+  return 'dledger needs Node ' + oldest + ' or newer, this is ' + running + ': see nodejs.org'
 }
