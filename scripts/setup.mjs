@@ -132,7 +132,15 @@ function install() {
   if (!installedAsLocked()) {
     const flags = ['ci', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund']
     // The npm that runs this script passes on its own settings, such as those of `npm install -g` or `npm pack --dry-run`.
-    const overrides = ['--include=dev', '--include=optional', '--global=false', '--location=project', '--dry-run=false', '--prefix', ROOT]
+    const overrides = [
+      '--include=dev',
+      '--include=optional',
+      '--global=false',
+      '--location=project',
+      '--dry-run=false',
+      '--prefix',
+      ROOT,
+    ]
     run('installing the packages of package-lock.json (npm ci)', [npmProgram(), ...flags, ...overrides])
   }
   writeFileSync(INSTALL_MARK, wanted)

@@ -29,7 +29,14 @@ export function devCommand(flags: string = '', entry: string | undefined = proce
 
 /** Rewrites the indented example lines of a help text, so that each starts with the words that this user types. */
 export function localizeExamples(help: string, entry: string | undefined = process.argv[1]): string {
-  return help.replaceAll(/^ {2}(?:dledger-cli|npm run cli --) /gm, `  ${cliCommand(entry)} `)
+  const programs = help
+    .replaceAll(/^ {2}(?:dledger-cli|npm run cli --) /gm, `  ${cliCommand(entry)} `)
+    .replaceAll(/^ {2}node bin\/dledger\.cjs /gm, `  ${serverCommand(entry)} `)
+  if (!isNpmScript(entry)) return programs
+  // Both replacements have the same width, so the descriptions stay aligned.
+  return programs
+    .replaceAll(/^ {2}dledger dev(?= -)/gm, '  npm start --')
+    .replaceAll(/^ {2}dledger dev /gm, '  npm start    ')
 }
 
 function isNpmScript(entry: string | undefined): boolean {

@@ -150,7 +150,7 @@ describe('texts', () => {
       expect(text).toContain(part)
     }
     expect(text).toContain('kill -9 12    kills the leader, member 2')
-    expect(text).toContain('npm run cli -- status')
+    expect(text).toContain('dledger-cli status')
     expect(text).not.toContain('npx')
   })
 

@@ -31,3 +31,11 @@ test('only the start of an example line is rewritten', () => {
   expect(localizeExamples(help('dledger-cli'), NPM_SCRIPT)).toBe(help('npm run cli --'))
   expect(localizeExamples(help('npm run cli --'), '/usr/bin/dledger-cli')).toBe(help('dledger-cli'))
 })
+
+test('the examples of the development cluster stay aligned under npm start', () => {
+  const help = '  dledger dev           start\n  dledger dev --reset   start again\n'
+  expect(localizeExamples(help, NPM_SCRIPT)).toBe(
+    '  npm start              start\n  npm start -- --reset   start again\n',
+  )
+  expect(localizeExamples(help, '/usr/bin/dledger')).toBe(help)
+})

@@ -1,5 +1,6 @@
 /** What the development cluster says on the terminal. Pure: facts in, lines out. */
 import { clientEndpoints, type DevShape, namesrvEndpoint } from './dev-plan.ts'
+import { cliCommand, devCommand } from '../program-path.ts'
 
 /** A process that runs. */
 export interface RunningProcess {
@@ -41,14 +42,14 @@ export function welcomeText(welcome: Welcome): string {
     ...languageLines(clientEndpoints(shape)),
     '',
     'Try in another terminal:',
-    `  npm run cli -- produce ${topic} "first message"`,
-    `  npm run cli -- consume ${topic} -g me -n 1`,
-    '  npm run cli -- status',
+    `  ${cliCommand()} produce ${topic} "first message"`,
+    `  ${cliCommand()} consume ${topic} -g me -n 1`,
+    `  ${cliCommand()} status`,
     ...(leader === undefined
       ? []
       : [`  ${killLine(leader.pid, welcome.windows)}    kills the leader, ${leader.name}`]),
     '',
-    'Ctrl-C stops everything and keeps the data; npm start -- --reset begins anew.',
+    `Ctrl-C stops everything and keeps the data; ${devCommand('--reset')} begins anew.`,
   ].join('\n')
 }
 
