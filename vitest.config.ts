@@ -34,6 +34,7 @@ const CONCURRENT = integration([
   'message-options',
   'namesrv',
   'operator',
+  'package',
   'push',
   'query',
   'recovery',

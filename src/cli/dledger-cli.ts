@@ -15,20 +15,21 @@ import { addStatusCommand } from './status/status-command.ts'
 import { addTopicCommand } from './commands/topic-command.ts'
 import { addTransactionCommand } from './commands/transaction-command.ts'
 import { PROGRAM_VERSION } from '../observe/version.ts'
+import { cliCommand } from './program-path.ts'
 
 const EXAMPLES = `Examples:
-  npm run cli -- status                          show cluster health
-  npm run cli -- topic create orders             create a topic
-  npm run cli -- produce orders "first"          send a message
-  npm run cli -- consume orders -g billing       receive messages
-  npm run cli -- group describe billing          show the progress of a consumer group
-  npm run cli -- dlq redrive billing             redeliver its dead letters
-  npm run cli -- message query orders --key k1   find messages by key
-  npm run cli -- trace ID                        show the history of a message
-  npm run cli -- ledger append events "first"    append to a replicated log
+  dledger-cli status                          show cluster health
+  dledger-cli topic create orders             create a topic
+  dledger-cli produce orders "first"          send a message
+  dledger-cli consume orders -g billing       receive messages
+  dledger-cli group describe billing          show the progress of a consumer group
+  dledger-cli dlq redrive billing             redeliver its dead letters
+  dledger-cli message query orders --key k1   find messages by key
+  dledger-cli trace ID                        show the history of a message
+  dledger-cli ledger append events "first"    append to a replicated log
 `
 
-const program = new Command('npm run cli --')
+const program = new Command(cliCommand())
   .description('Administers a dledger cluster.')
   .version(PROGRAM_VERSION, '-V, --version', 'show the version')
   .addHelpText('before', EXAMPLES)

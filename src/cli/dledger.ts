@@ -5,14 +5,15 @@ import { addDevCommand } from './dev/dev-command.ts'
 import { addNamesrvCommand } from './server/namesrv-command.ts'
 import { runProgram } from './run-program.ts'
 import { PROGRAM_VERSION } from '../observe/version.ts'
+import { serverCommand } from './program-path.ts'
 
 const EXAMPLES = `Examples:
-  npm start                                 run a development cluster on this machine
-  node bin/dledger.cjs broker -c n1.yaml    run one member of a broker group
-  node bin/dledger.cjs namesrv -c ns.yaml   run a name server
+  dledger dev                  run a development cluster on this machine
+  dledger broker -c n1.yaml    run one member of a broker group
+  dledger namesrv -c ns.yaml   run a name server
 `
 
-const program = new Command('node bin/dledger.cjs')
+const program = new Command(serverCommand())
   .description('Runs message brokers and name servers.')
   .version(PROGRAM_VERSION, '-V, --version', 'show the version')
   .addHelpText('before', EXAMPLES)

@@ -3,6 +3,7 @@ import { type Command, CommanderError } from 'commander'
 import { sentenceOf } from './output/error-text.ts'
 import { EXIT, exitCodeOf } from './exit-codes.ts'
 import { note } from './output/terminal.ts'
+import { devCommand, localizeExamples } from './program-path.ts'
 
 /** Parses the arguments of this process and runs what they name; sets the exit code. */
 export async function runProgram(program: Command): Promise<void> {
@@ -12,6 +13,10 @@ export async function runProgram(program: Command): Promise<void> {
   for (const command of allCommands(program)) {
     command
       .exitOverride()
+      .configureOutput({
+        writeOut: (text) => process.stdout.write(localizeExamples(text)),
+        writeErr: (text) => process.stderr.write(localizeExamples(text)),
+      })
       .showHelpAfterError(`(${helpHint(command)})`)
       .helpOption('-h, --help', 'show this help')
   }
@@ -33,7 +38,7 @@ function allCommands(command: Command): Command[] {
 }
 
 function helpHint(command: Command): string {
-  if (command.name() === 'dev') return 'see npm start -- --help'
+  if (command.name() === 'dev') return `see ${devCommand('--help')}`
   const names: string[] = []
   for (let at: Command | null = command; at !== null; at = at.parent) names.unshift(at.name())
   return `see ${names.join(' ')} --help`

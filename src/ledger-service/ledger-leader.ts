@@ -95,7 +95,7 @@ export class LedgerLeader {
 
 /** Throws LEDGER_NOT_FOUND with what a person should do about it. */
 export function ledgerMissing(name: string): never {
-  const hint = `to create it: npm run cli -- ledger create ${name}`
+  const hint = `to create it: dledger-cli ledger create ${name}`
   throw new BrokerError('LEDGER_NOT_FOUND', `ledger "${name}" does not exist; ${hint}`)
 }
 

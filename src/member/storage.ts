@@ -123,14 +123,14 @@ export async function openStorage(
 function checkFounders(founders: readonly NodeId[], file: readonly NodeId[]): void {
   if (founders.length === 0 || founders.join() === file.join()) return
   const [were, are] = [founders.join(', '), file.join(', ')]
-  const message = `The data folder belongs to members ${were}, not to members ${are}; members change by "npm run cli -- member add" and "npm run cli -- member replace".`
+  const message = `The data folder belongs to members ${were}, not to members ${are}; members change by "dledger-cli member add" and "dledger-cli member replace".`
   throw new BrokerError('FOLDER_REFUSED', message)
 }
 
 function emptyFolder(config: BrokerConfig): BrokerError {
   return new BrokerError(
     'FOLDER_REFUSED',
-    `data folder ${config.dataFolder} is empty and the configuration founds no cluster: put the member's own folder back, run "npm run cli -- member init" once for each member of a new group, or "join" the id of a cluster to become a new member of it under a new id (docs/operating/recovery.md)`,
+    `data folder ${config.dataFolder} is empty and the configuration founds no cluster: put the member's own folder back, run "dledger-cli member init" once for each member of a new group, or "join" the id of a cluster to become a new member of it under a new id (docs/operating/recovery.md)`,
   )
 }
 

@@ -91,6 +91,8 @@ class GrpcServiceClient<Calls extends CallTypes> implements StreamingClient<Call
       'grpc.initial_reconnect_backoff_ms': 100,
       'grpc.max_reconnect_backoff_ms': RECONNECT_MS_MAX,
       'grpc.enable_retries': 0,
+      // Cluster traffic is direct: `https_proxy` and its relatives are set for access to the internet.
+      'grpc.enable_http_proxy': 0,
       'grpc.use_local_subchannel_pool': 1,
     })
   }

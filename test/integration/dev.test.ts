@@ -110,7 +110,7 @@ test('a mistyped topic is told with the one that is meant', () => {
   const { status: code, stderr } = cli('produce', 'helo', 'x')
   expect(code).toBe(1)
   expect(stderr).toBe(
-    'error: topic "helo" does not exist; did you mean "hello"? to make it: npm run cli -- topic create helo\n',
+    'error: topic "helo" does not exist; did you mean "hello"? to make it: dledger-cli topic create helo\n',
   )
 })
 

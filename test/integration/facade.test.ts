@@ -174,7 +174,7 @@ test('a topic that is not there is denied with the command that makes it, by eve
   for (const member of group.members) {
     const { status } = await client(member).route('nowhere')
     expect(status?.code).toBe(Code.TOPIC_NOT_FOUND)
-    expect(status?.message).toContain('npm run cli -- topic create nowhere')
+    expect(status?.message).toContain('dledger-cli topic create nowhere')
   }
 })
 

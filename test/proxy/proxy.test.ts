@@ -162,7 +162,7 @@ describe('while nobody leads', () => {
     node.cluster.change('here')
     await settle()
     expect(answer).toMatchObject({ code: Code.TOPIC_NOT_FOUND })
-    expect(answer.message).toContain('npm run cli -- topic create other')
+    expect(answer.message).toContain('dledger-cli topic create other')
   })
 
   test('a send waits and is stored when there is a leader', async () => {

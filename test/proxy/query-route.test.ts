@@ -88,7 +88,7 @@ describe('the leader', () => {
     const at = world()
     await expect(atLeader(at, other)).rejects.toMatchObject({
       code: 'TOPIC_NOT_FOUND',
-      message: expect.stringContaining('npm run cli -- topic create other'),
+      message: expect.stringContaining('dledger-cli topic create other'),
     })
     expect(at.operations.barriers).toBe(1)
     at.operations.onBarrier = () => Promise.reject(new BrokerError('NOT_LEADER', 'deposed'))

@@ -91,12 +91,12 @@ export class NameResolver {
 
 /** What a person should do about a topic that is not there. */
 export function topicMissing(name: string): string {
-  return `topic "${name}" does not exist; to create it: npm run cli -- topic create ${name}`
+  return `topic "${name}" does not exist; to create it: dledger-cli topic create ${name}`
 }
 
 /** What a person should do about a group that is not there. */
 export function groupMissing(name: string): string {
-  return `consumer group "${name}" does not exist; to create it: npm run cli -- group create ${name}`
+  return `consumer group "${name}" does not exist; to create it: dledger-cli group create ${name}`
 }
 
 /** The reply of the wanted type; a refusal becomes an error that names its code. */

@@ -5,6 +5,7 @@ import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
 import { nearest } from '../../base/suggest.ts'
+import { cliCommand } from '../program-path.ts'
 
 /** For each member that is tried. Longer than an election. */
 const CALL_MS = 5_000
@@ -60,7 +61,7 @@ export async function withTopicHint<T>(
     return await use()
   } catch (error) {
     if (!(error instanceof BrokerError) || error.code !== 'TOPIC_NOT_FOUND') throw error
-    const make = `to make it: npm run cli -- topic create ${topic}`
+    const make = `to make it: ${cliCommand()} topic create ${topic}`
     throw unknownName('topic', topic, await namesOrNone(client.topicNames()), make, error)
   }
 }
@@ -75,7 +76,7 @@ export async function withGroupHint<T>(
     return await use()
   } catch (error) {
     if (!(error instanceof BrokerError) || error.code !== 'GROUP_NOT_FOUND') throw error
-    const make = `to make it: npm run cli -- group create ${group}`
+    const make = `to make it: ${cliCommand()} group create ${group}`
     throw unknownName('consumer group', group, await namesOrNone(client.groupNames()), make, error)
   }
 }

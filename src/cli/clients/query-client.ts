@@ -10,6 +10,7 @@ import type {
 } from '../../rpc/generated/query-types.ts'
 import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
 import { countText, durationText } from '../output/format.ts'
+import { cliCommand } from '../program-path.ts'
 
 /** For each member that is tried. Longer than a member waits for its index. */
 const CALL_MS = 15_000
@@ -55,7 +56,7 @@ function waitingText({ message, dueMs, transactionId, parked }: WaitingMessage, 
     return `${head} is delayed: it comes at ${timeText(dueMs)}, in ${durationText(Math.max(0, dueMs - nowMs))}.`
   }
   const next = parked
-    ? `No producer said so until ${timeText(dueMs)}: npm run cli -- transaction commit|rollback ${transactionId}`
+    ? `No producer said so until ${timeText(dueMs)}: ${cliCommand()} transaction commit|rollback ${transactionId}`
     : `Its producer is asked at ${timeText(dueMs)} if it says nothing before.`
   return `${head} is a half message: it comes when transaction ${transactionId} is committed. ${next}`
 }

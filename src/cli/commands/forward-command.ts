@@ -5,6 +5,7 @@ import { withAdmin, withTopicHint } from '../clients/admin-client.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
+import { cliCommand } from '../program-path.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- topic forward orders orders2                copy existing and new messages
@@ -50,13 +51,14 @@ async function forward(from: string, to: string, options: ForwardOptions): Promi
   })
   if (options.json === true) say(JSON.stringify(stops ? { stopped: { from, to } } : { from, to, ...status }))
   else if (stops) say(`${from} is not forwarded to ${to} any more.`)
-  else say(`Forwarding ${from} to ${to}. To see how far: npm run cli -- topic forwards`)
+  else say(`Forwarding ${from} to ${to}. To see how far: ${cliCommand()} topic forwards`)
 }
 
 async function list(options: CommonOptions): Promise<void> {
   const { forwards } = await withAdmin(options, (client) => client.call('ListForwards', {}))
   if (options.json === true) say(JSON.stringify({ forwards }))
-  else if (forwards.length === 0) say('No topic is forwarded. To begin: npm run cli -- topic forward FROM TO')
+  else if (forwards.length === 0)
+    say(`No topic is forwarded. To begin: ${cliCommand()} topic forward FROM TO`)
   else say(forwardTable(forwards))
 }
 

@@ -9,6 +9,7 @@ import { addEntriesCommands } from './ledger-entries-command.ts'
 import { whole } from '../options/whole-option.ts'
 import { say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
+import { cliCommand } from '../program-path.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- ledger create events                          keep up to 1 GiB, then reject appends
@@ -124,7 +125,8 @@ async function list(options: CommonOptions): Promise<void> {
     client.call('ListLedgers', {}, { timeoutMs: CALL_MS }),
   )
   if (options.json === true) say(JSON.stringify({ ledgers }))
-  else if (ledgers.length === 0) say('There is no ledger yet. To make one: npm run cli -- ledger create NAME')
+  else if (ledgers.length === 0)
+    say(`There is no ledger yet. To make one: ${cliCommand()} ledger create NAME`)
   else say(ledgerTable([...ledgers].sort((a, b) => (a.name < b.name ? -1 : 1))))
 }
 

@@ -10,6 +10,7 @@ import { addOfflineMemberCommands } from './member-offline-commands.ts'
 import { whole } from '../options/whole-option.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
+import { cliCommand } from '../program-path.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- member list
@@ -190,7 +191,7 @@ function pause(): Promise<void> {
 function tell(answer: Readonly<Record<string, unknown>>, options: CommonOptions, text: string): void {
   if (options.json === true) say(JSON.stringify(answer))
   else if (answer['done'] === false)
-    say('It goes on by itself: npm run cli -- member list shows how far it is.')
+    say(`It goes on by itself: ${cliCommand()} member list shows how far it is.`)
   else say(text)
 }
 

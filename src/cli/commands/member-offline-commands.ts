@@ -27,6 +27,7 @@ import {
 import { openStatusClient } from '../status/status-client.ts'
 import { recoveryRefusal } from './recovery-judge.ts'
 import { say } from '../output/terminal.ts'
+import { cliCommand } from '../program-path.ts'
 
 interface OfflineOptions {
   readonly config: string
@@ -110,7 +111,7 @@ async function recover(member: StoppedMember, options: GuardedOptions): Promise<
     `Member ${config.id} is now the only voter of cluster ${clusterId}. To get a full group again:`,
     '1. Start it.',
     `2. Start each new member with an empty data folder, an id from ${nextId} on, and "join: ${clusterId}".`,
-    `3. For each: npm run cli -- member add --id ID --peer HOST:PORT --client HOST:PORT -e ${own.client}`,
+    `3. For each: ${cliCommand()} member add --id ID --peer HOST:PORT --client HOST:PORT -e ${own.client}`,
   ])
 }
 

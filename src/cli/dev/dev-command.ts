@@ -13,10 +13,10 @@ import { say } from '../output/terminal.ts'
 import { whole } from '../options/whole-option.ts'
 
 const EXAMPLES = `Examples:
-  npm start                   run a name server and three members, with data in ${DEV_FOLDER}
-  npm start -- --nodes 1      run a single member
-  npm start -- --port 18081   use the client ports 18081, 18082 and 18083
-  npm start -- --reset        delete the data and start a new cluster
+  dledger dev                run a name server and three members, with data in ${DEV_FOLDER}
+  dledger dev --nodes 1      run a single member
+  dledger dev --port 18081   use the client ports 18081, 18082 and 18083
+  dledger dev --reset        delete the data and start a new cluster
 `
 
 /** npm sends its own copy of a Ctrl-C that has come already. */

@@ -1,13 +1,14 @@
 /** Sentences about retention for `status` and `group describe`. */
 import type { RetentionLosses, RetentionStatus } from '../../rpc/generated/admin-types.ts'
 import { countText, durationText, listText } from './format.ts'
+import { cliCommand } from '../program-path.ts'
 
 /** The grace period and the losses, if any. Neither changes the verdict: the broker group works as configured. */
 export function retentionLines(status: RetentionStatus | null): string[] {
   if (status === null) return []
   const lines = lossLines(status.losses)
   if (lines.length > 0 && status.groups.length > 0) {
-    lines.push(`Most recently affected: ${listText(status.groups)}. See: npm run cli -- group describe NAME`)
+    lines.push(`Most recently affected: ${listText(status.groups)}. See: ${cliCommand()} group describe NAME`)
   }
   if (status.graceRemainingMs > 0) {
     const remaining = durationText(Math.max(1_000, status.graceRemainingMs))

@@ -12,7 +12,7 @@ test('losses are named by kind, with their groups, and the grace period with its
   const losses = { ...NONE, undelivered: 7, deadLetters: 1, lastAtMs: Date.UTC(2026, 0, 2) }
   expect(retentionLines({ graceRemainingMs: 5_400_000, losses, groups: ['a', 'b'] })).toEqual([
     'Retention removed 7 undelivered messages and 1 unread dead letter, most recently at 2026-01-02T00:00:00.000Z.',
-    'Most recently affected: a and b. See: npm run cli -- group describe NAME',
+    'Most recently affected: a and b. See: dledger-cli group describe NAME',
     'Deletion by age is suspended after an outage and resumes in 1h30m (retention.graceHours). Consume old messages before then.',
   ])
 })
