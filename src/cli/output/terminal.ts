@@ -1,8 +1,33 @@
-/** The terminal: colours only where they are seen, and the width that there is. */
-import { styleText } from 'node:util'
+/**
+ * Standard output and standard error. All output of the CLI passes through here: a terminal receives no control
+ * character except the sequences that this file creates, and a pipe or file receives the text unchanged.
+ */
+import { randomInt } from 'node:crypto'
 import type { Paint } from '../status/status-render.ts'
+import { escapeControls, escapeLineBreaks } from './control-characters.ts'
 
-const COLOURS = { healthy: 'green', degraded: 'yellow', 'no leader': 'red', unreachable: 'red' } as const
+/** The part of `process.stdout` and `process.stderr` that output needs. */
+export interface OutputStream {
+  readonly isTTY?: boolean
+  readonly columns?: number
+  write(data: string | Uint8Array): unknown
+}
+
+const CSI = '\u001b['
+/**
+ * Stands for CSI in our own sequences until they are written. It is random, so user text cannot contain it, and has
+ * the form of a colour code, so tables give it no width.
+ */
+const TRUSTED_CSI = `${CSI}${randomInt(1e13, 1e14)};`
+const COLOURS = { healthy: 32, degraded: 33, 'no leader': 31, unreachable: 31 } as const
+
+/** Clears the terminal when it is part of the text given to `say`. */
+export const CLEAR_SCREEN = `${TRUSTED_CSI}H${TRUSTED_CSI}J`
+/** Erases the current line and moves the cursor to its start. */
+const ERASE_LINE = `${CSI}2K${CSI}G`
+
+/** The terminal whose last line is transient, if any. */
+let transientOn: OutputStream | undefined
 
 /** Whether standard output shows colours (NO_COLOR and FORCE_COLOR as everywhere). */
 export function hasColours(): boolean {
@@ -11,17 +36,20 @@ export function hasColours(): boolean {
   return process.stdout.isTTY || (forced !== undefined && forced !== '0')
 }
 
-export const paintVerdict: Paint = (verdict, text) =>
-  hasColours() ? styleText(['bold', COLOURS[verdict]], text) : text
+export const paintVerdict: Paint = (verdict, text) => bold(styled(COLOURS[verdict], text, 39))
 
 /** Headings and the like. */
 export function bold(text: string): string {
-  return hasColours() ? styleText('bold', text) : text
+  return styled(1, text, 22)
 }
 
 /** What is less important. */
 export function dim(text: string): string {
-  return hasColours() ? styleText('dim', text) : text
+  return styled(2, text, 22)
+}
+
+function styled(on: number, text: string, off: number): string {
+  return hasColours() ? `${TRUSTED_CSI}${on}m${text}${TRUSTED_CSI}${off}m` : text
 }
 
 /** Columns of the terminal; `undefined` when the output goes elsewhere. */
@@ -31,10 +59,43 @@ export function terminalWidth(): number | undefined {
 
 /** Writes lines to standard output. */
 export function say(text: string): void {
-  process.stdout.write(`${text}\n`)
+  writeText(process.stdout, `${text}\n`)
 }
 
 /** Writes notes that are not the answer to standard error. */
 export function note(text: string): void {
-  process.stderr.write(`${text}\n`)
+  writeText(process.stderr, `${text}\n`)
+}
+
+/** Writes text, with control characters escaped if the stream is a terminal. */
+export function writeText(stream: OutputStream, text: string): void {
+  eraseTransient()
+  const parts = text.split(TRUSTED_CSI)
+  stream.write((stream.isTTY === true ? parts.map(escapeControls) : parts).join(CSI))
+}
+
+/** Writes bytes unaltered to a pipe or file, and as escaped text to a terminal. */
+export function writeBytes(stream: OutputStream, bytes: Uint8Array): void {
+  if (stream.isTTY === true) writeText(stream, Buffer.from(bytes).toString())
+  else stream.write(bytes)
+}
+
+/** Shows one line on a terminal until the next output replaces it. */
+export function writeTransient(terminal: OutputStream, text: string): void {
+  eraseTransient()
+  // A line that wraps cannot be erased.
+  const line = escapeControls(text.replaceAll(/[\t\n]/g, ' ')).slice(0, (terminal.columns || 80) - 1)
+  terminal.write(line)
+  transientOn = terminal
+}
+
+/** Removes the line of `writeTransient`, if one is shown. */
+export function eraseTransient(): void {
+  transientOn?.write(ERASE_LINE)
+  transientOn = undefined
+}
+
+/** Escapes a table cell for a terminal, so that its width is final and it stays on one line. Keeps our styles. */
+export function escapeCell(text: string): string {
+  return escapeLineBreaks(text).split(TRUSTED_CSI).map(escapeControls).join(TRUSTED_CSI)
 }

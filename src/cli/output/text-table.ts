@@ -1,5 +1,7 @@
 /** Tables without lines, for terminals and for `grep`. Columns that do not fit are left out, never wrapped. */
+import { stripVTControlCharacters } from 'node:util'
 import Table from 'cli-table3'
+import { escapeCell } from './terminal.ts'
 
 /** One column: its head, the cells of all rows, and how dear it is when room is short (1 goes first). */
 export interface Column<Row> {
@@ -40,7 +42,7 @@ export function tableText<Row>(
   width?: number,
   noteOf: (row: Row) => RowNote | undefined = () => undefined,
 ): string {
-  const shown = fitting(columns, rows, width)
+  const shown = fitting(width === undefined ? columns : columns.map(escaped), rows, width)
   const table = new Table({
     head: shown.map((column) => column.head),
     chars: NO_LINES,
@@ -57,6 +59,10 @@ export function tableText<Row>(
     .split('\n')
     .map((line) => line.trimEnd())
   return lines.map((line, at) => withNote(line, rows[at - 1], noteOf)).join('\n')
+}
+
+function escaped<Row>(column: Column<Row>): Column<Row> {
+  return { ...column, cell: (row) => escapeCell(column.cell(row)) }
 }
 
 function withNote<Row>(
@@ -85,7 +91,7 @@ function fitting<Row>(
 
 function widthOf<Row>(columns: readonly Column<Row>[], rows: readonly Row[]): number {
   const widths = columns.map((column) =>
-    Math.max(column.head.length, ...rows.map((row) => column.cell(row).length)),
+    Math.max(column.head.length, ...rows.map((row) => stripVTControlCharacters(column.cell(row)).length)),
   )
   return widths.reduce((sum, one) => sum + one, 2 * (columns.length - 1))
 }
