@@ -1,7 +1,7 @@
 /** `snapshot save|inspect|restore`: a group in a file, from a member that runs or is stopped, and new data folders from it. */
 import { randomUUID } from 'node:crypto'
-import { createReadStream } from 'node:fs'
-import { open, rm } from 'node:fs/promises'
+import { createReadStream, rmSync } from 'node:fs'
+import { open, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Command } from 'commander'
 import { BrokerError, messageOf } from '../../base/errors.ts'
@@ -33,6 +33,7 @@ import {
   withStoppedMember,
   withTables,
 } from './offline-member.ts'
+import { bytesProgressText, startProgress } from '../output/progress.ts'
 import { note, say } from '../output/terminal.ts'
 
 const EXAMPLES = `Examples:
@@ -146,7 +147,7 @@ async function saveStopped(path: string, options: SaveOptions & ConfigOptions): 
 }
 
 async function inspect(path: string, options: { readonly json?: true }): Promise<void> {
-  tell('Whole:', await verifySnapshot(framesOf(path)), options)
+  tell('Whole:', await verifySnapshot(framesOf(path, 'Verifying')), options)
 }
 
 async function restore(
@@ -167,7 +168,7 @@ async function restore(
     const shape = { ...LOG_LIMITS, segmentBytes: config.log.segmentBytes }
     const kv = await LevelKv.open(join(config.dataFolder, 'tables'))
     try {
-      const frames = ofAnotherCluster(framesOf(path), clusterId)
+      const frames = ofAnotherCluster(framesOf(path, 'Restoring'), clusterId)
       const restored = await restoreSnapshot(frames, { ...directory, kv, shape })
       const foundedAt = tailOf(restored).lastIndex
       await IdentityStore.create(disk, { ...expectedIdentity(config, clusterId), foundedAt }, randomUUID())
@@ -204,17 +205,26 @@ async function writeWhole(
   fill: (write: (chunks: readonly Uint8Array[]) => Promise<void>) => Promise<unknown>,
 ): Promise<SnapshotManifest> {
   const part = `${path}.part`
+  // `--timeout` ends the process without unwinding this function.
+  const removePart = (): void => rmSync(part, { force: true })
+  process.once('exit', removePart)
+  using progress = startProgress()
+  let savedBytes = 0
   try {
     const file = await open(part, 'w', 0o600)
     try {
       await fill(async (chunks) => {
-        for (const chunk of chunks) await file.writeFile(chunk)
+        for (const chunk of chunks) {
+          await file.writeFile(chunk)
+          savedBytes += chunk.byteLength
+        }
+        progress.update(`Saving: ${bytesProgressText(savedBytes)}`)
       })
       await file.sync()
     } finally {
       await file.close()
     }
-    const checked = await verifySnapshot(framesOf(part))
+    const checked = await verifySnapshot(framesOf(part, 'Verifying'))
     await renameDurably(part, path)
     return checked
   } catch (error) {
@@ -223,12 +233,21 @@ async function writeWhole(
     throw new BrokerError('STORAGE_FAILED', `${path} could not be written: ${messageOf(error)}`, {
       cause: error,
     })
+  } finally {
+    process.off('exit', removePart)
   }
 }
 
-async function* framesOf(path: string): AsyncGenerator<SnapshotFrame> {
+/** Reads a backup file and reports the progress under the name of the `activity`. */
+async function* framesOf(path: string, activity: string): AsyncGenerator<SnapshotFrame> {
+  using progress = startProgress()
   try {
-    yield* readSnapshot(createReadStream(path, { highWaterMark: 1024 * 1024 }))
+    const { size } = await stat(path)
+    const file = createReadStream(path, { highWaterMark: 1024 * 1024 })
+    for await (const frame of readSnapshot(file)) {
+      progress.update(`${activity}: ${bytesProgressText(file.bytesRead, size)}`)
+      yield frame
+    }
   } catch (error) {
     if (error instanceof BrokerError) throw error
     throw new BrokerError('STORAGE_FAILED', `${path} could not be read: ${messageOf(error)}`, {
