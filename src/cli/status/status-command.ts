@@ -10,9 +10,8 @@ import { gather } from '../../admin/status/status-gather.ts'
 import { type GroupVerdict, VERDICTS, worstOf } from '../../admin/status/status-facts.ts'
 import { judgeGroup } from '../../admin/status/status-verdict.ts'
 import { statusJson, statusText } from './status-render.ts'
-import { dim, note, paintVerdict, say, terminalWidth } from '../output/terminal.ts'
+import { CLEAR_SCREEN, dim, note, paintVerdict, say, terminalWidth } from '../output/terminal.ts'
 
-const CLEAR = '\u001b[H\u001b[J'
 const WAIT_MS_DEFAULT = 60_000
 
 const EXAMPLES = `Examples:
@@ -83,7 +82,7 @@ function show(groups: readonly GroupVerdict[], options: StatusOptions): void {
   }
   const text = statusText(groups, paintVerdict, terminalWidth())
   const time = watched ? dim(`${new Date().toLocaleTimeString()}, Ctrl-C ends\n\n`) : ''
-  say(`${watched && process.stdout.isTTY ? CLEAR : ''}${time}${text}${watched ? '\n' : ''}`)
+  say(`${watched && process.stdout.isTTY ? CLEAR_SCREEN : ''}${time}${text}${watched ? '\n' : ''}`)
 }
 
 /** Reads the value of `--watch`. Throws commander's `InvalidArgumentError`. */
