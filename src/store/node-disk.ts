@@ -5,11 +5,12 @@
  * of Raft state always finds one. That holds while UV_THREADPOOL_SIZE is above the places of all readers.
  */
 import { constants, fdatasync, writev } from 'node:fs'
-import { type FileHandle, mkdir, open, readdir, rename, rm, statfs } from 'node:fs/promises'
+import { type FileHandle, mkdir, open, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { assert } from '../base/assert.ts'
 import type { Disk, DiskFile, OpenOptions } from '../base/ports.ts'
+import { diskSpace } from './disk-space.ts'
 import { DirectWriter } from './direct-writer.ts'
 import { hasCode } from './has-code.ts'
 import { Semaphore } from './semaphore.ts'
@@ -95,8 +96,7 @@ export class NodeDisk implements Disk {
   }
 
   async space(): Promise<{ readonly freeBytes: number; readonly totalBytes: number }> {
-    const { bavail, blocks, bsize } = await statfs(this.#root)
-    return { freeBytes: bavail * bsize, totalBytes: blocks * bsize }
+    return diskSpace(this.#root)
   }
 
   #path(path: string): string {
