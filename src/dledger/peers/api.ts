@@ -22,6 +22,8 @@ export interface PeerAddress {
   readonly id: NodeId
   readonly host: string
   readonly port: number
+  /** Tried in turn with the address above. The greeting proves who answers, so a stale one does no harm. */
+  readonly fallback?: { readonly host: string; readonly port: number } | undefined
 }
 
 /** What tells one run of a member on its data folder from every other run, and from copies of the folder. */

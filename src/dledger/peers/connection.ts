@@ -8,6 +8,7 @@
  */
 import type { Socket } from 'node:net'
 import { assert } from '../../base/assert.ts'
+import { messageOf } from '../../base/errors.ts'
 import { PEER_FRAME_BYTES_MAX } from '../../base/limits.ts'
 import type { Ending } from './api.ts'
 import { FrameError, FrameKind, FrameParser } from './frame-codec.ts'
@@ -59,7 +60,7 @@ export class Connection {
     this.#flush = () => this.flush()
     socket.setNoDelay(true)
     socket.on('data', (chunk: Buffer) => this.#received(chunk))
-    socket.on('error', (error: Error) => this.end('reset', error.message))
+    socket.on('error', (error: Error) => this.end('reset', causeOf(error)))
     socket.on('end', () => this.end('closed', 'the peer closed the connection'))
     socket.on('close', () => this.end('closed', 'the connection is closed'))
   }
@@ -193,4 +194,9 @@ export class Connection {
       this.end('broken', error.message)
     }
   }
+}
+
+/** A failed dial of a name with several addresses has an empty message and one error for each address. */
+function causeOf(error: Error): string {
+  return error instanceof AggregateError ? error.errors.map(messageOf).join('; ') : error.message
 }

@@ -1,6 +1,6 @@
 /**
  * Keeps one outgoing connection to one peer for one channel: dials, greets, and dials again after a pause that
- * doubles up to a limit. At any time there is at most one socket.
+ * doubles up to a limit. At any time there is at most one socket. Each dial resolves the peer's name again.
  */
 import { connect } from 'node:net'
 import { BrokerError } from '../../base/errors.ts'
@@ -23,6 +23,12 @@ import {
   type HelloReply,
   PEER_PROTOCOL_VERSION,
 } from './greeting-codec.ts'
+import { ReachabilityLog } from './reachability-log.ts'
+import { sharedLookup } from './shared-lookup.ts'
+
+type Address = Pick<PeerAddress, 'host' | 'port'>
+
+const lookup = sharedLookup()
 
 export class Dialer {
   readonly #options: PeerTransportOptions
@@ -30,6 +36,12 @@ export class Dialer {
   readonly #peer: PeerAddress
   readonly #channel: PeerChannel
   readonly #prng: Prng
+  /** Only the `raft` channel has one, so that an outage is logged once. */
+  readonly #reachability: ReachabilityLog | null
+  /** The address of the current or next attempt. */
+  #address: Address
+  /** The address that worked last. Failures of the other one say nothing about the peer and are not reported. */
+  #trusted: Address
   // Rule: while it runs there is either a socket or a timer for the next one.
   #attempt: Connection | null = null
   #cancelRedial: (() => void) | null = null
@@ -53,6 +65,10 @@ export class Dialer {
     this.#peer = peer
     this.#channel = channel
     this.#prng = prng
+    this.#reachability =
+      channel === 'raft' ? new ReachabilityLog(peer.id, options.clock, options.logger) : null
+    this.#address = peer
+    this.#trusted = peer
   }
 
   /** The connection that frames can be sent on, or `null`. */
@@ -61,8 +77,8 @@ export class Dialer {
   }
 
   /** Does it keep the connection to this address? */
-  isFor({ id, host, port }: PeerAddress): boolean {
-    return this.#peer.id === id && this.#peer.host === host && this.#peer.port === port
+  isFor(peer: PeerAddress): boolean {
+    return this.#peer.id === peer.id && isSame(this.#peer, peer) && isSame(this.#peer.fallback, peer.fallback)
   }
 
   start(): void {
@@ -104,7 +120,7 @@ export class Dialer {
   #dial(): void {
     this.#cancelRedial = null
     const { ownId, clusterId, group, identity, version } = this.#options
-    const socket = connect({ host: this.#peer.host, port: this.#peer.port, noDelay: true })
+    const socket = connect({ host: this.#address.host, port: this.#address.port, noDelay: true, lookup })
     const connection = new Connection(socket, {
       frame: (kind, body) => this.#answered(connection, kind, body),
       ended: (ending, reason) => this.#ended(ending, reason),
@@ -162,6 +178,8 @@ export class Dialer {
     this.#failures = 0
     this.#refusedBefore = ''
     this.#up = connection
+    this.#trusted = this.#address
+    this.#reachability?.connected(addressText(this.#address))
     let frame: (kind: number, body: Uint8Array) => void = () => {
       throw new FrameError('a Raft message came on a connection that carries them the other way')
     }
@@ -174,11 +192,15 @@ export class Dialer {
     }
     connection.handTo({ frame, ended: (ending, reason) => this.#ended(ending, reason) })
     const about = { peer: this.#peer.id, channel: this.#channel, direction: 'out' } as const
-    this.#options.logger.info(about, 'peer connected')
+    this.#options.logger.info({ ...about, address: addressText(this.#address) }, 'peer connected')
     this.#handlers.onConnection({ type: 'up', ...about })
   }
 
   #refused(connection: Connection, refused: 'own' | 'peer', reason: string, folderRefused: boolean): void {
+    if (this.#address !== this.#trusted) {
+      connection.end('local', reason)
+      return
+    }
     const about = { peer: this.#peer.id, channel: this.#channel, direction: 'out', refused } as const
     if (this.#refusedBefore !== reason)
       this.#options.logger.warn({ ...about, reason, folderRefused }, 'peer refused')
@@ -197,7 +219,12 @@ export class Dialer {
     if (!this.#stopped) this.#redialLater()
     const about = { peer: this.#peer.id, channel: this.#channel, direction: 'out' } as const
     if (!wasUp) {
-      this.#options.logger.debug({ ...about, ending, reason }, 'peer not reached')
+      const tried = this.#address
+      this.#address = tried === this.#peer ? (this.#peer.fallback ?? tried) : this.#peer
+      const address = addressText(tried)
+      this.#options.logger.debug({ ...about, address, ending, reason }, 'peer not reached')
+      if (tried !== this.#trusted) return
+      if (ending !== 'local') this.#reachability?.failed(address, reason)
       this.#handlers.onConnection({ type: 'unreached', ...about, ending })
       return
     }
@@ -220,4 +247,12 @@ export class Dialer {
     const pause = whole * (1 - this.#prng.fraction() / 2)
     this.#cancelRedial = this.#options.clock.timer(pause, () => this.#dial())
   }
+}
+
+function isSame(one: Address | undefined, other: Address | undefined): boolean {
+  return one?.host === other?.host && one?.port === other?.port
+}
+
+function addressText({ host, port }: Address): string {
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }
