@@ -1,0 +1,31 @@
+/** The addresses that the listeners of a member bind to. */
+import { type BindOptions, bindHost } from '../rpc/bind-address.ts'
+import type { BrokerConfig } from '../config/config.ts'
+import { addressOf } from '../routing/peer-link.ts'
+
+type Dependencies = Pick<BindOptions, 'clock' | 'logger'>
+
+/** The configuration with the client and peer addresses to bind to. Rejects as `bindHost` does. */
+export async function withBindAddresses(
+  config: BrokerConfig,
+  dependencies: Dependencies,
+): Promise<BrokerConfig> {
+  const client = await bindEndpoint(config, 'client', config.listen.client, dependencies)
+  const peer = await bindEndpoint(config, 'peer', config.listen.peer, dependencies)
+  return { ...config, listen: { ...config.listen, client, peer } }
+}
+
+/** The `host:port` to bind to for one listener. Rejects as `bindHost` does. */
+export async function bindEndpoint(
+  config: BrokerConfig,
+  listener: keyof BrokerConfig['listen'],
+  endpoint: string,
+  { clock, logger }: Dependencies,
+): Promise<string> {
+  const { host, port } = addressOf(endpoint)
+  const peerHosts = config.members
+    .filter(({ id }) => id !== config.id)
+    .map(({ peer }) => addressOf(peer).host)
+  const bind = await bindHost(host, { clock, logger: logger.child({ listener }), peerHosts })
+  return bind.includes(':') ? `[${bind}]:${port}` : `${bind}:${port}`
+}
