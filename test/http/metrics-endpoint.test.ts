@@ -53,3 +53,20 @@ test('an address that is taken is refused with its name', async () => {
   )
   await first.close()
 })
+
+test('a recovering member is live, not ready and has no metrics; an open one is ready', async () => {
+  let reason: string | undefined = 'recovering'
+  const page = (): string | undefined => (reason === undefined ? 'up 1\n' : undefined)
+  const endpoint = await startMetricsEndpoint({ host: '127.0.0.1', port: 0 }, page, undefined, () => reason)
+  const answers = (): Promise<string[]> =>
+    Promise.all(
+      ['livez', 'readyz', 'metrics'].map(async (path) => {
+        const response = await fetch(`http://127.0.0.1:${endpoint.port}/${path}`)
+        return `${response.status} ${await response.text()}`
+      }),
+    )
+  expect(await answers()).toEqual(['200 ok\n', '503 not ready: recovering\n', '503 no metrics: recovering\n'])
+  reason = undefined
+  expect(await answers()).toEqual(['200 ok\n', '200 ok\n', '200 up 1\n'])
+  await endpoint.close()
+})

@@ -3,11 +3,12 @@ import { type Command, InvalidArgumentError } from 'commander'
 import { BrokerError } from '../../base/errors.ts'
 import { DEV_SHAPE, DevCluster } from './dev-cluster.ts'
 import { DevDirectory } from './dev-directory.ts'
-import { type DevShape, portsOf } from './dev-plan.ts'
+import { type DevShape, METRICS_PORT, portsOf } from './dev-plan.ts'
 import { DEV_FOLDER } from '../options/endpoints.ts'
 import { mayReset } from './dev-reset.ts'
 import { EXIT } from '../exit-codes.ts'
 import { onInterruptKey } from './interrupt-key.ts'
+import { withDefaultMetrics } from './metrics-ports.ts'
 import { portFault } from './port-check.ts'
 import { say } from '../output/terminal.ts'
 import { whole } from '../options/whole-option.ts'
@@ -28,6 +29,7 @@ interface DevOptions {
   readonly port: number
   readonly namesrvPort: number
   readonly peerPort: number
+  readonly metricsPort?: number
   readonly data: string
   readonly reset?: true
   readonly yes?: true
@@ -43,6 +45,11 @@ export function addDevCommand(program: Command): void {
     .option('--port <PORT>', 'client port of the first member', port, DEV_SHAPE.port)
     .option('--namesrv-port <PORT>', 'port of the name server', port, DEV_SHAPE.namesrvPort)
     .option('--peer-port <PORT>', 'peer port of the first member', port, DEV_SHAPE.peerPort)
+    .option(
+      '--metrics-port <PORT>',
+      `metrics port of the first member (default: ${METRICS_PORT}, if free)`,
+      port,
+    )
     .option('--data <FOLDER>', 'directory for data and logs', DEV_FOLDER)
     .option('--reset', 'delete the data directory before starting, after confirmation')
     .option('--yes', 'skip the confirmation')
@@ -61,7 +68,12 @@ async function dev(options: DevOptions): Promise<void> {
     if (options.reset === true && !(await reset(folder, options.yes === true))) return
     const shape = shapeOf(options, folder)
     await requirePorts(shape)
-    await run(new DevCluster(shape, folder), folder)
+    const metrics = await withDefaultMetrics(shape)
+    try {
+      await run(new DevCluster(metrics.shape, folder), folder)
+    } finally {
+      metrics.release()
+    }
   } finally {
     await folder.close()
   }
@@ -114,8 +126,8 @@ function shapeOf(options: DevOptions, folder: DevDirectory): DevShape {
     const words = `${folder.path} holds a group of ${held.nodes}: use --nodes ${held.nodes}, --reset or another --data`
     throw new BrokerError('FOLDER_REFUSED', words)
   }
-  const { port, namesrvPort, peerPort } = options
-  return { nodes, port, namesrvPort, peerPort }
+  const { port, namesrvPort, peerPort, metricsPort } = options
+  return { nodes, port, namesrvPort, peerPort, ...(metricsPort === undefined ? {} : { metricsPort }) }
 }
 
 async function requirePorts(shape: DevShape): Promise<void> {

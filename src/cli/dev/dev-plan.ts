@@ -6,12 +6,17 @@ const PORT_MAX = 65_535
 /** The members share one certificate, in this folder below that of the cluster. */
 export const TLS_FOLDER = 'tls'
 
+/** RocketMQ's port for Prometheus. */
+export const METRICS_PORT = 5557
+
 /** The options of `dev` that decide what runs. */
 export interface DevShape {
   readonly nodes: number
   readonly port: number
   readonly namesrvPort: number
   readonly peerPort: number
+  /** The metrics port of the first member. Absent: the members have no metrics listener. */
+  readonly metricsPort?: number
 }
 
 /** One process of the cluster. */
@@ -37,6 +42,12 @@ export function clientEndpoints(shape: DevShape): string[] {
   return memberIds(shape).map((id) => `${HOST}:${shape.port + id - 1}`)
 }
 
+/** Where `/metrics`, `/livez` and `/readyz` are served, in the order of the members' ids; empty if nowhere. */
+export function metricsEndpoints(shape: DevShape): string[] {
+  const { metricsPort } = shape
+  return metricsPort === undefined ? [] : memberIds(shape).map((id) => `${HOST}:${metricsPort + id - 1}`)
+}
+
 export function namesrvEndpoint(shape: DevShape): string {
   return `${HOST}:${shape.namesrvPort}`
 }
@@ -54,6 +65,7 @@ export function processesOf(shape: DevShape, bootstrap: string | undefined): Dev
     command: 'namesrv',
     config: { listen: namesrvEndpoint(shape) },
   }
+  const metrics = metricsEndpoints(shape)
   const brokers = members.map(
     ({ id }): DevProcess => ({
       name: `member ${id}`,
@@ -65,6 +77,7 @@ export function processesOf(shape: DevShape, bootstrap: string | undefined): Dev
         id,
         data: `member-${id}`,
         members,
+        ...(metrics.length === 0 ? {} : { listen: { metrics: metrics[id - 1] } }),
         nameServers: [namesrvEndpoint(shape)],
         tls: { cert: `${TLS_FOLDER}/server.crt`, key: `${TLS_FOLDER}/server.key` },
         ...(bootstrap === undefined ? {} : { bootstrap }),
@@ -77,6 +90,7 @@ export function processesOf(shape: DevShape, bootstrap: string | undefined): Dev
 /** All ports, each with its flag. Throws `BrokerError` BAD_REQUEST when they overlap or are no ports. */
 export function portsOf(shape: DevShape): NeededPort[] {
   const ids = memberIds(shape)
+  const { metricsPort } = shape
   const ports = [
     { port: shape.namesrvPort, flag: '--namesrv-port', what: 'the name server' },
     ...ids.map((id) => ({ port: shape.port + id - 1, flag: '--port', what: `clients of member ${id}` })),
@@ -85,6 +99,13 @@ export function portsOf(shape: DevShape): NeededPort[] {
       flag: '--peer-port',
       what: `peers of member ${id}`,
     })),
+    ...(metricsPort === undefined
+      ? []
+      : ids.map((id) => ({
+          port: metricsPort + id - 1,
+          flag: '--metrics-port',
+          what: `metrics of member ${id}`,
+        }))),
   ]
   for (const [at, { port, flag, what }] of ports.entries()) {
     if (port > PORT_MAX) throw new UsageError(`${flag}: ${port} for ${what} is beyond ${PORT_MAX}`)

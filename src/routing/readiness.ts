@@ -1,0 +1,21 @@
+/** Whether an open member can serve clients. Pure. */
+import type { LeaderPlace } from './cluster.ts'
+
+export interface ReadinessFacts {
+  readonly place: LeaderPlace
+  /** Why the group rejects this member permanently; `null` if it does not. */
+  readonly refusal: string | null
+  /** Whether the newest known configuration lists this member. */
+  readonly isMember: boolean
+  /** The other members that this one has no connection to. */
+  readonly unreachable: readonly { readonly id: number; readonly peer: string }[]
+}
+
+/** Why the member cannot serve clients, in one line; `undefined` when it leads or can forward to the leader. */
+export function unreadyReason({ place, refusal, isMember, unreachable }: ReadinessFacts): string | undefined {
+  if (refusal !== null) return `the group rejects this member: ${refusal}`
+  if (place === 'here' || place === 'elsewhere') return undefined
+  if (!isMember) return 'this member is not in the group: run "dledger-cli member add" or "member replace"'
+  const peers = unreachable.map(({ id, peer }) => `member ${id} at ${peer}`).join(', ')
+  return peers === '' ? 'no leader is ready' : `no leader is ready; cannot reach ${peers}`
+}
