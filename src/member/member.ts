@@ -11,7 +11,8 @@ import type { LoggedMembers } from '../dledger/membership/known-members.ts'
 import { membersIn } from '../dledger/replication/commit-observer.ts'
 import type { Scrub } from '../dledger/repair/scrub.ts'
 import { NameServerClients, Registrar } from '../namesrv/client.ts'
-import { type MetricsEndpoint, startMetricsEndpoint } from '../http/metrics-endpoint.ts'
+import type { Monitoring } from './monitoring.ts'
+import { unreadyReason } from '../routing/readiness.ts'
 import { exposition } from '../observe/prometheus.ts'
 import type { LeaderContext } from '../proxy/leader-context.ts'
 import { runLeaderCall } from '../proxy/leader-calls.ts'
@@ -81,6 +82,7 @@ export async function openMember(
   logger: Logger,
   events: MemberEvents,
   rebuilds: Rebuilds,
+  monitoring: Monitoring,
 ): Promise<RunningMember> {
   const link = new PeerLink(config, clock, logger)
   const failed = (error: unknown): void => events.failed(error)
@@ -90,7 +92,7 @@ export async function openMember(
       throw error
     },
   )
-  const member = new Member(config, clock, logger, events, storage, link)
+  const member = new Member(config, clock, logger, events, storage, link, monitoring)
   try {
     await member.start()
   } catch (error) {
@@ -109,6 +111,7 @@ class Member implements RunningMember {
   readonly #ownId: NodeId
   readonly #startedMono: number
   readonly #link: PeerLink
+  readonly #monitoring: Monitoring
   readonly #overload: Overload
   readonly #broker: Broker
   readonly #cluster: GroupCluster
@@ -129,7 +132,6 @@ class Member implements RunningMember {
   #sendingAway: Promise<void> = Promise.resolve()
   #scrubbing: Promise<void> = Promise.resolve()
   #rpc: RpcServer | null = null
-  #metrics: MetricsEndpoint | null = null
 
   constructor(
     config: BrokerConfig,
@@ -138,6 +140,7 @@ class Member implements RunningMember {
     events: MemberEvents,
     storage: MemberStorage,
     link: PeerLink,
+    monitoring: Monitoring,
   ) {
     this.#config = config
     this.#clock = clock
@@ -147,6 +150,7 @@ class Member implements RunningMember {
     this.#ownId = nodeId(config.id)
     this.#startedMono = clock.mono()
     this.#link = link
+    this.#monitoring = monitoring
     this.#overload = new Overload(config.clients.memoryBytes, clock, logger.child({ part: 'overload' }))
     link.onCrowded = () => this.#overload.peerRefusals.add()
     const { calls } = link
@@ -237,11 +241,11 @@ class Member implements RunningMember {
     // Last, so that clients reach who is to lead, and wait while it applies what is left of the log.
     await this.#broker.start()
     await this.#ledgers.sweeper.start()
-    const { metrics } = this.#config.listen
-    if (metrics !== undefined) {
-      const onRefused = (): void => this.#overload.metricsRefusals.add()
-      this.#metrics = await startMetricsEndpoint(addressOf(metrics), () => this.#metricsPage(), onRefused)
-    }
+    this.#monitoring.attach({
+      metrics: () => this.#metricsPage(),
+      unready: () => this.#unready(),
+      refused: () => this.#overload.metricsRefusals.add(),
+    })
     this.#admin.clients.start()
     this.#registering = this.#registrar.run(this.#stop.signal)
     const away = { cluster: this.#cluster, clock: this.#clock, sendAway: () => this.#rpc?.sendAway() }
@@ -284,10 +288,10 @@ class Member implements RunningMember {
   }
 
   async close(): Promise<void> {
+    this.#monitoring.detach('the member is stopping, or reopening to install or rebuild its state')
     this.#stop.abort()
     this.#link.stopRepairs()
     await this.#scrubbing
-    await this.#metrics?.close()
     this.#broker.ledger.requests.stopping()
     await this.#broker.ledger.handOver(AbortSignal.timeout(HAND_OVER_MS))
     // Clients hear first that they are to go elsewhere, and then ask there for messages.
@@ -385,6 +389,18 @@ class Member implements RunningMember {
   #membersChanged(members: LoggedMembers): void {
     this.#link.membersChanged(members)
     this.#registrar.poke()
+  }
+
+  #unready(): string | undefined {
+    const { members } = this.#link.members
+    return unreadyReason({
+      place: this.#cluster.leaderPlace(),
+      refusal: this.#broker.ledger.refusal,
+      isMember: members.some(({ id }) => id === this.#ownId),
+      unreachable: members.filter(
+        ({ id }) => id !== this.#ownId && !this.#link.transport.connected(id, 'raft'),
+      ),
+    })
   }
 
   #metricsPage(): string {

@@ -7,6 +7,8 @@ import type { BrokerConfig } from '../config/config.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import { TablesDamaged } from '../dledger/tables/tables-damaged.ts'
 import { type MemberEvents, openMember, type RunningMember } from './member.ts'
+import { withBindAddresses } from './listen-addresses.ts'
+import { Monitoring } from './monitoring.ts'
 import { Rebuilds } from '../dledger/tables/rebuilds.ts'
 
 /** Starts a member. Throws `BrokerError` with one sentence when it cannot start. */
@@ -17,7 +19,9 @@ export async function startMember(
   events: Omit<MemberEvents, 'stateTaken'>,
 ): Promise<RunningMember> {
   const rebuilds = new Rebuilds()
-  const lives = new MemberLives((reopen) => {
+  const monitoring = new Monitoring()
+  await monitoring.listen(config, clock, logger)
+  const lives = new MemberLives(monitoring, async (reopen) => {
     const failed = (error: unknown): void => {
       if (!(error instanceof TablesDamaged)) return events.failed(error)
       logger.error({ error: error.message }, 'tables damaged')
@@ -25,14 +29,19 @@ export async function startMember(
       if (fatal === undefined) reopen()
       else events.failed(fatal)
     }
-    return openMember(config, clock, logger, { ...events, stateTaken: reopen, failed }, rebuilds)
+    const bound = await withBindAddresses(config, { clock, logger })
+    return openMember(bound, clock, logger, { ...events, stateTaken: reopen, failed }, rebuilds, monitoring)
   })
-  await lives.open()
+  await lives.open().catch(async (error: unknown) => {
+    await monitoring.close()
+    throw error
+  })
   lives.onFailure = (error) => events.failed(error)
   return lives
 }
 
 class MemberLives implements RunningMember {
+  readonly #monitoring: Monitoring
   readonly #open: (reopen: () => void) => Promise<RunningMember>
   /** Hears that a later life could not begin. */
   onFailure: (error: unknown) => void = () => undefined
@@ -40,7 +49,8 @@ class MemberLives implements RunningMember {
   #renewing: Promise<void> = Promise.resolve()
   #isClosed = false
 
-  constructor(open: (reopen: () => void) => Promise<RunningMember>) {
+  constructor(monitoring: Monitoring, open: (reopen: () => void) => Promise<RunningMember>) {
+    this.#monitoring = monitoring
     this.#open = open
   }
 
@@ -54,8 +64,12 @@ class MemberLives implements RunningMember {
 
   async close(): Promise<void> {
     this.#isClosed = true
-    await this.#renewing
-    await (await this.#life)?.close()
+    try {
+      await this.#renewing
+      await (await this.#life)?.close()
+    } finally {
+      await this.#monitoring.close()
+    }
   }
 
   /** Never rejects. */

@@ -6,6 +6,7 @@ import { HealthImplementation } from 'grpc-health-check'
 import { type NamesrvConfig, splitEndpoint } from '../config/config.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { Clock, Logger } from '../base/ports.ts'
+import { bindHost } from '../rpc/bind-address.ts'
 import { grpcJsTransport } from '../rpc/grpc-js/transport.ts'
 import { PROTO_FOLDER } from '../rpc/protos.ts'
 import { type RpcServer, startRpcServer } from '../rpc/transport/server.ts'
@@ -27,7 +28,8 @@ export async function startNameServer(
   const statusPaths = new Set(['/dledger.v1.NameServer/DescribeCluster'])
   const methods = nameService(dependencies)
   const transport = grpcJsTransport(addStandardServices)
-  const server = await startRpcServer({ ...place, ...dependencies, methods, statusPaths, transport })
+  const host = await bindHost(place.host, dependencies)
+  const server = await startRpcServer({ ...place, host, ...dependencies, methods, statusPaths, transport })
   dependencies.logger.info({ listen: config.listen }, 'name server ready')
   return server
 }

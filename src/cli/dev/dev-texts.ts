@@ -1,5 +1,5 @@
 /** What the development cluster says on the terminal. Pure: facts in, lines out. */
-import { clientEndpoints, type DevShape, namesrvEndpoint } from './dev-plan.ts'
+import { clientEndpoints, type DevShape, metricsEndpoints, namesrvEndpoint } from './dev-plan.ts'
 import { cliCommand, devCommand } from '../program-path.ts'
 
 /** A process that runs. */
@@ -33,6 +33,7 @@ export function welcomeText(welcome: Welcome): string {
     '',
     `  clients      ${clientEndpoints(shape).join('  ')}`,
     `  name server  ${namesrvEndpoint(shape)}`,
+    `  metrics      ${metricsText(shape)}`,
     `  topic        ${topic}`,
     `  data, logs   ${folder}`,
     `  TLS          signed by ${welcome.caPath}`,
@@ -51,6 +52,12 @@ export function welcomeText(welcome: Welcome): string {
     '',
     `Ctrl-C stops everything and keeps the data; ${devCommand('--reset')} begins anew.`,
   ].join('\n')
+}
+
+function metricsText(shape: DevShape): string {
+  const endpoints = metricsEndpoints(shape)
+  if (endpoints.length === 0) return 'off: the default ports are taken; choose others with --metrics-port'
+  return `${endpoints.join('  ')}  (/metrics, /livez, /readyz)`
 }
 
 /** How the clients of each language write the addresses; Node and C# use one only. */
