@@ -1,7 +1,7 @@
 /** What a judge can say, and how several judgements become one. Pure. */
+import type { Verdict } from '../src/cli/verify/checkers/queue.ts'
 
-/** `unknown`: the run did too little, or saw too little, to be called either. */
-export type Verdict = true | false | 'unknown'
+export type { Verdict }
 
 /** What one judge says of a run. `stories`: each violation, or why nothing can be said, in a sentence. */
 export interface Judgement {

@@ -2,6 +2,7 @@
  * Judges how long writes paused: the longest time without an acknowledged write around each fault, against what
  * its kind may cost, and whether writes are back in time after it is healed. Pure.
  */
+import { ackTimes, lasted, longestPause, type Stall } from '../../src/cli/verify/checkers/pauses.ts'
 import { type HistoryEvent, isWrite } from '../history.ts'
 import { type Judgement, type Machine, verdictOfSlow, worstVerdict } from '../verdict.ts'
 
@@ -12,7 +13,7 @@ export interface AvailabilityRules {
   /** When the last of the faults at work was ended, a write must be acknowledged within this. A longer pause is an outage. */
   readonly backMsMax: number
   /** When the harness itself stood still, as a machine that is too busy makes it: no fault of the group. */
-  readonly stalls: readonly { readonly begin: number; readonly end: number }[]
+  readonly stalls: readonly Stall[]
   readonly machine: Machine
 }
 
@@ -105,37 +106,6 @@ export function windowsOf(history: readonly HistoryEvent[]): FaultWindow[] {
   return windows
 }
 
-/**
- * The longest time without an ack from `begin` on that begins before `end`, less the stalls within it. What was missing
- * before is not this fault's.
- */
-export function longestPause(
-  acks: readonly number[],
-  begin: number,
-  end: number,
-  stalls: AvailabilityRules['stalls'] = [],
-): number {
-  const near = stalls.filter((stall) => stall.end > begin && stall.begin < end)
-  let before = begin
-  let longest = 0
-  for (const time of acks) {
-    if (time < begin) continue
-    if (before >= end) break
-    longest = Math.max(longest, lasted(before, time, near))
-    before = time
-  }
-  if (before < end) longest = Math.max(longest, lasted(before, end, near))
-  return Math.round(longest)
-}
-
-/** The time between two moments, less the stalls within it. */
-function lasted(from: number, to: number, stalls: AvailabilityRules['stalls']): number {
-  return stalls.reduce(
-    (ms, stall) => ms - Math.max(0, Math.min(stall.end, to) - Math.max(stall.begin, from)),
-    to - from,
-  )
-}
-
 /** When a client began a write last, or heard of one. */
 function lastWriteTime(history: readonly HistoryEvent[]): number {
   const writes = new Set<number>()
@@ -145,17 +115,6 @@ function lastWriteTime(history: readonly HistoryEvent[]): number {
     if (event.t !== 'nemesis' && writes.has(event.t === 'invoke' ? event.i : event.ref)) last = event.ts
   }
   return last
-}
-
-/** When writes were acknowledged, in order. */
-export function ackTimes(history: readonly HistoryEvent[]): number[] {
-  const writes = new Set<number>()
-  const times: number[] = []
-  for (const event of history) {
-    if (event.t === 'invoke' && isWrite(event.v)) writes.add(event.i)
-    else if (event.t === 'ok' && writes.has(event.ref)) times.push(event.ts)
-  }
-  return times
 }
 
 function overlap(one: FaultWindow, other: FaultWindow): boolean {

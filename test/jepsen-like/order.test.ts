@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { outOfTurn } from '../../jepsen-like/checkers/order.ts'
+import { outOfTurn } from '../../src/cli/verify/checkers/order.ts'
 import type { SeenMessage } from '../../jepsen-like/history.ts'
 import { Story } from './story.ts'
 

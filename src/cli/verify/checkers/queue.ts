@@ -2,8 +2,10 @@
  * Judges a history of sends, receives and acks of one topic and one group (Q1, Q2, Q3 and Q9: nothing lost,
  * nothing from nowhere, nothing doubled beyond what redelivery allows). Pure.
  */
-import type { Verdict } from '../verdict.ts'
-import type { HistoryEvent, Operation, SeenMessage } from '../history.ts'
+import type { HistoryEvent, Operation, SeenMessage } from './history.ts'
+
+/** `unknown`: the run did too little, or saw too little, to be called either. */
+export type Verdict = true | false | 'unknown'
 
 export interface QueueFindings {
   readonly verdict: Verdict

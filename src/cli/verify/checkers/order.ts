@@ -4,10 +4,22 @@
  * after it, acknowledged or not; what is acknowledged together with all before it never comes again. Keys are
  * `LANE:NUMBER`, numbers count from 0 in the order in which the log took the sends. Pure.
  */
-import type { HistoryEvent, Operation, SeenMessage } from '../history.ts'
+import type { HistoryEvent, Operation, SeenMessage } from './history.ts'
+
+/** `overtaken`: a later message was delivered before `key`. `repeated`: `key` was delivered again after it was done. */
+export interface OrderViolation {
+  readonly type: 'overtaken' | 'repeated'
+  readonly key: string
+  readonly text: string
+}
 
 /** A sentence for each message that came out of turn, or again after it was done. */
 export function outOfTurn(history: readonly HistoryEvent[]): string[] {
+  return orderViolations(history).map(({ text }) => text)
+}
+
+/** The first violation of each lane in each receive. */
+export function orderViolations(history: readonly HistoryEvent[]): OrderViolation[] {
   const operations = new Map<number, Operation>()
   const lanes = new Map<string, Lane>()
   const laneOf = (name: string): Lane => {
@@ -15,7 +27,7 @@ export function outOfTurn(history: readonly HistoryEvent[]): string[] {
     lanes.set(name, lane)
     return lane
   }
-  const stories: string[] = []
+  const violations: OrderViolation[] = []
   for (const event of history) {
     if (event.t === 'invoke') {
       operations.set(event.i, event.v)
@@ -30,12 +42,12 @@ export function outOfTurn(history: readonly HistoryEvent[]): string[] {
       } else if (operation?.f === 'receive') {
         for (const [name, batch] of byLane(event.seen ?? [])) {
           const wrong = laneOf(name).take(batch, event.ref, event.i)
-          if (wrong !== undefined) stories.push(wrong)
+          if (wrong !== undefined) violations.push(wrong)
         }
       }
     }
   }
-  return stories
+  return violations
 }
 
 interface Numbered {
@@ -80,23 +92,33 @@ class Lane {
     for (let next = this.#known(this.#done); next.acked; next = this.#known(++this.#done)) next.doneAt = now
   }
 
-  /** A receive that began at `begun` brought these. Returns the story of the first that is out of turn. */
-  take(batch: readonly Numbered[], begun: number, now: number): string | undefined {
+  /** A receive that began at `begun` brought these. Returns the first that is out of turn. */
+  take(batch: readonly Numbered[], begun: number, now: number): OrderViolation | undefined {
     const [first] = batch
-    if (first !== undefined && first.attempt > this.#known(first.number).attempt) {
-      this.#beginAt(first.number, now)
-    }
+    const previous = first === undefined ? 0 : this.#known(first.number).attempt
+    // Only a redelivery restarts the lane. A first delivery that is late does not, so it causes no further violations.
+    if (first !== undefined && previous > 0 && first.attempt > previous) this.#beginAt(first.number, now)
     const numbers = new Set<number>()
     let before = -1
     for (const { number, attempt } of batch) {
       const message = this.#known(number)
       message.attempt = Math.max(message.attempt, attempt)
       const name = `${this.#name}:${number}`
-      if (number < before) return `${name} came behind ${this.#name}:${before} in one batch`
-      if (message.doneAt < begun) return `${name} came again after it and all before it were acknowledged`
+      if (number < before) {
+        return {
+          type: 'overtaken',
+          key: name,
+          text: `${name} came behind ${this.#name}:${before} in one batch`,
+        }
+      }
+      if (message.doneAt < begun) {
+        const text = `${name} came again after it and all before it were acknowledged`
+        return { type: 'repeated', key: name, text }
+      }
       for (let one = this.#first; one < number; one++) {
         if (numbers.has(one) || this.#known(one).mayBeAcked) continue
-        return `${name} came although ${this.#name}:${one} was not acknowledged`
+        const key = `${this.#name}:${one}`
+        return { type: 'overtaken', key, text: `${name} came although ${key} was not acknowledged` }
       }
       numbers.add(number)
       before = number

@@ -1,0 +1,35 @@
+/** Finds acknowledged sends that the log dropped later, even if they had been consumed by then. Pure. */
+import type { HistoryEvent } from './history.ts'
+
+interface Stored {
+  readonly key: string
+  readonly offset: number
+  /** The number of the event that acknowledged it. */
+  readonly acknowledgedAt: number
+}
+
+/**
+ * The keys of truncated messages, in a history whose sends go to one queue and are answered with their offset. Offsets
+ * only grow, so a send that begins after another was acknowledged gets a higher one unless the other is gone.
+ */
+export function truncatedSends(history: readonly HistoryEvent[]): string[] {
+  const pending = new Map<number, string>()
+  // Rule: sorted by offset.
+  const stored: Stored[] = []
+  const truncated: string[] = []
+  for (const event of history) {
+    if (event.t === 'invoke' && event.v.f === 'send') pending.set(event.i, event.v.key)
+    if (event.t !== 'ok') continue
+    const { ref, value: offset } = event
+    const key = pending.get(ref)
+    if (key === undefined || offset === undefined) continue
+    pending.delete(ref)
+    const tail = stored.splice(stored.findLastIndex((other) => other.offset < offset) + 1)
+    stored.push({ key, offset, acknowledgedAt: event.i })
+    for (const other of tail) {
+      if (other.acknowledgedAt < ref || other.offset === offset) truncated.push(other.key)
+      else stored.push(other)
+    }
+  }
+  return truncated
+}

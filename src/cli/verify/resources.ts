@@ -1,0 +1,38 @@
+/** Creates and deletes the topic and the consumer group of a `verify` run. Both have the same name. */
+import { BrokerError, type ErrorCode } from '../../base/errors.ts'
+import { ATTEMPTS_MAX } from '../../base/limits.ts'
+import { MessageType } from '../../rpc/generated/apache-enums.ts'
+import type { AdminClient } from '../clients/admin-client.ts'
+
+/** Throws `BrokerError`. The name is unique, so an existing resource comes from an attempt at another member. */
+export async function createResources(admin: AdminClient, name: string): Promise<void> {
+  await tolerate(
+    'TOPIC_EXISTS',
+    admin.call('CreateTopic', { name, messageType: MessageType.FIFO, queueCount: 1 }),
+  )
+  // With the most attempts, a long outage moves no message to the dead-letter queue.
+  await tolerate(
+    'GROUP_EXISTS',
+    admin.call('CreateGroup', { name, fifo: true, start: 'earliest', attemptsMax: ATTEMPTS_MAX }),
+  )
+}
+
+/** Returns whether both are gone. The topic goes first, so that a late receive cannot create the group again. */
+export async function deleteResources(admin: AdminClient, name: string): Promise<boolean> {
+  try {
+    await tolerate('TOPIC_NOT_FOUND', admin.call('DeleteTopic', { name }))
+    await tolerate('GROUP_NOT_FOUND', admin.call('DeleteGroup', { name }))
+    return true
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error
+    return false
+  }
+}
+
+async function tolerate(code: ErrorCode, call: Promise<unknown>): Promise<void> {
+  try {
+    await call
+  } catch (error) {
+    if (!(error instanceof BrokerError) || error.code !== code) throw error
+  }
+}

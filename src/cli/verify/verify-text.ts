@@ -1,0 +1,55 @@
+/** The progress lines and the report of `verify` as text. Pure. */
+import type { VerifyReport, Violation } from './report.ts'
+import type { Progress } from './traffic.ts'
+
+/** A send that has waited this long is shown as an outage. */
+const STALL_MS_MIN = 1_000
+
+/** One line of progress. */
+export function progressText({
+  phase,
+  elapsedMs,
+  acknowledged,
+  received,
+  stalledMs,
+  lastError,
+}: Progress): string {
+  const line = `${String(Math.round(elapsedMs / 1_000)).padStart(4)} s  ${phase}: ${acknowledged} acknowledged, ${received} received`
+  if (stalledMs < STALL_MS_MIN) return line
+  return `${line}; a send has waited ${seconds(stalledMs)}${lastError === '' ? '' : ` (last error: ${lastError})`}`
+}
+
+/** The figures, then the verdict. */
+export function reportText(report: VerifyReport): string {
+  const violation = (kind: Violation): readonly [string, string] => {
+    const examples = report.examples[kind]
+    const more = report[kind] > examples.length ? ', ...' : ''
+    return [kind, examples.length === 0 ? '0' : `${report[kind]} (${examples.join(', ')}${more})`]
+  }
+  const rows: readonly (readonly [string, string])[] = [
+    ['acknowledged', `${report.acknowledged} of ${report.sent} sent in ${seconds(report.durationMs)}`],
+    ['received', String(report.received)],
+    violation('lost'),
+    violation('duplicated'),
+    violation('reordered'),
+    violation('unexpected'),
+    ['redelivered', `${report.redelivered} (allowed by at-least-once delivery)`],
+    [
+      'longest outage',
+      `${seconds(report.longestOutageMs)} for sends, ${seconds(report.longestDeliveryGapMs)} for deliveries`,
+    ],
+  ]
+  return [...rows.map(([name, value]) => `${name.padEnd(16)}${value}`), '', verdictText(report)].join('\n')
+}
+
+function verdictText({ verdict, drained, unverified, lastError }: VerifyReport): string {
+  if (verdict === 'pass') return 'PASS: every acknowledged message was delivered, in order.'
+  const cause = lastError === '' ? '' : ` Last error: ${lastError}`
+  const undrained = `The run could not drain, so loss cannot be ruled out; ${unverified} acknowledged messages were not received.${cause}`
+  if (verdict === 'inconclusive') return `INCONCLUSIVE: ${undrained}`
+  return `FAIL: the cluster violated its delivery guarantees.${drained ? '' : ` ${undrained}`}`
+}
+
+function seconds(ms: number): string {
+  return `${(ms / 1_000).toFixed(1)} s`
+}

@@ -1,0 +1,189 @@
+/** `verify` against a model broker with deliberate faults, on a manual clock. */
+import { expect, test } from 'vitest'
+import { BrokerError } from '../../../src/base/errors.ts'
+import { reportOf, type VerifyReport } from '../../../src/cli/verify/report.ts'
+import { type Messaging, Traffic } from '../../../src/cli/verify/traffic.ts'
+import { planOf } from '../../../src/cli/verify/verify-command.ts'
+import { reportText } from '../../../src/cli/verify/verify-text.ts'
+import type { Delivery, OutgoingMessage, Sent } from '../../../src/client/messaging.ts'
+import { ManualClock, settle } from '../../support/manual-clock.ts'
+
+const VICTIM = 'lane3:2'
+const keyOf = ({ body }: { readonly body: Uint8Array }): string => Buffer.from(body).toString()
+const unavailable = (): BrokerError => new BrokerError('NO_LEADER', 'no leader', { outcome: 'unknown' })
+
+/** One queue that delivers in order, one batch at a time. */
+class ModelBroker implements Messaging {
+  readonly clock = new ManualClock()
+  queue: Delivery[] = []
+  nextOffset = 0
+  invisibleUntilMs = 0
+  /** What is stored for a send. */
+  store = (message: Delivery): Delivery[] => [message]
+  failsSend = (): boolean => false
+  failsReceive = (): boolean => false
+  failsAck = (_batch: readonly Delivery[]): boolean => false
+  #ids = 0
+
+  newMessageId(): string {
+    return String(this.#ids++)
+  }
+
+  async send(_topic: string, messages: readonly OutgoingMessage[]): Promise<Sent[]> {
+    if (this.failsSend()) throw unavailable()
+    return messages.map(({ messageId = '', body }) => {
+      const offset = this.nextOffset++
+      const rest = { queueId: 0, attempt: 0, tag: '', keys: [], bornMs: 0, receiptHandle: '' }
+      this.queue.push(...this.store({ ...rest, messageId, body, offset }))
+      return { messageId, offset }
+    })
+  }
+
+  async receive(): Promise<Delivery[]> {
+    if (this.failsReceive()) throw unavailable()
+    if (this.clock.mono() < this.invisibleUntilMs || this.queue.length === 0) return []
+    this.invisibleUntilMs = this.clock.mono() + 10_000
+    this.queue = this.queue.map((message) => ({ ...message, attempt: message.attempt + 1 }))
+    return [...this.queue]
+  }
+
+  async acknowledge(_topic: string, _group: string, batch: readonly Delivery[]): Promise<void> {
+    if (this.failsAck(batch)) throw unavailable()
+    this.queue = this.queue.filter((message) => !batch.includes(message))
+    this.invisibleUntilMs = 0
+  }
+}
+
+async function run(
+  broker: ModelBroker,
+  durationMs = 10_000,
+  stop = new AbortController().signal,
+): Promise<VerifyReport> {
+  const traffic = new Traffic(broker, broker.clock, { name: 't', rate: 10, durationMs, drainMsMax: 30_000 })
+  const state = { isOver: false }
+  const running = traffic.run(stop, new AbortController().signal).finally(() => (state.isOver = true))
+  while (!state.isOver) {
+    await settle()
+    broker.clock.advance(100)
+  }
+  return reportOf(await running)
+}
+
+/** A broker that stores `copy(victim)` behind the first message that it gets `delayMs` after the victim. */
+function repeating(delayMs: number, copy: (victim: Delivery, broker: ModelBroker) => Delivery): ModelBroker {
+  const broker = new ModelBroker()
+  let held: { readonly victim: Delivery; readonly dueMs: number } | undefined
+  broker.store = (message) => {
+    if (keyOf(message) === VICTIM) held = { victim: message, dueMs: broker.clock.mono() + delayMs }
+    if (held === undefined || broker.clock.mono() < held.dueMs) return [message]
+    const { victim } = held
+    held = undefined
+    return [message, copy(victim, broker)]
+  }
+  return broker
+}
+
+const CLEAN = { lost: 0, duplicated: 0, reordered: 0, unexpected: 0 }
+
+test('a correct broker passes, at the requested rate', async () => {
+  const report = await run(new ModelBroker())
+  expect(report).toMatchObject({ ...CLEAN, verdict: 'pass', redelivered: 0, received: report.sent })
+  expect(report.sent).toBeGreaterThanOrEqual(100)
+  expect(report.sent).toBeLessThanOrEqual(101 + 16)
+})
+
+test('a dropped message is lost, and is not also counted as reordered', async () => {
+  const broker = new ModelBroker()
+  broker.store = (message) => (keyOf(message) === VICTIM ? [] : [message])
+  const report = await run(broker)
+  expect(report).toMatchObject({ ...CLEAN, verdict: 'fail', lost: 1 })
+  expect(reportText(report)).toMatch(/lost +1 \(lane3:2\)[^]*FAIL/)
+})
+
+test('the loss of the last messages of a run is found', async () => {
+  const broker = new ModelBroker()
+  let dropped = 0
+  broker.store = (message) => {
+    if (broker.clock.mono() < 9_000 || broker.clock.mono() > 11_000) return [message]
+    dropped++
+    return []
+  }
+  const report = await run(broker)
+  expect(dropped).toBeGreaterThan(16)
+  expect(report).toMatchObject({ ...CLEAN, verdict: 'fail', lost: dropped })
+})
+
+test('messages that the log drops after they were consumed are lost', async () => {
+  const broker = new ModelBroker()
+  broker.clock.timer(9_950, () => (broker.nextOffset -= 40))
+  expect(await run(broker)).toMatchObject({ verdict: 'fail', lost: 40 })
+})
+
+test('a message that arrives after its successor is reordered', async () => {
+  const broker = repeating(3_000, (victim) => victim)
+  const { store } = broker
+  broker.store = (message) => store(message).slice(keyOf(message) === VICTIM ? 1 : 0)
+  const report = await run(broker)
+  expect(report).toMatchObject({ ...CLEAN, verdict: 'fail', reordered: 1, examples: { reordered: [VICTIM] } })
+})
+
+test('a delivery after a successful acknowledgement is a duplicate', async () => {
+  const report = await run(
+    repeating(12_000, (victim) => victim),
+    20_000,
+  )
+  expect(report).toMatchObject({ ...CLEAN, verdict: 'fail', duplicated: 1, redelivered: 0 })
+})
+
+test('a second stored copy is a duplicate within the deduplication window, and allowed after it', async () => {
+  const copy = (victim: Delivery, broker: ModelBroker): Delivery => ({
+    ...victim,
+    offset: broker.nextOffset++,
+  })
+  expect(await run(repeating(1_000, copy))).toMatchObject({ ...CLEAN, verdict: 'fail', duplicated: 1 })
+  expect(await run(repeating(121_000, copy), 130_000)).toMatchObject({ verdict: 'pass', redelivered: 1 })
+})
+
+test('redelivery after a failed acknowledgement passes', async () => {
+  const broker = new ModelBroker()
+  broker.failsAck = (batch) => batch.some((message) => keyOf(message) === VICTIM && message.attempt === 1)
+  const report = await run(broker)
+  expect(report).toMatchObject({ ...CLEAN, verdict: 'pass' })
+  expect(report.redelivered).toBeGreaterThan(0)
+})
+
+test('an altered body is unexpected, and the original is lost', async () => {
+  const broker = new ModelBroker()
+  broker.store = (message) => [keyOf(message) === VICTIM ? { ...message, body: Buffer.from('x') } : message]
+  expect(await run(broker)).toMatchObject({ ...CLEAN, verdict: 'fail', unexpected: 1, lost: 1 })
+})
+
+test('an outage is measured and passes', async () => {
+  const broker = new ModelBroker()
+  broker.failsSend = () => broker.clock.mono() > 2_000 && broker.clock.mono() < 7_000
+  expect(await run(broker)).toMatchObject({ verdict: 'pass', longestOutageMs: 5_000 })
+})
+
+test.each(['failsSend', 'failsReceive'] as const)(
+  'a run that cannot drain is inconclusive: %s',
+  async (fault) => {
+    const broker = new ModelBroker()
+    broker[fault] = () => broker.clock.mono() > 5_000
+    const report = await run(broker)
+    expect(report).toMatchObject({ ...CLEAN, verdict: 'inconclusive', lastError: 'no leader' })
+    expect(report.unverified).toBe(report.acknowledged - report.received)
+    expect(report.longestDeliveryGapMs).toBeGreaterThan(30_000)
+  },
+)
+
+test('an interrupt ends the traffic, and the run still drains', async () => {
+  const broker = new ModelBroker()
+  const stop = new AbortController()
+  broker.clock.timer(2_000, () => stop.abort())
+  expect(await run(broker, 60_000, stop.signal)).toMatchObject({ verdict: 'pass', durationMs: 2_000 })
+})
+
+test('a run beyond the limits is refused', () => {
+  expect(() => planOf({ rate: 1_000, duration: 3_600_000 })).toThrow('360000 messages, which is 6m at 1000')
+  expect(() => planOf({ rate: 1, duration: 7 * 3_600_000 })).toThrow('limited to 6h')
+})
