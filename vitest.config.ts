@@ -42,6 +42,7 @@ const CONCURRENT = integration([
   'rot',
   'transaction',
   'upgrade',
+  'verify',
 ])
 
 /** A file of these that no list above names runs alone, in the project `serial`. */

@@ -1,5 +1,6 @@
 /** A run in words. Pure. */
-import { ackTimes, type Availability } from '../checkers/availability.ts'
+import { ackTimes } from '../../src/cli/verify/checkers/pauses.ts'
+import type { Availability } from '../checkers/availability.ts'
 import type { Known } from '../checkers/known.ts'
 import type { HistoryEvent } from '../history.ts'
 import type { Judgement, Verdict } from '../verdict.ts'

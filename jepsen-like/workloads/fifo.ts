@@ -1,6 +1,6 @@
 /** Message groups: each lane sends one message after the other, and several consumers must get them in that order. */
 import { BrokerError } from '../../src/base/errors.ts'
-import { outOfTurn } from '../checkers/order.ts'
+import { outOfTurn } from '../../src/cli/verify/checkers/order.ts'
 import { createFifoGroup, createTopic } from '../clients/admin.ts'
 import { newMessageId } from '../clients/light.ts'
 import type { SeenMessage } from '../history.ts'

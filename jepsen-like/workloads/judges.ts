@@ -1,6 +1,6 @@
 /** What the workloads make of the findings of their checkers. Pure. */
 import type { LogFindings } from '../checkers/log.ts'
-import { checkQueue, type QueueRules } from '../checkers/queue.ts'
+import { checkQueue, type QueueRules } from '../../src/cli/verify/checkers/queue.ts'
 import { stuckIn } from '../checkers/stuck.ts'
 import type { HistoryEvent } from '../history.ts'
 import { type Judgement, verdictOfFew } from '../verdict.ts'

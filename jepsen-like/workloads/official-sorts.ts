@@ -1,6 +1,6 @@
 /** The sorts of messages that the official client sends: how one is sent, and what is judged beside the queue. */
 import type { Producer } from 'rocketmq-client-nodejs'
-import { outOfTurn } from '../checkers/order.ts'
+import { outOfTurn } from '../../src/cli/verify/checkers/order.ts'
 import { asSends } from '../checkers/transactions.ts'
 import type { Fate, HistoryEvent, Operation } from '../history.ts'
 import { DELAYS_MS, delayFindings } from './delay.ts'

@@ -1,7 +1,7 @@
 /** The official Node client through the deaths of leaders. */
 import type { Producer } from 'rocketmq-client-nodejs'
 import { afterEach, expect, test } from 'vitest'
-import { checkQueue } from '../../jepsen-like/checkers/queue.ts'
+import { checkQueue } from '../../src/cli/verify/checkers/queue.ts'
 import { History } from '../../jepsen-like/history.ts'
 import { DrainingConsumer, startProducer, until } from '../../jepsen-like/workloads/official-client.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'

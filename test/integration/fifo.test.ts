@@ -1,6 +1,6 @@
 /** Messages of one message group in order, with the official Node client, while the leader dies and queues are added. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { outOfTurn } from '../../jepsen-like/checkers/order.ts'
+import { outOfTurn } from '../../src/cli/verify/checkers/order.ts'
 import { History } from '../../jepsen-like/history.ts'
 import { DrainingConsumer, startProducer, until } from '../../jepsen-like/workloads/official-client.ts'
 import { Group, type Member, sleep } from './group.ts'
