@@ -1,0 +1,127 @@
+/** `init --hosts LIST --out DIR`: generates the files that deploy one broker group, and prints the remaining steps. */
+import { randomBytes } from 'node:crypto'
+import { type Command, Option } from 'commander'
+import { CONFIG_DEFAULTS } from '../../config/config.ts'
+import { UsageError } from '../exit-codes.ts'
+import { whole } from '../options/whole-option.ts'
+import { say } from '../output/terminal.ts'
+import { cliCommand, serverCommand } from '../program-path.ts'
+import type { Deployment } from './deployment.ts'
+import {
+  dataDirectoryOption,
+  hostOption,
+  hostsOption,
+  nameOption,
+  nameServersOption,
+} from './init-options.ts'
+import { STEPS_FILE, writeDeployment } from './output-directory.ts'
+import { remainingSteps } from './remaining-steps.ts'
+
+const METRICS_PORT = 5557
+/** The units grant no capability to bind a lower port. */
+const PORT_MIN = 1024
+/** Leaves room in a cluster id for the random part, and for the suffix that `member recover` adds. */
+const CLUSTER_ID_PREFIX_LENGTH_MAX = 40
+
+interface InitOptions {
+  readonly hosts: readonly string[]
+  readonly out: string
+  readonly cluster: string
+  readonly group: string
+  readonly clusterId?: string
+  readonly data: string
+  readonly listen?: string
+  readonly nameServers?: readonly string[]
+  readonly port: number
+  readonly peerPort: number
+  readonly metricsPort: number
+  readonly namesrvPort: number
+}
+
+/** Adds the command. */
+export function addInitCommand(program: Command): void {
+  const port = whole(PORT_MIN, 65_535)
+  program
+    .command('init')
+    .description('generate the configurations and systemd units of a broker group')
+    .requiredOption('--hosts <HOST,...>', '1, 3 or 5 host names or IP addresses', hostsOption)
+    .requiredOption('--out <DIR>', 'output directory, which must be missing or empty')
+    .option('--cluster <NAME>', 'name of the installation', nameOption, CONFIG_DEFAULTS.cluster)
+    .option('--group <NAME>', 'name of the broker group', nameOption, CONFIG_DEFAULTS.group)
+    .option(
+      '--cluster-id <ID>',
+      'an id that was never used (default: the group name and a random suffix)',
+      nameOption,
+    )
+    .option('--data <DIR>', 'data directory on the hosts', dataDirectoryOption, '/var/lib/dledger')
+    .option(
+      '--listen <ADDRESS>',
+      "bind address, such as 0.0.0.0 behind NAT (default: the host's name)",
+      hostOption,
+    )
+    .option('--port <PORT>', 'client port', port, CONFIG_DEFAULTS.clientPort)
+    .option('--peer-port <PORT>', 'replication port', port, CONFIG_DEFAULTS.peerPort)
+    .option('--metrics-port <PORT>', 'port of /metrics, /livez and /readyz', port, METRICS_PORT)
+    .option('--namesrv-port <PORT>', 'name server port', port, CONFIG_DEFAULTS.namesrvPort)
+    .addOption(
+      new Option('--name-servers <HOST:PORT,...>', 'use existing name servers instead of one on each host')
+        .argParser(nameServersOption)
+        .conflicts('namesrvPort'),
+    )
+    .addHelpText('before', examples)
+    .action(init)
+}
+
+function examples(): string {
+  return `Examples:
+  ${serverCommand()} init --hosts vm1,vm2,vm3 --out conf
+  ${serverCommand()} init --hosts vm4,vm5,vm6 --out conf-1 --group broker-1 --name-servers vm1:9876,vm2:9876
+`
+}
+
+function init(options: InitOptions): void {
+  if (options.out === '') throw new UsageError('--out is empty: give a directory')
+  checkPorts(options)
+  const deployment = deploymentOf(options)
+  const steps = remainingSteps(deployment, options.out, cliCommand())
+  writeDeployment(deployment, options.out, steps)
+  say(
+    `Wrote the files of ${deployment.hosts.join(', ')} to ${options.out}, and these steps to its ${STEPS_FILE}.\n${steps}`,
+  )
+}
+
+function checkPorts(options: InitOptions): void {
+  const flags = new Map<number, string>()
+  const ports: [flag: string, port: number][] = [
+    ['--port', options.port],
+    ['--peer-port', options.peerPort],
+    ['--metrics-port', options.metricsPort],
+  ]
+  if (options.nameServers === undefined) ports.push(['--namesrv-port', options.namesrvPort])
+  for (const [flag, port] of ports) {
+    const other = flags.get(port)
+    if (other !== undefined)
+      throw new UsageError(`${other} and ${flag} are both ${port}: give different ports`)
+    flags.set(port, flag)
+  }
+}
+
+function deploymentOf(options: InitOptions): Deployment {
+  const { hosts, cluster, group, listen, nameServers } = options
+  const prefix = group.slice(0, CLUSTER_ID_PREFIX_LENGTH_MAX)
+  return {
+    hosts,
+    cluster,
+    group,
+    clusterId: options.clusterId ?? `${prefix}-${randomBytes(4).toString('hex')}`,
+    ports: {
+      client: options.port,
+      peer: options.peerPort,
+      metrics: options.metricsPort,
+      namesrv: options.namesrvPort,
+    },
+    listen,
+    dataDirectory: options.data,
+    nameServers,
+  }
+}

@@ -1,0 +1,100 @@
+/**
+ * Parsers for the options of `dledger init`. Each throws commander's `InvalidArgumentError`. The values end up in YAML,
+ * systemd units and shell commands, so only characters that have no special meaning in any of them are accepted.
+ */
+import { BlockList, isIP } from 'node:net'
+import { posix } from 'node:path'
+import { InvalidArgumentError } from 'commander'
+import { parseList } from '../../base/human-input.ts'
+import { splitEndpoint } from '../../config/config.ts'
+
+const GROUP_SIZES = [1, 3, 5]
+const HOST_NAME_LENGTH_MAX = 253
+const LABEL = /^[a-z0-9](?:[a-z0-9_-]{0,61}[a-z0-9])?$/
+const DATA_PATH = /^\/[\w./-]{1,200}$/
+/** The units hide these directories from the servers, or make them read-only or volatile. */
+const UNUSABLE_DIRECTORY = /^\/(?:home|root|run|tmp|var\/tmp|dev|proc|sys|etc)(?=\/|$)/
+
+/** Parses the hosts of a group: 1, 3 or 5 different hosts that can reach each other. */
+export function hostsOption(text: string): string[] {
+  const hosts = parseList(text).map(hostOption)
+  if (!GROUP_SIZES.includes(hosts.length)) {
+    throw new InvalidArgumentError(
+      `give 1, 3 or 5 hosts, not ${hosts.length}. Three tolerate one failure, and five tolerate two.`,
+    )
+  }
+  for (const [at, host] of hosts.entries()) {
+    if (hosts.indexOf(host) !== at) throw new InvalidArgumentError(`${host} is listed twice.`)
+    if (host === '0.0.0.0' || host === '::') {
+      throw new InvalidArgumentError(`${host} is not the address of a host. To bind to it, use --listen.`)
+    }
+    if (hosts.length > 1 && isLoopback(host)) {
+      throw new InvalidArgumentError(
+        `the other hosts cannot reach ${host}. For a group on one machine, use "dledger dev".`,
+      )
+    }
+  }
+  return hosts
+}
+
+/** Parses a host name or an IP address into its canonical form: lower case, and IPv6 compressed without brackets. */
+export function hostOption(text: string): string {
+  const host = text.replace(/^\[(.*:.*)\]$/, '$1').toLowerCase()
+  if (isIP(host) === 6 && !host.includes('%')) return new URL(`http://[${host}]`).hostname.slice(1, -1)
+  if (isIP(host) === 4 || isHostName(host)) return host
+  const hint = splitEndpoint(text) === undefined ? '' : ' Set ports with --port and --peer-port.'
+  throw new InvalidArgumentError(`${JSON.stringify(text)} is not a host name or an IP address.${hint}`)
+}
+
+/** Parses a list of `host:port`. */
+export function nameServersOption(text: string): string[] {
+  const endpoints = parseList(text)
+  if (endpoints.length === 0) throw new InvalidArgumentError('give at least one address as host:port.')
+  for (const endpoint of endpoints) {
+    const parts = splitEndpoint(endpoint)
+    if (parts === undefined || parts.port === 0) {
+      throw new InvalidArgumentError(`${JSON.stringify(endpoint)} is not an address as host:port.`)
+    }
+    hostOption(parts.host)
+  }
+  return endpoints
+}
+
+/** Parses the name of a cluster or a group, or a cluster id. */
+export function nameOption(text: string): string {
+  if (/^[A-Za-z0-9][\w.-]{0,99}$/.test(text)) return text
+  throw new InvalidArgumentError(
+    'give 1 to 100 letters, digits, ".", "_" or "-", starting with a letter or digit.',
+  )
+}
+
+/** Parses the data directory on the hosts. */
+export function dataDirectoryOption(text: string): string {
+  const path = posix.normalize(text).replace(/\/$/, '')
+  if (!DATA_PATH.test(path)) {
+    throw new InvalidArgumentError(
+      'give an absolute path of up to 200 letters, digits, "/", ".", "_" or "-", such as /var/lib/dledger.',
+    )
+  }
+  const unusable = UNUSABLE_DIRECTORY.exec(path)?.[0]
+  if (unusable !== undefined) {
+    throw new InvalidArgumentError(`the systemd unit cannot keep data under ${unusable}.`)
+  }
+  return path
+}
+
+function isHostName(host: string): boolean {
+  const labels = host.replace(/\.$/, '').split('.')
+  const isMistypedAddress = /^\d+$/.test(labels.at(-1) ?? '')
+  return (
+    host.length <= HOST_NAME_LENGTH_MAX && !isMistypedAddress && labels.every((label) => LABEL.test(label))
+  )
+}
+
+function isLoopback(host: string): boolean {
+  if (isIP(host) === 0) return /(?:^|\.)localhost\.?$/.test(host)
+  const loopback = new BlockList()
+  loopback.addSubnet('127.0.0.0', 8)
+  loopback.addAddress('::1', 'ipv6')
+  return loopback.check(host, isIP(host) === 6 ? 'ipv6' : 'ipv4')
+}

@@ -1,0 +1,51 @@
+/** The script that installs a host's files. It checks everything before it changes anything, and can be repeated. */
+import { posix } from 'node:path'
+import { type Deployment, type HostFile, SERVICE_USER } from './deployment.ts'
+
+/** The text of a POSIX shell script that runs from the directory that holds `files` under their base names. */
+export function installScript(
+  { dataDirectory }: Deployment,
+  host: string,
+  files: readonly HostFile[],
+): string {
+  const paths = files.map(({ path }) => path)
+  const directories = [...new Set(paths.map((path) => posix.dirname(path)))]
+  return `#!/bin/sh
+# Installs the dledger user, configuration and systemd units on ${host}. It starts nothing and founds no group.
+# Usage: sudo sh install.sh [--force]    --force replaces installed files that differ
+set -eu
+cd "$(dirname "$0")"
+# systemd finds the programs of a unit in these directories only.
+PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+data=${dataDirectory}
+
+fail() {
+  echo "error: $1" >&2
+  exit 1
+}
+
+case "$*" in '' | --force) ;; *) fail 'usage: install.sh [--force]' ;; esac
+[ "$(id -u)" = 0 ] || fail 'run this script as root'
+for program in node dledger dledger-cli systemctl; do
+  command -v $program >/dev/null || fail "$program is not in $PATH: install it, or link it into /usr/local/bin"
+done
+for path in ${paths.join(' ')}; do
+  [ -f "\${path##*/}" ] || fail "\${path##*/} is missing: copy the whole directory of this host"
+  [ "$*" = --force ] || [ ! -e $path ] || cmp -s "\${path##*/}" $path || fail "$path exists and differs: --force replaces it"
+done
+if [ -d $data ] && [ "$(stat -L -c %U $data)" != ${SERVICE_USER} ] && ls -A $data | grep -qvx lost+found; then
+  fail "$data is not empty and does not belong to the user ${SERVICE_USER}"
+fi
+
+id ${SERVICE_USER} >/dev/null 2>&1 || useradd --system --no-log-init --user-group --no-create-home --home-dir $data --shell /usr/sbin/nologin ${SERVICE_USER}
+install -d -m 0700 -o ${SERVICE_USER} -g ${SERVICE_USER} $data
+install -d -m 0755 ${directories.join(' ')}
+${files.map(installCommand).join('\n')}
+systemctl daemon-reload
+echo 'Installed the files of ${host}.'
+`
+}
+
+function installCommand({ path, isPrivate }: HostFile): string {
+  return `install ${isPrivate ? `-m 0640 -g ${SERVICE_USER}` : '-m 0644'} ${posix.basename(path)} ${path}`
+}

@@ -1,0 +1,52 @@
+/** The steps that remain after `dledger init`. Every indented line is a shell command, and no other line is. */
+import { join } from 'node:path'
+import {
+  BROKER_UNIT,
+  bracketed,
+  type Deployment,
+  directoryOf,
+  endpointOf,
+  INSTALL_SCRIPT,
+  MEMBER_CONFIG_PATH,
+  NAMESRV_UNIT,
+  SERVICE_USER,
+} from './deployment.ts'
+
+/** The steps for files that were written to `out`. `cli` is how this user runs `dledger-cli`. */
+export function remainingSteps(deployment: Deployment, out: string, cli: string): string {
+  const { hosts, ports, clusterId, nameServers } = deployment
+  const staging = `dledger-${clusterId}`
+  const units = nameServers === undefined ? `${NAMESRV_UNIT} ${BROKER_UNIT}` : BROKER_UNIT
+  const opened = [ports.client, ports.peer, ...(nameServers === undefined ? [ports.namesrv] : [])]
+  const onEach = (command: string): string[] => hosts.map((host) => `ssh -t ${host} sudo ${command}`)
+  const copy = (host: string): string =>
+    `scp -r ${localPath(join(out, directoryOf(host)))} ${quoted(`${bracketed(host)}:${staging}`)}`
+  return [
+    `Each host needs Node.js and the dledger package, and must accept TCP ports ${opened.join(', ')} from the others.`,
+    step('1. Copy and install the files:', [
+      ...hosts.map(copy),
+      ...onEach(`sh ${staging}/${INSTALL_SCRIPT}`),
+    ]),
+    step(
+      '2. Found the group. Do this only once: never from a start script, and never on a replaced disk.',
+      onEach(`-u ${SERVICE_USER} dledger-cli member init -c ${MEMBER_CONFIG_PATH} --cluster-id ${clusterId}`),
+    ),
+    step('3. Start the servers, now and at every boot:', onEach(`systemctl enable --now ${units}`)),
+    step('4. Wait for the group:', [
+      `${cli} status --wait healthy -e ${quoted(hosts.map((host) => endpointOf(host, ports.client)).join(','))}`,
+    ]),
+  ].join('\n\n')
+}
+
+function step(title: string, commands: readonly string[]): string {
+  return [title, ...commands.map((command) => `    ${command}`)].join('\n')
+}
+
+/** scp takes a leading dash for an option, and a colon before the first slash for the end of a host name. */
+function localPath(path: string): string {
+  return quoted(/^(?:-|[^/]*:)/.test(path) ? `./${path}` : path)
+}
+
+function quoted(word: string): string {
+  return /^[\w.,:/-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`
+}

@@ -1,0 +1,159 @@
+/** `dledger init`: its files are read by the real parsers, and bad input writes nothing. */
+import { execFileSync } from 'node:child_process'
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { Command } from 'commander'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { addInitCommand } from '../../../src/cli/init/init-command.ts'
+import { loadBrokerConfig, loadNamesrvConfig } from '../../../src/config/config-file.ts'
+
+let root = ''
+let out = ''
+
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), 'dledger-init-'))
+  out = join(root, 'conf')
+})
+
+afterEach(() => rmSync(root, { recursive: true, force: true }))
+
+/** Runs the command and returns what it printed. */
+function init(...args: readonly string[]): string {
+  const program = new Command().exitOverride().configureOutput({ writeErr: () => {} })
+  addInitCommand(program)
+  const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true)
+  try {
+    program.parse(['init', '--out', out, ...args], { from: 'user' })
+    return write.mock.calls.map(([text]) => String(text)).join('')
+  } finally {
+    write.mockRestore()
+  }
+}
+
+const textOf = (...path: string[]): string => readFileSync(join(out, ...path), 'utf8')
+
+test.each([['a'], ['a,b,c'], ['a;b;c;d;e']])(
+  'each host of %s gets its own id and the same members',
+  (list) => {
+    init('--hosts', list)
+    const hosts = list.split(/[,;]/)
+    for (const [at, host] of hosts.entries()) {
+      expect(loadBrokerConfig(join(out, host, 'member.yaml'))).toMatchObject({
+        id: at + 1,
+        dataFolder: '/var/lib/dledger',
+        members: hosts.map((one, n) => ({ id: n + 1, client: `${one}:8081`, peer: `${one}:40911` })),
+        listen: { metrics: `${host}:5557` },
+        nameServers: hosts.map((one) => `${one}:9876`),
+      })
+      expect(loadNamesrvConfig(join(out, host, 'namesrv.yaml')).listen).toBe(`${host}:9876`)
+      execFileSync('sh', ['-n', join(out, host, 'install.sh')])
+    }
+  },
+)
+
+test('no file of a host can found a group, and each run proposes a new cluster id', () => {
+  const clusterIds = (steps: string): Set<string> => new Set(steps.match(/(?<=--cluster-id )\S+/g))
+  const steps = init('--hosts', 'a,b,c')
+  const [clusterId = '', ...others] = clusterIds(steps)
+  expect(others).toEqual([])
+  expect(steps).toContain(textOf('README'))
+  expect(loadBrokerConfig(join(out, 'a', 'member.yaml')).bootstrap).toBeUndefined()
+  for (const name of readdirSync(join(out, 'a'))) expect(textOf('a', name)).not.toContain(clusterId)
+  out = join(root, 'second')
+  expect(clusterIds(init('--hosts', 'a,b,c'))).not.toContain(clusterId)
+})
+
+test('the options reach the configuration, the unit and the steps', () => {
+  const steps = init(
+    ...'--hosts a,b,c --cluster 2024 --group true --cluster-id prod-1 --data /srv/dl/ --listen 0.0.0.0'.split(
+      ' ',
+    ),
+    ...'--port 2001 --peer-port 2002 --metrics-port 2003 --namesrv-port 2004'.split(' '),
+  )
+  expect(loadBrokerConfig(join(out, 'b', 'member.yaml'))).toMatchObject({
+    cluster: '2024',
+    group: 'true',
+    dataFolder: '/srv/dl',
+    listen: { client: '0.0.0.0:2001', peer: '0.0.0.0:2002', metrics: '0.0.0.0:2003' },
+    nameServers: ['a:2004', 'b:2004', 'c:2004'],
+  })
+  expect(loadNamesrvConfig(join(out, 'b', 'namesrv.yaml')).listen).toBe('0.0.0.0:2004')
+  expect(textOf('b', 'dledger-broker.service').split('\n')).toEqual(
+    expect.arrayContaining([
+      'RequiresMountsFor=/srv/dl',
+      'ReadWritePaths=/srv/dl',
+      'RestartPreventExitStatus=64 78',
+    ]),
+  )
+  expect(steps).toContain('--cluster-id prod-1\n')
+  expect(steps).toContain('-e a:2001,b:2001,c:2001')
+  expect(statSync(join(out, 'b', 'member.yaml')).mode & 0o777).toBe(0o600)
+})
+
+test('a group that uses existing name servers runs none', () => {
+  const steps = init('--hosts', 'a,b,c', '--name-servers', 'x:9876;y:9876', '--port', '9876')
+  expect(readdirSync(join(out, 'a'))).toEqual(['dledger-broker.service', 'install.sh', 'member.yaml'])
+  expect(loadBrokerConfig(join(out, 'a', 'member.yaml')).nameServers).toEqual(['x:9876', 'y:9876'])
+  expect(steps + textOf('a', 'install.sh')).not.toContain('namesrv')
+})
+
+test('IPv6 addresses and an awkward output path survive YAML and the shell', () => {
+  out = join(root, "it's $HOME")
+  const steps = init('--hosts', '[FD00::1], fd00:0::2, 10.0.0.3')
+  expect(loadBrokerConfig(join(out, 'fd00__2', 'member.yaml')).members.map(({ peer }) => peer)).toEqual([
+    '[fd00::1]:40911',
+    '[fd00::2]:40911',
+    '10.0.0.3:40911',
+  ])
+  const copy = /scp -r (.*)/.exec(steps)?.[1] ?? ''
+  const words = execFileSync('sh', ['-c', `printf '%s\\n' ${copy}`], { encoding: 'utf8' }).split('\n')
+  expect(words.slice(0, 2)).toEqual([join(out, 'fd00__1'), expect.stringMatching(/^\[fd00::1\]:dledger-/)])
+})
+
+test.each([
+  ['--hosts a,b', /1, 3 or 5 hosts, not 2/],
+  ['--hosts ,', /not 0/],
+  ['--hosts a,A,b', /a is listed twice/],
+  ['--hosts fd00::1,fd00:0::1,b', /listed twice/],
+  ['--hosts a:8081,b,c', /Set ports with --port/],
+  ['--hosts me@a,b,c', /not a host name/],
+  ['--hosts ..', /not a host name/],
+  ['--hosts 10.0.0.256', /not a host name/],
+  ['--hosts fe80::1%eth0', /not a host name/],
+  ['--hosts 0.0.0.0', /use --listen/],
+  ['--hosts a,b,localhost', /cannot reach localhost/],
+  ['--hosts a,b,127.0.1.1', /cannot reach 127.0.1.1/],
+  ['--hosts a,b,::1', /cannot reach ::1/],
+  ['--hosts a --port 80', /from 1024 to 65535/],
+  ['--hosts a --port 5557', /--port and --metrics-port are both 5557/],
+  ['--hosts a --data data', /absolute path/],
+  ['--hosts a --data /', /absolute path/],
+  ['--hosts a --data /srv/100%', /absolute path/],
+  ['--hosts a --data /var/../tmp/x', /cannot keep data under \/tmp/],
+  ['--hosts a --group a/b', /1 to 100 letters/],
+  ['--hosts a --name-servers x', /host:port/],
+  ['--hosts a --name-servers x:1 --namesrv-port 2000', /cannot be used with/],
+])('%s is rejected and writes nothing', (args, message) => {
+  expect(() => init(...args.split(' '))).toThrow(message)
+  expect(existsSync(out)).toBe(false)
+})
+
+test('an output path that holds anything is left as it is', () => {
+  mkdirSync(out)
+  writeFileSync(join(out, 'notes'), 'mine')
+  expect(() => init('--hosts', 'a')).toThrow(/not empty, and init never overwrites/)
+  expect(readdirSync(out)).toEqual(['notes'])
+  out = join(out, 'notes')
+  expect(() => init('--hosts', 'a')).toThrow(/cannot write to .*notes/)
+  expect(textOf()).toBe('mine')
+})
