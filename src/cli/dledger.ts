@@ -2,6 +2,7 @@
 import { Command } from 'commander'
 import { addBrokerCommand } from './server/broker-command.ts'
 import { addDevCommand } from './dev/dev-command.ts'
+import { addInitCommand } from './init/init-command.ts'
 import { addNamesrvCommand } from './server/namesrv-command.ts'
 import { runProgram } from './run-program.ts'
 import { PROGRAM_VERSION } from '../observe/version.ts'
@@ -19,6 +20,7 @@ const program = new Command(serverCommand())
   .addHelpText('before', EXAMPLES)
 
 addDevCommand(program)
+addInitCommand(program)
 addBrokerCommand(program)
 addNamesrvCommand(program)
 
