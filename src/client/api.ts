@@ -1,0 +1,210 @@
+/** The types of the public API. They refer to no internal or generated type. */
+import type { DledgerError, ErrorCode } from './dledger-error.ts'
+
+/** The options of `connect`. An unknown option is an error, so a security setting is never silently ignored. */
+export interface ClientOptions {
+  /**
+   * Members of one broker group, as `host` or `host:port`: an array, or a string separated by `,` or `;`. The default
+   * port is 8081. A DNS name stands for all of its addresses.
+   */
+  readonly endpoints: string | readonly string[]
+  /** How long an operation is retried before it fails. Default: 15,000. */
+  readonly timeoutMs?: number | undefined
+  /** How long one member may take to answer before the next one is tried. Default: 5,000. */
+  readonly attemptTimeoutMs?: number | undefined
+  /** Identifies the client to the broker and scopes deduplication. Default: unique to this client. */
+  readonly clientId?: string | undefined
+  /** Stores sends on the local disk while the broker group is unavailable. */
+  readonly spool?: SpoolOptions | undefined
+  /** Receives errors that no call reports: outages that an iterator or the spool waits out, and rejected sends. */
+  readonly onError?: ((error: DledgerError) => void) | undefined
+}
+
+export interface CallOptions {
+  /** Aborting it fails a call with `CANCELLED`, and ends an iterator without an error. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** A client of one broker group. Calls can run concurrently, and fail with `DledgerError`. */
+export interface Client extends AsyncDisposable {
+  send(topic: string, message: Message, options?: CallOptions): Promise<SendResult>
+  /** Stores up to 1,024 messages and 16 MiB, all or none. The results are in the order of the messages. */
+  sendBatch(topic: string, messages: readonly Message[], options?: CallOptions): Promise<SendResult[]>
+  consumer(options: ConsumerOptions): Consumer
+  /** Returns a handle without contacting the broker. */
+  ledger(name: string): Ledger
+  /** Present if the option `spool` was given. */
+  readonly spool: Spool | undefined
+  /** Fails running calls with `CLOSED`, ends iterators, and releases all connections, timers and files. */
+  close(): Promise<void>
+}
+
+/** A message to send. At most one of `messageGroup`, `deliverAt`, `delayMs` and `priority` can be set. */
+export interface Message {
+  /** 1 byte to 4 MiB. A string is encoded as UTF-8. */
+  readonly body: string | Uint8Array
+  readonly tag?: string | undefined
+  readonly keys?: readonly string[] | undefined
+  readonly properties?: Readonly<Record<string, string>> | undefined
+  /** Default: a new id. Set it to have your own retries deduplicated too. */
+  readonly messageId?: string | undefined
+  /** For FIFO topics: messages of one group are delivered in order. */
+  readonly messageGroup?: string | undefined
+  /** For DELAY topics: the delivery time. */
+  readonly deliverAt?: Date | undefined
+  /** For DELAY topics: the delivery time, relative to the call. */
+  readonly delayMs?: number | undefined
+  /** For PRIORITY topics: higher values are delivered first. */
+  readonly priority?: number | undefined
+}
+
+/** `stored`: durable on a majority of the members. `spooled`: durable on the local disk, to be sent later. */
+export type SendResult =
+  | { readonly status: 'stored'; readonly messageId: string; readonly offset: number }
+  | { readonly status: 'spooled'; readonly messageId: string }
+
+export interface ConsumerOptions {
+  readonly topic: string
+  readonly group: string
+  /** Any of these tags, or an SQL92 expression over the properties. Default: every message. */
+  readonly filter?: { readonly tags: readonly string[] } | { readonly sql: string } | undefined
+  /** How long a received message is hidden from the rest of the group: 10 s to 12 h. Default: 30,000. */
+  readonly invisibleMs?: number | undefined
+}
+
+export interface ReceiveOptions extends CallOptions {
+  /** The most messages to fetch at once, 1 to 32. Default: 1. */
+  readonly batchSize?: number | undefined
+  /** How long one request waits for a first message, up to 5 minutes. Default: 10,000. */
+  readonly waitMs?: number | undefined
+}
+
+/** Receives the messages of one topic for one consumer group. Delivery is at least once. */
+export interface Consumer extends AsyncIterable<ReceivedMessage> {
+  /** Yields messages until the signal aborts or the client closes, and waits out outages. Acknowledges nothing. */
+  messages(options?: ReceiveOptions): AsyncIterableIterator<ReceivedMessage>
+  /** One long poll. The result is empty if no message arrived in time. */
+  receive(options?: ReceiveOptions): Promise<ReceivedMessage[]>
+}
+
+export interface ReceivedMessage {
+  readonly messageId: string
+  readonly topic: string
+  readonly body: Uint8Array
+  readonly tag: string | undefined
+  readonly keys: readonly string[]
+  readonly properties: Readonly<Record<string, string>>
+  readonly messageGroup: string | undefined
+  readonly queueId: number
+  readonly offset: number
+  /** 1 for the first delivery. */
+  readonly attempt: number
+  /** When the producer created the message, by its own clock. */
+  readonly bornAt: Date
+  /** The body, decoded as UTF-8. */
+  text(): string
+  /** Marks the message as consumed. Fails with `INVALID_RECEIPT_HANDLE` if this delivery has expired. */
+  ack(options?: CallOptions): Promise<void>
+  /** Hides the message for `invisibleMs` from now, to extend the processing time or to schedule a retry. */
+  changeInvisible(invisibleMs: number, options?: CallOptions): Promise<void>
+}
+
+/** A replicated append-only log. Indexes are consecutive and start at 1. */
+export interface Ledger {
+  readonly name: string
+  /** Succeeds if the ledger already exists with the same retention. */
+  create(retention?: LedgerRetention, options?: CallOptions): Promise<void>
+  /** Appends up to 8,192 entries and 16 MiB, all or none. Appends are never spooled. */
+  append(entries: readonly (string | Uint8Array)[], options?: AppendOptions): Promise<AppendResult>
+  /** Yields each entry once, in order, up to the last one at the start of the read. */
+  read(options?: ReadOptions): AsyncIterableIterator<LedgerEntry>
+  /** Like `read`, but continues with new entries and waits out outages. */
+  tail(options?: ReadOptions): AsyncIterableIterator<LedgerEntry>
+  status(options?: CallOptions): Promise<LedgerStatus>
+  /** Deletes the entries before `firstIndex`. */
+  trim(firstIndex: number, options?: CallOptions): Promise<void>
+}
+
+export interface LedgerRetention {
+  readonly entriesMax?: number | undefined
+  /** Default: 1 GiB. */
+  readonly bytesMax?: number | undefined
+  readonly ageMsMax?: number | undefined
+  /** Default: `refuse`. */
+  readonly whenFull?: 'refuse' | 'dropOldest' | undefined
+}
+
+export interface AppendOptions extends CallOptions {
+  /** The append fails with `CONDITION_FAILED` unless this is the last index; 0 for a new ledger. */
+  readonly expectedLastIndex?: number | undefined
+  /** Default: a new key. Set it to have your own retries deduplicated too. */
+  readonly idempotencyKey?: string | undefined
+}
+
+export interface AppendResult {
+  readonly firstIndex: number
+  readonly lastIndex: number
+  readonly appendedAt: Date
+}
+
+export interface ReadOptions extends CallOptions {
+  /** An index, a time, or `end` for new entries only. Default: the oldest entry. */
+  readonly from?: number | Date | 'end' | undefined
+  /** The last index to yield. */
+  readonly to?: number | undefined
+}
+
+export interface LedgerEntry {
+  readonly index: number
+  readonly appendedAt: Date
+  readonly body: Uint8Array
+  /** The body, decoded as UTF-8. */
+  text(): string
+}
+
+export interface LedgerStatus {
+  /** `lastIndex + 1` if the ledger is empty. */
+  readonly firstIndex: number
+  readonly lastIndex: number
+  readonly bytes: number
+  readonly createdAt: Date
+}
+
+export interface SpoolOptions {
+  /** Created if it is missing. One client can use it at a time. */
+  readonly directory: string
+  /** The limit for pending and rejected sends together. Each send is rounded up to 4 KiB. Default: 1 GiB. */
+  readonly bytesMax?: number | undefined
+  /** How long a send tries the broker group before it is spooled. Default: 3,000. */
+  readonly afterMs?: number | undefined
+}
+
+/** Sends that wait on the local disk. The client resends them in order, in the background. */
+export interface Spool {
+  status(): SpoolStatus
+  /** Resolves when no send is pending: each one is stored or rejected. */
+  flush(options?: CallOptions): Promise<void>
+  /** Yields the sends that the broker refused or that are corrupt, oldest first. */
+  rejected(): AsyncIterableIterator<RejectedSend>
+}
+
+/** A batch counts as one send. */
+export interface SpoolStatus {
+  readonly pending: number
+  readonly rejected: number
+  readonly bytes: number
+  readonly bytesMax: number
+}
+
+/** A spooled send that cannot be delivered. It stays on the disk until it is discarded. */
+export interface RejectedSend {
+  readonly code: ErrorCode
+  /** The path of the file that holds it. */
+  readonly file: string
+  /** Empty if the code is `SPOOL_DAMAGED`. */
+  readonly topic: string
+  /** Ready to be passed to `sendBatch`. Empty if the code is `SPOOL_DAMAGED`. */
+  readonly messages: readonly Message[]
+  /** Deletes the file. */
+  discard(): Promise<void>
+}

@@ -1,0 +1,28 @@
+/** Validation of the arguments of the public API, whose callers may have no type checker. */
+import { z } from 'zod'
+import { DledgerError } from './dledger-error.ts'
+
+/** The fields of `CallOptions`. */
+export const CALL_OPTIONS = z.strictObject({ signal: z.instanceof(AbortSignal).optional() })
+
+/** A body or an entry. The result is a copy, so the caller can reuse its buffer while the call is retried. */
+export const BYTES = z
+  .custom<string | Uint8Array>(
+    (value) => typeof value === 'string' || value instanceof Uint8Array,
+    'expected a string or a Uint8Array',
+  )
+  .transform((value): Uint8Array => Buffer.from(value))
+
+/** Returns the parsed value. Throws BAD_REQUEST, naming the argument and the field. */
+export function parseArgument<T>(name: string, schema: z.ZodType<T>, value: unknown): T {
+  const result = schema.safeParse(value)
+  if (result.success) return result.data
+  const [issue] = result.error.issues
+  const path = [name, ...(issue?.path ?? []).map(String)].join('.')
+  throw new DledgerError('BAD_REQUEST', `${path}: ${issue?.message}`)
+}
+
+/** The signal of a `CallOptions` argument. */
+export function signalOf(options: unknown): AbortSignal | undefined {
+  return parseArgument('options', CALL_OPTIONS.optional(), options)?.signal
+}

@@ -1,0 +1,82 @@
+/** Builds the public client from its options. */
+import { randomBytes } from 'node:crypto'
+import { hostname } from 'node:os'
+import { z } from 'zod'
+import { broken } from '../base/assert.ts'
+import { CLIENT_ID_BYTES_MAX } from '../base/limits.ts'
+import { openClient } from '../rpc/client.ts'
+import type { MessagingServiceCalls } from '../rpc/generated/apache-service.ts'
+import type { LedgerCalls } from '../rpc/generated/ledger-types.ts'
+import { RealClock } from '../store/real-clock.ts'
+import type { Client, ClientOptions } from './api.ts'
+import { parseArgument, signalOf } from './arguments.ts'
+import { type Channels, Connection } from './connection.ts'
+import { GroupConsumer } from './consumer.ts'
+import type { DledgerError } from './dledger-error.ts'
+import { AddressBook, parseEndpoints } from './endpoints.ts'
+import { LedgerHandle } from './ledger.ts'
+import { MessageIds } from './message-id.ts'
+import { prepareSend, transmit } from './send.ts'
+
+type Report = (error: DledgerError) => void
+
+const DURATION_MS = z.int().min(1).max(3_600_000)
+const OPTIONS = z.strictObject({
+  endpoints: z.union([z.string(), z.array(z.string())], {
+    error: 'expected a string or an array of strings',
+  }),
+  timeoutMs: DURATION_MS.default(15_000),
+  attemptTimeoutMs: DURATION_MS.default(5_000),
+  clientId: z
+    .string()
+    .max(CLIENT_ID_BYTES_MAX)
+    .regex(/^[!-~]+$/, 'expected printable ASCII without spaces')
+    .default(() => `${hostname().replace(/[^!-~]/g, '_')}@${process.pid}@${randomBytes(4).toString('hex')}`),
+  onError: z.custom<Report>((value) => typeof value === 'function', 'expected a function').optional(),
+})
+
+/**
+ * Creates a client. Connections are made on first use, so this succeeds during an outage. Fails with BAD_REQUEST for
+ * invalid options, and with SPOOL_LOCKED or SPOOL_FAILED if the spool cannot be opened.
+ */
+export async function connect(options: ClientOptions): Promise<Client> {
+  const { endpoints, onError, ...settings } = parseArgument('options', OPTIONS, options)
+  const connection = new Connection({
+    ...settings,
+    book: new AddressBook(parseEndpoints(endpoints)),
+    open: openChannels,
+    clock: new RealClock(),
+    // An exception in the callback is the application's uncaught exception, and cannot stop a retry loop.
+    report: (error) => queueMicrotask(() => (onError ?? warn)(error)),
+  })
+  const ids = new MessageIds(randomBytes(6).toString('hex'), process.pid, Date.now())
+  const sendBatch: Client['sendBatch'] = async (topic, messages, callOptions) => {
+    const signal = signalOf(callOptions)
+    const send = prepareSend(settings.clientId, topic, messages, () => ids.next())
+    return transmit(connection, send, { signal })
+  }
+  const close = async (): Promise<void> => {
+    connection.close()
+  }
+  return {
+    send: async (topic, message, callOptions) =>
+      (await sendBatch(topic, [message], callOptions))[0] ?? broken('a send has a result'),
+    sendBatch,
+    consumer: (consumerOptions) => new GroupConsumer(connection, consumerOptions),
+    ledger: (name) => new LedgerHandle(connection, name),
+    spool: undefined,
+    close,
+    [Symbol.asyncDispose]: close,
+  }
+}
+
+function openChannels(address: string): Channels {
+  return {
+    messaging: openClient<MessagingServiceCalls>({ service: 'apache.rocketmq.v2.MessagingService', address }),
+    ledger: openClient<LedgerCalls>({ service: 'dledger.v1.Ledger', address }),
+  }
+}
+
+function warn(error: DledgerError): void {
+  process.emitWarning(error)
+}

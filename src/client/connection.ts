@@ -1,0 +1,186 @@
+/**
+ * The channels of one public client, and its one retry loop. An operation stays with the member that answered last,
+ * and moves to the next after a transient error. Every operation that runs here must be safe to repeat.
+ */
+import { setMaxListeners } from 'node:events'
+import { BrokerError } from '../base/errors.ts'
+import type { Clock } from '../base/ports.ts'
+import type { RequestOptions, StreamingClient } from '../rpc/client.ts'
+import type { MessagingServiceCalls } from '../rpc/generated/apache-service.ts'
+import type { LedgerCalls } from '../rpc/generated/ledger-types.ts'
+import { DledgerError, type Outcome } from './dledger-error.ts'
+import type { AddressBook } from './endpoints.ts'
+import { describeError } from './error-description.ts'
+import { isTransient, publicError } from './error-mapping.ts'
+
+const BACKOFF_MS_MIN = 50
+const BACKOFF_MS_MAX = 1_000
+
+/** The services of one member. */
+export interface Channels {
+  readonly messaging: Pick<StreamingClient<MessagingServiceCalls>, 'call' | 'collect' | 'close'>
+  readonly ledger: Pick<StreamingClient<LedgerCalls>, 'call' | 'each' | 'close'>
+}
+
+export interface ConnectionOptions {
+  readonly book: AddressBook
+  readonly open: (address: string) => Channels
+  readonly clock: Pick<Clock, 'mono' | 'sleep'>
+  readonly clientId: string
+  readonly timeoutMs: number
+  readonly attemptTimeoutMs: number
+  /** Reports an error that no call returns. Never throws. */
+  readonly report: (error: DledgerError) => void
+}
+
+export interface RunOptions {
+  readonly signal?: AbortSignal | undefined
+  /** The time that a member may hold the request, in addition to the timeouts. */
+  readonly waitMs?: number
+  /** Replaces the timeout of the client. */
+  readonly timeoutMs?: number | undefined
+  /** Replaces the id of the client. */
+  readonly clientId?: string
+}
+
+/** One try at one member. */
+export type Attempt<T> = (channels: Channels, request: RequestOptions, address: string) => Promise<T>
+
+/** A signal that follows the caller's signal and `close`, until `end` aborts it. */
+export interface Scope {
+  readonly signal: AbortSignal
+  end(): void
+}
+
+export class Connection {
+  readonly options: ConnectionOptions
+  readonly #channels = new Map<string, Channels>()
+  readonly #closing = new AbortController()
+  #preferred = ''
+
+  constructor(options: ConnectionOptions) {
+    this.options = options
+    setMaxListeners(0, this.#closing.signal)
+    options.book.refresh()
+  }
+
+  /** Repeats `attempt` until it succeeds, is refused or times out. The outcome is unknown if that of any attempt was. */
+  async run<T>(options: RunOptions, attempt: Attempt<T>): Promise<T> {
+    const { clock, book, attemptTimeoutMs } = this.options
+    const { waitMs = 0, clientId = this.options.clientId } = options
+    const timeoutMs = (options.timeoutMs ?? this.options.timeoutMs) + waitMs
+    const deadline = clock.mono() + timeoutMs
+    const failures = new Map<string, string>()
+    const scope = this.scope(options.signal)
+    let outcome: Outcome = 'none'
+    try {
+      for (let attempts = 1, backoffMs = BACKOFF_MS_MIN; !scope.signal.aborted; attempts++) {
+        const address = this.#address()
+        const channels = this.#open(address)
+        const limitMs = Math.ceil(Math.min(attemptTimeoutMs + waitMs, Math.max(1, deadline - clock.mono())))
+        const request = { timeoutMs: limitMs, signal: scope.signal, metadata: metadataOf(clientId) }
+        let error: DledgerError
+        try {
+          return await attempt(channels, request, address)
+        } catch (thrown) {
+          error = publicError(thrown)
+          failures.set(address, reasonOf(thrown, address, limitMs) ?? error.message)
+          if (thrown instanceof BrokerError && thrown.code === 'TIMEOUT') this.#drop(address, channels)
+        }
+        if (error.outcome === 'unknown') outcome = 'unknown'
+        if (scope.signal.aborted) break
+        if (!isTransient(error)) {
+          throw new DledgerError(error.code, failures.get(address) ?? '', { outcome, cause: error.cause })
+        }
+        this.avoid(address)
+        if (attempts % book.addresses.length === 0) {
+          book.refresh()
+          const jitteredMs = (backoffMs * (1 + Math.random())) / 2
+          await this.pause(Math.max(0, Math.min(jitteredMs, deadline - clock.mono())), scope.signal)
+          backoffMs = Math.min(2 * backoffMs, BACKOFF_MS_MAX)
+        }
+        if (clock.mono() >= deadline) {
+          const reasons = [...failures].map(([member, reason]) => `${member}: ${reason}`).join('; ')
+          const message = `no member completed the request within ${timeoutMs} ms (${reasons})`
+          throw new DledgerError(error.code, message, { outcome, cause: error.cause })
+        }
+      }
+      throw this.interruption(outcome)
+    } finally {
+      scope.end()
+    }
+  }
+
+  /** Makes later attempts start at the member after this one. */
+  avoid(address: string): void {
+    // Concurrent calls that fail at the same member advance only once.
+    if (address !== this.#preferred) return
+    const { addresses } = this.options.book
+    this.#preferred = addresses[(addresses.indexOf(address) + 1) % addresses.length] ?? ''
+    for (const [known, channels] of this.#channels)
+      if (!addresses.includes(known)) this.#drop(known, channels)
+  }
+
+  /** `AbortSignal.any` is not used, because Node 20 retains its result for as long as a source signal lives. */
+  scope(signal: AbortSignal | undefined): Scope {
+    const controller = new AbortController()
+    const sources = signal === undefined ? [this.#closing.signal] : [this.#closing.signal, signal]
+    const end = (): void => {
+      for (const source of sources) source.removeEventListener('abort', end)
+      controller.abort('ended')
+    }
+    for (const source of sources) source.addEventListener('abort', end)
+    if (sources.some((source) => source.aborted)) end()
+    return { signal: controller.signal, end }
+  }
+
+  /** Waits for `ms`, or until the signal of a scope aborts. */
+  pause(ms: number, signal: AbortSignal): Promise<void> {
+    return this.options.clock.sleep(ms, signal).catch(() => {})
+  }
+
+  /** The error of an operation whose scope was aborted. */
+  interruption(outcome: Outcome): DledgerError {
+    return this.#closing.signal.aborted
+      ? new DledgerError('CLOSED', 'the client is closed', { outcome })
+      : new DledgerError('CANCELLED', 'the operation was aborted', { outcome })
+  }
+
+  close(): void {
+    this.#closing.abort()
+    for (const [address, channels] of this.#channels) this.#drop(address, channels)
+  }
+
+  #address(): string {
+    const { addresses } = this.options.book
+    if (!addresses.includes(this.#preferred)) this.#preferred = addresses[0] ?? ''
+    return this.#preferred
+  }
+
+  #open(address: string): Channels {
+    const channels = this.#channels.get(address) ?? this.options.open(address)
+    this.#channels.set(address, channels)
+    return channels
+  }
+
+  /** A connection that lost its peer without a reset would otherwise be reused until TCP gives up. */
+  #drop(address: string, channels: Channels): void {
+    if (this.#channels.get(address) !== channels) return
+    this.#channels.delete(address)
+    channels.messaging.close()
+    channels.ledger.close()
+  }
+}
+
+function reasonOf(error: unknown, address: string, waitedMs: number): string | undefined {
+  return error instanceof BrokerError ? describeError(error, waitedMs).replace(`${address}: `, '') : undefined
+}
+
+function metadataOf(clientId: string): Record<string, string> {
+  return {
+    'x-mq-client-id': clientId,
+    'x-mq-language': 'NODE_JS',
+    'x-mq-client-version': '5.0.0',
+    'x-mq-protocol': 'v2',
+  }
+}

@@ -1,0 +1,147 @@
+/** The consumer of the public client: long polls, acknowledgements and changes of the invisible time. */
+import { randomUUID } from 'node:crypto'
+import { gunzipSync } from 'node:zlib'
+import { z } from 'zod'
+import { INVISIBLE_MS_MAX, INVISIBLE_MS_MIN, POLLING_MS_MAX, RECEIVE_MESSAGES_MAX } from '../base/limits.ts'
+import { durationMs, durationOf } from '../rpc/durations.ts'
+import type { FilterExpression, Message as WireMessage } from '../rpc/generated/apache-definition.ts'
+import { Code, Encoding, FilterType } from '../rpc/generated/apache-enums.ts'
+import type { Consumer, ConsumerOptions, ReceivedMessage, ReceiveOptions } from './api.ts'
+import { CALL_OPTIONS, parseArgument, signalOf } from './arguments.ts'
+import type { Connection } from './connection.ts'
+import { checkStatus, isInterruption, isTransient, publicError } from './error-mapping.ts'
+import { resource } from './messaging.ts'
+
+const INFLATED_BYTES_MAX = 64 * 1024 * 1024
+
+const TAG = z.string().regex(/^[^|]*[^|\s][^|]*$/, 'expected a tag that is not blank and has no |')
+const OPTIONS = z.strictObject({
+  topic: z.string().min(1),
+  group: z.string().min(1),
+  filter: z
+    .union([z.strictObject({ tags: z.array(TAG).min(1) }), z.strictObject({ sql: z.string().min(1) })], {
+      error: 'expected { tags: string[] } or { sql: string }',
+    })
+    .optional(),
+  invisibleMs: z.int().min(INVISIBLE_MS_MIN).max(INVISIBLE_MS_MAX).default(30_000),
+})
+const RECEIVE_OPTIONS = CALL_OPTIONS.extend({
+  batchSize: z.int().min(1).max(RECEIVE_MESSAGES_MAX).default(1),
+  waitMs: z.int().min(0).max(POLLING_MS_MAX).default(10_000),
+})
+const INVISIBLE_MS = z.int().min(0).max(INVISIBLE_MS_MAX)
+
+export class GroupConsumer implements Consumer {
+  readonly #connection: Connection
+  readonly #options: z.infer<typeof OPTIONS>
+
+  constructor(connection: Connection, options: ConsumerOptions) {
+    this.#connection = connection
+    this.#options = parseArgument('options', OPTIONS, options)
+  }
+
+  [Symbol.asyncIterator](): AsyncIterableIterator<ReceivedMessage> {
+    return this.messages()
+  }
+
+  async *messages(options: ReceiveOptions = {}): AsyncIterableIterator<ReceivedMessage> {
+    const parsed = parseArgument('options', RECEIVE_OPTIONS, options)
+    const scope = this.#connection.scope(parsed.signal)
+    try {
+      while (!scope.signal.aborted) {
+        const batch = await this.receive(parsed).catch((thrown: unknown) => {
+          const error = publicError(thrown)
+          if (isTransient(error)) this.#connection.options.report(error)
+          else if (!isInterruption(error)) throw error
+          return []
+        })
+        for (const message of batch) if (!scope.signal.aborted) yield message
+      }
+    } finally {
+      scope.end()
+    }
+  }
+
+  async receive(options: ReceiveOptions = {}): Promise<ReceivedMessage[]> {
+    const { signal, batchSize, waitMs } = parseArgument('options', RECEIVE_OPTIONS, options)
+    const { topic, group, filter, invisibleMs } = this.#options
+    const receive = {
+      group: resource(group),
+      messageQueue: { topic: resource(topic), id: 0 },
+      filterExpression: expressionOf(filter),
+      batchSize,
+      invisibleDuration: durationOf(invisibleMs),
+      longPollingTimeout: durationOf(waitMs),
+      // A retry with the same id returns the messages of a lost response.
+      attemptId: randomUUID(),
+    }
+    return this.#connection.run({ signal, waitMs }, async ({ messaging }, request) => {
+      const items = await messaging.collect('ReceiveMessage', receive, request)
+      for (const { status } of items) {
+        if (status != null && status.code !== Code.MESSAGE_NOT_FOUND) checkStatus(status)
+      }
+      return items.flatMap(({ message }) => (message == null ? [] : [this.#received(message)]))
+    })
+  }
+
+  #received(message: WireMessage): ReceivedMessage {
+    const system = message.systemProperties
+    const messageId = system?.messageId ?? ''
+    const body = bodyOf(message)
+    const names = { topic: resource(this.#options.topic), group: resource(this.#options.group) }
+    // Each change of the invisible time replaces the handle, so the operations on one delivery run in sequence.
+    let receiptHandle = system?.receiptHandle ?? ''
+    let previous: Promise<unknown> = Promise.resolve()
+    const inSequence = (operation: () => Promise<void>): Promise<void> => {
+      const result = previous.then(operation)
+      previous = result.catch(() => {})
+      return result
+    }
+    return {
+      messageId,
+      topic: message.topic?.name ?? this.#options.topic,
+      body,
+      tag: system?.tag,
+      keys: system?.keys ?? [],
+      properties: message.userProperties,
+      messageGroup: system?.messageGroup,
+      queueId: system?.queueId ?? 0,
+      offset: system?.queueOffset ?? 0,
+      attempt: system?.deliveryAttempt ?? 1,
+      bornAt: new Date(durationMs(system?.bornTimestamp) ?? 0),
+      text: () => body.toString(),
+      ack: (options) =>
+        inSequence(() =>
+          this.#connection.run({ signal: signalOf(options) }, async ({ messaging }, request) => {
+            const ack = { ...names, entries: [{ messageId, receiptHandle }] }
+            checkStatus((await messaging.call('AckMessage', ack, request)).status)
+          }),
+        ),
+      changeInvisible: (invisibleMs, options) =>
+        inSequence(() => {
+          const invisibleDuration = durationOf(parseArgument('invisibleMs', INVISIBLE_MS, invisibleMs))
+          const change = { ...names, messageId, receiptHandle, invisibleDuration }
+          return this.#connection.run({ signal: signalOf(options) }, async ({ messaging }, request) => {
+            const response = await messaging.call('ChangeInvisibleDuration', change, request)
+            checkStatus(response.status)
+            receiptHandle = response.receiptHandle
+          })
+        }),
+    }
+  }
+}
+
+function expressionOf(filter: ConsumerOptions['filter']): FilterExpression {
+  if (filter !== undefined && 'sql' in filter) return { type: FilterType.SQL, expression: filter.sql }
+  return { type: FilterType.TAG, expression: filter?.tags.join('||') ?? '*' }
+}
+
+/** Other producers can compress a body. One that does not inflate is delivered as stored, so that it blocks nothing. */
+function bodyOf({ body, systemProperties }: WireMessage): Buffer {
+  if (systemProperties?.bodyEncoding !== Encoding.GZIP) return Buffer.from(body)
+  try {
+    return gunzipSync(body, { maxOutputLength: INFLATED_BYTES_MAX })
+  } catch {
+    return Buffer.from(body)
+  }
+}

@@ -1,0 +1,43 @@
+/** The error of the public API. It imports nothing, so that its declaration exposes no internal type. */
+
+/** Why an operation failed. Later versions can add codes. */
+export type ErrorCode =
+  // Transient: the client has already retried until its timeout.
+  | 'UNAVAILABLE'
+  | 'BUSY'
+  // Ended by the caller.
+  | 'CANCELLED'
+  | 'CLOSED'
+  // Refused.
+  | 'BAD_REQUEST'
+  | 'TOPIC_NOT_FOUND'
+  | 'GROUP_NOT_FOUND'
+  | 'INVALID_RECEIPT_HANDLE'
+  | 'LEDGER_NOT_FOUND'
+  | 'LEDGER_EXISTS'
+  | 'CONDITION_FAILED'
+  | 'INDEX_OUT_OF_RANGE'
+  | 'LIMIT_REACHED'
+  | 'FORBIDDEN'
+  | 'NOT_IMPLEMENTED'
+  // The local spool.
+  | 'SPOOL_FULL'
+  | 'SPOOL_LOCKED'
+  | 'SPOOL_DAMAGED'
+  | 'SPOOL_FAILED'
+
+/** `none`: the operation had no effect and never will. `unknown`: it may have taken effect, or may still do so. */
+export type Outcome = 'none' | 'unknown'
+
+/** Every failure of the client. */
+export class DledgerError extends Error {
+  readonly code: ErrorCode
+  readonly outcome: Outcome
+
+  constructor(code: ErrorCode, message: string, options: { outcome?: Outcome; cause?: unknown } = {}) {
+    super(message, options.cause === undefined ? undefined : { cause: options.cause })
+    this.name = 'DledgerError'
+    this.code = code
+    this.outcome = options.outcome ?? 'none'
+  }
+}

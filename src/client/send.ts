@@ -1,0 +1,139 @@
+/** A send of the public client: validated and given its ids once, then transmitted as often as necessary. */
+import { hostname } from 'node:os'
+import { z } from 'zod'
+import { crc32 } from '../base/crc32.ts'
+import {
+  BATCH_BYTES_MAX,
+  BATCH_MESSAGES_MAX,
+  MESSAGE_BODY_BYTES_MAX,
+  MESSAGE_ID_BYTES_MAX,
+  MESSAGE_PROPERTIES_BYTES_MAX,
+  MESSAGE_PROPERTIES_COUNT_MAX,
+} from '../base/limits.ts'
+import type { Draft } from '../rpc/draft.ts'
+import { durationOf } from '../rpc/durations.ts'
+import type { Message as WireMessage, SystemProperties } from '../rpc/generated/apache-definition.ts'
+import { DigestType, Encoding, MessageType } from '../rpc/generated/apache-enums.ts'
+import type { SendResult } from './api.ts'
+import { BYTES, parseArgument } from './arguments.ts'
+import type { Connection, RunOptions } from './connection.ts'
+import { DledgerError } from './dledger-error.ts'
+import { checkStatus } from './error-mapping.ts'
+import { resource } from './messaging.ts'
+
+/** The broker deduplicates by client id, topic, message id and body, so a retry changes none of them. */
+export interface Send {
+  readonly clientId: string
+  readonly topic: string
+  readonly messages: readonly PreparedMessage[]
+}
+
+export interface PreparedMessage {
+  readonly messageId: string
+  readonly body: Uint8Array
+  readonly bornMs: number
+  readonly tag?: string | undefined
+  readonly keys?: readonly string[] | undefined
+  readonly properties?: Readonly<Record<string, string>> | undefined
+  readonly messageGroup?: string | undefined
+  readonly deliverAtMs?: number | undefined
+  readonly priority?: number | undefined
+}
+
+const TOPIC = z.string().regex(/^[\w%|-]{1,127}$/, 'expected 1 to 127 letters, digits, _, -, % or |')
+
+const MESSAGE = z
+  .strictObject({
+    body: BYTES.refine(
+      ({ byteLength }) => byteLength >= 1 && byteLength <= MESSAGE_BODY_BYTES_MAX,
+      `expected 1 to ${MESSAGE_BODY_BYTES_MAX} bytes`,
+    ),
+    tag: z.string().optional(),
+    keys: z.array(z.string()).optional(),
+    properties: z.record(z.string(), z.string()).optional(),
+    messageId: z.string().min(1).max(MESSAGE_ID_BYTES_MAX).optional(),
+    messageGroup: z.string().min(1).max(63).optional(),
+    deliverAt: z.date().min(0).optional(),
+    delayMs: z
+      .number()
+      .min(0)
+      .max(2 ** 42)
+      .optional(),
+    priority: z.int32().min(0).optional(),
+  })
+  .refine(
+    ({ messageGroup, deliverAt, delayMs, priority }) =>
+      [messageGroup, deliverAt, delayMs, priority].filter((value) => value !== undefined).length <= 1,
+    'at most one of messageGroup, deliverAt, delayMs and priority can be set',
+  )
+  .refine(
+    ({ properties = {} }) => Object.keys(properties).length <= MESSAGE_PROPERTIES_COUNT_MAX,
+    `expected at most ${MESSAGE_PROPERTIES_COUNT_MAX} properties`,
+  )
+  .refine(
+    (message) => propertyBytes(message) <= MESSAGE_PROPERTIES_BYTES_MAX,
+    `the tag, keys and properties exceed ${MESSAGE_PROPERTIES_BYTES_MAX} bytes`,
+  )
+
+const MESSAGES = z.array(MESSAGE).min(1).max(BATCH_MESSAGES_MAX)
+
+/** Validates the arguments of a send, and fixes its ids and times. Throws BAD_REQUEST. */
+export function prepareSend(clientId: string, topic: unknown, input: unknown, newId: () => string): Send {
+  const bornMs = Date.now()
+  const messages = parseArgument('messages', MESSAGES, input).map(({ deliverAt, delayMs, ...message }) => ({
+    ...message,
+    messageId: message.messageId ?? newId(),
+    bornMs,
+    deliverAtMs: delayMs === undefined ? deliverAt?.getTime() : bornMs + Math.ceil(delayMs),
+  }))
+  const bytes = messages.reduce((sum, message) => sum + message.body.byteLength + propertyBytes(message), 0)
+  if (bytes > BATCH_BYTES_MAX) {
+    throw new DledgerError('BAD_REQUEST', `the batch has ${bytes} bytes; the limit is ${BATCH_BYTES_MAX}`)
+  }
+  return { clientId, topic: parseArgument('topic', TOPIC, topic), messages }
+}
+
+/** Stores the send in the broker group, all or none. */
+export function transmit(connection: Connection, send: Send, options: RunOptions): Promise<SendResult[]> {
+  const bornHost = hostname()
+  const messages = send.messages.map((message) => wireMessage(send.topic, message, bornHost))
+  return connection.run({ ...options, clientId: send.clientId }, async ({ messaging }, request) => {
+    const { status, entries } = await messaging.call('SendMessage', { messages }, request)
+    checkStatus(status)
+    return entries.map(({ messageId, offset }) => ({ status: 'stored', messageId, offset }))
+  })
+}
+
+function propertyBytes(message: Pick<PreparedMessage, 'tag' | 'keys' | 'properties'>): number {
+  const { tag = '', keys = [], properties = {} } = message
+  const texts = [tag, ...keys, ...Object.entries(properties).flat()]
+  return texts.reduce((sum, text) => sum + Buffer.byteLength(text), 0)
+}
+
+function wireMessage(topic: string, message: PreparedMessage, bornHost: string): Draft<WireMessage> {
+  const { messageId, body, tag, keys, properties } = message
+  const checksum = crc32(body).toString(16).toUpperCase().padStart(8, '0')
+  return {
+    topic: resource(topic),
+    userProperties: properties,
+    systemProperties: {
+      messageId,
+      tag,
+      keys,
+      bodyDigest: { type: DigestType.CRC32, checksum },
+      bodyEncoding: Encoding.IDENTITY,
+      bornTimestamp: durationOf(message.bornMs),
+      bornHost,
+      ...typeOf(message),
+    },
+    body,
+  }
+}
+
+function typeOf({ deliverAtMs, messageGroup, priority }: PreparedMessage): Draft<SystemProperties> {
+  if (deliverAtMs !== undefined)
+    return { messageType: MessageType.DELAY, deliveryTimestamp: durationOf(deliverAtMs) }
+  if (messageGroup !== undefined) return { messageType: MessageType.FIFO, messageGroup }
+  if (priority !== undefined) return { messageType: MessageType.PRIORITY, priority }
+  return { messageType: MessageType.NORMAL }
+}
