@@ -42,7 +42,7 @@ const LAYERS: Layers = {
   'ledger-service/machine': ['base', 'broker/machine'],
   broker: ['base', 'config', 'dledger', 'broker/machine', 'ledger-service/machine'],
   namesrv: ['base', 'config', 'rpc'],
-  client: ['base', 'rpc'],
+  client: ['base', 'store', 'rpc'],
 
   routing: ['base', 'config', 'observe', 'raft', 'dledger', ...BROKER],
   admin: [...FOUNDATIONS, 'raft', 'dledger', ...BROKER, 'client', 'routing'],
@@ -77,7 +77,7 @@ const PURE_FILES = ['config/config.ts']
 const IMPURE_FILES = ['base/crc32.ts']
 
 /** The programs: what they do not reach is dead. */
-const ENTRIES = ['cli/dledger.ts', 'cli/dledger-cli.ts']
+const ENTRIES = ['cli/dledger.ts', 'cli/dledger-cli.ts', 'client/index.ts']
 
 /** Files and folders that no test imports, not even through another file of their layer, and what tests them. */
 const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
