@@ -1,6 +1,7 @@
 /** Administration of the membership, on any member. Changes run on the leader. */
 import type { NodeId } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
+import type { MemberAddresses } from '../dledger/membership/member-details.ts'
 import type { Draft } from '../rpc/draft.ts'
 import type { MemberList } from '../rpc/generated/members-types.ts'
 import type { AdminRouter } from '../routing/admin-router.ts'
@@ -27,6 +28,12 @@ export class MemberAdmin {
   /** The leader's view of the group, or this member's when no leader answers. */
   async list(): Promise<Draft<MemberList>> {
     const facts = this.#options.facts()
+    const list = await this.#groupList(facts)
+    const ownTransfer = facts.broker.ledger.states.progress
+    return ownTransfer === undefined ? list : { ...list, ownTransfer }
+  }
+
+  async #groupList(facts: MemberFacts): Promise<Draft<MemberList>> {
     if (facts.broker.ledger.role.leader === 0) return memberList(facts)
     try {
       const call = { method: `${PREFIX}list`, request: {} }
@@ -40,6 +47,18 @@ export class MemberAdmin {
   /** Adds a member, or replaces one. A repeat asks for the same id, so it changes nothing. */
   async add(member: NewMember): Promise<void> {
     await this.#options.atLeader.call({ method: `${PREFIX}add`, request: member })
+  }
+
+  /** Changes the addresses of a member; an empty one stays. Throws ILLEGAL_OPERATION if the leader is too old for that. */
+  async update(addresses: MemberAddresses): Promise<void> {
+    try {
+      await this.#options.atLeader.call({ method: `${PREFIX}update`, request: addresses })
+    } catch (cause) {
+      if (!(cause instanceof BrokerError) || cause.code !== 'NOT_IMPLEMENTED') throw cause
+      const message =
+        'the leader runs a version that cannot change addresses: upgrade it, or move leadership to an upgraded member with "dledger-cli member transfer ID"'
+      throw new BrokerError('ILLEGAL_OPERATION', message, { cause })
+    }
   }
 
   async remove(id: number): Promise<void> {
@@ -64,6 +83,9 @@ export class MemberAdmin {
         return memberList(this.#options.facts())
       case `${PREFIX}add`:
         await changes.add(request as NewMember)
+        return {}
+      case `${PREFIX}update`:
+        await changes.update(request as MemberAddresses)
         return {}
       case `${PREFIX}remove`:
         await changes.remove((request as { readonly id: NodeId }).id)
@@ -94,6 +116,7 @@ function memberList(facts: MemberFacts): Draft<MemberList> {
       replaces,
       connected: id === config.id,
       refusal: '',
+      needsState: status.peers.some((one) => one.peer === id && one.state === 'snapshot'),
       ...peers.get(id),
     })),
     leaderId: status.leader,

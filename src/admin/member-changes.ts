@@ -23,6 +23,8 @@ import type { RaftStatus, Target } from '../raft/types.ts'
 const LOOK_MS = 200
 /** What is in the log of a leader that hands over gets this long to be answered before. */
 const SETTLE_MS = 1_000
+/** The longest DNS name, a colon and a port. */
+const ENDPOINT_LENGTH_MAX = 259
 
 /** A member that is to come. */
 export interface NewMember extends MemberAddresses {
@@ -38,6 +40,8 @@ export interface MemberChangesOptions {
   readonly members: KnownMembers
   /** Connects to a member that is to come; resolves with the id of its data folder. */
   readonly meet: (candidate: MemberAddresses) => Promise<string>
+  /** Resolves with why member `id` does not answer at the peer address; `undefined` if it does. */
+  readonly probe: (id: NodeId, peer: string) => Promise<string | undefined>
   /** The data folder of a member that was met, or nothing. */
   readonly folderOf: (id: NodeId) => string
   /** A member that was not heard for so many ticks does not answer. */
@@ -82,6 +86,52 @@ export class MemberChanges {
       const { voters, learners } = this.#current()
       await this.#change({ voters, learners: [...learners, id] }, details)
     })
+  }
+
+  /**
+   * Changes the addresses of a member; an empty one stays. Resolves when that is committed. The member must answer at a
+   * new peer address first: the entry takes effect before it commits, so a wrong address could cost the group the quorum
+   * that it needs to correct it. Throws as `add`.
+   */
+  async update({ id, peer, client }: MemberAddresses): Promise<void> {
+    await this.#alone(async () => {
+      if (peer === '' && client === '')
+        throw new BrokerError('BAD_REQUEST', 'give a peer or a client address')
+      for (const address of [peer, client]) if (address !== '') checkDialable(address)
+      const known = this.#member(id)
+      const next = { peer: peer === '' ? known.peer : peer, client: client === '' ? known.client : client }
+      if (next.peer === next.client) throw refused('the peer and the client address must differ')
+      if (next.peer !== known.peer) {
+        // Members may swap machines, so a verified move may take addresses that are still recorded for another member.
+        await this.#verify(id, next.peer)
+      } else if (next.client !== known.client) {
+        const taken = this.#members().find((other) => sharesAddress(other, client, client))
+        if (taken !== undefined) throw refused(`member ${taken.id} is reached at ${client}`)
+      }
+      await this.#change(this.#current(), { ...this.#detailsOf(id, [this.#member(id)]), ...next })
+      this.#options.logger.info({ member: id, ...next }, 'member addresses changed')
+    })
+  }
+
+  #member(id: NodeId): KnownMember {
+    const member = this.#members().find((one) => one.id === id)
+    if (member === undefined) throw refused(`member ${id} does not belong to the group`)
+    return member
+  }
+
+  /** Throws PEER_REFUSED unless the member answers at `peer`. */
+  async #verify(id: NodeId, peer: string): Promise<void> {
+    if (id === this.#options.ownId) {
+      // The only voter commits alone, so it can always correct its address.
+      if (this.#current().voters.length === 1) return
+      // Only another member can tell whether this one is reachable. The call is repeated at the next leader.
+      await this.transfer(0)
+      throw notLeader('none')
+    }
+    const fault = await this.#options.probe(id, peer)
+    if (fault === undefined) return
+    const message = `member ${id} does not answer the leader at ${peer} (${fault}), so nothing was changed: start it at that address first`
+    throw new BrokerError('PEER_REFUSED', message)
   }
 
   /** Resolves when the member is left out, committed. One that was left out before stays out. Throws as `add`. */
@@ -228,6 +278,17 @@ function checkSame(known: KnownMember, { id, peer, client, listens, replaces }: 
   const isInPlace = known.role !== 'learner' || known.replaces === replaces
   if (isSame && isOnItsWay && isInPlace) return
   throw refused(`member ${id} belongs to the group already, otherwise than asked for here`)
+}
+
+/** Throws ILLEGAL_OPERATION for an address that nobody can connect to. */
+function checkDialable(endpoint: string): void {
+  if (endpoint.length > ENDPOINT_LENGTH_MAX)
+    throw refused(`an address has at most ${ENDPOINT_LENGTH_MAX} characters`)
+  const address = splitEndpoint(endpoint)
+  if (address === undefined) throw refused(`"${endpoint}" is no address as host:port`)
+  if (address.port === 0 || /^[0.:]+$/.test(address.host)) {
+    throw refused(`${endpoint} is a bind address: give the address that others connect to`)
+  }
 }
 
 function sharesAddress(member: KnownMember, peer: string, client: string): boolean {

@@ -33,6 +33,7 @@ import {
   type InternalHandlers,
   MEMBERS_CALL,
 } from './internal-calls.ts'
+import { OverriddenAddresses } from '../dledger/membership/overridden-addresses.ts'
 import { PeerAdmission } from '../dledger/membership/peer-admission.ts'
 
 /** What the running member does with what comes in. */
@@ -64,6 +65,9 @@ export class PeerLink {
   readonly #config: BrokerConfig
   readonly #clock: Clock
   readonly #logger: Logger
+  /** The members as the configuration file lists them. */
+  readonly #file: readonly MemberAddresses[]
+  readonly #overridden: OverriddenAddresses
   readonly #stop = new AbortController()
   /** The last thing that happened to the connections of each peer before there was a member to hear it. */
   readonly #missed = new Map<NodeId, ConnectionEvent>()
@@ -82,13 +86,14 @@ export class PeerLink {
     this.#config = config
     this.#clock = clock
     this.#logger = logger
+    this.#file = config.members.map(({ id, peer, client }) => ({ id: nodeId(id), peer, client }))
+    this.#overridden = new OverriddenAddresses(this.#file, logger)
   }
 
   /** The folder's identity is known: from now on the link can be started. */
   open(identity: IdentityStore): void {
     const { members: founders, known, folderId, startCount } = identity.identity
-    const file = this.#config.members.map(({ id, peer, client }) => ({ id: nodeId(id), peer, client }))
-    const members = new KnownMembers(founders, withNewer(file, known ?? []))
+    const members = new KnownMembers(founders, withNewer(this.#file, known ?? []))
     const own = { folderId, startCount, processId: randomUUID(), level: NEWEST_LEVEL }
     const judge = new PeerAdmission(identity, own, members, () => this.#user?.groupLevel() ?? 0)
     const onCrowded = (): void => this.onCrowded()
@@ -118,6 +123,7 @@ export class PeerLink {
     const { members, identity } = this.#parts
     members.follow(logged)
     this.#follow()
+    this.#overridden.check(members.members)
     if (logged.latest.index === 0) return
     const known = members.members.map(({ id, peer, client }) => ({ id, peer, client }))
     identity.rememberMembers(known).catch((error: unknown) => {
@@ -152,6 +158,11 @@ export class PeerLink {
       this.#forgetCandidate()
       throw error
     }
+  }
+
+  /** Why member `id` does not answer at the peer address `peer`; `undefined` if it does. */
+  probe(id: NodeId, peer: string): Promise<string | undefined> {
+    return this.#parts.transport.probe({ id, ...addressOf(peer) })
   }
 
   /** The data folder of a member that was let in here, empty when none was. */
@@ -215,7 +226,10 @@ export class PeerLink {
     transport.setMembers(
       dialled.flatMap(({ id, peer }) => {
         const address = splitEndpoint(peer)
-        return address === undefined ? [] : [{ id, ...address }]
+        // Without the file's address, a group whose members all moved would have no quorum to record that.
+        const written = this.#file.find((member) => member.id === id)?.peer ?? peer
+        const fallback = written === peer ? undefined : splitEndpoint(written)
+        return address === undefined ? [] : [{ id, ...address, fallback }]
       }),
       (id) => members.standingOf(id) === 'newcomer',
     )

@@ -7,13 +7,16 @@ export interface ReadinessFacts {
   readonly refusal: string | null
   /** Whether the newest known configuration lists this member. */
   readonly isMember: boolean
+  readonly isReceivingState: boolean
   /** The other members that this one has no connection to. */
   readonly unreachable: readonly { readonly id: number; readonly peer: string }[]
 }
 
 /** Why the member cannot serve clients, in one line; `undefined` when it leads or can forward to the leader. */
-export function unreadyReason({ place, refusal, isMember, unreachable }: ReadinessFacts): string | undefined {
+export function unreadyReason(facts: ReadinessFacts): string | undefined {
+  const { place, refusal, isMember, unreachable } = facts
   if (refusal !== null) return `the group rejects this member: ${refusal}`
+  if (facts.isReceivingState) return 'this member is receiving a state transfer'
   if (place === 'here' || place === 'elsewhere') return undefined
   if (!isMember) return 'this member is not in the group: run "dledger-cli member add" or "member replace"'
   const peers = unreachable.map(({ id, peer }) => `member ${id} at ${peer}`).join(', ')

@@ -21,6 +21,7 @@ function attach(member: SimMember): void {
     ledger: server,
     members: member.known,
     meet: ({ id }) => meet(id),
+    probe: async (id, peer) => (peer === `moved${id}:1` ? undefined : 'ECONNREFUSED'),
     folderOf: (id) => `folder-${id}`,
     silentTicks: SILENT_TICKS,
     clock: group.clock,
@@ -251,4 +252,56 @@ test('of two changes at once the second is told that one is under way', async ()
   await expect(changes?.remove(nodeId(1))).rejects.toMatchObject({ code: 'BUSY', outcome: 'none' })
   await group.run(1_000)
   await first
+})
+
+describe('the addresses of a member', () => {
+  const update = (id: number, peer: string, client = ''): Promise<void> =>
+    ask((changes) => changes.update({ id: nodeId(id), peer, client }))
+  const follower = async (): Promise<SimMember> => {
+    const leader = await group.leader()
+    return group.members.find((member) => member !== leader) as SimMember
+  }
+
+  test('change on all members, one address at a time, and a repeat appends nothing', async () => {
+    const { id } = await follower()
+    await update(id, `moved${id}:1`, 'old:2')
+    await update(id, '', 'new:2')
+    const { index } = (await group.leader()).known.told
+    await update(id, `moved${id}:1`, 'new:2')
+    await group.until('all know it', () => group.members.every(({ known }) => known.told.index === index))
+    for (const { known } of group.members) {
+      const expected = { peer: `moved${id}:1`, client: 'new:2', role: 'voter', folderId: `folder-${id}` }
+      expect(known.inLog.find((member) => member.id === id)).toMatchObject(expected)
+    }
+  })
+
+  test('stay when the member does not answer there, or the request makes no sense', async () => {
+    const { id } = await follower()
+    await expect(update(id, 'typo:1')).rejects.toThrow(
+      /does not answer the leader at typo:1 \(ECONNREFUSED\)/,
+    )
+    await expect(update(id, '')).rejects.toMatchObject({ code: 'BAD_REQUEST' })
+    await expect(update(9, 'moved9:1')).rejects.toThrow('does not belong')
+    await expect(update(id, 'no-port')).rejects.toThrow('host:port')
+    await expect(update(id, '', `${'x'.repeat(300)}:1`)).rejects.toThrow('at most')
+    await expect(update(id, 'same:1', 'same:1')).rejects.toThrow('must differ')
+    for (const address of ['0.0.0.0:1', '[::]:1', 'host:0']) {
+      await expect(update(id, '', address)).rejects.toThrow('bind address')
+    }
+    expect((await group.leader()).known.told.index).toBe(0)
+  })
+
+  test("may not take another member's client address", async () => {
+    await update(1, '', 'taken:2')
+    await expect(update(2, '', 'taken:2')).rejects.toThrow('member 1 is reached at taken:2')
+  })
+
+  test('of the leader are verified by its successor', async () => {
+    const { id } = await group.leader()
+    await expect(update(id, `moved${id}:1`)).rejects.toMatchObject({ code: 'NOT_LEADER', outcome: 'none' })
+    await update(id, `moved${id}:1`)
+    const next = await group.leader()
+    expect(next.id).not.toBe(id)
+    expect(next.known.inLog.find((member) => member.id === id)?.peer).toBe(`moved${id}:1`)
+  })
 })

@@ -1,14 +1,23 @@
-/** `member list|add|remove|replace|transfer`. The verbs for a stopped member are in member-offline-commands.ts. */
+/** `member list|add|update|remove|replace|transfer`. The verbs for a stopped member are in member-offline-commands.ts. */
 import { type Command, InvalidArgumentError } from 'commander'
 import { splitEndpoint } from '../../config/config.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { FailoverClient } from '../../client/failover-client.ts'
 import type { Draft } from '../../rpc/draft.ts'
-import type { ListedMember, MemberList, MembersCalls } from '../../rpc/generated/members-types.ts'
+import type {
+  ListedMember,
+  MemberList,
+  MembersCalls,
+  StateTransferProgress,
+} from '../../rpc/generated/members-types.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { addOfflineMemberCommands } from './member-offline-commands.ts'
 import { whole } from '../options/whole-option.ts'
-import { note, say, terminalWidth } from '../output/terminal.ts'
+import { startProgress } from '../output/progress.ts'
+import { openStatusClient } from '../status/status-client.ts'
+import { UsageError } from '../exit-codes.ts'
+import { catchUpText } from './member-progress.ts'
+import { say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
 import { cliCommand } from '../program-path.ts'
 
@@ -16,6 +25,7 @@ const EXAMPLES = `Examples:
   npm run cli -- member list
   npm run cli -- member replace 3 --new-id 4 --peer 10.0.0.4:40911 --client 10.0.0.4:8081
   npm run cli -- member add --id 4 --peer 10.0.0.4:40911 --client 10.0.0.4:8081
+  npm run cli -- member update 2 --peer 10.0.1.2:40911 --client 10.0.1.2:8081
   npm run cli -- member remove 2
   npm run cli -- member transfer 1
   npm run cli -- member init -c n1.yaml --cluster-id prod-1   bootstrap a group: run once per member
@@ -28,6 +38,8 @@ To replace a member whose data directory is lost, start a new member with an emp
 /** For each member that is tried: longer than a change may take until it is committed. */
 const CALL_MS = 20_000
 const LOOK_MS = 300
+/** Progress is optional, so the new member gets little time to report it. */
+const PROGRESS_CALL_MS = 1_000
 const WAIT_SECONDS = 600
 
 type Call = <Name extends keyof MembersCalls>(
@@ -50,6 +62,12 @@ interface ReplaceOptions extends NewOptions {
   readonly newId?: number
 }
 
+interface UpdateOptions extends CommonOptions {
+  readonly peer?: string
+  readonly client?: string
+  readonly skipClientCheck?: true
+}
+
 /** Adds the command with its verbs. */
 export function addMemberCommand(program: Command): void {
   const member = program.command('member').description('manage the members of a broker group')
@@ -66,6 +84,13 @@ export function addMemberCommand(program: Command): void {
     .description('replace a member with a new one')
     .option('--new-id <ID>', 'id of the new member (default: the next unused id)', id)
     .action(replace)
+  withCommonOptions(member.command('update'))
+    .argument('<ID>', 'id of the member', id)
+    .description('change the addresses of a member that already runs at the new ones')
+    .option('--peer <HOST:PORT>', 'new peer address', endpoint)
+    .option('--client <HOST:PORT>', 'new client address', endpoint)
+    .option('--skip-client-check', 'accept a client address that cannot be reached from here')
+    .action(update)
   withCommonOptions(member.command('remove'))
     .argument('<ID>', 'id of the member to remove', id)
     .description('remove a member permanently')
@@ -130,6 +155,46 @@ async function replace(oldId: number, options: ReplaceOptions): Promise<void> {
   })
 }
 
+async function update(id: number, options: UpdateOptions): Promise<void> {
+  const { peer = '', client = '' } = options
+  if (peer === '' && client === '') throw new UsageError('give --peer, --client or both')
+  await withMembers(options, async (call) => {
+    const group = await call('List', {})
+    const known = group.members.find((one) => one.id === id)
+    if (known === undefined)
+      throw new BrokerError('ILLEGAL_OPERATION', `member ${id} does not belong to the group`)
+    const isNewClient = client !== '' && client !== known.clientEndpoint
+    if (isNewClient && options.skipClientCheck !== true) await checkClientAddress(id, client, group)
+    await call('Update', { id, peerEndpoint: peer, clientEndpoint: client }).catch((cause: unknown) => {
+      if (!(cause instanceof BrokerError) || cause.code !== 'NOT_IMPLEMENTED') throw cause
+      const message =
+        'the member that was asked runs a version that cannot change addresses: name an upgraded member with -e'
+      throw new BrokerError('NOT_IMPLEMENTED', message, { cause })
+    })
+    const peerEndpoint = peer === '' ? known.peerEndpoint : peer
+    const clientEndpoint = client === '' ? known.clientEndpoint : client
+    const text = `Member ${id} has the peer address ${peerEndpoint} and the client address ${clientEndpoint}. Put them in the configuration file of every member.`
+    tell({ id, peerEndpoint, clientEndpoint }, options, text)
+  })
+}
+
+/** Throws PEER_REFUSED unless member `id` of the group answers at `address`. Clients are routed there. */
+async function checkClientAddress(id: number, address: string, group: MemberList): Promise<void> {
+  const ask = openStatusClient()
+  let message: string
+  try {
+    const found = await ask.describeMember(address)
+    if (found.id === id && found.group === group.group && found.clusterId === group.clusterId) return
+    message = `${address} is member ${found.id} of group ${found.group} in cluster ${found.clusterId}, so nothing was changed`
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error
+    message = `member ${id} does not answer at ${address}, so nothing was changed: start it at that address first, or add --skip-client-check if only clients can reach it`
+  } finally {
+    ask.close()
+  }
+  throw new BrokerError('PEER_REFUSED', message)
+}
+
 async function remove(id: number, options: CommonOptions): Promise<void> {
   await withMembers(options, (call) => call('Remove', { id }))
   tell({ removed: id }, options, `Member ${id} was removed. Stop it; its id is never given again.`)
@@ -161,17 +226,30 @@ async function waited(
   wanted: (found: MemberList) => boolean,
 ): Promise<boolean> {
   const end = performance.now() + options.wait * 1_000
-  let said = ''
+  using progress = startProgress()
   while (performance.now() < end) {
     const found = await listOrNothing(call)
     if (found !== undefined && wanted(found) && found.committed) return true
-    const matched = found?.members.find((one) => one.id === id)?.matchIndex
-    const text = matched === undefined ? '' : `Member ${id} has ${matched} of ${found?.lastIndex} entries.`
-    if (text !== said && text !== '' && options.json !== true) note(text)
-    said = text
+    if (options.json !== true) {
+      const needsState = found?.members.some((one) => one.id === id && one.needsState) === true
+      progress.update(catchUpText(id, found, needsState ? await transferAt(options.client) : undefined))
+    }
     await pause()
   }
   return false
+}
+
+/** The state transfer that the member at `address` is receiving; `undefined` if there is none or it does not answer. */
+async function transferAt(address: string): Promise<StateTransferProgress | undefined> {
+  const client = new FailoverClient<MembersCalls>([address], 'dledger.v1.Members')
+  try {
+    const found = await listOrNothing((name, request) =>
+      client.call(name, request, { timeoutMs: PROGRESS_CALL_MS }),
+    )
+    return found?.ownTransfer ?? undefined
+  } finally {
+    client.close()
+  }
 }
 
 /** A look that fails while the leader changes says nothing. */

@@ -23,7 +23,7 @@ import {
   type HelloReply,
   PEER_PROTOCOL_VERSION,
 } from './greeting-codec.ts'
-import { ReachabilityLog } from './reachability-log.ts'
+import type { ReachabilityLog } from './reachability-log.ts'
 import { sharedLookup } from './shared-lookup.ts'
 
 type Address = Pick<PeerAddress, 'host' | 'port'>
@@ -50,6 +50,7 @@ export class Dialer {
   #up: Connection | null = null
   #calls: CallClient | null = null
   #failures = 0
+  #failure = ''
   #refusedBefore = ''
   #stopped = false
 
@@ -59,14 +60,14 @@ export class Dialer {
     peer: PeerAddress,
     channel: PeerChannel,
     prng: Prng,
+    reachability: ReachabilityLog | null = null,
   ) {
     this.#options = options
     this.#handlers = handlers
     this.#peer = peer
     this.#channel = channel
     this.#prng = prng
-    this.#reachability =
-      channel === 'raft' ? new ReachabilityLog(peer.id, options.clock, options.logger) : null
+    this.#reachability = reachability
     this.#address = peer
     this.#trusted = peer
   }
@@ -74,6 +75,11 @@ export class Dialer {
   /** The connection that frames can be sent on, or `null`. */
   get up(): Connection | null {
     return this.#up
+  }
+
+  /** Why the last attempt or connection ended. */
+  get failure(): string {
+    return this.#failure
   }
 
   /** Does it keep the connection to this address? */
@@ -212,6 +218,7 @@ export class Dialer {
   #ended(ending: Ending, reason: string): void {
     const wasUp = this.#up !== null
     const calls = this.#calls
+    this.#failure = reason
     this.#cancelDeadline()
     this.#attempt = null
     this.#up = null

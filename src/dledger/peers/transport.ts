@@ -25,6 +25,8 @@ import { type Connection, type ConnectionUser, TICKS_PER_SILENCE } from './conne
 import { Dialer } from './dialer.ts'
 import { FrameError, FrameKind } from './frame-codec.ts'
 import { Listener } from './listener.ts'
+import { probePeer } from './probe.ts'
+import { ReachabilityLog } from './reachability-log.ts'
 
 /** The connection that a peer dialled. */
 interface Inbound {
@@ -38,6 +40,8 @@ export class PeerTransport {
   readonly #listener: Listener
   readonly #dialers: Readonly<Record<PeerChannel, Map<NodeId, Dialer>>> = ofChannels()
   readonly #inbound: Readonly<Record<PeerChannel, Map<NodeId, Inbound>>> = ofChannels()
+  /** Outlives a dialer, which is replaced when the address of its peer changes. */
+  readonly #reachability = new Map<NodeId, ReachabilityLog>()
   readonly #paused = new Set<NodeId>()
   readonly #tickMs: number
   readonly #prng: Prng
@@ -70,7 +74,7 @@ export class PeerTransport {
         const stays = peers.find((peer) => peer.id === id)
         if (stays !== undefined && dialer.isFor(stays)) continue
         dialers.delete(id)
-        dialer.stop('it is no member any more')
+        dialer.stop(stays === undefined ? 'it is no member any more' : 'its address changed')
       }
       for (const peer of peers) if (!dialers.has(peer.id)) this.#dial(peer, channel)
       for (const [id, { connection }] of this.#inbound[channel]) {
@@ -80,7 +84,11 @@ export class PeerTransport {
   }
 
   #dial(peer: PeerAddress, channel: PeerChannel): void {
-    const dialer = new Dialer(this.#options, this.#handlers, peer, channel, this.#prng.split())
+    const { clock, logger } = this.#options
+    const outages = this.#reachability.get(peer.id) ?? new ReachabilityLog(peer.id, clock, logger)
+    this.#reachability.set(peer.id, outages)
+    const reachability = channel === 'raft' ? outages : null
+    const dialer = new Dialer(this.#options, this.#handlers, peer, channel, this.#prng.split(), reachability)
     this.#dialers[channel].set(peer.id, dialer)
     if (this.#isDialling && !this.#closed) dialer.start()
   }
@@ -105,6 +113,11 @@ export class PeerTransport {
     for (const dialer of this.#allDialers()) dialer.stop('the transport closes')
     for (const inbound of this.#allInbound()) inbound.connection.end('local', 'the transport closes')
     await this.#listener.close()
+  }
+
+  /** See `probePeer`. */
+  probe(peer: PeerAddress): Promise<string | undefined> {
+    return probePeer(this.#options, this.#handlers, peer, this.#prng.split())
   }
 
   /** The port that is listened on. */

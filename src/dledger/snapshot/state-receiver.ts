@@ -30,6 +30,12 @@ export interface StateReceiverOptions extends IncomingStateOptions {
   readonly signal: AbortSignal
 }
 
+/** How much of the log of a state has been received. */
+export interface StateProgress {
+  readonly doneBytes: number
+  readonly totalBytes: number
+}
+
 export class StateReceiver {
   readonly #options: StateReceiverOptions
   readonly #pace: Pace
@@ -41,10 +47,16 @@ export class StateReceiver {
   #isTaken = false
   /** Something of an earlier state may lie around. */
   #mayHoldOld = true
+  #progress: StateProgress | undefined
 
   constructor(options: StateReceiverOptions) {
     this.#options = options
     this.#pace = new Pace(options.bytesPerSecond, options.clock)
+  }
+
+  /** `undefined` unless a state is being received. */
+  get progress(): StateProgress | undefined {
+    return this.#progress
   }
 
   /** A leader offers a state. */
@@ -104,6 +116,7 @@ export class StateReceiver {
       .catch((error: unknown) => this.#broke(error))
       .finally(() => {
         this.#running = null
+        this.#progress = undefined
       })
   }
 
@@ -120,6 +133,7 @@ export class StateReceiver {
         { from: this.#from, index, end, at: incoming.isSealed ? end : incoming.log.end },
         'state is received',
       )
+    this.#progress = progressOf(head, incoming.isSealed ? end : incoming.log.end)
     await this.#fetchRows(incoming, head)
     await this.#fetchLog(incoming, head)
     await incoming.seal()
@@ -154,6 +168,7 @@ export class StateReceiver {
       coming?.catch(rethrowInvariant)
       await log.write([{ cut: null, records: wanted }])
       log.indexer.look(log.lastIndex)
+      this.#progress = progressOf(head, log.end)
       await this.#paced(records.byteLength)
     }
   }
@@ -226,6 +241,10 @@ const LINK_CODES: ReadonlySet<string> = new Set([
   'CLOSED',
   'NOT_IMPLEMENTED',
 ])
+
+function progressOf({ base, end }: StateHead, position: number): StateProgress {
+  return { doneBytes: Math.max(0, position - base.position), totalBytes: end - base.position }
+}
 
 function markOf({ index, term, configuration }: StateHead): SnapshotMark {
   return { index, term, configuration }

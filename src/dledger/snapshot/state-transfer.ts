@@ -14,7 +14,7 @@ import type { ExamineRows } from './incoming-state.ts'
 import { decodeStateCall, encodeOfferAnswer, type StateLink } from './state-calls.ts'
 import { encodeHead } from './state-head.ts'
 import { StateOffers } from './state-offers.ts'
-import { StateReceiver } from './state-receiver.ts'
+import { type StateProgress, StateReceiver } from './state-receiver.ts'
 import { StateSource } from './state-source.ts'
 
 /** What the owner of a member gives, so that states can travel. */
@@ -84,6 +84,11 @@ export class StateTransfer {
   /** From here on the log stays, as a state is being read; `undefined`: nothing is held. */
   get heldFrom(): LogPosition | undefined {
     return this.#freezer.heldFrom
+  }
+
+  /** `undefined` unless this member is receiving a state. */
+  get progress(): StateProgress | undefined {
+    return this.#receiver.progress
   }
 
   /** The core says that a peer needs a state. */
