@@ -31,6 +31,7 @@ const CONCURRENT = integration([
   'folders',
   'forward',
   'grpc-js-transport',
+  'member-addresses',
   'message-options',
   'namesrv',
   'operator',

@@ -163,6 +163,7 @@ class Member implements RunningMember {
       ledger: this.#broker.ledger,
       members: link.members,
       meet: (candidate) => link.meet(candidate),
+      probe: (id, peer) => link.probe(id, peer),
       folderOf: (id) => link.folderOf(id),
       silentTicks: config.raft.electionTicksMax,
       clock,
@@ -396,6 +397,7 @@ class Member implements RunningMember {
     return unreadyReason({
       place: this.#cluster.leaderPlace(),
       refusal: this.#broker.ledger.refusal,
+      isReceivingState: this.#broker.ledger.states.progress !== undefined,
       isMember: members.some(({ id }) => id === this.#ownId),
       unreachable: members.filter(
         ({ id }) => id !== this.#ownId && !this.#link.transport.connected(id, 'raft'),

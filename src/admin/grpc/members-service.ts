@@ -26,6 +26,10 @@ export function membersHandlers(members: MemberAdmin): TypedHandlers<MembersCall
       await members.add({ ...addresses, listens: false, replaces })
       return {}
     },
+    Update: async (_context, { id, peerEndpoint, clientEndpoint }) => {
+      await members.update({ id: nodeId(id), peer: peerEndpoint, client: clientEndpoint })
+      return {}
+    },
     Remove: async (_context, { id }) => {
       await members.remove(id)
       return {}

@@ -17,6 +17,11 @@ export type MembersCalls = {
   readonly Add: { readonly request: AddMemberRequest; readonly response: AddMemberResponse }
   /** The same, and when the new member votes the old one goes, in one change. */
   readonly Replace: { readonly request: ReplaceMemberRequest; readonly response: AddMemberResponse }
+  /**
+   * Changes the addresses of a member. The leader first checks that the member answers at a new peer address, and fails
+   * with PEER_REFUSED if it does not. The client address is not checked. Idempotent.
+   */
+  readonly Update: { readonly request: UpdateMemberRequest; readonly response: UpdateMemberResponse }
   /** A member that was removed is let in no more, and its id is never given again. */
   readonly Remove: { readonly request: RemoveMemberRequest; readonly response: RemoveMemberResponse }
   /** Lets another voter lead, without losing a command. */
@@ -41,6 +46,8 @@ export interface ListedMember {
   readonly connected: boolean
   /** Why it is refused or refuses, in one sentence; empty when all is well. */
   readonly refusal: string
+  /** It is too far behind for replication and needs a state transfer. Known from the leader only. */
+  readonly needsState: boolean
 }
 
 export interface MemberList {
@@ -56,6 +63,14 @@ export interface MemberList {
   readonly committed: boolean
   /** A new member gets this id or a higher one. */
   readonly nextId: number
+  /** The state transfer that the member that was asked is receiving, if any. */
+  readonly ownTransfer: StateTransferProgress | null
+}
+
+/** In bytes of the log. The tables are transferred first and are not counted. */
+export interface StateTransferProgress {
+  readonly doneBytes: number
+  readonly totalBytes: number
 }
 
 export interface AddMemberRequest {
@@ -76,6 +91,15 @@ export interface ReplaceMemberRequest {
   readonly peerEndpoint: string
   readonly clientEndpoint: string
 }
+
+export interface UpdateMemberRequest {
+  readonly id: number
+  /** host:port. An empty one stays as it is; at least one must be set. */
+  readonly peerEndpoint: string
+  readonly clientEndpoint: string
+}
+
+export type UpdateMemberResponse = Readonly<Record<string, never>>
 
 export interface RemoveMemberRequest {
   readonly id: number

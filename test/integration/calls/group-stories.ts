@@ -134,7 +134,7 @@ const members: Story = {
   claim:
     'members that were added, put in the place of another and removed are so for all, and one may be told to lead',
   covers: [
-    ...['List', 'Add', 'Replace', 'Remove', 'Transfer'].map((name) => `${MEMBERS}/${name}`),
+    ...['List', 'Add', 'Replace', 'Update', 'Remove', 'Transfer'].map((name) => `${MEMBERS}/${name}`),
     ...['ChangeMembers', 'Transfer'].map((name) => `${LEDGER}/${name}`),
   ],
   act: async (calls, { group, leader, first, second }) => {
@@ -143,6 +143,9 @@ const members: Story = {
     return async (after) => {
       const voters = { [leader.id]: 'voter', [first.id]: 'voter', [second.id]: 'voter' }
       expect(await rolesOf(after)).toEqual({ ...voters, 4: 'learner' })
+      const renamed = added.endpoint.replace('127.0.0.1', 'localhost')
+      await after.ask(`${MEMBERS}/Update`, { id: 4, clientEndpoint: renamed })
+      expect((await after.ask(`${MEMBERS}/List`, {})).members.at(-1).clientEndpoint).toBe(renamed)
       const left = await after.ask(`${LEDGER}/ChangeMembers`, { remove: { id: 4 } })
       expect(left.members.map(({ id }: { id: number }) => id)).toEqual(Object.keys(voters).map(Number))
       // One that is gone stays gone.
