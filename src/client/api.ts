@@ -60,7 +60,12 @@ export interface Message {
 
 /** `stored`: durable on a majority of the members. `spooled`: durable on the local disk, to be sent later. */
 export type SendResult =
-  | { readonly status: 'stored'; readonly messageId: string; readonly offset: number }
+  | {
+      readonly status: 'stored'
+      readonly messageId: string
+      /** The position in its queue; 0 for a delayed message that is not due yet. */
+      readonly offset: number
+    }
   | { readonly status: 'spooled'; readonly messageId: string }
 
 export interface ConsumerOptions {
@@ -179,7 +184,7 @@ export interface SpoolOptions {
   readonly afterMs?: number | undefined
 }
 
-/** Sends that wait on the local disk. The client resends them in order, in the background. */
+/** Sends that wait on the local disk. The client resends them in the background, in order within each topic. */
 export interface Spool {
   status(): SpoolStatus
   /** Resolves when no send is pending: each one is stored or rejected. */

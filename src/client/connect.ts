@@ -1,6 +1,7 @@
 /** Builds the public client from its options. */
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
+import { resolve } from 'node:path'
 import { z } from 'zod'
 import { broken } from '../base/assert.ts'
 import { CLIENT_ID_BYTES_MAX } from '../base/limits.ts'
@@ -17,6 +18,9 @@ import { AddressBook, parseEndpoints } from './endpoints.ts'
 import { LedgerHandle } from './ledger.ts'
 import { MessageIds } from './message-id.ts'
 import { prepareSend, transmit } from './send.ts'
+import { openSpoolDirectory } from './spool/spool-directory.ts'
+import { BLOCK_BYTES } from './spool/spool-store.ts'
+import { Spooler } from './spool/spooler.ts'
 
 type Report = (error: DledgerError) => void
 
@@ -32,6 +36,19 @@ const OPTIONS = z.strictObject({
     .max(CLIENT_ID_BYTES_MAX)
     .regex(/^[!-~]+$/, 'expected printable ASCII without spaces')
     .default(() => `${hostname().replace(/[^!-~]/g, '_')}@${process.pid}@${randomBytes(4).toString('hex')}`),
+  spool: z
+    .strictObject({
+      directory: z
+        .string()
+        .min(1)
+        .refine((path) => !/^~(?:\/|$)/.test(path), '~ is not expanded; use os.homedir()'),
+      bytesMax: z
+        .int()
+        .min(BLOCK_BYTES)
+        .default(1024 ** 3),
+      afterMs: DURATION_MS.default(3_000),
+    })
+    .optional(),
   onError: z.custom<Report>((value) => typeof value === 'function', 'expected a function').optional(),
 })
 
@@ -40,31 +57,41 @@ const OPTIONS = z.strictObject({
  * invalid options, and with SPOOL_LOCKED or SPOOL_FAILED if the spool cannot be opened.
  */
 export async function connect(options: ClientOptions): Promise<Client> {
-  const { endpoints, onError, ...settings } = parseArgument('options', OPTIONS, options)
+  const { endpoints, onError, spool, ...settings } = parseArgument('options', OPTIONS, options)
+  const book = new AddressBook(parseEndpoints(endpoints))
+  const opened = spool && {
+    ...spool,
+    ...(await openSpoolDirectory(resolve(spool.directory), spool.bytesMax)),
+  }
   const connection = new Connection({
     ...settings,
-    book: new AddressBook(parseEndpoints(endpoints)),
+    book,
     open: openChannels,
     clock: new RealClock(),
     // An exception in the callback is the application's uncaught exception, and cannot stop a retry loop.
     report: (error) => queueMicrotask(() => (onError ?? warn)(error)),
   })
+  const spooler = opened && new Spooler(connection, opened)
   const ids = new MessageIds(randomBytes(6).toString('hex'), process.pid, Date.now())
   const sendBatch: Client['sendBatch'] = async (topic, messages, callOptions) => {
     const signal = signalOf(callOptions)
     const send = prepareSend(settings.clientId, topic, messages, () => ids.next())
-    return transmit(connection, send, { signal })
+    return spooler === undefined ? transmit(connection, send, { signal }) : spooler.send(send, signal)
   }
-  const close = async (): Promise<void> => {
+  const shutDown = async (): Promise<void> => {
     connection.close()
+    await spooler?.stopped()
+    await opened?.lock.release()
   }
+  let closing: Promise<void> | undefined
+  const close = (): Promise<void> => (closing ??= shutDown())
   return {
     send: async (topic, message, callOptions) =>
       (await sendBatch(topic, [message], callOptions))[0] ?? broken('a send has a result'),
     sendBatch,
     consumer: (consumerOptions) => new GroupConsumer(connection, consumerOptions),
     ledger: (name) => new LedgerHandle(connection, name),
-    spool: undefined,
+    spool: spooler,
     close,
     [Symbol.asyncDispose]: close,
   }

@@ -64,6 +64,11 @@ export class Connection {
     options.book.refresh()
   }
 
+  /** Aborts at `close`. */
+  get closed(): AbortSignal {
+    return this.#closing.signal
+  }
+
   /** Repeats `attempt` until it succeeds, is refused or times out. The outcome is unknown if that of any attempt was. */
   async run<T>(options: RunOptions, attempt: Attempt<T>): Promise<T> {
     const { clock, book, attemptTimeoutMs } = this.options

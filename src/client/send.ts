@@ -49,7 +49,7 @@ const MESSAGE = z
       `expected 1 to ${MESSAGE_BODY_BYTES_MAX} bytes`,
     ),
     tag: z.string().optional(),
-    keys: z.array(z.string()).optional(),
+    keys: z.array(z.string().min(1)).optional(),
     properties: z.record(z.string(), z.string()).optional(),
     messageId: z.string().min(1).max(MESSAGE_ID_BYTES_MAX).optional(),
     messageGroup: z.string().min(1).max(63).optional(),

@@ -1,0 +1,67 @@
+/**
+ * The file format of one spooled send. Integers are big-endian.
+ *
+ *   0  4  magic "DLS1"
+ *   4  4  CRC-32 of everything after this field
+ *   8  4  size of the header
+ *  12     header: JSON with the client id, the topic, and each message without its body
+ *         the bodies, in order
+ */
+import { z } from 'zod'
+import { crc32 } from '../../base/crc32.ts'
+import type { Send } from '../send.ts'
+
+const MAGIC = 0x44_4c_53_31
+const CRC_AT = 4
+const HEADER_SIZE_AT = 8
+const HEADER_AT = 12
+
+const HEADER = z.object({
+  clientId: z.string(),
+  topic: z.string(),
+  messages: z.array(
+    z.object({
+      messageId: z.string(),
+      bodyBytes: z.int().min(0),
+      bornMs: z.number(),
+      tag: z.string().optional(),
+      keys: z.array(z.string()).optional(),
+      properties: z.record(z.string(), z.string()).optional(),
+      messageGroup: z.string().optional(),
+      deliverAtMs: z.number().optional(),
+      priority: z.number().optional(),
+    }),
+  ),
+})
+
+export function encodeRecord({ clientId, topic, messages }: Send): Buffer {
+  const described = messages.map(({ body, ...fields }) => ({ ...fields, bodyBytes: body.byteLength }))
+  const header = Buffer.from(JSON.stringify({ clientId, topic, messages: described }))
+  const record = Buffer.concat([Buffer.alloc(HEADER_AT), header, ...messages.map(({ body }) => body)])
+  record.writeUInt32BE(MAGIC, 0)
+  record.writeUInt32BE(header.byteLength, HEADER_SIZE_AT)
+  record.writeUInt32BE(crc32(record.subarray(HEADER_SIZE_AT)), CRC_AT)
+  return record
+}
+
+/** `undefined` if the record is corrupt. The bodies are views of `record`. */
+export function decodeRecord(record: Buffer): Send | undefined {
+  if (record.byteLength < HEADER_AT || record.readUInt32BE(0) !== MAGIC) return undefined
+  if (record.readUInt32BE(CRC_AT) !== crc32(record.subarray(HEADER_SIZE_AT))) return undefined
+  let end = HEADER_AT + record.readUInt32BE(HEADER_SIZE_AT)
+  const header = parseHeader(record.toString('utf8', HEADER_AT, end))
+  if (header === undefined) return undefined
+  const messages = header.messages.map(({ bodyBytes, ...fields }) => ({
+    ...fields,
+    body: record.subarray(end, (end += bodyBytes)),
+  }))
+  return end === record.byteLength ? { ...header, messages } : undefined
+}
+
+function parseHeader(text: string): z.infer<typeof HEADER> | undefined {
+  try {
+    return HEADER.parse(JSON.parse(text))
+  } catch {
+    return undefined
+  }
+}

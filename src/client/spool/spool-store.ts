@@ -1,0 +1,236 @@
+/**
+ * The spool on disk: one file per send, whose name holds its sequence number and its state.
+ *
+ *   N.tmp             being written; a crash can tear it, and it was never acknowledged
+ *   N.pending         synced, then renamed; acknowledged once the directory is synced
+ *   N.CODE.rejected   refused by the broker, or corrupt; kept until the application discards it
+ *
+ * No file is modified after its rename, so a bad checksum always means corruption and affects only that send.
+ */
+import { messageOf } from '../../base/errors.ts'
+import type { Disk } from '../../base/ports.ts'
+import { hasCode } from '../../store/has-code.ts'
+import type { SpoolStatus } from '../api.ts'
+import { DledgerError, type ErrorCode, type Outcome } from '../dledger-error.ts'
+import type { Send } from '../send.ts'
+import { decodeRecord, encodeRecord } from './spool-record.ts'
+
+/** A file counts towards the limit in whole blocks, as it does on common file systems. */
+export const BLOCK_BYTES = 4_096
+/** Appends that are written in parallel and share one sync of the directory. */
+const GROUP_FILES_MAX = 32
+/** Above the size of any valid record, even if JSON escapes every byte of its properties. */
+const RECORD_BYTES_MAX = 256 * 1024 * 1024
+const FILE_NAME = /^(?<sequence>\d{15})\.(?<state>tmp|pending|(?<code>[A-Z_]+)\.rejected)$/
+
+export interface SpoolFile {
+  readonly sequence: number
+  readonly bytes: number
+  /** Set if the send was rejected. */
+  readonly code?: ErrorCode | undefined
+}
+
+interface Append {
+  readonly file: SpoolFile
+  readonly record: Buffer
+  readonly resolve: () => void
+  readonly reject: (error: DledgerError) => void
+}
+
+/** The caller holds the lock of the directory. Every failure is a `DledgerError`. */
+export class SpoolStore {
+  readonly #disk: Disk
+  readonly #bytesMax: number
+  // Rule: in the order of their sequence numbers.
+  readonly #pending = new Set<SpoolFile>()
+  readonly #rejected = new Set<SpoolFile>()
+  // Rule: an append stays here until it is pending or has failed.
+  readonly #appends: Append[] = []
+  #writing: Promise<void> = Promise.resolve()
+  // Rule: the sum over pending files, rejected files and appends.
+  #bytes = 0
+  #sequence = 0
+
+  private constructor(disk: Disk, bytesMax: number) {
+    this.#disk = disk
+    this.#bytesMax = bytesMax
+  }
+
+  /** Deletes torn files, and ignores files that are not the spool's. */
+  static async open(disk: Disk, bytesMax: number): Promise<SpoolStore> {
+    const store = new SpoolStore(disk, bytesMax)
+    await guarded(async () => {
+      for (const name of await disk.list('.')) await store.#recover(name)
+      await disk.syncFolder('.')
+    })
+    return store
+  }
+
+  /** `pending` includes the sends that are being written. */
+  status(): SpoolStatus {
+    const pending = this.#pending.size + this.#appends.length
+    return { pending, rejected: this.#rejected.size, bytes: this.#bytes, bytesMax: this.#bytesMax }
+  }
+
+  /** Resolves when the send is durable. Sends become pending in the order of the calls. */
+  async append(send: Send): Promise<void> {
+    const record = encodeRecord(send)
+    const file = { sequence: ++this.#sequence, bytes: record.byteLength }
+    if (this.#bytes + chargeOf(file) > this.#bytesMax) {
+      const { pending, rejected, bytes, bytesMax } = this.status()
+      const usage = `${pending} pending and ${rejected} rejected sends use ${bytes} of ${bytesMax} bytes (spool.bytesMax)`
+      throw new DledgerError('SPOOL_FULL', `the spool has no room for ${chargeOf(file)} bytes: ${usage}`)
+    }
+    this.#bytes += chargeOf(file)
+    await new Promise<void>((resolve, reject) => {
+      if (this.#appends.push({ file, record, resolve, reject }) === 1) this.#writing = this.#writeAll()
+    })
+  }
+
+  /** Resolves when no append is being written. */
+  settled(): Promise<void> {
+    return this.#writing
+  }
+
+  /** The oldest pending files within both limits, and at least one if there is any. */
+  oldest(filesMax: number, bytesMax: number): SpoolFile[] {
+    const files: SpoolFile[] = []
+    let bytes = 0
+    for (const file of this.#pending) {
+      bytes += file.bytes
+      if (files.length === filesMax || (files.length > 0 && bytes > bytesMax)) break
+      files.push(file)
+    }
+    return files
+  }
+
+  rejected(): SpoolFile[] {
+    return [...this.#rejected].sort((a, b) => a.sequence - b.sequence)
+  }
+
+  /** `undefined` if the file is corrupt, unreadable or missing. */
+  read(file: SpoolFile): Promise<Send | undefined> {
+    return guarded(async () => {
+      if (file.bytes > RECORD_BYTES_MAX) return undefined
+      const record = Buffer.alloc(file.bytes)
+      try {
+        const handle = await this.#disk.open(nameOf(file), { create: false })
+        await handle.read(record, 0).finally(() => handle.close())
+      } catch (error) {
+        if (hasCode(error, 'ENOENT') || hasCode(error, 'EIO')) return undefined
+        throw error
+      }
+      return decodeRecord(record)
+    })
+  }
+
+  /** Deletes pending or rejected files durably. Safe to repeat. */
+  remove(files: readonly SpoolFile[]): Promise<void> {
+    return guarded(async () => {
+      await Promise.all(files.map((file) => this.#disk.remove(nameOf(file)).catch(unlessMissing)))
+      await this.#disk.syncFolder('.')
+      for (const file of files) {
+        if (this.#pending.delete(file) || this.#rejected.delete(file)) this.#bytes -= chargeOf(file)
+      }
+    })
+  }
+
+  /** Sets a pending file aside, and returns it under its new name. Safe to repeat. */
+  reject(file: SpoolFile, code: ErrorCode): Promise<SpoolFile> {
+    return guarded(async () => {
+      const rejected = { ...file, code }
+      await this.#disk.rename(nameOf(file), nameOf(rejected)).catch(unlessMissing)
+      await this.#disk.syncFolder('.')
+      if (this.#pending.delete(file)) this.#rejected.add(rejected)
+      return rejected
+    })
+  }
+
+  async #recover(name: string): Promise<void> {
+    const { sequence, state, code } = FILE_NAME.exec(name)?.groups ?? {}
+    if (sequence === undefined) return
+    if (state === 'tmp') return this.#disk.remove(name)
+    const handle = await this.#disk.open(name, { create: false })
+    const bytes = await handle.size().finally(() => handle.close())
+    const file = { sequence: Number(sequence), bytes, code: code as ErrorCode | undefined }
+    if (code === undefined) this.#pending.add(file)
+    else this.#rejected.add(file)
+    this.#bytes += chargeOf(file)
+    this.#sequence = Math.max(this.#sequence, file.sequence)
+  }
+
+  async #writeAll(): Promise<void> {
+    while (this.#appends.length > 0) {
+      const group = this.#appends.slice(0, GROUP_FILES_MAX)
+      const renamed = new Set<Append>()
+      const failure = await this.#writeGroup(group, renamed)
+      this.#appends.splice(0, group.length)
+      for (const append of group) {
+        // A renamed file is resent even if its append fails, so that append has an unknown outcome.
+        if (renamed.has(append)) this.#pending.add(append.file)
+        else this.#bytes -= chargeOf(append.file)
+        if (failure === undefined) append.resolve()
+        else append.reject(spoolError(failure.cause, renamed.has(append) ? 'unknown' : 'none'))
+      }
+    }
+  }
+
+  async #writeGroup(group: readonly Append[], renamed: Set<Append>): Promise<{ cause: unknown } | undefined> {
+    try {
+      for (const result of await Promise.allSettled(group.map((append) => this.#writeFile(append)))) {
+        if (result.status === 'rejected') throw result.reason
+      }
+      for (const append of group) {
+        await this.#disk.rename(temporaryNameOf(append.file), nameOf(append.file))
+        renamed.add(append)
+      }
+      await this.#disk.syncFolder('.')
+      return undefined
+    } catch (cause) {
+      // The next `open` deletes any temporary file that remains.
+      await Promise.allSettled(group.map(({ file }) => this.#disk.remove(temporaryNameOf(file))))
+      return { cause }
+    }
+  }
+
+  async #writeFile({ file, record }: Append): Promise<void> {
+    const handle = await this.#disk.open(temporaryNameOf(file), { create: true })
+    try {
+      await handle.write([record], 0)
+      await handle.sync()
+    } finally {
+      await handle.close()
+    }
+  }
+}
+
+/** The name of a file in the spool directory. */
+export function nameOf({ sequence, code }: SpoolFile): string {
+  return `${digitsOf(sequence)}.${code === undefined ? 'pending' : `${code}.rejected`}`
+}
+
+/** The public form of an error of the file system. */
+export function spoolError(cause: unknown, outcome: Outcome = 'none'): DledgerError {
+  const code = hasCode(cause, 'ENOSPC') || hasCode(cause, 'EDQUOT') ? 'SPOOL_FULL' : 'SPOOL_FAILED'
+  return new DledgerError(code, `the spool cannot use its directory: ${messageOf(cause)}`, { outcome, cause })
+}
+
+function temporaryNameOf({ sequence }: SpoolFile): string {
+  return `${digitsOf(sequence)}.tmp`
+}
+
+function digitsOf(sequence: number): string {
+  return String(sequence).padStart(15, '0')
+}
+
+function chargeOf({ bytes }: SpoolFile): number {
+  return Math.ceil(bytes / BLOCK_BYTES) * BLOCK_BYTES
+}
+
+function guarded<T>(operation: () => Promise<T>): Promise<T> {
+  return operation().catch((error: unknown) => Promise.reject(spoolError(error)))
+}
+
+function unlessMissing(error: unknown): void {
+  if (!hasCode(error, 'ENOENT')) throw error
+}

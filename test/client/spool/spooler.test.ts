@@ -1,0 +1,135 @@
+/** Spooling and resending, against members in memory and the simulated disk. */
+import { expect, onTestFinished, test } from 'vitest'
+import type { RejectedSend } from '../../../src/client/api.ts'
+import { prepareSend } from '../../../src/client/send.ts'
+import { BLOCK_BYTES, SpoolStore } from '../../../src/client/spool/spool-store.ts'
+import { Spooler } from '../../../src/client/spool/spooler.ts'
+import type { SendMessageRequest } from '../../../src/rpc/generated/apache-service.ts'
+import { SimDisk, SimDiskError } from '../../support/sim-disk.ts'
+import { dropped, fakeGroup, OK } from '../fake-group.ts'
+
+/** A client whose broker starts out down, refuses the id `bad`, and does not deduplicate. */
+async function start(disk: SimDisk, clientId = 'first', bytesMax = 1_000 * BLOCK_BYTES) {
+  const broker = { isUp: false, stored: [] as string[], requests: 0 }
+  const group = fakeGroup(({ request, options }) => {
+    if (!broker.isUp) throw dropped()
+    broker.requests++
+    const ids = (request as SendMessageRequest).messages.map((message) => message.systemProperties?.messageId)
+    if (ids.includes('bad')) return { status: { code: 40_004, message: 'illegal tag' } }
+    broker.stored.push(...ids.map((id) => `${options.metadata?.['x-mq-client-id']}/${id}`))
+    return { status: OK, entries: ids.map((messageId) => ({ messageId, offset: 0 })) }
+  })
+  const store = await SpoolStore.open(disk, bytesMax)
+  const spooler = new Spooler(group.connection, { store, directory: 'spool', afterMs: 3_000 })
+  const send = async (id: string, topic = 'orders'): Promise<string | undefined> =>
+    (
+      await spooler.send(
+        prepareSend(clientId, topic, [{ body: id }], () => id),
+        undefined,
+      )
+    )[0]?.status
+  const close = (): Promise<void> => {
+    group.connection.close()
+    return spooler.stopped()
+  }
+  const rejected = async (): Promise<RejectedSend[]> => {
+    const all: RejectedSend[] = []
+    for await (const one of spooler.rejected()) all.push(one)
+    return all
+  }
+  const recover = (): Promise<void> => {
+    broker.isUp = true
+    return spooler.flush()
+  }
+  onTestFinished(close)
+  return { ...group, broker, spooler, send, close, rejected, recover }
+}
+
+test('a send never overtakes the backlog, and goes directly once the spool is empty', async () => {
+  const client = await start(new SimDisk())
+  expect(await client.send('1')).toBe('spooled')
+  client.broker.isUp = true
+  expect(await client.send('2')).toBe('spooled')
+  await client.spooler.flush()
+  expect(await client.send('3')).toBe('stored')
+  expect(client.broker.stored).toEqual(['first/1', 'first/2', 'first/3'])
+  expect(client.spooler.status()).toMatchObject({ pending: 0, bytes: 0 })
+})
+
+test('after a restart, sends keep their order and the client id that deduplicates them', async () => {
+  const disk = new SimDisk()
+  const first = await start(disk)
+  await first.send('1')
+  await first.send('2')
+  await first.close()
+  await expect(first.send('late')).rejects.toMatchObject({ code: 'CLOSED', outcome: 'none' })
+  await expect(first.spooler.flush()).rejects.toMatchObject({ code: 'CLOSED' })
+  const second = await start(disk, 'second')
+  await second.send('3')
+  await second.recover()
+  expect(second.broker.stored).toEqual(['first/1', 'first/2', 'second/3'])
+})
+
+test('a backlog of alternating topics is resent in batches, in order within each topic', async () => {
+  const client = await start(new SimDisk())
+  const ids = Array.from({ length: 200 }, (_, i) => `${i % 2 === 0 ? 'a' : 'b'}${i}`)
+  for (const id of ids) await client.send(id, id.slice(0, 1))
+  await client.recover()
+  for (const topic of ['a', 'b']) {
+    const expected = ids.filter((id) => id.startsWith(topic)).map((id) => `first/${id}`)
+    expect(client.broker.stored.filter((id) => id.startsWith(`first/${topic}`))).toEqual(expected)
+  }
+  expect(client.broker.requests).toBeLessThan(12)
+})
+
+test('a refused send is reported and kept, and blocks nothing', async () => {
+  const disk = new SimDisk()
+  const client = await start(disk)
+  for (const id of ['1', '2', 'bad', '3']) await client.send(id)
+  await client.recover()
+  expect(client.broker.stored).toEqual(['first/1', 'first/2', 'first/3'])
+  expect(client.reports.at(-1)?.message).toMatch(/spool\/0+3\.BAD_REQUEST\.rejected: illegal tag/)
+  await expect(client.send('bad')).rejects.toMatchObject({ code: 'BAD_REQUEST' })
+  await client.close()
+
+  const [rejected, ...others] = await (await start(disk)).rejected()
+  const messages = [{ messageId: 'bad', body: Buffer.from('bad') }]
+  expect([rejected, ...others]).toMatchObject([{ code: 'BAD_REQUEST', topic: 'orders', messages }])
+  await rejected?.discard()
+  expect(disk.paths()).toEqual([])
+})
+
+test('a corrupt or missing file is reported, and blocks nothing', async () => {
+  const disk = new SimDisk()
+  const client = await start(disk)
+  for (const id of ['1', '2', '3', '4']) await client.send(id)
+  const [, second = '', third = ''] = disk.paths()
+  disk.edit(second, (bytes) => bytes.subarray(0, -1))
+  disk.lose(third)
+  await client.recover()
+  expect(client.broker.stored).toEqual(['first/1', 'first/4'])
+  expect(client.reports.filter(({ code }) => code === 'SPOOL_DAMAGED')).toHaveLength(2)
+  expect((await client.rejected()).map(({ code }) => code)).toEqual(['SPOOL_DAMAGED', 'SPOOL_DAMAGED'])
+})
+
+test('a file that cannot be deleted is not sent again', async () => {
+  const disk = new SimDisk()
+  const client = await start(disk)
+  await client.send('1')
+  let failures = 3
+  disk.hook = ({ kind }) => {
+    if (kind === 'remove' && failures-- > 0) throw new SimDiskError('EROFS')
+  }
+  await client.recover()
+  expect(client.broker.stored).toEqual(['first/1'])
+  expect(client.reports.filter(({ code }) => code === 'SPOOL_FAILED')).toHaveLength(3)
+})
+
+test('a full spool keeps the unknown outcome of the attempts before it', async () => {
+  const client = await start(new SimDisk(), 'first', BLOCK_BYTES)
+  const results = await Promise.allSettled([client.send('1'), client.send('2')])
+  expect(results.filter(({ status }) => status === 'rejected')).toMatchObject([
+    { reason: { code: 'SPOOL_FULL', outcome: 'unknown' } },
+  ])
+  await expect(client.send('3')).rejects.toMatchObject({ code: 'SPOOL_FULL', outcome: 'none' })
+})
