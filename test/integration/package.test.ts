@@ -1,0 +1,180 @@
+/** The package from an unbuilt clone, installed in both ways and used outside the checkout by a user other than root. */
+import { execFile, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { chmodSync, cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { type AddressInfo, createServer } from 'node:net'
+import { join, relative } from 'node:path'
+import { promisify } from 'node:util'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { freePort } from './group.ts'
+import {
+  CHECKOUT,
+  type InstalledPackage,
+  installation,
+  installPackage,
+  npm,
+  pack,
+  publicDirectory,
+  UNPRIVILEGED,
+} from './installed-package.ts'
+
+const exec = promisify(execFile)
+const INSTALL_MS_MAX = 600_000
+const RUN_MS_MAX = 60_000
+/** What .gitignore names, and the large directories that the build does not read. */
+const NOT_CLONED =
+  /^(?:\.git|\.dledger|\.interop|node_modules|dist(?:-.*)?|coverage|.*-runs|test|jepsen-like|bench)$/
+const CHECKOUT_COMMAND = /npm run cli|npm start|node bin\//
+
+let directory = ''
+let project = ''
+let fromTarball: InstalledPackage
+let fromGit: InstalledPackage
+
+beforeAll(async () => {
+  directory = publicDirectory()
+  project = join(directory, 'project')
+  const clone = await unbuiltClone()
+  mkdirSync(project)
+  writeFileSync(join(project, 'package.json'), '{ "type": "module" }')
+  await Promise.all([
+    pack(clone, directory, '--ignore-scripts=false').then(async (tarball) => {
+      fromTarball = await installPackage(tarball)
+    }),
+    npm(project, 'install', '--ignore-scripts=false', `git+file://${clone}`),
+  ])
+  fromGit = installation(
+    project,
+    join(project, 'node_modules', '.bin'),
+    join(project, 'node_modules', 'dledger'),
+  )
+}, INSTALL_MS_MAX)
+
+afterAll(() => {
+  rmSync(directory, { recursive: true, force: true })
+  fromTarball?.remove()
+})
+
+test.each([
+  ['a tarball', () => fromTarball],
+  ['a Git repository', () => fromGit],
+])(
+  'an installation from %s runs dev, produce and consume, and ignores HTTP proxies',
+  async (_source, get) => {
+    const proxy = await countingProxy()
+    const installed = get()
+    const cwd = publicDirectory()
+    onTestFinished(() => rmSync(cwd, { recursive: true, force: true }))
+    chmodSync(cwd, 0o777)
+    const proxies = {
+      https_proxy: proxy.url,
+      http_proxy: proxy.url,
+      grpc_proxy: proxy.url,
+      no_proxy: '',
+      no_grpc_proxy: '',
+    }
+    const options = { ...UNPRIVILEGED, cwd, env: { ...installed.env, ...proxies, HOME: cwd } }
+    const cli = async (...args: readonly string[]): Promise<string> => {
+      const running = exec(join(installed.bin, 'dledger-cli'), args, { ...options, timeout: RUN_MS_MAX })
+      running.child.stdin?.end()
+      const { stdout, stderr } = await running
+      return stdout + stderr
+    }
+
+    const dev = spawn(
+      join(installed.bin, 'dledger'),
+      ['dev', '--nodes', '1', ...(await portFlags())],
+      options,
+    )
+    const exited = once(dev, 'exit')
+    let output = ''
+    for (const stream of [dev.stdout, dev.stderr])
+      stream.on('data', (chunk: Buffer) => (output += chunk.toString()))
+    try {
+      await expect.poll(() => output, { timeout: RUN_MS_MAX }).toMatch(/Ctrl-C stops|^error/m)
+      expect(output).toContain('  dledger-cli produce hello')
+      expect(output).not.toMatch(CHECKOUT_COMMAND)
+      expect(output).not.toContain('Warning:')
+      expect(await cli('produce', 'hello', 'first message')).toMatch(/^Sent to hello/)
+      expect(await cli('consume', 'hello', '-g', 'me', '-n', '1')).toContain('first message')
+      await expect(cli('produce', 'absent', 'x')).rejects.toThrow('dledger-cli topic create absent')
+      expect(proxy.connections()).toBe(0)
+    } finally {
+      dev.kill('SIGTERM')
+      await exited
+    }
+    expect(dev.exitCode).toBe(0)
+  },
+)
+
+describe('an installed package', () => {
+  test.each([
+    ['dledger', ['--help'], 'Usage: dledger '],
+    ['dledger', ['dev', '--help'], '  dledger dev --reset'],
+    ['dledger', ['broker', '--help'], '  dledger broker -c'],
+    ['dledger-cli', ['--help'], 'Usage: dledger-cli '],
+    ['dledger-cli', ['topic', 'create', '--help'], '  dledger-cli topic create'],
+  ])('names its own programs in %s %j', async (program, args, expected) => {
+    const { stdout } = await exec(join(fromTarball.bin, program), args, { env: fromTarball.env })
+    expect(stdout).toContain(expected)
+    expect(stdout).not.toMatch(CHECKOUT_COMMAND)
+  })
+
+  test.each([
+    'dledger/package.json',
+    'dledger/proto/apache/rocketmq/v2/service.proto',
+    'dledger/dist/client/messaging.js',
+    'dledger/bin/dledger.cjs',
+  ])('resolves %s', async (path) => {
+    const { stdout } = await exec(process.execPath, ['-p', `require.resolve('${path}')`], { cwd: project })
+    expect(stdout.trim().endsWith(`node_modules/${path}`)).toBe(true)
+  })
+
+  test('has the licence and no sources or scripts of the checkout', () => {
+    const names = readdirSync(fromTarball.root)
+    expect(names).toEqual(expect.arrayContaining(['LICENSE', 'README.md', 'bin', 'dist', 'proto']))
+    expect(names.filter((name) => ['src', 'scripts', '.npmrc'].includes(name))).toEqual([])
+  })
+
+  test('explains what to do if npm packed it without building it', async () => {
+    const root = join(directory, 'unbuilt')
+    cpSync(join(fromTarball.root, 'bin'), join(root, 'bin'), { recursive: true })
+    await expect(exec(process.execPath, [join(root, 'bin', 'dledger.cjs'), 'dev'])).rejects.toMatchObject({
+      code: 78,
+      stderr: expect.stringMatching(/did not run the "prepare" script.*"npm pack"/),
+    })
+  })
+})
+
+/** Commits the working tree, with its uncommitted changes, to a new repository without `node_modules` and `dist`. */
+async function unbuiltClone(): Promise<string> {
+  const clone = join(directory, 'clone')
+  cpSync(CHECKOUT, clone, { recursive: true, filter: (path) => !NOT_CLONED.test(relative(CHECKOUT, path)) })
+  const settings = ['user.name=Test', 'user.email=test@example.invalid', 'commit.gpgsign=false'].flatMap(
+    (one) => ['-c', one],
+  )
+  // In a Git hook, variables such as GIT_DIR would point these commands at the checkout.
+  const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('GIT_')))
+  for (const args of [['init'], ['add', '--all'], ['commit', '--message', 'Snapshot']]) {
+    await exec('git', [...settings, ...args], { cwd: clone, env })
+  }
+  return clone
+}
+
+/** A proxy that refuses every request and counts them. */
+async function countingProxy(): Promise<{ readonly url: string; connections(): number }> {
+  let count = 0
+  const server = createServer((socket) => {
+    count += 1
+    socket.destroy()
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => void server.close())
+  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, connections: () => count }
+}
+
+async function portFlags(): Promise<string[]> {
+  const flags = ['--port', '--peer-port', '--namesrv-port', '--metrics-port']
+  const ports = await Promise.all(flags.map(() => freePort()))
+  return flags.flatMap((flag, at) => [flag, `${ports[at]}`])
+}
