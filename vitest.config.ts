@@ -35,7 +35,6 @@ const CONCURRENT = integration([
   'message-options',
   'namesrv',
   'operator',
-  'package',
   'push',
   'query',
   'recovery',
