@@ -1,12 +1,67 @@
-/** The group as `dledger-cli status --json` tells it. */
+/** The group as `dledger-cli status` reports it: its digests, and its verdict during and after faults. */
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { projectFolder, sleep } from '../bench/children.ts'
 import { checkDigests, type MemberDigests } from './checkers/digests.ts'
+import type { GroupVerdict } from '../src/admin/status/status-facts.ts'
+import { gather } from '../src/admin/status/status-gather.ts'
+import { judgeGroup } from '../src/admin/status/status-verdict.ts'
+import { openStatusClient } from '../src/cli/status/status-client.ts'
+import { expectedStatus, hasRecovered, isOptimistic } from './nemesis/expected-status.ts'
 
 const CLI_MS_MAX = 20_000
 const TRIES = 20
 const PAUSE_MS = 500
+const VERDICT_MS_MAX = 30_000
+const VERDICT_POLL_MS = 200
+/** Members detect a silent peer within an election timeout, which is at most 900 ms. */
+const DETECTION_MS = 1_000
+/** Shorter than the CLI's limit, so that a silent member does not prolong the fault. A timeout only worsens the verdict. */
+const ASK_MS_DURING_FAULT = 500
+
+/**
+ * Waits, while `faults` are in effect on a group of three, until `status` reports no better a state than they allow. Returns
+ * what it reported, and rejects if it stays optimistic.
+ */
+export async function expectFaultsReported(
+  addresses: readonly string[],
+  faults: readonly string[],
+): Promise<string> {
+  const expected = expectedStatus(faults)
+  await sleep(DETECTION_MS)
+  const wanted = `at best ${expected.verdict} with a margin of ${expected.margin}`
+  return untilStatus(addresses, wanted, (group) => !isOptimistic(group, expected), ASK_MS_DURING_FAULT)
+}
+
+/** Waits until `status` shows that the remedy has worked: members were started, or the network was restored. */
+export function expectRecoveryReported(addresses: readonly string[]): Promise<string> {
+  return untilStatus(addresses, 'a leader, all members and all links', hasRecovered)
+}
+
+/** Runs the code of `status` in this process, because starting the CLI repeatedly would load the machine. */
+async function untilStatus(
+  addresses: readonly string[],
+  wanted: string,
+  holds: (group: GroupVerdict) => boolean,
+  askMs?: number,
+): Promise<string> {
+  const end = performance.now() + VERDICT_MS_MAX
+  const ask = openStatusClient(askMs)
+  try {
+    for (;;) {
+      const groups = (await gather(addresses, ask)).map((facts) => judgeGroup(facts))
+      const report = groups.map(({ verdict, summary }) => `${verdict} (${summary})`).join(', ')
+      if (groups.every(holds)) return report
+      if (performance.now() > end) {
+        const reasons = groups.flatMap((group) => group.reasons)
+        throw new Error([`status should report ${wanted}, but reports ${report}`, ...reasons].join('; '))
+      }
+      await sleep(VERDICT_POLL_MS)
+    }
+  } finally {
+    ask.close()
+  }
+}
 
 /** The digests of all members, asked again for a while until they can be compared. */
 export async function readDigests(addresses: readonly string[]): Promise<readonly MemberDigests[]> {

@@ -3,6 +3,7 @@ import { sleep } from '../../bench/children.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import type { Injected } from '../checkers/injected.ts'
 import type { History, Phase } from '../history.ts'
+import { expectFaultsReported, expectRecoveryReported } from '../status.ts'
 import { type Begun, BrokenPromise, type Fault, NothingDone } from './fault.ts'
 import { type Scene, SlowGroup } from './scene.ts'
 import type { Strike } from './schedule.ts'
@@ -71,7 +72,13 @@ export class Nemesis {
       this.#begun++
       console.log(`${time()} ${fault.name}: ${one.about}`)
     }
-    await sleep(holdMs)
+    const active = begun.map(([fault]) => fault.name)
+    await Promise.all([
+      sleep(holdMs),
+      this.#checkStatus(`during ${active.join(' and ')}`, async (addresses) => {
+        console.log(`${time()} status: ${await expectFaultsReported(addresses, active)}`)
+      }),
+    ])
     // All end at once: who comes back may not know yet what happened meanwhile.
     await Promise.all(
       begun.map(async ([fault, one]) => {
@@ -80,7 +87,20 @@ export class Nemesis {
       }),
     )
     await this.#settle(names)
-    if (!this.gaveUp) for (const [fault, one] of begun) this.#note(fault.name, 'healed', one.about)
+    if (this.gaveUp) return
+    for (const [fault, one] of begun) this.#note(fault.name, 'healed', one.about)
+    await this.#checkStatus(`after ${names.join(' and ')}`, expectRecoveryReported)
+  }
+
+  /** The expectations are for groups of three. A wrong report counts as slowness, which a stalled machine excuses. */
+  async #checkStatus(when: string, check: (addresses: readonly string[]) => Promise<unknown>): Promise<void> {
+    const addresses = this.#scene.cluster.addresses()
+    if (addresses.length !== 3) return
+    try {
+      await check(addresses)
+    } catch (error) {
+      this.#slow.push(`${when}: ${(error as Error).message}`)
+    }
   }
 
   /** What a fault does can fail, as a command to a group that is not well: that is told and not the end of the run. */

@@ -46,6 +46,7 @@ export function state(id: number, changes: Partial<MemberStatus> = {}): MemberSt
     formatLevel: 2,
     formatLevelKnown: 2,
     retention: null,
+    nameServerFailures: [],
     logCondition: {
       inDoubt: false,
       damagedRecords: 0,

@@ -13,6 +13,7 @@ import { PROGRAM_VERSION } from '../../observe/version.ts'
 import type {
   LogCondition,
   MemberStatus,
+  NameServerFailure,
   PeerStatus,
   RetentionStatus,
 } from '../../rpc/generated/admin-types.ts'
@@ -42,6 +43,7 @@ export interface MemberFacts {
   readonly foundingProblems: readonly string[]
   /** What is odd about the clients, in sentences: known on the leader only. */
   readonly clientWarnings: readonly string[]
+  readonly nameServerFailures: readonly NameServerFailure[]
 }
 
 export function describeMember(facts: MemberFacts): Draft<MemberStatus> {
@@ -89,6 +91,7 @@ export function describeMember(facts: MemberFacts): Draft<MemberStatus> {
     formatLevelKnown: NEWEST_LEVEL,
     logCondition: logCondition(facts),
     retention: retentionStatus(broker),
+    nameServerFailures: facts.nameServerFailures,
   }
 }
 
@@ -149,13 +152,13 @@ function problemsOf(facts: MemberFacts): string[] {
   const { parked } = facts.broker.machine.transactionCounts
   if (parked > 0 && facts.broker.ledger.leading) {
     problems.push(
-      `${parked} transactions were not ended by their producers: npm run cli -- transaction list --parked`,
+      `${parked} transactions were not ended by their producers: dledger-cli transaction list --parked`,
     )
   }
   if (facts.broker.ledger.leading) {
     for (const topic of unaskedTopics(facts.broker.machine, facts.broker.now())) {
       problems.push(
-        `no producer of topic "${topic}" is there to be asked about its transactions: npm run cli -- transaction list --topic ${topic}`,
+        `no producer of topic "${topic}" is there to be asked about its transactions: dledger-cli transaction list --topic ${topic}`,
       )
     }
   }
@@ -197,7 +200,7 @@ function ownStanding({ members, config, storage }: MemberFacts): string[] {
   if (members.isRemoved(id)) return ['this member was removed from the group: stop it for good']
   const isMember = members.members.some((member) => member.id === id)
   if (isMember || storage.identity.identity.members.length > 0) return []
-  return ['this member waits to be made one of the group: npm run cli -- member add, or member replace']
+  return ['this member waits to be made one of the group: dledger-cli member add, or member replace']
 }
 
 const GROUPS_NAMED_MAX = 5

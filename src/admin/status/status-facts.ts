@@ -1,6 +1,9 @@
 /** What `status` gathers and what it makes of it: plain data between gathering, judging and showing. */
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 
+/** A member that is further behind than this is catching up or stuck. */
+export const LAG_ENTRIES_MAX = 1_000
+
 /** One member as seen from here: its own words, or why there are none. */
 export interface MemberFacts {
   /** 0 while nobody told the member's id. */
@@ -11,12 +14,30 @@ export interface MemberFacts {
   readonly status: MemberStatus | undefined
   /** One sentence; empty when it answered. */
   readonly error: string
+  /** The other member that answers at its address. A foreign one belongs to another cluster or group. */
+  readonly occupant?: { readonly id: number; readonly isForeign: boolean }
 }
 
 /** One broker group: all members that anybody named, answering or not, in the order of their ids. */
 export interface GroupFacts {
   readonly group: string
   readonly members: readonly MemberFacts[]
+  /** Running members of the clusters that this one has superseded by `member recover`. */
+  readonly superseded?: readonly MemberFacts[]
+  /** Entry points that do not answer and are not the address of any member. */
+  readonly failedEndpoints?: readonly Pick<MemberFacts, 'endpoint' | 'error'>[]
+}
+
+/** Member `from` has no peer connection to member `to`. */
+export interface BrokenLink {
+  readonly from: number
+  readonly to: number
+}
+
+/** A problem and its remedy. */
+export interface Finding {
+  readonly reason: string
+  readonly advice?: string
 }
 
 /** From good to bad. The exit codes of `status` are 0 to 3 in this order. */
@@ -37,11 +58,17 @@ export interface GroupVerdict {
   readonly summary: string
   /** Why the group is not healthy, in sentences. */
   readonly reasons: readonly string[]
-  /** What to do about it, in sentences. */
+  /** Problems that do not affect the verdict, such as a name server that is down. */
+  readonly warnings: readonly string[]
+  /** What to do about both, in sentences. */
   readonly advice: readonly string[]
   /** 0 while nobody leads. */
   readonly leaderId: number
   readonly term: number
+  /** How many more voters can fail, whichever they are, without stopping writes; 0 without a leader. */
+  readonly margin: number
+  /** As reported by the members that answer. */
+  readonly brokenLinks: readonly BrokenLink[]
   readonly members: readonly MemberFacts[]
 }
 
@@ -59,6 +86,11 @@ export function lagOf(member: MemberFacts, committed: number): number | undefine
 /** The highest index that any member knows to be committed. */
 export function committedBy(members: readonly MemberFacts[]): number {
   return Math.max(0, ...members.map((member) => member.status?.commitIndex ?? 0))
+}
+
+/** A section of the runbook, for advice. */
+export function runbook(anchor: string): string {
+  return `docs/operating/runbook.md#${anchor}`
 }
 
 /** How a member is called in sentences. */

@@ -4,11 +4,14 @@
  */
 import { BrokerError } from '../../base/errors.ts'
 import { describeError } from '../../client/error-description.ts'
+import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import type { BrokerGroup } from '../../rpc/generated/namesrv-types.ts'
 import type { GroupFacts, MemberFacts } from './status-facts.ts'
 
 export const ASK_MS_MAX = 1_500
+/** A name server or a stale member names members, which name the current ones, which may name one more. */
+const ROUNDS_MAX = 3
 
 /** How members and name servers are asked. Rejects with `BrokerError`. */
 export interface Ask {
@@ -21,11 +24,12 @@ interface Place {
   readonly endpoint: string
 }
 
-/** A group's members as somebody listed them; the list of the highest term counts. */
+/** A group's members as a member or a name server listed them. */
 interface Listing {
   readonly group: string
   readonly clusterId: string
-  readonly term: number
+  /** `undefined` for the list of a name server. */
+  readonly source: MemberStatus | undefined
   readonly places: readonly Place[]
 }
 
@@ -40,23 +44,47 @@ interface Answer {
 /** All groups that the entry points know, or one nameless group of the entry points if nobody answers. */
 export async function gather(entries: readonly string[], ask: Ask): Promise<readonly GroupFacts[]> {
   const answers = await Promise.all(entries.map((address) => askEntry(address, ask)))
-  const listings = listingsOf(answers)
-  const known = [...answers]
-  const missing = listings.flatMap(({ group, clusterId, places }) =>
-    places
-      .filter((place) => answerOf(known, group, clusterId, place) === undefined)
-      .map(({ endpoint }) => endpoint),
-  )
-  known.push(...(await Promise.all([...new Set(missing)].map((address) => askMember(address, ask)))))
-  if (listings.length === 0) {
-    const members = known.map(({ address, error }) =>
-      memberOf({ id: 0, endpoint: address }, { address, error: error ?? '' }),
+  const named = answers.flatMap(listingsIn)
+  // A wrong address can lead to an unrelated cluster, which is not followed.
+  const isWanted = ({ group, clusterId }: Listing): boolean =>
+    named.some(
+      (one) => one.group === group && (one.clusterId === clusterId || supersedes(clusterId, one.clusterId)),
     )
+  const wanted = (): Listing[] => answers.flatMap(listingsIn).filter(isWanted)
+  for (let round = 0; round < ROUNDS_MAX; round++) {
+    const missing = wanted().flatMap((listing) =>
+      listing.places
+        .filter((place) => answerOf(answers, listing, place) === undefined)
+        .map(({ endpoint }) => endpoint),
+    )
+    answers.push(...(await Promise.all([...new Set(missing)].map((address) => askMember(address, ask)))))
+  }
+  const listings = currentListings(wanted(), answers)
+  if (listings.length === 0) {
+    const members = answers.map(({ address, error = 'a name server with which no group is registered' }) => ({
+      id: 0,
+      endpoint: address,
+      status: undefined,
+      error,
+    }))
     return [{ group: '', members }]
   }
-  return listings.map(({ group, clusterId, places }) => ({
-    group,
-    members: places.map((place) => memberOf(place, answerOf(known, group, clusterId, place))),
+  const isListed = (address: string): boolean =>
+    listings.some(({ places }) => places.some(({ endpoint }) => endpoint === address))
+  const failedEndpoints = answers.flatMap(({ address, error }) =>
+    error !== undefined && entries.includes(address) && !isListed(address)
+      ? [{ endpoint: address, error }]
+      : [],
+  )
+  return listings.map((listing) => ({
+    group: listing.group,
+    members: listing.places.map((place) => memberOf(place, listing, answerOf(answers, listing, place))),
+    superseded: answers.flatMap(({ address, status }) =>
+      status?.group === listing.group && supersedes(listing.clusterId, status.clusterId)
+        ? [{ id: status.id, endpoint: address, status, error: '' }]
+        : [],
+    ),
+    failedEndpoints,
   }))
 }
 
@@ -84,44 +112,67 @@ async function askMember(address: string, ask: Ask): Promise<Answer> {
   }
 }
 
-function listingsOf(answers: readonly Answer[]): Listing[] {
+/** The most recent list of each group, without the clusters that another one has replaced. */
+function currentListings(all: readonly Listing[], answers: readonly Answer[]): Listing[] {
   const best = new Map<string, Listing>()
-  for (const listing of answers.flatMap(listingsIn)) {
-    const key = `${listing.clusterId}\n${listing.group}`
-    if (listing.term >= (best.get(key)?.term ?? 0)) best.set(key, listing)
+  for (const listing of all.toSorted(byRecency)) best.set(`${listing.clusterId}\n${listing.group}`, listing)
+  const listings = [...best.values()]
+  const isReplacedBy = (old: Listing, other: Listing): boolean => {
+    if (other === old || other.group !== old.group) return false
+    if (supersedes(other.clusterId, old.clusterId)) return true
+    // After a restore on the same addresses, name servers list the former cluster until its entries expire.
+    const isTakenOver = old.places.some((place) => isOf(answerOf(answers, old, place)?.status, other))
+    return old.source === undefined && isTakenOver
   }
-  return [...best.values()].sort((a, b) => (a.group < b.group ? -1 : 1))
+  return listings
+    .filter((listing) => !listings.some((other) => isReplacedBy(listing, other)))
+    .sort((a, b) => (a.group < b.group ? -1 : 1))
 }
 
-function listingsIn({ status, groups }: Answer): Listing[] {
-  const own = status === undefined ? [] : [status]
-  return [...own, ...(groups ?? [])].map(({ group, clusterId, term, members }) => ({
-    group,
-    clusterId,
-    term,
-    places: members
-      .map(({ id, clientEndpoint }) => ({ id, endpoint: clientEndpoint }))
-      .sort((a, b) => a.id - b.id),
-  }))
+/** Oldest first. A name server repeats what members knew earlier, and a refused member no longer learns of changes. */
+function byRecency({ source: a }: Listing, { source: b }: Listing): number {
+  const standing = (state: MemberStatus | undefined): number => {
+    if (state === undefined) return 0
+    return state.role === 'refused' ? 1 : 2
+  }
+  return (
+    standing(a) - standing(b) ||
+    (a?.term ?? 0) - (b?.term ?? 0) ||
+    (a?.commitIndex ?? 0) - (b?.commitIndex ?? 0)
+  )
+}
+
+function listingsIn({ address, status, groups }: Answer): Listing[] {
+  return (status === undefined ? (groups ?? []) : [status]).map(({ group, clusterId, members }) => {
+    const places = members.map(({ id, clientEndpoint }) => ({ id, endpoint: clientEndpoint }))
+    // A member that waits to join knows no members yet.
+    if (places.length === 0 && status !== undefined) places.push({ id: status.id, endpoint: address })
+    return { group, clusterId, source: status, places: places.sort((a, b) => a.id - b.id) }
+  })
 }
 
 /** The answer of that very member, wherever it was reached, or what its own address said. */
-function answerOf(
-  answers: readonly Answer[],
-  group: string,
-  clusterId: string,
-  { id, endpoint }: Place,
-): Answer | undefined {
-  const itself = answers.find(
-    ({ status }) => status?.id === id && status.group === group && status.clusterId === clusterId,
-  )
+function answerOf(answers: readonly Answer[], listing: Listing, { id, endpoint }: Place): Answer | undefined {
+  const itself = answers.find(({ status }) => status?.id === id && isOf(status, listing))
   return itself ?? answers.find(({ address }) => address === endpoint)
 }
 
-function memberOf({ id, endpoint }: Place, answer: Answer | undefined): MemberFacts {
-  const error = answer?.error ?? (answer?.groups === undefined ? 'was not asked' : 'is a name server')
+function isOf(status: MemberStatus | undefined, { group, clusterId }: Listing): boolean {
+  return status?.group === group && status.clusterId === clusterId
+}
+
+function memberOf({ id, endpoint }: Place, listing: Listing, answer: Answer | undefined): MemberFacts {
   const status = answer?.status
-  return { id, endpoint, status, error: status === undefined ? error : '' }
+  if (status === undefined) {
+    const error =
+      answer?.error ?? (answer === undefined ? 'it was not contacted' : 'a name server has its address')
+    return { id, endpoint, status, error }
+  }
+  const isForeign = !isOf(status, listing)
+  if (!isForeign && status.id === id) return { id, endpoint, status, error: '' }
+  const origin = isForeign ? ` of group ${status.group} in cluster "${status.clusterId}"` : ''
+  const error = `member ${status.id}${origin} has its address`
+  return { id, endpoint, status: undefined, error, occupant: { id: status.id, isForeign } }
 }
 
 function whyNot(error: BrokerError): string {

@@ -9,19 +9,21 @@ export interface OpenStatusClient extends Ask {
   close(): void
 }
 
-export function openStatusClient(): OpenStatusClient {
+/** `timeoutMs` limits each call. */
+export function openStatusClient(timeoutMs: number = ASK_MS_MAX): OpenStatusClient {
   const admins = new Map<string, ServiceClient<AdminCalls>>()
   const nameServers = new Map<string, ServiceClient<NameServerCalls>>()
-  const timeoutMs = ASK_MS_MAX
   return {
     describeMember(address) {
       const open = (): ServiceClient<AdminCalls> => openClient({ service: 'dledger.v1.Admin', address })
-      return kept(admins, address, open).call('DescribeMember', {}, { timeoutMs })
+      return using(admins, address, open, (client) => client.call('DescribeMember', {}, { timeoutMs }))
     },
     async describeCluster(address) {
       const open = (): ServiceClient<NameServerCalls> =>
         openClient({ service: 'dledger.v1.NameServer', address })
-      const answer = await kept(nameServers, address, open).call('DescribeCluster', {}, { timeoutMs })
+      const answer = await using(nameServers, address, open, (client) =>
+        client.call('DescribeCluster', {}, { timeoutMs }),
+      )
       return answer.groups
     },
     close() {
@@ -30,8 +32,20 @@ export function openStatusClient(): OpenStatusClient {
   }
 }
 
-function kept<T>(clients: Map<string, T>, address: string, open: () => T): T {
+/** A connection that failed is not reused: after a partition, TCP's backoff would keep it silent long after the repair. */
+async function using<Client extends { close(): void }, Result>(
+  clients: Map<string, Client>,
+  address: string,
+  open: () => Client,
+  call: (client: Client) => Promise<Result>,
+): Promise<Result> {
   const client = clients.get(address) ?? open()
   clients.set(address, client)
-  return client
+  try {
+    return await call(client)
+  } catch (error) {
+    clients.delete(address)
+    client.close()
+    throw error
+  }
 }

@@ -3,6 +3,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { RealClock } from '../../store/real-clock.ts'
 import { durationMs } from '../options/duration-option.ts'
 import { hasReached, waitForVerdict } from './status-wait.ts'
+import { cliCommand, devCommand } from '../program-path.ts'
 import { EXIT } from '../exit-codes.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { openStatusClient } from './status-client.ts'
@@ -15,11 +16,11 @@ import { CLEAR_SCREEN, dim, note, paintVerdict, say, terminalWidth } from '../ou
 const WAIT_MS_DEFAULT = 60_000
 
 const EXAMPLES = `Examples:
-  npm run cli -- status                             check the development cluster
-  npm run cli -- status --endpoints 10.0.0.1:8081   contact any member or name server
-  npm run cli -- status --watch                     refresh every second
-  npm run cli -- status --wait healthy              wait up to --timeout (default: 60s)
-  npm run cli -- status --json                      print JSON for scripts
+  dledger-cli status                             check the development cluster
+  dledger-cli status --endpoints 10.0.0.1:8081   contact any member or name server
+  dledger-cli status --watch                     refresh every second
+  dledger-cli status --wait healthy              wait up to --timeout (default: 60s)
+  dledger-cli status --json                      print JSON for scripts
 
 Exit codes: 0 healthy, 1 degraded, 2 no leader, 3 unreachable, 64 usage error.
 With --wait: 0 when the verdict is reached, otherwise the code of the last verdict.
@@ -50,10 +51,15 @@ export function addStatusCommand(program: Command): void {
 }
 
 async function status(options: StatusOptions): Promise<number> {
-  const { addresses } = endpointsOf(options)
+  const { addresses, given } = endpointsOf(options)
+  const commands = { cli: cliCommand(), ...(given ? {} : { dev: devCommand() }) }
   const seconds = options.watch === true ? 1 : (options.watch ?? 0)
   const ask = openStatusClient()
-  const check = async (): Promise<GroupVerdict[]> => (await gather(addresses, ask)).map(judgeGroup)
+  const check = async (): Promise<GroupVerdict[]> =>
+    (await gather(addresses, ask)).map((facts) =>
+      // The default endpoints are guesses, so it is no problem if some of them do not answer.
+      judgeGroup(given ? facts : { ...facts, failedEndpoints: [] }, commands),
+    )
   try {
     if (options.wait !== undefined) {
       const timeoutMs = options.timeout ?? WAIT_MS_DEFAULT
@@ -81,7 +87,7 @@ function show(groups: readonly GroupVerdict[], options: StatusOptions): void {
     return
   }
   const text = statusText(groups, paintVerdict, terminalWidth())
-  const time = watched ? dim(`${new Date().toLocaleTimeString()}, Ctrl-C ends\n\n`) : ''
+  const time = watched ? dim(`${new Date().toLocaleTimeString()}, press Ctrl-C to exit\n\n`) : ''
   say(`${watched && process.stdout.isTTY ? CLEAR_SCREEN : ''}${time}${text}${watched ? '\n' : ''}`)
 }
 

@@ -27,6 +27,7 @@ function groupText(group: GroupVerdict, paint: Paint, width: number | undefined)
   return [
     `${name} is ${paint(group.verdict, group.verdict.toUpperCase())}: ${group.summary}.`,
     ...labelled('why', group.reasons),
+    ...labelled('warn', group.warnings),
     ...labelled('do', group.advice),
     '',
     tableText(columnsOf(group.members), group.members, width, (member) =>
@@ -45,7 +46,7 @@ function notesOf({ members, leaderId }: GroupVerdict): string[] {
   const held = countText(dedupeIds, 'message')
   return [
     '',
-    `A message that is sent again within ${durationText(dedupeWindowMs)} is stored once (${held} known).`,
+    `Deduplication window: ${durationText(dedupeWindowMs)} (${held}).`,
     ...retentionLines(state.retention),
   ]
 }

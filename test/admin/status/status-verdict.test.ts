@@ -1,8 +1,10 @@
 /** What the judge of `status` makes of made-up facts. */
 import { describe, expect, test } from 'vitest'
 import type { GroupVerdict, MemberFacts } from '../../../src/admin/status/status-facts.ts'
-import { worstOf } from '../../../src/admin/status/status-facts.ts'
-import { judgeGroup, LAG_ENTRIES_MAX } from '../../../src/admin/status/status-verdict.ts'
+import { LAG_ENTRIES_MAX, worstOf } from '../../../src/admin/status/status-facts.ts'
+import { judgeGroup } from '../../../src/admin/status/status-verdict.ts'
+import { SILENT_MS_MAX } from '../../../src/admin/status/status-quorum.ts'
+import { supersededReason } from '../../../src/dledger/membership/cluster-lineage.ts'
 import { down, peersOf, up } from '../../cli/made-up.ts'
 
 function judge(...members: readonly MemberFacts[]): GroupVerdict {
@@ -25,9 +27,15 @@ describe('healthy', () => {
       const role = id === 4 ? 'learner' : 'voter'
       return { id, clientEndpoint: '', peerEndpoint: '', role, joining: false, replaces: 0 }
     })
-    const four = judge(up(1, { members }), up(2, { members }), up(3, { members }), up(4, { members }))
+    const peers = [2, 3, 4].map((id) => ({ id, connected: true, refusal: '' }))
+    const four = judge(up(1, { members, peers }), up(2, { members }), up(3, { members }), up(4, { members }))
     expect(four.summary).toBe('4 of 4 members answer, 1 more may fail, member 1 leads in term 2')
-    const two = judge(up(1, { members }), up(2, { members }), down(3), down(4))
+    const two = judge(
+      up(1, { members, ...peersOf(1, [2]) }),
+      up(2, { members, ...peersOf(2, [1]) }),
+      down(3),
+      down(4),
+    )
     expect(two.verdict).toBe('degraded')
     expect(two.summary).toBe('2 of 4 members answer, 0 more may fail, member 1 leads in term 2')
   })
@@ -65,11 +73,6 @@ describe('degraded', () => {
       /member 3 .* knows no leader/,
     ],
     ['a refused member', [up(1), up(2), up(3, { role: 'refused' })], /member 3 .* is refused/],
-    [
-      'a member of another cluster',
-      [up(1), up(2), up(3, { clusterId: 'c2' })],
-      /member 3 .* another cluster/,
-    ],
     [
       'a leader that only its followers reach',
       [down(1, 'no answer'), up(2), up(3)],
@@ -109,9 +112,122 @@ describe('degraded', () => {
 
   test('what a refused member says itself is not told again by each of the others', () => {
     const refusal = 'Member 3 comes with another folder'
-    const others = { peers: [{ id: 3, connected: false, refusal }] }
-    const verdict = judge(up(1, others), up(2, others), up(3, { role: 'refused', problems: [refusal] }))
+    const others = (id: number) => ({
+      peers: [
+        { id, connected: true, refusal: '' },
+        { id: 3, connected: false, refusal },
+      ],
+    })
+    const verdict = judge(up(1, others(2)), up(2, others(1)), up(3, { role: 'refused', problems: [refusal] }))
     expect(verdict.reasons).toEqual([`member 3 (127.0.0.1:8083): ${refusal}`])
+  })
+})
+
+describe('margin', () => {
+  /** The leader, with `third` as its view of member 3. */
+  function leader(third: object): MemberFacts {
+    const peer = { connected: true, refusal: '', matchIndex: 2_060, silentMs: 50 }
+    return up(1, {
+      peers: [
+        { ...peer, id: 2 },
+        { ...peer, id: 3, ...third },
+      ],
+    })
+  }
+  const logCondition = {
+    inDoubt: true,
+    damagedRecords: 0,
+    repairedRecords: 0,
+    openRecords: 0,
+    scrubPasses: 0,
+    scrubbedBytes: 0,
+  }
+
+  test.each<[string, readonly MemberFacts[], number]>([
+    ['only the CLI cannot reach a follower', [leader({}), up(2), down(3)], 1],
+    ['only the CLI cannot reach the leader', [down(1), up(2), up(3)], 1],
+    ['only the CLI cannot reach both followers', [leader({}), down(2), down(3)], 1],
+    ['the leader has no connection to a follower', [leader({ connected: false }), up(2), up(3)], 0],
+    ['a follower has no connection to the leader', [leader({}), up(2), up(3, peersOf(3, [2]))], 0],
+    ['a connected follower is silent', [leader({ silentMs: SILENT_MS_MAX + 1 }), up(2), up(3)], 0],
+    ['a follower lacks much of the log', [leader({ matchIndex: 10 }), up(2), up(3)], 0],
+    ['a follower is refused, in a later term', [leader({}), up(2), up(3, { role: 'refused', term: 9 })], 0],
+    ['a vote is in doubt', [leader({}), up(2), up(3, { logCondition, problems: ['in doubt'] })], 0],
+  ])('when %s', (_, members, margin) => {
+    const verdict = judge(...members)
+    expect(verdict).toMatchObject({ verdict: 'degraded', leaderId: 1, margin })
+    expect(verdict.summary).toContain(`${margin} more may fail`)
+  })
+
+  test('five voters with a broken link survive one failure, not two', () => {
+    const ids = [1, 2, 3, 4, 5]
+    const group = (isCut: (a: number, b: number) => boolean): MemberFacts[] =>
+      ids.map((id) =>
+        up(id, {
+          peers: ids.filter((n) => n !== id).map((n) => ({ id: n, connected: !isCut(id, n), refusal: '' })),
+        }),
+      )
+    expect(judge(...group(() => false)).margin).toBe(2)
+    expect(judge(...group((a, b) => a === 5 && b !== 1)).margin).toBe(1)
+  })
+
+  test('a member that only the CLI cannot reach is neither to be started nor replaced', () => {
+    expect(judge(leader({}), up(2), down(3)).advice).toEqual([
+      expect.stringMatching(/^check the network from this host/),
+    ])
+  })
+})
+
+describe('peer links', () => {
+  test('each side of a partition is named with the addresses that it cannot reach', () => {
+    const split = up(3, { role: 'preCandidate', leaderId: 0, ...peersOf(3, []) })
+    expect(judge(up(1, peersOf(1, [2])), up(2, peersOf(2, [1])), split).reasons).toEqual([
+      'member 1 cannot reach member 3 at 127.0.0.1:40913',
+      'member 2 cannot reach member 3 at 127.0.0.1:40913',
+      'member 3 cannot reach member 1 at 127.0.0.1:40911 or member 2 at 127.0.0.1:40912',
+    ])
+  })
+
+  test('a firewall that blocks connections in one direction is reported in that direction', () => {
+    expect(judge(up(1), up(2, peersOf(2, [1])), up(3))).toMatchObject({
+      verdict: 'degraded',
+      margin: 0,
+      brokenLinks: [{ from: 2, to: 3 }],
+    })
+  })
+
+  test.each([
+    [9, 'healthy'],
+    [2, 'degraded'],
+  ])('refused connections that were meant for member %i leave the group %s', (id, verdict) => {
+    const refusal = `This is member 3, not ${id}: check the addresses of the members in the configuration`
+    expect(judge(up(1), up(2), up(3, { peers: [{ id: 1, connected: true, refusal }] })).verdict).toBe(verdict)
+  })
+})
+
+describe('advice', () => {
+  test('the development cluster is suggested only if no endpoints were given and no group is known', () => {
+    const facts = { group: '', members: [down(0)] }
+    expect(judgeGroup(facts, { cli: 'npm run cli --', dev: 'npm start' }).advice.join()).toContain(
+      'npm start',
+    )
+    expect(judgeGroup(facts, { cli: 'npm run cli --' }).advice.join()).not.toContain('npm start')
+  })
+
+  test('commands in the problems of an older member are shown as this user runs them', () => {
+    const verdict = judge(up(1, { problems: ['run: npm run cli -- transaction list'] }), up(2), up(3))
+    expect(verdict.reasons).toEqual(['member 1 (127.0.0.1:8081): run: dledger-cli transaction list'])
+  })
+
+  test('a fenced member is to be stopped, and its cluster is not to be recovered again', () => {
+    const fenced = up(3, {
+      role: 'refused',
+      leaderId: 0,
+      problems: [supersededReason('c1.r1-0000abcd', 'c1')],
+    })
+    const { advice } = judge(down(1), down(2), fenced)
+    expect(advice[0]).toMatch(/^a recovery has superseded this cluster/)
+    expect(advice.join()).not.toMatch(/member (recover|replace)/)
   })
 })
 

@@ -2,9 +2,12 @@
 import { expect, test } from 'vitest'
 import { judgeGroup } from '../../../src/admin/status/status-verdict.ts'
 import { statusJson, statusText } from '../../../src/cli/status/status-render.ts'
-import { down, up } from '../made-up.ts'
+import { down, peersOf, up } from '../made-up.ts'
 
-const degraded = judgeGroup({ group: 'broker-0', members: [up(1), up(2, { appliedIndex: 2_050 }), down(3)] })
+const degraded = judgeGroup({
+  group: 'broker-0',
+  members: [up(1, peersOf(1, [2])), up(2, { appliedIndex: 2_050, ...peersOf(2, [1]) }), down(3)],
+})
 const plain = (_: string, text: string): string => text
 
 test('the verdict comes first, then why, what to do, and all members', () => {
@@ -12,14 +15,14 @@ test('the verdict comes first, then why, what to do, and all members', () => {
     [
       'Group broker-0 is DEGRADED: 2 of 3 members answer, 0 more may fail, member 1 leads in term 2.',
       '  why  member 3 (127.0.0.1:8083) does not answer: connection refused',
-      '  do   start member 3 (127.0.0.1:8083) again, or see why it does not answer; it catches up by itself. If its data folder is lost: npm run cli -- member replace 3',
+      '  do   start member 3 (127.0.0.1:8083), or restore the network to it; it catches up automatically. If its data directory is lost, start a new member and run: dledger-cli member replace 3 --peer HOST:PORT --client HOST:PORT (docs/operating/runbook.md#lost-data-directory)',
       '',
       'MEMBER  ENDPOINT        ROLE         TERM  LAST  COMMITTED  APPLIED  LAG  DIGEST    UPTIME          DISK  SCRUB  VERSION  FORMATS',
       '1       127.0.0.1:8081  leader          2  2060       2060     2060    0  aaaa0000    1m1s  46.6 GB free   25 %  0.1.0          2',
       '2       127.0.0.1:8082  follower        2  2060       2060     2050   10  aaaa0000    1m1s  46.6 GB free   25 %  0.1.0          2',
       '3       127.0.0.1:8083  unreachable  connection refused',
       '',
-      'A message that is sent again within 2m is stored once (41 messages known).',
+      'Deduplication window: 2m (41 messages).',
     ].join('\n'),
   )
 })
@@ -41,6 +44,12 @@ test('programs get the verdict and every member, with an error where there is no
         verdict: 'degraded',
         leaderId: 1,
         term: 2,
+        margin: 0,
+        warnings: [],
+        brokenLinks: [
+          { from: 1, to: 3 },
+          { from: 2, to: 3 },
+        ],
         members: [
           {
             id: 1,

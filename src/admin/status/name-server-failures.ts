@@ -1,0 +1,46 @@
+/** Remembers with which name servers this member currently fails to register, for `status`. */
+import { BrokerError } from '../../base/errors.ts'
+import type { Clock } from '../../base/ports.ts'
+import { describeError } from '../../client/error-description.ts'
+import type { NameServerFailure } from '../../rpc/generated/admin-types.ts'
+import type { RegisterRequest } from '../../rpc/generated/namesrv-types.ts'
+
+/** A failed registration is retried every few seconds, so an older failure is of a name server that is no longer configured. */
+export const FAILURE_AGE_MS_MAX = 20_000
+
+type Register = (address: string, request: RegisterRequest, signal: AbortSignal) => Promise<void>
+
+export class NameServerFailures {
+  readonly #failures = new Map<string, { readonly error: string; readonly mono: number }>()
+  readonly #clock: Pick<Clock, 'mono'>
+
+  constructor(clock: Pick<Clock, 'mono'>) {
+    this.#clock = clock
+  }
+
+  /** Wraps `register` so that the outcome of each call is recorded. */
+  observe(register: Register): Register {
+    return async (address, request, signal) => {
+      const startMono = this.#clock.mono()
+      try {
+        await register(address, request, signal)
+        this.#failures.delete(address)
+      } catch (error) {
+        if (error instanceof BrokerError) {
+          this.#failures.set(address, {
+            error: describeError(error, Math.round((this.#clock.mono() - startMono) / 1_000) * 1_000),
+            mono: this.#clock.mono(),
+          })
+        }
+        throw error
+      }
+    }
+  }
+
+  /** The name servers whose latest registration failed. */
+  get current(): NameServerFailure[] {
+    return [...this.#failures]
+      .filter(([, { mono }]) => this.#clock.mono() - mono <= FAILURE_AGE_MS_MAX)
+      .map(([address, { error }]) => ({ address, error }))
+  }
+}

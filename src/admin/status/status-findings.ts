@@ -1,0 +1,183 @@
+/**
+ * Explains why members are missing from a group or from its quorum, and what to do about it. Advice names only commands
+ * that can succeed in the current state: a membership change needs a quorum. Pure.
+ */
+import { isSupersededReason } from '../../dledger/membership/cluster-lineage.ts'
+import { type Finding, type GroupFacts, type MemberFacts, memberName, runbook } from './status-facts.ts'
+import { canElect, isConnected, majorityOf, type Quorum } from './status-quorum.ts'
+
+/** The peer protocol's refusal of a connection that was meant for another member. */
+const MISADDRESSED = /^This is member \d+, not (\d+):/
+
+/** The findings about availability, the most urgent first. `cli` is the command that starts the CLI. */
+export function availabilityFindings(facts: GroupFacts, quorum: Quorum, cli: string): Finding[] {
+  const { members } = facts
+  return [
+    ...(quorum.missing === ''
+      ? []
+      : [{ reason: `${quorum.missing}: writes are unavailable`, advice: electionAdvice(quorum, cli) }]),
+    ...members.flatMap((member) => memberFindings(member, members, quorum, cli)),
+    ...linkFindings(members, quorum),
+    ...refusals(members),
+    ...(facts.superseded ?? []).filter((member) => member.status?.role !== 'refused').map(supersededFinding),
+  ]
+}
+
+/** Problems outside the group, which do not affect its verdict. */
+export function warningsOf(facts: GroupFacts): Finding[] {
+  const fenced = (facts.superseded ?? []).filter((member) => member.status?.role === 'refused')
+  const nameServers = nameServerWarnings(facts.members)
+  const reported = facts.members.flatMap(({ status }) => status?.nameServerFailures ?? [])
+  const endpoints = (facts.failedEndpoints ?? [])
+    .filter(({ endpoint }) => !reported.some(({ address }) => address === endpoint))
+    .map(({ endpoint, error }) => ({
+      reason: `endpoint ${endpoint} does not answer: ${error}`,
+      advice: `if ${endpoint} is a name server, start it; if it was a member, remove it from the list of endpoints`,
+    }))
+  return [...nameServers, ...endpoints, ...fenced.map(supersededFinding)]
+}
+
+function electionAdvice({ voters, brokenLinks }: Quorum, cli: string): string {
+  if (voters.some(({ status }) => status?.problems.some(isSupersededReason) === true)) {
+    return `a recovery has superseded this cluster: stop its members, and give --endpoints a member of the new cluster (${runbook('fenced-member')})`
+  }
+  if (voters.some(({ occupant }) => occupant !== undefined && occupant.isForeign)) {
+    return `another cluster answers at addresses of this one: check the cluster id and the addresses in each configuration (${runbook('wrong-process-at-an-address')})`
+  }
+  const count = voters.length
+  const needed = majorityOf(count)
+  const voting = voters.filter(({ status }) => status !== undefined && status.role !== 'refused')
+  if (voting.length < needed) {
+    return `start at least ${needed - voting.length} more of the ${count} members, or restore the network to them: an election needs ${needed}. Only if the data of a majority is permanently lost, stop a survivor and run: ${cli} member recover -c FILE (${runbook('no-leader')})`
+  }
+  if (!canElect(voting, needed, brokenLinks)) {
+    return `restore the network between the members: enough of them are running, but none reaches a majority (${runbook('network-partition')})`
+  }
+  const inDoubt = voting.filter(({ status }) => status?.logCondition?.inDoubt === true)
+  const lacking = needed - (voting.length - inDoubt.length)
+  if (lacking <= 0 || voting.length === count) {
+    return 'wait: an election takes about a second; if it takes longer, read the logs of the members'
+  }
+  const absent = voters.filter((member) => !voting.includes(member)).map(memberName)
+  const cleared = inDoubt.slice(0, lacking).map(memberName)
+  return `a vote in doubt counts only when all members vote, so the election needs ${absent.join(' and ')}. If that member is lost, or keeps logging "repair waits for a peer that has the record", stop ${cleared.join(' and ')} and run there: ${cli} member clear-doubt -c FILE. It first reports what may be lost (docs/operating/recovery.md)`
+}
+
+function memberFindings(
+  member: MemberFacts,
+  members: readonly MemberFacts[],
+  quorum: Quorum,
+  cli: string,
+): Finding[] {
+  const who = memberName(member)
+  const state = member.status
+  if (state === undefined) return [absence(member, members, quorum, cli)]
+  const isRefused = state.role === 'refused'
+  const advice = isRefused ? refusedAdvice(member, quorum, cli) : `see ${runbook('member-reports-a-problem')}`
+  // Members cannot know how this user starts the CLI, and older ones assume a checkout.
+  const found = state.problems.map((problem) => ({
+    reason: `${who}: ${problem.replaceAll(/npm run cli --|dledger-cli/g, cli)}`,
+    advice,
+  }))
+  if (isRefused) return found.length > 0 ? found : [{ reason: `${who} is refused by its group`, advice }]
+  const isCutOff = quorum.brokenLinks.some(({ from, to }) =>
+    [member.id, quorum.leaderId].every((id) => id === from || id === to),
+  )
+  if (quorum.missing !== '' || quorum.replicating.includes(member) || isCutOff) return found
+  const view = state.leaderId === 0 ? 'knows no leader' : `follows member ${state.leaderId}`
+  return [
+    ...found,
+    {
+      reason: `${who} does not replicate from member ${quorum.leaderId}, the leader of term ${quorum.term}: it ${view} in term ${state.term}`,
+      advice: `if this persists, read the log of ${who}, and check its disk and its peer port`,
+    },
+  ]
+}
+
+function absence(member: MemberFacts, members: readonly MemberFacts[], quorum: Quorum, cli: string): Finding {
+  const who = memberName(member)
+  const reason = `${who} does not answer: ${member.error}`
+  if (quorum.replicating.includes(member)) {
+    return {
+      reason: `${reason}. It still replicates, and counts toward the quorum`,
+      advice: `check the network from this host to ${member.endpoint}: clients may be affected too (${runbook('client-port-unreachable')})`,
+    }
+  }
+  if (members.some(({ status }) => isConnected(status, member.id))) {
+    const advice = `${who} is connected to its peers, so it is running: check the network from this host, and read its log. It opens its client port only after it has repaired its log`
+    return { reason, advice }
+  }
+  const replace = replaceAdvice(member, quorum, cli)
+  if (member.occupant === undefined) {
+    const advice = `start ${who}, or restore the network to it; it catches up automatically. If its data directory is lost, ${replace}`
+    return { reason, advice }
+  }
+  const advice = member.occupant.isForeign
+    ? `stop the process at ${member.endpoint}, and start member ${member.id} there with its own configuration and data directory (${runbook('wrong-process-at-an-address')})`
+    : `if member ${member.occupant.id} is to take the place of member ${member.id}, ${replace}`
+  return { reason, advice }
+}
+
+function refusedAdvice(member: MemberFacts, quorum: Quorum, cli: string): string {
+  const who = memberName(member)
+  if (member.status?.problems.some(isSupersededReason) === true) return `stop ${who}`
+  return `stop ${who}, and start it with its own, most recent data directory. If that is lost, ${replaceAdvice(member, quorum, cli)}`
+}
+
+function replaceAdvice({ id }: MemberFacts, quorum: Quorum, cli: string): string {
+  if (quorum.missing !== '') return 'restore the quorum first: membership changes need a leader'
+  return `start a new member and run: ${cli} member replace ${id} --peer HOST:PORT --client HOST:PORT (${runbook('lost-data-directory')})`
+}
+
+/** One finding for each member that cannot reach a running member. Links to a member that is down explain nothing more. */
+function linkFindings(members: readonly MemberFacts[], { brokenLinks }: Quorum): Finding[] {
+  const isRunning = ({ id, status }: MemberFacts): boolean =>
+    status === undefined ? members.some((other) => isConnected(other.status, id)) : status.role !== 'refused'
+  return members.flatMap(({ id, status }) => {
+    const targets = members
+      .filter((to) => isRunning(to) && brokenLinks.some((link) => link.from === id && link.to === to.id))
+      .filter((to) => status?.peers.find((peer) => peer.id === to.id)?.refusal === '')
+      .map((to) => `member ${to.id} at ${status?.members.find((one) => one.id === to.id)?.peerEndpoint}`)
+    if (targets.length === 0) return []
+    const advice = `check firewalls, routes and name resolution between these peer addresses, in both directions; members reconnect automatically (${runbook('network-partition')})`
+    return [{ reason: `member ${id} cannot reach ${targets.join(' or ')}`, advice }]
+  })
+}
+
+/** Both sides know a refusal, and a refused member lists it among its problems. Each is reported once. */
+function refusals(members: readonly MemberFacts[]): Finding[] {
+  const reported = new Set(members.flatMap(({ status }) => status?.problems ?? []))
+  return members.flatMap((member) =>
+    (member.status?.peers ?? []).flatMap(({ id, refusal, connected }) => {
+      if (refusal === '' || reported.has(refusal)) return []
+      // A member that took over an address remembers, for a while, the connections that were meant for its predecessor.
+      const meantFor = MISADDRESSED.exec(refusal)?.[1]
+      if (connected && meantFor !== undefined && !members.some((one) => one.id === Number(meantFor)))
+        return []
+      reported.add(refusal)
+      return [{ reason: `${memberName(member)} and member ${id}: ${refusal}` }]
+    }),
+  )
+}
+
+function supersededFinding(member: MemberFacts): Finding {
+  const state = member.status?.role === 'refused' ? 'is fenced' : 'is NOT fenced and may still serve clients'
+  return {
+    reason: `${memberName(member)} belongs to cluster "${member.status?.clusterId}", which a recovery has superseded, and ${state}`,
+    advice: `stop the process at ${member.endpoint} and disable its service (${runbook('fenced-member')})`,
+  }
+}
+
+function nameServerWarnings(members: readonly MemberFacts[]): Finding[] {
+  const failures = members.flatMap(({ id, status }) =>
+    (status?.nameServerFailures ?? []).map((failure) => ({ id, ...failure })),
+  )
+  return [...new Set(failures.map(({ address }) => address))].sort().map((address) => {
+    const own = failures.filter((failure) => failure.address === address)
+    const who = `member${own.length === 1 ? '' : 's'} ${own.map(({ id }) => id).join(', ')}`
+    return {
+      reason: `${who} cannot register with name server ${address}: ${own[0]?.error}`,
+      advice: `start name server ${address}, or restore the network to it (${runbook('name-server-down')})`,
+    }
+  })
+}
