@@ -40,6 +40,7 @@ const CONCURRENT = integration([
   'recovery',
   'renew',
   'rot',
+  'status',
   'transaction',
   'upgrade',
   'verify',

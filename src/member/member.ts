@@ -24,6 +24,7 @@ import { ApacheAdmin } from '../proxy/admin/service.ts'
 import { brokerOptions, openRaft } from './broker-options.ts'
 import { clientPortMethods, STATUS_PATHS } from './client-port.ts'
 import { ConnectionMonitor } from '../dledger/peers/connection-monitor.ts'
+import { NameServerFailures } from '../admin/status/name-server-failures.ts'
 import { describeMember, type MemberFacts } from '../admin/status/describe-member.ts'
 import { FoundingGuard } from '../dledger/membership/founding-guard.ts'
 import { GroupCluster } from '../routing/group-cluster.ts'
@@ -125,6 +126,7 @@ class Member implements RunningMember {
   readonly #connections: ConnectionMonitor
   readonly #founding: FoundingGuard
   readonly #nameServers = new NameServerClients(() => this.#registrar.poke())
+  readonly #nameServerFailures: NameServerFailures
   readonly #registrar: Registrar
   readonly #stop = new AbortController()
   readonly #scrub: Scrub
@@ -208,10 +210,11 @@ class Member implements RunningMember {
       clock,
       logger: logger.child({ part: 'ledger' }),
     })
+    this.#nameServerFailures = new NameServerFailures(clock)
     this.#registrar = new Registrar({
       addresses: config.nameServers,
       describe: () => registration(this.#facts()),
-      register: this.#nameServers.register,
+      register: this.#nameServerFailures.observe(this.#nameServers.register),
       clock,
       logger: logger.child({ part: 'registrar' }),
     })
@@ -435,6 +438,7 @@ class Member implements RunningMember {
       refusalOf: (peer, isConnected) => this.#connections.refusalOf(peer, isConnected),
       foundingProblems: this.#founding.problems(),
       clientWarnings: this.#admin.clients.warnings,
+      nameServerFailures: this.#nameServerFailures.current,
     }
   }
 }

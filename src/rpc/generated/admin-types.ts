@@ -106,6 +106,16 @@ export interface MemberStatus {
   readonly formatLevelKnown: number
   /** Absent from a member of an older version. */
   readonly retention: RetentionStatus | null
+  /** The name servers with which the latest registration failed. Empty from a member of an older version. */
+  readonly nameServerFailures: readonly NameServerFailure[]
+}
+
+/** A name server with which a member cannot register. */
+export interface NameServerFailure {
+  /** host:port, as in the member's configuration. */
+  readonly address: string
+  /** Why the latest registration failed. */
+  readonly error: string
 }
 
 export interface RetentionStatus {
