@@ -2,30 +2,40 @@
 import { type Command, CommanderError } from 'commander'
 import { sentenceOf } from './output/error-text.ts'
 import { EXIT, exitCodeOf } from './exit-codes.ts'
-import { note } from './output/terminal.ts'
+import { acceptChoicesInAnyCase } from './options/choice-option.ts'
+import { note, writeText } from './output/terminal.ts'
 import { devCommand, localizeExamples } from './program-path.ts'
 
-/** Parses the arguments of this process and runs what they name; sets the exit code. */
-export async function runProgram(program: Command): Promise<void> {
-  // A reader that has seen enough, such as `head`, is no error.
-  process.stdout.on('error', () => process.exit())
+/** Parses the arguments of this process and runs what they name; sets the exit code. Returns the error it reported, if any. */
+export async function runProgram(program: Command): Promise<unknown> {
+  process.stdout.on('error', exitOnOutputError)
   program.exitOverride()
   for (const command of allCommands(program)) {
+    acceptChoicesInAnyCase(command)
     command
       .exitOverride()
       .configureOutput({
-        writeOut: (text) => process.stdout.write(localizeExamples(text)),
-        writeErr: (text) => process.stderr.write(localizeExamples(text)),
+        writeOut: (text) => writeText(process.stdout, localizeExamples(text)),
+        writeErr: (text) => writeText(process.stderr, localizeExamples(text)),
       })
       .showHelpAfterError(`(${helpHint(command)})`)
       .helpOption('-h, --help', 'show this help')
   }
   try {
     await program.parseAsync(process.argv)
+    return undefined
   } catch (error) {
     process.exitCode = codeOf(error)
     if (!(error instanceof CommanderError)) note(`error: ${sentenceOf(error)}`)
+    return error
   }
+}
+
+/** A reader that has seen enough, such as `head`, is no error. A full disk is one. */
+function exitOnOutputError(error: NodeJS.ErrnoException): never {
+  if (error.code === 'EPIPE' || error.code === 'ECONNRESET') return process.exit()
+  note(`error: standard output could not be written: ${error.message}`)
+  return process.exit(EXIT.failed)
 }
 
 function codeOf(error: unknown): number {
@@ -33,7 +43,8 @@ function codeOf(error: unknown): number {
   return exitCodeOf(error)
 }
 
-function allCommands(command: Command): Command[] {
+/** A command and all commands below it. */
+export function allCommands(command: Command): Command[] {
   return [command, ...command.commands.flatMap(allCommands)]
 }
 

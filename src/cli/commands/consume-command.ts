@@ -1,4 +1,5 @@
 /** `consume`: receives messages for trying things, and acknowledges what it has shown. */
+import { isUtf8 } from 'node:buffer'
 import type { Command } from 'commander'
 import { INVISIBLE_MS_MIN, POLLING_MS_MIN, RECEIVE_MESSAGES_MAX } from '../../base/limits.ts'
 import { type Delivery, MessagingClient } from '../../client/messaging.ts'
@@ -110,7 +111,8 @@ function deliveryText(delivery: Delivery): string {
 
 function deliveryJson(delivery: Delivery): string {
   const { body, ...facts } = delivery
-  return JSON.stringify({ ...facts, body: bodyText(body) })
+  const binary = isUtf8(body) ? {} : { bodyBase64: Buffer.from(body).toString('base64') }
+  return JSON.stringify({ ...facts, body: bodyText(body), ...binary })
 }
 
 /** The body as text, or its size when it is no text. */

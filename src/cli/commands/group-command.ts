@@ -4,6 +4,7 @@ import type { GroupDescription, GroupSummary } from '../../rpc/generated/admin-t
 import { withAdmin, withGroupHint } from '../clients/admin-client.ts'
 import { type BackoffWish, backoffOf, NO_BACKOFF, parseBackoff } from '../options/backoff-option.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
+import { TIME_FORMS, timeMs } from '../options/time-option.ts'
 import {
   type AttributeOptions,
   attributeText,
@@ -50,7 +51,7 @@ export function addGroupCommand(program: Command): void {
   withAttributeOptions(withCommonOptions(group.command('create <NAME>')))
     .description('create a consumer group')
     .addOption(
-      new Option('--from <PLACE>', 'start position: earliest, latest or an ISO 8601 time')
+      new Option('--from <PLACE>', 'start position: earliest, latest or a time (ISO 8601, epoch or now)')
         .argParser(parseStart)
         .default(parseStart('default'), 'earliest, or latest in a queue whose first messages were deleted'),
     )
@@ -89,10 +90,9 @@ export function addGroupCommand(program: Command): void {
 
 /** Reads the value of `--from`. Throws commander's `InvalidArgumentError`. */
 export function parseStart(text: string): GroupStart {
-  if (text === 'default' || text === 'earliest' || text === 'latest') return { start: text, startTimeMs: 0 }
-  const startTimeMs = Date.parse(text)
-  if (/^\d{4}-\d\d/.test(text) && startTimeMs >= 0) return { start: 'time', startTimeMs }
-  throw new InvalidArgumentError('give earliest, latest or a time such as 2026-11-01T12:00:00Z.')
+  const start = text.toLowerCase()
+  if (start === 'default' || start === 'earliest' || start === 'latest') return { start, startTimeMs: 0 }
+  return { start: 'time', startTimeMs: timeMs(text, `earliest, latest or ${TIME_FORMS}`) }
 }
 
 function attemptCount(text: string): number {

@@ -1,17 +1,19 @@
 /** `group reset`: sets where a consumer group goes on in a topic. */
-import { type Command, InvalidArgumentError } from 'commander'
+import type { Command } from 'commander'
 import type { QueueOffset } from '../../rpc/generated/admin-types.ts'
 import { withAdmin, withGroupHint, withTopicHint } from '../clients/admin-client.ts'
-import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
+import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
+import { timeOption } from '../options/time-option.ts'
 import { whole } from '../options/whole-option.ts'
 import { say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
 import { UsageError } from '../exit-codes.ts'
+import { previewReset } from './reset-preview.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- group reset billing --topic orders --latest     skip the backlog
   npm run cli -- group reset billing --topic orders --earliest   consume from the oldest message
-  npm run cli -- group reset billing --topic orders --to-time 2026-11-01T12:00:00Z
+  npm run cli -- group reset billing --topic orders --to-time 2026-11-01T12:00:00Z --dry-run
   npm run cli -- group reset billing --topic orders --to-offset 1200 --queue 3
 
 A reset cancels the group's in-flight deliveries in these queues and invalidates their receipt handles.
@@ -24,6 +26,7 @@ interface ResetOptions extends CommonOptions {
   readonly toTime?: number
   readonly toOffset?: number
   readonly queue?: number
+  readonly dryRun?: true
 }
 
 /** Adds the verb to `group`. */
@@ -33,30 +36,40 @@ export function addGroupReset(group: Command): void {
     .requiredOption('--topic <TOPIC>', 'topic whose offsets are reset')
     .option('--latest', 'reset to the end, skipping all stored messages')
     .option('--earliest', 'reset to the oldest message')
-    .option('--to-time <TIME>', 'reset to the first message stored at or after this ISO 8601 time', time)
+    .option(
+      '--to-time <TIME>',
+      'reset to the first message stored at or after this time (ISO 8601, epoch or now)',
+      timeOption,
+    )
     .option('--to-offset <N>', 'reset to this queue offset', whole(0, Number.MAX_SAFE_INTEGER))
     .option('--queue <N>', 'reset only this queue', whole(0, 65_535))
+    .option('--dry-run', 'show the resulting offsets without changing anything')
     .addHelpText('before', EXAMPLES)
     .action(reset)
 }
 
-function time(text: string): number {
-  const ms = Date.parse(text)
-  if (/^\d{4}-\d\d/.test(text) && ms >= 0) return ms
-  throw new InvalidArgumentError('give a time such as 2026-11-01T12:00:00Z.')
-}
-
 async function reset(name: string, options: ResetOptions): Promise<void> {
-  const { topic, queue } = options
+  const { topic, queue, toTime } = options
   const place = placeOf(options)
   const request = { group: name, topic, ...place, ...(queue !== undefined && { queueId: queue }) }
+  const dryRun = options.dryRun === true
   const { queues } = await withAdmin(options, (client) =>
     withTopicHint(client, topic, () =>
-      withGroupHint(client, name, () => client.call('ResetOffsets', request)),
+      withGroupHint(client, name, async () =>
+        dryRun
+          ? { queues: await previewReset(client, endpointsOf(options).addresses, request) }
+          : client.call('ResetOffsets', request),
+      ),
     ),
   )
-  if (options.json === true) say(JSON.stringify({ group: name, topic, queues }))
-  else say(`Group ${name} goes on in ${topic} from here:\n\n${resetTable(queues)}`)
+  const time = toTime === undefined ? undefined : new Date(toTime).toISOString()
+  if (options.json === true) {
+    say(JSON.stringify({ group: name, topic, queues, time, timeMs: toTime, dryRun: options.dryRun }))
+    return
+  }
+  if (time !== undefined) say(`The time was understood as ${time}.`)
+  say(`Group ${name} ${dryRun ? 'would go' : 'goes'} on in ${topic} from here:\n\n${resetTable(queues)}`)
+  if (dryRun) say('\nDry run: nothing was changed.')
 }
 
 function placeOf({ latest, earliest, toTime, toOffset }: ResetOptions): {

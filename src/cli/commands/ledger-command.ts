@@ -1,11 +1,13 @@
 /** `ledger create|list|status|trim|delete`; appending and reading are in `ledger-entries-command.ts`. */
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type Command, Option } from 'commander'
 import { LEDGER_BYTES_MAX, LEDGER_ENTRIES_MAX } from '../../base/limits.ts'
 import { FailoverClient } from '../../client/failover-client.ts'
 import { WhenFull } from '../../rpc/generated/dledger-enums.ts'
 import type { LedgerCalls, LedgerStatus } from '../../rpc/generated/ledger-types.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { addEntriesCommands } from './ledger-entries-command.ts'
+import { durationMs } from '../options/duration-option.ts'
+import { sizeBytes } from '../options/size-option.ts'
 import { whole } from '../options/whole-option.ts'
 import { say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
@@ -21,8 +23,7 @@ const EXAMPLES = `Examples:
 `
 /** For each member that is tried. Longer than an election. */
 const CALL_MS = 15_000
-const BYTE_UNITS = { '': 1, KiB: 1024, MiB: 1024 ** 2, GiB: 1024 ** 3, TiB: 1024 ** 4 } as const
-const AGE_UNITS = { s: 1_000, m: 60_000, h: 3600_000, d: 86_400_000 } as const
+const BYTE_UNITS = { KiB: 1024, MiB: 1024 ** 2, GiB: 1024 ** 3, TiB: 1024 ** 4 } as const
 
 interface CreateOptions extends CommonOptions {
   readonly entries: number
@@ -45,11 +46,13 @@ export function addLedgerCommand(program: Command): void {
         .default(0, String(LEDGER_ENTRIES_MAX)),
     )
     .addOption(
-      new Option('--bytes <SIZE>', 'maximum size, such as 10GiB').argParser(bytes).default(0, '1GiB'),
+      new Option('--bytes <SIZE>', 'maximum size, such as 10GiB')
+        .argParser(sizeBytes(LEDGER_BYTES_MAX, '1TiB'))
+        .default(0, '1GiB'),
     )
     .addOption(
       new Option('--age <TIME>', 'maximum age of entries, such as 12h or 30d')
-        .argParser(age)
+        .argParser((text) => durationMs(text, 'give a time such as 90s, 30m, 12h or 30d.'))
         .default(0, 'no limit'),
     )
     .option('--drop-oldest', 'at a limit, delete the oldest entries instead of rejecting appends')
@@ -77,20 +80,6 @@ export async function withLedgers<T>(
   } finally {
     client.close()
   }
-}
-
-function bytes(text: string): number {
-  const [, amount, unit] = /^(\d+)(KiB|MiB|GiB|TiB|)$/.exec(text) ?? []
-  const size = Number(amount) * BYTE_UNITS[(unit ?? '') as keyof typeof BYTE_UNITS]
-  if (amount !== undefined && size >= 1 && size <= LEDGER_BYTES_MAX) return size
-  throw new InvalidArgumentError('give a size from 1 to 1TiB, such as 512MiB.')
-}
-
-function age(text: string): number {
-  const [, amount, unit] = /^(\d+)([smhd])$/.exec(text) ?? []
-  const ms = Number(amount) * AGE_UNITS[unit as keyof typeof AGE_UNITS]
-  if (amount !== undefined && ms >= 1 && Number.isSafeInteger(ms)) return ms
-  throw new InvalidArgumentError('give a time such as 90s, 30m, 12h or 30d.')
 }
 
 async function create(name: string, options: CreateOptions): Promise<void> {

@@ -1,9 +1,8 @@
 /** `ledger append|read|tail`. */
 import { randomUUID } from 'node:crypto'
-import { createInterface } from 'node:readline'
 import { setTimeout as pause } from 'node:timers/promises'
-import type { Command } from 'commander'
-import { LEDGER_APPEND_ENTRIES_MAX } from '../../base/limits.ts'
+import { type Command, Option } from 'commander'
+import { LEDGER_APPEND_ENTRIES_MAX, LEDGER_ENTRY_BYTES_MAX } from '../../base/limits.ts'
 import { FailoverClient } from '../../client/failover-client.ts'
 import { readEverywhere } from '../../client/ledger-reader.ts'
 import type { Draft } from '../../rpc/draft.ts'
@@ -14,24 +13,31 @@ import type {
   ReadRequest,
 } from '../../rpc/generated/ledger-types.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
+import { argumentBytes } from '../input/argument-bytes.ts'
+import { inBatches, openInput, readAll, readLines } from '../input/byte-input.ts'
+import { timeOption } from '../options/time-option.ts'
 import { whole } from '../options/whole-option.ts'
-import { dim, note, say } from '../output/terminal.ts'
+import { dim, note, say, writeBytes } from '../output/terminal.ts'
 import { UsageError } from '../exit-codes.ts'
 
 const CALL_MS = 15_000
 /** Lines of standard input go out in appends of so many. */
 const LINES_TOGETHER = Math.min(1_024, LEDGER_APPEND_ENTRIES_MAX)
+const LINE_FEED = Buffer.from('\n')
 const INDEX_MAX = Number.MAX_SAFE_INTEGER - 1
 
 interface AppendOptions extends CommonOptions {
   readonly expect?: number
   readonly key?: string
+  readonly file?: string
 }
 
 interface ReadOptions extends CommonOptions {
   readonly from?: number
   readonly to?: number
-  readonly since?: string
+  readonly since?: number
+  readonly raw?: true
+  readonly lines?: true
   readonly stale?: true
 }
 
@@ -39,17 +45,22 @@ interface ReadOptions extends CommonOptions {
 export function addEntriesCommands(ledger: Command): void {
   withCommonOptions(ledger.command('append <NAME> [ENTRY...]'))
     .description('append entries atomically; without ENTRY, append each line of standard input')
+    .option('--file <FILE>', 'append the whole file as one entry; "-" is standard input')
     .option('--expect <INDEX>', 'append only if this is the last index of the ledger', whole(0, INDEX_MAX))
     .option('--key <KEY>', 'idempotency key: a retry with the same key stores nothing (default: generated)')
     .action(append)
-  withCommonOptions(ledger.command('read <NAME>'))
+  withByteOutput(withCommonOptions(ledger.command('read <NAME>')))
     .description('print entries up to the current end')
     .option('--from <INDEX>', 'first index to read', whole(1, INDEX_MAX))
     .option('--to <INDEX>', 'last index to read', whole(1, INDEX_MAX))
-    .option('--since <TIME>', 'start at the first entry appended at or after this ISO 8601 time')
+    .option(
+      '--since <TIME>',
+      'start at the first entry appended at or after this time (ISO 8601, epoch or now)',
+      timeOption,
+    )
     .option('--stale', 'read the local state of the member without contacting the leader')
     .action((name: string, options: ReadOptions) => read(name, options, false))
-  withCommonOptions(ledger.command('tail <NAME>'))
+  withByteOutput(withCommonOptions(ledger.command('tail <NAME>')))
     .description('print entries as they are appended, until Ctrl-C')
     .option('--from <INDEX>', 'first index to read (default: the next entry appended)', whole(1, INDEX_MAX))
     .action((name: string, options: ReadOptions) => read(name, options, true))
@@ -63,35 +74,24 @@ async function append(name: string, texts: readonly string[], options: AppendOpt
     const request = { ledger: name, entries, idempotencyKey: key, ...expected }
     return client.call('Append', request, { timeoutMs: CALL_MS })
   }
+  const { file } = options
   try {
-    if (texts.length > 0) {
-      report(
-        await send(
-          texts.map((text) => Buffer.from(text)),
-          options.key ?? randomUUID(),
-        ),
-        options,
-      )
+    if (texts.length > 0 && file !== undefined) throw new UsageError('give either entries or --file')
+    if (texts.length > 0 || file !== undefined) {
+      const entries =
+        file === undefined ? argumentBytes(texts) : [await readAll(openInput(file), LEDGER_ENTRY_BYTES_MAX)]
+      report(await send(entries, options.key ?? randomUUID()), options)
       return
     }
     if (options.expect !== undefined || options.key !== undefined) {
       throw new UsageError('standard input is many appends: --expect and --key are for one')
     }
-    for await (const lines of linesOfInput()) report(await send(lines, randomUUID()), options)
+    const lines = readLines(openInput('-'), LEDGER_ENTRY_BYTES_MAX)
+    for await (const batch of inBatches(lines, LINES_TOGETHER))
+      report(await send(batch, randomUUID()), options)
   } finally {
     client.close()
   }
-}
-
-async function* linesOfInput(): AsyncGenerator<readonly Buffer[]> {
-  let lines: Buffer[] = []
-  for await (const line of createInterface({ input: process.stdin, crlfDelay: Number.POSITIVE_INFINITY })) {
-    lines.push(Buffer.from(line))
-    if (lines.length < LINES_TOGETHER) continue
-    yield lines
-    lines = []
-  }
-  if (lines.length > 0) yield lines
 }
 
 function report(appended: AppendResponse, options: CommonOptions): void {
@@ -106,7 +106,7 @@ async function read(name: string, options: ReadOptions, follow: boolean): Promis
   await readEverywhere({
     addresses,
     request: await requestOf(name, options, follow, addresses),
-    take: (entry) => say(options.json === true ? jsonOf(entry) : textOf(entry)),
+    take: (entry) => print(entry, options),
     moved: (error) => note(`${error.message}; asking the next member ...`),
     pause: (ms) => pause(ms),
   })
@@ -120,7 +120,7 @@ async function requestOf(
 ): Promise<Draft<ReadRequest>> {
   const { from, to, since, stale } = options
   const request = { ledger: name, follow, stale: stale === true, toIndex: to ?? null }
-  if (since !== undefined) return { ...request, fromTimeMs: timeOf(since) }
+  if (since !== undefined) return { ...request, fromTimeMs: since }
   if (from !== undefined || !follow) return { ...request, fromIndex: from ?? null }
   const client = new FailoverClient<LedgerCalls>(addresses, 'dledger.v1.Ledger')
   try {
@@ -131,10 +131,21 @@ async function requestOf(
   }
 }
 
-function timeOf(text: string): number {
-  const ms = Date.parse(text)
-  if (Number.isNaN(ms)) throw new UsageError(`"${text}" is no time such as 2026-01-31T12:00:00Z`)
-  return ms
+function print(entry: LedgerEntry, options: ReadOptions): void {
+  if (options.raw === true) writeBytes(process.stdout, entry.body)
+  else if (options.lines === true) writeBytes(process.stdout, Buffer.concat([entry.body, LINE_FEED]))
+  else say(options.json === true ? jsonOf(entry) : textOf(entry))
+}
+
+function withByteOutput(command: Command): Command {
+  return command
+    .addOption(
+      new Option('--raw', 'write only the bytes of the entries, without separators').conflicts([
+        'json',
+        'lines',
+      ]),
+    )
+    .addOption(new Option('--lines', 'write only the bytes of each entry and a line feed').conflicts('json'))
 }
 
 function textOf({ index, appendedAtMs, body }: LedgerEntry): string {

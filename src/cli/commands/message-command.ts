@@ -7,6 +7,7 @@ import type {
   TraceMessageResponse,
 } from '../../rpc/generated/query-types.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
+import { timeOption } from '../options/time-option.ts'
 import { clientNames } from '../clients/client-names.ts'
 import {
   bodyLine,
@@ -40,8 +41,8 @@ export function addMessageCommand(program: Command): void {
   withCommonOptions(message.command('query <TOPIC>'))
     .description('find messages by key, newest first')
     .requiredOption('--key <KEY>', 'one of the keys of the message')
-    .option('--from <TIME>', 'earliest store time (ISO 8601)', parseTime)
-    .option('--to <TIME>', 'latest store time (ISO 8601)', parseTime)
+    .option('--from <TIME>', 'earliest store time (ISO 8601, epoch or now)', timeOption)
+    .option('--to <TIME>', 'latest store time (ISO 8601, epoch or now)', timeOption)
     .option('--limit <N>', 'maximum number of messages, up to 64', parseLimit, 32)
     .action(byKey)
   withCommonOptions(message.command('browse <TOPIC>'))
@@ -50,10 +51,10 @@ export function addMessageCommand(program: Command): void {
     .option('--offset <N>', 'start at this queue offset', parseNumber)
     .option(
       '--from <TIME>',
-      'earliest enqueue time (ISO 8601); a delayed message is enqueued when it is due',
-      parseTime,
+      'earliest enqueue time (ISO 8601, epoch or now); a delayed message is enqueued when it is due',
+      timeOption,
     )
-    .option('--to <TIME>', 'latest enqueue time (ISO 8601)', parseTime)
+    .option('--to <TIME>', 'latest enqueue time (ISO 8601, epoch or now)', timeOption)
     .option('--tags <TAGS>', 'tag filter, such as "a || b"', '')
     .option('--sql <SQL>', 'SQL92 filter', '')
     .option('--limit <N>', 'maximum number of messages, up to 64', parseLimit, 32)
@@ -64,12 +65,6 @@ export function addMessageCommand(program: Command): void {
     .option('--queue <N>', 'queue of the message, instead of ID', parseNumber)
     .option('--offset <N>', 'queue offset of the message, instead of ID', parseNumber)
     .action(trace)
-}
-
-function parseTime(text: string): number {
-  const time = Date.parse(text)
-  if (/^\d{4}-\d\d/.test(text) && time >= 0) return time
-  throw new InvalidArgumentError('give a time such as 2026-11-01T12:00:00Z.')
 }
 
 function parseNumber(text: string): number {

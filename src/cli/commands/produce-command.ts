@@ -1,19 +1,38 @@
 /** `produce`: sends messages for trying things. */
-import { type Command, Option } from 'commander'
-import { DELAY_MS_MAX, MESSAGE_BODY_BYTES_MAX } from '../../base/limits.ts'
+import { isUtf8 } from 'node:buffer'
+import { isatty } from 'node:tty'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import {
+  DELAY_MS_MAX,
+  MESSAGE_BODY_BYTES_MAX,
+  MESSAGE_PROPERTIES_BYTES_MAX,
+  MESSAGE_PROPERTIES_COUNT_MAX,
+} from '../../base/limits.ts'
 import { MessagingClient, type OutgoingMessage, type Sent } from '../../client/messaging.ts'
 import { AdminClient, withTopicHint } from '../clients/admin-client.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
+import { UsageError } from '../exit-codes.ts'
+import { argumentBytes } from '../input/argument-bytes.ts'
+import { inBatches, openInput, readAll, readLines, staysSilent } from '../input/byte-input.ts'
+import { wholeSeconds } from '../options/duration-option.ts'
+import { sizeBytes } from '../options/size-option.ts'
+import { countText } from '../output/format.ts'
+import { progressFor } from '../output/progress.ts'
 import { note, say } from '../output/terminal.ts'
 import { whole } from '../options/whole-option.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- produce hello "first message"
   npm run cli -- produce hello "paid" --tag payment --key order-1
+  npm run cli -- produce hello < body.json                 send standard input as one message
+  npm run cli -- produce hello --lines --file events.txt   send one message for each line
   npm run cli -- produce hello --count 1000 --size 1024    send 1,000 messages of 1 KiB
   npm run cli -- produce later "remind me" --delay 30      requires a DELAY topic
   npm run cli -- produce carts "add" --message-group ann   requires a FIFO topic
   npm run cli -- produce jobs "urgent" --priority 7        requires a PRIORITY topic
+
+Without BODY, --file or data on standard input, the body is "hello". A pipe must deliver its first byte within
+3 seconds; "--file -" and --lines wait without a limit.
 `
 const IN_FLIGHT_MAX = 32
 /** Well below what a member queues for its leader, so that large bodies are not refused as busy. */
@@ -22,10 +41,26 @@ const COUNT_MAX = 100_000_000
 /** The field has 32 bits with a sign. */
 const PRIORITY_MAX = 0x7fff_ffff
 const FILLER = 'abcdefghijklmnopqrstuvwxyz'
+/** An inherited pipe that nobody writes to looks like a slow one, so the wait for implicit input has a limit. */
+const FIRST_BYTE_MS_MAX = 3_000
+/** With the largest properties and bodies, a batch of lines stays below `BATCH_BYTES_MAX`. */
+const LINES_PER_BATCH_MAX = 128
+
+type Properties = Readonly<Record<string, string>>
+/** Text is numbered when several messages are sent; `data` is sent unaltered; `undefined` is the default text. */
+type Body = string | { readonly data: Buffer } | undefined
+
+interface Result {
+  readonly count: number
+  readonly last: Sent | undefined
+}
 
 interface ProduceOptions extends CommonOptions {
   readonly tag?: string
-  readonly key?: string
+  readonly key?: readonly string[]
+  readonly property?: Properties
+  readonly file?: string
+  readonly lines?: true
   readonly count: number
   readonly size?: number
   readonly delay?: number
@@ -38,14 +73,21 @@ export function addProduceCommand(program: Command): void {
   withCommonOptions(program.command('produce <TOPIC> [BODY]'))
     .description('send messages, for testing')
     .option('--tag <TAG>', 'message tag, for consumer filters')
-    .option('--key <KEY>', 'message key, for queries')
-    .option(
-      '--count <N>',
-      'number of messages; if more than one, the bodies are numbered',
-      whole(1, COUNT_MAX),
-      1,
+    .option('--key <KEY>', 'message key, for queries; can be repeated', addKey)
+    .option('--property <NAME=VALUE>', 'user property, for SQL filters; can be repeated', addProperty)
+    .option('--file <FILE>', 'read the body from this file; "-" is standard input')
+    .addOption(
+      new Option('--lines', 'send each non-empty line of the input as a message').conflicts([
+        'count',
+        'size',
+      ]),
     )
-    .option('--delay <SECONDS>', 'delay the delivery (DELAY topics)', whole(1, DELAY_MS_MAX / 1000))
+    .option('--count <N>', 'number of messages; if more than one, BODY is numbered', whole(1, COUNT_MAX), 1)
+    .option(
+      '--delay <SECONDS>',
+      'delay the delivery, such as 30 or 2h (DELAY topics)',
+      wholeSeconds(1, DELAY_MS_MAX / 1000),
+    )
     .addOption(
       new Option('--message-group <NAME>', 'message group whose order is kept (FIFO topics)').conflicts([
         'delay',
@@ -57,85 +99,165 @@ export function addProduceCommand(program: Command): void {
         .argParser(whole(0, PRIORITY_MAX))
         .conflicts('delay'),
     )
-    .option('--size <BYTES>', 'pad each body to this size', whole(1, MESSAGE_BODY_BYTES_MAX))
+    .option('--size <BYTES>', 'pad each body to this size', sizeBytes(MESSAGE_BODY_BYTES_MAX, '4MiB'))
     .addHelpText('before', EXAMPLES)
     .action(produce)
 }
 
-async function produce(topic: string, body: string | undefined, options: ProduceOptions): Promise<void> {
+function addKey(key: string, keys: readonly string[] = []): readonly string[] {
+  return [...keys, key]
+}
+
+/** Adds one `NAME=VALUE` to the properties so far. Throws commander's `InvalidArgumentError`. */
+export function addProperty(text: string, before: Properties = {}): Properties {
+  const equals = text.indexOf('=')
+  if (equals < 1) throw new InvalidArgumentError('give NAME=VALUE.')
+  const name = text.slice(0, equals)
+  if (Object.hasOwn(before, name)) throw new InvalidArgumentError(`the property "${name}" is given twice.`)
+  const properties = { ...before, [name]: text.slice(equals + 1) }
+  const entries = Object.entries(properties)
+  if (
+    entries.length > MESSAGE_PROPERTIES_COUNT_MAX ||
+    Buffer.byteLength(entries.flat().join('')) > MESSAGE_PROPERTIES_BYTES_MAX
+  ) {
+    throw new InvalidArgumentError(
+      `a message has at most ${MESSAGE_PROPERTIES_COUNT_MAX} properties of ${MESSAGE_PROPERTIES_BYTES_MAX} bytes in total.`,
+    )
+  }
+  return properties
+}
+
+async function produce(topic: string, text: string | undefined, options: ProduceOptions): Promise<void> {
+  if (text !== undefined && (options.file !== undefined || options.lines === true)) {
+    throw new UsageError('give either BODY or --file and --lines')
+  }
+  const body = options.lines === true ? undefined : await bodyOf(text, options)
   const { addresses } = endpointsOf(options)
   const client = new MessagingClient(addresses)
   const admin = new AdminClient(addresses)
   const started = performance.now()
   try {
-    const last = await withTopicHint(admin, topic, () => sendAll(client, topic, body, options))
-    report(topic, last, options, performance.now() - started)
+    const result = await withTopicHint(admin, topic, () =>
+      options.lines === true ? sendLines(client, topic, options) : sendAll(client, topic, body, options),
+    )
+    report(topic, result, options, performance.now() - started)
   } finally {
     await client.close()
     admin.close()
   }
 }
 
+/** The body from the argument, the file or standard input; `undefined` selects the default body. */
+async function bodyOf(text: string | undefined, options: ProduceOptions): Promise<Body> {
+  if (text !== undefined) {
+    const [data] = argumentBytes([text])
+    return data === undefined || isUtf8(data) ? text : { data }
+  }
+  if (options.file !== undefined) {
+    const input = openInput(options.file)
+    const data = await readAll(input, MESSAGE_BODY_BYTES_MAX)
+    if (data.length === 0) throw new UsageError(`${input.name} is empty, and a message needs a body`)
+    return { data }
+  }
+  if (isatty(0)) return undefined
+  const input = openInput('-')
+  const waitMs = Math.min(FIRST_BYTE_MS_MAX, (options.timeout ?? Number.POSITIVE_INFINITY) / 2)
+  if (await staysSilent(input, waitMs)) {
+    note(
+      `warning: standard input was silent for ${waitMs / 1_000} s, so the default body is sent. Use "--file -" to wait for a slow pipe.`,
+    )
+    return undefined
+  }
+  const data = await readAll(input, MESSAGE_BODY_BYTES_MAX)
+  return data.length === 0 ? undefined : { data }
+}
+
+/** Sends one batch at a time, so that the messages are stored in the order of the lines. */
+async function sendLines(client: MessagingClient, topic: string, options: ProduceOptions): Promise<Result> {
+  using progress = progressFor(options)
+  let count = 0
+  let last: Sent | undefined
+  try {
+    for await (const lines of readLines(openInput(options.file ?? '-'), MESSAGE_BODY_BYTES_MAX)) {
+      // A message cannot have an empty body.
+      for await (const batch of inBatches([lines.filter((line) => line.length > 0)], LINES_PER_BATCH_MAX)) {
+        const sent = await client.send(
+          topic,
+          batch.map((data) => messageOf(0, { data }, options)),
+        )
+        last = sent.at(-1)
+        count += batch.length
+        progress.update(`${count} sent ...`)
+      }
+    }
+  } catch (error) {
+    if (count > 0) note(`The first ${countText(count, 'message')} had been sent before this error.`)
+    throw error
+  }
+  return { count, last }
+}
+
 /** Sends all messages, some at a time, and returns what became of the last one. */
 async function sendAll(
   client: MessagingClient,
   topic: string,
-  body: string | undefined,
+  body: Body,
   options: ProduceOptions,
-): Promise<Sent | undefined> {
+): Promise<Result> {
+  using progress = progressFor(options)
   let next = 0
   let last: Sent | undefined
   let done = 0
-  let toldMs = performance.now()
   const work = async (): Promise<void> => {
     while (next < options.count) {
       const sent = await client.send(topic, [messageOf(next++, body, options)])
       done++
       last = sent.at(-1)
-      if (performance.now() - toldMs > 2_000) {
-        toldMs = performance.now()
-        note(`${done} of ${options.count} sent ...`)
-      }
+      progress.update(`${done} of ${options.count} sent ...`)
     }
   }
-  const workers = Math.min(IN_FLIGHT_MAX, options.count, Math.ceil(IN_FLIGHT_BYTES_MAX / (options.size ?? 1)))
+  const bodyBytes = Math.max(1, messageOf(0, body, options).body.byteLength)
+  const workers = Math.min(IN_FLIGHT_MAX, options.count, Math.ceil(IN_FLIGHT_BYTES_MAX / bodyBytes))
   try {
     await Promise.all(Array.from({ length: workers }, work))
   } finally {
     // After a failure the other workers send nothing more.
     next = options.count
   }
-  return last
+  return { count: options.count, last }
 }
 
 /** The message with the number `n`, counted from 0. */
 export function messageOf(
   n: number,
-  body: string | undefined,
-  options: Pick<ProduceOptions, 'tag' | 'key' | 'count' | 'size' | 'delay' | 'messageGroup' | 'priority'>,
+  body: Body,
+  options: Pick<
+    ProduceOptions,
+    'tag' | 'key' | 'property' | 'count' | 'size' | 'delay' | 'messageGroup' | 'priority'
+  >,
 ): OutgoingMessage {
   const several = options.count > 1
-  const text = [body ?? (several ? 'message' : 'hello'), ...(several ? [String(n + 1)] : [])].join(' ')
-  const bytes = Buffer.from(text)
+  const suffix = several ? ` ${n + 1}` : ''
+  const bytes =
+    typeof body === 'object' ? body.data : Buffer.from(`${body ?? (several ? 'message' : 'hello')}${suffix}`)
   const filled =
     options.size === undefined || options.size <= bytes.length
       ? bytes
       : Buffer.concat([bytes, Buffer.alloc(options.size - bytes.length, ` ${FILLER}`)])
   const dueMs = options.delay === undefined ? undefined : Date.now() + options.delay * 1_000
-  const { tag, messageGroup, priority } = options
-  const keys = options.key === undefined ? [] : [options.key]
-  return { body: filled, tag, keys, dueMs, messageGroup, priority }
+  const { tag, key: keys = [], property: properties, messageGroup, priority } = options
+  return { body: filled, tag, keys, properties, dueMs, messageGroup, priority }
 }
 
-function report(topic: string, last: Sent | undefined, options: ProduceOptions, ms: number): void {
+function report(topic: string, { count, last }: Result, options: ProduceOptions, ms: number): void {
   if (options.json === true) {
-    say(JSON.stringify({ topic, sent: options.count, last, ms: Math.round(ms) }))
-  } else if (options.count === 1) {
+    say(JSON.stringify({ topic, sent: count, last, ms: Math.round(ms) }))
+  } else if (count === 1) {
     say(
       `Sent to ${topic} at offset ${last?.offset ?? 0} with the id ${last?.messageId ?? ''}, in ${ms.toFixed(0)} ms.`,
     )
   } else {
-    const rate = Math.round((options.count / ms) * 1_000)
-    say(`Sent ${options.count} messages to ${topic} in ${(ms / 1_000).toFixed(1)} s, ${rate} a second.`)
+    const rate = Math.round((count / ms) * 1_000)
+    say(`Sent ${count} messages to ${topic} in ${(ms / 1_000).toFixed(1)} s, ${rate} a second.`)
   }
 }

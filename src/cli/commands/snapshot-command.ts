@@ -23,6 +23,12 @@ import type { SnapshotCalls } from '../../rpc/generated/snapshot-types.ts'
 import { renameDurably } from '../../store/durable-files.ts'
 import { LevelKv } from '../../store/level-kv.ts'
 import { loadBrokerConfig } from '../../config/config-file.ts'
+import {
+  addNameServerOptions,
+  locateMembers,
+  type LocateOptions,
+  nameServersOf,
+} from '../options/cli-options.ts'
 import { bytesText, listText } from '../output/format.ts'
 import {
   clusterIdOption,
@@ -33,7 +39,7 @@ import {
   withStoppedMember,
   withTables,
 } from './offline-member.ts'
-import { bytesProgressText, startProgress } from '../output/progress.ts'
+import { bytesProgressText, progressFor } from '../output/progress.ts'
 import { note, say } from '../output/terminal.ts'
 
 const EXAMPLES = `Examples:
@@ -51,11 +57,10 @@ const DESCRIBE_MS_MAX = 30_000
 /** Versions that know this format level include the log tail in a backup. */
 const TAIL_SAVED_LEVEL = 5
 
-interface SaveOptions {
+interface SaveOptions extends LocateOptions {
   readonly endpoint?: string
   readonly config?: string
   readonly allowIncomplete?: true
-  readonly json?: true
 }
 
 interface ConfigOptions {
@@ -69,14 +74,18 @@ export function addSnapshotCommand(program: Command): void {
     .command('snapshot')
     .description('back up a broker group to a file, and restore it as a new group')
   snapshot.addHelpText('before', EXAMPLES)
-  snapshot
+  const saveCommand = snapshot
     .command('save <FILE>')
     .description('write the log and tables of a member to a backup file')
-    .option('-e, --endpoint <HOST:PORT>', 'client address of a running member')
+    .option(
+      '-e, --endpoint <HOST:PORT>',
+      'client address of a running member; of a list, the first that answers is saved',
+    )
     .option('-c, --config <FILE>', 'YAML configuration of a stopped member')
     .option('--allow-incomplete', 'with --config: save a corrupt log up to the corruption')
     .option('--json', 'print the result as JSON')
     .action(save)
+  addNameServerOptions(saveCommand)
   snapshot
     .command('inspect <FILE>')
     .description('verify and describe a backup file')
@@ -97,9 +106,16 @@ export function addSnapshotCommand(program: Command): void {
 
 async function save(path: string, options: SaveOptions): Promise<void> {
   const { endpoint, config } = options
-  if (endpoint !== undefined && config === undefined) return saveRunning(path, endpoint, options)
-  if (config !== undefined && endpoint === undefined) return saveStopped(path, { ...options, config })
-  throw new UsageError('give either --endpoint of a member that runs or --config of a stopped one')
+  if (config !== undefined && endpoint === undefined && options.namesrv === undefined) {
+    return saveStopped(path, { ...options, config })
+  }
+  if (config !== undefined || (!endpoint && nameServersOf(options) === undefined)) {
+    throw new UsageError('give either --endpoint of a member that runs or --config of a stopped one')
+  }
+  const [address = ''] = await locateMembers(
+    endpoint === undefined ? options : { ...options, endpoints: endpoint },
+  )
+  return saveRunning(path, address, options)
 }
 
 /** The parts come as they are; the file gets its name when every byte of it was read back and is right. */
@@ -107,7 +123,7 @@ async function saveRunning(path: string, address: string, options: { readonly js
   const client = openClient<SnapshotCalls>({ service: 'dledger.v1.Snapshots', address })
   try {
     const lastIndex = await lastIndexIfTailOmitted(address)
-    const manifest = await writeWhole(path, (write) =>
+    const manifest = await writeWhole(path, options, (write) =>
       client.each('Save', {}, { timeoutMs: SAVE_MS_MAX }, ({ data }) => write([data])),
     )
     const omitted = lastIndex - tailOf(manifest).lastIndex
@@ -138,7 +154,7 @@ async function saveStopped(path: string, options: SaveOptions & ConfigOptions): 
   const allowIncomplete = options.allowIncomplete === true
   const manifest = await withStoppedMember(config, (member) =>
     withTables(member, (kv) =>
-      writeWhole(path, (write) =>
+      writeWhole(path, options, (write) =>
         saveSnapshot({ ...member, kv, limits: LOG_LIMITS, allowIncomplete }, write),
       ),
     ),
@@ -147,7 +163,7 @@ async function saveStopped(path: string, options: SaveOptions & ConfigOptions): 
 }
 
 async function inspect(path: string, options: { readonly json?: true }): Promise<void> {
-  tell('Whole:', await verifySnapshot(framesOf(path, 'Verifying')), options)
+  tell('Whole:', await verifySnapshot(framesOf(path, 'Verifying', options)), options)
 }
 
 async function restore(
@@ -168,7 +184,7 @@ async function restore(
     const shape = { ...LOG_LIMITS, segmentBytes: config.log.segmentBytes }
     const kv = await LevelKv.open(join(config.dataFolder, 'tables'))
     try {
-      const frames = ofAnotherCluster(framesOf(path, 'Restoring'), clusterId)
+      const frames = ofAnotherCluster(framesOf(path, 'Restoring', options), clusterId)
       const restored = await restoreSnapshot(frames, { ...directory, kv, shape })
       const foundedAt = tailOf(restored).lastIndex
       await IdentityStore.create(disk, { ...expectedIdentity(config, clusterId), foundedAt }, randomUUID())
@@ -202,13 +218,14 @@ async function* ofAnotherCluster(
 /** Writes a file that is there whole, durable and checked, or not at all. */
 async function writeWhole(
   path: string,
+  options: { readonly json?: true },
   fill: (write: (chunks: readonly Uint8Array[]) => Promise<void>) => Promise<unknown>,
 ): Promise<SnapshotManifest> {
   const part = `${path}.part`
   // `--timeout` ends the process without unwinding this function.
   const removePart = (): void => rmSync(part, { force: true })
   process.once('exit', removePart)
-  using progress = startProgress()
+  using progress = progressFor(options)
   let savedBytes = 0
   try {
     const file = await open(part, 'w', 0o600)
@@ -224,7 +241,7 @@ async function writeWhole(
     } finally {
       await file.close()
     }
-    const checked = await verifySnapshot(framesOf(part, 'Verifying'))
+    const checked = await verifySnapshot(framesOf(part, 'Verifying', options))
     await renameDurably(part, path)
     return checked
   } catch (error) {
@@ -239,8 +256,12 @@ async function writeWhole(
 }
 
 /** Reads a backup file and reports the progress under the name of the `activity`. */
-async function* framesOf(path: string, activity: string): AsyncGenerator<SnapshotFrame> {
-  using progress = startProgress()
+async function* framesOf(
+  path: string,
+  activity: string,
+  options: { readonly json?: true },
+): AsyncGenerator<SnapshotFrame> {
+  using progress = progressFor(options)
   try {
     const { size } = await stat(path)
     const file = createReadStream(path, { highWaterMark: 1024 * 1024 })

@@ -79,7 +79,7 @@ function expirationOption(): Option {
     '--lite-expiration <TIME>',
     'idle time after which a lite topic is deleted: 1m to 30d, or "default" (LITE topics)',
   )
-  return option.argParser((text) => (text === 'default' ? 0 : durationMs(text, help)))
+  return option.argParser((text) => (text.toLowerCase() === 'default' ? 0 : durationMs(text, help)))
 }
 
 function queueCount(text: string): number {
@@ -114,7 +114,7 @@ interface UpdateOptions extends CommonOptions {
 }
 
 function retention(text: string): number {
-  return text === 'log' ? 0 : durationMs(text, 'give a time such as 30m, 12h or 3d, or log.')
+  return text.toLowerCase() === 'log' ? 0 : durationMs(text, 'give a time such as 30m, 12h or 3d, or log.')
 }
 
 async function update(name: string, options: UpdateOptions): Promise<void> {

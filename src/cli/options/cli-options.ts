@@ -1,11 +1,30 @@
-/** Options that every command of `dledger-cli` takes. */
-import type { Command } from 'commander'
+/** Options that every command of `dledger-cli` takes, and the members that they name. */
+import { type Command, Option } from 'commander'
 import { CONFIG_DEFAULTS } from '../../config/config.ts'
-import { type Endpoints, resolveEndpoints } from './endpoints.ts'
+import {
+  discoverMembers,
+  PROBES_MS_MAX,
+  type Probe,
+  probeMember,
+  responsiveFirst,
+} from '../clients/member-discovery.ts'
+import { UsageError } from '../exit-codes.ts'
+import { type Endpoints, resolveEndpoints, resolveNameServers } from './endpoints.ts'
 
 export interface CommonOptions {
   readonly endpoints?: string
   readonly json?: true
+  /** `--timeout` in milliseconds. */
+  readonly timeout?: number
+  /** Not a flag: `runCli` sets it to the result of `locateMembers` before the action runs. */
+  readonly addresses?: readonly string[]
+}
+
+/** What `locateMembers` reads. */
+export interface LocateOptions extends CommonOptions {
+  readonly namesrv?: string
+  readonly brokerGroup?: string
+  readonly stale?: true
 }
 
 /** Adds the common options to a command. */
@@ -18,7 +37,44 @@ export function withCommonOptions(command: Command): Command {
     .option('--json', 'print the result as JSON')
 }
 
+/** Adds `--namesrv` and `--broker-group`. Call it last: `-n` is left to a command that uses it already. */
+export function addNameServerOptions(command: Command): void {
+  const isTaken = (flag: string): boolean =>
+    command.options.some(({ short, long }) => short === flag || long === flag)
+  if (!isTaken('--namesrv')) {
+    const flags = `${isTaken('-n') ? '' : '-n, '}--namesrv <HOST:PORT;...>`
+    const option = new Option(flags, 'find the members through these name servers (default: NAMESRV_ADDR)')
+    command.addOption(option.conflicts(['endpoints', 'endpoint']))
+  }
+  command.option('--broker-group <NAME>', 'broker group to use if the name servers list several')
+}
+
 /** The addresses that the options, the environment or the development cluster name. */
 export function endpointsOf(options: CommonOptions): Endpoints {
-  return resolveEndpoints(options.endpoints, process.env, process.cwd())
+  const endpoints = resolveEndpoints(options.endpoints, process.env, process.cwd())
+  if (options.addresses === undefined) return endpoints
+  return { addresses: options.addresses, given: endpoints.given || nameServersOf(options) !== undefined }
 }
+
+/** The name servers through which the members are found, or `undefined` if the members are named directly. */
+export function nameServersOf(options: LocateOptions): readonly string[] | undefined {
+  return resolveNameServers(options, process.env)
+}
+
+/** The members to contact, with one that answers first. Uses a third of `--timeout` at most for probes. */
+export async function locateMembers(options: LocateOptions): Promise<readonly string[]> {
+  const nameServers = nameServersOf(options)
+  if (nameServers === undefined && options.brokerGroup !== undefined) {
+    throw new UsageError('--broker-group needs name servers: give --namesrv')
+  }
+  const addresses =
+    nameServers === undefined
+      ? endpointsOf(options).addresses
+      : await discoverMembers(nameServers, options.brokerGroup)
+  const budgetMs = Math.min(PROBES_MS_MAX, (options.timeout ?? Number.POSITIVE_INFINITY) / 3)
+  return responsiveFirst(addresses, budgetMs, options.stale === true ? probeForStaleRead : probeMember)
+}
+
+/** A stale read needs no leader. */
+const probeForStaleRead: Probe = async (address, signal) =>
+  (await probeMember(address, signal)) === 'silent' ? 'silent' : 'serving'

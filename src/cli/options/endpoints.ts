@@ -4,6 +4,7 @@
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { parseList } from '../../base/human-input.ts'
 import { CONFIG_DEFAULTS, splitEndpoint } from '../../config/config.ts'
 import { UsageError } from '../exit-codes.ts'
 
@@ -18,9 +19,9 @@ export interface Endpoints {
   readonly given: boolean
 }
 
-/** Reads a list such as `a:8081,b:8081`; `;` separates too. Throws `BrokerError` BAD_REQUEST. */
+/** Reads a list such as `a:8081,b:8081`; `;` separates too, and `:8081` is this machine. Throws `BrokerError` BAD_REQUEST. */
 export function parseAddresses(text: string): string[] {
-  const addresses = text.split(/[,;\s]+/).filter((one) => one !== '')
+  const addresses = parseList(text).map((one) => (/^:\d+$/.test(one) ? `127.0.0.1${one}` : one))
   for (const address of addresses) {
     if (splitEndpoint(address) === undefined) {
       throw new UsageError(`"${address}" is no address: give HOST:PORT, for example 127.0.0.1:8081`)
@@ -39,6 +40,17 @@ export function resolveEndpoints(
   const given = flag ?? environment['DLEDGER_ENDPOINTS']
   if (given !== undefined && given !== '') return { addresses: parseAddresses(given), given: true }
   return { addresses: devAddresses(folder) ?? defaultAddresses(), given: false }
+}
+
+/** The name servers to use. A flag wins over the environment, and in each, members win over name servers. */
+export function resolveNameServers(
+  flags: { readonly endpoints?: string; readonly namesrv?: string },
+  environment: Readonly<Record<string, string | undefined>>,
+): string[] | undefined {
+  if (flags.namesrv !== undefined) return parseAddresses(flags.namesrv)
+  if ((flags.endpoints ?? environment['DLEDGER_ENDPOINTS'] ?? '') !== '') return undefined
+  const listed = environment['NAMESRV_ADDR'] ?? ''
+  return listed.trim() === '' ? undefined : parseAddresses(listed)
 }
 
 function defaultAddresses(): string[] {

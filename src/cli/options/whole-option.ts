@@ -6,6 +6,7 @@ export function whole(from: number, to: number): (text: string) => number {
   return (text) => {
     const value = Number(text)
     if (Number.isInteger(value) && value >= from && value <= to) return value
-    throw new InvalidArgumentError(`give a whole number from ${from} to ${to}.`)
+    const hint = /:\d+$/.test(text) ? ' For name servers, use --namesrv.' : ''
+    throw new InvalidArgumentError(`give a whole number from ${from} to ${to}.${hint}`)
   }
 }

@@ -32,6 +32,12 @@ export function startProgress(
   }
 }
 
+/** The progress of a command. With `--json` only a terminal shows it, because scripts may parse both streams as one. */
+export function progressFor(options: { readonly json?: true }): Progress {
+  const isHidden = options.json === true && !process.stderr.isTTY
+  return startProgress(isHidden ? { write: () => true } : process.stderr)
+}
+
 /** `12.0 MB of 48.0 MB (25%)`, or `12.0 MB` when the total is unknown. */
 export function bytesProgressText(doneBytes: number, totalBytes?: number): string {
   if (totalBytes === undefined || totalBytes <= 0) return bytesText(doneBytes)

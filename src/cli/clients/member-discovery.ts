@@ -1,0 +1,131 @@
+/** Finds the members that a command should contact, and which of them to contact first. */
+import { BrokerError } from '../../base/errors.ts'
+import { describeError } from '../../client/error-description.ts'
+import { openClient } from '../../rpc/client.ts'
+import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
+import type { BrokerGroup, NameServerCalls } from '../../rpc/generated/namesrv-types.ts'
+import { UsageError } from '../exit-codes.ts'
+
+const NAME_SERVER_MS_MAX = 5_000
+/** All probes of a command end within this time. */
+export const PROBES_MS_MAX = 2_000
+/** The next address is probed after this long without an answer, as in RFC 8305. */
+const PROBE_DELAY_MS = 250
+
+/** `serving`: the member knows a leader. */
+export type ProbeResult = 'serving' | 'leaderless' | 'silent'
+/** Never rejects, and resolves soon after `signal` aborts. */
+export type Probe = (address: string, signal: AbortSignal) => Promise<ProbeResult>
+
+/**
+ * Orders the addresses so that a command does not wait for a member that drops packets: the first one that serves,
+ * then those that answered without a leader, then the others. No address is removed. Takes `budgetMs` at most.
+ */
+export async function responsiveFirst(
+  addresses: readonly string[],
+  budgetMs: number,
+  probe: Probe = probeMember,
+): Promise<readonly string[]> {
+  if (addresses.length < 2) return addresses
+  const results = new Map<string, ProbeResult>()
+  const done = new AbortController()
+  const deadline = setTimeout(() => done.abort(), budgetMs)
+  const record = async (address: string): Promise<void> => {
+    const result = await probe(address, done.signal)
+    results.set(address, result)
+    if (result === 'serving') done.abort()
+  }
+  const probes: Promise<void>[] = []
+  for (const address of addresses) {
+    if (done.signal.aborted) break
+    const probed = record(address)
+    probes.push(probed)
+    await settledOrAfter(probed, Math.min(PROBE_DELAY_MS, budgetMs / (2 * addresses.length)))
+  }
+  await Promise.all(probes)
+  clearTimeout(deadline)
+  const rank = (address: string): number =>
+    ['serving', 'leaderless', undefined, 'silent'].indexOf(results.get(address))
+  return addresses.toSorted((a, b) => rank(a) - rank(b))
+}
+
+function settledOrAfter(work: Promise<void>, ms: number): Promise<void> {
+  let timer: NodeJS.Timeout | undefined
+  const elapsed = new Promise<void>((resolve) => {
+    timer = setTimeout(resolve, ms)
+  })
+  return Promise.race([work, elapsed]).finally(() => clearTimeout(timer))
+}
+
+/** Asks a member whether it knows a leader. */
+export async function probeMember(address: string, signal: AbortSignal): Promise<ProbeResult> {
+  await using client = openClient<AdminCalls>({ service: 'dledger.v1.Admin', address })
+  try {
+    const { leaderId } = await client.call('DescribeMember', {}, { timeoutMs: PROBES_MS_MAX, signal })
+    return leaderId === 0 ? 'leaderless' : 'serving'
+  } catch (error) {
+    if (error instanceof BrokerError) return 'silent'
+    throw error
+  }
+}
+
+/** The client addresses of a broker group, from the first name server that knows it. Throws `BrokerError`. */
+export async function discoverMembers(
+  nameServers: readonly string[],
+  groupName: string | undefined,
+): Promise<readonly string[]> {
+  const done = new AbortController()
+  const ask = async (address: string): Promise<readonly string[]> => {
+    await using client = openClient<NameServerCalls>({ service: 'dledger.v1.NameServer', address })
+    const options = { timeoutMs: NAME_SERVER_MS_MAX, signal: done.signal }
+    return membersOf((await client.call('DescribeCluster', {}, options)).groups, groupName)
+  }
+  try {
+    return await Promise.any(nameServers.map(ask))
+  } catch (error) {
+    const errors: readonly unknown[] = error instanceof AggregateError ? error.errors : []
+    const usage = errors.find((one) => one instanceof UsageError)
+    if (usage !== undefined) throw usage
+    const causes = errors.map((one, at) => `${nameServers[at]}: ${causeText(one)}`).join('; ')
+    throw new BrokerError('CLOSED', `no name server supplied the members (${causes})`, { cause: error })
+  } finally {
+    done.abort()
+  }
+}
+
+function causeText(error: unknown): string {
+  if (!(error instanceof BrokerError)) return String(error)
+  if (error.code === 'NOT_IMPLEMENTED') return 'not a dledger name server; name a member with --endpoints'
+  return describeError(error, NAME_SERVER_MS_MAX)
+}
+
+/** The client addresses of the named or the only group, with the leader first. Throws `BrokerError`. */
+export function membersOf(groups: readonly BrokerGroup[], groupName: string | undefined): readonly string[] {
+  const names = [...new Set(groups.map(({ group }) => group))]
+  if (groupName === undefined && names.length > 1) {
+    throw new UsageError(
+      `the name server lists the broker groups ${names.join(', ')}: choose one with --broker-group`,
+    )
+  }
+  // A restored group is listed beside its former cluster until that expires.
+  const [chosen] = groups
+    .filter(({ group }) => groupName === undefined || group === groupName)
+    .toSorted((a, b) => silentMsOf(a) - silentMsOf(b))
+  if (chosen === undefined || chosen.members.length === 0) {
+    const others = names.length === 0 ? '' : `, only ${names.join(', ')}`
+    throw new BrokerError(
+      'CLOSED',
+      `no broker group ${groupName === undefined ? '' : `"${groupName}" `}is registered${others}`,
+    )
+  }
+  return chosen.members
+    .toSorted((a, b) => Number(b.id === chosen.leaderId) - Number(a.id === chosen.leaderId))
+    .map(({ clientEndpoint }) => clientEndpoint)
+}
+
+function silentMsOf({ liveness }: BrokerGroup): number {
+  return Math.min(
+    Number.MAX_SAFE_INTEGER,
+    ...liveness.map(({ silentMs }) => silentMs ?? Number.MAX_SAFE_INTEGER),
+  )
+}

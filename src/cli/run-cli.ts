@@ -1,0 +1,111 @@
+/**
+ * What all commands of `dledger-cli` share: `--timeout`, the search for a member that answers, and an exit that does
+ * not wait for connections to members that drop packets.
+ */
+import { setTimeout as pause } from 'node:timers/promises'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { BrokerError } from '../base/errors.ts'
+import { parseDurationMs } from '../base/human-input.ts'
+import { EXIT } from './exit-codes.ts'
+import {
+  addNameServerOptions,
+  locateMembers,
+  type LocateOptions,
+  nameServersOf,
+} from './options/cli-options.ts'
+import { note } from './output/terminal.ts'
+import { allCommands, runProgram } from './run-program.ts'
+
+/** The longest delay of a Node.js timer is just under 25 days. */
+const TIMEOUT_MS_MAX = 24 * 86_400_000
+/** After a timeout, a reader that has stopped reading delays the exit by this long at most. */
+const TIMEOUT_FLUSH_MS_MAX = 1_000
+/** The exit code of `status` for a cluster that does not answer. */
+const STATUS_UNREACHABLE = 3
+
+/** Verbs that change nothing in a cluster. Any other verb is treated as a change. */
+const READ_ONLY_VERBS: ReadonlySet<string> = new Set(
+  'browse describe doctor forwards get inspect list query read save show stack status tail trace'.split(' '),
+)
+const OUTCOME_UNKNOWN =
+  'The outcome is unknown: the change may have been applied, or may still be. Check before you repeat it.'
+
+interface Options extends LocateOptions {
+  readonly wait?: unknown
+  readonly dryRun?: true
+}
+
+/** Runs the command line and ends the process when all output is written. */
+export async function runCli(program: Command): Promise<never> {
+  for (const command of allCommands(program)) {
+    const flags = command.options.map((option) => option.long)
+    const takesTimeout = command === program || command.commands.length === 0
+    if (takesTimeout && !flags.includes('--timeout')) command.addOption(timeoutOption())
+    if (flags.includes('--endpoints')) addNameServerOptions(command)
+  }
+  let timer: NodeJS.Timeout | undefined
+  let mayHaveChanged = false
+  program.hook('preAction', async (_program, command) => {
+    // The program consumes `--timeout` wherever it stands; the commands declare it for their help.
+    const { timeout } = program.opts<Options>()
+    if (timeout !== undefined) command.setOptionValue('timeout', timeout)
+    const options = command.opts<Options>()
+    const isStatus = command.name() === 'status' && command.parent === program
+    // `status --wait` applies the timeout itself, and then prints its last verdict.
+    if (timeout !== undefined && !(isStatus && options.wait !== undefined)) {
+      const code = isStatus ? STATUS_UNREACHABLE : EXIT.failed
+      timer = setTimeout(() => void exitTimedOut(timeout, mayHaveChanged, code), timeout)
+    }
+    if (command.options.some((option) => option.long === '--endpoints')) {
+      const addresses = await addressesFor(command, isStatus)
+      if (addresses !== undefined) command.setOptionValue('addresses', addresses)
+    }
+    mayHaveChanged = !READ_ONLY_VERBS.has(command.name()) && options.dryRun !== true
+  })
+  const error = await runProgram(program)
+  clearTimeout(timer)
+  if (mayHaveChanged && isOutcomeUnknown(error)) note(OUTCOME_UNKNOWN)
+  await flushOutput()
+  return process.exit()
+}
+
+/** `status` and `doctor` examine every address that they are given, so theirs are not probed. */
+async function addressesFor(command: Command, isStatus: boolean): Promise<readonly string[] | undefined> {
+  const options = command.opts<Options>()
+  const nameServers = nameServersOf(options)
+  if (isStatus && options.brokerGroup === undefined) return nameServers
+  if (command.name() === 'doctor' && nameServers === undefined) return undefined
+  return locateMembers(options)
+}
+
+function timeoutOption(): Option {
+  const option = new Option(
+    '--timeout <DURATION>',
+    'fail if the command has not finished after this long, such as 10s',
+  )
+  return option.argParser((text) => {
+    const ms = parseDurationMs(text, 1_000) ?? 0
+    if (ms > 0 && ms <= TIMEOUT_MS_MAX) return ms
+    throw new InvalidArgumentError('give a duration from 1ms to 24d, such as 10s.')
+  })
+}
+
+/** The transport reports a refused connection like a lost one, but no request has left through it. */
+function isOutcomeUnknown(error: unknown): boolean {
+  if (!(error instanceof BrokerError) || error.outcome !== 'unknown') return false
+  return !/connection refused|host name is unknown/.test(error.message)
+}
+
+async function exitTimedOut(timeoutMs: number, mayHaveChanged: boolean, code: number): Promise<never> {
+  note(`error: timed out after ${timeoutMs / 1_000} s`)
+  if (mayHaveChanged) note(OUTCOME_UNKNOWN)
+  await Promise.race([flushOutput(), pause(TIMEOUT_FLUSH_MS_MAX)])
+  return process.exit(code)
+}
+
+/** `process.exit` discards what a pipe has not yet accepted. Writes complete in order, so an empty one is a barrier. */
+async function flushOutput(): Promise<void> {
+  const flush = (stream: NodeJS.WriteStream): Promise<unknown> =>
+    new Promise((resolve) => stream.write('', resolve))
+  await Promise.all([flush(process.stdout), flush(process.stderr)])
+}

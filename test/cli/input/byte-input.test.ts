@@ -1,0 +1,70 @@
+/** Bytes from files, pipes and arguments arrive unaltered and within limits. */
+import { PassThrough, Readable } from 'node:stream'
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { argumentBytes } from '../../../src/cli/input/argument-bytes.ts'
+import {
+  type Input,
+  inBatches,
+  openInput,
+  readAll,
+  readLines,
+  staysSilent,
+} from '../../../src/cli/input/byte-input.ts'
+
+const bytes = (text: string): Buffer => Buffer.from(text, 'latin1')
+const inputOf = (chunks: Iterable<Buffer>): Input => ({ name: 'the input', stream: Readable.from(chunks) })
+
+function* endless(first: string): Generator<Buffer> {
+  yield bytes(first)
+  for (;;) yield bytes('xxx')
+}
+
+async function collect(groups: AsyncIterable<readonly Buffer[]>, into: string[][] = []): Promise<string[][]> {
+  for await (const lines of groups) into.push(lines.map((line) => line.toString('latin1')))
+  return into
+}
+
+test('lines lose only their LF or CRLF, wherever the chunks end', async () => {
+  const chunks = fc.array(fc.string({ unit: fc.constantFrom('a', '\r', '\n', '\xff'), minLength: 1 }))
+  await fc.assert(
+    fc.asyncProperty(chunks, async (texts) => {
+      const expected = texts.join('').split(/\r?\n/)
+      if (expected.at(-1) === '') expected.pop()
+      expect((await collect(readLines(inputOf(texts.map(bytes)), 1_000))).flat()).toEqual(expected)
+    }),
+  )
+})
+
+test('input at the limit is accepted, and endless input is refused', async () => {
+  expect(await readAll(inputOf([bytes('ab'), bytes('\xff\n')]), 4)).toEqual(bytes('ab\xff\n'))
+  expect(await collect(readLines(inputOf([bytes('abcd\r'), bytes('\n')]), 4))).toEqual([['abcd']])
+  await expect(readAll(inputOf(endless('a')), 4)).rejects.toThrow('the input exceeds the limit of 4 bytes')
+})
+
+test.each(['a\nb\nc\n', 'a\nb\nc\n12345\nd\n'])(
+  'the lines before an overlong one are delivered: %j',
+  async (first) => {
+    const batches: string[][] = []
+    const reading = collect(inBatches(readLines(inputOf(endless(first)), 4), 2), batches)
+    await expect(reading).rejects.toThrow('line 4 of the input exceeds')
+    expect(batches).toEqual([['a', 'b'], ['c']])
+  },
+)
+
+test('a missing file is named', async () => {
+  await expect(readAll(openInput('/nowhere/body'), 4)).rejects.toThrow('/nowhere/body could not be read')
+})
+
+test('an open pipe without data is silent, and waiting for one with data loses nothing', async () => {
+  expect(await staysSilent({ name: '', stream: new PassThrough() }, 1)).toBe(true)
+  expect(await staysSilent(inputOf([]), 20_000)).toBe(false)
+  const input = inputOf([bytes('a'), bytes('b')])
+  expect(await staysSilent(input, 20_000)).toBe(false)
+  expect(await readAll(input, 4)).toEqual(bytes('ab'))
+})
+
+test('arguments that are not UTF-8 are recovered in their order', () => {
+  const raw = ['node', 'append', '\xff', 'a', '\xfe'].map(bytes)
+  expect(argumentBytes(['\ufffd', 'a', '\ufffd'], () => [...raw])).toEqual(raw.slice(2))
+})

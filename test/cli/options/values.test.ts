@@ -1,0 +1,77 @@
+/** Option values as people write them. */
+import { Command, Option } from 'commander'
+import { expect, test } from 'vitest'
+import { addProperty } from '../../../src/cli/commands/produce-command.ts'
+import { acceptChoicesInAnyCase } from '../../../src/cli/options/choice-option.ts'
+import { wholeSeconds } from '../../../src/cli/options/duration-option.ts'
+import { parseAddresses, resolveNameServers } from '../../../src/cli/options/endpoints.ts'
+import { sizeBytes } from '../../../src/cli/options/size-option.ts'
+import { timeMs } from '../../../src/cli/options/time-option.ts'
+
+test.each([
+  '2026-11-01T12:00:00Z',
+  '2026-11-01 13:00:00+01:00',
+  '1793534400',
+  '1793534400000',
+  'Sun Nov  1 12:00:00 UTC 2026',
+  'Sun, 01 Nov 2026 12:00:00 GMT',
+])('%s is a time', (text) => {
+  expect(timeMs(text)).toBe(1_793_534_400_000)
+})
+
+test('"now" is the current time, and a leap day exists', () => {
+  const beforeMs = Date.now()
+  expect(timeMs('NOW')).toBeGreaterThanOrEqual(beforeMs)
+  expect(timeMs('2028-02-29')).toBe(Date.UTC(2028, 1, 29))
+})
+
+test.each([
+  '2026-02-30',
+  '2026-02-29T00:00:00Z',
+  '2026-04-31 10:00',
+  '2026-13-01',
+  'Feb 30 2026',
+  '2/30/2026',
+])('%s is not in the calendar', (text) => {
+  expect(() => timeMs(text)).toThrow('not in the calendar')
+})
+
+test.each(['', '5', '20261101', 'item 1', '1969-01-01', '2026-11-01T25:00:00Z', '1793534400000000'])(
+  '%j is no time',
+  (text) => {
+    expect(() => timeMs(text)).toThrow('give a time such as')
+  },
+)
+
+test('sizes and seconds take units within their limits', () => {
+  expect(['10GB', '1kib', '7'].map(sizeBytes(1e10, '10GB'))).toEqual([1e10, 1_024, 7])
+  expect(() => sizeBytes(1e10, '10GB')('10GiB')).toThrow('from 1 to 10GB')
+  expect(['30', '72h'].map(wholeSeconds(1, 1e6))).toEqual([30, 259_200])
+  expect(() => wholeSeconds(1, 1e6)('1500ms')).toThrow('whole seconds')
+})
+
+test('a choice is accepted in any case, and another word is refused', () => {
+  const command = new Command().addOption(new Option('--type <TYPE>').choices(['FIFO'])).exitOverride()
+  acceptChoicesInAnyCase(command.configureOutput({ writeErr: () => undefined }))
+  expect(command.parse(['--type', 'fifo'], { from: 'user' }).opts()).toEqual({ type: 'FIFO' })
+  expect(() => command.parse(['--type', 'lifo'], { from: 'user' })).toThrow('Allowed choices are FIFO')
+})
+
+test('an address without a host is this machine', () => {
+  expect(parseAddresses(':8081;b:1;')).toEqual(['127.0.0.1:8081', 'b:1'])
+})
+
+test('flags win over the environment, and members over name servers', () => {
+  const both = { NAMESRV_ADDR: 'a:1;b:1', DLEDGER_ENDPOINTS: 'm:1' }
+  expect(resolveNameServers({ namesrv: 'c:1' }, both)).toEqual(['c:1'])
+  expect(resolveNameServers({}, both)).toBeUndefined()
+  expect(resolveNameServers({ endpoints: 'm:1' }, { NAMESRV_ADDR: 'a:1' })).toBeUndefined()
+  expect(resolveNameServers({}, { NAMESRV_ADDR: 'a:1;b:1' })).toEqual(['a:1', 'b:1'])
+})
+
+test('a property has a unique name and a limited size', () => {
+  expect(addProperty('b=x=y', addProperty('a='))).toEqual({ a: '', b: 'x=y' })
+  expect(() => addProperty('=x')).toThrow('NAME=VALUE')
+  expect(() => addProperty('a=2', { a: '1' })).toThrow('given twice')
+  expect(() => addProperty(`a=${'x'.repeat(16_384)}`)).toThrow('16384 bytes')
+})
