@@ -3,7 +3,6 @@
  * character except the sequences that this file creates, and a pipe or file receives the text unchanged.
  */
 import { randomInt } from 'node:crypto'
-import type { Paint } from '../status/status-render.ts'
 import { escapeControls, escapeLineBreaks } from './control-characters.ts'
 
 /** The part of `process.stdout` and `process.stderr` that output needs. */
@@ -36,7 +35,10 @@ export function hasColours(): boolean {
   return process.stdout.isTTY || (forced !== undefined && forced !== '0')
 }
 
-export const paintVerdict: Paint = (verdict, text) => bold(styled(COLOURS[verdict], text, 39))
+/** Colours a text by the verdict of `status`. */
+export function paintVerdict(verdict: keyof typeof COLOURS, text: string): string {
+  return bold(styled(COLOURS[verdict], text, 39))
+}
 
 /** Headings and the like. */
 export function bold(text: string): string {
