@@ -9,7 +9,7 @@ import { addMemberCommand } from './commands/member-command.ts'
 import { addMessageCommand } from './commands/message-command.ts'
 import { addOffsetCommand } from './commands/offset-command.ts'
 import { addProduceCommand } from './commands/produce-command.ts'
-import { runProgram } from './run-program.ts'
+import { runCli } from './run-cli.ts'
 import { addSnapshotCommand } from './commands/snapshot-command.ts'
 import { addStatusCommand } from './status/status-command.ts'
 import { addTopicCommand } from './commands/topic-command.ts'
@@ -50,4 +50,4 @@ addMemberCommand(program)
 addTransactionCommand(program)
 addClientCommand(program)
 
-await runProgram(program)
+await runCli(program)

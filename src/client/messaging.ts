@@ -26,6 +26,8 @@ export interface OutgoingMessage {
   readonly body: Uint8Array
   readonly tag?: string | undefined
   readonly keys?: readonly string[] | undefined
+  /** User properties, which SQL filters match. */
+  readonly properties?: Readonly<Record<string, string>> | undefined
   /** A send that is repeated with the id of `newMessageId` stores nothing twice; each send has its own if left out. */
   readonly messageId?: string | undefined
   /** The message comes at this time, milliseconds since 1970: for topics of type DELAY. */
@@ -164,6 +166,7 @@ export class MessagingClient {
         bornTimestamp: durationOf(Date.now()),
         bornHost: hostname(),
       },
+      userProperties: message.properties ?? {},
       body: message.body,
     }
   }
