@@ -43,6 +43,7 @@ const CONCURRENT = integration([
   'rot',
   'status',
   'transaction',
+  'typescript-client',
   'upgrade',
   'verify',
 ])
