@@ -1,213 +1,131 @@
 /**
- * Reads the configuration file of a member or of a name server (YAML), checks it against a schema and fills in
- * the defaults. Each fault names its key, what is there and what was expected. Paths in a file are relative to
- * the folder of the file.
+ * Loads the configuration of a member or a name server. In rising precedence, a value comes from the defaults, the file
+ * (YAML or a RocketMQ broker.conf), a `DLEDGER_*` variable and the command line. Each fault names its source, its key,
+ * the value and what was expected. Relative paths are resolved against the directory of the file.
  */
-import { readFileSync } from 'node:fs'
-import { dirname, isAbsolute, resolve } from 'node:path'
+import { dirname, resolve } from 'node:path'
 import { parseDocument, stringify } from 'yaml'
-import { z } from 'zod'
-import { CLIENT_MEMORY_BYTES_MIN, DELAY_MS_MAX } from '../base/limits.ts'
-import {
-  type BrokerConfig,
-  CONFIG_DEFAULTS,
-  type NamesrvConfig,
-  splitEndpoint,
-  TRANSPORTS,
-} from './config.ts'
+import type { z } from 'zod'
 import { BrokerError, messageOf } from '../base/errors.ts'
+import { translateBrokerConf } from './broker-conf.ts'
+import type { BrokerConfig, NamesrvConfig } from './config.ts'
 import { configErrorText } from './config-errors.ts'
+import { configKeys, valueAt, withValueAt } from './config-keys.ts'
+import { brokerSchema, namesrvSchema } from './config-schema.ts'
+import { readConfigText } from './config-text.ts'
+import {
+  type Environment,
+  environmentOverrides,
+  type Override,
+  unknownVariableWarnings,
+} from './environment.ts'
+import { expandPath, expandValue } from './expansion.ts'
+import { isProperties } from './properties.ts'
 
-const MIB = 1024 * 1024
-const NAME_EXPECTED = '1 to 100 letters, digits, ".", "_" or "-"'
-
-const name = z.string({ error: NAME_EXPECTED }).regex(/^[A-Za-z0-9._-]{1,100}$/, { error: NAME_EXPECTED })
-const path = z
-  .string({ error: 'the path of a file or folder' })
-  .min(1, { error: 'the path of a file or folder' })
-const flag = z.boolean({ error: 'true or false' })
-const logLevel = z.enum(['debug', 'info', 'warn', 'error'], { error: 'debug, info, warn or error' })
-
-/** RocketMQ's names: taken, so that its files need no change, and without effect (docs/operating/operations.md). */
-const FLUSH_TYPES = ['SYNC_FLUSH', 'ASYNC_FLUSH'] as const
-const BROKER_ROLES = ['SYNC_MASTER', 'ASYNC_MASTER', 'SLAVE'] as const
-
-function oneOf<const Names extends readonly string[]>(names: Names): z.ZodType<Names[number]> {
-  return z.enum(names, { error: `${names.join(' or ')}, which all mean the same here, or nothing` })
+/** The sources of values other than the file. */
+export interface ConfigSources {
+  readonly env: Environment
+  /** The argument of `-n`. */
+  readonly nameServers?: string | undefined
 }
 
-function whole(from: number, to: number): z.ZodNumber {
-  const error = `a whole number from ${from} to ${to}`
-  return z.number({ error }).int({ error }).min(from, { error }).max(to, { error })
+/** A valid configuration. */
+export interface Loaded<Config> {
+  readonly config: Config
+  /** The same values under the keys of the schema. */
+  readonly values: unknown
+  /** One sentence for each thing that is accepted but may not be what the operator meant. */
+  readonly warnings: readonly string[]
 }
 
-const endpoint = z
-  .string({ error: 'an address as host:port' })
-  .refine((text) => splitEndpoint(text) !== undefined, { error: 'an address as host:port' })
-
-function part<Shape extends z.core.$ZodLooseShape>(shape: Shape): z.ZodObject<Shape, z.core.$strict> {
-  return z.strictObject(shape, {
-    error: (issue) =>
-      issue.code === 'invalid_type' ? `the keys ${Object.keys(shape).join(', ')}` : undefined,
-  })
+/** A valid configuration of a member. */
+export interface LoadedBroker extends Loaded<BrokerConfig> {
+  readonly isBrokerConf: boolean
 }
 
-const member = part({ id: whole(1, 65_535), client: endpoint, peer: endpoint })
-
-const log = part({
-  segmentBytes: whole(64 * MIB, 4096 * MIB).default(CONFIG_DEFAULTS.log.segmentBytes),
-  diskReserveBytes: whole(0, Number.MAX_SAFE_INTEGER).default(CONFIG_DEFAULTS.log.diskReserveBytes),
-  scrubPeriodMs: whole(0, 366 * 24 * 3600_000).default(CONFIG_DEFAULTS.log.scrubPeriodMs),
-  catchUpBytesPerSecond: whole(64 * 1024, Number.MAX_SAFE_INTEGER).default(
-    CONFIG_DEFAULTS.log.catchUpBytesPerSecond,
-  ),
-})
-
-const retention = part({
-  hours: whole(1, 1_000_000).default(CONFIG_DEFAULTS.retention.hours),
-  bytes: whole(128 * MIB, Number.MAX_SAFE_INTEGER).optional(),
-  awayBytes: whole(0, Number.MAX_SAFE_INTEGER).default(CONFIG_DEFAULTS.retention.awayBytes),
-  graceHours: whole(0, 1_000_000).optional(),
-})
-
-const transactions = part({
-  checkAfterMs: whole(1, 3_600_000).default(CONFIG_DEFAULTS.transactions.checkAfterMs),
-  checkIntervalMs: whole(100, 24 * 3_600_000).default(CONFIG_DEFAULTS.transactions.checkIntervalMs),
-  checksMax: whole(1, 1_000_000).default(CONFIG_DEFAULTS.transactions.checksMax),
-})
-
-const raft = part({
-  tickMs: whole(5, 10_000).default(CONFIG_DEFAULTS.raft.tickMs),
-  heartbeatTicks: whole(1, 1_000).default(CONFIG_DEFAULTS.raft.heartbeatTicks),
-  electionTicksMin: whole(2, 10_000).default(CONFIG_DEFAULTS.raft.electionTicksMin),
-  electionTicksMax: whole(3, 10_000).default(CONFIG_DEFAULTS.raft.electionTicksMax),
-  priorities: z
-    .record(z.string().regex(/^[1-9]\d{0,4}$/), whole(0, 1_000), {
-      error: 'priorities by the ids of members',
-    })
-    .default(CONFIG_DEFAULTS.raft.priorities),
-})
-  .refine((times) => times.electionTicksMin > times.heartbeatTicks, {
-    path: ['electionTicksMin'],
-    error: 'more than raft.heartbeatTicks',
-  })
-  .refine((times) => times.electionTicksMax > times.electionTicksMin, {
-    path: ['electionTicksMax'],
-    error: 'more than raft.electionTicksMin',
-  })
-
-const brokerSchema = part({
-  cluster: name.default(CONFIG_DEFAULTS.cluster),
-  group: name.default(CONFIG_DEFAULTS.group),
-  id: whole(1, 65_535),
-  members: z
-    .array(member, { error: 'a list of members with id, client and peer' })
-    .min(1, { error: 'at least one member with id, client and peer' }),
-  listen: part({
-    client: endpoint.optional(),
-    peer: endpoint.optional(),
-    metrics: endpoint.optional(),
-  }).default({}),
-  data: path,
-  nameServers: z.array(endpoint, { error: 'a list of addresses as host:port' }).default([]),
-  bootstrap: name.optional(),
-  join: name.optional(),
-  tls: part({ cert: path, key: path }).optional(),
-  transport: z.enum(TRANSPORTS, { error: TRANSPORTS.join(' or ') }).default(CONFIG_DEFAULTS.transport),
-  flushDiskType: oneOf(FLUSH_TYPES).optional(),
-  brokerRole: oneOf(BROKER_ROLES).optional(),
-  topics: part({ autoCreate: flag.default(CONFIG_DEFAULTS.topics.autoCreate) }).prefault({}),
-  groups: part({ autoCreate: flag.default(CONFIG_DEFAULTS.groups.autoCreate) }).prefault({}),
-  clients: part({
-    memoryBytes: whole(CLIENT_MEMORY_BYTES_MIN, 1024 * 1024 * MIB).default(
-      CONFIG_DEFAULTS.clients.memoryBytes,
-    ),
-  }).prefault({}),
-  messages: part({
-    delayMsMax: whole(0, DELAY_MS_MAX).default(CONFIG_DEFAULTS.messages.delayMsMax),
-  }).prefault({}),
-  log: log.prefault({}),
-  retention: retention.prefault({}),
-  transactions: transactions.prefault({}),
-  raft: raft.prefault({}),
-  logLevel: logLevel.default(CONFIG_DEFAULTS.logLevel),
-  logFile: path.optional(),
-}).superRefine((config, context) => {
-  const fault = (at: (string | number)[], expected: string): void => {
-    context.addIssue({ code: 'custom', path: at, message: expected })
-  }
-  if (config.join !== undefined && config.bootstrap !== undefined) {
-    fault(['join'], 'nothing beside "bootstrap": a member founds a cluster or joins one')
-  }
-  const ids = config.members.map((one) => one.id)
-  const endpoints = config.members.flatMap((one) => [one.client, one.peer])
-  if (ids.length > 0 && !ids.includes(config.id))
-    fault(['id'], `one of the ids under members (${ids.join(', ')})`)
-  for (const [at, one] of config.members.entries()) {
-    if (ids.indexOf(one.id) !== at) fault(['members', at, 'id'], 'an id that no other member has')
-    for (const [key, own] of [
-      ['client', 2 * at],
-      ['peer', 2 * at + 1],
-    ] as const) {
-      if (endpoints.indexOf(one[key]) !== own)
-        fault(['members', at, key], 'an address that stands nowhere else')
-    }
-  }
-})
-
-const namesrvSchema = part({
-  listen: endpoint.default(`127.0.0.1:${CONFIG_DEFAULTS.namesrvPort}`),
-  logLevel: logLevel.default(CONFIG_DEFAULTS.logLevel),
-  logFile: path.optional(),
-})
-
-/** Reads a member's file. Throws `BrokerError` CONFIG_INVALID, one line for each fault. */
+/** Reads a member's file and this process's environment. Throws `BrokerError` CONFIG_INVALID, one line for each fault. */
 export function loadBrokerConfig(file: string): BrokerConfig {
-  return parseBrokerConfig(read(file), file)
+  return resolveBrokerConfig(readConfigText(file), file, { env: process.env }).config
 }
 
-/** Reads a name server's file. Throws `BrokerError` CONFIG_INVALID, one line for each fault. */
+/** The same for a name server. */
 export function loadNamesrvConfig(file: string): NamesrvConfig {
-  return parseNamesrvConfig(read(file), file)
+  return resolveNamesrvConfig(readConfigText(file), file, { env: process.env }).config
 }
 
-/** The same from the text of a file; `file` is its path, for messages and relative paths. */
+/** A member's configuration from the text of a file alone; `file` is its path, for messages and relative paths. */
 export function parseBrokerConfig(text: string, file: string): BrokerConfig {
-  const {
-    data,
-    listen,
-    flushDiskType: _flush,
-    brokerRole: _role,
-    ...found
-  } = checked(brokerSchema, text, file)
+  return resolveBrokerConfig(text, file, { env: {} }).config
+}
+
+/** The same for a name server. */
+export function parseNamesrvConfig(text: string, file: string): NamesrvConfig {
+  return resolveNamesrvConfig(text, file, { env: {} }).config
+}
+
+/** Combines the text of a member's file with the other sources. Throws as `loadBrokerConfig` does. */
+export function resolveBrokerConfig(
+  text: string,
+  file: string,
+  { env, nameServers }: ConfigSources,
+): LoadedBroker {
+  const isBrokerConf = isProperties(text)
+  const translation = isBrokerConf ? translateBrokerConf(text, file, env) : { overrides: [], warnings: [] }
+  const input = isBrokerConf ? {} : parseYaml(text, file)
+  const path = ['nameServers']
+  // As in RocketMQ, NAMESRV_ADDR is only a default.
+  const fallback = valueAt(input, path) === undefined ? env['NAMESRV_ADDR'] : undefined
+  const overrides = [
+    ...(fallback === undefined
+      ? []
+      : [{ path, value: fallback, origin: 'environment variable NAMESRV_ADDR' }]),
+    ...translation.overrides,
+    ...environmentOverrides(configKeys(brokerSchema), env),
+    ...(nameServers === undefined ? [] : [{ path, value: nameServers, origin: 'option -n' }]),
+  ]
+  const { values, warnings } = validate(brokerSchema, input, overrides, file, env)
+  const { data, listen, flushDiskType: _flush, brokerRole: _role, ...found } = values
   const own = found.members.find((one) => one.id === found.id)
-  const base = dirname(resolve(file))
-  return {
+  const config = {
     ...found,
     listen: {
       client: listen.client ?? own?.client ?? '',
       peer: listen.peer ?? own?.peer ?? '',
       metrics: listen.metrics,
     },
-    dataFolder: from(base, data),
+    dataFolder: data,
     bootstrap: found.bootstrap,
     join: found.join,
     retention: { ...found.retention, bytes: found.retention.bytes },
-    tls: found.tls && { cert: from(base, found.tls.cert), key: from(base, found.tls.key) },
-    logFile: found.logFile === undefined ? undefined : from(base, found.logFile),
+    tls: found.tls,
+    logFile: found.logFile,
+  }
+  return {
+    config,
+    values: { ...found, listen, data },
+    warnings: [...translation.warnings, ...warnings, ...unknownVariableWarnings(env, text)],
+    isBrokerConf,
   }
 }
 
-/** The same from the text of a file; `file` is its path, for messages and relative paths. */
-export function parseNamesrvConfig(text: string, file: string): NamesrvConfig {
-  const { listen, logLevel: level, logFile } = checked(namesrvSchema, text, file)
-  const base = dirname(resolve(file))
-  return { listen, logLevel: level, logFile: logFile === undefined ? undefined : from(base, logFile) }
+/** The same for a name server. */
+export function resolveNamesrvConfig(
+  text: string,
+  file: string,
+  { env }: ConfigSources,
+): Loaded<NamesrvConfig> {
+  const overrides = environmentOverrides(configKeys(namesrvSchema), env)
+  const { values, warnings } = validate(namesrvSchema, parseYaml(text, file), overrides, file, env)
+  return {
+    config: { ...values, logFile: values.logFile },
+    values,
+    warnings: [...warnings, ...unknownVariableWarnings(env, text)],
+  }
 }
 
 /** The effective configuration as YAML that `loadBrokerConfig` reads again. */
 export function brokerConfigText(config: BrokerConfig): string {
-  const { dataFolder, ...rest } = config
+  const { dataFolder, awaitsAllFounders: _awaits, ...rest } = config
   return stringify({ ...rest, data: dataFolder }, { lineWidth: 0 })
 }
 
@@ -216,29 +134,49 @@ export function namesrvConfigText(config: NamesrvConfig): string {
   return stringify(config, { lineWidth: 0 })
 }
 
-function from(base: string, target: string): string {
-  return isAbsolute(target) ? target : resolve(base, target)
-}
-
-function read(file: string): string {
+function parseYaml(text: string, file: string): unknown {
   try {
-    return readFileSync(file, 'utf8')
+    const document = parseDocument(text.replace(/^\uFEFF/, ''), { prettyErrors: true })
+    const [error] = document.errors
+    if (error !== undefined) throw error
+    return document.toJS() ?? {}
   } catch (cause) {
-    throw new BrokerError('CONFIG_INVALID', `the configuration ${file} cannot be read: ${messageOf(cause)}`, {
-      cause,
-    })
+    const hint = /[{[].*[^"']\$\{/.test(text)
+      ? ' (inside { } and [ ], quote a value that contains ${VAR})'
+      : ''
+    const message = `${file} is not YAML: ${messageOf(cause).split('\n')[0] ?? ''}${hint}`
+    throw new BrokerError('CONFIG_INVALID', message, { cause })
   }
 }
 
-function checked<Schema extends z.ZodType>(schema: Schema, text: string, file: string): z.output<Schema> {
-  const document = parseDocument(text, { prettyErrors: true })
-  const [error] = document.errors
-  if (error !== undefined) {
-    throw new BrokerError('CONFIG_INVALID', `${file} is not YAML: ${error.message.split('\n')[0] ?? ''}`)
+/** Applies the overrides in order, expands variables and paths, and checks the result. */
+function validate<Schema extends z.ZodType>(
+  schema: Schema,
+  written: unknown,
+  overrides: readonly Override[],
+  file: string,
+  env: Environment,
+): { values: z.output<Schema>; warnings: string[] } {
+  const originOf = (path: readonly PropertyKey[]): string =>
+    overrides.findLast((one) => one.path.every((step, index) => step === path[index]))?.origin ?? file
+  let input = overrides.reduce((result, { path, value }) => withValueAt(result, path, value), written)
+  const faults: string[] = []
+  const warnings: string[] = []
+  for (const { path, name, type } of configKeys(schema)) {
+    const value = valueAt(input, path)
+    if (value === undefined) continue
+    const isPath = type === 'path' && typeof value === 'string'
+    const expansion = isPath ? expandPath(value, dirname(resolve(file)), env) : expandValue(value, env)
+    const subject = `${originOf(path)}: key "${name}"`
+    faults.push(...expansion.faults.map((fault) => `${subject} ${fault}`))
+    if (expansion.warning !== undefined) warnings.push(`${subject} ${expansion.warning}`)
+    input = withValueAt(input, path, expansion.value)
   }
-  const input: unknown = document.toJS() ?? {}
-  const result = schema.safeParse(input)
-  if (result.success) return result.data
-  const faults = result.error.issues.flatMap((issue) => configErrorText(issue, input, schema))
-  throw new BrokerError('CONFIG_INVALID', faults.map((fault) => `${file}: ${fault}`).join('\n'))
+  if (faults.length > 0) throw new BrokerError('CONFIG_INVALID', faults.join('\n'))
+  const result = schema.safeParse(input, { reportInput: true })
+  if (result.success) return { values: result.data, warnings }
+  const lines = result.error.issues.flatMap((issue) =>
+    configErrorText(issue, input, schema).map((fault) => `${originOf(issue.path)}: ${fault}`),
+  )
+  throw new BrokerError('CONFIG_INVALID', [...new Set(lines)].join('\n'))
 }

@@ -130,6 +130,11 @@ export interface BrokerConfig {
    * group has made it a member. Compared as `bootstrap` is. Rule: not with `bootstrap`.
    */
   readonly join: string | undefined
+  /**
+   * Whether a founder with an empty log waits for all other founders without a time limit. Set for a member that founds
+   * its group without being told to; it is not a key of the file.
+   */
+  readonly awaitsAllFounders?: boolean
   /** The certificate of the client port. `undefined`: one is made at the first start. */
   readonly tls: TlsFiles | undefined
   readonly transport: TransportName

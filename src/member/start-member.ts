@@ -21,7 +21,7 @@ export async function startMember(
   const rebuilds = new Rebuilds()
   const monitoring = new Monitoring()
   await monitoring.listen(config, clock, logger)
-  const lives = new MemberLives(monitoring, async (reopen) => {
+  const lives = new MemberLives(config, monitoring, async (current, reopen) => {
     const failed = (error: unknown): void => {
       if (!(error instanceof TablesDamaged)) return events.failed(error)
       logger.error({ error: error.message }, 'tables damaged')
@@ -29,7 +29,7 @@ export async function startMember(
       if (fatal === undefined) reopen()
       else events.failed(fatal)
     }
-    const bound = await withBindAddresses(config, { clock, logger })
+    const bound = await withBindAddresses(current, { clock, logger })
     return openMember(bound, clock, logger, { ...events, stateTaken: reopen, failed }, rebuilds, monitoring)
   })
   await lives.open().catch(async (error: unknown) => {
@@ -42,24 +42,40 @@ export async function startMember(
 
 class MemberLives implements RunningMember {
   readonly #monitoring: Monitoring
-  readonly #open: (reopen: () => void) => Promise<RunningMember>
+  readonly #open: (config: BrokerConfig, reopen: () => void) => Promise<RunningMember>
   /** Hears that a later life could not begin. */
   onFailure: (error: unknown) => void = () => undefined
   #life: Promise<RunningMember> | null = null
   #renewing: Promise<void> = Promise.resolve()
   #isClosed = false
+  /** The configuration with which the member is opened the next time. */
+  #config: BrokerConfig
+  /** `null` while the member is being opened or closed. */
+  #running: RunningMember | null = null
 
-  constructor(monitoring: Monitoring, open: (reopen: () => void) => Promise<RunningMember>) {
+  constructor(
+    config: BrokerConfig,
+    monitoring: Monitoring,
+    open: (config: BrokerConfig, reopen: () => void) => Promise<RunningMember>,
+  ) {
     this.#monitoring = monitoring
+    this.#config = config
     this.#open = open
   }
 
   async open(): Promise<void> {
-    const life = this.#open(() => {
+    const config = this.#config
+    const life = this.#open(config, () => {
       if (!this.#isClosed) this.#renewing = this.#renew(life)
     })
     this.#life = life
-    await life
+    this.#running = await life
+    if (this.#config !== config) this.setNameServers(this.#config.nameServers)
+  }
+
+  setNameServers(nameServers: readonly string[]): void {
+    this.#config = { ...this.#config, nameServers }
+    if (!this.#isClosed) this.#running?.setNameServers(nameServers)
   }
 
   async close(): Promise<void> {
@@ -77,6 +93,7 @@ class MemberLives implements RunningMember {
     try {
       const member = await life
       this.#life = null
+      this.#running = null
       await member.close()
       if (!this.#isClosed) await this.open()
     } catch (error) {

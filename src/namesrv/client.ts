@@ -33,14 +33,31 @@ export class Registrar {
   readonly #wakers = new Set<() => void>()
   /** Counts the pokes, so that one that comes during a registration is not lost. */
   #pokes = 0
+  #addresses: readonly string[]
+  /** Aborted when `#addresses` is replaced. */
+  #replaced = new AbortController()
 
   constructor(options: RegistrarOptions) {
     this.#options = options
+    this.#addresses = options.addresses
   }
 
   /** Registers with all name servers until the signal aborts; then resolves. */
   async run(signal: AbortSignal): Promise<void> {
-    await Promise.all(this.#options.addresses.map((address) => this.#serve(address, signal)))
+    while (!signal.aborted) {
+      const current = AbortSignal.any([signal, this.#replaced.signal])
+      // Without name servers, only the end of the list's lifetime is awaited.
+      const ended = new Promise((resolve) => current.addEventListener('abort', resolve))
+      await Promise.all([ended, ...this.#addresses.map((address) => this.#serve(address, current))])
+    }
+  }
+
+  /** Replaces the list of name servers, and registers with all of the new list at once. */
+  setAddresses(addresses: readonly string[]): void {
+    this.#addresses = addresses
+    const replaced = this.#replaced
+    this.#replaced = new AbortController()
+    replaced.abort()
   }
 
   /** Registers at once: the leader, the members or the topics have changed. */
@@ -113,7 +130,7 @@ export class NameServerClients {
   /** For `RegistrarOptions`. */
   readonly register: Register = async (address, request, signal) => {
     await this.call(address, 'Register', request, { timeoutMs: REGISTER_TIMEOUT_MS, signal })
-    if (this.#told.has(address)) return
+    if (signal.aborted || this.#told.has(address)) return
     this.#told.add(address)
     this.#client(address).whenLost(() => {
       this.#told.delete(address)
@@ -138,6 +155,16 @@ export class NameServerClients {
       }
     }
     throw last
+  }
+
+  /** Closes the connections to all name servers except these. */
+  retain(addresses: readonly string[]): void {
+    for (const [address, client] of this.#open) {
+      if (addresses.includes(address)) continue
+      client.close()
+      this.#open.delete(address)
+      this.#told.delete(address)
+    }
   }
 
   close(): void {

@@ -25,12 +25,14 @@ export interface OpenLogger {
   readonly flush: () => void
   /** Which lines are written from now on, of this logger and of all its children. */
   readonly setLevel: (level: LogLevel) => void
+  /** Opens the file again by its path, after log rotation. If that fails, it throws and the old file stays in use. */
+  readonly reopen: () => void
 }
 
 /** Opens a log. Throws the error of the operating system when the file cannot be opened. */
 export function openLogger(options: LoggerOptions): OpenLogger {
   const { level, file, fields } = options
-  const target = destination({ dest: descriptorOf(file), sync: false })
+  let target = openTarget(file)
   const flush = (): void => {
     try {
       target.flushSync()
@@ -38,8 +40,6 @@ export function openLogger(options: LoggerOptions): OpenLogger {
       // Rule: a log that cannot be written never stops the program; the disk guard tells of a full disk.
     }
   }
-  // A full disk or a closed terminal must not end the process.
-  target.on('error', () => {})
   process.once('exit', flush)
   let least = LEVELS[level]
   const logger = pino(
@@ -56,12 +56,26 @@ export function openLogger(options: LoggerOptions): OpenLogger {
       serializers: { err: stdSerializers.err, error: errorText },
       formatters: { level: (label) => ({ level: label }) },
     },
-    target,
+    { write: (line) => void target.write(line) },
   )
   const setLevel = (to: LogLevel): void => {
     least = LEVELS[to]
   }
-  return { logger, flush, setLevel }
+  const reopen = (): void => {
+    if (file === undefined) return
+    const previous = target
+    target = openTarget(file)
+    // Ending writes the buffered lines and then closes the descriptor.
+    previous.end()
+  }
+  return { logger, flush, setLevel, reopen }
+}
+
+function openTarget(file: string | undefined): ReturnType<typeof destination> {
+  const target = destination({ dest: descriptorOf(file), sync: false })
+  // A full disk or a closed terminal must not end the process.
+  target.on('error', () => {})
+  return target
 }
 
 /** As pino numbers them. */

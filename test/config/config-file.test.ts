@@ -136,7 +136,7 @@ describe('each fault names the key, what is there and what was expected', () => 
     [
       'a tick of nothing',
       `${GOOD}raft: { tickMs: 0 }\n`,
-      'key "raft.tickMs" is 0, expected a whole number from 5 to 10000',
+      'key "raft.tickMs" is 0, expected a whole number from 5 to 10000 (milliseconds), or a duration in that range with a unit such as s or h',
     ],
     [
       'election times upside down',

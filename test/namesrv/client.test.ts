@@ -46,7 +46,7 @@ function registrar(dead: readonly string[] = []) {
     term++
     subject.poke()
   }
-  return { clock, logger, calls, stop, done, newTerm }
+  return { subject, clock, logger, calls, stop, done, newTerm }
 }
 
 describe('a registrar', () => {
@@ -88,10 +88,18 @@ describe('a registrar', () => {
     await done
   })
 
-  test('without name servers has nothing to do', async () => {
-    const { clock, logger } = registrar()
-    const nothing = { addresses: [], describe: () => registration(1), register: () => Promise.resolve() }
-    await new Registrar({ ...nothing, clock, logger }).run(new AbortController().signal)
+  test('follows a list that is replaced, also through an empty one', async () => {
+    const { subject, clock, calls, stop, done } = registrar()
+    await clock.pass(1)
+    subject.setAddresses([])
+    await clock.pass(REGISTER_EVERY_MS)
+    expect(calls.splice(0)).toEqual(['0 a:1 1', '0 b:1 1'])
+    subject.setAddresses(['b:1', 'c:1'])
+    await clock.pass(1)
+    expect(calls.map((call) => call.split(' ')[1])).toEqual(['b:1', 'c:1'])
+    subject.setAddresses([])
+    stop.abort()
+    await done
   })
 })
 

@@ -1,17 +1,27 @@
 /** `broker -c FILE`: runs one member of a broker group until it is told to stop. */
 import type { Command } from 'commander'
 import { RealClock } from '../../store/real-clock.ts'
-import { brokerConfigText, loadBrokerConfig } from '../../config/config-file.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { certificateFaults, configWarnings } from '../../config/config-checks.ts'
+import { brokerConfigText, type LoadedBroker, resolveBrokerConfig } from '../../config/config-file.ts'
+import { configKeys } from '../../config/config-keys.ts'
+import { brokerSchema } from '../../config/config-schema.ts'
+import { configTextReader } from '../../config/config-text.ts'
+import { logWarnings, printWarnings } from './config-warnings.ts'
+import { withImplicitFounding } from './implicit-founding.ts'
+import { Reloader } from './reloader.ts'
 import { runServer, tellParent } from './server-process.ts'
 import { say } from '../output/terminal.ts'
 
 const EXAMPLES = `Examples:
   node bin/dledger.cjs broker -c n1.yaml
+  node bin/dledger.cjs broker -c broker.conf -n 'ns1:9876;ns2:9876'
   node bin/dledger.cjs broker -c n1.yaml --print-config   validate and print the configuration
 `
 
 interface BrokerOptions {
   readonly config: string
+  readonly nameServers?: string
   readonly printConfig?: true
 }
 
@@ -20,34 +30,70 @@ export function addBrokerCommand(program: Command): void {
   program
     .command('broker')
     .description('run one member of a broker group')
-    .requiredOption('-c, --config <FILE>', 'YAML configuration file')
+    .requiredOption(
+      '-c, --config <FILE>',
+      'YAML configuration file, or a RocketMQ broker.conf in DLedger mode',
+    )
+    .option(
+      '-n, --name-servers <LIST>',
+      'name servers, separated by ; or , (default: the file, then NAMESRV_ADDR)',
+    )
     .option('--print-config', 'print the effective configuration and exit')
     .addHelpText('before', EXAMPLES)
     .action(runBroker)
 }
 
 async function runBroker(options: BrokerOptions): Promise<void> {
-  const config = loadBrokerConfig(options.config)
-  if (options.printConfig === true) {
-    say(brokerConfigText(config).trimEnd())
-    return
+  const { config: file, nameServers } = options
+  const read = configTextReader(file)
+  const load = (): LoadedBroker => {
+    const loaded = resolveBrokerConfig(read(), file, { env: process.env, nameServers })
+    return { ...loaded, warnings: [...loaded.warnings, ...configWarnings(loaded.config)] }
   }
+  const started = load()
+  if (options.printConfig === true) return printConfig(started)
+  const config = started.isBrokerConf ? withImplicitFounding(started.config) : started.config
   // Loaded only here: the other commands start faster without them.
   const { openLogger } = await import('../../observe/logger.ts')
   const { startMember } = await import('../../member/start-member.ts')
   const fields = { node: config.id, group: config.group }
-  const { logger, flush, setLevel } = openLogger({ level: config.logLevel, file: config.logFile, fields })
-  if (config.bootstrap !== undefined) {
+  const log = openLogger({ level: config.logLevel, file: config.logFile, fields })
+  const { logger } = log
+  logWarnings(started.warnings, logger, config.logFile)
+  if (started.config.bootstrap !== undefined) {
     const remedy =
       'remove "bootstrap" from the configuration once the group runs; found new groups with "member init" (docs/operating/recovery.md)'
     logger.warn({ remedy }, 'bootstrap can found an empty group after data loss')
+  } else if (config.bootstrap !== undefined) {
+    logger.info(
+      { clusterId: config.bootstrap },
+      'the data directory is empty; a new group is founded once all members run',
+    )
   }
   const clock = new RealClock()
-  await runServer(logger, flush, (failed) =>
-    startMember(config, clock, logger, {
+  const reloader = new Reloader({ log, keys: configKeys(brokerSchema), started, load })
+  await runServer(log, reloader, async (failed) => {
+    const member = await startMember(config, clock, logger, {
       roleChanged: ({ role, term, leader }) => tellParent({ type: 'role', role, term, leaderId: leader }),
-      setLogLevel: setLevel,
+      setLogLevel: log.setLevel,
       failed,
-    }),
-  )
+    })
+    await reloader.add((next) => () => member.setNameServers(next.nameServers))
+    const own = config.members.find(({ id }) => id === config.id)
+    const facts = {
+      listen: config.listen,
+      advertised: { client: own?.client, peer: own?.peer },
+      nameServers: config.nameServers,
+      data: config.dataFolder,
+    }
+    return { facts, close: () => member.close() }
+  })
+}
+
+/** Throws CONFIG_INVALID, after printing, when the member could not start on this machine. */
+function printConfig({ config, warnings }: LoadedBroker): void {
+  say(brokerConfigText(config).trimEnd())
+  printWarnings(warnings)
+  const faults = certificateFaults(config)
+  if (faults.length > 0) throw new BrokerError('CONFIG_INVALID', faults.join('\n'))
 }

@@ -1,7 +1,13 @@
 /** `namesrv`: runs one name server until it is told to stop. */
 import type { Command } from 'commander'
 import { RealClock } from '../../store/real-clock.ts'
-import { loadNamesrvConfig, namesrvConfigText, parseNamesrvConfig } from '../../config/config-file.ts'
+import type { NamesrvConfig } from '../../config/config.ts'
+import { type Loaded, namesrvConfigText, resolveNamesrvConfig } from '../../config/config-file.ts'
+import { configKeys } from '../../config/config-keys.ts'
+import { namesrvSchema } from '../../config/config-schema.ts'
+import { configTextReader } from '../../config/config-text.ts'
+import { logWarnings, printWarnings } from './config-warnings.ts'
+import { Reloader } from './reloader.ts'
 import { runServer } from './server-process.ts'
 import { say } from '../output/terminal.ts'
 
@@ -29,20 +35,27 @@ export function addNamesrvCommand(program: Command): void {
 }
 
 async function runNamesrv(options: NamesrvOptions): Promise<void> {
-  const config =
-    options.config === undefined ? parseNamesrvConfig('', 'namesrv.yaml') : loadNamesrvConfig(options.config)
+  const read = options.config === undefined ? (): string => '' : configTextReader(options.config)
+  const load = (): Loaded<NamesrvConfig> =>
+    resolveNamesrvConfig(read(), options.config ?? 'namesrv.yaml', { env: process.env })
+  const started = load()
+  const { config } = started
   if (options.printConfig === true) {
     say(namesrvConfigText(config).trimEnd())
+    printWarnings(started.warnings)
     return
   }
   // Loaded only here: the other commands start faster without them.
   const { openLogger } = await import('../../observe/logger.ts')
   const { startNameServer } = await import('../../namesrv/server.ts')
   const fields = { node: 'namesrv' }
-  const { logger, flush } = openLogger({ level: config.logLevel, file: config.logFile, fields })
+  const log = openLogger({ level: config.logLevel, file: config.logFile, fields })
+  const { logger } = log
+  logWarnings(started.warnings, logger, config.logFile)
   const clock = new RealClock()
-  await runServer(logger, flush, async () => {
+  const reloader = new Reloader({ log, keys: configKeys(namesrvSchema), started, load })
+  await runServer(log, reloader, async () => {
     const server = await startNameServer(config, { clock, logger })
-    return { close: () => server.close(CLOSE_GRACE_MS) }
+    return { facts: { listen: config.listen }, close: () => server.close(CLOSE_GRACE_MS) }
   })
 }

@@ -1,10 +1,12 @@
 /**
- * What every server process does around its work: it tells its parent when it is ready, stops in order on a
- * signal or when its parent is gone, and never goes on after an error that nobody expected.
+ * What every server process does around its work: it tells its parent when it is ready, reloads on SIGHUP,
+ * stops in order on SIGINT, SIGTERM or when its parent is gone, and never goes on after an error that
+ * nobody expected.
  */
 import type { ChildMessage } from '../../config/config.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/ports.ts'
+import type { OpenLogger } from '../../observe/logger.ts'
 import { sentenceOf } from '../output/error-text.ts'
 import { exitCodeOf } from '../exit-codes.ts'
 import { note } from '../output/terminal.ts'
@@ -13,10 +15,12 @@ import { note } from '../output/terminal.ts'
 const STOP_MS_MAX = 4_000
 /** Time for the last message to reach the parent. */
 const PARENT_MS = 50
-const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
+const SIGNALS = ['SIGINT', 'SIGTERM'] as const
 
 /** What runs in the process. */
 export interface Running {
+  /** The addresses and names that the startup line reports. */
+  readonly facts: Readonly<Record<string, unknown>>
   close(): Promise<void>
 }
 
@@ -28,8 +32,8 @@ export function tellParent(message: ChildMessage): void {
 
 /** Starts the work, stays until it is told to stop, and ends the process. Never returns while it runs. */
 export async function runServer(
-  logger: Logger,
-  flush: () => void,
+  { logger, flush }: OpenLogger,
+  reloader: { reload(): Promise<void> },
   start: (failed: (error: unknown) => void) => Promise<Running>,
 ): Promise<void> {
   const failed = (error: unknown): void => {
@@ -38,12 +42,15 @@ export async function runServer(
   }
   process.on('uncaughtException', failed)
   process.on('unhandledRejection', failed)
+  process.on('SIGHUP', () => void reloader.reload().catch(failed))
   const stopped = whenTold(logger, flush)
   const running = await start(failed).catch((error: unknown) => {
     note(`error: ${sentenceOf(error)}`)
     giveUp(error, flush)
   })
   if (running === undefined) return
+  // RocketMQ logs the same phrase, and start scripts wait for it.
+  logger.info(running.facts, 'boot success')
   tellParent({ type: 'ready', pid: process.pid })
   await stopped
   await running.close()

@@ -1,0 +1,195 @@
+/**
+ * Derives the members of a group from a broker.conf. Every member must know the client address of every other, but
+ * `dLegerPeers` lists only the peer addresses, and `listenPort` is the port of one broker.
+ */
+import { readdirSync, statSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { BrokerError } from '../base/errors.ts'
+import { parseList } from '../base/human-input.ts'
+import { splitEndpoint } from './config.ts'
+import { readConfigText } from './config-text.ts'
+import type { Override } from './environment.ts'
+import { parseProperties } from './properties.ts'
+
+const LISTEN_PORT_DEFAULT = '10911'
+/** No more files than this are searched for the configurations of the other members. */
+const SIBLING_FILES_MAX = 64
+
+/** The properties that this module reads, with their effect for docs/reference/configuration.md. */
+export const BROKER_CONF_MEMBER_KEYS: ReadonlyMap<string, string> = new Map([
+  ['enableDLegerCommitLog', 'Must be `true` if present.'],
+  [
+    'dLegerPeers',
+    'Required. The ids and peer addresses of `members`. `n0` is member 1, `n1` is member 2, and so on.',
+  ],
+  ['dLegerSelfId', 'Required. Sets `id`.'],
+  [
+    'listenPort',
+    `The client port, which serves gRPC and not the Remoting protocol. Default: ${LISTEN_PORT_DEFAULT}.`,
+  ],
+  [
+    'brokerIP1',
+    "The advertised client host. If it is not the member's host in `dLegerPeers`, the client port binds all interfaces.",
+  ],
+  ['bindAddress', 'The host of `listen.client`.'],
+  ['preferredLeaderId', 'Gives the listed members priority 1 in `raft.priorities`.'],
+  [
+    'clientAddresses',
+    'Not a RocketMQ key. The client addresses of all members, in the format of `dLegerPeers`.',
+  ],
+])
+
+/** Returns the value of a property, or `undefined`. */
+type Properties = (property: string) => string | undefined
+
+interface Peer {
+  readonly name: string
+  readonly id: number
+  readonly address: string
+  /** As written, so with brackets for IPv6. */
+  readonly host: string
+}
+
+/** Sets `id`, `members`, `listen.client` and `raft.priorities`. Throws `BrokerError` CONFIG_INVALID. */
+export function translateMembers(
+  get: Properties,
+  file: string,
+): { overrides: Override[]; warnings: string[] } {
+  if ((get('enableDLegerCommitLog') ?? 'true').toLowerCase() !== 'true' || get('dLegerPeers') === undefined) {
+    throw invalid(
+      file,
+      'only DLedger mode is supported; set enableDLegerCommitLog=true, dLegerPeers=n0-HOST:40911;n1-HOST:40911;n2-HOST:40911 and dLegerSelfId',
+    )
+  }
+  const peers = parsePeers(get, 'dLegerPeers', file)
+  const named = (property: string, name: string | undefined): Peer => {
+    const peer = peers.find((one) => one.name === name)
+    if (peer !== undefined) return peer
+    const found = name === undefined ? 'missing' : JSON.stringify(name)
+    throw invalid(
+      file,
+      `${property} is ${found}, expected one of the ids in dLegerPeers (${peers.map((one) => one.name).join(', ')})`,
+    )
+  }
+  const self = named('dLegerSelfId', get('dLegerSelfId'))
+  const port = get('listenPort') ?? LISTEN_PORT_DEFAULT
+  if (splitEndpoint(`host:${port}`) === undefined) {
+    throw invalid(file, `listenPort is ${JSON.stringify(port)}, expected a port number`)
+  }
+  const warnings: string[] = []
+  const clients = clientAddresses(get, file, peers, self, warnings)
+  const members = peers.map(({ name, id, address }) => ({ id, client: clients.get(name), peer: address }))
+  const set = (key: string, value: unknown, property: string): Override => ({
+    path: key.split('.'),
+    value,
+    origin: `${file} (${property})`,
+  })
+  const overrides = [
+    set('id', self.id, 'dLegerSelfId'),
+    set('members', members, 'dLegerPeers, listenPort, brokerIP1, clientAddresses'),
+  ]
+  // An address that differs from the peer host may belong to a NAT gateway, and then cannot be bound.
+  const isDirect =
+    clients.get(self.name) ===
+    `${self.host}:${get('listenPort') ?? splitEndpoint(clients.get(self.name) ?? '')?.port}`
+  const bindHost = get('bindAddress') ?? (isDirect ? undefined : '0.0.0.0')
+  if (bindHost !== undefined) overrides.push(set('listen.client', `${bindHost}:${port}`, 'bindAddress'))
+  const preferred = parseList(get('preferredLeaderId') ?? '').map((name) => [
+    named('preferredLeaderId', name).id,
+    1,
+  ])
+  overrides.push(set('raft.priorities', Object.fromEntries(preferred), 'preferredLeaderId'))
+  return { overrides, warnings }
+}
+
+/** The client address of each member by its DLedger id. Adds a warning for each assumption. */
+function clientAddresses(
+  get: Properties,
+  file: string,
+  peers: readonly Peer[],
+  self: Peer,
+  warnings: string[],
+): Map<string, string> {
+  if (get('clientAddresses') !== undefined) {
+    const listed = new Map(
+      parsePeers(get, 'clientAddresses', file).map(({ name, address }) => [name, address]),
+    )
+    if (listed.size === peers.length && peers.every(({ name }) => listed.has(name))) return listed
+    throw invalid(file, 'clientAddresses must list the same ids as dLegerPeers')
+  }
+  const sharesHost = new Set(peers.map(({ host }) => host)).size < peers.length
+  const siblings = sharesHost ? siblingFiles(file, get('dLegerPeers') ?? '') : new Map<string, Properties>()
+  const remedy = `clientAddresses=${peers.map(({ name, host }) => `${name}-${host}:PORT`).join(';')}`
+  const addressOf = (peer: Peer): string => {
+    const own = peer === self ? get : siblings.get(peer.name)
+    if (own === undefined && sharesHost) {
+      throw invalid(
+        file,
+        `members share a host, and no single file in this directory gives the listenPort of ${peer.name}; add ${remedy}`,
+      )
+    }
+    return `${own?.('brokerIP1') ?? peer.host}:${(own ?? get)('listenPort') ?? LISTEN_PORT_DEFAULT}`
+  }
+  const addresses = new Map(peers.map((peer) => [peer.name, addressOf(peer)]))
+  if (peers.length > 1) {
+    const source = sharesHost
+      ? 'read from the files in this directory'
+      : 'assumed from dLegerPeers and listenPort'
+    warnings.push(
+      `client addresses are ${source}: ${[...addresses.values()].join(', ')}; if another member has a different listenPort or a brokerIP1, add ${remedy}`,
+    )
+  }
+  return addresses
+}
+
+/** The files beside `file` that have the same peers, by `dLegerSelfId`, as in RocketMQ's sample for one host. */
+function siblingFiles(file: string, peers: string): Map<string, Properties> {
+  const found = new Map<string, Map<string, string>>()
+  const ambiguous: string[] = []
+  for (const properties of propertiesFilesIn(dirname(file))) {
+    if (properties.get('dLegerPeers') !== peers) continue
+    const name = properties.get('dLegerSelfId') ?? ''
+    const earlier = found.get(name) ?? properties
+    if (['listenPort', 'brokerIP1'].some((key) => earlier.get(key) !== properties.get(key)))
+      ambiguous.push(name)
+    found.set(name, properties)
+  }
+  for (const name of ambiguous) found.delete(name)
+  return new Map([...found].map(([name, properties]) => [name, (key) => properties.get(key)]))
+}
+
+/** Skips what cannot be read. The caller reports a member that is not found. */
+function propertiesFilesIn(directory: string): Map<string, string>[] {
+  const attempt = <Item>(read: () => Item[]): Item[] => {
+    try {
+      return read()
+    } catch {
+      return []
+    }
+  }
+  return attempt(() => readdirSync(directory))
+    .filter((name) => /\.(?:conf|properties)$/.test(name))
+    .slice(0, SIBLING_FILES_MAX)
+    .map((name) => join(directory, name))
+    .flatMap((path) =>
+      attempt(() => (statSync(path).isFile() ? [parseProperties(readConfigText(path))] : [])),
+    )
+}
+
+/** The member id is the number in the DLedger id plus one, so it does not depend on the order of the list. */
+function parsePeers(get: Properties, property: string, file: string): Peer[] {
+  return parseList(get(property) ?? '').map((item) => {
+    const [, name, number, address = '', host] = /^([A-Za-z_]*(\d+))-((.+):\d+)$/.exec(item) ?? []
+    if (name === undefined || host === undefined || splitEndpoint(address) === undefined) {
+      throw invalid(
+        file,
+        `${property} has ${JSON.stringify(item)}, expected an id that ends in a number and an address, such as n0-host:40911`,
+      )
+    }
+    return { name, id: Number(number) + 1, address, host }
+  })
+}
+
+function invalid(file: string, fault: string): BrokerError {
+  return new BrokerError('CONFIG_INVALID', `${file}: ${fault}`)
+}

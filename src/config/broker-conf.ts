@@ -1,0 +1,109 @@
+/** Translates the broker.conf of a RocketMQ broker in DLedger mode into the keys of a member. */
+import { distance, nearest } from '../base/suggest.ts'
+import { BROKER_CONF_MEMBER_KEYS, translateMembers } from './broker-conf-members.ts'
+import { BrokerError } from '../base/errors.ts'
+import { configKeys } from './config-keys.ts'
+import { brokerSchema } from './config-schema.ts'
+import type { Environment, Override } from './environment.ts'
+import { expandValue } from './expansion.ts'
+import { parseProperties } from './properties.ts'
+
+/** A RocketMQ key that sets one key of a member. */
+export interface DirectKey {
+  readonly property: string
+  readonly key: string
+  /** RocketMQ's default, where it differs from ours. */
+  readonly fallback?: string
+  /** The unit of a bare number, where it differs from ours. */
+  readonly unit?: string
+}
+
+/** Of two properties for one key, the later one wins. */
+export const BROKER_CONF_DIRECT_KEYS: readonly DirectKey[] = [
+  { property: 'brokerClusterName', key: 'cluster', fallback: 'DefaultCluster' },
+  { property: 'dLegerGroup', key: 'group' },
+  { property: 'brokerName', key: 'group' },
+  { property: 'namesrvAddr', key: 'nameServers' },
+  { property: 'storePathRootDir', key: 'data', fallback: '~/store' },
+  { property: 'fileReservedTime', key: 'retention.hours' },
+  { property: 'mappedFileSizeCommitLog', key: 'log.segmentBytes' },
+  { property: 'autoCreateTopicEnable', key: 'topics.autoCreate', fallback: 'true' },
+  { property: 'autoCreateSubscriptionGroup', key: 'groups.autoCreate' },
+  { property: 'timerMaxDelaySec', key: 'messages.delayMsMax', unit: 's' },
+  { property: 'transactionTimeOut', key: 'transactions.checkAfterMs' },
+  { property: 'transactionCheckInterval', key: 'transactions.checkIntervalMs' },
+  { property: 'transactionCheckMax', key: 'transactions.checksMax' },
+]
+
+const ACCESS_CONTROL_KEYS = ['aclEnable', 'authenticationEnabled', 'authorizationEnabled']
+/** The schema accepts these two, but they have no effect. */
+const IGNORED_OWN_KEYS = new Set(['flushDiskType', 'brokerRole'])
+
+/** What a broker.conf sets, in rising precedence, and what the operator should know about it. */
+export interface Translation {
+  readonly overrides: readonly Override[]
+  readonly warnings: readonly string[]
+}
+
+/** Throws `BrokerError` CONFIG_INVALID when the file does not describe a DLedger group. */
+export function translateBrokerConf(text: string, file: string, env: Environment): Translation {
+  const properties = new Map([...parseProperties(text)].filter(([, value]) => value !== ''))
+  const expanded = (property: string): string | undefined => {
+    if (!properties.has(property)) return undefined
+    const { value, faults } = expandValue(properties.get(property), env)
+    if (faults.length > 0)
+      throw new BrokerError('CONFIG_INVALID', `${file}: ${property} ${faults.join('; ')}`)
+    return String(value)
+  }
+  const members = translateMembers(expanded, file)
+  const set = (key: string, value: string, property: string): Override => ({
+    path: key.split('.'),
+    value,
+    origin: `${file} (${property})`,
+  })
+  const direct = BROKER_CONF_DIRECT_KEYS.flatMap(({ property, key, fallback, unit = '' }) => {
+    const value = properties.get(property) ?? fallback
+    return value === undefined ? [] : [set(key, /^\d+$/.test(value) ? value + unit : value, property)]
+  })
+  const ownKeys = configKeys(brokerSchema)
+    .map(({ name }) => name)
+    .filter((name) => !IGNORED_OWN_KEYS.has(name))
+  const own = [...properties]
+    .filter(([key]) => ownKeys.includes(key))
+    .map(([key, value]) => set(key, value, key))
+  const used = [
+    ...BROKER_CONF_DIRECT_KEYS.map(({ property }) => property),
+    ...BROKER_CONF_MEMBER_KEYS.keys(),
+    ...ownKeys,
+  ]
+  const metrics: Override[] = []
+  if (expanded('metricsExporterType')?.toUpperCase() === 'PROM') {
+    const address = `${expanded('metricsPromExporterHost') ?? ''}:${expanded('metricsPromExporterPort') ?? 5557}`
+    metrics.push(set('listen.metrics', address, 'metricsPromExporterPort'))
+    used.push('metricsExporterType', 'metricsPromExporterHost', 'metricsPromExporterPort')
+  }
+  return {
+    overrides: [...members.overrides, ...direct, ...metrics, ...own],
+    warnings: [...unusedKeyWarnings(properties, used), ...members.warnings].map(
+      (warning) => `${file}: ${warning}`,
+    ),
+  }
+}
+
+function unusedKeyWarnings(properties: ReadonlyMap<string, string>, used: readonly string[]): string[] {
+  const unused = [...properties.keys()].filter((key) => !used.includes(key))
+  const listed = unused.map((key) => {
+    const meant = nearest(key, used)
+    // RocketMQ has many similar keys, such as brokerIP1 and brokerIP2. One that is set as well was not meant.
+    const isTypo =
+      meant !== undefined && !properties.has(meant) && distance(key.toLowerCase(), meant.toLowerCase()) <= 1
+    return isTypo ? `${key} (did you mean ${meant}?)` : key
+  })
+  const accessControl = ACCESS_CONTROL_KEYS.filter((key) => properties.get(key)?.toLowerCase() === 'true')
+  return [
+    ...(unused.length === 0 ? [] : [`these keys have no effect: ${listed.join(', ')}`]),
+    ...accessControl.map(
+      (key) => `${key}=true is not enforced: every client that reaches the port has full access`,
+    ),
+  ]
+}

@@ -1,0 +1,39 @@
+/** Finds mistakes in a member's configuration that its schema cannot rule out. */
+import { accessSync, constants, statSync } from 'node:fs'
+import { messageOf } from '../base/errors.ts'
+import { type BrokerConfig, splitEndpoint } from './config.ts'
+
+/** A sentence for each setting that is probably wrong, although the member starts with it. */
+export function configWarnings({ members, raft }: BrokerConfig): string[] {
+  const wildcards = members.flatMap((member, index) =>
+    (['client', 'peer'] as const)
+      .filter((key) => /^(?:0\.0\.0\.0|[0:]+)$/.test(splitEndpoint(member[key])?.host ?? ''))
+      .map(
+        (key) =>
+          `key "members[${index}].${key}" advertises ${member[key]}, which other machines cannot connect to; write a reachable address there, and put the wildcard address in "listen.${key}"`,
+      ),
+  )
+  const ids = members.map(({ id }) => String(id))
+  const strangers = Object.keys(raft.priorities)
+    .filter((id) => !ids.includes(id))
+    .map(
+      (id) =>
+        `key "raft.priorities" names member ${id}, which is not in "members" (${ids.join(', ')}); it has no effect unless that member was added later`,
+    )
+  return [...wildcards, ...strangers]
+}
+
+/** A sentence for each configured certificate file that cannot be read. The member cannot start with any of them. */
+export function certificateFaults({ tls }: BrokerConfig): string[] {
+  if (tls === undefined) return []
+  return (['cert', 'key'] as const).flatMap((key) => {
+    try {
+      accessSync(tls[key], constants.R_OK)
+      return statSync(tls[key]).isDirectory()
+        ? [`key "tls.${key}" names the directory ${tls[key]}, expected a PEM file`]
+        : []
+    } catch (error) {
+      return [`key "tls.${key}" names a file that cannot be read: ${messageOf(error)}`]
+    }
+  })
+}

@@ -1,0 +1,66 @@
+/** Lists the keys of a configuration schema, and reads and writes values by their paths. */
+import { z } from 'zod'
+
+/** One key that holds a value, as opposed to a section of keys. */
+export interface ConfigKey {
+  readonly path: readonly string[]
+  /** For example `retention.hours`. */
+  readonly name: string
+  /** The environment variable that overrides the key, for example `DLEDGER_RETENTION_HOURS`. */
+  readonly variable: string
+  readonly type: string
+  readonly description: string
+  /** The lowest and the highest value of a number. */
+  readonly range?: readonly [number, number] | undefined
+  /** Describes a default that is not a constant. */
+  readonly defaultText?: string | undefined
+  /** Whether SIGHUP applies a change. */
+  readonly reloadable: boolean
+  readonly schema: z.ZodType
+}
+
+/** The prefix of all environment variables. */
+export const VARIABLE_PREFIX = 'DLEDGER_'
+
+/** What `.meta()` and `.describe()` must say about every key. */
+const metadataSchema = z.object({
+  type: z.string(),
+  description: z.string(),
+  range: z.tuple([z.number(), z.number()]).optional(),
+  defaultText: z.string().optional(),
+  reloadable: z.boolean().default(false),
+})
+
+/** The keys in the order of the schema. */
+export function configKeys(schema: z.ZodType, path: readonly string[] = []): ConfigKey[] {
+  const layers = layersOf(schema)
+  const [innermost] = layers
+  if (innermost instanceof z.ZodObject) {
+    return Object.entries<z.ZodType>(innermost.shape).flatMap(([key, one]) => configKeys(one, [...path, key]))
+  }
+  const metadata = metadataSchema.parse(Object.assign({}, ...layers.map((layer) => layer.meta())))
+  const variable = VARIABLE_PREFIX + path.join('_').replace(/[A-Z]/g, '_$&').toUpperCase()
+  return [{ ...metadata, path, name: path.join('.'), variable, schema }]
+}
+
+/** The value at a path, or `undefined`. */
+export function valueAt(input: unknown, path: readonly PropertyKey[]): unknown {
+  return path.reduce<unknown>(
+    (value, step) => (typeof value === 'object' && value !== null ? Reflect.get(value, step) : undefined),
+    input,
+  )
+}
+
+/** A copy of `input` with `value` at the path. A malformed section stays as it is, so that validation reports it. */
+export function withValueAt(input: unknown, [step, ...rest]: readonly string[], value: unknown): unknown {
+  if (step === undefined) return value
+  const section = input ?? {}
+  if (typeof section !== 'object' || Array.isArray(section)) return input
+  return { ...section, [step]: withValueAt(valueAt(section, [step]), rest, value) }
+}
+
+/** A schema and those that it wraps with `optional` or a default, the innermost first. */
+function layersOf(schema: z.ZodType): z.ZodType[] {
+  const inner: unknown = Reflect.get(schema.def, 'innerType')
+  return inner instanceof z.ZodType ? [...layersOf(inner), schema] : [schema]
+}

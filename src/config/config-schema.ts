@@ -1,0 +1,218 @@
+/**
+ * The keys of a member and of a name server, each with its type, default and meaning. Environment variables, the keys
+ * that SIGHUP reloads and the tables of docs/reference/configuration.md are all derived from these schemas.
+ */
+import { z } from 'zod'
+import { CLIENT_MEMORY_BYTES_MIN, DELAY_MS_MAX } from '../base/limits.ts'
+import { CONFIG_DEFAULTS as DEFAULTS, TRANSPORTS } from './config.ts'
+import {
+  choice,
+  endpoint,
+  endpoints,
+  flag,
+  hours,
+  integer,
+  listenAddress,
+  milliseconds,
+  name,
+  path,
+  section,
+  size,
+  structured,
+} from './value-types.ts'
+
+const MIB = 1024 * 1024
+const HOUR_MS = 3_600_000
+
+const memberId = integer(1, 65_535)
+
+const logLevel = choice(
+  ['debug', 'info', 'warn', 'error'],
+  'debug, info, warn or error',
+  new Map([['warning', 'warn']]),
+)
+  .default(DEFAULTS.logLevel)
+  .meta({ description: 'The lowest level that is logged.', reloadable: true })
+
+const logFile = path
+  .optional()
+  .meta({ description: 'The log file. SIGHUP reopens it.', defaultText: 'standard error' })
+
+const members = structured(
+  'list of `{id, client, peer}`',
+  z
+    .array(section({ id: memberId, client: endpoint, peer: endpoint }), {
+      error: 'a list of members with id, client and peer',
+    })
+    .min(1, { error: 'at least one member with id, client and peer' }),
+)
+
+const listen = section({
+  client: listenAddress.optional().meta({
+    description: 'The bind address for clients, for use behind NAT or in a container.',
+    defaultText: 'from `members`',
+  }),
+  peer: listenAddress
+    .optional()
+    .meta({ description: 'The bind address for the other members.', defaultText: 'from `members`' }),
+  metrics: listenAddress.optional().describe('The bind address of the HTTP listener for metrics and probes.'),
+})
+
+const tls = section({
+  cert: path.meta({ description: 'The PEM certificate of the client port.', defaultText: 'generated' }),
+  key: path.meta({ description: 'The PEM private key of `tls.cert`.', defaultText: 'generated' }),
+})
+
+const log = section({
+  segmentBytes: size(64 * MIB, 4096 * MIB)
+    .default(DEFAULTS.log.segmentBytes)
+    .describe(
+      'The size of a log segment. At startup, a member reads the newest segment and the index files of the others.',
+    ),
+  diskReserveBytes: size(0)
+    .default(DEFAULTS.log.diskReserveBytes)
+    .describe('Sends are refused while less disk space is free.'),
+  scrubPeriodMs: milliseconds(0, 366 * 24 * HOUR_MS)
+    .default(DEFAULTS.log.scrubPeriodMs)
+    .describe('The longest duration of a scrub pass, which verifies the whole log. 0 disables the scrub.'),
+  catchUpBytesPerSecond: size(64 * 1024)
+    .default(DEFAULTS.log.catchUpBytesPerSecond)
+    .describe("The rate limit at which a lagging member fetches the group's state."),
+})
+
+const retention = section({
+  hours: hours(1, 1_000_000)
+    .default(DEFAULTS.retention.hours)
+    .describe('A segment is deleted when all its messages are older.'),
+  bytes: size(128 * MIB)
+    .optional()
+    .describe('The oldest segments are deleted while the log is larger.'),
+  awayBytes: size(0)
+    .default(DEFAULTS.retention.awayBytes)
+    .describe('Additional log that is kept for absent or lagging members.'),
+  graceHours: hours(0, 1_000_000).optional().meta({
+    description: 'How long deletion by age is suspended after a long outage.',
+    defaultText: '24h, or `retention.hours` if less',
+  }),
+})
+
+const transactions = section({
+  checkAfterMs: milliseconds(1, HOUR_MS)
+    .default(DEFAULTS.transactions.checkAfterMs)
+    .describe('The time from a half message to its first check, unless the message sets one.'),
+  checkIntervalMs: milliseconds(100, 24 * HOUR_MS)
+    .default(DEFAULTS.transactions.checkIntervalMs)
+    .describe('The time between checks of an unresolved transaction.'),
+  checksMax: integer(1, 1_000_000)
+    .default(DEFAULTS.transactions.checksMax)
+    .describe('A transaction is parked after this many checks have reached a producer.'),
+})
+
+const priorities = structured(
+  'map of member id to 0 to 1000',
+  z.record(z.string().regex(/^[1-9]\d{0,4}$/), integer(0, 1_000), {
+    error: 'priorities by the ids of members',
+  }),
+)
+
+const raft = section({
+  tickMs: milliseconds(5, 10_000).default(DEFAULTS.raft.tickMs).describe('The unit of all Raft timeouts.'),
+  heartbeatTicks: integer(1, 1_000).default(DEFAULTS.raft.heartbeatTicks).describe('The heartbeat interval.'),
+  electionTicksMin: integer(2, 10_000)
+    .default(DEFAULTS.raft.electionTicksMin)
+    .describe('The shortest election timeout. It must exceed `raft.heartbeatTicks`.'),
+  electionTicksMax: integer(3, 10_000)
+    .default(DEFAULTS.raft.electionTicksMax)
+    .describe('The longest election timeout. It must exceed `raft.electionTicksMin`.'),
+  priorities: priorities
+    .default(DEFAULTS.raft.priorities)
+    .describe('Leader preference; the highest is preferred. Use the same values on all members.'),
+})
+  .refine((times) => times.electionTicksMin > times.heartbeatTicks, {
+    path: ['electionTicksMin'],
+    error: 'more than raft.heartbeatTicks',
+  })
+  .refine((times) => times.electionTicksMax > times.electionTicksMin, {
+    path: ['electionTicksMax'],
+    error: 'more than raft.electionTicksMin',
+  })
+
+/** The configuration of a member as it is written. */
+export const brokerSchema = section({
+  cluster: name.default(DEFAULTS.cluster).describe('The name of the installation.'),
+  group: name.default(DEFAULTS.group).describe('The name of the broker group.'),
+  id: memberId.describe('The id of this member, which must be in `members`.'),
+  members: members.describe(
+    'The founding members and their advertised addresses. After a membership change, the log overrides this list.',
+  ),
+  listen: listen.default({}),
+  data: path.describe('The data directory.'),
+  nameServers: endpoints
+    .default([])
+    .meta({ description: 'The name servers to register with.', reloadable: true }),
+  bootstrap: name.optional().describe('The cluster id to found when the data directory is empty.'),
+  join: name.optional().describe('The cluster id to join when the data directory is empty.'),
+  tls: tls.optional(),
+  transport: choice(TRANSPORTS, TRANSPORTS.join(' or '))
+    .default(DEFAULTS.transport)
+    .describe('The gRPC server on the client port.'),
+  flushDiskType: ignored(['SYNC_FLUSH', 'ASYNC_FLUSH']),
+  brokerRole: ignored(['SYNC_MASTER', 'ASYNC_MASTER', 'SLAVE']),
+  topics: section({
+    autoCreate: flag.default(DEFAULTS.topics.autoCreate).describe('Create a topic on first use.'),
+  }).prefault({}),
+  groups: section({
+    autoCreate: flag.default(DEFAULTS.groups.autoCreate).describe('Create a consumer group on first use.'),
+  }).prefault({}),
+  clients: section({
+    memoryBytes: size(CLIENT_MEMORY_BYTES_MIN, 1024 * 1024 * MIB)
+      .default(DEFAULTS.clients.memoryBytes)
+      .describe('The limit on bytes buffered for client calls, in both directions.'),
+  }).prefault({}),
+  messages: section({
+    delayMsMax: milliseconds(0, DELAY_MS_MAX)
+      .default(DEFAULTS.messages.delayMsMax)
+      .describe('The longest delay of a message.'),
+  }).prefault({}),
+  log: log.prefault({}),
+  retention: retention.prefault({}),
+  transactions: transactions.prefault({}),
+  raft: raft.prefault({}),
+  logLevel,
+  logFile,
+}).superRefine((config, context) => {
+  const fault = (at: (string | number)[], expected: string): void => {
+    context.addIssue({ code: 'custom', path: at, message: expected })
+  }
+  if (config.join !== undefined && config.bootstrap !== undefined) {
+    fault(['join'], 'nothing beside "bootstrap": a member founds a cluster or joins one')
+  }
+  const ids = config.members.map((one) => one.id)
+  const addresses = config.members.flatMap((one) => [one.client, one.peer])
+  if (ids.length > 0 && !ids.includes(config.id))
+    fault(['id'], `one of the ids under members (${ids.join(', ')})`)
+  for (const [at, one] of config.members.entries()) {
+    if (ids.indexOf(one.id) !== at) fault(['members', at, 'id'], 'an id that no other member has')
+    for (const [key, own] of [
+      ['client', 2 * at],
+      ['peer', 2 * at + 1],
+    ] as const) {
+      if (addresses.indexOf(one[key]) !== own)
+        fault(['members', at, key], 'an address that stands nowhere else')
+    }
+  }
+})
+
+/** The configuration of a name server as it is written. */
+export const namesrvSchema = section({
+  listen: listenAddress.default(`127.0.0.1:${DEFAULTS.namesrvPort}`).describe('The bind address.'),
+  logLevel,
+  logFile,
+})
+
+/** A RocketMQ setting that is validated and has no effect. */
+function ignored(names: readonly string[]): z.ZodOptional<z.ZodType<string>> {
+  return choice(names, `${names.join(' or ')}, which all mean the same here, or nothing`)
+    .optional()
+    .describe('No effect: every write is synced on a majority, and any member can lead.')
+}

@@ -1,0 +1,140 @@
+/**
+ * The types of configuration values. Each accepts its native YAML form and the text that people write for it, which is
+ * also the only form that environment variables and properties files have. Text that cannot be converted is passed on
+ * unchanged, so that the schema rejects it with the expected type.
+ */
+import { isCollection, parseDocument } from 'yaml'
+import { z } from 'zod'
+import { parseDurationMs, parseList, parseSizeBytes } from '../base/human-input.ts'
+import { splitEndpoint } from './config.ts'
+
+const HOUR_MS = 3_600_000
+const NAME_EXPECTED = '1 to 100 letters, digits, ".", "_" or "-"'
+const PATH_EXPECTED = 'the path of a file or folder'
+const ENDPOINT_EXPECTED = 'an address as host:port'
+const LISTEN_EXPECTED = 'an address as host:port, :port or port'
+const FLAGS = new Map([
+  ...['true', 'yes', 'on', '1'].map((word) => [word, true] as const),
+  ...['false', 'no', 'off', '0'].map((word) => [word, false] as const),
+])
+
+/** The name of a cluster or a broker group, or a cluster id. */
+export const name = z
+  .string({ error: NAME_EXPECTED })
+  .regex(/^[A-Za-z0-9._-]{1,100}$/, { error: NAME_EXPECTED })
+  .meta({ type: 'name' })
+
+/** A path in the file system. `config/expansion.ts` finds the keys of this type by its name. */
+export const path = z.string({ error: PATH_EXPECTED }).min(1, { error: PATH_EXPECTED }).meta({ type: 'path' })
+
+/** True or false, also written as yes, no, on or off. */
+export const flag = fromText(
+  (text) => FLAGS.get(text.toLowerCase()),
+  z.boolean({ error: 'true or false' }),
+).meta({ type: 'boolean' })
+
+/** An address that others connect to. */
+export const endpoint = hostAndPort(ENDPOINT_EXPECTED)
+
+/** An address to bind. A port without a host binds all IPv4 interfaces. */
+export const listenAddress = z
+  .preprocess((value) => {
+    const isScalar = typeof value === 'string' || typeof value === 'number'
+    const port = isScalar ? /^:?(\d+)$/.exec(String(value))?.[1] : undefined
+    return port === undefined ? value : `0.0.0.0:${port}`
+  }, hostAndPort(LISTEN_EXPECTED))
+  .meta({ type: 'listen address' })
+
+/** A list of addresses. One item may hold several, as in `a:1;b:1`. Repeated addresses count once. */
+export const endpoints = z
+  .preprocess(
+    (value) => {
+      const items = typeof value === 'string' ? (parseFlow(value) ?? [value]) : value
+      if (!Array.isArray(items)) return value
+      return [
+        ...new Set(items.flatMap((item: unknown) => (typeof item === 'string' ? parseList(item) : [item]))),
+      ]
+    },
+    z.array(endpoint, { error: 'a list of addresses as host:port' }),
+  )
+  .meta({ type: 'address list' })
+
+/** An integer from `min` to `max`. */
+export function integer(min: number, max: number): z.ZodType<number> {
+  const parse = (text: string): number | undefined =>
+    /^\d+(?:_\d+)*$/.test(text) ? Number(text.replaceAll('_', '')) : undefined
+  return fromText(parse, bounded(min, max, '')).meta({ type: 'integer', range: [min, max] })
+}
+
+/** A number of bytes from `min` to `max`. */
+export function size(min: number, max = Number.MAX_SAFE_INTEGER): z.ZodType<number> {
+  const schema = bounded(min, max, ' (bytes), or a size in that range with a unit such as MiB or GB')
+  return fromText(parseSizeBytes, schema).meta({ type: 'size', range: [min, max] })
+}
+
+/** A number of milliseconds from `min` to `max`. */
+export function milliseconds(min: number, max: number): z.ZodType<number> {
+  const schema = bounded(min, max, ' (milliseconds), or a duration in that range with a unit such as s or h')
+  return fromText((text) => parseDurationMs(text, 1), schema).meta({
+    type: 'duration (ms)',
+    range: [min, max],
+  })
+}
+
+/** A whole number of hours from `min` to `max`. */
+export function hours(min: number, max: number): z.ZodType<number> {
+  const parse = (text: string): number | undefined => {
+    const ms = parseDurationMs(text, HOUR_MS)
+    return ms === undefined ? undefined : ms / HOUR_MS
+  }
+  const schema = bounded(min, max, ' (hours), or a duration of whole hours such as 72h or 3d')
+  return fromText(parse, schema).meta({ type: 'duration (hours)', range: [min, max] })
+}
+
+/** One of `names`, in any case. `aliases` maps other spellings, in lower case, to names. */
+export function choice<const Names extends readonly string[]>(
+  names: Names,
+  expected: string,
+  aliases: ReadonlyMap<string, Names[number]> = new Map(),
+): z.ZodType<Names[number]> {
+  const parse = (text: string): string | undefined =>
+    names.find((one) => one.toLowerCase() === text.toLowerCase()) ?? aliases.get(text.toLowerCase())
+  const type = names.map((one) => `\`${one}\``).join(', ')
+  return fromText(parse, z.enum(names, { error: expected })).meta({ type })
+}
+
+/** A list or a map, which as text is written in JSON or YAML flow style. */
+export function structured<Value>(type: string, schema: z.ZodType<Value>): z.ZodType<Value> {
+  return fromText(parseFlow, schema).meta({ type })
+}
+
+/** A mapping with exactly these keys. */
+export function section<Shape extends z.core.$ZodLooseShape>(
+  shape: Shape,
+): z.ZodObject<Shape, z.core.$strict> {
+  return z.strictObject(shape, {
+    error: (issue) =>
+      issue.code === 'invalid_type' ? `the keys ${Object.keys(shape).join(', ')}` : undefined,
+  })
+}
+
+function fromText<Value>(parse: (text: string) => unknown, schema: z.ZodType<Value>): z.ZodType<Value> {
+  return z.preprocess((value) => (typeof value === 'string' ? (parse(value.trim()) ?? value) : value), schema)
+}
+
+/** A list or a map in JSON or YAML flow style, or `undefined`. */
+function parseFlow(text: string): unknown {
+  const document = parseDocument(text)
+  return document.errors.length === 0 && isCollection(document.contents) && document.contents.flow === true
+    ? document.toJS()
+    : undefined
+}
+
+function bounded(min: number, max: number, suffix: string): z.ZodNumber {
+  const error = `a whole number from ${min} to ${max}${suffix}`
+  return z.number({ error }).int({ error }).min(min, { error }).max(max, { error })
+}
+
+function hostAndPort(error: string): z.ZodType<string> {
+  return z.string({ error }).refine((text) => splitEndpoint(text) !== undefined, { error })
+}

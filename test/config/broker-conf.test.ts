@@ -1,0 +1,118 @@
+/** A member's configuration from a RocketMQ broker.conf. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { withImplicitFounding } from '../../src/cli/server/implicit-founding.ts'
+import { type LoadedBroker, resolveBrokerConfig } from '../../src/config/config-file.ts'
+import { parseProperties } from '../../src/config/properties.ts'
+
+const CONF = `# The second of three
+brokerClusterName = Prod
+brokerName=billing
+listenPort=30911
+storePathRootDir=store
+enableDLegerCommitLog=true
+dLegerPeers=n0-vm-a:40911;n1-vm-b:40911;n2-vm-c:40911
+dLegerSelfId=n1
+`
+
+let directory = ''
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), 'dledger-conf-'))
+})
+afterEach(() => rmSync(directory, { recursive: true }))
+
+function load(text: string): LoadedBroker {
+  return resolveBrokerConfig(text, join(directory, 'broker.conf'), { env: { NAMESRV_ADDR: 'env:1' } })
+}
+
+test('properties have comments, three separators, escapes and continuation lines', () => {
+  const text = '\uFEFF! note \\\r\na = 1 \r\nb:x\\:y\\u00e9\nc 1;\\\n   2\nd=C:\\\\\ne\na=2'
+  expect(Object.fromEntries(parseProperties(text))).toEqual({ a: '2', b: 'x:yé', c: '1;2', d: 'C:\\', e: '' })
+})
+
+test('RocketMQ keys become the keys of a member', () => {
+  const more =
+    'namesrvAddr=x:1;y:1\nfileReservedTime=48\npreferredLeaderId=n2\ntimerMaxDelaySec=60\nmetricsExporterType=PROM\nlogLevel=debug'
+  expect(load(CONF + more).config).toMatchObject({
+    cluster: 'Prod',
+    group: 'billing',
+    id: 2,
+    members: ['a', 'b', 'c'].map((host, index) => ({
+      id: index + 1,
+      client: `vm-${host}:30911`,
+      peer: `vm-${host}:40911`,
+    })),
+    listen: { client: 'vm-b:30911', peer: 'vm-b:40911', metrics: '0.0.0.0:5557' },
+    dataFolder: join(directory, 'store'),
+    nameServers: ['x:1', 'y:1'],
+    retention: { hours: 48 },
+    messages: { delayMsMax: 60_000 },
+    topics: { autoCreate: true },
+    raft: { priorities: { 3: 1 } },
+    logLevel: 'debug',
+    bootstrap: undefined,
+  })
+  expect(load(CONF).config.nameServers).toEqual(['env:1'])
+})
+
+test('keys without effect are listed, and access control gets its own warning', () => {
+  const { warnings } = load(`${CONF}brokerRole=slave\nfileReservedTim=1\naclEnable=true`)
+  expect(warnings[0]).toMatch(
+    /no effect: brokerRole, fileReservedTim \(did you mean fileReservedTime\?\), aclEnable$/,
+  )
+  expect(warnings[1]).toContain('aclEnable=true is not enforced')
+})
+
+test('brokerIP1 is advertised and not bound', () => {
+  const { members, listen } = load(`${CONF}brokerIP1=203.0.113.5`).config
+  expect([members[1]?.client, listen.client]).toEqual(['203.0.113.5:30911', '0.0.0.0:30911'])
+})
+
+test('members on one host take their client ports from clientAddresses or from the files beside this one', () => {
+  const conf = (n: number): string =>
+    `dLegerPeers=n0-h:40911;n1-h:40912\ndLegerSelfId=n${n}\nlistenPort=309${n}1\n`
+  const clients = (text: string): string[] => load(text).config.members.map(({ client }) => client)
+  expect(() => load(conf(0))).toThrow('listenPort of n1; add clientAddresses=n0-h:PORT;n1-h:PORT')
+  expect(clients(`${conf(0)}clientAddresses=n0-h:30901;n1-h:7`)).toEqual(['h:30901', 'h:7'])
+  writeFileSync(join(directory, 'broker-n1.conf'), conf(1))
+  expect(clients(conf(0))).toEqual(['h:30901', 'h:30911'])
+  writeFileSync(join(directory, 'old-n1.conf'), `${conf(1)}listenPort=5`)
+  expect(() => load(conf(0))).toThrow('no single file')
+})
+
+test.each([
+  ['enableDLegerCommitLog=false', 'only DLedger mode is supported'],
+  ['dLegerPeers=', 'only DLedger mode is supported'],
+  ['dLegerPeers=vm-a:40911', 'dLegerPeers has "vm-a:40911", expected'],
+  ['dLegerPeers=n1-a:1;m1-b:1', 'expected an id that no other member has'],
+  ['dLegerSelfId=n7', 'dLegerSelfId is "n7", expected one of the ids in dLegerPeers (n0, n1, n2)'],
+  ['listenPort=high', 'listenPort is "high"'],
+  ['clientAddresses=n0-a:1', 'clientAddresses must list the same ids'],
+  ['fileReservedTime=long', '(fileReservedTime): key "retention.hours" is "long"'],
+])('%s is refused', (line, fault) => {
+  expect(() => load(CONF + line)).toThrow(fault)
+})
+
+test('a YAML file named broker.conf is still YAML', () => {
+  expect(load('id: 1\ndata: a=b\nmembers: [{ id: 1, client: a:1, peer: a:2 }]').isBrokerConf).toBe(false)
+})
+
+test('an empty directory founds the group with all founders, and an initialized one keeps its cluster id', () => {
+  const { config } = load(CONF)
+  expect(withImplicitFounding(config)).toMatchObject({ bootstrap: 'billing-Prod', awaitsAllFounders: true })
+  expect(withImplicitFounding(load(`${CONF}join=c1`).config)).toMatchObject({
+    bootstrap: undefined,
+    join: 'c1',
+  })
+  mkdirSync(config.dataFolder)
+  writeFileSync(join(config.dataFolder, 'identity.json'), '{}')
+  expect(withImplicitFounding(config)).toMatchObject({ bootstrap: undefined, awaitsAllFounders: true })
+})
+
+test('a RocketMQ store is refused', () => {
+  const { config } = load(CONF)
+  mkdirSync(join(config.dataFolder, 'dledger-n1'), { recursive: true })
+  expect(() => withImplicitFounding(config)).toThrow('holds a RocketMQ store')
+})
