@@ -25,6 +25,7 @@ const SMOKE = integration(['command-line', 'metrics', 'topics'])
 /** Tests with real processes that mostly wait and assert no short latency, so they can run side by side. */
 const CONCURRENT = integration([
   'apache-admin',
+  'broker-conf',
   'cli-input',
   'derived-data',
   'every-call',

@@ -70,6 +70,8 @@ export interface MemberEvents {
 
 /** A member that runs. */
 export interface RunningMember {
+  /** Registers with these name servers from now on. */
+  setNameServers(nameServers: readonly string[]): void
   /**
    * Stops it in order: another member leads, no new calls, running calls end, everything is written and closed.
    */
@@ -104,7 +106,7 @@ export async function openMember(
 }
 
 class Member implements RunningMember {
-  readonly #config: BrokerConfig
+  #config: BrokerConfig
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #events: MemberEvents
@@ -158,7 +160,12 @@ class Member implements RunningMember {
     const { calls } = link
     this.#broker = this.#openBroker()
     this.#connections = new ConnectionMonitor(this.#broker.ledger, clock)
-    this.#founding = new FoundingGuard(storage, clock, (error) => events.failed(error))
+    this.#founding = new FoundingGuard(
+      storage,
+      clock,
+      (error) => events.failed(error),
+      config.awaitsAllFounders,
+    )
     this.#cluster = new GroupCluster(this.#ownId, this.#broker.ledger, calls)
     this.#changes = new MemberChanges({
       ownId: this.#ownId,
@@ -255,6 +262,12 @@ class Member implements RunningMember {
     const away = { cluster: this.#cluster, clock: this.#clock, sendAway: () => this.#rpc?.sendAway() }
     this.#sendingAway = drainClients(away, this.#stop.signal)
     if (this.#config.log.scrubPeriodMs > 0) this.#scrubbing = this.#scrub.run(this.#stop.signal)
+  }
+
+  setNameServers(nameServers: readonly string[]): void {
+    this.#config = { ...this.#config, nameServers }
+    this.#registrar.setAddresses(nameServers)
+    this.#nameServers.retain(nameServers)
   }
 
   /** Opens the client port. */

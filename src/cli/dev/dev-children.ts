@@ -6,6 +6,7 @@ import { type ChildProcess, fork } from 'node:child_process'
 import { closeSync, openSync } from 'node:fs'
 import { z } from 'zod'
 import type { ChildMessage } from '../../config/config.ts'
+import { withoutOverrides } from '../../config/environment.ts'
 import { PROGRAM_PATH } from '../program-path.ts'
 
 export const RESTART_MS = 3_000
@@ -45,7 +46,12 @@ export class DevChildren {
   /** Starts a process and keeps it running until `stop`. */
   start(plan: ChildPlan): void {
     const log = openSync(plan.logFile, 'a')
-    const child = fork(PROGRAM_PATH, [...plan.args], { stdio: ['ignore', log, log, 'ipc'], execArgv: [] })
+    const env = withoutOverrides(process.env)
+    const child = fork(PROGRAM_PATH, [...plan.args], {
+      stdio: ['ignore', log, log, 'ipc'],
+      execArgv: [],
+      env,
+    })
     closeSync(log)
     const pid = child.pid ?? 0
     this.#running.set(plan.name, child)

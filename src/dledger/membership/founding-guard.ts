@@ -31,12 +31,12 @@ export class FoundingGuard {
   /** The founders that have not accepted this directory. Empty once the member takes part. */
   readonly #pending = new Map<NodeId, 'unreachable' | 'refusing'>()
 
-  /** `failed` hears that a fence could not be written. */
-  constructor(storage: GuardedStorage, clock: Clock, failed: (error: unknown) => void) {
+  /** `failed` hears that a fence could not be written. With `awaitsAll`, unreachable founders are awaited without limit. */
+  constructor(storage: GuardedStorage, clock: Clock, failed: (error: unknown) => void, awaitsAll = false) {
     this.#storage = storage
     this.#clock = clock
     this.#failed = failed
-    this.#waitEndMono = clock.mono() + FOUNDING_WAIT_MS
+    this.#waitEndMono = awaitsAll ? Number.POSITIVE_INFINITY : clock.mono() + FOUNDING_WAIT_MS
     if (storage.log.lastIndex > 0) return
     const { members, memberId } = storage.identity.identity
     for (const id of members) if (id !== memberId) this.#pending.set(id, 'unreachable')
@@ -55,8 +55,11 @@ export class FoundingGuard {
   problems(): string[] {
     if (this.admitsRaft()) return []
     const ids = [...this.#pending.keys()].join(', ')
+    const limit = Number.isFinite(this.#waitEndMono)
+      ? `; one that is stopped is waited for only ${FOUNDING_WAIT_MS / 1000} s after this member's start`
+      : ''
     return [
-      `the log of this member is empty, and it founds no group until these members accept it: ${ids}. Start them or correct their configuration; one that is stopped is waited for only ${FOUNDING_WAIT_MS / 1000} s after this member's start. If the group had data, see docs/operating/recovery.md`,
+      `the log of this member is empty, and it founds no group until these members accept it: ${ids}. Start them or correct their configuration${limit}. If the group had data, see docs/operating/recovery.md`,
     ]
   }
 

@@ -13,12 +13,18 @@ const OUT = { channel: 'raft', direction: 'out' } as const
 
 async function guarded(
   lastIndex: number,
+  awaitsAll = false,
 ): Promise<{ guard: FoundingGuard; clock: ManualClock; disk: SimDisk }> {
   const [clock, disk] = [new ManualClock(), new SimDisk()]
   const identity = await IdentityStore.create(disk, EXPECTED, 'folder')
-  const guard = new FoundingGuard({ identity, log: { lastIndex } }, clock, (error) => {
-    throw error
-  })
+  const guard = new FoundingGuard(
+    { identity, log: { lastIndex } },
+    clock,
+    (error) => {
+      throw error
+    },
+    awaitsAll,
+  )
   return { guard, clock, disk }
 }
 
@@ -46,6 +52,15 @@ describe('a founder with an empty log', () => {
     clock.advance(FOUNDING_WAIT_MS - 1)
     expect(guard.admitsRaft()).toBe(false)
     clock.advance(1)
+    expect(guard.admitsRaft()).toBe(true)
+  })
+
+  test('waits without limit for an unreachable founder if it awaits all', async () => {
+    const { guard, clock } = await guarded(0, true)
+    guard.connectionChanged(accepted(2))
+    clock.advance(100 * FOUNDING_WAIT_MS)
+    expect(guard.admitsRaft()).toBe(false)
+    guard.connectionChanged(accepted(3))
     expect(guard.admitsRaft()).toBe(true)
   })
 
