@@ -14,6 +14,8 @@
 # needs iproute2 and root, no packet filter and no kernel module; it is silent (no reset, no ICMP), holds for
 # open connections too, and is one-way by nature. Since the rule that finds local addresses comes first in a
 # Linux host, it is moved behind ours while there are any; `heal` puts it back.
+#
+# Faults stack: each script adds to those in force, and `heal` removes them all.
 
 set -eu
 
@@ -22,6 +24,9 @@ nodes_file=${DLEDGER_NODES:-nodes}
 cli=${DLEDGER_CLI:-$here/../../bin/dledger-cli.cjs}
 DROP=77  # The preference of our rules,
 LOCAL=78 # and where the rule for local addresses waits meanwhile.
+
+# A function for the hosts: `ensure COMMAND...` adds a rule, and accepts that it exists already.
+ENSURE='ensure() { said=$(LC_ALL=C "$@" 2>&1) || case $said in *"File exists"*) ;; *) echo "$said" >&2; return 1 ;; esac; }'
 
 usage() {
   [ "${1:-0}" -eq 0 ] || exec >&2
@@ -109,7 +114,7 @@ hosts_of() {
 
 # drop FROM TO: what FROM sends no longer arrives at TO. Takes effect with `apply`.
 drop() {
-  rule="ip rule add pref $DROP from $1 blackhole"
+  rule="ensure ip rule add pref $DROP from $1 blackhole"
   [ "$1" = "$2" ] || grep -qx "$rule" "$work/$2" 2>/dev/null || echo "$rule" >>"$work/$2"
 }
 
@@ -119,11 +124,21 @@ sever() {
   drop "$2" "$1"
 }
 
+# The shapes in force, a line `FROM TO DELAY_MS JITTER_MS LOSS_PERCENT` for each pair. The last one of a pair holds.
+shapes() {
+  [ ! -e "$nodes_file.shapes" ] || awk '{ last[$1 " " $2] = $0 } END { for (pair in last) print last[pair] }' "$nodes_file.shapes" | sort
+}
+
 # shape FROM TO DELAY_MS JITTER_MS LOSS_PERCENT: makes the way from FROM to TO slow or flaky, with `apply`.
+# A value of `-` keeps what is in force, so that `slow` and `flaky` combine.
 # With netem it is the whole interface towards TO: everything that FROM sends there suffers alike. Where the kernel
 # has no netem, and the hosts have the tunnel vx0 to a switch of our own (cluster/user-switch.ts), only this way.
 shape() {
   [ "$1" != "$2" ] || return 0
+  set -- $(shapes | awk -v new="$*" '
+    BEGIN { split(new, value, " ") }
+    $1 == value[1] && $2 == value[2] { split($0, old, " ") }
+    END { for (i = 1; i <= 5; i++) print (value[i] != "-" ? value[i] : old[i] + 0) }')
   cat >>"$work/$1" <<END
 if ip link show vx0 >/dev/null 2>&1; then ip route replace $2/32 dev vx0 src $1
 else
@@ -140,7 +155,8 @@ apply() {
     [ -e "$file" ] || continue
     {
       echo 'set -e'
-      if grep -q "^ip rule" "$file"; then
+      if grep -q "^ensure ip rule" "$file"; then
+        echo "$ENSURE"
         echo "if [ -z \"\$(ip rule show pref $LOCAL)\" ]; then"
         echo "  ip rule add pref $LOCAL lookup local; ip rule del pref 0; fi"
       fi

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, expect, test } from 'vitest'
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import {
   makeNamespaces,
   type Namespaces,
@@ -68,6 +68,43 @@ possible('each script cuts exactly what its page says, and heal ends it', async 
     encoding: 'utf8',
   })
   expect(rules.split('\n')[0]).toMatch(/^0:\s+from all lookup local/)
+})
+
+possible('scripts stack in any order, status shows the sum, and heal removes it', async () => {
+  const { spaces, nodes } = made()
+  writeFileSync(join(folder, 'cli.cjs'), '')
+  vi.stubEnv('DLEDGER_CLI', join(folder, 'cli.cjs'))
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const rules = (): string[] =>
+    spaces.members.map(({ prefix }) =>
+      execFileSync('ip', ['-n', prefix.at(-1) ?? '', 'rule'], { encoding: 'utf8' }),
+    )
+  const healthy = rules()
+
+  await runScript(nodes, 'one-way', '198.18.0.1', '198.18.0.2')
+  await runScript(nodes, 'bridge', '198.18.0.3')
+  await runScript(nodes, 'one-way', '198.18.0.2')
+  expect(hearing(spaces)).toEqual(['13', '23', '13'])
+  expect(await runScript(nodes, 'status')).toContain(
+    '198.18.0.1: hears nothing from 198.18.0.2\n198.18.0.2: hears nothing from 198.18.0.1\n198.18.0.3: hears nothing from 198.18.0.2\n',
+  )
+
+  // After the first round, each script meets the rules of every other one, and its own.
+  const faults = [
+    'isolate 198.18.0.1',
+    'isolate 198.18.0.2',
+    'split 198.18.0.3',
+    'bridge 198.18.0.1',
+    'one-way 198.18.0.3',
+    'ring',
+  ]
+  for (const fault of [...faults, ...faults]) {
+    const [script = '', ...words] = fault.split(' ')
+    await runScript(nodes, script, ...words)
+  }
+  expect(hearing(spaces)).toEqual(['1', '2', '3'])
+  await runScript(nodes, 'heal')
+  expect(rules()).toEqual(healthy)
 })
 
 possible('a script that names nobody says so and cuts nothing', async () => {

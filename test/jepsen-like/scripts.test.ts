@@ -79,6 +79,25 @@ test('what a slow or flaky member sends to each other member is shaped, and noth
   ])
 })
 
+test('slow and flaky combine on one member, and status shows each pair once', async () => {
+  told(1, { 1: '10.0.0.1:8081' })
+  await runScript(nodesFile, 'slow', '10.0.0.1', '60', '40')
+  await runScript(nodesFile, 'flaky', '10.0.0.1', '10')
+  expect(saidTo(1)).toContain('netem delay 60ms 40ms loss 10%')
+  await runScript(nodesFile, 'slow', '10.0.0.1', '20')
+  expect(saidTo(1)).toContain('netem delay 20ms 0ms loss 10%')
+  const shape = '20 ms later, give or take 0, 10 % lost'
+  expect(await runScript(nodesFile, 'status')).toContain(
+    `10.0.0.1: hears everybody; to 10.0.0.2 ${shape}; to 10.0.0.3 ${shape}\n`,
+  )
+})
+
+test('status does not call a host healthy that did not answer', async () => {
+  told(1, { 1: '10.0.0.1:8081' })
+  writeFileSync(nodesFile, '10.0.0.1:8081 false\n')
+  expect(await runScript(nodesFile, 'status')).toContain('10.0.0.1: did not answer')
+})
+
 test('a leader that the file does not name is refused before anything is done', async () => {
   told(7, { 7: '10.0.0.7:8081' })
   for (const words of [
