@@ -1,0 +1,72 @@
+/** `doctor -e`: checks running members through what they report. Contacts only the given addresses. */
+import { isIP } from 'node:net'
+import { CONFIG_DEFAULTS } from '../../config/config.ts'
+import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
+import { checkResolution, resolveAll } from './address-checks.ts'
+import { checkClocks } from './clock-check.ts'
+import { about, type Finding } from './finding.ts'
+import type { Probes } from './probes.ts'
+import { checkDescriptors, checkSpace } from './resource-checks.ts'
+
+/** Runs every check that is possible from another host. */
+export async function checkGroup(endpoints: readonly string[], probes: Probes): Promise<Finding[]> {
+  const [addresses, asked] = await Promise.all([
+    resolveAll(endpoints, probes),
+    Promise.all(endpoints.map(async (endpoint) => ({ endpoint, answer: await probes.member(endpoint) }))),
+  ])
+  const answers = asked.flatMap(({ answer }) => (answer.ok ? [answer.value] : []))
+  const advice =
+    'check that the member is running and that firewalls allow its client port; run doctor -c FILE on its host'
+  return [
+    ...[...addresses]
+      .filter(([host]) => isIP(host) === 0)
+      .map(([host, address]) => checkResolution(host, address)),
+    ...asked.flatMap(({ endpoint, answer }) =>
+      answer.ok
+        ? checkMember(endpoint, answer.value.status)
+        : about('member', endpoint).failure(answer.reason, advice),
+    ),
+    ...(answers.length === endpoints.length ? unchecked(answers.map(({ status }) => status)) : []),
+    ...(answers.length > 0 ? checkClocks(answers, false) : []),
+  ]
+}
+
+function checkMember(endpoint: string, status: MemberStatus): Finding[] {
+  const name = `member ${status.id}`
+  const finding = about('member', endpoint)
+  const log = {
+    ...CONFIG_DEFAULTS.log,
+    diskReserveBytes: status.diskReserveBytes ?? CONFIG_DEFAULTS.log.diskReserveBytes,
+  }
+  return [
+    finding.ok(`${name} of ${status.group} answers as ${status.role}`),
+    ...status.problems.map((problem) => finding.warning(problem, 'run status for the state of the group')),
+    ...status.peers.map(({ id, connected, refusal }) => {
+      const link = about('peer', `${name} to member ${id}`)
+      if (refusal !== '') return link.failure(refusal, 'correct the configuration of one of the two members')
+      return connected
+        ? link.ok('connected')
+        : link.failure('not connected', 'run doctor -c FILE on both hosts')
+    }),
+    ...status.nameServerFailures.map(({ address, error }) =>
+      about('nameServer', address).failure(
+        `${name} cannot register: ${error}`,
+        'start the name server, or correct "nameServers" and the firewall',
+      ),
+    ),
+    checkSpace(name, status.diskFreeBytes, log),
+    status.descriptorLimit === undefined
+      ? about('descriptors', name).warning('it does not report a limit', 'run doctor -c FILE on its host')
+      : checkDescriptors(name, status.descriptorLimit),
+  ]
+}
+
+/** The members of the group that no given address belongs to. */
+function unchecked(statuses: readonly MemberStatus[]): Finding[] {
+  const missing = statuses.flatMap(({ members, clusterId }) =>
+    members.filter(({ id }) => !statuses.some((other) => other.clusterId === clusterId && other.id === id)),
+  )
+  return [...new Map(missing.map(({ id, clientEndpoint }) => [clientEndpoint, id]))].map(([endpoint, id]) =>
+    about('member', endpoint).warning(`member ${id} was not checked`, 'add its address to --endpoints'),
+  )
+}

@@ -1,0 +1,115 @@
+/** `doctor -c`: checks the host of one member, before or after it starts. Contacts only addresses in its configuration. */
+import type { BrokerConfig, MemberEndpoints } from '../../config/config.ts'
+import { checkNames, checkPorts, partsOf, resolveAll } from './address-checks.ts'
+import { checkClocks } from './clock-check.ts'
+import { about, type Finding } from './finding.ts'
+import type { Failed, MemberAnswer, Probed, Probes } from './probes.ts'
+import { checkDescriptors, checkDisk } from './resource-checks.ts'
+
+/** Runs every check. */
+export async function checkHost(config: BrokerConfig, probes: Probes): Promise<Finding[]> {
+  const { members, nameServers, listen } = config
+  const endpoints = [
+    ...members.flatMap(({ peer, client }) => [peer, client]),
+    ...nameServers,
+    ...Object.values(listen),
+  ]
+  const addresses = await resolveAll(
+    endpoints.filter((endpoint) => endpoint !== undefined),
+    probes,
+  )
+  // `checkNames` reports the others.
+  const resolves = (endpoint: string): boolean => addresses.get(partsOf(endpoint).host)?.ok === true
+  const others = members.filter(
+    ({ id, peer, client }) => id !== config.id && resolves(peer) && resolves(client),
+  )
+  const [self, peers, registries] = await Promise.all([
+    resolves(listen.client) ? probes.member(localAddress(listen.client)) : undefined,
+    Promise.all(others.map((member) => checkPeer(config, member, probes))),
+    Promise.all(
+      nameServers
+        .filter(resolves)
+        .map(async (address) => checkNameServer(address, await probes.nameServer(address))),
+    ),
+  ])
+  const running =
+    self?.ok === true && self.value.status.id === config.id && self.value.status.group === config.group
+      ? self.value.status
+      : undefined
+  return [
+    ...checkNames(config, addresses),
+    ...(await checkPorts(config, addresses, running !== undefined, probes)),
+    ...peers.flatMap(({ findings }) => findings),
+    ...registries,
+    ...(members.length > 1
+      ? checkClocks(
+          peers.flatMap(({ answer }) => answer ?? []),
+          true,
+        )
+      : []),
+    ...(await checkDisk(config, probes)),
+    running?.descriptorLimit === undefined
+      ? checkDescriptors('this shell', probes.descriptorLimit())
+      : checkDescriptors(`member ${running.id}`, running.descriptorLimit),
+  ]
+}
+
+async function checkPeer(
+  config: BrokerConfig,
+  { id, peer, client }: MemberEndpoints,
+  probes: Probes,
+): Promise<{ readonly findings: readonly Finding[]; readonly answer: MemberAnswer | undefined }> {
+  const { host, port } = partsOf(peer)
+  const [connected, answer] = await Promise.all([probes.connect(host, port), probes.member(client)])
+  const peerPort = connected.ok
+    ? about('peer', peer).ok(`member ${id} accepts connections`)
+    : unreachable('peer', peer, `member ${id}`, connected)
+  if (!answer.ok)
+    return { findings: [peerPort, unreachable('member', client, `member ${id}`, answer)], answer: undefined }
+  const { status } = answer.value
+  const finding = about('member', client)
+  if (status.id === id && status.group === config.group)
+    return { findings: [peerPort, finding.ok(`member ${id} answers`)], answer: answer.value }
+  const message = `member ${status.id} of ${status.group} answers, but the configuration expects member ${id} of ${config.group}`
+  // After a replacement the log has the current members, and "members" in the file may be outdated.
+  const report =
+    status.group === config.group &&
+    status.members.some((one) => one.id === status.id && one.clientEndpoint === client)
+      ? finding.warning
+      : finding.failure
+  return {
+    findings: [peerPort, report(message, 'correct "id", "group" or "members" in the configuration files')],
+    answer: undefined,
+  }
+}
+
+function checkNameServer(address: string, answer: Probed<void>): Finding {
+  return answer.ok
+    ? about('nameServer', address).ok('answers')
+    : unreachable('nameServer', address, 'the name server', answer)
+}
+
+/** A refusal shows that the host is reachable, and is normal before the servers start. */
+function unreachable(
+  check: Finding['check'],
+  address: string,
+  name: string,
+  { code, reason }: Failed,
+): Finding {
+  const finding = about(check, address)
+  if (code === 'ECONNREFUSED') {
+    return finding.warning(
+      'the host is reachable, but refuses the connection',
+      `start ${name}; if it is running, check its "listen" address and the firewall`,
+    )
+  }
+  return finding.failure(
+    `cannot reach ${name}: ${reason}`,
+    `check the address, that the host is up, and that firewalls allow TCP port ${partsOf(address).port}`,
+  )
+}
+
+/** The address at which this host reaches its own listener. */
+function localAddress(listen: string): string {
+  return listen.replace(/^0\.0\.0\.0:/, '127.0.0.1:').replace(/^\[::\]:/, '[::1]:')
+}

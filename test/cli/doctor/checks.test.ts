@@ -1,0 +1,161 @@
+/** The findings of `doctor` for hosts and groups that probes describe. */
+import { expect, test } from 'vitest'
+import type { Finding } from '../../../src/cli/doctor/finding.ts'
+import { checkGroup } from '../../../src/cli/doctor/group-checks.ts'
+import { checkHost } from '../../../src/cli/doctor/host-checks.ts'
+import type { Failed, MemberAnswer, Probed, Probes } from '../../../src/cli/doctor/probes.ts'
+import { parseBrokerConfig } from '../../../src/config/config-file.ts'
+import type { BrokerConfig } from '../../../src/config/config.ts'
+import type { MemberStatus } from '../../../src/rpc/generated/admin-types.ts'
+
+const GIB = 2 ** 30
+const IDS = [1, 2, 3]
+const ENDPOINTS = IDS.map((id) => `vm${id}:8081`)
+const CONFIG = parseBrokerConfig(
+  JSON.stringify({
+    id: 1,
+    data: '/data/member',
+    nameServers: ['vm2:9876'],
+    members: IDS.map((id) => ({ id, peer: `vm${id}:40911`, client: `vm${id}:8081` })),
+  }),
+  'member.yaml',
+)
+
+const ok = <T>(value: T): Promise<Probed<T>> => Promise.resolve({ ok: true, value })
+const failed = (code: string): Promise<Failed> => Promise.resolve({ ok: false, code, reason: code })
+
+function answer(
+  address: string,
+  changes: Partial<MemberStatus> = {},
+  offsetMs = 0,
+  uncertaintyMs = 1,
+): Promise<Probed<MemberAnswer>> {
+  const status = {
+    id: Number(address[2]),
+    clusterId: 'c',
+    group: 'broker-0',
+    role: 'follower',
+    members: IDS.map((id) => ({ id, clientEndpoint: `vm${id}:8081` })),
+    peers: [],
+    problems: [],
+    nameServerFailures: [],
+    diskFreeBytes: 50 * GIB,
+    descriptorLimit: 65_536,
+    ...changes,
+  }
+  return ok({ status: status as MemberStatus, clock: { offsetMs, uncertaintyMs } })
+}
+
+/** A good host whose member has not started, and whose peers have. */
+const HEALTHY: Probes = {
+  resolve: (host) => ok(`10.0.0.${host[2]}`),
+  bind: () => ok(undefined),
+  listener: () => ok('nginx (pid 7)'),
+  connect: () => ok(undefined),
+  member: (address) => (address === 'vm1:8081' ? failed('ECONNREFUSED') : answer(address)),
+  nameServer: () => ok(undefined),
+  existingDirectory: (path) => ok(path),
+  syncTimes: () => ok([1, 2, 3]),
+  space: () => ok({ freeBytes: 50 * GIB, totalBytes: 100 * GIB, isInMemory: false }),
+  descriptorLimit: () => 65_536,
+}
+
+/** The distinct levels and checks of what is not ok, each of which must have advice. */
+function problemsOf(findings: readonly Finding[]): string {
+  const problems = findings.filter(({ level }) => level !== 'ok')
+  expect(problems.filter(({ advice }) => advice === '')).toEqual([])
+  return [...new Set(problems.map(({ level, check }) => `${level} ${check}`))].join(', ')
+}
+
+const space = (freeBytes: number, isInMemory = false): Partial<Probes> => ({
+  space: () => ok({ freeBytes, totalBytes: 100 * GIB, isInMemory }),
+})
+const member2 = (...args: [Partial<MemberStatus>, number?, number?]): Partial<Probes> => ({
+  member: (address) => (address === 'vm2:8081' ? answer(address, ...args) : answer(address)),
+  bind: () => failed('EADDRINUSE'),
+})
+const vm2 = (address: Promise<Probed<string>>): Partial<Probes> => ({
+  resolve: (host) => (host === 'vm2' ? address : HEALTHY.resolve(host)),
+})
+const refused = (): Promise<Failed> => failed('ECONNREFUSED')
+
+test.each<[string, Partial<Probes>, string]>([
+  ['a good host', {}, ''],
+  ['a running member', member2({}), ''],
+  [
+    'nothing has started',
+    { connect: refused, member: refused, nameServer: refused },
+    'warning peer, warning member, warning nameServer, warning clock',
+  ],
+  ['a firewall drops the peer port', { connect: () => failed('ETIMEDOUT') }, 'failure peer'],
+  ['a name server is unreachable', { nameServer: () => failed('TIMEOUT') }, 'failure nameServer'],
+  ['a name is unknown', vm2(failed('ENOTFOUND')), 'failure name'],
+  ['a peer resolves to loopback', vm2(ok('127.0.1.1')), 'failure name'],
+  ['another process has a port', { bind: () => failed('EADDRINUSE') }, 'failure port'],
+  ['the file is that of another host', { bind: () => failed('EADDRNOTAVAIL') }, 'failure port'],
+  ['another group answers', member2({ group: 'broker-9' }), 'failure member'],
+  ['a clock is 5 s ahead', member2({}, 5_000), 'failure clock'],
+  ['a slow answer explains a clock offset', member2({}, 1_500, 1_400), ''],
+  ['a slow disk', { syncTimes: () => ok([20, 30, 40]) }, 'warning fsync'],
+  ['a disk that stalls', { syncTimes: () => failed('ETIMEDOUT') }, 'failure fsync'],
+  ['a read-only directory', { syncTimes: () => failed('EROFS') }, 'failure directory'],
+  [
+    'a directory that systemd will create',
+    { existingDirectory: () => ok('/data'), syncTimes: () => failed('EACCES') },
+    'warning directory',
+  ],
+  ['tmpfs', space(50 * GIB, true), 'warning directory'],
+  ['little space', space(0.75 * GIB), 'warning space'],
+  ['space below the reserve', space(0.25 * GIB), 'failure space'],
+  ['few descriptors', { descriptorLimit: () => 1_024 }, 'warning descriptors'],
+  ['few descriptors in this shell only', { ...member2({}), descriptorLimit: () => 64 }, ''],
+])('doctor -c: %s', async (_name, probes, expected) => {
+  expect(problemsOf(await checkHost(CONFIG, { ...HEALTHY, ...probes }))).toBe(expected)
+})
+
+test("Debian's 127.0.1.1 is explained, and the ports are tried on all interfaces", async () => {
+  const bound: string[] = []
+  const findings = await checkHost(CONFIG, {
+    ...HEALTHY,
+    resolve: (host) => (host === 'vm1' ? ok('127.0.1.1') : HEALTHY.resolve(host)),
+    bind: (host, port) => ok(void bound.push(`${host}:${port}`)),
+  })
+  expect(problemsOf(findings)).toBe('')
+  expect(findings.find(({ subject }) => subject === 'vm1')?.message).toMatch(/127\.0\.1\.1.*Debian/)
+  expect(bound).toEqual(['0.0.0.0:8081', '0.0.0.0:40911'])
+})
+
+test('a peer listener on loopback fails in a group that spans machines', async () => {
+  const config: BrokerConfig = { ...CONFIG, listen: { ...CONFIG.listen, peer: '127.0.0.1:40911' } }
+  expect(problemsOf(await checkHost(config, HEALTHY))).toBe('failure port')
+})
+
+test.each<[string, Partial<Probes>, string]>([
+  ['a good group', member2({}), ''],
+  ['a member is down', {}, 'failure member'],
+  ['two members are cut off', member2({ peers: [{ id: 3, connected: false, refusal: '' }] }), 'failure peer'],
+  [
+    'registration fails',
+    member2({ nameServerFailures: [{ address: 'vm2:9876', error: 'refused' }] }),
+    'failure nameServer',
+  ],
+  ['a disk is below its own reserve', member2({ diskReserveBytes: 60 * GIB }), 'failure space'],
+  ['one clock is behind', member2({}, -5_000), 'failure clock'],
+  ["only this host's clock is wrong", { member: (address) => answer(address, {}, 5_000) }, 'warning clock'],
+])('doctor -e: %s', async (_name, probes, expected) => {
+  expect(problemsOf(await checkGroup(ENDPOINTS, { ...HEALTHY, ...probes }))).toBe(expected)
+})
+
+test('doctor -e reports the members that it was not given, without contacting them', async () => {
+  const asked: string[] = []
+  const member: Probes['member'] = (address) => {
+    asked.push(address)
+    return answer(address)
+  }
+  const findings = await checkGroup(['vm2:8081'], { ...HEALTHY, member })
+  expect(asked).toEqual(['vm2:8081'])
+  expect(findings.filter(({ level }) => level === 'warning').map(({ subject }) => subject)).toEqual([
+    'vm1:8081',
+    'vm3:8081',
+  ])
+})
