@@ -32,7 +32,10 @@ export function addDoctorCommand(program: Command): void {
 
 async function doctor(options: DoctorOptions): Promise<void> {
   const { config, endpoints, json } = options
-  const addresses = config === undefined || endpoints !== undefined ? endpointsOf(options).addresses : []
+  const addresses =
+    config === undefined || (endpoints ?? options.addresses) !== undefined
+      ? endpointsOf(options).addresses
+      : []
   const findings = [
     ...(config === undefined ? [] : await checkFile(config)),
     ...(await checkGroup(addresses, SYSTEM_PROBES)),

@@ -72,6 +72,9 @@ export function planOf(options: VerifyOptions): TrafficPlan {
       `a run is limited to ${MESSAGES_MAX} messages, which is ${longest} at ${rate} per second: lower --rate or --duration`,
     )
   }
+  if (options.timeout !== undefined && options.timeout <= duration) {
+    throw new UsageError('--timeout would end the run before it is checked: raise it, or lower --duration')
+  }
   const name = `dledger-verify-${randomBytes(6).toString('hex')}`
   return { name, rate, durationMs: duration, drainMsMax: drainTimeout }
 }
