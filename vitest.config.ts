@@ -28,6 +28,7 @@ const CONCURRENT = integration([
   'broker-conf',
   'cli-input',
   'derived-data',
+  'doctor',
   'every-call',
   'fifo',
   'folders',

@@ -14,6 +14,7 @@ import { addSnapshotCommand } from './commands/snapshot-command.ts'
 import { addStatusCommand } from './status/status-command.ts'
 import { addTopicCommand } from './commands/topic-command.ts'
 import { addTransactionCommand } from './commands/transaction-command.ts'
+import { addDoctorCommand } from './doctor/doctor-command.ts'
 import { addVerifyCommand } from './verify/verify-command.ts'
 import { PROGRAM_VERSION } from '../observe/version.ts'
 import { cliCommand } from './program-path.ts'
@@ -36,6 +37,7 @@ const program = new Command(cliCommand())
   .addHelpText('before', EXAMPLES)
 
 addStatusCommand(program)
+addDoctorCommand(program)
 addVerifyCommand(program)
 addTopicCommand(program)
 addGroupCommand(program)

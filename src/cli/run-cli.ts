@@ -74,7 +74,9 @@ async function addressesFor(command: Command, isStatus: boolean): Promise<readon
   const options = command.opts<Options>()
   const nameServers = nameServersOf(options)
   if (isStatus && options.brokerGroup === undefined) return nameServers
-  if (command.name() === 'doctor' && nameServers === undefined) return undefined
+  // `doctor -c` contacts only the addresses in its file, whatever NAMESRV_ADDR says.
+  const isFileOnly = command.getOptionValue('config') !== undefined && options.namesrv === undefined
+  if (command.name() === 'doctor' && (nameServers === undefined || isFileOnly)) return undefined
   return locateMembers(options)
 }
 

@@ -91,7 +91,13 @@ async function isAnyRemote(hosts: readonly string[], network: HostNetwork): Prom
   return false
 }
 
-function isLoopback(address: string): boolean {
+/** Whether a name is one of the conventional names of loopback. */
+export function isLocalhost(name: string): boolean {
+  return LOCALHOST.test(name)
+}
+
+/** Whether an IP address is a loopback address. */
+export function isLoopback(address: string): boolean {
   return address === '::1' || /^(?:::ffff:)?127\./.test(address)
 }
 

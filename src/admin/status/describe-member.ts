@@ -51,6 +51,7 @@ export function describeMember(facts: MemberFacts): Draft<MemberStatus> {
   const raft = broker.ledger.status
   const digests = broker.machine.digests()
   const dedupe = broker.machine.dedupeWindow()
+  const { descriptorLimit } = facts.overload.connections
   const { freeBytes, totalBytes } = broker.diskGuard.space
   return {
     clusterId: storage.identity.identity.clusterId,
@@ -86,6 +87,9 @@ export function describeMember(facts: MemberFacts): Draft<MemberStatus> {
     memoryBytes: process.memoryUsage.rss(),
     dataFolder: config.dataFolder,
     logTimeMs: broker.now(),
+    wallTimeMs: clock.wall(),
+    ...(Number.isFinite(descriptorLimit) ? { descriptorLimit } : {}),
+    diskReserveBytes: config.log.diskReserveBytes,
     logTimeSkewMs: broker.time.skewMs,
     formatLevel: broker.machine.level,
     formatLevelKnown: NEWEST_LEVEL,

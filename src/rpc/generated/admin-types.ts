@@ -93,6 +93,12 @@ export interface MemberStatus {
   readonly memoryBytes: number
   readonly dataFolder: string
   readonly logTimeMs: number
+  /** The member's own clock, in milliseconds since 1970. Absent from a member of an older version. */
+  readonly wallTimeMs?: number
+  /** The open file limit of the process. Absent if there is none, and from a member of an older version. */
+  readonly descriptorLimit?: number
+  /** The free space below which sends are refused. Absent from a member of an older version. */
+  readonly diskReserveBytes?: number
   /** On the leader: log time minus the majority's time, or minus its own clock while no majority agrees. */
   readonly logTimeSkewMs: number
   /** Absent from a member of an older version. */
