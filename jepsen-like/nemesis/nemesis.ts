@@ -76,7 +76,8 @@ export class Nemesis {
     await Promise.all([
       sleep(holdMs),
       this.#checkStatus(`during ${active.join(' and ')}`, async (addresses) => {
-        console.log(`${time()} status: ${await expectFaultsReported(addresses, active)}`)
+        const report = await expectFaultsReported(addresses, active)
+        console.log(`${time()} status: ${report}`)
       }),
     ])
     // All end at once: who comes back may not know yet what happened meanwhile.
