@@ -112,9 +112,12 @@ function absence(member: MemberFacts, members: readonly MemberFacts[], quorum: Q
     const advice = `start ${who}, or restore the network to it; it catches up automatically. If its data directory is lost, ${replace}`
     return { reason, advice }
   }
-  const advice = member.occupant.isForeign
-    ? `stop the process at ${member.endpoint}, and start member ${member.id} there with its own configuration and data directory (${runbook('wrong-process-at-an-address')})`
-    : `if member ${member.occupant.id} is to take the place of member ${member.id}, ${replace}`
+  // Ids only increase, so a member with a lower id cannot be a successor: it was removed, or has the wrong address.
+  const { id: occupantId, isForeign } = member.occupant
+  const advice =
+    isForeign || members.some(({ id }) => id >= occupantId)
+      ? `stop the process at ${member.endpoint}, and start member ${member.id} there with its own configuration and data directory (${runbook('wrong-process-at-an-address')})`
+      : `if member ${occupantId} is to take the place of member ${member.id}, ${replace}`
   return { reason, advice }
 }
 

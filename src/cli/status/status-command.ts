@@ -1,7 +1,6 @@
 /** `status`: gathers, judges and shows the state of the cluster, once or again and again. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { RealClock } from '../../store/real-clock.ts'
-import { durationMs } from '../options/duration-option.ts'
 import { hasReached, waitForVerdict } from './status-wait.ts'
 import { cliCommand, devCommand } from '../program-path.ts'
 import { EXIT } from '../exit-codes.ts'
@@ -29,8 +28,6 @@ With --wait: 0 when the verdict is reached, otherwise the code of the last verdi
 interface StatusOptions extends CommonOptions {
   readonly watch?: number | true
   readonly wait?: 'healthy' | 'degraded'
-  /** In milliseconds. */
-  readonly timeout?: number
 }
 
 /** Adds the command. */
@@ -43,7 +40,6 @@ export function addStatusCommand(program: Command): void {
         .choices(['healthy', 'degraded'])
         .conflicts('watch'),
     )
-    .option('--timeout <DURATION>', 'the longest time to wait (default: 60s)', (text) => durationMs(text))
     .addHelpText('before', EXAMPLES)
     .action(async (options: StatusOptions) => {
       process.exitCode = await status(options)

@@ -1,4 +1,5 @@
 /** What the judge of `status` makes of made-up facts. */
+import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import type { GroupVerdict, MemberFacts } from '../../../src/admin/status/status-facts.ts'
 import { LAG_ENTRIES_MAX, worstOf } from '../../../src/admin/status/status-facts.ts'
@@ -206,6 +207,25 @@ describe('peer links', () => {
 })
 
 describe('advice', () => {
+  test.each([
+    [4, /^if member 4 .* member replace 3/],
+    [2, /^stop the process at 127.0.0.1:8083/],
+  ])('member %i at the address of member 3 is its successor only if its id is new', (id, advice) => {
+    const taken = { ...down(3), occupant: { id, isForeign: false } }
+    expect(judge(up(1, peersOf(1, [2])), up(2, peersOf(2, [1])), taken).advice[0]).toMatch(advice)
+  })
+
+  test('every runbook section that advice names exists', () => {
+    const read = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8')
+    const source = ['findings', 'verdict'].map((name) => read(`src/admin/status/status-${name}.ts`)).join()
+    const named = [...source.matchAll(/runbook\('(.+?)'\)/g)].map(([, anchor]) => anchor)
+    const headings = [...read('docs/operating/runbook.md').matchAll(/^#+ (.+)$/gm)]
+    expect(named).not.toEqual([])
+    expect(headings.map(([, title = '']) => title.toLowerCase().replaceAll(' ', '-'))).toEqual(
+      expect.arrayContaining(named),
+    )
+  })
+
   test('the development cluster is suggested only if no endpoints were given and no group is known', () => {
     const facts = { group: '', members: [down(0)] }
     expect(judgeGroup(facts, { cli: 'npm run cli --', dev: 'npm start' }).advice.join()).toContain(
