@@ -26,6 +26,25 @@ const NOT_CLONED =
   /^(?:\.git|\.dledger|\.interop|node_modules|dist(?:-.*)?|coverage|.*-runs|test|jepsen-like|bench)$/
 const CHECKOUT_COMMAND = /npm run cli|npm start|node bin\//
 
+/** A user's program. The expected error proves that the types are not `any`. */
+const APP = `
+import { connect, DledgerError, type SendResult } from 'dledger'
+declare const process: { argv: string[] }
+
+const client = await connect({ endpoints: process.argv[2] ?? '' })
+const sent: SendResult = await client.send('hello', { body: 'from the library' })
+for await (const message of client.consumer({ topic: 'hello', group: 'me' })) {
+  await message.ack()
+  if (message.messageId !== sent.messageId) continue
+  console.log(sent.status + ': ' + message.text())
+  break
+}
+// @ts-expect-error A number is not a body.
+const refused = await client.send('hello', { body: 1 }).catch((error: unknown) => error)
+if (!(refused instanceof DledgerError)) throw new Error('a number was sent')
+await client.close()
+`
+
 let directory = ''
 let project = ''
 let fromTarball: InstalledPackage
@@ -37,10 +56,11 @@ beforeAll(async () => {
   const clone = await unbuiltClone()
   mkdirSync(project)
   writeFileSync(join(project, 'package.json'), '{ "type": "module" }')
+  const installTarball = async (): Promise<void> => {
+    fromTarball = await installPackage(await pack(clone, directory, '--ignore-scripts=false'))
+  }
   await Promise.all([
-    pack(clone, directory, '--ignore-scripts=false').then(async (tarball) => {
-      fromTarball = await installPackage(tarball)
-    }),
+    installTarball(),
     npm(project, 'install', '--ignore-scripts=false', `git+file://${clone}`),
   ])
   fromGit = installation(
@@ -48,6 +68,7 @@ beforeAll(async () => {
     join(project, 'node_modules', '.bin'),
     join(project, 'node_modules', 'dledger'),
   )
+  await compileApp()
 }, INSTALL_MS_MAX)
 
 afterAll(() => {
@@ -59,7 +80,7 @@ test.each([
   ['a tarball', () => fromTarball],
   ['a Git repository', () => fromGit],
 ])(
-  'an installation from %s runs dev, produce and consume, and ignores HTTP proxies',
+  'an installation from %s runs dev, produce, consume and the client, and ignores HTTP proxies',
   async (_source, get) => {
     const proxy = await countingProxy()
     const installed = get()
@@ -98,6 +119,12 @@ test.each([
       expect(await cli('produce', 'hello', 'first message')).toMatch(/^Sent to hello/)
       expect(await cli('consume', 'hello', '-g', 'me', '-n', '1')).toContain('first message')
       await expect(cli('produce', 'absent', 'x')).rejects.toThrow('dledger-cli topic create absent')
+      const endpoints = /clients +(\S+)/.exec(output)?.[1] ?? ''
+      const client = await exec(join(installed.bin, 'node'), [join(project, 'app.js'), endpoints], {
+        ...options,
+        timeout: RUN_MS_MAX,
+      })
+      expect(client).toEqual({ stdout: 'stored: from the library\n', stderr: '' })
       expect(proxy.connections()).toBe(0)
     } finally {
       dev.kill('SIGTERM')
@@ -159,6 +186,23 @@ async function unbuiltClone(): Promise<string> {
     await exec('git', [...settings, ...args], { cwd: clone, env })
   }
   return clone
+}
+
+/** Type-checks and compiles the user's program, and the package's declarations, with nothing else installed. */
+async function compileApp(): Promise<void> {
+  const compilerOptions = {
+    strict: true,
+    target: 'ES2022',
+    module: 'NodeNext',
+    skipLibCheck: false,
+    types: [],
+  }
+  writeFileSync(join(project, 'app.ts'), APP)
+  writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: ['app.ts'] }))
+  const compiler = join(CHECKOUT, 'node_modules', 'typescript', 'bin', 'tsc')
+  await exec(process.execPath, [compiler, '-p', project]).catch((error: { stdout: string }) => {
+    throw new Error(`a program that imports the package does not compile:\n${error.stdout}`)
+  })
 }
 
 /** A proxy that refuses every request and counts them. */
