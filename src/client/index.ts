@@ -1,4 +1,6 @@
 /** The public API of the package: what `import ... from 'dledger'` gives. Names are only added here, never removed. */
+// Users need no `lib` setting of their own for the `AsyncDisposable` in these types.
+/// <reference lib="esnext.disposable" preserve="true" />
 export { connect } from './connect.ts'
 export { DledgerError, type ErrorCode, type Outcome } from './dledger-error.ts'
 export type {
