@@ -1,0 +1,16 @@
+# Build from the root of the repository: docker build -f deploy/Dockerfile -t dledger:local .
+FROM node:22-bookworm-slim AS build
+WORKDIR /build
+COPY . .
+RUN npm pack && mv dledger-*.tgz dledger.tgz
+
+FROM node:22-bookworm-slim
+COPY --from=build /build/dledger.tgz /opt/dledger.tgz
+RUN npm install --global --ignore-scripts /opt/dledger.tgz && npm cache clean --force
+RUN useradd --uid 10001 --no-log-init --user-group --no-create-home --shell /usr/sbin/nologin dledger \
+  && install -d -m 0700 -o dledger -g dledger /var/lib/dledger
+USER 10001:10001
+VOLUME /var/lib/dledger
+# Clients, replication, and metrics with probes.
+EXPOSE 8081 40911 5557
+CMD ["dledger", "broker", "-c", "/etc/dledger/member.yaml"]

@@ -1,0 +1,39 @@
+# Three members on one Docker host. Found the group before the first start: docs/operating/containers.md.
+x-member: &member
+  image: dledger:local
+  restart: unless-stopped
+  stop_grace_period: 30s
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ['no-new-privileges:true']
+  ulimits:
+    nofile: 65536
+  environment:
+    DLEDGER_ENDPOINTS: member1:8081,member2:8081,member3:8081
+  healthcheck:
+    test: [CMD, node, -e, "fetch('http://127.0.0.1:5557/readyz').then((r) => process.exit(r.ok ? 0 : 1))"]
+    interval: 10s
+    timeout: 5s
+    start_period: 60s
+
+services:
+  member1:
+    <<: *member
+    volumes:
+      - ./member1.yaml:/etc/dledger/member.yaml:ro
+      - data1:/var/lib/dledger
+  member2:
+    <<: *member
+    volumes:
+      - ./member2.yaml:/etc/dledger/member.yaml:ro
+      - data2:/var/lib/dledger
+  member3:
+    <<: *member
+    volumes:
+      - ./member3.yaml:/etc/dledger/member.yaml:ro
+      - data3:/var/lib/dledger
+
+volumes:
+  data1:
+  data2:
+  data3:

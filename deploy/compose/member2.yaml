@@ -1,0 +1,7 @@
+id: 2
+data: /var/lib/dledger
+members:
+  - { id: 1, client: member1:8081, peer: member1:40911 }
+  - { id: 2, client: member2:8081, peer: member2:40911 }
+  - { id: 3, client: member3:8081, peer: member3:40911 }
+listen: { client: 0.0.0.0:8081, peer: 0.0.0.0:40911, metrics: 0.0.0.0:5557 }

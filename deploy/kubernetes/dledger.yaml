@@ -1,0 +1,181 @@
+# One broker group of three members. Found the group after the first apply: docs/operating/containers.md.
+apiVersion: v1
+kind: Namespace
+metadata:
+  name: dledger
+  labels:
+    pod-security.kubernetes.io/enforce: restricted
+---
+# One file for each pod, because a pod whose volume is lost returns with a new member id.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: dledger
+  namespace: dledger
+data:
+  dledger-0.yaml: |
+    id: 1
+    data: /var/lib/dledger/data
+    listen: { client: 0.0.0.0:8081, peer: 0.0.0.0:40911, metrics: 0.0.0.0:5557 }
+    members:
+      - { id: 1, client: dledger-0.members.dledger.svc.cluster.local:8081, peer: dledger-0.members.dledger.svc.cluster.local:40911 }
+      - { id: 2, client: dledger-1.members.dledger.svc.cluster.local:8081, peer: dledger-1.members.dledger.svc.cluster.local:40911 }
+      - { id: 3, client: dledger-2.members.dledger.svc.cluster.local:8081, peer: dledger-2.members.dledger.svc.cluster.local:40911 }
+  dledger-1.yaml: |
+    id: 2
+    data: /var/lib/dledger/data
+    listen: { client: 0.0.0.0:8081, peer: 0.0.0.0:40911, metrics: 0.0.0.0:5557 }
+    members:
+      - { id: 1, client: dledger-0.members.dledger.svc.cluster.local:8081, peer: dledger-0.members.dledger.svc.cluster.local:40911 }
+      - { id: 2, client: dledger-1.members.dledger.svc.cluster.local:8081, peer: dledger-1.members.dledger.svc.cluster.local:40911 }
+      - { id: 3, client: dledger-2.members.dledger.svc.cluster.local:8081, peer: dledger-2.members.dledger.svc.cluster.local:40911 }
+  dledger-2.yaml: |
+    id: 3
+    data: /var/lib/dledger/data
+    listen: { client: 0.0.0.0:8081, peer: 0.0.0.0:40911, metrics: 0.0.0.0:5557 }
+    members:
+      - { id: 1, client: dledger-0.members.dledger.svc.cluster.local:8081, peer: dledger-0.members.dledger.svc.cluster.local:40911 }
+      - { id: 2, client: dledger-1.members.dledger.svc.cluster.local:8081, peer: dledger-1.members.dledger.svc.cluster.local:40911 }
+      - { id: 3, client: dledger-2.members.dledger.svc.cluster.local:8081, peer: dledger-2.members.dledger.svc.cluster.local:40911 }
+---
+# Gives each pod its name. No pod is ready before there is a leader, so the names must resolve earlier.
+apiVersion: v1
+kind: Service
+metadata:
+  name: members
+  namespace: dledger
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app.kubernetes.io/name: dledger }
+  ports:
+    - { name: client, port: 8081 }
+    - { name: peer, port: 40911 }
+    - { name: metrics, port: 5557 }
+---
+# The endpoint for clients: the members that are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: dledger
+  namespace: dledger
+spec:
+  selector: { app.kubernetes.io/name: dledger }
+  ports:
+    - { name: client, port: 8081 }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: dledger
+  namespace: dledger
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app.kubernetes.io/name: dledger }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: dledger
+  namespace: dledger
+spec:
+  serviceName: members
+  # Changing this number does not change the members of the group.
+  replicas: 3
+  # A member needs a majority to become ready, so the pods must start together. Updates still go one by one.
+  podManagementPolicy: Parallel
+  minReadySeconds: 10
+  selector:
+    matchLabels: { app.kubernetes.io/name: dledger }
+  template:
+    metadata:
+      labels: { app.kubernetes.io/name: dledger }
+    spec:
+      terminationGracePeriodSeconds: 30
+      automountServiceAccountToken: false
+      # Service links would set DLEDGER_* variables, which override the configuration.
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: { app.kubernetes.io/name: dledger }
+      initContainers:
+        # Holds a pod with an empty volume until an operator decides whether it founds a group or joins one.
+        - name: wait-for-data
+          image: dledger:local
+          command:
+            - sh
+            - -c
+            - |
+              trap 'exit 1' TERM
+              echo 'Waiting for a data directory from "member init", or for "join" in the configuration.'
+              until [ -e /var/lib/dledger/data/identity.json ] || grep -q '^join:' /etc/dledger/$POD_NAME.yaml; do
+                sleep 1
+              done
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: { fieldPath: metadata.name }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/dledger }
+            - { name: config, mountPath: /etc/dledger, readOnly: true }
+      containers:
+        - name: member
+          image: dledger:local
+          command: [dledger, broker, -c, /etc/dledger/$(POD_NAME).yaml]
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: { fieldPath: metadata.name }
+          ports:
+            - { name: client, containerPort: 8081 }
+            - { name: peer, containerPort: 40911 }
+            - { name: metrics, containerPort: 5557 }
+          startupProbe:
+            httpGet: { path: /livez, port: metrics }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 150
+          livenessProbe:
+            httpGet: { path: /livez, port: metrics }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /readyz, port: metrics }
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 3
+          resources:
+            requests: { cpu: '1', memory: 2Gi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/dledger }
+            - { name: config, mountPath: /etc/dledger, readOnly: true }
+      volumes:
+        - name: config
+          configMap: { name: dledger }
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: { storage: 100Gi }

@@ -1,0 +1,180 @@
+/**
+ * Runs the commands and configurations of deploy/ as processes, with one test machine for each container. The commands
+ * that an operator types come from docs/operating/containers.md.
+ */
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { posix } from 'node:path'
+import { beforeAll, describe, expect, test, vi } from 'vitest'
+import { parse, parseAllDocuments } from 'yaml'
+import { noNamespaces } from '../../jepsen-like/cluster/namespaces.ts'
+import { textOf } from '../support/tree.ts'
+import { type InstalledPackage, installPackage } from './installed-package.ts'
+import { type Job, Machines } from './machines/machines.ts'
+import { blocksUnder } from './machines/manual.ts'
+
+const PAGE = 'docs/operating/containers.md'
+const DOCKERFILE = textOf('deploy/Dockerfile')
+const WAIT = { timeout: 60_000, interval: 300 }
+const TEST_MS_MAX = 400_000
+
+interface Service {
+  readonly environment: Readonly<Record<string, string>>
+  readonly volumes: readonly string[]
+  readonly healthcheck: { readonly test: readonly string[] }
+}
+
+interface Probe {
+  readonly httpGet: { readonly path: string; readonly port: string }
+}
+
+interface Container extends Record<'startupProbe' | 'livenessProbe' | 'readinessProbe', Probe> {
+  readonly command: readonly string[]
+  readonly ports: readonly { readonly name: string; readonly containerPort: number }[]
+}
+
+interface Manifest {
+  readonly ConfigMap: { readonly data: Readonly<Record<string, string>> }
+  readonly StatefulSet: {
+    readonly metadata: { readonly name: string; readonly namespace: string }
+    readonly spec: {
+      readonly serviceName: string
+      readonly replicas: number
+      readonly template: { readonly spec: Record<'initContainers' | 'containers', readonly [Container]> }
+    }
+  }
+}
+
+const why = noNamespaces()
+if (why !== '') console.warn(`the tests of deploy/ are left out: ${why}`)
+
+describe.runIf(why === '')('the files in deploy/', { timeout: TEST_MS_MAX }, () => {
+  let installed: InstalledPackage
+
+  beforeAll(async () => {
+    installed = await installPackage()
+    return () => installed.remove()
+  }, TEST_MS_MAX)
+
+  test('the Compose services form a group and pass their health checks', async () => {
+    const compose = parse(textOf('deploy/compose/compose.yaml'), { merge: true }) as {
+      readonly services: Readonly<Record<string, Service>>
+    }
+    const services = Object.entries(compose.services)
+    const machines = await containers(installed, Object.keys(compose.services))
+    const [page = ''] = blocksUnder(PAGE, 'Compose')
+    const command = JSON.parse(matched(DOCKERFILE, /^CMD (.*)/m)) as string[]
+    for (const [name, { volumes, environment }] of services) {
+      const [source = '', target = ''] = volumes.find((volume) => volume.startsWith('.'))?.split(':') ?? []
+      mount(machines, name, target, textOf(posix.join('deploy/compose', source)))
+      await start(machines, name, environment, matched(page, /run --rm member\$n (.*)/)).done
+      start(machines, name, environment, shellWords(command))
+    }
+    for (const [name, { environment, healthcheck }] of services) {
+      await vi.waitFor(
+        () => start(machines, name, environment, shellWords(healthcheck.test.slice(1))).done,
+        WAIT,
+      )
+    }
+    const environment = compose.services['member1']?.environment ?? {}
+    const status = start(machines, 'member1', environment, matched(page, /exec member1 (.*)/))
+    expect(await status.done).toMatch(/healthy/i)
+  })
+
+  test('the pods wait to be founded, pass their probes, and replace a lost volume', async () => {
+    const objects = parseAllDocuments(textOf('deploy/kubernetes/dledger.yaml')).map(
+      (one) => one.toJS() as { kind: string },
+    )
+    const manifest: unknown = Object.fromEntries(objects.map((object) => [object.kind, object]))
+    const { ConfigMap: configMap, StatefulSet: statefulSet } = manifest as Manifest
+    const { metadata, spec } = statefulSet
+    const {
+      initContainers: [waiter],
+      containers: [member],
+    } = spec.template.spec
+    const pods = Array.from({ length: spec.replicas }, (_, n) => `${metadata.name}-${n}`)
+    const machines = await containers(
+      installed,
+      pods,
+      `${spec.serviceName}.${metadata.namespace}.svc.cluster.local`,
+    )
+    const exec = (pod: string, command: string): Job => start(machines, pod, { POD_NAME: pod }, command)
+    const launch = (pod: string, { command }: Container): Job =>
+      exec(pod, shellWords(command.map((word) => word.replaceAll('$(POD_NAME)', pod))))
+    /** Starts the init container, lets `release` end its wait, and starts the member. */
+    const startPod = async (pod: string, release: () => unknown): Promise<Job> => {
+      const waiting = launch(pod, waiter)
+      await vi.waitFor(() => expect(waiting.output()).toContain('Waiting'), WAIT)
+      expect(waiting.process.exitCode).toBeNull()
+      await release()
+      await waiting.done
+      return launch(pod, member)
+    }
+    const configOf = (pod: string): string => configMap.data[`${pod}.yaml`] ?? ''
+    const configure = (pod: string, text: string): void =>
+      mount(machines, pod, `/etc/dledger/${pod}.yaml`, text)
+
+    const [, found = ''] = blocksUnder(PAGE, 'Kubernetes')
+    const running: Job[] = []
+    for (const [n, pod] of pods.entries()) {
+      configure(pod, configOf(pod))
+      const init = matched(found, /wait-for-data -- (.*)/).replaceAll('$n', String(n))
+      running.push(await startPod(pod, () => exec(pod, init).done))
+    }
+    const healthy = matched(found, /-c member -- (.*)/)
+    await exec('dledger-0', healthy).done
+    for (const { httpGet } of [member.startupProbe, member.livenessProbe, member.readinessProbe]) {
+      const port = member.ports.find(({ name }) => name === httpGet.port)?.containerPort
+      const probe = `fetch('http://dledger-1:${port}${httpGet.path}').then((r) => process.exit(r.ok ? 0 : 1))`
+      await vi.waitFor(() => exec('dledger-0', shellWords(['node', '-e', probe])).done, WAIT)
+    }
+
+    running[2]?.process.kill('SIGKILL')
+    await expect(running[2]?.done).rejects.toThrow('SIGKILL')
+    rmSync(machines.path('dledger-2', 'var-lib/dledger/data'), { recursive: true })
+    const joining = `${configOf('dledger-2').replaceAll('id: 3', 'id: 4')}join: prod-1\n`
+    await startPod('dledger-2', () => configure('dledger-2', joining))
+    const [replace = ''] = blocksUnder(PAGE, 'A lost volume')
+    const command = matched(replace, / -- (.*)/).replaceAll('$host', matched(replace, /^host=(.*)/))
+    await exec('dledger-0', command).done
+    expect(await exec('dledger-2', healthy).done).toMatch(/healthy/i)
+  })
+})
+
+/** Boots one machine for each name, with the user and the volume directory of the image. */
+async function containers(
+  installed: InstalledPackage,
+  names: readonly string[],
+  domain?: string,
+): Promise<Machines> {
+  const machines = new Machines()
+  await machines.boot(installed, names, domain)
+  for (const name of names) await machines.run(name, matched(DOCKERFILE, /^RUN (useradd(?:.*\\\n)*.*)/m))
+  return machines
+}
+
+/** Starts a command as the user of the image. */
+function start(
+  machines: Machines,
+  name: string,
+  env: Readonly<Record<string, string>>,
+  command: string,
+): Job {
+  const variables = shellWords(Object.entries(env).map(([key, value]) => `${key}=${value}`))
+  const user = matched(DOCKERFILE, /^USER (\d+)/m)
+  return machines.start(name, `cd /\nexec sudo -u ${user} env -u MACHINES ${variables} ${command}`)
+}
+
+function mount(machines: Machines, name: string, path: string, text: string): void {
+  mkdirSync(machines.path(name, posix.dirname(path)), { recursive: true })
+  writeFileSync(machines.path(name, path), text)
+}
+
+function matched(text: string, pattern: RegExp): string {
+  const found = pattern.exec(text)?.[1]
+  if (found === undefined) throw new Error(`nothing matches ${pattern} in:\n${text}`)
+  return found
+}
+
+function shellWords(words: readonly string[]): string {
+  return words.map((word) => `'${word.replaceAll("'", `'\\''`)}'`).join(' ')
+}

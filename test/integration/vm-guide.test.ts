@@ -1,0 +1,106 @@
+/** Follows docs/operating/vm-guide.md from the installed package. The commands come from the page and from `init`. */
+import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { noNamespaces } from '../../jepsen-like/cluster/namespaces.ts'
+import { installPackage } from './installed-package.ts'
+import { Machines, WORKSTATION } from './machines/machines.ts'
+import { blocksUnder } from './machines/manual.ts'
+
+const GUIDE = 'docs/operating/vm-guide.md'
+const START = '2. Generate the files and start the group'
+const VMS = ['vm1', 'vm2', 'vm3']
+const WAIT = { timeout: 60_000, interval: 200 }
+const TEST_MS_MAX = 600_000
+
+const why = noNamespaces()
+if (why !== '') console.warn(`the test of the VM guide is left out: ${why}`)
+
+interface Members {
+  readonly leaderId: number
+  readonly members: readonly { readonly id: number }[]
+}
+
+test.runIf(why === '')(
+  'the guide gives a group that loses nothing in a partition, a disk replacement and a rolling restart',
+  async () => {
+    const installed = await installPackage()
+    onTestFinished(() => installed.remove())
+    const machines = new Machines()
+    await machines.boot(installed, VMS)
+    await startGroup(machines)
+
+    const [environment = '', firstMessage = ''] = blocksUnder(GUIDE, '3. Check the group')
+    const run = (script: string): Promise<string> => machines.run(WORKSTATION, environment + script)
+    expect(await run(firstMessage)).toContain('first message')
+
+    const [command = ''] = blocksUnder(GUIDE, '4. Test it under faults')
+    const verify = machines.start(WORKSTATION, `${environment}exec ${command.trim()} --json`)
+    await vi.waitFor(() => expect(verify.output()).toContain('Inject faults now'), WAIT)
+    await partitionLeader(run)
+    await replaceDisk(machines, run)
+    await restartEach(machines, run)
+
+    expect(verify.process.exitCode).toBeNull()
+    verify.process.kill('SIGINT')
+    const report = JSON.parse(await verify.done) as { readonly acknowledged: number }
+    expect(report).toMatchObject({ verdict: 'pass', lost: 0, reordered: 0 })
+    expect(report.acknowledged).toBeGreaterThan(0)
+    // The replaced member, whose disk was empty, serves what was written before and during the partition.
+    await run('dledger-cli member transfer 4')
+    const stored = await run('dledger-cli consume orders --group audit -n 2 -e vm3:8081')
+    expect(stored).toContain('first message')
+    expect(stored).toContain('during the partition')
+  },
+  TEST_MS_MAX,
+)
+
+type Run = (script: string) => Promise<string>
+
+async function startGroup(machines: Machines): Promise<void> {
+  const printed = await machines.run(WORKSTATION, blocksUnder(GUIDE, START).join(''))
+  expect([printed]).toEqual(blocksUnder(GUIDE, START, 'text'))
+  const commands = printed.split('\n').filter((line) => line.startsWith('    '))
+  await machines.run(WORKSTATION, commands.join('\n'))
+}
+
+async function partitionLeader(run: Run): Promise<void> {
+  const [cut = '', heal = ''] = blocksUnder(GUIDE, 'Partition the leader')
+  await run(cut)
+  await vi.waitFor(async () => expect([2, 3]).toContain((await membersAt(run, 'vm2')).leaderId), WAIT)
+  await run('dledger-cli produce orders "during the partition" -e vm2:8081,vm3:8081')
+  await vi.waitFor(() => expect(run('dledger-cli status')).rejects.toThrow(/degraded/i), WAIT)
+  await run(heal)
+}
+
+async function replaceDisk(machines: Machines, run: Run): Promise<void> {
+  const [stop = '', replace = ''] = blocksUnder(GUIDE, 'Replace a disk')
+  await run(stop)
+  const data = machines.path('vm3', 'var-lib/dledger')
+  rmSync(data, { recursive: true })
+  mkdirSync(`${data}/lost+found`, { recursive: true, mode: 0o700 })
+
+  // Neither installing again nor starting the unit founds a group on the new disk.
+  const install = 'ssh vm3 sudo sh dledger-prod-1/install.sh'
+  await run(`${install}\nssh vm3 sudo systemctl start dledger-broker`)
+  const status = machines.path('vm3', 'dledger-broker.status')
+  await vi.waitFor(() => expect(readFileSync(status, 'utf8')).toBe('78\n'), WAIT)
+  expect(existsSync(`${data}/identity.json`)).toBe(false)
+
+  await run(replace)
+  expect((await membersAt(run, 'vm3')).members.map(({ id }) => id)).toEqual([1, 2, 4])
+  // The old configuration does not come back by accident.
+  await expect(run(install)).rejects.toThrow('/etc/dledger/member.yaml exists and differs')
+}
+
+async function restartEach(machines: Machines, run: Run): Promise<void> {
+  const pids = (): string[] => VMS.map((vm) => readFileSync(machines.path(vm, 'dledger-broker.pid'), 'utf8'))
+  const before = pids()
+  await run(blocksUnder(GUIDE, 'Restart each member').join(''))
+  expect(pids().filter((pid) => before.includes(pid))).toEqual([])
+  // The loop hides the exit code of its last wait. A name server is enough to find the group.
+  await run('dledger-cli status --wait healthy -e vm3:9876')
+}
+
+async function membersAt(run: Run, vm: string): Promise<Members> {
+  return JSON.parse(await run(`dledger-cli member list --json -e ${vm}:8081`)) as Members
+}
