@@ -29,9 +29,12 @@ test.runIf(why === '')(
     await machines.boot(installed, VMS)
     await startGroup(machines)
 
-    const [environment = '', firstMessage = ''] = blocksUnder(GUIDE, '3. Check the group')
+    const [environment = '', firstMessage = '', doctor = ''] = blocksUnder(GUIDE, '3. Check the group')
     const run = (script: string): Promise<string> => machines.run(WORKSTATION, environment + script)
     expect(await run(firstMessage)).toContain('first message')
+    // The verdict depends on the disk and the load of this machine, so only the configuration's finding is checked.
+    expect(await run(`${doctor.trim()} || [ $? = 1 ]`)).toContain('member 1 of broker-0')
+    await reload(machines, run)
 
     const [command = ''] = blocksUnder(GUIDE, '4. Test it under faults')
     const verify = machines.start(WORKSTATION, `${environment}exec ${command.trim()} --json`)
@@ -59,8 +62,28 @@ type Run = (script: string) => Promise<string>
 async function startGroup(machines: Machines): Promise<void> {
   const printed = await machines.run(WORKSTATION, blocksUnder(GUIDE, START).join(''))
   expect([printed]).toEqual(blocksUnder(GUIDE, START, 'text'))
+  await refuseForeignDirectory(machines)
   const commands = printed.split('\n').filter((line) => line.startsWith('    '))
   await machines.run(WORKSTATION, commands.join('\n'))
+}
+
+/** The install script does not take over a directory that holds other files, and then changes nothing. */
+async function refuseForeignDirectory(machines: Machines): Promise<void> {
+  const data = machines.path('vm1', 'var-lib/dledger')
+  mkdirSync(`${data}/photos`, { recursive: true })
+  const install = machines.run(WORKSTATION, 'scp -r conf/vm1 vm1:trial\nssh vm1 sudo sh trial/install.sh')
+  await expect(install).rejects.toThrow('/var/lib/dledger is not empty')
+  expect(existsSync(machines.path('vm1', 'etc/dledger'))).toBe(false)
+  rmSync(data, { recursive: true })
+}
+
+async function reload(machines: Machines, run: Run): Promise<void> {
+  for (const unit of ['dledger-broker', 'dledger-namesrv']) {
+    const log = (): string => readFileSync(machines.path('vm1', `${unit}.log`), 'utf8')
+    await vi.waitFor(() => expect(log()).toContain('boot success'), WAIT)
+    await run(`ssh vm1 sudo systemctl reload ${unit}`)
+    await vi.waitFor(() => expect(log()).toContain('configuration reloaded'), WAIT)
+  }
 }
 
 async function partitionLeader(run: Run): Promise<void> {

@@ -2,7 +2,8 @@
 import { EXIT } from '../exit-codes.ts'
 import { type Deployment, MEMBER_CONFIG_PATH, NAMESRV_CONFIG_PATH, SERVICE_USER } from './deployment.ts'
 
-const SANDBOX = `# MemoryDenyWriteExecute is absent because V8 compiles at run time. AF_NETLINK lists the host's addresses.
+const SANDBOX = `# V8 compiles at run time, so it uses @pkey and cannot run with MemoryDenyWriteExecute.
+# AF_NETLINK lists the host's addresses.
 UMask=0077
 NoNewPrivileges=yes
 CapabilityBoundingSet=
@@ -24,7 +25,7 @@ RestrictSUIDSGID=yes
 LockPersonality=yes
 RemoveIPC=yes
 SystemCallArchitectures=native
-SystemCallFilter=@system-service
+SystemCallFilter=@system-service @pkey
 SystemCallErrorNumber=EPERM`
 
 interface Server {
