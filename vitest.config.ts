@@ -27,6 +27,7 @@ const CONCURRENT = integration([
   'apache-admin',
   'broker-conf',
   'cli-input',
+  'containers',
   'derived-data',
   'doctor',
   'every-call',

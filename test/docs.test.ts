@@ -8,6 +8,7 @@ const DIRECTORIES = [
   '.ci',
   'bench',
   'bin',
+  'deploy',
   'docs',
   'examples',
   'jepsen-like',
