@@ -8,7 +8,7 @@
  * No file is modified after its rename, so a bad checksum always means corruption and affects only that send.
  */
 import { messageOf } from '../../base/errors.ts'
-import type { Disk } from '../../base/ports.ts'
+import type { Disk, DiskFile } from '../../base/ports.ts'
 import { hasCode } from '../../store/has-code.ts'
 import type { SpoolStatus } from '../api.ts'
 import { DledgerError, type ErrorCode, type Outcome } from '../dledger-error.ts'
@@ -114,8 +114,7 @@ export class SpoolStore {
       if (file.bytes > RECORD_BYTES_MAX) return undefined
       const record = Buffer.alloc(file.bytes)
       try {
-        const handle = await this.#disk.open(nameOf(file), { create: false })
-        await handle.read(record, 0).finally(() => handle.close())
+        await this.#withFile(nameOf(file), false, (handle) => handle.read(record, 0))
       } catch (error) {
         if (hasCode(error, 'ENOENT') || hasCode(error, 'EIO')) return undefined
         throw error
@@ -150,8 +149,7 @@ export class SpoolStore {
     const { sequence, state, code } = FILE_NAME.exec(name)?.groups ?? {}
     if (sequence === undefined) return
     if (state === 'tmp') return this.#disk.remove(name)
-    const handle = await this.#disk.open(name, { create: false })
-    const bytes = await handle.size().finally(() => handle.close())
+    const bytes = await this.#withFile(name, false, (handle) => handle.size())
     const file = { sequence: Number(sequence), bytes, code: code as ErrorCode | undefined }
     if (code === undefined) this.#pending.add(file)
     else this.#rejected.add(file)
@@ -193,11 +191,17 @@ export class SpoolStore {
     }
   }
 
-  async #writeFile({ file, record }: Append): Promise<void> {
-    const handle = await this.#disk.open(temporaryNameOf(file), { create: true })
-    try {
+  #writeFile({ file, record }: Append): Promise<void> {
+    return this.#withFile(temporaryNameOf(file), true, async (handle) => {
       await handle.write([record], 0)
       await handle.sync()
+    })
+  }
+
+  async #withFile<T>(name: string, create: boolean, use: (handle: DiskFile) => Promise<T>): Promise<T> {
+    const handle = await this.#disk.open(name, { create })
+    try {
+      return await use(handle)
     } finally {
       await handle.close()
     }

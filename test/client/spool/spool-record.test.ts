@@ -1,4 +1,5 @@
 /** The file format of a spooled send. */
+import { readFileSync } from 'node:fs'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { decodeRecord, encodeRecord } from '../../../src/client/spool/spool-record.ts'
@@ -35,4 +36,18 @@ test('a send survives encoding, and any flipped bit or truncation is detected', 
       expect(decodeRecord(record)).toBeUndefined()
     }),
   )
+})
+
+test('a file of version 1 stays readable', () => {
+  const record = readFileSync(new URL('../../formats/spool-1.pending', import.meta.url))
+  const fields = { tag: 'paid', keys: ['k'], properties: { region: 'eu' }, messageGroup: 'g' }
+  expect(decodeRecord(record)).toEqual({
+    clientId: 'shop',
+    topic: 'orders',
+    messages: [
+      { messageId: 'M1', bornMs: 1, body: Buffer.from('first'), ...fields },
+      { messageId: 'M2', bornMs: 2, body: Buffer.from([0xff, 0xfe]), deliverAtMs: 3 },
+      { messageId: 'M3', bornMs: 4, body: Buffer.from('third'), priority: 5 },
+    ],
+  })
 })
