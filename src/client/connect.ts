@@ -98,10 +98,19 @@ export async function connect(options: ClientOptions): Promise<Client> {
 }
 
 function openChannels(address: string): Channels {
-  return {
-    messaging: openClient<MessagingServiceCalls>({ service: 'apache.rocketmq.v2.MessagingService', address }),
-    ledger: openClient<LedgerCalls>({ service: 'dledger.v1.Ledger', address }),
+  const sockets = new AbortController()
+  const target = { address, signal: sockets.signal }
+  const messaging = openClient<MessagingServiceCalls>({
+    ...target,
+    service: 'apache.rocketmq.v2.MessagingService',
+  })
+  const ledger = openClient<LedgerCalls>({ ...target, service: 'dledger.v1.Ledger' })
+  const close = (): void => {
+    messaging.close()
+    ledger.close()
+    sockets.abort()
   }
+  return { messaging, ledger, close }
 }
 
 function warn(error: DledgerError): void {

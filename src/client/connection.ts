@@ -18,8 +18,10 @@ const BACKOFF_MS_MAX = 1_000
 
 /** The services of one member. */
 export interface Channels {
-  readonly messaging: Pick<StreamingClient<MessagingServiceCalls>, 'call' | 'collect' | 'close'>
-  readonly ledger: Pick<StreamingClient<LedgerCalls>, 'call' | 'each' | 'close'>
+  readonly messaging: Pick<StreamingClient<MessagingServiceCalls>, 'call' | 'collect'>
+  readonly ledger: Pick<StreamingClient<LedgerCalls>, 'call' | 'each'>
+  /** Destroys the sockets, and fails the calls that use them. */
+  close(): void
 }
 
 export interface ConnectionOptions {
@@ -89,8 +91,13 @@ export class Connection {
           return await attempt(channels, request, address)
         } catch (thrown) {
           error = publicError(thrown)
-          failures.set(address, reasonOf(thrown, address, limitMs) ?? error.message)
-          if (thrown instanceof BrokerError && thrown.code === 'TIMEOUT') this.#drop(address, channels)
+          const isTimeout = thrown instanceof BrokerError && thrown.code === 'TIMEOUT'
+          // The last attempt can be too short for any answer, so its timeout does not replace an earlier reason.
+          if (!isTimeout || !failures.has(address)) {
+            failures.set(address, reasonOf(thrown, address, limitMs) ?? error.message)
+          }
+          if (isTimeout || (thrown instanceof BrokerError && thrown.code === 'CLOSED'))
+            this.#drop(address, channels)
         }
         if (error.outcome === 'unknown') outcome = 'unknown'
         if (scope.signal.aborted) break
@@ -168,12 +175,11 @@ export class Connection {
     return channels
   }
 
-  /** A connection that lost its peer without a reset would otherwise be reused until TCP gives up. */
+  /** A failed channel would keep reconnecting in the background, or reuse a dead connection until TCP gives up. */
   #drop(address: string, channels: Channels): void {
     if (this.#channels.get(address) !== channels) return
     this.#channels.delete(address)
-    channels.messaging.close()
-    channels.ledger.close()
+    channels.close()
   }
 }
 

@@ -26,7 +26,8 @@ const CODES: Readonly<Partial<Record<BrokerCode, ErrorCode>>> = {
 }
 
 /** How grpc-js reports a call that never had a connection. */
-const NEVER_SENT = /^14 UNAVAILABLE: (?:No connection established|Name resolution failed)/
+const NEVER_SENT =
+  /^14 UNAVAILABLE: No connection established|^4 DEADLINE_EXCEEDED: .*(?:Waiting for LB pick|waiting for name resolution|waiting for metadata filters)$/
 
 /** Whether the same request can succeed later, or at another member. */
 export function isTransient(error: DledgerError): boolean {

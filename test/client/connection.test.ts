@@ -61,9 +61,11 @@ test('a refusal is final, and keeps the unknown outcome of an earlier attempt', 
   expect(calls).toHaveLength(3)
 })
 
-test('the connection to a member that does not answer is replaced', async () => {
-  const timeout = new BrokerError('TIMEOUT', 'deadline', { outcome: 'unknown' })
-  const { connection, closed } = fakeGroup(({ address }) => (address === A ? fail(timeout) : stored))
+test.each([
+  ['does not answer', new BrokerError('TIMEOUT', 'deadline', { outcome: 'unknown' })],
+  ['refuses connections', refused()],
+])('the channels of a member that %s are closed', async (_, error) => {
+  const { connection, closed } = fakeGroup(({ address }) => (address === A ? fail(error) : stored))
   await transmit(connection, send, {})
   expect(closed).toEqual([A])
 })
@@ -130,4 +132,10 @@ test('a consumer waits out a long outage, reports it, and acknowledges with the 
   }
   expect(group.reports.map(({ code }) => code)).toEqual(['UNAVAILABLE', 'UNAVAILABLE'])
   expect(group.calls.at(-1)?.request).toMatchObject({ entries: [{ receiptHandle: 'new' }] })
+})
+
+test('a call that timed out before it had a connection had no effect', async () => {
+  const cause = new Error('4 DEADLINE_EXCEEDED: Deadline exceeded after 5.001s,Waiting for LB pick')
+  const { connection } = fakeGroup(() => fail(new BrokerError('TIMEOUT', '', { outcome: 'unknown', cause })))
+  await expect(transmit(connection, send, {})).rejects.toMatchObject({ code: 'UNAVAILABLE', outcome: 'none' })
 })

@@ -38,8 +38,9 @@ export function fakeGroup(answer: (call: Call) => unknown) {
       return (await answer(made)) as never
     }
     return {
-      messaging: { call, collect: call, close: () => void closed.push(address) },
-      ledger: { call, each: call, close: () => {} },
+      messaging: { call, collect: call },
+      ledger: { call, each: call },
+      close: () => void closed.push(address),
     }
   }
   const connection = new Connection({

@@ -1,0 +1,31 @@
+/** Aborting the signal of a client destroys its socket, also one that gRPC's own `close` would leave open. */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { once } from 'node:events'
+import { type AddressInfo, createServer, type Socket } from 'node:net'
+import { expect, onTestFinished, test } from 'vitest'
+import { openClient } from '../../src/rpc/client.ts'
+import type { LedgerCalls } from '../../src/rpc/generated/ledger-types.ts'
+
+test('a socket that is still connecting is destroyed, and its call fails', async () => {
+  const server = createServer((socket) => socket.on('error', () => {})).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const address = `127.0.0.1:${(server.address() as AddressInfo).port}`
+  const sockets = new AbortController()
+  const client = openClient<LedgerCalls>({ service: 'dledger.v1.Ledger', address, signal: sockets.signal })
+  const states: { wasConnecting: boolean; isDestroyed: boolean }[] = []
+  const abortEarly = (message: unknown): void =>
+    queueMicrotask(() => {
+      const { socket } = message as { socket: Socket }
+      const wasConnecting = socket.connecting
+      sockets.abort()
+      states.push({ wasConnecting, isDestroyed: socket.destroyed })
+    })
+  subscribe('net.client.socket', abortEarly)
+  onTestFinished(() => {
+    unsubscribe('net.client.socket', abortEarly)
+    client.close()
+    server.close()
+  })
+  await expect(client.call('Status', {}, { timeoutMs: 20_000 })).rejects.toMatchObject({ code: 'CLOSED' })
+  expect(states[0]).toEqual({ wasConnecting: true, isDestroyed: true })
+})
