@@ -14,6 +14,7 @@ import {
 import { broken } from '../base/assert.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import { REQUEST_BYTES_MAX } from '../base/limits.ts'
+import { abortableTarget } from './abortable-target.ts'
 import type { Draft } from './draft.ts'
 import { callsOf, type CallDefinition } from './protos.ts'
 import { brokerErrorOf } from './status.ts'
@@ -30,6 +31,8 @@ export interface ClientOptions {
   readonly address: string
   /** Speak TLS and trust the certificate authority in this file; an empty text trusts the system's. */
   readonly tls?: { readonly caPath: string }
+  /** Aborting it destroys the sockets, including one that is still connecting, which `close` leaves open. */
+  readonly signal?: AbortSignal
 }
 
 /** How long a call may take and who may end it earlier. */
@@ -85,7 +88,9 @@ class GrpcServiceClient<Calls extends CallTypes> implements StreamingClient<Call
   constructor(options: ClientOptions) {
     this.#address = options.address
     this.#calls = callsOf(options.service)
-    this.#client = new Client(options.address, credentialsOf(options), {
+    const abortable = options.signal && abortableTarget(options.address, options.signal)
+    this.#client = new Client(abortable?.target ?? options.address, credentialsOf(options), {
+      ...abortable?.options,
       'grpc.max_receive_message_length': REQUEST_BYTES_MAX,
       'grpc.max_send_message_length': -1,
       'grpc.initial_reconnect_backoff_ms': 100,
