@@ -22,7 +22,7 @@ const DRAIN_MS_DEFAULT = 60_000
 const RATE_DEFAULT = 100
 const RATE_MAX = 1_000
 /** The history of a run stays in memory, so these two limit it. */
-const MESSAGES_MAX = 360_000
+const MESSAGES_MAX = 120_000
 const DURATION_MS_MAX = 6 * 3_600_000
 /** For each member that is tried. A member that drops packets adds this to the measured outage. */
 const CALL_MS = 2_000
@@ -41,7 +41,7 @@ interface VerifyOptions extends CommonOptions {
 export function addVerifyCommand(program: Command): void {
   const examples = `Examples:
   ${cliCommand()} verify -e vm1:8081,vm2:8081,vm3:8081   run for a minute while you inject faults
-  ${cliCommand()} verify --duration 1h                   Ctrl-C ends the traffic early and still checks it
+  ${cliCommand()} verify --duration 20m                  Ctrl-C ends the traffic early and still checks it
 
 Exit codes: 0 pass, 1 a violation was found, 2 inconclusive (the run could not start or drain).
 `

@@ -184,7 +184,7 @@ test('an interrupt ends the traffic, and the run still drains', async () => {
 })
 
 test('a run beyond the limits is refused', () => {
-  expect(() => planOf({ rate: 1_000, duration: 3_600_000 })).toThrow('360000 messages, which is 6m at 1000')
+  expect(() => planOf({ rate: 1_000, duration: 3_600_000 })).toThrow('120000 messages, which is 2m at 1000')
   expect(() => planOf({ rate: 1, duration: 7 * 3_600_000 })).toThrow('limited to 6h')
   expect(() => planOf({ rate: 1, timeout: 30_000 })).toThrow('--timeout would end the run')
 })
