@@ -2,7 +2,7 @@
  * What all commands of `dledger-cli` share: `--timeout`, the search for a member that answers, and an exit that does
  * not wait for connections to members that drop packets.
  */
-import { setTimeout as pause } from 'node:timers/promises'
+import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { BrokerError } from '../base/errors.ts'
 import { parseDurationMs } from '../base/human-input.ts'
@@ -108,6 +108,8 @@ async function exitTimedOut(timeoutMs: number, mayHaveChanged: boolean, code: nu
 /** `process.exit` discards what a pipe has not yet accepted. Writes complete in order, so an empty one is a barrier. */
 async function flushOutput(): Promise<void> {
   const flush = (stream: NodeJS.WriteStream): Promise<unknown> =>
-    new Promise((resolve) => stream.write('', resolve))
+    new Promise((resolve) => (stream.writableLength > 0 ? stream.write('', resolve) : resolve(undefined)))
   await Promise.all([flush(process.stdout), flush(process.stderr)])
+  // A failed write is reported by an event, which sets the exit code.
+  await nextTurn()
 }
