@@ -9,6 +9,13 @@ import { canElect, isConnected, majorityOf, type Quorum } from './status-quorum.
 /** The peer protocol's refusal of a connection that was meant for another member. */
 const MISADDRESSED = /^This is member \d+, not (\d+):/
 
+/**
+ * Problems that only the end of a rolling upgrade resolves. They are warnings, because each step of the upgrade waits for
+ * a healthy group. They are recognized by their text, which members of older versions send too.
+ */
+const UPGRADE_PENDING =
+  /^(the group uses formats of level \d+ and could use|old entries of ledgers keep segments)/
+
 /** The findings about availability, the most urgent first. `cli` is the command that starts the CLI. */
 export function availabilityFindings(facts: GroupFacts, quorum: Quorum, cli: string): Finding[] {
   const { members } = facts
@@ -23,7 +30,7 @@ export function availabilityFindings(facts: GroupFacts, quorum: Quorum, cli: str
   ]
 }
 
-/** Problems outside the group, which do not affect its verdict. */
+/** Problems that do not affect the verdict of the group. */
 export function warningsOf(facts: GroupFacts): Finding[] {
   const fenced = (facts.superseded ?? []).filter((member) => member.status?.role === 'refused')
   const nameServers = nameServerWarnings(facts.members)
@@ -34,7 +41,12 @@ export function warningsOf(facts: GroupFacts): Finding[] {
       reason: `endpoint ${endpoint} does not answer: ${error}`,
       advice: `if ${endpoint} is a name server, start it; if it was a member, remove it from the list of endpoints`,
     }))
-  return [...nameServers, ...endpoints, ...fenced.map(supersededFinding)]
+  return [
+    ...nameServers,
+    ...endpoints,
+    ...fenced.map(supersededFinding),
+    ...facts.members.flatMap(upgradeWarnings),
+  ]
 }
 
 function electionAdvice({ voters, brokenLinks }: Quorum, cli: string): string {
@@ -75,10 +87,12 @@ function memberFindings(
   const isRefused = state.role === 'refused'
   const advice = isRefused ? refusedAdvice(member, quorum, cli) : `see ${runbook('member-reports-a-problem')}`
   // Members cannot know how this user starts the CLI, and older ones assume a checkout.
-  const found = state.problems.map((problem) => ({
-    reason: `${who}: ${problem.replaceAll(/npm run cli --|dledger-cli/g, cli)}`,
-    advice,
-  }))
+  const found = state.problems
+    .filter((problem) => !UPGRADE_PENDING.test(problem))
+    .map((problem) => ({
+      reason: `${who}: ${problem.replaceAll(/npm run cli --|dledger-cli/g, cli)}`,
+      advice,
+    }))
   if (isRefused) return found.length > 0 ? found : [{ reason: `${who} is refused by its group`, advice }]
   const isCutOff = quorum.brokenLinks.some(({ from, to }) =>
     [member.id, quorum.leaderId].every((id) => id === from || id === to),
@@ -183,4 +197,13 @@ function nameServerWarnings(members: readonly MemberFacts[]): Finding[] {
       advice: `start name server ${address}, or restore the network to it (${runbook('name-server-down')})`,
     }
   })
+}
+
+function upgradeWarnings(member: MemberFacts): Finding[] {
+  return (member.status?.problems ?? [])
+    .filter((problem) => UPGRADE_PENDING.test(problem))
+    .map((problem) => ({
+      reason: `${memberName(member)}: ${problem}`,
+      advice: 'upgrade the remaining members, one at a time (docs/operating/upgrade.md)',
+    }))
 }

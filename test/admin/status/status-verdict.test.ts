@@ -41,6 +41,20 @@ describe('healthy', () => {
     expect(two.summary).toBe('2 of 4 members answer, 0 more may fail, member 1 leads in term 2')
   })
 
+  test.each([
+    'the group uses formats of level 4 and could use 5: run the newer version of the program on member 2, 3 too',
+    'old entries of ledgers keep segments of the log that retention would let go, until all members run a version of the program that moves them up',
+  ])('an unfinished upgrade is a warning, so that a rolling upgrade can wait for health: %s', (problem) => {
+    const leader = up(1, { problems: [problem] })
+    expect(judge(leader, up(2), up(3))).toMatchObject({
+      verdict: 'healthy',
+      reasons: [],
+      warnings: [`member 1 (127.0.0.1:8081): ${problem}`],
+      advice: [expect.stringContaining('docs/operating/upgrade.md')],
+    })
+    expect(judge(leader, up(2), down(3)).verdict).toBe('degraded')
+  })
+
   test('a single member that leads is healthy', () => {
     expect(judge(up(1, { peers: [] })).verdict).toBe('healthy')
   })
