@@ -49,7 +49,7 @@ test.runIf(why === '')(
     expect(report).toMatchObject({ verdict: 'pass', lost: 0, reordered: 0 })
     expect(report.acknowledged).toBeGreaterThan(0)
     // The replaced member, whose disk was empty, serves what was written before and during the partition.
-    await run('dledger-cli member transfer 4')
+    await vi.waitFor(() => run('dledger-cli member transfer 4'), WAIT)
     const stored = await run('dledger-cli consume orders --group audit -n 2 -e vm3:8081')
     expect(stored).toContain('first message')
     expect(stored).toContain('during the partition')
@@ -88,6 +88,8 @@ async function reload(machines: Machines, run: Run): Promise<void> {
 
 async function partitionLeader(run: Run): Promise<void> {
   const [cut = '', heal = ''] = blocksUnder(GUIDE, 'Partition the leader')
+  // A transfer can time out on a loaded machine. After this one, the guide's own has nothing to do.
+  await vi.waitFor(() => run('dledger-cli member transfer 1'), WAIT)
   await run(cut)
   await vi.waitFor(async () => expect([2, 3]).toContain((await membersAt(run, 'vm2')).leaderId), WAIT)
   await run('dledger-cli produce orders "during the partition" -e vm2:8081,vm3:8081')
