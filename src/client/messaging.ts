@@ -93,6 +93,24 @@ export class MessagingClient {
   /** Sends messages of one topic in one call; a repeat at another member stores nothing twice. */
   async send(topic: string, messages: readonly OutgoingMessage[]): Promise<readonly Sent[]> {
     const drafts = messages.map((message) => this.#draft(topic, message))
+    try {
+      return await this.#store(drafts)
+    } catch (error) {
+      const isMissing = error instanceof BrokerError && error.code === 'TOPIC_NOT_FOUND'
+      // After an attempt with an unknown outcome, a later refusal would hide that the messages may be stored.
+      if (!isMissing || error.outcome === 'unknown') throw error
+    }
+    // With `topics.autoCreate`, a route query creates the topic. Without it, the query fails as the send did.
+    await this.#client.call(
+      'QueryRoute',
+      { topic: resource(topic) },
+      this.#options(this.#callMs),
+      ({ status }) => errorOfStatus(status),
+    )
+    return this.#store(drafts)
+  }
+
+  async #store(drafts: readonly Draft<Message>[]): Promise<readonly Sent[]> {
     const response = await this.#client.call(
       'SendMessage',
       { messages: drafts },

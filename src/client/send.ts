@@ -13,7 +13,7 @@ import {
 import type { Draft } from '../rpc/draft.ts'
 import { durationOf } from '../rpc/durations.ts'
 import type { Message as WireMessage, SystemProperties } from '../rpc/generated/apache-definition.ts'
-import { DigestType, Encoding, MessageType } from '../rpc/generated/apache-enums.ts'
+import { Code, DigestType, Encoding, MessageType } from '../rpc/generated/apache-enums.ts'
 import type { SendResult } from './api.ts'
 import { BYTES, parseArgument } from './arguments.ts'
 import type { Connection, RunOptions } from './connection.ts'
@@ -98,9 +98,14 @@ export function transmit(connection: Connection, send: Send, options: RunOptions
   const bornHost = hostname()
   const messages = send.messages.map((message) => wireMessage(send.topic, message, bornHost))
   return connection.run({ ...options, clientId: send.clientId }, async ({ messaging }, request) => {
-    const { status, entries } = await messaging.call('SendMessage', { messages }, request)
-    checkStatus(status)
-    return entries.map(({ messageId, offset }) => ({ status: 'stored', messageId, offset }))
+    let response = await messaging.call('SendMessage', { messages }, request)
+    if (response.status?.code === Code.TOPIC_NOT_FOUND) {
+      // With `topics.autoCreate`, a route query creates the topic. Without it, the query fails as the send did.
+      checkStatus((await messaging.call('QueryRoute', { topic: resource(send.topic) }, request)).status)
+      response = await messaging.call('SendMessage', { messages }, request)
+    }
+    checkStatus(response.status)
+    return response.entries.map(({ messageId, offset }) => ({ status: 'stored', messageId, offset }))
   })
 }
 

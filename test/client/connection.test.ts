@@ -58,7 +58,7 @@ test('a refusal is final, and keeps the unknown outcome of an earlier attempt', 
   const expected = { code: 'TOPIC_NOT_FOUND', message: 'no such topic' }
   await expect(transmit(connection, send, {})).rejects.toMatchObject({ ...expected, outcome: 'unknown' })
   await expect(transmit(connection, send, {})).rejects.toMatchObject({ ...expected, outcome: 'none' })
-  expect(calls).toHaveLength(3)
+  expect(calls.filter(({ name }) => name === 'SendMessage')).toHaveLength(3)
 })
 
 test.each([

@@ -44,7 +44,10 @@ test('a message is sent with an id, a checksum, its tag and its keys', async () 
 
 test('a refused message is an error in the words of the broker', async () => {
   const refused = { code: 40_402, message: 'topic "hello" does not exist' }
-  const { client } = memberOf({ SendMessage: { status: refused, entries: [] } })
+  const { client } = memberOf({
+    SendMessage: { status: refused, entries: [] },
+    QueryRoute: { status: refused },
+  })
   await expect(client.send('hello', [{ body: Buffer.from('hi') }])).rejects.toMatchObject({
     code: 'TOPIC_NOT_FOUND',
     message: 'topic "hello" does not exist',
