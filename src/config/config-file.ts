@@ -168,7 +168,11 @@ function validate<Schema extends z.ZodType>(
     const isPath = type === 'path' && typeof value === 'string'
     const expansion = isPath ? expandPath(value, dirname(resolve(file)), env) : expandValue(value, env)
     const subject = `${originOf(path)}: key "${name}"`
-    faults.push(...expansion.faults.map((fault) => `${subject} ${fault}`))
+    const found = expansion.faults.map((fault) => `${subject} ${fault}`)
+    // A misplaced log file loses no data, so it must not stop a server, for example after its log was rotated away.
+    if (name === 'logFile')
+      warnings.push(...found.map((fault) => `${fault}; the reference is kept as written`))
+    else faults.push(...found)
     if (expansion.warning !== undefined) warnings.push(`${subject} ${expansion.warning}`)
     input = withValueAt(input, path, expansion.value)
   }

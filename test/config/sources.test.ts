@@ -158,6 +158,14 @@ describe('expansion', () => {
     expect(() => load(`id: 1\ndata: \${UNSET}/n1\n${MEMBERS}`)).toThrow('key "data" uses ${UNSET}, but')
   })
 
+  test('an unset variable in logFile stays literal, with a warning', () => {
+    const text = 'logFile: ${UNSET}/n1.log\n'
+    for (const { config, warnings } of [load(BASE + text), resolveNamesrvConfig(text, file, { env: {} })]) {
+      expect(config.logFile).toBe(join(directory, '${UNSET}/n1.log'))
+      expect(warnings).toEqual([expect.stringContaining('key "logFile" uses ${UNSET}, but')])
+    }
+  })
+
   test.each([
     ['~/kept', { HOME: '/users/u' }],
     ['${SET}/kept', { SET: '/srv' }],
