@@ -70,13 +70,16 @@ async function checkPeer(
   const finding = about('member', client)
   if (status.id === id && status.group === config.group)
     return { findings: [peerPort, finding.ok(`member ${id} answers`)], answer: answer.value }
-  const message = `member ${status.id} of ${status.group} answers, but the configuration expects member ${id} of ${config.group}`
   // After a replacement the log has the current members, and "members" in the file may be outdated.
-  const report =
+  const isMember =
     status.group === config.group &&
     status.members.some((one) => one.id === status.id && one.clientEndpoint === client)
-      ? finding.warning
-      : finding.failure
+  if (isMember && status.id > id && !status.members.some((one) => one.id === id)) {
+    const replaced = finding.ok(`member ${status.id} answers in place of member ${id}, which was removed`)
+    return { findings: [peerPort, replaced], answer: answer.value }
+  }
+  const message = `member ${status.id} of ${status.group} answers, but the configuration expects member ${id} of ${config.group}`
+  const report = isMember ? finding.warning : finding.failure
   return {
     findings: [peerPort, report(message, 'correct "id", "group" or "members" in the configuration files')],
     answer: undefined,

@@ -74,6 +74,18 @@ const member2 = (...args: [Partial<MemberStatus>, number?, number?]): Partial<Pr
   member: (address) => (address === 'vm2:8081' ? answer(address, ...args) : answer(address)),
   bind: () => failed('EADDRINUSE'),
 })
+/** Member 4 at the address of member 2, in a group with the members `others`. */
+const successor = (others: readonly number[]): Partial<MemberStatus> => ({
+  id: 4,
+  members: [...others, 4].map((id) => ({
+    id,
+    clientEndpoint: `vm${id === 4 ? 2 : id}:8081`,
+    peerEndpoint: `vm${id === 4 ? 2 : id}:40911`,
+    role: 'voter',
+    joining: false,
+    replaces: 0,
+  })),
+})
 const vm2 = (address: Promise<Probed<string>>): Partial<Probes> => ({
   resolve: (host) => (host === 'vm2' ? address : HEALTHY.resolve(host)),
 })
@@ -94,6 +106,9 @@ test.each<[string, Partial<Probes>, string]>([
   ['another process has a port', { bind: () => failed('EADDRINUSE') }, 'failure port'],
   ['the file is that of another host', { bind: () => failed('EADDRNOTAVAIL') }, 'failure port'],
   ['another group answers', member2({ group: 'broker-9' }), 'failure member'],
+  ['a peer was replaced at its address', member2(successor([1, 3])), ''],
+  ['a successor has a wrong clock', member2(successor([1, 3]), 5_000), 'failure clock'],
+  ['the expected peer is still a member', member2(successor([1, 2, 3])), 'warning member'],
   ['a clock is 5 s ahead', member2({}, 5_000), 'failure clock'],
   ['a slow answer explains a clock offset', member2({}, 1_500, 1_400), ''],
   ['a slow disk', { syncTimes: () => ok([20, 30, 40]) }, 'warning fsync'],
