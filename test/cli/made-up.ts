@@ -47,6 +47,7 @@ export function state(id: number, changes: Partial<MemberStatus> = {}): MemberSt
     formatLevelKnown: 2,
     retention: null,
     nameServerFailures: [],
+    securityNotes: [],
     logCondition: {
       inDoubt: false,
       damagedRecords: 0,

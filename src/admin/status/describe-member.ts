@@ -44,6 +44,8 @@ export interface MemberFacts {
   /** What is odd about the clients, in sentences: known on the leader only. */
   readonly clientWarnings: readonly string[]
   readonly nameServerFailures: readonly NameServerFailure[]
+  /** Sentences that do not affect the verdict. Members that report the same sentence are listed together. */
+  readonly securityNotes: readonly string[]
 }
 
 export function describeMember(facts: MemberFacts): Draft<MemberStatus> {
@@ -96,6 +98,7 @@ export function describeMember(facts: MemberFacts): Draft<MemberStatus> {
     logCondition: logCondition(facts),
     retention: retentionStatus(broker),
     nameServerFailures: facts.nameServerFailures,
+    securityNotes: facts.securityNotes,
   }
 }
 

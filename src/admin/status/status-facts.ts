@@ -60,7 +60,9 @@ export interface GroupVerdict {
   readonly reasons: readonly string[]
   /** Problems that do not affect the verdict, such as a name server that is down. */
   readonly warnings: readonly string[]
-  /** What to do about both, in sentences. */
+  /** What the members report about their security. It does not affect the verdict. */
+  readonly securityNotes: readonly string[]
+  /** What to do about reasons and warnings, in sentences. */
   readonly advice: readonly string[]
   /** 0 while nobody leads. */
   readonly leaderId: number

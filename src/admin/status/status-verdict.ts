@@ -16,6 +16,7 @@ import {
 } from './status-facts.ts'
 import { availabilityFindings, warningsOf } from './status-findings.ts'
 import { type Quorum, quorumOf, replicationLagOf } from './status-quorum.ts'
+import { securityNotesOf } from './status-security.ts'
 
 /** The commands that advice names. */
 export interface Commands {
@@ -44,6 +45,7 @@ export function judgeGroup(facts: GroupFacts, commands: Commands = { cli: 'dledg
     summary: summaryOf(facts.members.length, answering.length, quorum),
     reasons: findings.map((finding) => finding.reason),
     warnings: warnings.map((warning) => warning.reason),
+    securityNotes: securityNotesOf(facts.members, commands.cli),
     advice: [...new Set([...findings, ...warnings].flatMap((finding) => finding.advice ?? []))],
     leaderId: quorum.leaderId,
     term: quorum.term,

@@ -29,6 +29,7 @@ function groupText(group: GroupVerdict, paint: Paint, width: number | undefined)
     ...labelled('why', group.reasons),
     ...labelled('warn', group.warnings),
     ...labelled('do', group.advice),
+    ...labelled('note', group.securityNotes),
     '',
     tableText(columnsOf(group.members), group.members, width, (member) =>
       member.status === undefined ? { from: CELLS_BEFORE_ERROR, text: member.error } : undefined,

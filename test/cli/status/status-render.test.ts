@@ -66,3 +66,26 @@ test('programs get the verdict and every member, with an error where there is no
     ],
   })
 })
+
+test('security notes are shown once with their members, and do not change the verdict', () => {
+  const open = 'the client port is open'
+  const members = [up(1, { securityNotes: [open] }), up(2, { securityNotes: [open, 'expires soon'] }), up(3)]
+  const group = judgeGroup({ group: 'broker-0', members })
+  expect(statusText([group], plain).split('\n').slice(1, 3)).toEqual([
+    `  note members 1, 2: ${open}`,
+    '       member 2: expires soon',
+  ])
+  expect(statusJson([group])).toMatchObject({
+    verdict: 'healthy',
+    groups: [
+      {
+        securityNotes: [`members 1, 2: ${open}`, 'member 2: expires soon'],
+        members: [
+          { securityNotes: [open] },
+          { securityNotes: [open, 'expires soon'] },
+          { securityNotes: [] },
+        ],
+      },
+    ],
+  })
+})
