@@ -452,6 +452,7 @@ class Member implements RunningMember {
       foundingProblems: this.#founding.problems(),
       clientWarnings: this.#admin.clients.warnings,
       nameServerFailures: this.#nameServerFailures.current,
+      securityNotes: [],
     }
   }
 }

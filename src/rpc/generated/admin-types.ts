@@ -114,6 +114,12 @@ export interface MemberStatus {
   readonly retention: RetentionStatus | null
   /** The name servers with which the latest registration failed. Empty from a member of an older version. */
   readonly nameServerFailures: readonly NameServerFailure[]
+  /** Sentences about the member's security, such as an open listener. They do not affect the verdict of `status`. */
+  readonly securityNotes: readonly string[]
+  /** The values of peerTls.mode, tls.mode and auth.mode that are in effect. Absent from a member of an older version. */
+  readonly peerTlsMode?: string
+  readonly clientTlsMode?: string
+  readonly authMode?: string
 }
 
 /** A name server with which a member cannot register. */
