@@ -2,19 +2,17 @@
  * A client for one service at one address, on grpc-js. Used by programs of our own: name server clients,
  * the command line, the benches. Every failure is a `BrokerError`.
  */
-import { readFileSync } from 'node:fs'
-import {
-  ChannelCredentials,
-  Client,
-  type CallOptions,
-  connectivityState,
-  Metadata,
-  type ServiceError,
-} from '@grpc/grpc-js'
+import { Client, type CallOptions, connectivityState, Metadata, type ServiceError } from '@grpc/grpc-js'
 import { broken } from '../base/assert.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import { REQUEST_BYTES_MAX } from '../base/limits.ts'
 import { abortableTarget } from './abortable-target.ts'
+import {
+  channelSecurity,
+  type ClientSecurity,
+  type Credentials,
+  signatureHeaders,
+} from './client-security.ts'
 import type { Draft } from './draft.ts'
 import { callsOf, type CallDefinition } from './protos.ts'
 import { brokerErrorOf } from './status.ts'
@@ -24,13 +22,11 @@ import type { CallTypes } from './typed-service.ts'
 const RECONNECT_MS_MAX = 500
 
 /** Where and how to connect. */
-export interface ClientOptions {
+export interface ClientOptions extends ClientSecurity {
   /** The full name of the service, for example `dledger.v1.Admin`. */
   readonly service: string
   /** `host:port`. */
   readonly address: string
-  /** Speak TLS and trust the certificate authority in this file; an empty text trusts the system's. */
-  readonly tls?: { readonly caPath: string }
   /** Aborting it destroys the sockets, including one that is still connecting, which `close` leaves open. */
   readonly signal?: AbortSignal
 }
@@ -75,7 +71,7 @@ export interface StreamingClient<Calls extends CallTypes> extends ServiceClient<
   whenLost(lost: () => void): void
 }
 
-/** Opens a client. The connection is made at the first call. */
+/** Opens a client. The connection is made at the first call. Throws BAD_REQUEST for unusable TLS files. */
 export function openClient<Calls extends CallTypes>(options: ClientOptions): StreamingClient<Calls> {
   return new GrpcServiceClient<Calls>(options)
 }
@@ -83,13 +79,17 @@ export function openClient<Calls extends CallTypes>(options: ClientOptions): Str
 class GrpcServiceClient<Calls extends CallTypes> implements StreamingClient<Calls> {
   readonly #address: string
   readonly #client: Client
+  readonly #credentials: Credentials | undefined
   readonly #calls: Readonly<Record<string, CallDefinition>>
 
   constructor(options: ClientOptions) {
     this.#address = options.address
     this.#calls = callsOf(options.service)
+    this.#credentials = options.credentials
+    const channel = channelSecurity(options.address, options.tls)
     const abortable = options.signal && abortableTarget(options.address, options.signal)
-    this.#client = new Client(abortable?.target ?? options.address, credentialsOf(options), {
+    this.#client = new Client(abortable?.target ?? options.address, channel.credentials, {
+      ...channel.options,
       ...abortable?.options,
       'grpc.max_receive_message_length': REQUEST_BYTES_MAX,
       'grpc.max_send_message_length': -1,
@@ -118,7 +118,7 @@ class GrpcServiceClient<Calls extends CallTypes> implements StreamingClient<Call
         requests.encode,
         responses.decode,
         request,
-        metadataOf(options),
+        metadataOf(options, this.#credentials),
         callOptions(options),
         answered,
       )
@@ -148,7 +148,7 @@ class GrpcServiceClient<Calls extends CallTypes> implements StreamingClient<Call
         requests.encode,
         responses.decode,
         request,
-        metadataOf(options),
+        metadataOf(options, this.#credentials),
         callOptions(options),
       )
       stream.on('data', (item: Calls[Name]['response']) => {
@@ -222,18 +222,13 @@ class GrpcServiceClient<Calls extends CallTypes> implements StreamingClient<Call
   }
 }
 
-function credentialsOf(options: ClientOptions): ChannelCredentials {
-  if (options.tls === undefined) return ChannelCredentials.createInsecure()
-  const { caPath } = options.tls
-  return ChannelCredentials.createSsl(caPath === '' ? null : readFileSync(caPath))
-}
-
 function callOptions(options: RequestOptions): CallOptions {
   return { deadline: Date.now() + options.timeoutMs }
 }
 
-function metadataOf(options: RequestOptions): Metadata {
+function metadataOf(options: RequestOptions, credentials: Credentials | undefined): Metadata {
   const metadata = new Metadata()
-  for (const [name, value] of Object.entries(options.metadata ?? {})) metadata.set(name, value)
+  const signature = credentials && signatureHeaders(credentials, Date.now())
+  for (const [name, value] of Object.entries({ ...signature, ...options.metadata })) metadata.set(name, value)
   return metadata
 }
