@@ -1,7 +1,8 @@
 /** Finds mistakes in a member's configuration that its schema cannot rule out. */
 import { accessSync, constants, statSync } from 'node:fs'
 import { messageOf } from '../base/errors.ts'
-import { type BrokerConfig, splitEndpoint } from './config.ts'
+import { type AuthConfig, type BrokerConfig, splitEndpoint, type TlsFiles } from './config.ts'
+import { exposedFileWarning } from './credentials-file.ts'
 
 /** A sentence for each setting that is probably wrong, although the member starts with it. */
 export function configWarnings({ members, raft }: BrokerConfig): string[] {
@@ -26,7 +27,8 @@ export function configWarnings({ members, raft }: BrokerConfig): string[] {
 /** A sentence for each configured certificate file that cannot be read. The member cannot start with any of them. */
 export function certificateFaults({ tls }: BrokerConfig): string[] {
   if (tls === undefined) return []
-  return (['cert', 'key'] as const).flatMap((key) => {
+  return (['cert', 'key', 'ca', 'caKey'] as const).flatMap((key) => {
+    if (tls[key] === undefined) return []
     try {
       accessSync(tls[key], constants.R_OK)
       return statSync(tls[key]).isDirectory()
@@ -36,4 +38,17 @@ export function certificateFaults({ tls }: BrokerConfig): string[] {
       return [`key "tls.${key}" names a file that cannot be read: ${messageOf(error)}`]
     }
   })
+}
+
+/** A warning for each file with a secret that other users can read. */
+export function secretFileWarnings({
+  tls,
+  auth,
+}: {
+  readonly tls?: TlsFiles | undefined
+  readonly auth?: AuthConfig
+}): string[] {
+  return [tls?.key, tls?.caKey, auth?.firstUserFile, auth?.recoveryUserFile].flatMap(
+    (file) => (file === undefined ? undefined : exposedFileWarning(file)) ?? [],
+  )
 }

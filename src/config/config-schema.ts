@@ -6,6 +6,14 @@ import { z } from 'zod'
 import { CLIENT_MEMORY_BYTES_MIN, DELAY_MS_MAX } from '../base/limits.ts'
 import { CONFIG_DEFAULTS as DEFAULTS, TRANSPORTS } from './config.ts'
 import {
+  auth,
+  checkTlsKeys,
+  memberPeerTls,
+  memberTls,
+  namesrvPeerTls,
+  namesrvTls,
+} from './security-schema.ts'
+import {
   choice,
   endpoint,
   endpoints,
@@ -56,11 +64,6 @@ const listen = section({
     .optional()
     .meta({ description: 'The bind address for the other members.', defaultText: 'from `members`' }),
   metrics: listenAddress.optional().describe('The bind address of the HTTP listener for metrics and probes.'),
-})
-
-const tls = section({
-  cert: path.meta({ description: 'The PEM certificate of the client port.', defaultText: 'generated' }),
-  key: path.meta({ description: 'The PEM private key of `tls.cert`.', defaultText: 'generated' }),
 })
 
 const log = section({
@@ -152,7 +155,16 @@ export const brokerSchema = section({
     .meta({ description: 'The name servers to register with.', reloadable: true }),
   bootstrap: name.optional().describe('The cluster id to found when the data directory is empty.'),
   join: name.optional().describe('The cluster id to join when the data directory is empty.'),
-  tls: tls.optional(),
+  tls: memberTls.optional(),
+  peerTls: memberPeerTls.prefault({}),
+  auth: auth.prefault({}),
+  namespaces: section({
+    isolate: flag
+      .default(DEFAULTS.namespaces.isolate)
+      .describe(
+        'Give each client namespace its own topics and consumer groups. Use the same value on all members.',
+      ),
+  }).prefault({}),
   transport: choice(TRANSPORTS, TRANSPORTS.join(' or '))
     .default(DEFAULTS.transport)
     .describe('The gRPC server on the client port.'),
@@ -184,6 +196,7 @@ export const brokerSchema = section({
   const fault = (at: (string | number)[], expected: string): void => {
     context.addIssue({ code: 'custom', path: at, message: expected })
   }
+  checkTlsKeys(config, context)
   if (config.join !== undefined && config.bootstrap !== undefined) {
     fault(['join'], 'nothing beside "bootstrap": a member founds a cluster or joins one')
   }
@@ -206,9 +219,11 @@ export const brokerSchema = section({
 /** The configuration of a name server as it is written. */
 export const namesrvSchema = section({
   listen: listenAddress.default(`127.0.0.1:${DEFAULTS.namesrvPort}`).describe('The bind address.'),
+  tls: namesrvTls.optional(),
+  peerTls: namesrvPeerTls.prefault({}),
   logLevel,
   logFile,
-})
+}).superRefine(checkTlsKeys)
 
 /** A RocketMQ setting that is validated and has no effect. */
 function ignored(names: readonly string[]): z.ZodOptional<z.ZodType<string>> {

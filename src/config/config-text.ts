@@ -5,14 +5,14 @@ import { BrokerError, messageOf } from '../base/errors.ts'
 /** The largest configuration file. */
 export const CONFIG_BYTES_MAX = 1024 * 1024
 
-/** Reads UTF-8, or UTF-16 with a byte order mark. Throws `BrokerError` CONFIG_INVALID. */
-export function readConfigText(file: string): string {
+/** Reads UTF-8, or UTF-16 with a byte order mark. `kind` names the file in errors. Throws `BrokerError` CONFIG_INVALID. */
+export function readConfigText(file: string, kind = 'configuration'): string {
   try {
     const bytes = readBounded(file)
     const isUtf16 = bytes[0] === 0xff && bytes[1] === 0xfe
     return bytes.toString(isUtf16 ? 'utf16le' : 'utf8')
   } catch (cause) {
-    throw new BrokerError('CONFIG_INVALID', `the configuration ${file} cannot be read: ${messageOf(cause)}`, {
+    throw new BrokerError('CONFIG_INVALID', `the ${kind} ${file} cannot be read: ${messageOf(cause)}`, {
       cause,
     })
   }

@@ -24,10 +24,56 @@ export interface MemberEndpoints {
   readonly client: string
 }
 
-/** Certificate and private key as paths of PEM files. */
+/** Paths of PEM files. */
 export interface TlsFiles {
-  readonly cert: string
-  readonly key: string
+  /** The certificate, followed by its intermediates. Rule: `cert` and `key` are set together. */
+  readonly cert?: string | undefined
+  readonly key?: string | undefined
+  /** The CA bundle that verifies peers and client certificates. */
+  readonly ca?: string | undefined
+  /** The private key of a CA in `ca`, with which the server renews `cert`. Rule: only with `cert` and `ca`. */
+  readonly caKey?: string | undefined
+}
+
+/** What the client port accepts: plaintext and TLS, TLS only, or TLS with a client certificate only. */
+export const TLS_MODES = ['optional', 'required', 'mutual'] as const
+
+/** One of `TLS_MODES`. */
+export type TlsMode = (typeof TLS_MODES)[number]
+
+/** The certificates of a member. Without `cert`, the member creates its own. */
+export interface TlsConfig extends TlsFiles {
+  /** `undefined` means `optional`. Rule: `mutual` only with `ca`. */
+  readonly mode?: TlsMode | undefined
+}
+
+/** The stages of a rolling change from plaintext to mutual TLS between servers, in order. */
+export const PEER_TLS_MODES = ['off', 'accept', 'prefer', 'required'] as const
+
+/** One of `PEER_TLS_MODES`. */
+export type PeerTlsMode = (typeof PEER_TLS_MODES)[number]
+
+/** TLS between members and for registration at name servers. */
+export interface PeerTlsConfig {
+  /** Rule: any mode but `off` comes with `tls.cert`, `tls.key` and `tls.ca`. */
+  readonly mode: PeerTlsMode
+}
+
+/** `log` decides and audits as `enforce` does, but refuses nothing. */
+export const AUTH_MODES = ['off', 'log', 'enforce'] as const
+
+/** One of `AUTH_MODES`. */
+export type AuthMode = (typeof AUTH_MODES)[number]
+
+/** Access control on the client port. `config/credentials-file.ts` reads the two user files. */
+export interface AuthConfig {
+  readonly mode: AuthMode
+  /** The super user that the leader stores if the log has never had a user. */
+  readonly firstUserFile?: string | undefined
+  /** A super user of this member alone. */
+  readonly recoveryUserFile?: string | undefined
+  /** `undefined`: audit records go to the ordinary log. */
+  readonly auditFile?: string | undefined
 }
 
 /** The log of one member on its disk. */
@@ -135,8 +181,12 @@ export interface BrokerConfig {
    * its group without being told to; it is not a key of the file.
    */
   readonly awaitsAllFounders?: boolean
-  /** The certificate of the client port. `undefined`: one is made at the first start. */
-  readonly tls: TlsFiles | undefined
+  /** `undefined` is the same as an empty section. */
+  readonly tls: TlsConfig | undefined
+  readonly peerTls: PeerTlsConfig
+  readonly auth: AuthConfig
+  /** `isolate`: each client namespace has its own topics and consumer groups. */
+  readonly namespaces: { readonly isolate: boolean }
   readonly transport: TransportName
   readonly topics: { readonly autoCreate: boolean }
   readonly groups: { readonly autoCreate: boolean }
@@ -156,6 +206,9 @@ export interface BrokerConfig {
 export interface NamesrvConfig {
   /** Where it listens, `host:port`. */
   readonly listen: string
+  /** Without `cert`, the name server speaks plaintext only. */
+  readonly tls?: TlsFiles | undefined
+  readonly peerTls: PeerTlsConfig
   readonly logLevel: LogLevel
   readonly logFile: string | undefined
 }
@@ -186,6 +239,9 @@ export const CONFIG_DEFAULTS = {
   groups: { autoCreate: true },
   clients: { memoryBytes: CLIENT_MEMORY_BYTES_DEFAULT },
   transport: 'builtin',
+  peerTls: { mode: 'off' },
+  auth: { mode: 'off' },
+  namespaces: { isolate: false },
   logLevel: 'info',
 } as const satisfies {
   readonly raft: RaftConfig

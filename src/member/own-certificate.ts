@@ -11,7 +11,7 @@ export async function ownCertificate(
   clock: Clock,
   logger: Logger,
 ): Promise<ServerCertificate> {
-  if (tls !== undefined) return loadCertificate(tls.key, tls.cert)
+  if (tls?.cert !== undefined && tls.key !== undefined) return loadCertificate(tls.key, tls.cert)
   const own = members.filter((member) => member.id === id).map((member) => addressOf(member.client).host)
   const certificate = await keptCertificate(join(dataFolder, 'tls'), own, clock.wall())
   logger.info({ caPath: certificate.caPath }, 'certificate made by this member is used')

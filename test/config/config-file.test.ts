@@ -126,7 +126,7 @@ describe('each fault names the key, what is there and what was expected', () => 
     [
       'an unknown key',
       `${GOOD}tls: { cert: a, key: b, zzzzzz: 1 }\n`,
-      'key "tls.zzzzzz" is unknown, known here: cert, key',
+      'key "tls.zzzzzz" is unknown, known here: cert, key, ca, caKey, mode',
     ],
     [
       'a wish below nothing',
@@ -156,7 +156,7 @@ describe('each fault names the key, what is there and what was expected', () => 
     [
       'a list',
       '- 1\n',
-      'the file is [1], expected the keys cluster, group, id, members, listen, data, nameServers, bootstrap, join, tls, transport, flushDiskType, brokerRole, topics, groups, clients, messages, log, retention, transactions, raft, logLevel, logFile',
+      'the file is [1], expected the keys cluster, group, id, members, listen, data, nameServers, bootstrap, join, tls, peerTls, auth, namespaces, transport, flushDiskType, brokerRole, topics, groups, clients, messages, log, retention, transactions, raft, logLevel, logFile',
     ],
   ])('%s', (_, text, fault) => {
     expect(faultsOf(text)).toBe(line(fault))

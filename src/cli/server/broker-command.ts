@@ -2,7 +2,7 @@
 import type { Command } from 'commander'
 import { RealClock } from '../../store/real-clock.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { certificateFaults, configWarnings } from '../../config/config-checks.ts'
+import { certificateFaults, configWarnings, secretFileWarnings } from '../../config/config-checks.ts'
 import { brokerConfigText, type LoadedBroker, resolveBrokerConfig } from '../../config/config-file.ts'
 import { configKeys } from '../../config/config-keys.ts'
 import { brokerSchema } from '../../config/config-schema.ts'
@@ -48,7 +48,10 @@ async function runBroker(options: BrokerOptions): Promise<void> {
   const read = configTextReader(file)
   const load = (): LoadedBroker => {
     const loaded = resolveBrokerConfig(read(), file, { env: process.env, nameServers })
-    return { ...loaded, warnings: [...loaded.warnings, ...configWarnings(loaded.config)] }
+    return {
+      ...loaded,
+      warnings: [...loaded.warnings, ...configWarnings(loaded.config), ...secretFileWarnings(loaded.config)],
+    }
   }
   const started = load()
   if (options.printConfig === true) return printConfig(started)

@@ -1,0 +1,96 @@
+/** The configuration sections for TLS and access control. No key holds a secret; secrets are in files that keys name. */
+import type { z } from 'zod'
+import {
+  AUTH_MODES,
+  CONFIG_DEFAULTS as DEFAULTS,
+  PEER_TLS_MODES,
+  type PeerTlsConfig,
+  TLS_MODES,
+  type TlsConfig,
+} from './config.ts'
+import { choice, path, section } from './value-types.ts'
+
+function reloadablePath(description: string, defaultText?: string): z.ZodOptional<typeof path> {
+  return path.optional().meta({ description, defaultText, reloadable: true })
+}
+
+function certificateKeys(
+  defaultText?: string,
+): Record<'cert' | 'key' | 'ca' | 'caKey', z.ZodOptional<typeof path>> {
+  return {
+    cert: reloadablePath('The PEM certificate, followed by any intermediate certificates.', defaultText),
+    key: reloadablePath('The unencrypted PEM private key of `tls.cert`.', defaultText),
+    ca: reloadablePath('The PEM bundle of the CAs that verify members and client certificates.'),
+    caKey: reloadablePath(
+      'The private key of a CA in `tls.ca`. With it, the server renews its own certificate.',
+    ),
+  }
+}
+
+const peerTlsMode = choice(PEER_TLS_MODES, 'off, accept, prefer or required').default(DEFAULTS.peerTls.mode)
+
+/** The section `tls` of a member. */
+export const memberTls = section({
+  ...certificateKeys('generated'),
+  mode: choice(TLS_MODES, 'optional, required or mutual').optional().meta({
+    description:
+      'What the client port accepts: plaintext and TLS, TLS only, or TLS with a client certificate only.',
+    defaultText: '`optional`',
+    reloadable: true,
+  }),
+})
+
+/** The section `tls` of a name server. */
+export const namesrvTls = section(certificateKeys())
+
+/** The section `peerTls` of a member. */
+export const memberPeerTls = section({
+  mode: peerTlsMode.describe(
+    'Mutual TLS between members and for registration at name servers. A running group takes the modes in order.',
+  ),
+})
+
+/** The section `peerTls` of a name server. */
+export const namesrvPeerTls = section({
+  mode: peerTlsMode.describe('With `required`, only a holder of a member certificate can register.'),
+})
+
+/** The section `auth` of a member. */
+export const auth = section({
+  mode: choice(AUTH_MODES, 'off, log or enforce').default(DEFAULTS.auth.mode).meta({
+    description:
+      'Access control on the client port. `log` audits what `enforce` would refuse, and refuses nothing.',
+    reloadable: true,
+  }),
+  firstUserFile: path
+    .optional()
+    .describe(
+      'A file with `accessKey` and `secretKey`. The leader stores this super user if the group has never had a user.',
+    ),
+  recoveryUserFile: reloadablePath(
+    'A file with `accessKey` and `secretKey` of a super user that only this member accepts, while the key is set.',
+  ),
+  auditFile: path
+    .optional()
+    .meta({ description: 'The audit log. SIGHUP reopens it.', defaultText: 'the ordinary log' }),
+})
+
+/** Reports each file under `tls` that is missing although another key needs it. */
+export function checkTlsKeys(
+  { tls = {}, peerTls }: { readonly tls?: TlsConfig | undefined; readonly peerTls: PeerTlsConfig },
+  context: z.RefinementCtx,
+): void {
+  const needs = [
+    ['tls.cert', tls.cert !== undefined, ['key']],
+    ['tls.key', tls.key !== undefined, ['cert']],
+    ['tls.caKey', tls.caKey !== undefined, ['cert', 'key', 'ca']],
+    ['tls.mode: mutual', tls.mode === 'mutual', ['ca']],
+    [`peerTls.mode: ${peerTls.mode}`, peerTls.mode !== 'off', ['cert', 'key', 'ca']],
+  ] as const
+  for (const key of ['cert', 'key', 'ca'] as const) {
+    const need = needs.find(([, isSet, keys]) => isSet && keys.some((one) => one === key))
+    if (need === undefined || tls[key] !== undefined) continue
+    const message = `the path of a PEM file, because "${need[0]}" is set`
+    context.addIssue({ code: 'custom', path: ['tls', key], message })
+  }
+}
