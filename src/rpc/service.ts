@@ -2,6 +2,7 @@
  * The border between transport and handlers: what a call looks like to the code that answers it. Requests
  * and responses are bytes; nothing here knows of HTTP/2 or of a library.
  */
+import type { X509Certificate } from 'node:crypto'
 import type { Signal } from '../base/signal.ts'
 
 /** The gRPC status codes that a transport-level failure can have. */
@@ -57,7 +58,22 @@ export interface CallContext {
   readonly deadlineMono: number
   /** Aborts when the client cancels, its deadline passes or the connection closes. */
   readonly signal: Signal
+  /** True when the connection is encrypted. This field and the next two are absent without a connection. */
+  readonly isTls?: boolean
+  /** The certificate of the client, only if the configured CA has verified it. */
+  readonly clientCertificate?: X509Certificate | undefined
+  /** The same object for all calls of one connection: the key of a `WeakMap` that caches per connection. */
+  readonly connection?: object
 }
+
+/**
+ * The verdict on a call. `authenticated` frees its connection from the budgets of unauthenticated ones; `anonymous`
+ * serves the call without doing so. A failure refuses it, and a `RequestRefused` does so through `Method.notTaken`.
+ */
+export type Admission = 'authenticated' | 'anonymous' | GrpcFailure
+
+/** Decides at the request headers, before any of the body is kept. The handler gets the same `context` object. */
+export type Admit = (context: CallContext, path: string) => Admission
 
 /** One request, one response. */
 export type UnaryMethod = (context: CallContext, request: Buffer) => Promise<Uint8Array>
@@ -102,12 +118,12 @@ export interface BidiStream extends AsyncIterable<Buffer> {
 /** The call lasts until the promise settles; then the stream ends with OK or with what was thrown. */
 export type BidiMethod = (context: CallContext, stream: BidiStream) => Promise<void>
 
-/** Why the server took no request: it is larger than the limit, or the byte budget is exhausted. */
-export type NotTakenReason = 'tooLarge' | 'busy'
+/** Why the server took no request: it is larger than the limit, a budget is exhausted, or its credentials are bad. */
+export type NotTakenReason = 'tooLarge' | 'busy' | 'unauthenticated'
 
 /**
  * The response message to a request that the server did not take, for protocols that tell errors in their responses.
- * Without it such a call ends with RESOURCE_EXHAUSTED.
+ * Without it such a call ends with RESOURCE_EXHAUSTED or UNAUTHENTICATED.
  */
 export type NotTakenReply = (reason: NotTakenReason, message: string) => Uint8Array
 

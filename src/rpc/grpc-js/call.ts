@@ -2,6 +2,7 @@
  * Runs a `Method` of any kind on a call of grpc-js. The library frames, decompresses and writes; this class keeps the
  * promises of `service.ts` and charges the byte budget with what it can see.
  */
+import type { X509Certificate } from 'node:crypto'
 import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2'
 import {
   Metadata,
@@ -29,7 +30,7 @@ import { type Ends, STREAM_REQUEST_BYTES_MAX } from '../transport/call.ts'
 import { HEAD_BYTES } from '../transport/framing.ts'
 import { MESSAGE_LENGTH_MAX, percentEncoded, TIMEOUT_MS_MAX } from '../transport/headers.ts'
 import { messageTooLarge, RequestRefused } from '../transport/request-refused.ts'
-import type { TransportOptions } from '../transport/transport.ts'
+import type { CallGate, RestrictedCall, TransportOptions } from '../transport/transport.ts'
 
 /** The HTTP/2 stream under a call. */
 export interface Arrival {
@@ -45,6 +46,9 @@ export class GrpcJsCall implements CallContext, Evictable {
   readonly peer: string
   readonly localAddress: string
   readonly deadlineMono: number
+  readonly isTls: boolean
+  readonly clientCertificate: X509Certificate | undefined
+  readonly connection: object
   readonly #options: TransportOptions
   readonly #method: Method
   readonly #call: ServerInterceptingCallInterface
@@ -60,6 +64,8 @@ export class GrpcJsCall implements CallContext, Evictable {
   #unreadMessages = 0
   /** The message that was read and not yet taken. */
   #message: Buffer | undefined
+  #restriction: RestrictedCall | undefined
+  #restrictedBytes = 0
   #sawData = false
   #inputEnded = false
   #hasRun = false
@@ -85,6 +91,9 @@ export class GrpcJsCall implements CallContext, Evictable {
     this.#held = new ClientBytes(options.budget, this)
     this.peer = arrival.ends.peer
     this.localAddress = arrival.ends.localAddress
+    this.isTls = arrival.ends.isTls === true
+    this.clientCertificate = arrival.ends.clientCertificate
+    this.connection = arrival.ends
     this.deadlineMono = options.clock.mono() + arrival.timeoutMs
     if (arrival.timeoutMs > TIMEOUT_MS_MAX) return
     this.#disarmDeadline = options.clock.timer(arrival.timeoutMs, () =>
@@ -106,8 +115,8 @@ export class GrpcJsCall implements CallContext, Evictable {
     return this.#headers[name]?.toString()
   }
 
-  /** Reads the request and runs the handler. */
-  start(): void {
+  /** Asks the gate, reads the request and runs the handler. */
+  start(gate: CallGate): void {
     this.#stream.prependListener('data', (chunk: Buffer) => this.#count(chunk))
     this.#call.start({
       onReceiveMetadata: () => undefined,
@@ -116,7 +125,7 @@ export class GrpcJsCall implements CallContext, Evictable {
       // grpc-js reports every end of a call here, also after it has sent the status.
       onCancel: () => this.#release(),
     })
-    this.#serve().then(
+    this.#serve(gate).then(
       () => this.#finish(),
       (error: unknown) => this.#fail(error),
     )
@@ -152,8 +161,12 @@ export class GrpcJsCall implements CallContext, Evictable {
     return this.#ended || this.#stream.closed || this.#stream.destroyed
   }
 
-  async #serve(): Promise<void> {
+  async #serve(gate: CallGate): Promise<void> {
     const method = this.#method
+    const verdict = gate.admit(this, method.path)
+    if (verdict instanceof GrpcFailure) return this.#fail(verdict)
+    this.#restriction = verdict
+    if (verdict !== undefined) this.#stream.once('close', () => verdict.end())
     if (method.type === 'bidi') {
       this.#hasRun = true
       this.#call.sendMetadata(new Metadata())
@@ -248,16 +261,22 @@ export class GrpcJsCall implements CallContext, Evictable {
   #count(chunk: Buffer): void {
     if (this.#ended) return
     const announced = !this.#sawData && chunk.byteLength >= HEAD_BYTES ? chunk.readUInt32BE(1) : 0
-    const { requestBytesMax } = this.#options
+    const { requestBytesMax } = this.#restriction ?? this.#options
+    if (this.#restriction !== undefined) this.#restrictedBytes += chunk.byteLength
+    const bytes = Math.max(announced, this.#restrictedBytes - HEAD_BYTES)
     this.#sawData = true
     this.#moved = true
     this.#incomingBytes += chunk.byteLength
-    if (announced > requestBytesMax) this.#fail(messageTooLarge(announced, requestBytesMax))
+    if (bytes > requestBytesMax) this.#fail(messageTooLarge(bytes, requestBytesMax))
     else if (!this.#charge()) this.evict()
   }
 
   #receive(message: Buffer): void {
     if (this.#ended) return
+    if (this.#restriction !== undefined && message.byteLength > this.#restriction.requestBytesMax) {
+      this.#fail(messageTooLarge(message.byteLength, this.#restriction.requestBytesMax))
+      return
+    }
     const isCompressed = (this.metadata('grpc-encoding') ?? 'identity') !== 'identity'
     // The size that a compressed message had on the wire is not known here.
     const restBytes = isCompressed ? 0 : Math.max(0, this.#incomingBytes - HEAD_BYTES - message.byteLength)

@@ -8,6 +8,7 @@ import { draining } from '../transport/call-errors.ts'
 import type { Ends } from '../transport/call.ts'
 import { RequestRefused } from '../transport/request-refused.ts'
 import {
+  type CallGate,
   CONNECTION_WINDOW_BYTES,
   endsOf,
   type Overflow,
@@ -32,6 +33,7 @@ export interface OpenCall {
 /** Supervises the HTTP/2 session that grpc-js runs on a socket. */
 export class GrpcJsConnection implements TransportConnection {
   readonly ends: Ends
+  readonly gate: CallGate
   readonly #socket: Socket
   readonly #session: ServerHttp2Session
   readonly #overflow: Overflow | undefined
@@ -46,7 +48,9 @@ export class GrpcJsConnection implements TransportConnection {
     socket: Socket,
     session: ServerHttp2Session,
     overflow: Overflow | undefined,
+    gate: CallGate,
   ) {
+    this.gate = gate
     this.ends = endsOf(socket)
     this.#socket = socket
     this.#session = session

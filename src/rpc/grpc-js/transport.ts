@@ -12,9 +12,12 @@ import {
   type ServerInterceptingCallInterface,
 } from '@grpc/grpc-js'
 import { broken } from '../../base/assert.ts'
+import { Aborter } from '../../base/signal.ts'
+import { type CallContext, GrpcFailure } from '../service.ts'
 import { TIMEOUT_MS_MAX, timeoutMs } from '../transport/headers.ts'
 import { tooManyConnections } from '../transport/request-refused.ts'
 import {
+  type CallGate,
   CALLS_PER_CONNECTION_MAX,
   type Overflow,
   type Transport,
@@ -22,7 +25,7 @@ import {
   type TransportFactory,
   type TransportOptions,
 } from '../transport/transport.ts'
-import { type Arrival, GrpcJsCall, statusOf } from './call.ts'
+import { type Arrival, closeAfterStatus, GrpcJsCall, statusOf } from './call.ts'
 import { GrpcJsConnection } from './connection.ts'
 
 /** `addServices` can register services that are written for grpc-js, such as its health and reflection libraries. */
@@ -71,12 +74,17 @@ class GrpcJsTransport implements Transport {
       })
   }
 
-  serve(socket: Socket, onClose: () => void, overflow: Overflow | undefined): TransportConnection {
+  serve(
+    socket: Socket,
+    onClose: () => void,
+    overflow: Overflow | undefined,
+    gate: CallGate,
+  ): TransportConnection {
     const sessions: ServerHttp2Session[] = []
     this.#http2.once('session', (created) => sessions.push(created))
     this.#injector.injectConnection(socket)
     const session = sessions[0] ?? broken('an injected connection has a session at once')
-    const connection = new GrpcJsConnection(this.#options, socket, session, overflow)
+    const connection = new GrpcJsConnection(this.#options, socket, session, overflow, gate)
     this.#connections.set(session, connection)
     socket.once('close', onClose)
     return connection
@@ -105,16 +113,29 @@ class GrpcJsTransport implements Transport {
       call.sendStatus(statusOf(tooManyConnections()))
       connection.redirect()
     } else if (method === undefined) {
-      connection.addLibraryCall(stream, call)
-      return new ServerInterceptingCall(call)
+      const verdict = connection.gate.admit(libraryContext(arrival), path)
+      if (verdict instanceof GrpcFailure) {
+        call.sendStatus(statusOf(verdict))
+        closeAfterStatus(stream)
+      } else {
+        stream.once('close', () => verdict?.end())
+        connection.addLibraryCall(stream, call)
+        return new ServerInterceptingCall(call)
+      }
     } else {
       const served = new GrpcJsCall(this.#options, method, call, arrival)
-      served.start()
+      served.start(connection.gate)
       connection.add(stream, served)
     }
     // A `start` that does not continue keeps the registered handler from running.
     return new ServerInterceptingCall(call, { start: () => undefined })
   }
+}
+
+/** What the gate sees of a call that a library serves. */
+function libraryContext({ ends, headers }: Arrival): CallContext {
+  const metadata = (name: string): string | undefined => headers[name]?.toString()
+  return { ...ends, connection: ends, metadata, deadlineMono: Infinity, signal: new Aborter() }
 }
 
 function asBuffer(bytes: Uint8Array): Buffer {

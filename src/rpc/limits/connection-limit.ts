@@ -112,6 +112,11 @@ export class ConnectionLimit {
     return 'overflow'
   }
 
+  /** Frees the place of a destroyed socket now; its `close` event comes later. */
+  release(socket: LimitedSocket): void {
+    this.#admitted.delete(socket)
+  }
+
   /**
    * A connection in the overflow turned out to be an ordinary client. gRPC tries its next address only when connecting
    * fails, so the reconnect of that host must fail.

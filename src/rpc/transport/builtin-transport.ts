@@ -11,7 +11,7 @@ export function builtinTransport(options: TransportOptions): Transport {
   const turns = new Turns(() => clock.mono(), setImmediate)
   const host: SessionHost = { handling: 0, turns, deadlines, ...options }
   return {
-    serve: (socket, onClose, overflow) => new Session(host, socket, onClose, overflow),
+    serve: (socket, onClose, overflow, gate) => new Session(host, socket, onClose, overflow, gate),
     close: () => deadlines.stop(),
   }
 }

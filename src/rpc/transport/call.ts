@@ -2,6 +2,7 @@
  * One call on a stream: gathers the request, tells the handler about it and brings the outcome to the
  * client. Nothing is made before it is asked for: the usual call costs two objects.
  */
+import type { X509Certificate } from 'node:crypto'
 import { InvariantError } from '../../base/assert.ts'
 import { BrokerError, type Outcome } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
@@ -18,7 +19,7 @@ import {
 } from '../limits/byte-budget.ts'
 import { deadlinePassed, evicted, stalled, unexpected } from './call-errors.ts'
 import { inflate } from './compression.ts'
-import { apart, framed, type Inflater, MessageReader, onlyMessage } from './framing.ts'
+import { apart, framed, HEAD_BYTES, type Inflater, MessageReader, onlyMessage } from './framing.ts'
 import {
   failureTrailers,
   OK_TRAILERS,
@@ -27,9 +28,12 @@ import {
   timeoutMs,
   trailersOnly,
 } from './headers.ts'
-import { RequestRefused } from './request-refused.ts'
+import { messageTooLarge, RequestRefused } from './request-refused.ts'
 import { type CallContext, GrpcCode, GrpcFailure, type NotTakenReply } from '../service.ts'
 import { failureOf } from '../status.ts'
+import type { CallGate, Ends, RestrictedCall } from './transport.ts'
+
+export type { Ends }
 
 /** So many requests may each keep a whole read of 64 KiB. */
 const VIEWS_MAX = 1_024
@@ -47,12 +51,6 @@ export interface CallHost {
   readonly budget: ByteBudget
 }
 
-/** Where the two ends of a connection are, `host:port`. */
-export interface Ends {
-  readonly peer: string
-  readonly localAddress: string
-}
-
 /** The part that all kinds of calls share. */
 export abstract class Call implements CallContext, StreamUser, Evictable, Inflater {
   protected readonly stream: Stream
@@ -64,6 +62,8 @@ export abstract class Call implements CallContext, StreamUser, Evictable, Inflat
   readonly #arrivedMono: number
   #aborter: Aborter | undefined
   #disarmDeadline: (() => void) | undefined
+  #restriction: RestrictedCall | undefined
+  #restrictedBytes = 0
   #watchesDeadline = false
   #ended = false
 
@@ -94,12 +94,36 @@ export abstract class Call implements CallContext, StreamUser, Evictable, Inflat
     return this.#ends.localAddress
   }
 
+  get isTls(): boolean {
+    return this.#ends.isTls === true
+  }
+
+  get clientCertificate(): X509Certificate | undefined {
+    return this.#ends.clientCertificate
+  }
+
+  get connection(): object {
+    return this.#ends
+  }
+
   get deadlineMono(): number {
     return this.#arrivedMono + timeoutMs(this.metadata('grpc-timeout'))
   }
 
   get signal(): Signal {
     return (this.#aborter ??= this.#makeAborter())
+  }
+
+  /** Asks the gate. False when it refuses: the call has been answered then, and its body is discarded. */
+  pass(gate: CallGate | undefined, path: string): boolean {
+    try {
+      const verdict = gate?.admit(this, path)
+      if (verdict instanceof GrpcFailure) this.fail(verdict)
+      else this.#restriction = verdict
+    } catch (error) {
+      this.fail(error)
+    }
+    return !this.ended
   }
 
   /** Starts to read the request, of which nothing more comes when it ended with its headers. */
@@ -110,7 +134,7 @@ export abstract class Call implements CallContext, StreamUser, Evictable, Inflat
   data(chunk: Buffer): void {
     if (this.#ended) return
     try {
-      this.take(chunk)
+      this.take(this.#restriction === undefined ? chunk : this.#restricted(chunk, this.#restriction))
     } catch (error) {
       this.fail(error)
     }
@@ -131,6 +155,7 @@ export abstract class Call implements CallContext, StreamUser, Evictable, Inflat
 
   closed(): void {
     this.held.resize(0)
+    this.#restriction?.end()
     this.#disarmDeadline?.()
     if (this.#aborter !== undefined) this.#abortUnlessDone(this.#aborter)
   }
@@ -147,7 +172,8 @@ export abstract class Call implements CallContext, StreamUser, Evictable, Inflat
 
   /** The result is charged to the budget at once, so one chunk of many messages cannot exceed it. */
   inflate(message: Buffer): Buffer {
-    const inflated = inflate(message, this.metadata('grpc-encoding'), this.host.requestBytesMax)
+    const bytesMax = this.#restriction?.requestBytesMax ?? this.host.requestBytesMax
+    const inflated = inflate(message, this.metadata('grpc-encoding'), bytesMax)
     if (this.held.resize(this.held.bytes + inflated.byteLength)) return inflated
     throw this.outcome === 'none' ? new RequestRefused('busy', BUDGET_EXHAUSTED) : failureOf(evicted())
   }
@@ -213,6 +239,14 @@ export abstract class Call implements CallContext, StreamUser, Evictable, Inflat
     this.stream.resume()
     if (this.stream.headersSent) this.stream.end(headerBlock(trailers))
     else this.stream.respond(trailersOnly(trailers), true)
+  }
+
+  /** Returns a copy, because a view would keep, and be charged for, the whole read that it came with. */
+  #restricted(chunk: Buffer, { requestBytesMax }: RestrictedCall): Buffer {
+    this.#restrictedBytes += chunk.byteLength
+    const bytes = this.#restrictedBytes - HEAD_BYTES
+    if (bytes > requestBytesMax) throw messageTooLarge(bytes, requestBytesMax)
+    return Buffer.from(new Uint8Array(chunk).buffer)
   }
 
   /** Ends the call now and drops what the client has not read. */

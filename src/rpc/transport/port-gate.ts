@@ -4,6 +4,7 @@
  */
 import type { Socket } from 'node:net'
 import { createServer, type Server as TlsServer, type TLSSocket } from 'node:tls'
+import { assert } from '../../base/assert.ts'
 
 /** What a connection speaks. */
 export type Speech = 'tls' | 'http2' | 'http1' | 'unknown'
@@ -12,6 +13,16 @@ export type Speech = 'tls' | 'http2' | 'http1' | 'unknown'
 export interface KeyAndCertificate {
   readonly key: string | Buffer
   readonly cert: string | Buffer
+}
+
+/** `optional` serves plaintext too; `mutual` needs a client certificate. */
+export type TlsMode = 'optional' | 'required' | 'mutual'
+
+/** The TLS configuration of a port. */
+export interface ServerTls extends KeyAndCertificate {
+  /** Verifies client certificates, PEM. `mutual` needs it. */
+  readonly ca?: string | Buffer | undefined
+  readonly mode: TlsMode
 }
 
 const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n')
@@ -61,20 +72,27 @@ export function refuseHttp1(socket: Socket): void {
   socket.end(HTTP1_ANSWER, () => socket.destroy())
 }
 
-/** Speaks TLS on sockets that were accepted elsewhere. */
+/** Speaks TLS on sockets that were accepted elsewhere. A new configuration gets a new gate, and so new ticket keys. */
 export class TlsGate {
+  readonly mode: TlsMode
   readonly #server: TlsServer
 
   /**
    * Calls `secured` for each client that has agreed on HTTP/2 within `handshakeMsMax`; others are closed.
    */
-  constructor(certificate: KeyAndCertificate, handshakeMsMax: number, secured: (socket: TLSSocket) => void) {
+  constructor(tls: ServerTls, handshakeMsMax: number, secured: (socket: TLSSocket) => void) {
+    const { key, cert, ca, mode } = tls
+    assert(mode !== 'mutual' || ca !== undefined, 'mutual TLS has a CA')
+    this.mode = mode
     const options = {
       ALPNProtocols: ['h2'],
-      minVersion: 'TLSv1.2',
+      minVersion: 'TLSv1.2' as const,
       handshakeTimeout: handshakeMsMax,
-    } as const
-    this.#server = createServer({ ...options, ...certificate }, (socket) => {
+      // Without `ca`, Node would verify clients against the public roots.
+      requestCert: ca !== undefined,
+      rejectUnauthorized: mode === 'mutual',
+    }
+    this.#server = createServer({ ...options, key, cert, ca }, (socket) => {
       socket.on('error', () => socket.destroy())
       if (socket.alpnProtocol === 'h2') secured(socket)
       else socket.destroy()
@@ -84,10 +102,5 @@ export class TlsGate {
 
   take(socket: Socket): void {
     this.#server.emit('connection', socket)
-  }
-
-  /** Uses another certificate for connections from now on. */
-  setCertificate(certificate: KeyAndCertificate): void {
-    this.#server.setSecureContext({ ...certificate, minVersion: 'TLSv1.2' })
   }
 }

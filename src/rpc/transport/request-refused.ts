@@ -2,14 +2,14 @@
 import { GrpcCode, GrpcFailure, type NotTakenReason } from '../service.ts'
 import { CODE_KEY, OUTCOME_KEY } from '../status.ts'
 
-const CODES = { tooLarge: 'BAD_REQUEST', busy: 'BUSY' } as const
+const CODES = { tooLarge: 'BAD_REQUEST', busy: 'BUSY', unauthenticated: 'FORBIDDEN' } as const
 
-/** RESOURCE_EXHAUSTED, outcome none, for calls whose protocol has no answer of its own (`Method`). */
+/** RESOURCE_EXHAUSTED or UNAUTHENTICATED, outcome none, for calls whose protocol has no answer of its own (`Method`). */
 export class RequestRefused extends GrpcFailure {
   readonly reason: NotTakenReason
 
   constructor(reason: NotTakenReason, message: string) {
-    super(GrpcCode.RESOURCE_EXHAUSTED, message, {
+    super(reason === 'unauthenticated' ? GrpcCode.UNAUTHENTICATED : GrpcCode.RESOURCE_EXHAUSTED, message, {
       metadata: { [CODE_KEY]: CODES[reason], [OUTCOME_KEY]: 'none' },
     })
     this.name = 'RequestRefused'

@@ -11,10 +11,19 @@ import type { Clock, Logger } from '../../base/ports.ts'
 import { ByteBudget } from '../limits/byte-budget.ts'
 import { ConnectionLimit } from '../limits/connection-limit.ts'
 import { processDescriptors } from '../limits/file-descriptors.ts'
-import { type KeyAndCertificate, listenFirst, refuseHttp1, type Speech, TlsGate } from './port-gate.ts'
+import { UnauthenticatedConnections } from '../limits/unauthenticated.ts'
+import { AcceptedConnection, type AdmissionPolicy } from './accepted-connection.ts'
+import {
+  type KeyAndCertificate,
+  listenFirst,
+  refuseHttp1,
+  type ServerTls,
+  type Speech,
+  TlsGate,
+} from './port-gate.ts'
 import { builtinTransport } from './builtin-transport.ts'
 import type { Overflow, Transport, TransportConnection, TransportFactory } from './transport.ts'
-import type { Method } from '../service.ts'
+import type { Admit, Method } from '../service.ts'
 
 /** A connection beyond the limit is told to leave after this time, and closed after twice as long. */
 const OVERFLOW_MS = 2_000
@@ -34,10 +43,19 @@ export interface RpcServerOptions {
   readonly transport?: TransportFactory
   readonly clock: Clock
   readonly logger: Logger
-  /** Without it connections that begin with TLS are closed. */
+  /** Without it, or `certificate`, connections that begin with TLS are closed. */
+  readonly tls?: ServerTls | undefined
+  /** Short for `tls` without a CA. */
   readonly certificate?: KeyAndCertificate
-  /** False closes connections without TLS. Default true. */
+  /** False makes the mode `required` where `tls` gives none. Default true. */
   readonly plaintext?: boolean
+  /** Default: every call is `anonymous`. */
+  readonly admit?: Admit
+  /**
+   * While it returns true, connections without an authenticated call have the budgets of `limits/unauthenticated.ts`.
+   * Older connections get them within one ping interval. Default false.
+   */
+  readonly isEnforcing?: () => boolean
   /** Default: a limit of its own, from the descriptors of the process. The server starts and stops it. */
   readonly connectionLimit?: ConnectionLimit
   /** Of the default limit. */
@@ -56,7 +74,12 @@ export interface RpcServer extends AsyncDisposable {
   readonly port: number
   /** Open connections, those that have not said anything included. */
   readonly connections: number
-  /** Uses another certificate for connections from now on. */
+  /**
+   * Uses another certificate, CA and mode for new connections, and drains those that the mode no longer allows.
+   * Throws, and changes nothing, when OpenSSL rejects the key or the certificate.
+   */
+  setTls(tls: ServerTls | undefined): void
+  /** Short for `setTls` as the option `certificate` is for `tls`. */
   setCertificate(certificate: KeyAndCertificate): void
   /**
    * Tells all clients that are connected to go elsewhere (GOAWAY) and ends two-way streams with OK. Calls under way
@@ -88,7 +111,10 @@ class PortServer implements RpcServer {
   /** Sockets that have not said yet what they speak. */
   readonly #silent = new Set<Socket>()
   readonly #sessions = new Set<TransportConnection>()
-  readonly #tls: TlsGate | undefined
+  /** By `endsOf`: TLS wraps a socket in another one. */
+  readonly #accepted = new Map<string, AcceptedConnection>()
+  readonly #policy: AdmissionPolicy
+  #tls: TlsGate | undefined
   readonly #limit: ConnectionLimit
   /** Connections beyond the limit, by `endsOf`: TLS wraps a socket in another one. */
   readonly #overflow = new Set<string>()
@@ -115,9 +141,14 @@ class PortServer implements RpcServer {
       requestBytesMax: options.requestBytesMax ?? REQUEST_BYTES_MAX,
       prefaceMsMax: this.prefaceMsMax,
     })
-    if (options.certificate !== undefined) {
-      this.#tls = new TlsGate(options.certificate, this.prefaceMsMax, (socket) => this.#serve(socket))
+    this.#policy = {
+      admit: options.admit,
+      isEnforcing: options.isEnforcing ?? (() => false),
+      tlsMode: () => this.#tls?.mode ?? this.#defaultMode,
+      unauthenticated: new UnauthenticatedConnections(clock, logger),
     }
+    if (options.tls !== undefined) this.setTls(options.tls)
+    else if (options.certificate !== undefined) this.setCertificate(options.certificate)
     const keepAlive = { keepAlive: true, keepAliveInitialDelay: PING_EVERY_MS }
     this.#listener = createServer({ noDelay: true, ...keepAlive }, (socket) => this.#admit(socket))
   }
@@ -130,9 +161,17 @@ class PortServer implements RpcServer {
     return this.#sockets.size
   }
 
-  setCertificate(certificate: KeyAndCertificate): void {
-    assert(this.#tls !== undefined, 'a server that speaks TLS gets another certificate')
-    this.#tls.setCertificate(certificate)
+  setTls(tls: ServerTls | undefined): void {
+    this.#tls = tls && new TlsGate(tls, this.prefaceMsMax, (socket) => this.#serve(socket))
+    for (const connection of this.#accepted.values()) connection.review()
+  }
+
+  setCertificate({ key, cert }: KeyAndCertificate): void {
+    this.setTls({ key, cert, mode: this.#defaultMode })
+  }
+
+  get #defaultMode(): ServerTls['mode'] {
+    return this.#options.plaintext === false ? 'required' : 'optional'
   }
 
   async listen(): Promise<void> {
@@ -179,6 +218,7 @@ class PortServer implements RpcServer {
 
   #admit(socket: Socket): void {
     socket.on('error', () => socket.destroy())
+    if (this.#limit.count >= this.#limit.max) this.#policy.unauthenticated.evictOne()
     const verdict = this.#closing ? 'refused' : this.#limit.admit(socket)
     if (verdict === 'refused') {
       socket.destroy()
@@ -187,6 +227,9 @@ class PortServer implements RpcServer {
     if (verdict === 'overflow') this.#keepBriefly(socket)
     this.#sockets.add(socket)
     this.#silent.add(socket)
+    const ends = endsOf(socket)
+    const accepted = new AcceptedConnection(socket, this.#policy, () => this.#limit.release(socket))
+    this.#accepted.set(ends, accepted)
     const disarm = this.clock.timer(this.prefaceMsMax, () => socket.destroy())
     const spoke = (): void => {
       this.#silent.delete(socket)
@@ -194,6 +237,7 @@ class PortServer implements RpcServer {
     }
     socket.once('close', () => {
       this.#sockets.delete(socket)
+      if (this.#accepted.get(ends) === accepted) this.#accepted.delete(ends)
       spoke()
     })
     listenFirst(socket, (speech) => {
@@ -220,19 +264,25 @@ class PortServer implements RpcServer {
 
   #route(socket: Socket, speech: Speech): void {
     if (speech === 'tls' && this.#tls !== undefined) this.#tls.take(socket)
-    else if (speech === 'http2' && this.#options.plaintext !== false) this.#serve(socket)
+    else if (speech === 'http2') this.#serve(socket)
     else if (speech === 'http1') refuseHttp1(socket)
     else socket.destroy()
   }
 
   #serve(socket: Socket): void {
+    const accepted = this.#accepted.get(endsOf(socket))
+    if (accepted === undefined) {
+      socket.destroy()
+      return
+    }
     const overflow = this.#overflowOf(socket)
     const disarm = overflow && this.clock.timer(OVERFLOW_MS, () => session.drain())
     const onClose = (): void => {
       this.#sessions.delete(session)
       disarm?.()
     }
-    const session: TransportConnection = this.#transport.serve(socket, onClose, overflow)
+    const session: TransportConnection = this.#transport.serve(socket, onClose, overflow, accepted)
+    accepted.serve(session)
     this.#sessions.add(session)
     if (this.#closing) session.drain()
   }
@@ -240,6 +290,7 @@ class PortServer implements RpcServer {
   #pingLater(): void {
     this.#stopPings = this.clock.timer(this.#options.pingEveryMs ?? PING_EVERY_MS, () => {
       for (const session of this.#sessions) session.ping()
+      for (const connection of this.#accepted.values()) connection.review()
       this.#pingLater()
     })
   }

@@ -17,6 +17,7 @@ import { tooManyConnections } from './request-refused.ts'
 import { GrpcCode, GrpcFailure, type Method } from '../service.ts'
 import { ServerStreamCall } from './server-stream-call.ts'
 import {
+  type CallGate,
   CALLS_PER_CONNECTION_MAX,
   CONNECTION_WINDOW_BYTES,
   endsOf,
@@ -48,7 +49,8 @@ export interface SessionHost extends CallHost {
 export class Session implements ConnectionUser, TransportConnection {
   readonly #host: SessionHost
   readonly #connection: Connection
-  readonly #ends: Ends
+  readonly ends: Ends
+  readonly #gate: CallGate | undefined
   readonly #onClose: () => void
   readonly #disarmPreface: () => void
   /** Calls that do not end by themselves. */
@@ -61,11 +63,12 @@ export class Session implements ConnectionUser, TransportConnection {
   #isDraining = false
 
   /** Takes over a socket that begins with an HTTP/2 preface. `onClose` is called when it is closed. */
-  constructor(host: SessionHost, socket: Socket, onClose: () => void, overflow?: Overflow) {
+  constructor(host: SessionHost, socket: Socket, onClose: () => void, overflow?: Overflow, gate?: CallGate) {
+    this.#gate = gate
     this.#host = host
     this.#overflow = overflow
     this.#onClose = onClose
-    this.#ends = endsOf(socket)
+    this.ends = endsOf(socket)
     this.#disarmPreface = host.clock.timer(host.prefaceMsMax, () => this.destroy())
     this.#connection = new Connection(
       socket,
@@ -92,7 +95,7 @@ export class Session implements ConnectionUser, TransportConnection {
    */
   ping(): void {
     if (this.#pinging) {
-      this.#host.logger.debug({ peer: this.#ends.peer }, 'a connection gives no sign of life')
+      this.#host.logger.debug({ peer: this.ends.peer }, 'a connection gives no sign of life')
       this.destroy()
       return
     }
@@ -111,6 +114,7 @@ export class Session implements ConnectionUser, TransportConnection {
 
   heard(): void {
     this.#pinging = false
+    this.#gate?.received()
   }
 
   ready(): void {
@@ -120,7 +124,7 @@ export class Session implements ConnectionUser, TransportConnection {
   closed(reason: string | undefined): void {
     this.#disarmPreface()
     if (reason !== undefined) {
-      this.#host.logger.debug({ peer: this.#ends.peer, error: reason }, 'a connection failed')
+      this.#host.logger.debug({ peer: this.ends.peer, error: reason }, 'a connection failed')
     }
     this.#onClose()
   }
@@ -145,20 +149,25 @@ export class Session implements ConnectionUser, TransportConnection {
     this.#sweepLater()
     switch (method.type) {
       case 'unary':
-        new UnaryCall(method, this.#host, this.#ends, stream, headers).start()
+      case 'serverStream': {
+        const call =
+          method.type === 'unary'
+            ? new UnaryCall(method, this.#host, this.ends, stream, headers)
+            : new ServerStreamCall(method, this.#host, this.ends, stream, headers)
+        if (call.pass(this.#gate, path)) call.start()
         return
-      case 'serverStream':
-        new ServerStreamCall(method, this.#host, this.#ends, stream, headers).start()
-        return
+      }
       case 'flow': {
-        const call = new FlowCall(method.handle, this.#host, this.#ends, stream, headers, this.#forget)
+        const call = new FlowCall(method.handle, this.#host, this.ends, stream, headers, this.#forget)
+        if (!call.pass(this.#gate, path)) return
         this.#endless.add(call)
         call.start()
         if (this.#isDraining) call.end()
         return
       }
       case 'bidi': {
-        const call = new BidiCall(method.handle, this.#host, this.#ends, stream, headers, this.#forget)
+        const call = new BidiCall(method.handle, this.#host, this.ends, stream, headers, this.#forget)
+        if (!call.pass(this.#gate, path)) return
         this.#endless.add(call)
         call.open()
         if (this.#isDraining) call.end()

@@ -1,9 +1,10 @@
 /** The interface between the server's port (`server.ts`) and the implementation of gRPC on its connections. */
+import type { X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
+import { TLSSocket } from 'node:tls'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { ByteBudget } from '../limits/byte-budget.ts'
-import type { Method } from '../service.ts'
-import type { Ends } from './call.ts'
+import type { CallContext, GrpcFailure, Method } from '../service.ts'
 
 /** Further calls wait in the client. */
 export const CALLS_PER_CONNECTION_MAX = 2048
@@ -29,13 +30,35 @@ export type TransportFactory = (options: TransportOptions) => Transport
 /** Serves calls on connections that the server has accepted. */
 export interface Transport {
   /** Takes over a plaintext or TLS socket that begins with an HTTP/2 preface. Calls `onClose` once it is closed. */
-  serve(socket: Socket, onClose: () => void, overflow: Overflow | undefined): TransportConnection
+  serve(
+    socket: Socket,
+    onClose: () => void,
+    overflow: Overflow | undefined,
+    gate: CallGate,
+  ): TransportConnection
   /** Called after all connections have closed. */
   close(): void
 }
 
+/** Decides about the calls of one connection. */
+export interface CallGate {
+  /** Asked at the request headers. `undefined` serves the call under the ordinary limits. */
+  admit(context: CallContext, path: string): GrpcFailure | RestrictedCall | undefined
+  /** Bytes have arrived. A transport that does not see them need not call it: the gate also polls. */
+  received(): void
+}
+
+/** The terms of a call on an unauthenticated connection. */
+export interface RestrictedCall {
+  /** Of all its request messages together. */
+  readonly requestBytesMax: number
+  /** Called once, when its stream closes. */
+  end(): void
+}
+
 /** One client connection. */
 export interface TransportConnection {
+  readonly ends: Ends
   /** Sends GOAWAY, ends open-ended streams, and closes when the other calls have ended. */
   drain(): void
   /** Closes the connection and all its calls now. */
@@ -52,9 +75,20 @@ export interface Overflow {
   readonly onOtherCall: () => void
 }
 
-/** The addresses of a socket as handlers see them. */
+/** The two ends of a connection. See `CallContext`. */
+export interface Ends {
+  readonly peer: string
+  readonly localAddress: string
+  readonly isTls?: boolean
+  readonly clientCertificate?: X509Certificate | undefined
+}
+
+/** A socket as handlers see it. */
 export function endsOf(socket: Socket): Ends {
+  const isTls = socket instanceof TLSSocket
   return {
+    isTls,
+    clientCertificate: isTls && socket.authorized ? socket.getPeerX509Certificate() : undefined,
     peer: `${hostText(socket.remoteAddress)}:${socket.remotePort ?? 0}`,
     localAddress: `${hostText(socket.localAddress)}:${socket.localPort ?? 0}`,
   }

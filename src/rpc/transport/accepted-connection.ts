@@ -1,0 +1,115 @@
+/** One accepted socket, from the accept until it closes: which calls it may make, and under which budgets. */
+import type { Socket } from 'node:net'
+import {
+  type BudgetedConnection,
+  type ConnectionBudget,
+  OPEN_CALLS_MAX,
+  OPEN_REQUEST_BYTES_MAX,
+  type UnauthenticatedConnections,
+} from '../limits/unauthenticated.ts'
+import { type Admit, type CallContext, GrpcCode, GrpcFailure } from '../service.ts'
+import { CODE_KEY, OUTCOME_KEY } from '../status.ts'
+import type { TlsMode } from './port-gate.ts'
+import { RequestRefused } from './request-refused.ts'
+import type { CallGate, Ends, RestrictedCall, TransportConnection } from './transport.ts'
+
+/** What the connections of one server share. */
+export interface AdmissionPolicy {
+  readonly admit: Admit | undefined
+  readonly isEnforcing: () => boolean
+  readonly tlsMode: () => TlsMode
+  readonly unauthenticated: UnauthenticatedConnections
+}
+
+export class AcceptedConnection implements BudgetedConnection, CallGate {
+  readonly host: string | undefined
+  readonly #socket: Socket
+  readonly #policy: AdmissionPolicy
+  readonly #onDestroy: () => void
+  #session: TransportConnection | undefined
+  #budget: ConnectionBudget | undefined
+  #tlsRefusal: GrpcFailure | undefined
+  #isAuthenticated = false
+
+  /** `socket` is the TCP socket. `onDestroy` is called when a budget closes it, before its `close` event. */
+  constructor(socket: Socket, policy: AdmissionPolicy, onDestroy: () => void) {
+    this.host = socket.remoteAddress
+    this.#socket = socket
+    this.#policy = policy
+    this.#onDestroy = onDestroy
+    socket.once('close', () => this.#liftBudget())
+    this.review()
+  }
+
+  get bytesRead(): number {
+    return this.#socket.bytesRead
+  }
+
+  /** The connection speaks HTTP/2 from now on. */
+  serve(session: TransportConnection): void {
+    this.#session = session
+    this.#tlsRefusal = tlsRefusalOf(this.#policy.tlsMode(), session.ends)
+    this.review()
+  }
+
+  /** Applies the current TLS mode and enforcement, which a reload can change. */
+  review(): void {
+    if (this.#socket.destroyed) return
+    const wasAllowed = this.#tlsRefusal === undefined
+    this.#tlsRefusal = this.#session && tlsRefusalOf(this.#policy.tlsMode(), this.#session.ends)
+    if (wasAllowed && this.#tlsRefusal !== undefined) this.drain()
+    if (this.#tlsRefusal !== undefined || (!this.#isAuthenticated && this.#policy.isEnforcing())) {
+      this.#budget ??= this.#policy.unauthenticated.add(this)
+    } else {
+      this.#liftBudget()
+    }
+  }
+
+  admit(context: CallContext, path: string): GrpcFailure | RestrictedCall | undefined {
+    if (this.#budget?.countCall() === false) return tooManyCalls()
+    const admission = this.#tlsRefusal ?? this.#policy.admit?.(context, path) ?? 'anonymous'
+    if (typeof admission !== 'string') return admission
+    if (admission === 'authenticated') this.#isAuthenticated = true
+    if (this.#budget !== undefined) this.review()
+    return this.#budget && restrict(this.#budget)
+  }
+
+  received(): void {
+    this.#budget?.check()
+  }
+
+  drain(): void {
+    if (this.#session === undefined) this.destroy()
+    else this.#session.drain()
+  }
+
+  destroy(): void {
+    this.#session?.destroy()
+    this.#socket.destroy()
+    this.#onDestroy()
+  }
+
+  #liftBudget(): void {
+    if (this.#budget !== undefined) this.#policy.unauthenticated.delete(this.#budget)
+    this.#budget = undefined
+  }
+}
+
+function restrict(budget: ConnectionBudget): GrpcFailure | RestrictedCall {
+  if (!budget.beginOpenCall()) return tooManyCalls()
+  return { requestBytesMax: OPEN_REQUEST_BYTES_MAX, end: () => budget.endOpenCall() }
+}
+
+function tooManyCalls(): GrpcFailure {
+  return new RequestRefused('busy', `an unauthenticated connection may have ${OPEN_CALLS_MAX} calls at once`)
+}
+
+function tlsRefusalOf(mode: TlsMode, { isTls, clientCertificate }: Ends): GrpcFailure | undefined {
+  if (mode === 'optional' || (mode === 'required' ? isTls === true : clientCertificate !== undefined)) {
+    return undefined
+  }
+  const needed = mode === 'required' ? 'TLS' : 'TLS with a client certificate'
+  return new GrpcFailure(GrpcCode.UNAVAILABLE, `this port requires ${needed} (tls.mode: ${mode})`, {
+    metadata: { [CODE_KEY]: 'FORBIDDEN', [OUTCOME_KEY]: 'none' },
+  })
+}
