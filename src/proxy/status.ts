@@ -73,6 +73,7 @@ export function statusOf(error: unknown): ClientStatus {
 
 /** The status for a request that the server did not take: surely nothing of it was done. */
 export function notTaken(reason: NotTakenReason, message: string): ClientStatus {
+  if (reason === 'unauthenticated') return { code: Code.UNAUTHORIZED, message }
   return { code: reason === 'tooLarge' ? Code.PAYLOAD_TOO_LARGE : Code.TOO_MANY_REQUESTS, message }
 }
 
