@@ -1,0 +1,209 @@
+/**
+ * The one decision point: who a caller is, and whether the caller has a permission. It knows no protocol, and decides
+ * from this member's applied state alone.
+ */
+import { randomBytes } from 'node:crypto'
+import type { User, UserDirectory } from '../base/access.ts'
+import type { Clock } from '../base/ports.ts'
+import type { AuditLog } from './audit-log.ts'
+import type { Credentials } from './credentials.ts'
+import { type Permission, permissionText, resourceText } from './permission.ts'
+import { Principal } from './principal.ts'
+import { AccessRefusal } from './refusal.ts'
+import { CLOCK_SKEW_MS_MAX } from './signed-time.ts'
+
+/** A user from a file of this member. */
+export interface LocalUser {
+  readonly accessKey: string
+  readonly secretKey: string
+}
+
+/** The reloadable part of the configuration. */
+export interface AccessSettings {
+  /** `log` decides and audits, but refuses nothing. */
+  readonly mode: 'off' | 'log' | 'enforce'
+  /** May read this member's status until the member has the users of its group. */
+  readonly firstUser?: LocalUser | undefined
+  /** A super user of this member alone. */
+  readonly recoveryUser?: LocalUser | undefined
+}
+
+export interface AccessControlOptions {
+  readonly directory: UserDirectory
+  /** Whether this member knows a leader and has applied what the group had committed a moment ago. */
+  readonly isCurrent: () => boolean
+  /** The name that `Cluster:` entries are matched against. */
+  readonly cluster: string
+  readonly clock: Clock
+  readonly audit: AuditLog
+  readonly settings: AccessSettings
+}
+
+const WRONG_CREDENTIALS = 'the access key or the secret key is wrong, or the user is disabled'
+const REVOKED = 'the credentials of this call are no longer valid'
+const NO_USERS = 'this member has no users yet: it is catching up, or the group has not stored its first user'
+const CATCHING_UP = 'this member is catching up and its users may be outdated; retry, or use another member'
+const STALE_SIGNATURE = `the signed time differs from this member's clock by more than the time zone and ${CLOCK_SKEW_MS_MAX / 60_000} minutes`
+
+/** One for each member. */
+export class AccessControl {
+  readonly clock: Clock
+  readonly audit: AuditLog
+  readonly #options: AccessControlOptions
+  /** Verified in place of a missing secret, so that an unknown user costs as much time as a known one. */
+  readonly #decoySecret = randomBytes(24).toString('base64')
+  #mode: AccessSettings['mode'] = 'off'
+  #firstUser: User | undefined
+  #recoveryUser: User | undefined
+  /** A member that starts without users replays the log, and passes through secrets that were replaced long ago. */
+  #isReplaying: boolean
+  #generation = 0
+  #directoryVersion: number
+
+  constructor(options: AccessControlOptions) {
+    this.#options = options
+    this.clock = options.clock
+    this.audit = options.audit
+    this.#isReplaying = !options.directory.hasEverHadUsers
+    this.#directoryVersion = options.directory.version
+    this.configure(options.settings)
+  }
+
+  get mode(): AccessSettings['mode'] {
+    return this.#mode
+  }
+
+  /** Differs after every change of the users or the settings. A cached principal is valid for one generation. */
+  get generation(): number {
+    const { version } = this.#options.directory
+    if (version !== this.#directoryVersion) {
+      this.#directoryVersion = version
+      this.#generation++
+    }
+    return this.#generation
+  }
+
+  /** Takes effect with the next decision. */
+  configure({ mode, firstUser, recoveryUser }: AccessSettings): void {
+    this.#mode = mode
+    this.#firstUser = firstUser && superUser(firstUser)
+    this.#recoveryUser = recoveryUser && superUser(recoveryUser)
+    this.#generation++
+  }
+
+  /** Ends the replay phase if this member has caught up. Call it when entries were applied. */
+  observe(): void {
+    if (this.#isReplaying && this.#options.isCurrent()) this.#isReplaying = false
+  }
+
+  /** `host` is the caller's IP address. `known` is reused if it is the same principal, which saves building it again. */
+  authenticate(credentials: Credentials, host: string, known?: Principal): Principal | AccessRefusal {
+    const nowMs = this.clock.wall()
+    const user = this.#user(credentials.accessKey)
+    const recovery = this.#recovery(credentials.accessKey)
+    const [current, previous] = validSecrets(user, nowMs)
+    // Always two proofs for a refusal, whether the user exists, is disabled or has a previous secret.
+    const secret = this.#proven(credentials, current) ?? this.#proven(credentials, previous)
+    const isRecovery = recovery !== undefined && credentials.proves(recovery.secret)
+    const [proven, provenSecret] = isRecovery ? [recovery, recovery.secret] : [user, secret]
+    if (proven === undefined || provenSecret === undefined) {
+      // An unknown access key is not recorded: it may be a secret that was put in the wrong place.
+      return this.#refusal(new AccessRefusal('unauthenticated', WRONG_CREDENTIALS, (user ?? recovery)?.name))
+    }
+    if (nowMs < credentials.firstMs || nowMs > credentials.lastMs) {
+      return new AccessRefusal('unauthenticated', STALE_SIGNATURE, proven.name)
+    }
+    if (known?.isOf(proven) && known.used(provenSecret) && known.host === host) return known
+    return new Principal(proven, provenSecret, host, this.#options.cluster)
+  }
+
+  /** The principal under the current users, for a call that is still open. */
+  refresh(principal: Principal): Principal | AccessRefusal {
+    for (const user of [this.#recovery(principal.name), this.#user(principal.name)]) {
+      const secret = validSecrets(user, this.clock.wall()).find(
+        (one) => one !== undefined && principal.used(one),
+      )
+      if (user === undefined || secret === undefined) continue
+      return principal.isOf(user)
+        ? principal
+        : new Principal(user, secret, principal.host, this.#options.cluster)
+    }
+    return new AccessRefusal('unauthenticated', REVOKED, principal.name)
+  }
+
+  /** Refuses while this member does not have the users of its group. Only status calls may skip this check. */
+  checkReady(principal: Principal): AccessRefusal | undefined {
+    const message = this.#unready()
+    if (message === undefined) return undefined
+    if (this.#recoveryUser !== undefined && principal.isOf(this.#recoveryUser)) return undefined
+    return new AccessRefusal('unavailable', message, principal.name)
+  }
+
+  /** Refuses unless the principal has every one of `needs`. */
+  authorize(principal: Principal, needs: readonly Permission[] | 'superUser'): AccessRefusal | undefined {
+    if (principal.isSuper) return undefined
+    const { name } = principal
+    if (needs === 'superUser') {
+      return this.#refusal(new AccessRefusal('denied', `user "${name}" is not a super user`, name))
+    }
+    for (const permission of needs) {
+      if (principal.may(permission)) continue
+      const message = `user "${name}" lacks the permission ${permissionText(permission)}`
+      return this.#refusal(new AccessRefusal('denied', message, name, resourceText(permission.resource)))
+    }
+    return undefined
+  }
+
+  #unready(): string | undefined {
+    this.observe()
+    if (!this.#options.directory.hasEverHadUsers) return NO_USERS
+    return this.#isReplaying ? CATCHING_UP : undefined
+  }
+
+  /** A member that is behind may lack the user or the grant, so its refusal is retryable. */
+  #refusal(refusal: AccessRefusal): AccessRefusal {
+    const doubt = this.#unready() ?? (this.#options.isCurrent() ? undefined : CATCHING_UP)
+    if (doubt === undefined) return refusal
+    return new AccessRefusal(
+      'unavailable',
+      `${refusal.message}; but ${doubt}`,
+      refusal.user,
+      refusal.resource,
+    )
+  }
+
+  #user(name: string): User | undefined {
+    const { directory } = this.#options
+    if (directory.hasEverHadUsers) return directory.user(name)
+    return this.#firstUser?.name === name ? this.#firstUser : undefined
+  }
+
+  #recovery(name: string): User | undefined {
+    return this.#recoveryUser?.name === name ? this.#recoveryUser : undefined
+  }
+
+  #proven(credentials: Credentials, secret: string | undefined): string | undefined {
+    return credentials.proves(secret ?? this.#decoySecret) ? secret : undefined
+  }
+}
+
+/** The current and the previous secret, each if it is accepted now. */
+function validSecrets(user: User | undefined, nowMs: number): readonly (string | undefined)[] {
+  if (user === undefined || !user.isEnabled) return []
+  const { secret, previousSecret } = user
+  const isExpired = nowMs >= (previousSecret?.expiresAtMs ?? Number.POSITIVE_INFINITY)
+  return [secret, isExpired ? undefined : previousSecret?.secret]
+}
+
+function superUser({ accessKey, secretKey }: LocalUser): User {
+  return {
+    name: accessKey,
+    type: 'Super',
+    isEnabled: true,
+    secret: secretKey,
+    previousSecret: undefined,
+    entries: [],
+    createdAtMs: 0,
+    updatedAtMs: 0,
+  }
+}

@@ -1,0 +1,56 @@
+/** Authenticates a gRPC call by its headers, with a cache for each connection. */
+import type { CallContext } from '../rpc/service.ts'
+import type { AccessControl } from './access-control.ts'
+import { credentialsOf } from './credentials.ts'
+import type { Principal } from './principal.ts'
+import { AccessRefusal } from './refusal.ts'
+import { hostOf } from './source-address.ts'
+
+/** Bounds how long the cache can outlast a previous secret or a signature that expires. */
+const CACHE_MS = 1_000
+
+/** The last headers that authenticated on a connection. Most clients sign a time that changes once a second. */
+interface Verified {
+  readonly control: AccessControl
+  readonly generation: number
+  readonly untilMono: number
+  readonly authorization: string | undefined
+  readonly dateTime: string | undefined
+  readonly principal: Principal
+}
+
+const verified = new WeakMap<object, Verified>()
+
+/** Who makes the call, or why nobody is recognised. */
+export function authenticateCall(control: AccessControl, context: CallContext): Principal | AccessRefusal {
+  const authorization = context.metadata('authorization')
+  const dateTime = context.metadata('x-mq-date-time')
+  const { connection } = context
+  const { generation } = control
+  const nowMono = control.clock.mono()
+  const last = connection && verified.get(connection)
+  const isUsable = last !== undefined && last.control === control && last.generation === generation
+  if (isUsable && nowMono < last.untilMono && dateTime === last.dateTime) {
+    if (isSame(authorization ?? '', last.authorization ?? '')) return last.principal
+  }
+  const credentials = credentialsOf(authorization, dateTime, context.isTls === true)
+  if (credentials instanceof AccessRefusal) return credentials
+  const principal = control.authenticate(
+    credentials,
+    hostOf(context.peer),
+    isUsable ? last.principal : undefined,
+  )
+  if (connection !== undefined && !(principal instanceof AccessRefusal)) {
+    const untilMono = nowMono + CACHE_MS
+    verified.set(connection, { control, generation, untilMono, authorization, dateTime, principal })
+  }
+  return principal
+}
+
+/** In constant time, because a proxy can put the calls of several clients on one connection. */
+function isSame(given: string, known: string): boolean {
+  if (given.length !== known.length) return false
+  let difference = 0
+  for (let at = 0; at < given.length; at++) difference |= given.charCodeAt(at) ^ known.charCodeAt(at)
+  return difference === 0
+}

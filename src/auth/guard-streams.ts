@@ -1,0 +1,124 @@
+/** The guard around methods that stay open: long polls, response streams and bidirectional streams. */
+import { InvariantError } from '../base/assert.ts'
+import type { BidiMethod, BidiStream, FlowMethod, ServerStreamMethod } from '../rpc/service.ts'
+import { failureOfRefusal, type MethodGate } from './method-gate.ts'
+import { OpenCall, type OpenCalls } from './open-calls.ts'
+
+/** After a refusal, the handler of a bidirectional stream gets this long to answer the requests that were allowed. */
+const DRAIN_MS = 2_000
+
+/** A reply that is ready only after a revocation is not delivered, so its messages return to their group. */
+export function guardServerStream(
+  gate: MethodGate,
+  open: OpenCalls,
+  handle: ServerStreamMethod,
+): ServerStreamMethod {
+  return async (context, request) => {
+    const call = new OpenCall(gate, context)
+    const checking = call.check(request)
+    if (checking !== undefined) await checking
+    if (call.refusal !== undefined) return { items: [gate.reply(call.refusal, request)] }
+    const replying = handle(call.context, request)
+    await untilRefused(call, open, replying)
+    call.review()
+    if (call.refusal === undefined) return replying
+    void replying.then((reply) => reply.onLost?.(0), ignoreExpected)
+    return { items: [gate.reply(call.refusal, request, true)] }
+  }
+}
+
+/** A revocation ends the call even while the handler waits for a client that does not read. */
+export function guardFlow(gate: MethodGate, open: OpenCalls, handle: FlowMethod): FlowMethod {
+  return async (context, request, flow) => {
+    const call = new OpenCall(gate, context)
+    await call.check(request)
+    if (call.refusal !== undefined) throw failureOfRefusal(call.refusal)
+    const running = handle(call.context, request, {
+      over: flow.over,
+      send: (bytes) => {
+        call.review()
+        return call.refusal === undefined ? flow.send(bytes) : Promise.resolve(false)
+      },
+    })
+    await untilRefused(call, open, running)
+    if (call.refusal === undefined) return running
+    throw failureOfRefusal(call.refusal, true)
+  }
+}
+
+/** Each request message is checked before the handler sees it. The first refusal ends the stream. */
+export function guardBidi(gate: MethodGate, open: OpenCalls, handle: BidiMethod): BidiMethod {
+  return async (context, stream) => {
+    const call = new OpenCall(gate, context)
+    await call.check(undefined)
+    if (call.refusal !== undefined) return void stream.send(gate.reply(call.refusal))
+    const checked = new CheckedStream(call, stream)
+    const running = handle(call.context, checked)
+    await untilRefused(call, open, running)
+    if (call.refusal === undefined) return running
+    checked.stopReading()
+    const isDrained = await new Promise<boolean>((resolve) => {
+      const cancel = gate.control.clock.timer(DRAIN_MS, () => resolve(false))
+      void running.catch(ignoreExpected).finally(() => {
+        cancel()
+        resolve(true)
+      })
+    })
+    stream.send(gate.reply(call.refusal, checked.refusedRequest, !isDrained))
+  }
+}
+
+/** Resolves when `running` has settled or the call is refused. */
+async function untilRefused(call: OpenCall, open: OpenCalls, running: Promise<unknown>): Promise<void> {
+  open.add(call)
+  await new Promise<void>((resolve) => {
+    call.onRefused = resolve
+    void running.catch(ignoreExpected).then(() => resolve())
+    if (call.refusal !== undefined) resolve()
+  })
+  open.remove(call)
+}
+
+function ignoreExpected(error: unknown): void {
+  if (error instanceof InvariantError) throw error
+}
+
+/** To its handler, a refused stream looks like one whose client has stopped sending. */
+class CheckedStream implements BidiStream {
+  refusedRequest: Buffer | undefined
+  readonly #call: OpenCall
+  readonly #stream: BidiStream
+  #interrupt: (() => void) | undefined
+
+  constructor(call: OpenCall, stream: BidiStream) {
+    this.#call = call
+    this.#stream = stream
+  }
+
+  send(bytes: Uint8Array): boolean {
+    return this.#stream.send(bytes)
+  }
+
+  end(): void {
+    if (this.#call.refusal === undefined) this.#stream.end()
+  }
+
+  stopReading(): void {
+    this.#interrupt?.()
+  }
+
+  async *[Symbol.asyncIterator](): AsyncIterator<Buffer> {
+    const requests = this.#stream[Symbol.asyncIterator]()
+    while (this.#call.refusal === undefined) {
+      const next = await new Promise<IteratorResult<Buffer>>((resolve, reject) => {
+        this.#interrupt = () => resolve({ done: true, value: undefined })
+        requests.next().then(resolve, reject)
+      })
+      if (next.done === true) return
+      const checking = this.#call.check(next.value)
+      if (checking !== undefined) await checking
+      if (this.#call.refusal === undefined) yield next.value
+      else this.refusedRequest = next.value
+    }
+  }
+}

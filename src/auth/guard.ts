@@ -1,0 +1,113 @@
+/** Puts access control around the methods of a gRPC server. A method without a rule is refused. */
+import { InvariantError, unreachable } from '../base/assert.ts'
+import { BrokerError } from '../base/errors.ts'
+import { type CallContext, GrpcFailure, type Method, type UnaryMethod } from '../rpc/service.ts'
+import { CODE_KEY, OUTCOME_KEY } from '../rpc/status.ts'
+import type { AccessControl } from './access-control.ts'
+import { guardBidi, guardFlow, guardServerStream } from './guard-streams.ts'
+import { MethodGate, type Needs } from './method-gate.ts'
+import { OpenCalls } from './open-calls.ts'
+import type { Principal } from './principal.ts'
+import { AccessRefusal } from './refusal.ts'
+import type { AccessRules } from './rule.ts'
+import { hostOf } from './source-address.ts'
+
+const AUDITED_RESOURCE_LENGTH_MAX = 1_024
+
+/** The same methods, each behind its rule. They follow changes of the mode and of the users. */
+export function guard(
+  methods: readonly Method[],
+  rules: AccessRules,
+  control: AccessControl,
+): readonly Method[] {
+  const open = new OpenCalls(control.clock)
+  return methods.map((method): Method => {
+    const rule = rules.get(method.path)
+    if (rule?.requires === 'open') return method
+    const gate = new MethodGate(control, method.path, rule)
+    switch (method.type) {
+      case 'unary':
+        return { ...method, handle: guardUnary(gate, method.handle) }
+      case 'serverStream':
+        return { ...method, handle: guardServerStream(gate, open, method.handle) }
+      case 'flow':
+        return { ...method, handle: guardFlow(gate, open, method.handle) }
+      case 'bidi':
+        return { ...method, handle: guardBidi(gate, open, method.handle) }
+      default:
+        return unreachable(method)
+    }
+  })
+}
+
+/** An allowed call of a method without a filter or an audit record adds no promise. */
+function guardUnary(gate: MethodGate, handle: UnaryMethod): UnaryMethod {
+  const { control, rule } = gate
+  const isPlain = rule?.change === undefined && rule?.filter === undefined
+  const refuse = async (refusal: AccessRefusal, request: Buffer): Promise<Uint8Array> =>
+    gate.reply(refusal, request)
+  const decide = (
+    context: CallContext,
+    request: Buffer,
+    caller: Principal | undefined,
+    needs: Needs,
+  ): Promise<Uint8Array> => {
+    const refusal = needs instanceof AccessRefusal ? needs : caller && control.authorize(caller, needs)
+    if (refusal !== undefined && gate.refuses(context, refusal)) return refuse(refusal, request)
+    return isPlain ? handle(context, request) : runObserved(gate, handle, context, request, caller)
+  }
+  return (context, request) => {
+    if (control.mode === 'off') return handle(context, request)
+    const caller = gate.caller(context)
+    if (caller instanceof AccessRefusal) return decide(context, request, undefined, caller)
+    const needs = gate.needs(caller, request)
+    if (needs instanceof Promise) return needs.then((later) => decide(context, request, caller, later))
+    return decide(context, request, caller, needs)
+  }
+}
+
+/** Runs a method whose outcome is audited or whose response is filtered. */
+async function runObserved(
+  gate: MethodGate,
+  handle: UnaryMethod,
+  context: CallContext,
+  request: Buffer,
+  caller: Principal | undefined,
+): Promise<Uint8Array> {
+  const { control, rule, path } = gate
+  const resource = rule?.change && describe(rule.change, request)
+  const address = hostOf(context.peer)
+  let result = 'ok'
+  try {
+    const response = await handle(context, request)
+    result = rule?.result?.(response) ?? result
+    const isFiltered = control.mode === 'enforce' && caller !== undefined && !caller.isSuper
+    return isFiltered && rule?.filter !== undefined ? rule.filter(response, caller, request) : response
+  } catch (error) {
+    result = resultOf(error)
+    throw error
+  } finally {
+    if (resource !== undefined)
+      control.audit.changed({ user: caller?.name, address, method: path, resource, result })
+  }
+}
+
+function describe(change: (request: Buffer) => string, request: Buffer): string {
+  try {
+    return change(request).slice(0, AUDITED_RESOURCE_LENGTH_MAX)
+  } catch (error) {
+    if (error instanceof InvariantError) throw error
+    return '(malformed request)'
+  }
+}
+
+/** Only the code: the message of an error can quote the request. */
+function resultOf(error: unknown): string {
+  const [code, outcome] =
+    error instanceof GrpcFailure
+      ? [error.metadata[CODE_KEY], error.metadata[OUTCOME_KEY]]
+      : error instanceof BrokerError
+        ? [error.code, error.outcome]
+        : []
+  return `${code ?? 'ERROR'}${outcome === 'none' ? '' : ' (outcome unknown)'}`
+}

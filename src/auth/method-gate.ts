@@ -1,0 +1,95 @@
+/** Applies the rule of one gRPC method: decides, audits a refusal, and encodes it. The mode `log` refuses nothing. */
+import { broken, InvariantError } from '../base/assert.ts'
+import { BrokerError, type ErrorCode, messageOf } from '../base/errors.ts'
+import { type CallContext, GrpcCode, GrpcFailure } from '../rpc/service.ts'
+import { failureOf } from '../rpc/status.ts'
+import type { AccessControl } from './access-control.ts'
+import { authenticateCall } from './grpc-caller.ts'
+import type { Permission } from './permission.ts'
+import type { Principal } from './principal.ts'
+import { AccessRefusal, type RefusalReason } from './refusal.ts'
+import type { AccessRule } from './rule.ts'
+import { hostOf } from './source-address.ts'
+
+/** What one request needs. */
+export type Needs = readonly Permission[] | 'superUser' | AccessRefusal
+
+const NOTHING: readonly Permission[] = []
+const NO_RULE = new AccessRefusal('denied', 'the method has no access rule')
+
+/** The gRPC status, and the code that the clients of this project act on. */
+const CODES: Readonly<Record<RefusalReason, readonly [GrpcCode, ErrorCode]>> = {
+  unauthenticated: [GrpcCode.UNAUTHENTICATED, 'FORBIDDEN'],
+  denied: [GrpcCode.PERMISSION_DENIED, 'FORBIDDEN'],
+  malformed: [GrpcCode.INVALID_ARGUMENT, 'BAD_REQUEST'],
+  unavailable: [GrpcCode.UNAVAILABLE, 'NO_LEADER'],
+}
+
+/** How a refused call ends. The outcome is `unknown` if its handler has already run. */
+export function failureOfRefusal({ reason, message }: AccessRefusal, hasRun = false): GrpcFailure {
+  const [grpcCode, code] = CODES[reason]
+  const { metadata } = failureOf(new BrokerError(code, message, { outcome: hasRun ? 'unknown' : 'none' }))
+  return new GrpcFailure(grpcCode, message, { metadata })
+}
+
+export class MethodGate {
+  readonly control: AccessControl
+  readonly path: string
+  /** `undefined`: every call is refused. */
+  readonly rule: AccessRule | undefined
+
+  constructor(control: AccessControl, path: string, rule: AccessRule | undefined) {
+    this.control = control
+    this.path = path
+    this.rule = rule
+  }
+
+  /** The check that needs only the headers. */
+  caller(context: CallContext): Principal | AccessRefusal {
+    const principal = authenticateCall(this.control, context)
+    if (principal instanceof AccessRefusal) return principal
+    if (this.rule === undefined) return NO_RULE
+    return (this.rule.isStatus === true ? undefined : this.control.checkReady(principal)) ?? principal
+  }
+
+  /** What `request` needs from `principal`. Without a request, what the method needs for any request. */
+  needs(principal: Principal, request: Buffer | undefined): Needs | Promise<Needs> {
+    const requires = this.rule?.requires ?? broken('a method without a rule is refused by its headers')
+
+    if (requires === 'superUser') return 'superUser'
+    if (typeof requires === 'string' || request === undefined) return NOTHING
+    if (principal.isSuper) return 'superUser'
+    try {
+      const needs = requires(request)
+      return needs instanceof Promise ? needs.catch((error: unknown) => undecided(principal, error)) : needs
+    } catch (error) {
+      return undecided(principal, error)
+    }
+  }
+
+  /** The refusal of a caller who does not meet `needs`. */
+  check(principal: Principal, needs: Needs): AccessRefusal | undefined {
+    return needs instanceof AccessRefusal ? needs : this.control.authorize(principal, needs)
+  }
+
+  /** Audits a refusal. Returns whether the call has to end. */
+  refuses(context: CallContext, refusal: AccessRefusal): boolean {
+    const isEnforced = this.control.mode === 'enforce'
+    this.control.audit.refused({ address: hostOf(context.peer), method: this.path }, refusal, isEnforced)
+    return isEnforced
+  }
+
+  /** The response that reports a refusal. Throws `GrpcFailure` if the protocol has none. */
+  reply(refusal: AccessRefusal, request?: Buffer, hasRun = false): Uint8Array {
+    const encode = this.rule?.refusal
+    if (encode === undefined) throw failureOfRefusal(refusal, hasRun)
+    return encode(refusal, request)
+  }
+}
+
+/** A rule could not tell what a request needs: the request is malformed, or a look-up failed. */
+function undecided({ name }: Principal, error: unknown): AccessRefusal {
+  if (error instanceof InvariantError) throw error
+  const isLookUp = error instanceof BrokerError && error.code !== 'BAD_REQUEST'
+  return new AccessRefusal(isLookUp ? 'unavailable' : 'malformed', messageOf(error), name)
+}

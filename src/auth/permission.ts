@@ -1,0 +1,56 @@
+/** What a caller must be allowed to do: actions on resources, independent of any protocol. Pure. */
+import type { Action } from '../base/access.ts'
+
+/** Something that a call acts on. */
+export interface Resource {
+  readonly type: 'Cluster' | 'Topic' | 'Group' | 'Ledger'
+  /**
+   * `undefined` for the cluster, and for every resource of the type at once: only an entry for all of them allows
+   * that, and an entry that denies any one of them denies it.
+   */
+  readonly name: string | undefined
+}
+
+/** Granted if at least one of `actions` is allowed on `resource`. */
+export interface Permission {
+  readonly actions: readonly Action[]
+  readonly resource: Resource
+}
+
+/** A permission on the cluster that this member belongs to. */
+export function onCluster(...actions: Action[]): Permission {
+  return { actions, resource: { type: 'Cluster', name: undefined } }
+}
+
+/** A permission on a topic. Pass `%DLQ%` and `%RETRY%` names unchanged: the policy maps them to their group. */
+export function onTopic(name: string, ...actions: Action[]): Permission {
+  return { actions, resource: { type: 'Topic', name } }
+}
+
+/** A permission on a consumer group. */
+export function onGroup(name: string, ...actions: Action[]): Permission {
+  return { actions, resource: { type: 'Group', name } }
+}
+
+/** A permission on a ledger. */
+export function onLedger(name: string, ...actions: Action[]): Permission {
+  return { actions, resource: { type: 'Ledger', name } }
+}
+
+/** A permission on every resource of a type. */
+export function onEvery(type: 'Topic' | 'Group' | 'Ledger', ...actions: Action[]): Permission {
+  return { actions, resource: { type, name: undefined } }
+}
+
+/** A name in a request is not validated yet, so errors and audit records show only this much of it. */
+const SHOWN_NAME_LENGTH_MAX = 256
+
+/** For example `Topic:orders`. */
+export function resourceText({ type, name }: Resource): string {
+  return `${type}:${name?.slice(0, SHOWN_NAME_LENGTH_MAX) ?? '*'}`
+}
+
+/** For example `Pub or Sub on Topic:orders`. */
+export function permissionText({ actions, resource }: Permission): string {
+  return `${actions.join(' or ')} on ${resourceText(resource)}`
+}

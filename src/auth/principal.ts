@@ -1,0 +1,43 @@
+/** An authenticated caller: one version of a user, seen from one source address. */
+import type { PolicyEntry, User } from '../base/access.ts'
+import type { Permission } from './permission.ts'
+import { grants } from './policy.ts'
+import { entriesFor } from './source-address.ts'
+
+/** Immutable. `AccessControl.refresh` returns the principal that replaces it after a change. */
+export class Principal {
+  readonly name: string
+  readonly isSuper: boolean
+  /** The caller's IP address. */
+  readonly host: string
+  readonly #user: User
+  readonly #secret: string
+  readonly #cluster: string
+  readonly #entries: readonly PolicyEntry[]
+
+  /** `secret` is the one that the caller proved to know. */
+  constructor(user: User, secret: string, host: string, cluster: string) {
+    this.name = user.name
+    this.isSuper = user.type === 'Super'
+    this.host = host
+    this.#user = user
+    this.#secret = secret
+    this.#cluster = cluster
+    this.#entries = entriesFor(user.entries, host)
+  }
+
+  /** A super user has every permission. */
+  may(permission: Permission): boolean {
+    return this.isSuper || grants(this.#entries, this.#cluster, permission)
+  }
+
+  /** Whether the caller authenticated with `secret`. */
+  used(secret: string): boolean {
+    return secret === this.#secret
+  }
+
+  /** Whether the principal was built from this version of its user. */
+  isOf(user: User): boolean {
+    return user === this.#user
+  }
+}
