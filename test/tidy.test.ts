@@ -34,6 +34,8 @@ const LAYERS: Layers = {
   'rpc/http2': ['base'],
   rpc: ['base', 'store', 'rpc/http2'],
 
+  auth: ['base', 'rpc'],
+
   raft: ['base'],
   dledger: ['base', 'store', 'rpc', 'raft'],
 
@@ -47,13 +49,14 @@ const LAYERS: Layers = {
   routing: ['base', 'config', 'observe', 'raft', 'dledger', ...BROKER],
   admin: [...FOUNDATIONS, 'raft', 'dledger', ...BROKER, 'client', 'routing'],
 
-  proxy: ['base', 'config', 'observe', 'rpc', ...BROKER, 'routing', 'admin'],
-  'ledger-service': ['base', 'rpc', 'dledger', ...BROKER, 'ledger-service/machine', 'routing'],
-  'admin/grpc': ['base', 'rpc', ...BROKER, 'admin'],
+  proxy: ['base', 'config', 'observe', 'rpc', 'auth', ...BROKER, 'routing', 'admin'],
+  'ledger-service': ['base', 'rpc', 'auth', 'dledger', ...BROKER, 'ledger-service/machine', 'routing'],
+  'admin/grpc': ['base', 'rpc', 'auth', ...BROKER, 'admin'],
   http: ['base'],
 
   member: [
     ...FOUNDATIONS,
+    'auth',
     'raft',
     'dledger',
     ...BROKER,
