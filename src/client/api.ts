@@ -8,6 +8,12 @@ export interface ClientOptions {
    * port is 8081. A DNS name stands for all of its addresses.
    */
   readonly endpoints: string | readonly string[]
+  /** The user that signs every call. */
+  readonly credentials?: Credentials | undefined
+  /** Connects with TLS and verifies the members' certificates. `true` trusts the CAs of Node. Default: plaintext. */
+  readonly tls?: boolean | TlsOptions | undefined
+  /** The namespace of topics and consumer groups. It has an effect only if the broker isolates namespaces. */
+  readonly namespace?: string | undefined
   /** How long an operation is retried before it fails. Default: 15,000. */
   readonly timeoutMs?: number | undefined
   /** How long one member may take to answer before the next one is tried. Default: 5,000. */
@@ -18,6 +24,22 @@ export interface ClientOptions {
   readonly spool?: SpoolOptions | undefined
   /** Receives errors that no call reports: outages that an iterator or the spool waits out, and rejected sends. */
   readonly onError?: ((error: DledgerError) => void) | undefined
+}
+
+export interface Credentials {
+  readonly accessKey: string
+  readonly secretKey: string
+}
+
+/** The files are PEM. They are read again for each new connection, so they can be renewed in place. */
+export interface TlsOptions {
+  /** The CA certificates to trust. Default: those of Node. */
+  readonly caPath?: string | undefined
+  /** A client certificate, for `tls.mode: mutual`. Needs `keyPath`. */
+  readonly certPath?: string | undefined
+  readonly keyPath?: string | undefined
+  /** The name that each member's certificate must list. Default: the host as written in `endpoints`. */
+  readonly serverName?: string | undefined
 }
 
 export interface CallOptions {

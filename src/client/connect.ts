@@ -6,6 +6,7 @@ import { z } from 'zod'
 import { broken } from '../base/assert.ts'
 import { CLIENT_ID_BYTES_MAX } from '../base/limits.ts'
 import { openClient } from '../rpc/client.ts'
+import { ACCESS_KEY, type ClientSecurity, type ClientTls, secureContextOf } from '../rpc/client-security.ts'
 import type { MessagingServiceCalls } from '../rpc/generated/apache-service.ts'
 import type { LedgerCalls } from '../rpc/generated/ledger-types.ts'
 import { RealClock } from '../store/real-clock.ts'
@@ -15,6 +16,7 @@ import { type Channels, Connection } from './connection.ts'
 import { GroupConsumer } from './consumer.ts'
 import type { DledgerError } from './dledger-error.ts'
 import { AddressBook, parseEndpoints } from './endpoints.ts'
+import { publicError } from './error-mapping.ts'
 import { LedgerHandle } from './ledger.ts'
 import { MessageIds } from './message-id.ts'
 import { prepareSend, transmit } from './send.ts'
@@ -25,10 +27,33 @@ import { Spooler } from './spool/spooler.ts'
 type Report = (error: DledgerError) => void
 
 const DURATION_MS = z.int().min(1).max(3_600_000)
+const PATH = z
+  .string()
+  .min(1)
+  .transform((path) => resolve(path))
+const TLS = z.strictObject({
+  caPath: PATH.optional(),
+  certPath: PATH.optional(),
+  keyPath: PATH.optional(),
+  serverName: z.string().min(1).max(253).optional(),
+})
 const OPTIONS = z.strictObject({
   endpoints: z.union([z.string(), z.array(z.string())], {
     error: 'expected a string or an array of strings',
   }),
+  credentials: z
+    .strictObject({
+      accessKey: z.string().regex(ACCESS_KEY.pattern, `expected ${ACCESS_KEY.rule}`),
+      secretKey: z.string().min(1),
+    })
+    .optional(),
+  tls: z
+    .preprocess((value) => (value === true ? {} : value === false ? undefined : value), TLS.optional())
+    .optional(),
+  namespace: z
+    .string()
+    .regex(/^[\w|-]{0,125}$/, 'expected up to 125 letters, digits, _, - or |')
+    .optional(),
   timeoutMs: DURATION_MS.default(15_000),
   attemptTimeoutMs: DURATION_MS.default(5_000),
   clientId: z
@@ -57,7 +82,12 @@ const OPTIONS = z.strictObject({
  * invalid options, and with SPOOL_LOCKED or SPOOL_FAILED if the spool cannot be opened.
  */
 export async function connect(options: ClientOptions): Promise<Client> {
-  const { endpoints, onError, spool, ...settings } = parseArgument('options', OPTIONS, options)
+  const { endpoints, onError, spool, credentials, tls, ...settings } = parseArgument(
+    'options',
+    OPTIONS,
+    options,
+  )
+  if (tls !== undefined) checkFiles(tls)
   const book = new AddressBook(parseEndpoints(endpoints))
   const opened = spool && {
     ...spool,
@@ -66,7 +96,11 @@ export async function connect(options: ClientOptions): Promise<Client> {
   const connection = new Connection({
     ...settings,
     book,
-    open: openChannels,
+    open: (address) =>
+      openChannels(address, {
+        credentials,
+        tls: tls && { ...tls, serverName: tls.serverName ?? book.hostOf(address) },
+      }),
     clock: new RealClock(),
     // An exception in the callback is the application's uncaught exception, and cannot stop a retry loop.
     report: (error) => queueMicrotask(() => (onError ?? warn)(error)),
@@ -75,7 +109,10 @@ export async function connect(options: ClientOptions): Promise<Client> {
   const ids = new MessageIds(randomBytes(6).toString('hex'), process.pid, Date.now())
   const sendBatch: Client['sendBatch'] = async (topic, messages, callOptions) => {
     const signal = signalOf(callOptions)
-    const send = prepareSend(settings.clientId, topic, messages, () => ids.next())
+    const send = {
+      ...prepareSend(settings.clientId, topic, messages, () => ids.next()),
+      namespace: settings.namespace,
+    }
     return spooler === undefined ? transmit(connection, send, { signal }) : spooler.send(send, signal)
   }
   const shutDown = async (): Promise<void> => {
@@ -97,9 +134,17 @@ export async function connect(options: ClientOptions): Promise<Client> {
   }
 }
 
-function openChannels(address: string): Channels {
+function checkFiles(tls: ClientTls): void {
+  try {
+    secureContextOf(tls)
+  } catch (error) {
+    throw publicError(error)
+  }
+}
+
+function openChannels(address: string, security: ClientSecurity): Channels {
   const sockets = new AbortController()
-  const target = { address, signal: sockets.signal }
+  const target = { ...security, address, signal: sockets.signal }
   const messaging = openClient<MessagingServiceCalls>({
     ...target,
     service: 'apache.rocketmq.v2.MessagingService',

@@ -29,6 +29,8 @@ export interface ConnectionOptions {
   readonly open: (address: string) => Channels
   readonly clock: Pick<Clock, 'mono' | 'sleep'>
   readonly clientId: string
+  /** The namespace of topics and consumer groups. */
+  readonly namespace?: string | undefined
   readonly timeoutMs: number
   readonly attemptTimeoutMs: number
   /** Reports an error that no call returns. Never throws. */
@@ -78,12 +80,13 @@ export class Connection {
     const timeoutMs = (options.timeoutMs ?? this.options.timeoutMs) + waitMs
     const deadline = clock.mono() + timeoutMs
     const failures = new Map<string, string>()
+    const failedHandshakes = new Set<string>()
     const scope = this.scope(options.signal)
     let outcome: Outcome = 'none'
     try {
       for (let attempts = 1, backoffMs = BACKOFF_MS_MIN; !scope.signal.aborted; attempts++) {
         const address = this.#address()
-        const channels = this.#open(address)
+        const channels = this.#open(address, outcome)
         const limitMs = Math.ceil(Math.min(attemptTimeoutMs + waitMs, Math.max(1, deadline - clock.mono())))
         const request = { timeoutMs: limitMs, signal: scope.signal, metadata: metadataOf(clientId) }
         let error: DledgerError
@@ -101,7 +104,13 @@ export class Connection {
         }
         if (error.outcome === 'unknown') outcome = 'unknown'
         if (scope.signal.aborted) break
-        if (!isTransient(error)) {
+        // One member can have a bad certificate while the others serve.
+        if (error.code === 'TLS_FAILED') failedHandshakes.add(address)
+        const isFinal =
+          error.code === 'TLS_FAILED'
+            ? book.addresses.every((one) => failedHandshakes.has(one))
+            : !isTransient(error)
+        if (isFinal) {
           throw new DledgerError(error.code, failures.get(address) ?? '', { outcome, cause: error.cause })
         }
         this.avoid(address)
@@ -169,10 +178,17 @@ export class Connection {
     return this.#preferred
   }
 
-  #open(address: string): Channels {
-    const channels = this.#channels.get(address) ?? this.options.open(address)
-    this.#channels.set(address, channels)
-    return channels
+  #open(address: string, outcome: Outcome): Channels {
+    try {
+      const channels = this.#channels.get(address) ?? this.options.open(address)
+      this.#channels.set(address, channels)
+      return channels
+    } catch (error) {
+      // The TLS files were usable at `connect`, and have changed since.
+      if (error instanceof BrokerError)
+        throw new DledgerError('TLS_FAILED', error.message, { outcome, cause: error })
+      throw error
+    }
   }
 
   /** A failed channel would keep reconnecting in the background, or reuse a dead connection until TCP gives up. */

@@ -65,9 +65,10 @@ export class GroupConsumer implements Consumer {
   async receive(options: ReceiveOptions = {}): Promise<ReceivedMessage[]> {
     const { signal, batchSize, waitMs } = parseArgument('options', RECEIVE_OPTIONS, options)
     const { topic, group, filter, invisibleMs } = this.#options
+    const { namespace } = this.#connection.options
     const receive = {
-      group: resource(group),
-      messageQueue: { topic: resource(topic), id: 0 },
+      group: resource(group, namespace),
+      messageQueue: { topic: resource(topic, namespace), id: 0 },
       filterExpression: expressionOf(filter),
       batchSize,
       invisibleDuration: durationOf(invisibleMs),
@@ -88,7 +89,11 @@ export class GroupConsumer implements Consumer {
     const system = message.systemProperties
     const messageId = system?.messageId ?? ''
     const body = bodyOf(message)
-    const names = { topic: resource(this.#options.topic), group: resource(this.#options.group) }
+    const { namespace } = this.#connection.options
+    const names = {
+      topic: resource(this.#options.topic, namespace),
+      group: resource(this.#options.group, namespace),
+    }
     // Each change of the invisible time replaces the handle, so the operations on one delivery run in sequence.
     let receiptHandle = system?.receiptHandle ?? ''
     let previous: Promise<unknown> = Promise.resolve()

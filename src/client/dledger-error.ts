@@ -18,7 +18,9 @@ export type ErrorCode =
   | 'CONDITION_FAILED'
   | 'INDEX_OUT_OF_RANGE'
   | 'LIMIT_REACHED'
+  | 'UNAUTHENTICATED'
   | 'FORBIDDEN'
+  | 'TLS_FAILED'
   | 'NOT_IMPLEMENTED'
   // The local spool.
   | 'SPOOL_FULL'

@@ -61,6 +61,11 @@ export class AddressBook {
     return [...new Set(this.#entries.flatMap((entry) => entry.addresses))]
   }
 
+  /** The host that the user named for one of `addresses`, which the member's certificate must list. */
+  hostOf(address: string): string | undefined {
+    return this.#entries.find((entry) => entry.addresses.includes(address))?.endpoint.host
+  }
+
   /** Starts to resolve the names again. A name that fails to resolve keeps its last addresses. */
   refresh(): void {
     for (const entry of this.#entries) {

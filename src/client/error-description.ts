@@ -1,5 +1,6 @@
 /** Why a call failed, in words for a person who asks "why does it not answer?". Pure. */
 import type { BrokerError } from '../base/errors.ts'
+import { describeTlsFailure } from './access-failure.ts'
 
 /** `waitedMs` is how long the caller was ready to wait. */
 export function describeError(error: BrokerError, waitedMs: number): string {
@@ -8,5 +9,5 @@ export function describeError(error: BrokerError, waitedMs: number): string {
   if (/ENOTFOUND|EAI_AGAIN|Name resolution failed/.test(error.message)) return 'the host name is unknown'
   if (/ECONNRESET|socket hang up|EPIPE/.test(error.message)) return 'the connection was reset'
   if (/EHOSTUNREACH|ENETUNREACH|ETIMEDOUT/.test(error.message)) return 'the host cannot be reached'
-  return error.message
+  return describeTlsFailure(error) ?? error.message
 }

@@ -2,6 +2,7 @@
 import { BrokerError, type ErrorCode as BrokerCode, messageOf } from '../base/errors.ts'
 import type { Status } from '../rpc/generated/apache-definition.ts'
 import { Code } from '../rpc/generated/apache-enums.ts'
+import { accessFailureOf, describeTlsFailure } from './access-failure.ts'
 import { DledgerError, type ErrorCode } from './dledger-error.ts'
 import { errorOfStatus } from './status-error.ts'
 
@@ -43,6 +44,11 @@ export function isInterruption(error: DledgerError): boolean {
 export function publicError(error: unknown): DledgerError {
   if (error instanceof DledgerError) return error
   if (!(error instanceof BrokerError)) throw error
+  const tlsFailure = describeTlsFailure(error)
+  if (tlsFailure !== undefined) return new DledgerError('TLS_FAILED', tlsFailure, { cause: error })
+  if (accessFailureOf(error) === 'unauthenticated') {
+    return new DledgerError('UNAUTHENTICATED', error.message, { outcome: error.outcome, cause: error })
+  }
   const outcome = NEVER_SENT.test(messageOf(error.cause)) ? 'none' : error.outcome
   return new DledgerError(CODES[error.code] ?? 'UNAVAILABLE', error.message, { outcome, cause: error })
 }

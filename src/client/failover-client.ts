@@ -6,6 +6,7 @@ import { BrokerError, type ErrorCode, type Outcome } from '../base/errors.ts'
 import { openClient, type RequestOptions, type ServiceClient } from '../rpc/client.ts'
 import type { Draft } from '../rpc/draft.ts'
 import type { CallTypes } from '../rpc/typed-service.ts'
+import { describeTlsFailure } from './access-failure.ts'
 import { describeError } from './error-description.ts'
 
 /** Errors of one address that say nothing about the others. */
@@ -77,8 +78,10 @@ export class FailoverClient<Calls extends CallTypes> {
       } catch (error) {
         if (!(error instanceof BrokerError)) throw error
         if (!NEXT_CODES.includes(error.code)) throw withoutAddress(error, address, outcome)
-        last = error
-        if (error.outcome === 'unknown') outcome = 'unknown'
+        // No request leaves before the handshake, and its failure says more than a member that is down.
+        const isTlsFailure = describeTlsFailure(error) !== undefined
+        if (isTlsFailure || describeTlsFailure(last) === undefined) last = error
+        if (error.outcome === 'unknown' && !isTlsFailure) outcome = 'unknown'
       }
     }
     throw this.#nobody(last, outcome, options.timeoutMs)

@@ -11,6 +11,7 @@ export type {
   ClientOptions,
   Consumer,
   ConsumerOptions,
+  Credentials,
   Ledger,
   LedgerEntry,
   LedgerRetention,
@@ -24,4 +25,5 @@ export type {
   Spool,
   SpoolOptions,
   SpoolStatus,
+  TlsOptions,
 } from './api.ts'

@@ -2,6 +2,7 @@
 import { BrokerError } from '../base/errors.ts'
 import { openClient, type StreamingClient } from '../rpc/client.ts'
 import type { LedgerCalls, LedgerEntry, ReadRequest } from '../rpc/generated/ledger-types.ts'
+import { describeTlsFailure } from './access-failure.ts'
 import type { Draft } from '../rpc/draft.ts'
 
 /** Every member in turn has failed so often without an entry in between: nobody is there. */
@@ -44,7 +45,8 @@ export async function readEverywhere(options: ReadEverywhereOptions): Promise<vo
       return
     } catch (error) {
       if (!(error instanceof BrokerError) || !isAboutMember(error)) throw error
-      if (++failures >= ROUNDS_MAX * addresses.length) throw error
+      const roundsMax = describeTlsFailure(error) === undefined ? ROUNDS_MAX : 1
+      if (++failures >= roundsMax * addresses.length) throw error
       moved(error)
     } finally {
       client.close()

@@ -226,7 +226,7 @@ export function deliveryOf(message: Message): Delivery {
   }
 }
 
-/** A name without a namespace. */
-export function resource(name: string): Resource {
-  return { resourceNamespace: '', name }
+/** A topic or a consumer group. */
+export function resource(name: string, resourceNamespace = ''): Resource {
+  return { resourceNamespace, name }
 }

@@ -12,7 +12,11 @@ import {
 } from '../base/limits.ts'
 import type { Draft } from '../rpc/draft.ts'
 import { durationOf } from '../rpc/durations.ts'
-import type { Message as WireMessage, SystemProperties } from '../rpc/generated/apache-definition.ts'
+import type {
+  Message as WireMessage,
+  Resource,
+  SystemProperties,
+} from '../rpc/generated/apache-definition.ts'
 import { Code, DigestType, Encoding, MessageType } from '../rpc/generated/apache-enums.ts'
 import type { SendResult } from './api.ts'
 import { BYTES, parseArgument } from './arguments.ts'
@@ -24,6 +28,8 @@ import { resource } from './messaging.ts'
 /** The broker deduplicates by client id, topic, message id and body, so a retry changes none of them. */
 export interface Send {
   readonly clientId: string
+  /** Spooled with the send, so that a later client with another namespace cannot redirect it. */
+  readonly namespace?: string | undefined
   readonly topic: string
   readonly messages: readonly PreparedMessage[]
 }
@@ -96,12 +102,13 @@ export function prepareSend(clientId: string, topic: unknown, input: unknown, ne
 /** Stores the send in the broker group, all or none. */
 export function transmit(connection: Connection, send: Send, options: RunOptions): Promise<SendResult[]> {
   const bornHost = hostname()
-  const messages = send.messages.map((message) => wireMessage(send.topic, message, bornHost))
+  const topic = resource(send.topic, send.namespace)
+  const messages = send.messages.map((message) => wireMessage(topic, message, bornHost))
   return connection.run({ ...options, clientId: send.clientId }, async ({ messaging }, request) => {
     let response = await messaging.call('SendMessage', { messages }, request)
     if (response.status?.code === Code.TOPIC_NOT_FOUND) {
       // With `topics.autoCreate`, a route query creates the topic. Without it, the query fails as the send did.
-      checkStatus((await messaging.call('QueryRoute', { topic: resource(send.topic) }, request)).status)
+      checkStatus((await messaging.call('QueryRoute', { topic }, request)).status)
       response = await messaging.call('SendMessage', { messages }, request)
     }
     checkStatus(response.status)
@@ -115,11 +122,11 @@ function propertyBytes(message: Pick<PreparedMessage, 'tag' | 'keys' | 'properti
   return texts.reduce((sum, text) => sum + Buffer.byteLength(text), 0)
 }
 
-function wireMessage(topic: string, message: PreparedMessage, bornHost: string): Draft<WireMessage> {
+function wireMessage(topic: Resource, message: PreparedMessage, bornHost: string): Draft<WireMessage> {
   const { messageId, body, tag, keys, properties } = message
   const checksum = crc32(body).toString(16).toUpperCase().padStart(8, '0')
   return {
-    topic: resource(topic),
+    topic,
     userProperties: properties,
     systemProperties: {
       messageId,

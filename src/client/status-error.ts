@@ -29,7 +29,10 @@ export function errorOfStatus(status: Status | null | undefined): BrokerError | 
   const known = KNOWN[code] ?? fallback
   const outcome = refused && known !== 'TIMEOUT' ? 'none' : 'unknown'
   const words = status?.message ?? ''
-  return new BrokerError(known, words === '' ? `the broker answered with code ${code}` : words, { outcome })
+  return new BrokerError(known, words === '' ? `the broker answered with code ${code}` : words, {
+    outcome,
+    cause: status,
+  })
 }
 
 /** What the answer to a unary call says went wrong. */

@@ -9,6 +9,12 @@ import { BrokerError, messageOf } from '../base/errors.ts'
 /** RFC 6066 forbids an IP address as the TLS server name, but grpc-js always sends a name. */
 const NO_SERVER_NAME = 'dledger.invalid'
 
+/** What fits into the `authorization` header, whose parts are separated by `,` and `/`. */
+export const ACCESS_KEY = {
+  pattern: /^[!-+\-.0-~]{1,256}$/,
+  rule: '1 to 256 printable ASCII characters without spaces, commas or slashes',
+} as const
+
 export interface Credentials {
   readonly accessKey: string
   readonly secretKey: string

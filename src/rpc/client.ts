@@ -29,6 +29,8 @@ export interface ClientOptions extends ClientSecurity {
   readonly address: string
   /** Aborting it destroys the sockets, including one that is still connecting, which `close` leaves open. */
   readonly signal?: AbortSignal
+  /** Hears of each failed call before its caller does. */
+  readonly onError?: (error: BrokerError) => void
 }
 
 /** How long a call may take and who may end it earlier. */
@@ -80,12 +82,14 @@ class GrpcServiceClient<Calls extends CallTypes> implements StreamingClient<Call
   readonly #address: string
   readonly #client: Client
   readonly #credentials: Credentials | undefined
+  readonly #onError: ClientOptions['onError']
   readonly #calls: Readonly<Record<string, CallDefinition>>
 
   constructor(options: ClientOptions) {
     this.#address = options.address
     this.#calls = callsOf(options.service)
     this.#credentials = options.credentials
+    this.#onError = options.onError
     const channel = channelSecurity(options.address, options.tls)
     const abortable = options.signal && abortableTarget(options.address, options.signal)
     this.#client = new Client(abortable?.target ?? options.address, channel.credentials, {
@@ -207,7 +211,9 @@ class GrpcServiceClient<Calls extends CallTypes> implements StreamingClient<Call
         },
         (error) => {
           settled()
-          reject(this.#failed(error))
+          const failure = this.#failed(error)
+          this.#onError?.(failure)
+          reject(failure)
         },
       )
       options.signal?.addEventListener('abort', cancel)

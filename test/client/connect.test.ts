@@ -18,7 +18,7 @@ test('the package exports only the public values', () => {
 test.each([
   [undefined, /^options: .*expected object/],
   [{ endpoints: [] }, /1 to 64 endpoints/],
-  [{ endpoints, tls: true }, /Unrecognized key: "tls"/],
+  [{ endpoints, ssl: true }, /Unrecognized key: "ssl"/],
   [{ endpoints, timeoutMs: '5s' }, /^options\.timeoutMs/],
   [{ endpoints, clientId: 'a\nb' }, /^options\.clientId/],
 ])('connect refuses the options %j', async (options, message) => {

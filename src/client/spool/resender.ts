@@ -5,7 +5,7 @@
 import { join } from 'node:path'
 import { BATCH_MESSAGES_MAX } from '../../base/limits.ts'
 import type { Connection } from '../connection.ts'
-import { DledgerError } from '../dledger-error.ts'
+import { DledgerError, type ErrorCode } from '../dledger-error.ts'
 import { isTransient, publicError } from '../error-mapping.ts'
 import { type Send, transmit } from '../send.ts'
 import { nameOf, type SpoolFile, type SpoolStore } from './spool-store.ts'
@@ -13,13 +13,15 @@ import { nameOf, type SpoolFile, type SpoolStore } from './spool-store.ts'
 const ROUND_FILES_MAX = 64
 const ROUND_BYTES_MAX = 4 * 1024 * 1024
 const RETRY_PAUSE_MS = 1_000
+/** These are faults of the client's settings or state. They say nothing about a message, so it stays pending. */
+const CLIENT_FAULTS: readonly ErrorCode[] = ['CLOSED', 'NOT_IMPLEMENTED', 'UNAUTHENTICATED', 'TLS_FAILED']
 
 interface Spooled {
   readonly file: SpoolFile
   readonly send: Send
 }
 
-/** Consecutive sends of one client id to one topic. */
+/** Consecutive sends of one client id and namespace to one topic. */
 type Batch = [Spooled, ...Spooled[]]
 
 export class Resender {
@@ -98,19 +100,19 @@ export class Resender {
   }
 }
 
-/** NOT_IMPLEMENTED means that the endpoint is not a broker, which says nothing about the message. */
 function isRefusal(error: DledgerError): boolean {
-  return !isTransient(error) && error.code !== 'CLOSED' && error.code !== 'NOT_IMPLEMENTED'
+  return !isTransient(error) && !CLIENT_FAULTS.includes(error.code)
 }
 
-/** One batch per topic, from the longest prefix that has one client id and fits the limit of a batch. */
+/** One batch per topic, from the longest prefix that has one client id and namespace, and fits the limit of a batch. */
 function batchesOf(all: readonly Spooled[]): Batch[] {
   const batches = new Map<string, Batch>()
   let messageCount = 0
   for (const spooled of all) {
-    const { clientId, topic, messages } = spooled.send
+    const { clientId, namespace, topic, messages } = spooled.send
     messageCount += messages.length
-    if (batches.size > 0 && (clientId !== all[0]?.send.clientId || messageCount > BATCH_MESSAGES_MAX)) break
+    const isSameSender = clientId === all[0]?.send.clientId && namespace === all[0].send.namespace
+    if (batches.size > 0 && (!isSameSender || messageCount > BATCH_MESSAGES_MAX)) break
     const batch = batches.get(topic)
     if (batch === undefined) batches.set(topic, [spooled])
     else batch.push(spooled)

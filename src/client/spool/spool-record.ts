@@ -4,7 +4,7 @@
  *   0  4  magic "DLS1"
  *   4  4  CRC-32 of everything after this field
  *   8  4  size of the header
- *  12     header: JSON with the client id, the topic, and each message without its body
+ *  12     header: JSON with the client id, the namespace if any, the topic, and each message without its body
  *         the bodies, in order
  */
 import { z } from 'zod'
@@ -18,6 +18,7 @@ const HEADER_AT = 12
 
 const HEADER = z.object({
   clientId: z.string(),
+  namespace: z.string().optional(),
   topic: z.string(),
   messages: z.array(
     z.object({
@@ -34,9 +35,9 @@ const HEADER = z.object({
   ),
 })
 
-export function encodeRecord({ clientId, topic, messages }: Send): Buffer {
+export function encodeRecord({ clientId, namespace, topic, messages }: Send): Buffer {
   const described = messages.map(({ body, ...fields }) => ({ ...fields, bodyBytes: body.byteLength }))
-  const header = Buffer.from(JSON.stringify({ clientId, topic, messages: described }))
+  const header = Buffer.from(JSON.stringify({ clientId, namespace, topic, messages: described }))
   const record = Buffer.concat([Buffer.alloc(HEADER_AT), header, ...messages.map(({ body }) => body)])
   record.writeUInt32BE(MAGIC, 0)
   record.writeUInt32BE(header.byteLength, HEADER_SIZE_AT)

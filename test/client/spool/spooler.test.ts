@@ -1,19 +1,21 @@
 /** Spooling and resending, against members in memory and the simulated disk. */
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import type { RejectedSend } from '../../../src/client/api.ts'
 import { prepareSend } from '../../../src/client/send.ts'
 import { BLOCK_BYTES, SpoolStore } from '../../../src/client/spool/spool-store.ts'
 import { Spooler } from '../../../src/client/spool/spooler.ts'
+import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import type { SendMessageRequest } from '../../../src/rpc/generated/apache-service.ts'
 import { SimDisk, SimDiskError } from '../../support/sim-disk.ts'
 import { dropped, fakeGroup, OK } from '../fake-group.ts'
 
 /** A client whose broker starts out down, refuses the id `bad`, and does not deduplicate. */
 async function start(disk: SimDisk, clientId = 'first', bytesMax = 1_000 * BLOCK_BYTES) {
-  const broker = { isUp: false, stored: [] as string[], requests: 0 }
+  const broker = { isUp: false, refusal: 0, stored: [] as string[], requests: 0 }
   const group = fakeGroup(({ request, options }) => {
     if (!broker.isUp) throw dropped()
     broker.requests++
+    if (broker.refusal !== 0) return { status: { code: broker.refusal, message: 'refused' } }
     const ids = (request as SendMessageRequest).messages.map((message) => message.systemProperties?.messageId)
     if (ids.includes('bad')) return { status: { code: 40_004, message: 'illegal tag' } }
     broker.stored.push(...ids.map((id) => `${options.metadata?.['x-mq-client-id']}/${id}`))
@@ -54,6 +56,17 @@ test('a send never overtakes the backlog, and goes directly once the spool is em
   expect(await client.send('3')).toBe('stored')
   expect(client.broker.stored).toEqual(['first/1', 'first/2', 'first/3'])
   expect(client.spooler.status()).toMatchObject({ pending: 0, bytes: 0 })
+})
+
+test('spooled sends stay pending while the credentials are refused', async () => {
+  const client = await start(new SimDisk())
+  expect(await client.send('1')).toBe('spooled')
+  Object.assign(client.broker, { isUp: true, refusal: Code.UNAUTHORIZED })
+  await vi.waitFor(() => expect(client.reports.map(({ code }) => code)).toContain('UNAUTHENTICATED'))
+  expect(client.spooler.status()).toMatchObject({ pending: 1, rejected: 0 })
+  client.broker.refusal = 0
+  await client.spooler.flush()
+  expect(client.broker.stored).toEqual(['first/1'])
 })
 
 test('after a restart, sends keep their order and the client id that deduplicates them', async () => {
