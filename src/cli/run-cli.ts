@@ -1,11 +1,14 @@
 /**
- * What all commands of `dledger-cli` share: `--timeout`, the search for a member that answers, and an exit that does
+ * What all commands of `dledger-cli` share: `--timeout`, credentials and TLS, the search for a member that answers, and an exit that does
  * not wait for connections to members that drop packets.
  */
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { BrokerError } from '../base/errors.ts'
 import { parseDurationMs } from '../base/human-input.ts'
+import { type AccessFailure, accessFailureOf } from '../client/access-failure.ts'
+import { exposedFileWarning } from '../config/credentials-file.ts'
+import { configureConnections } from './clients/connections.ts'
 import { EXIT } from './exit-codes.ts'
 import {
   addNameServerOptions,
@@ -13,6 +16,8 @@ import {
   type LocateOptions,
   nameServersOf,
 } from './options/cli-options.ts'
+import { resolveSecurity, type SecurityFlags, securityOptions } from './options/security-options.ts'
+import { accessRemedy } from './output/access-remedy.ts'
 import { note } from './output/terminal.ts'
 import { allCommands, runProgram } from './run-program.ts'
 
@@ -23,15 +28,18 @@ const TIMEOUT_FLUSH_MS_MAX = 1_000
 /** The exit code of `status` for a cluster that does not answer. */
 const STATUS_UNREACHABLE = 3
 
-/** Verbs that change nothing in a cluster. Any other verb is treated as a change. */
+/** Verbs that leave no change in doubt: `consume` acknowledges only what it has printed. Any other verb is a change. */
 const READ_ONLY_VERBS: ReadonlySet<string> = new Set(
-  'browse describe doctor forwards get inspect list query read save show stack status tail trace'.split(' '),
+  'browse consume describe doctor forwards get inspect list query read save show stack status tail trace whoami'.split(
+    ' ',
+  ),
 )
 const OUTCOME_UNKNOWN =
   'The outcome is unknown: the change may have been applied, or may still be. Check before you repeat it.'
 
 interface Options extends LocateOptions {
   readonly wait?: unknown
+  readonly watch?: unknown
   readonly dryRun?: true
 }
 
@@ -42,15 +50,23 @@ export async function runCli(program: Command): Promise<never> {
     const takesTimeout = command === program || command.commands.length === 0
     if (takesTimeout && !flags.includes('--timeout')) command.addOption(timeoutOption())
     if (flags.includes('--endpoints')) addNameServerOptions(command)
+    if (command === program || flags.includes('--endpoints') || flags.includes('--endpoint')) {
+      for (const option of securityOptions()) command.addOption(option)
+    }
   }
   let timer: NodeJS.Timeout | undefined
   let mayHaveChanged = false
+  let remedy: Remedy | undefined
   program.hook('preAction', async (_program, command) => {
     // The program consumes `--timeout` wherever it stands; the commands declare it for their help.
     const { timeout } = program.opts<Options>()
     if (timeout !== undefined) command.setOptionValue('timeout', timeout)
     const options = command.opts<Options>()
     const isStatus = command.name() === 'status' && command.parent === program
+    remedy = secureConnections(
+      program.opts<SecurityFlags>(),
+      isStatus && (options.wait ?? options.watch) !== undefined,
+    )
     // `status --wait` applies the timeout itself, and then prints its last verdict.
     if (timeout !== undefined && !(isStatus && options.wait !== undefined)) {
       const code = isStatus ? STATUS_UNREACHABLE : EXIT.failed
@@ -64,9 +80,39 @@ export async function runCli(program: Command): Promise<never> {
   })
   const error = await runProgram(program)
   clearTimeout(timer)
+  if ((process.exitCode ?? EXIT.ok) !== EXIT.ok) remedy?.(error)
   if (mayHaveChanged && isOutcomeUnknown(error)) note(OUTCOME_UNKNOWN)
   await flushOutput()
   return process.exit()
+}
+
+/** Prints the remedy if the command has failed, with this error or with a report of its own, for lack of access. */
+type Remedy = (error: unknown) => void
+
+/** `isWaiting`: the command outlasts failures, so it prints their remedy as they occur. */
+function secureConnections(flags: SecurityFlags, isWaiting: boolean): Remedy {
+  const settings = resolveSecurity(flags, process.env)
+  const warning = settings.secretFile && exposedFileWarning(settings.secretFile)
+  if (warning) note(`warning: ${warning}`)
+  if (settings.endpoints !== undefined) process.env['DLEDGER_ENDPOINTS'] = settings.endpoints
+  const printed = new Set<AccessFailure>()
+  const print = (failure: AccessFailure | undefined): void => {
+    if (failure === undefined || printed.has(failure)) return
+    // Without credentials, no policy has been consulted: the refusal has another reason.
+    if (failure === 'denied' && settings.credentials === undefined) return
+    printed.add(failure)
+    note(accessRemedy(failure, settings))
+  }
+  let last: AccessFailure | undefined
+  configureConnections(settings, (failure) => {
+    last = failure
+    // A new group refuses valid credentials until it has stored its first user.
+    if (isWaiting && (failure !== 'unauthenticated' || settings.credentials === undefined)) print(failure)
+  })
+  return (error) => {
+    const isUnexplained = error === undefined || (error instanceof BrokerError && error.code === 'CLOSED')
+    print(accessFailureOf(error) ?? (isUnexplained ? last : undefined))
+  }
 }
 
 /** `status` and `doctor` examine every address that they are given, so theirs are not probed. */

@@ -1,6 +1,7 @@
 /** What topic and group commands share: a client for dledger.v1.Admin and better words for unknown names. */
 import { BrokerError } from '../../base/errors.ts'
-import { FailoverClient } from '../../client/failover-client.ts'
+import type { FailoverClient } from '../../client/failover-client.ts'
+import { openFailoverClient } from './connections.ts'
 import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
@@ -15,7 +16,7 @@ export class AdminClient {
   readonly #client: FailoverClient<AdminCalls>
 
   constructor(addresses: readonly string[]) {
-    this.#client = new FailoverClient<AdminCalls>(addresses, 'dledger.v1.Admin')
+    this.#client = openFailoverClient<AdminCalls>(addresses, 'dledger.v1.Admin')
   }
 
   call<Name extends keyof AdminCalls>(

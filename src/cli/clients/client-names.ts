@@ -1,7 +1,7 @@
 /** The ids of connected clients by the hash that the log has of them. */
 import { BrokerError } from '../../base/errors.ts'
 import { clientHash } from '../../broker/consume/client-liveness.ts'
-import { FailoverClient } from '../../client/failover-client.ts'
+import { openFailoverClient } from './connections.ts'
 import type { ClientsCalls } from '../../rpc/generated/clients-types.ts'
 import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
 
@@ -9,7 +9,7 @@ const CALL_MS = 5_000
 
 /** By 16 hexadecimal digits. Empty when nobody can be asked: the names only help to read. */
 export async function clientNames(options: CommonOptions): Promise<ReadonlyMap<string, string>> {
-  const client = new FailoverClient<ClientsCalls>(endpointsOf(options).addresses, 'dledger.v1.Clients')
+  const client = openFailoverClient<ClientsCalls>(endpointsOf(options).addresses, 'dledger.v1.Clients')
   try {
     const { clients } = await client.call('List', {}, { timeoutMs: CALL_MS })
     return namesByHash(clients.map(({ clientId }) => clientId))

@@ -1,7 +1,7 @@
 /** Finds the members that a command should contact, and which of them to contact first. */
 import { BrokerError } from '../../base/errors.ts'
 import { describeError } from '../../client/error-description.ts'
-import { openClient } from '../../rpc/client.ts'
+import { openCliClient } from './connections.ts'
 import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
 import type { BrokerGroup, NameServerCalls } from '../../rpc/generated/namesrv-types.ts'
 import { UsageError } from '../exit-codes.ts'
@@ -59,13 +59,14 @@ function settledOrAfter(work: Promise<void>, ms: number): Promise<void> {
 
 /** Asks a member whether it knows a leader. */
 export async function probeMember(address: string, signal: AbortSignal): Promise<ProbeResult> {
-  await using client = openClient<AdminCalls>({ service: 'dledger.v1.Admin', address })
+  await using client = openCliClient<AdminCalls>({ service: 'dledger.v1.Admin', address })
   try {
     const { leaderId } = await client.call('DescribeMember', {}, { timeoutMs: PROBES_MS_MAX, signal })
     return leaderId === 0 ? 'leaderless' : 'serving'
   } catch (error) {
-    if (error instanceof BrokerError) return 'silent'
-    throw error
+    if (!(error instanceof BrokerError)) throw error
+    // Every member would refuse the probe alike, and record it in its audit log.
+    return error.code === 'FORBIDDEN' ? 'serving' : 'silent'
   }
 }
 
@@ -76,7 +77,7 @@ export async function discoverMembers(
 ): Promise<readonly string[]> {
   const done = new AbortController()
   const ask = async (address: string): Promise<readonly string[]> => {
-    await using client = openClient<NameServerCalls>({ service: 'dledger.v1.NameServer', address })
+    await using client = openCliClient<NameServerCalls>({ service: 'dledger.v1.NameServer', address })
     const options = { timeoutMs: NAME_SERVER_MS_MAX, signal: done.signal }
     return membersOf((await client.call('DescribeCluster', {}, options)).groups, groupName)
   }

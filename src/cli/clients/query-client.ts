@@ -1,6 +1,6 @@
 /** What the commands about messages share: a client for dledger.v1.Query, and messages as people read them. */
 import { UsageError } from '../exit-codes.ts'
-import { FailoverClient } from '../../client/failover-client.ts'
+import { openFailoverClient } from './connections.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import type {
   MessagesResponse,
@@ -21,7 +21,7 @@ export async function query<Name extends keyof QueryCalls>(
   name: Name,
   request: Draft<QueryCalls[Name]['request']>,
 ): Promise<QueryCalls[Name]['response']> {
-  const client = new FailoverClient<QueryCalls>(endpointsOf(options).addresses, 'dledger.v1.Query')
+  const client = openFailoverClient<QueryCalls>(endpointsOf(options).addresses, 'dledger.v1.Query')
   try {
     return await client.call(name, request, { timeoutMs: CALL_MS })
   } finally {

@@ -1,7 +1,7 @@
 /** `client list|show|stack|verify|reconnect` for the programs that are connected to a group. */
 import type { Command } from 'commander'
 import { BrokerError } from '../../base/errors.ts'
-import { FailoverClient } from '../../client/failover-client.ts'
+import { openFailoverClient } from '../clients/connections.ts'
 import type {
   ClientList,
   ClientsCalls,
@@ -68,7 +68,7 @@ export function addClientCommand(program: Command): void {
 }
 
 async function withClients<T>(options: CommonOptions, use: (call: Call) => Promise<T>): Promise<T> {
-  const client = new FailoverClient<ClientsCalls>(endpointsOf(options).addresses, 'dledger.v1.Clients')
+  const client = openFailoverClient<ClientsCalls>(endpointsOf(options).addresses, 'dledger.v1.Clients')
   try {
     return await use((name, request) => client.call(name, request, { timeoutMs: CALL_MS }))
   } finally {

@@ -8,6 +8,7 @@ import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/c
 import { durationText } from '../output/format.ts'
 import { whole } from '../options/whole-option.ts'
 import { bold, note, say } from '../output/terminal.ts'
+import { openMessaging } from '../clients/connections.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- consume hello -g me            print messages until Ctrl-C
@@ -35,7 +36,7 @@ export function addConsumeCommand(program: Command): void {
 
 async function consume(topic: string, options: ConsumeOptions): Promise<void> {
   const { addresses } = endpointsOf(options)
-  const client = new MessagingClient(addresses)
+  const client = new MessagingClient(addresses, openMessaging)
   const admin = new AdminClient(addresses)
   const stop = new AbortController()
   process.once('SIGINT', () => stop.abort())

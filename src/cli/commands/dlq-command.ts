@@ -9,6 +9,7 @@ import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/c
 import { whole } from '../options/whole-option.ts'
 import { say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
+import { openMessaging } from '../clients/connections.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- dlq list                           list groups that have dead letters
@@ -71,7 +72,7 @@ async function list(group: string | undefined, options: CommonOptions): Promise<
 }
 
 async function show(group: string, options: MaxOption): Promise<void> {
-  const pulls = new PullClient(endpointsOf(options).addresses)
+  const pulls = new PullClient(endpointsOf(options).addresses, openMessaging)
   try {
     const messages = await oldest(pulls, group, options.max ?? 20)
     if (options.json === true) say(JSON.stringify({ group, messages: messages.map(plain) }))

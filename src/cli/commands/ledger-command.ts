@@ -1,7 +1,8 @@
 /** `ledger create|list|status|trim|delete`; appending and reading are in `ledger-entries-command.ts`. */
 import { type Command, Option } from 'commander'
 import { LEDGER_BYTES_MAX, LEDGER_ENTRIES_MAX } from '../../base/limits.ts'
-import { FailoverClient } from '../../client/failover-client.ts'
+import type { FailoverClient } from '../../client/failover-client.ts'
+import { openFailoverClient } from '../clients/connections.ts'
 import { WhenFull } from '../../rpc/generated/dledger-enums.ts'
 import type { LedgerCalls, LedgerStatus } from '../../rpc/generated/ledger-types.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
@@ -74,7 +75,7 @@ export async function withLedgers<T>(
   options: CommonOptions,
   use: (call: FailoverClient<LedgerCalls>) => Promise<T>,
 ): Promise<T> {
-  const client = new FailoverClient<LedgerCalls>(endpointsOf(options).addresses, 'dledger.v1.Ledger')
+  const client = openFailoverClient<LedgerCalls>(endpointsOf(options).addresses, 'dledger.v1.Ledger')
   try {
     return await use(client)
   } finally {

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { type Command, Option } from 'commander'
 import { LEDGER_APPEND_ENTRIES_MAX, LEDGER_ENTRY_BYTES_MAX } from '../../base/limits.ts'
-import { FailoverClient } from '../../client/failover-client.ts'
+import { openCliClient, openFailoverClient } from '../clients/connections.ts'
 import { readEverywhere } from '../../client/ledger-reader.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import type {
@@ -67,7 +67,7 @@ export function addEntriesCommands(ledger: Command): void {
 }
 
 async function append(name: string, texts: readonly string[], options: AppendOptions): Promise<void> {
-  const client = new FailoverClient<LedgerCalls>(endpointsOf(options).addresses, 'dledger.v1.Ledger')
+  const client = openFailoverClient<LedgerCalls>(endpointsOf(options).addresses, 'dledger.v1.Ledger')
   // With a key the call may go to the next member whatever became of it at the last one.
   const send = (entries: readonly Buffer[], key: string): Promise<AppendResponse> => {
     const expected = options.expect === undefined ? {} : { expectedLastIndex: options.expect }
@@ -105,6 +105,7 @@ async function read(name: string, options: ReadOptions, follow: boolean): Promis
   const { addresses } = endpointsOf(options)
   await readEverywhere({
     addresses,
+    open: (address) => openCliClient<LedgerCalls>({ service: 'dledger.v1.Ledger', address }),
     request: await requestOf(name, options, follow, addresses),
     take: (entry) => print(entry, options),
     moved: (error) => note(`${error.message}; asking the next member ...`),
@@ -122,7 +123,7 @@ async function requestOf(
   const request = { ledger: name, follow, stale: stale === true, toIndex: to ?? null }
   if (since !== undefined) return { ...request, fromTimeMs: since }
   if (from !== undefined || !follow) return { ...request, fromIndex: from ?? null }
-  const client = new FailoverClient<LedgerCalls>(addresses, 'dledger.v1.Ledger')
+  const client = openFailoverClient<LedgerCalls>(addresses, 'dledger.v1.Ledger')
   try {
     const { lastIndex } = await client.call('Status', { ledger: name }, { timeoutMs: CALL_MS })
     return { ...request, fromIndex: lastIndex + 1 }

@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { splitEndpoint } from '../../config/config.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { FailoverClient } from '../../client/failover-client.ts'
+import { openFailoverClient } from '../clients/connections.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import type {
   ListedMember,
@@ -12,6 +12,7 @@ import type {
 } from '../../rpc/generated/members-types.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { addOfflineMemberCommands } from './member-offline-commands.ts'
+import { wholeSeconds } from '../options/duration-option.ts'
 import { whole } from '../options/whole-option.ts'
 import { startProgress } from '../output/progress.ts'
 import { openStatusClient } from '../status/status-client.ts'
@@ -107,9 +108,9 @@ function withNew(command: Command): Command {
     .requiredOption('--peer <HOST:PORT>', 'peer address of the new member', endpoint)
     .requiredOption('--client <HOST:PORT>', 'client address of the new member', endpoint)
     .option(
-      '--wait <SECONDS>',
-      'maximum time to wait for the new member to catch up; 0 does not wait',
-      whole(0, 86_400),
+      '--wait <DURATION>',
+      'maximum time to wait for the new member to catch up, in seconds or as in 10m; 0 does not wait',
+      wholeSeconds(0, 86_400),
       WAIT_SECONDS,
     )
 }
@@ -241,7 +242,7 @@ async function waited(
 
 /** The state transfer that the member at `address` is receiving; `undefined` if there is none or it does not answer. */
 async function transferAt(address: string): Promise<StateTransferProgress | undefined> {
-  const client = new FailoverClient<MembersCalls>([address], 'dledger.v1.Members')
+  const client = openFailoverClient<MembersCalls>([address], 'dledger.v1.Members')
   try {
     const found = await listOrNothing((name, request) =>
       client.call(name, request, { timeoutMs: PROGRESS_CALL_MS }),
@@ -257,7 +258,7 @@ async function listOrNothing(call: Call): Promise<MemberList | undefined> {
   try {
     return await call('List', {})
   } catch (error) {
-    if (!(error instanceof BrokerError)) throw error
+    if (!(error instanceof BrokerError) || error.code === 'FORBIDDEN') throw error
     return undefined
   }
 }
@@ -312,7 +313,7 @@ function yesNo(flag: boolean): string {
 
 /** Runs `use` with the calls of dledger.v1.Members; the client is closed after it. */
 async function withMembers<T>(options: CommonOptions, use: (call: Call) => Promise<T>): Promise<T> {
-  const client = new FailoverClient<MembersCalls>(endpointsOf(options).addresses, 'dledger.v1.Members')
+  const client = openFailoverClient<MembersCalls>(endpointsOf(options).addresses, 'dledger.v1.Members')
   try {
     return await use((name, request) => client.call(name, request, { timeoutMs: CALL_MS }))
   } finally {

@@ -20,6 +20,7 @@ import { countText } from '../output/format.ts'
 import { progressFor } from '../output/progress.ts'
 import { note, say } from '../output/terminal.ts'
 import { whole } from '../options/whole-option.ts'
+import { openMessaging } from '../clients/connections.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- produce hello "first message"
@@ -133,7 +134,7 @@ async function produce(topic: string, text: string | undefined, options: Produce
   }
   const body = options.lines === true ? undefined : await bodyOf(text, options)
   const { addresses } = endpointsOf(options)
-  const client = new MessagingClient(addresses)
+  const client = new MessagingClient(addresses, openMessaging)
   const admin = new AdminClient(addresses)
   const started = performance.now()
   try {

@@ -4,6 +4,7 @@ import { PullClient } from '../../client/pull-client.ts'
 import type { QueueOffset, QueueStatus, ResetOffsetsRequest } from '../../rpc/generated/admin-types.ts'
 import type { AdminClient } from '../clients/admin-client.ts'
 import { note } from '../output/terminal.ts'
+import { openMessaging } from '../clients/connections.ts'
 
 type Request = Pick<ResetOffsetsRequest, 'group' | 'topic' | 'to' | 'value'> & { readonly queueId?: number }
 
@@ -15,7 +16,7 @@ export async function previewReset(
 ): Promise<readonly QueueOffset[]> {
   const { topic, to, value } = request
   const queues = await queuesOf(admin, request)
-  const pulls = new PullClient(addresses)
+  const pulls = new PullClient(addresses, openMessaging)
   const offsetIn = ({ queueId, minOffset, nextOffset }: QueueStatus): Promise<number> | number => {
     if (to === 'time') return pulls.queryOffset({ topic, queueId }, { timeMs: value })
     if (to === 'offset') return Math.min(Math.max(value, minOffset), nextOffset)

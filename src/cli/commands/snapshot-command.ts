@@ -18,7 +18,7 @@ import { restoreSnapshot } from '../../admin/backup/snapshot-restore.ts'
 import { saveSnapshot } from '../../admin/backup/snapshot-save.ts'
 import { verifySnapshot } from '../../admin/backup/snapshot-verify.ts'
 import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
-import { openClient } from '../../rpc/client.ts'
+import { openCliClient } from '../clients/connections.ts'
 import type { SnapshotCalls } from '../../rpc/generated/snapshot-types.ts'
 import { renameDurably } from '../../store/durable-files.ts'
 import { LevelKv } from '../../store/level-kv.ts'
@@ -120,7 +120,7 @@ async function save(path: string, options: SaveOptions): Promise<void> {
 
 /** The parts come as they are; the file gets its name when every byte of it was read back and is right. */
 async function saveRunning(path: string, address: string, options: { readonly json?: true }): Promise<void> {
-  const client = openClient<SnapshotCalls>({ service: 'dledger.v1.Snapshots', address })
+  const client = openCliClient<SnapshotCalls>({ service: 'dledger.v1.Snapshots', address })
   try {
     const lastIndex = await lastIndexIfTailOmitted(address)
     const manifest = await writeWhole(path, options, (write) =>
@@ -140,7 +140,7 @@ async function saveRunning(path: string, address: string, options: { readonly js
 
 /** The last log index of a member whose version saves only applied entries; 0 for any other member. */
 async function lastIndexIfTailOmitted(address: string): Promise<number> {
-  await using admin = openClient<AdminCalls>({ service: 'dledger.v1.Admin', address })
+  await using admin = openCliClient<AdminCalls>({ service: 'dledger.v1.Admin', address })
   const { formatLevelKnown, lastIndex } = await admin.call(
     'DescribeMember',
     {},

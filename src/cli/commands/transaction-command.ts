@@ -1,6 +1,6 @@
 /** `transaction list|show|commit|rollback` for transactions that nobody has ended. */
 import type { Command } from 'commander'
-import { FailoverClient } from '../../client/failover-client.ts'
+import { openFailoverClient } from '../clients/connections.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import type {
   OpenTransaction,
@@ -59,7 +59,7 @@ export function addTransactionCommand(program: Command): void {
 
 async function withTransactions<T>(options: CommonOptions, use: (call: Call) => Promise<T>): Promise<T> {
   const { addresses } = endpointsOf(options)
-  const client = new FailoverClient<TransactionsCalls>(addresses, 'dledger.v1.Transactions')
+  const client = openFailoverClient<TransactionsCalls>(addresses, 'dledger.v1.Transactions')
   try {
     return await use((name, request) => client.call(name, request, { timeoutMs: CALL_MS }))
   } finally {

@@ -7,7 +7,7 @@ import { connect, createServer } from 'node:net'
 import { dirname, join } from 'node:path'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { describeError } from '../../client/error-description.ts'
-import { openClient } from '../../rpc/client.ts'
+import { openCliClient } from '../clients/connections.ts'
 import type { AdminCalls, MemberStatus } from '../../rpc/generated/admin-types.ts'
 import type { NameServerCalls } from '../../rpc/generated/namesrv-types.ts'
 import { processDescriptors } from '../../rpc/limits/file-descriptors.ts'
@@ -116,7 +116,7 @@ async function reach(host: string, port: number, signal: AbortSignal): Promise<v
 }
 
 async function askMember(address: string, signal: AbortSignal): Promise<MemberAnswer> {
-  await using client = openClient<AdminCalls>({ service: 'dledger.v1.Admin', address })
+  await using client = openCliClient<AdminCalls>({ service: 'dledger.v1.Admin', address })
   const describe = (): Promise<MemberStatus> =>
     client.call('DescribeMember', {}, { timeoutMs: CALL_MS, signal })
   // The first call includes connecting, so the second one measures the clock.
@@ -129,7 +129,7 @@ async function askMember(address: string, signal: AbortSignal): Promise<MemberAn
 }
 
 async function askNameServer(address: string, signal: AbortSignal): Promise<void> {
-  await using client = openClient<NameServerCalls>({ service: 'dledger.v1.NameServer', address })
+  await using client = openCliClient<NameServerCalls>({ service: 'dledger.v1.NameServer', address })
   await client.call('DescribeCluster', {}, { timeoutMs: CALL_MS, signal })
 }
 

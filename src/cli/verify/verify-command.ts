@@ -16,6 +16,7 @@ import { reportOf } from './report.ts'
 import { createResources, deleteResources } from './resources.ts'
 import { type Observations, Traffic, type TrafficPlan } from './traffic.ts'
 import { progressText, reportText } from './verify-text.ts'
+import { openMessaging } from '../clients/connections.ts'
 
 const DURATION_MS_DEFAULT = 60_000
 const DRAIN_MS_DEFAULT = 60_000
@@ -150,7 +151,7 @@ async function runTraffic(
   stop: AbortSignal,
   abandon: AbortSignal,
 ): Promise<Observations> {
-  const client = new MessagingClient(addresses, undefined, CALL_MS)
+  const client = new MessagingClient(addresses, openMessaging, CALL_MS)
   const traffic = new Traffic(client, new RealClock(), plan)
   const ticker = setInterval(() => note(progressText(traffic.progress)), PROGRESS_MS)
   try {

@@ -1,0 +1,48 @@
+/**
+ * Opens every connection of a command, so that all of them use the same credentials and TLS settings. A process runs
+ * one command, so the settings are those of the process.
+ */
+import { type AccessFailure, accessFailureOf } from '../../client/access-failure.ts'
+import { FailoverClient } from '../../client/failover-client.ts'
+import { openClient, type StreamingClient } from '../../rpc/client.ts'
+import type { ClientSecurity } from '../../rpc/client-security.ts'
+import type { CallTypes } from '../../rpc/typed-service.ts'
+
+let security: ClientSecurity = {}
+let observe: (failure: AccessFailure) => void = () => {}
+
+/** Applies to the connections that are opened afterwards. `onFailure` also hears of failures that the command handles. */
+export function configureConnections(settings: ClientSecurity, onFailure: typeof observe = () => {}): void {
+  security = settings
+  observe = onFailure
+}
+
+/** A client for one service at one address. */
+export function openCliClient<Calls extends CallTypes>(target: {
+  readonly service: string
+  readonly address: string
+}): StreamingClient<Calls> {
+  return openClient<Calls>({
+    ...target,
+    tls: security.tls,
+    // A signature can be replayed, and name servers have no use for one.
+    credentials: target.service === 'dledger.v1.NameServer' ? undefined : security.credentials,
+    onError: (error) => {
+      const failure = accessFailureOf(error)
+      if (failure !== undefined) observe(failure)
+    },
+  })
+}
+
+/** A client for one service at the first of `addresses` that answers. */
+export function openFailoverClient<Calls extends CallTypes>(
+  addresses: readonly string[],
+  service: string,
+): FailoverClient<Calls> {
+  return new FailoverClient<Calls>(addresses, service, (address) => openCliClient({ service, address }))
+}
+
+/** The `open` argument of `MessagingClient` and `PullClient`. */
+export function openMessaging<Calls extends CallTypes>(address: string): StreamingClient<Calls> {
+  return openCliClient({ service: 'apache.rocketmq.v2.MessagingService', address })
+}

@@ -1,0 +1,157 @@
+/**
+ * The credentials and TLS settings of `dledger-cli`. In order of precedence, they come from flags, `--profile`,
+ * environment variables and DLEDGER_PROFILE. A secret is never a flag, because other users can read a command line.
+ */
+import { dirname, resolve } from 'node:path'
+import { Option } from 'commander'
+import { BrokerError } from '../../base/errors.ts'
+import { readSecretFile } from '../../config/credentials-file.ts'
+import type { Environment } from '../../config/environment.ts'
+import {
+  ACCESS_KEY,
+  type ClientSecurity,
+  type Credentials,
+  secureContextOf,
+} from '../../rpc/client-security.ts'
+import { UsageError } from '../exit-codes.ts'
+
+export interface SecurityFlags {
+  readonly profile?: string
+  readonly tls?: true
+  readonly ca?: string
+  readonly cert?: string
+  readonly keyFile?: string
+}
+
+export interface SecuritySettings extends ClientSecurity {
+  /** Names the source of the credentials in messages. */
+  readonly credentialsOrigin?: string | undefined
+  /** The profile that was read, if it holds a secret. */
+  readonly secretFile?: string | undefined
+  /** The endpoints of the profile, if no variable takes precedence over them. */
+  readonly endpoints?: string | undefined
+}
+
+/** The settings of one source. */
+interface Layer {
+  readonly origin: string
+  readonly credentials?: Credentials | undefined
+  readonly endpoints?: string | undefined
+  readonly tls?: boolean | undefined
+  readonly ca?: string | undefined
+  readonly cert?: string | undefined
+  readonly key?: string | undefined
+}
+
+/** New instances of the options of `SecurityFlags`. */
+export function securityOptions(): Option[] {
+  return [
+    new Option(
+      '--profile <FILE>',
+      'file with credentials, endpoints and TLS settings (default: DLEDGER_PROFILE)',
+    ),
+    new Option('--tls', 'connect with TLS'),
+    new Option('--ca <FILE>', 'CA certificate to trust; implies --tls (default: DLEDGER_CA)'),
+    new Option('--cert <FILE>', 'client certificate; implies --tls'),
+    new Option('--key-file <FILE>', 'private key of the client certificate'),
+  ]
+}
+
+/** Reads the profile and checks the TLS files. Throws `UsageError`, or `BrokerError` CONFIG_INVALID for a profile. */
+export function resolveSecurity(flags: SecurityFlags, environment: Environment): SecuritySettings {
+  for (const [flag, value] of Object.entries({
+    profile: flags.profile,
+    ca: flags.ca,
+    cert: flags.cert,
+    'key-file': flags.keyFile,
+  })) {
+    if (value === '') throw new UsageError(`--${flag} is empty: give a file`)
+  }
+  const file = flags.profile ?? (environment['DLEDGER_PROFILE'] || undefined)
+  const profile = file === undefined ? undefined : readProfile(file)
+  const isProfileFirst = flags.profile !== undefined
+  const variables: Layer = {
+    origin: 'DLEDGER_ACCESS_KEY and DLEDGER_SECRET_KEY',
+    credentials: isProfileFirst && profile?.credentials ? undefined : environmentCredentials(environment),
+    endpoints: environment['DLEDGER_ENDPOINTS'] || environment['NAMESRV_ADDR'] || undefined,
+    ca: environment['DLEDGER_CA'] || undefined,
+  }
+  const layers = [
+    { origin: 'flags', tls: flags.tls, ca: flags.ca, cert: flags.cert, key: flags.keyFile },
+    ...(isProfileFirst ? [profile, variables] : [variables, profile]),
+  ].filter((layer: Layer | undefined): layer is Layer => layer !== undefined)
+  const signer = layers.find(({ credentials }) => credentials !== undefined)
+  return {
+    credentials: signer?.credentials,
+    credentialsOrigin: signer?.origin,
+    secretFile: profile?.credentials && file,
+    endpoints:
+      layers.find(({ endpoints }) => endpoints !== undefined) === profile ? profile?.endpoints : undefined,
+    tls: tlsOf(layers),
+  }
+}
+
+/** The credentials in DLEDGER_ACCESS_KEY and DLEDGER_SECRET_KEY. An empty variable counts as unset. Throws `UsageError`. */
+export function environmentCredentials(environment: Environment): Credentials | undefined {
+  const [accessKey, secretKey] = [environment['DLEDGER_ACCESS_KEY'], environment['DLEDGER_SECRET_KEY']]
+  return credentialsOf(
+    accessKey,
+    secretKey,
+    ['DLEDGER_ACCESS_KEY', 'DLEDGER_SECRET_KEY'],
+    (reason) => new UsageError(reason),
+  )
+}
+
+/** No message quotes a value, because the two may have been swapped. */
+function credentialsOf(
+  accessKey: string | undefined,
+  secretKey: string | undefined,
+  [accessName, secretName]: readonly [string, string],
+  invalid: (reason: string) => BrokerError,
+): Credentials | undefined {
+  if (!accessKey && !secretKey) return undefined
+  if (!accessKey) throw invalid(`${secretName} is set, but ${accessName} is not`)
+  if (!secretKey) throw invalid(`${accessName} is set, but ${secretName} is not`)
+  if (!ACCESS_KEY.pattern.test(accessKey)) throw invalid(`${accessName} must be ${ACCESS_KEY.rule}`)
+  return { accessKey, secretKey }
+}
+
+function readProfile(file: string): Layer {
+  const keys = ['accessKey', 'secretKey', 'endpoints', 'tls', 'ca', 'cert', 'key'] as const
+  const values = readSecretFile(file, keys, ['endpoints'])
+  const invalid = (reason: string): BrokerError =>
+    new BrokerError('CONFIG_INVALID', `the profile ${file} is invalid: ${reason}`)
+  const tls = values.tls?.toLowerCase()
+  if (tls !== undefined && tls !== 'true' && tls !== 'false') throw invalid('"tls" must be true or false')
+  if (tls === 'false' && (values.ca ?? values.cert ?? values.key) !== undefined) {
+    throw invalid('"tls" is false, but "ca", "cert" or "key" is set')
+  }
+  const beside = (path: string | undefined): string | undefined => path && resolve(dirname(file), path)
+  return {
+    origin: `the profile ${file}`,
+    credentials: credentialsOf(values.accessKey, values.secretKey, ['"accessKey"', '"secretKey"'], invalid),
+    endpoints: values.endpoints,
+    tls: tls === undefined ? undefined : tls === 'true',
+    ca: beside(values.ca),
+    cert: beside(values.cert),
+    key: beside(values.key),
+  }
+}
+
+/** The first source that says anything about TLS decides whether it is used. */
+function tlsOf(layers: readonly Layer[]): ClientSecurity['tls'] {
+  const decider = layers.find(({ tls, ca, cert, key }) => (tls ?? ca ?? cert ?? key) !== undefined)
+  if (decider === undefined || decider.tls === false) return undefined
+  const identity = layers.find(({ cert, key }) => (cert ?? key) !== undefined)
+  const tls = {
+    caPath: layers.find(({ ca }) => ca !== undefined)?.ca,
+    certPath: identity?.cert,
+    keyPath: identity?.key,
+  }
+  try {
+    secureContextOf(tls)
+  } catch (error) {
+    throw error instanceof BrokerError ? new UsageError(error.message) : error
+  }
+  return tls
+}

@@ -1,0 +1,62 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { rootCertificates } from 'node:tls'
+import { afterAll, expect, test } from 'vitest'
+import { resolveSecurity } from '../../../src/cli/options/security-options.ts'
+
+const root = mkdtempSync(join(tmpdir(), 'dledger-profile-'))
+afterAll(() => rmSync(root, { recursive: true }))
+
+function file(name: string, text: string): string {
+  writeFileSync(join(root, name), text)
+  return join(root, name)
+}
+
+const ca = file('ca.crt', rootCertificates[0] ?? '')
+const otherCa = file('other.crt', rootCertificates[1] ?? '')
+const profile = file('profile.yaml', 'accessKey: admin\nsecretKey: 007\nendpoints: [a:1, b:2]\nca: ca.crt\n')
+const VARIABLES = {
+  DLEDGER_ACCESS_KEY: 'app',
+  DLEDGER_SECRET_KEY: 'hunter2',
+  DLEDGER_ENDPOINTS: 'c:3',
+  DLEDGER_CA: otherCa,
+}
+
+test('without settings, or with empty variables, calls are unsigned and in plaintext', () => {
+  const empty = { DLEDGER_ACCESS_KEY: '', DLEDGER_SECRET_KEY: '', DLEDGER_CA: '', DLEDGER_PROFILE: '' }
+  expect(resolveSecurity({}, empty)).toEqual({})
+})
+
+test('--profile wins over the variables, and its paths are relative to it', () => {
+  expect(resolveSecurity({ profile }, VARIABLES)).toMatchObject({
+    credentials: { accessKey: 'admin', secretKey: '007' },
+    endpoints: 'a:1,b:2',
+    tls: { caPath: ca },
+  })
+})
+
+test('the variables win over DLEDGER_PROFILE, and flags over both', () => {
+  const environment = { ...VARIABLES, DLEDGER_PROFILE: profile }
+  expect(resolveSecurity({}, environment)).toMatchObject({
+    credentials: { accessKey: 'app', secretKey: 'hunter2' },
+    endpoints: undefined,
+    tls: { caPath: otherCa },
+  })
+  expect(resolveSecurity({ ca }, environment).tls?.caPath).toBe(ca)
+})
+
+test.each([
+  [{}, { DLEDGER_SECRET_KEY: 'hunter2' }, 'DLEDGER_SECRET_KEY is set, but DLEDGER_ACCESS_KEY is not'],
+  [{}, { DLEDGER_ACCESS_KEY: 'hunter2' }, 'DLEDGER_ACCESS_KEY is set, but DLEDGER_SECRET_KEY is not'],
+  [{}, { ...VARIABLES, DLEDGER_ACCESS_KEY: 'hunter2\r' }, 'DLEDGER_ACCESS_KEY must be 1 to 256'],
+  [{ ca: '' }, {}, '--ca is empty'],
+  [{ ca: profile }, {}, 'contains no CA certificate'],
+  [{ cert: ca }, {}, 'must be given together'],
+  [{ profile: file('half.yaml', 'secretKey: hunter2') }, {}, '"accessKey" is not'],
+  [{ profile: file('maybe.yaml', 'tls: hunter2') }, {}, '"tls" must be true or false'],
+  [{ profile: file('both.yaml', 'tls: false\nca: ca.crt') }, {}, '"tls" is false, but'],
+])('bad settings are named without their values (%#)', (flags, environment, message) => {
+  expect(() => resolveSecurity(flags, environment)).toThrow(message)
+  expect(() => resolveSecurity(flags, environment)).not.toThrow('hunter2')
+})
