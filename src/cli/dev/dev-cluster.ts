@@ -1,24 +1,31 @@
 /** The development cluster at work: starts everything, tells of changes, and stops everything. */
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { CONFIG_DEFAULTS, type ChildMessage } from '../../config/config.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { keptCertificate } from '../../rpc/tls/certificate.ts'
+import type { Credentials } from '../../rpc/client-security.ts'
+import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
+import { RealClock } from '../../store/real-clock.ts'
 import type { AdminClient } from '../clients/admin-client.ts'
 import { type ChildPlan, DevChildren, RESTART_MS } from './dev-children.ts'
 import type { DevDirectory } from './dev-directory.ts'
-import { clientEndpoints, type DevShape, processesOf, TLS_FOLDER } from './dev-plan.ts'
+import { clientEndpoints, type DevShape, processesOf, TLS_FOLDER, USER_FILE } from './dev-plan.ts'
 import { endText, killLine, welcomeText } from './dev-texts.ts'
+import { awaitUser, writeUser } from './dev-user.ts'
 import { dim, say } from '../output/terminal.ts'
 import { PROGRAM_VERSION } from '../../observe/version.ts'
 
 export const DEV_TOPIC = 'hello'
 const TELL_AFTER_MS = 2_000
 const TOPIC_MS_MAX = 20_000
+const LOG_IN_CALL_MS = 2_000
 const WINDOWS = process.platform === 'win32'
 
 export class DevCluster {
   readonly #shape: DevShape
   readonly #folder: DevDirectory
+  readonly #user: Credentials | undefined
   readonly #children: DevChildren
   readonly #waiting = new Set<string>()
   readonly #lastRole = new Map<string, string>()
@@ -28,7 +35,9 @@ export class DevCluster {
   #failed: (error: BrokerError) => void = () => {}
   readonly #failure: Promise<never>
 
-  constructor(shape: DevShape, folder: DevDirectory) {
+  /** Rule: there is a `user` exactly if `shape.hasAuth`. */
+  constructor(shape: DevShape, folder: DevDirectory, user?: Credentials) {
+    this.#user = user
     this.#shape = shape
     this.#folder = folder
     this.#failure = new Promise<never>((_, reject) => {
@@ -48,8 +57,11 @@ export class DevCluster {
   /** Starts all processes and says what runs. Rejects with `BrokerError` when one of them cannot start. */
   async start(): Promise<void> {
     const tls = await keptCertificate(join(this.#folder.path, TLS_FOLDER), [], Date.now())
-    const isNew = this.#folder.load()?.founded !== true
+    const { founded = false, hasUsers = false } = this.#folder.load() ?? {}
     const planned = this.#folder.prepare(this.#shape, (bootstrap) => processesOf(this.#shape, bootstrap))
+    // Credentials that may be refused do not replace those that worked.
+    if (this.#user !== undefined && !(hasUsers && existsSync(join(this.#folder.path, USER_FILE))))
+      writeUser(this.#folder.path, this.#user)
     for (const one of planned) this.#waiting.add(one.name)
     for (const one of planned) this.#children.start(this.#planOf(one))
     await this.#until(
@@ -60,7 +72,8 @@ export class DevCluster {
       () => this.#leader.id !== 0,
       () => 'the members to elect a leader',
     )
-    if (isNew) await this.#makeTopic()
+    if (this.#user !== undefined) await this.#logIn(this.#user, hasUsers)
+    if (!founded) await this.#makeTopic()
     this.#folder.founded(this.#shape)
     this.#welcomed = true
     say(
@@ -148,6 +161,24 @@ export class DevCluster {
     } finally {
       clearInterval(teller)
     }
+  }
+
+  /** Waits until every member accepts the user, and signs all later calls as that user. */
+  async #logIn(user: Credentials, hasUsers: boolean): Promise<void> {
+    const { configureConnections, openCliClient } = await import('../clients/connections.ts')
+    configureConnections({ credentials: user })
+    const done = new AbortController()
+    const call = async (address: string): Promise<void> => {
+      await using client = openCliClient<AdminCalls>({ service: 'dledger.v1.Admin', address })
+      await client.call('DescribeMember', {}, { timeoutMs: LOG_IN_CALL_MS, signal: done.signal })
+    }
+    const accepted = awaitUser(clientEndpoints(this.#shape), call, hasUsers, new RealClock(), done.signal)
+    try {
+      await this.#told(Promise.race([accepted, this.#failure]), () => 'the members to accept the super user')
+    } finally {
+      done.abort()
+    }
+    writeUser(this.#folder.path, user)
   }
 
   async #makeTopic(): Promise<void> {

@@ -6,6 +6,8 @@ import { DevDirectory } from './dev-directory.ts'
 import { type DevShape, METRICS_PORT, portsOf } from './dev-plan.ts'
 import { DEV_FOLDER } from '../options/endpoints.ts'
 import { mayReset } from './dev-reset.ts'
+import { chooseUser } from './dev-user.ts'
+import { environmentCredentials } from '../options/security-options.ts'
 import { EXIT } from '../exit-codes.ts'
 import { onInterruptKey } from './interrupt-key.ts'
 import { withDefaultMetrics } from './metrics-ports.ts'
@@ -17,6 +19,7 @@ const EXAMPLES = `Examples:
   dledger dev                run a name server and three members, with data in ${DEV_FOLDER}
   dledger dev --nodes 1      run a single member
   dledger dev --port 18081   use the client ports 18081, 18082 and 18083
+  dledger dev --auth         require credentials, starting with DLEDGER_ACCESS_KEY and DLEDGER_SECRET_KEY
   dledger dev --reset        delete the data and start a new cluster
 `
 
@@ -31,6 +34,7 @@ interface DevOptions {
   readonly peerPort: number
   readonly metricsPort?: number
   readonly data: string
+  readonly auth?: true
   readonly reset?: true
   readonly yes?: true
 }
@@ -51,6 +55,10 @@ export function addDevCommand(program: Command): void {
       port,
     )
     .option('--data <FOLDER>', 'directory for data and logs', DEV_FOLDER)
+    .option(
+      '--auth',
+      'require credentials; the first super user is DLEDGER_ACCESS_KEY with DLEDGER_SECRET_KEY',
+    )
     .option('--reset', 'delete the data directory before starting, after confirmation')
     .option('--yes', 'skip the confirmation')
     .addHelpText('before', EXAMPLES)
@@ -63,6 +71,8 @@ function nodeCount(text: string): number {
 }
 
 async function dev(options: DevOptions): Promise<void> {
+  // Before a reset, which deletes the credentials of the last start.
+  const user = options.auth && chooseUser(options.data, environmentCredentials(process.env))
   const folder = await DevDirectory.open(options.data)
   try {
     if (options.reset === true && !(await reset(folder, options.yes === true))) return
@@ -70,7 +80,7 @@ async function dev(options: DevOptions): Promise<void> {
     await requirePorts(shape)
     const metrics = await withDefaultMetrics(shape)
     try {
-      await run(new DevCluster(metrics.shape, folder), folder)
+      await run(new DevCluster(metrics.shape, folder, user), folder)
     } finally {
       metrics.release()
     }
@@ -127,7 +137,14 @@ function shapeOf(options: DevOptions, folder: DevDirectory): DevShape {
     throw new BrokerError('FOLDER_REFUSED', words)
   }
   const { port, namesrvPort, peerPort, metricsPort } = options
-  return { nodes, port, namesrvPort, peerPort, ...(metricsPort === undefined ? {} : { metricsPort }) }
+  return {
+    nodes,
+    port,
+    namesrvPort,
+    peerPort,
+    ...(metricsPort === undefined ? {} : { metricsPort }),
+    ...(options.auth ? { hasAuth: true } : {}),
+  }
 }
 
 async function requirePorts(shape: DevShape): Promise<void> {

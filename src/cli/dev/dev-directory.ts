@@ -14,6 +14,8 @@ const noteSchema = z.object({
   nodes: z.int(),
   /** All members have once been there; from then on an empty member folder is refused. */
   founded: z.boolean(),
+  /** A start with `--auth` has stored the first user. */
+  hasUsers: z.boolean().optional(),
 })
 
 /** What the note says. The addresses beside it are for `dledger-cli`. */
@@ -71,9 +73,11 @@ export class DevDirectory {
     return planned
   }
 
-  /** All members have their folders now. */
+  /** Records that all members have their directories, and with `--auth` the first user. */
   founded(shape: DevShape): void {
-    if (this.#note !== undefined && !this.#note.founded) this.#write({ ...this.#note, founded: true }, shape)
+    const note = this.#note
+    if (note === undefined || (note.founded && (note.hasUsers === true || !shape.hasAuth))) return
+    this.#write({ ...note, founded: true, ...(shape.hasAuth ? { hasUsers: true } : {}) }, shape)
   }
 
   configFile(one: DevProcess): string {

@@ -5,6 +5,8 @@ const HOST = '127.0.0.1'
 const PORT_MAX = 65_535
 /** The members share one certificate, in this folder below that of the cluster. */
 export const TLS_FOLDER = 'tls'
+/** The credentials of the super user of `--auth`, in the directory of the cluster. */
+export const USER_FILE = 'admin.yaml'
 
 /** RocketMQ's port for Prometheus. */
 export const METRICS_PORT = 5557
@@ -17,6 +19,8 @@ export interface DevShape {
   readonly peerPort: number
   /** The metrics port of the first member. Absent: the members have no metrics listener. */
   readonly metricsPort?: number
+  /** The members enforce access control. They still accept plaintext. */
+  readonly hasAuth?: true
 }
 
 /** One process of the cluster. */
@@ -80,6 +84,7 @@ export function processesOf(shape: DevShape, bootstrap: string | undefined): Dev
         ...(metrics.length === 0 ? {} : { listen: { metrics: metrics[id - 1] } }),
         nameServers: [namesrvEndpoint(shape)],
         tls: { cert: `${TLS_FOLDER}/server.crt`, key: `${TLS_FOLDER}/server.key` },
+        ...(shape.hasAuth ? { auth: { mode: 'enforce', firstUserFile: USER_FILE } } : {}),
         ...(bootstrap === undefined ? {} : { bootstrap }),
       },
     }),

@@ -1,5 +1,5 @@
 /** What the development cluster says on the terminal. Pure: facts in, lines out. */
-import { clientEndpoints, type DevShape, metricsEndpoints, namesrvEndpoint } from './dev-plan.ts'
+import { clientEndpoints, type DevShape, metricsEndpoints, namesrvEndpoint, USER_FILE } from './dev-plan.ts'
 import { cliCommand, devCommand } from '../program-path.ts'
 
 /** A process that runs. */
@@ -37,12 +37,18 @@ export function welcomeText(welcome: Welcome): string {
     `  topic        ${topic}`,
     `  data, logs   ${folder}`,
     `  TLS          signed by ${welcome.caPath}`,
+    ...(shape.hasAuth
+      ? [`  credentials  required; those of the super user are in ${folder}/${USER_FILE}`]
+      : []),
     `  processes    ${processes.map(({ name, pid }) => `${name} ${pid}`).join(', ')}`,
     '',
     'Connect a RocketMQ 5 client, with or without TLS:',
     ...languageLines(clientEndpoints(shape)),
     '',
     'Try in another terminal:',
+    ...(shape.hasAuth
+      ? [`  export DLEDGER_PROFILE='${`${folder}/${USER_FILE}`.replaceAll("'", `'\\''`)}'`]
+      : []),
     `  ${cliCommand()} produce ${topic} "first message"`,
     `  ${cliCommand()} consume ${topic} -g me -n 1`,
     `  ${cliCommand()} status`,
