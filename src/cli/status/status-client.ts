@@ -1,6 +1,7 @@
 /** Asks members and name servers over the network for `status`. One connection an address, kept for `--watch`. */
 import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
-import { openClient, type ServiceClient } from '../../rpc/client.ts'
+import { openCliClient } from '../clients/connections.ts'
+import type { ServiceClient } from '../../rpc/client.ts'
 import type { NameServerCalls } from '../../rpc/generated/namesrv-types.ts'
 import { type Ask, ASK_MS_MAX } from '../../admin/status/status-gather.ts'
 
@@ -15,12 +16,12 @@ export function openStatusClient(timeoutMs: number = ASK_MS_MAX): OpenStatusClie
   const nameServers = new Map<string, ServiceClient<NameServerCalls>>()
   return {
     describeMember(address) {
-      const open = (): ServiceClient<AdminCalls> => openClient({ service: 'dledger.v1.Admin', address })
+      const open = (): ServiceClient<AdminCalls> => openCliClient({ service: 'dledger.v1.Admin', address })
       return using(admins, address, open, (client) => client.call('DescribeMember', {}, { timeoutMs }))
     },
     async describeCluster(address) {
       const open = (): ServiceClient<NameServerCalls> =>
-        openClient({ service: 'dledger.v1.NameServer', address })
+        openCliClient({ service: 'dledger.v1.NameServer', address })
       const answer = await using(nameServers, address, open, (client) =>
         client.call('DescribeCluster', {}, { timeoutMs }),
       )
