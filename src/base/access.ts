@@ -58,7 +58,7 @@ export interface UserDirectory {
   user(name: string): User | undefined
   /** True once the log has stored a user. It never becomes false again. */
   readonly hasEverHadUsers: boolean
-  /** Differs after each change to any user, also across a state transfer. Compare it only for equality. */
+  /** Differs after each change to any user. It is local to this directory: compare it only for equality. */
   readonly version: number
 }
 

@@ -14,6 +14,8 @@ import type { LogStore } from '../dledger/log/log-store.ts'
 import type { MetaStore } from '../dledger/log/files/meta-store.ts'
 import type { RaftLink } from '../dledger/replication/peer-sender.ts'
 import type { EncodedCommand } from '../dledger/replication/proposals.ts'
+import { type FirstUser, UserMaintenance } from './access/user-maintenance.ts'
+import { UserWatch } from './access/user-watch.ts'
 import { Activation, type PeerLevels } from './activation.ts'
 import { Arrivals } from './consume/arrivals.ts'
 import { BulkDriver } from './bulk-driver.ts'
@@ -68,6 +70,8 @@ export interface BrokerOptions {
   readonly transactions: TransactionConfig
   /** Brings checks of transactions to producers. */
   readonly relay: CheckRelay
+  /** Reads the super user that the leader stores if the log has never had a user. */
+  readonly firstUser?: () => FirstUser | undefined
   readonly schedule?: (run: () => void) => void
 }
 
@@ -103,6 +107,8 @@ export class Broker {
   readonly deadLetters: DeadLetters
   readonly offsetReset: OffsetReset
   readonly activation: Activation
+  /** The users in the applied state, for access decisions. */
+  readonly users: UserWatch
   readonly retention: Retention
   readonly grace: RetentionGrace
   readonly lite: LiteOperations
@@ -119,11 +125,13 @@ export class Broker {
   readonly #liteCare: LiteCleanup
   readonly #forwarder: Forwarder
   readonly #bulk: BulkDriver
+  readonly #userMaintenance: UserMaintenance
   readonly #events: BrokerEvents
 
   constructor(options: BrokerOptions, events: BrokerEvents) {
     const { machine, clock, logger } = options
     this.machine = machine
+    this.users = new UserWatch(machine.users)
     this.#clock = clock
     this.clientClock = clockInTurns(clock, new Turns(() => clock.mono(), options.schedule ?? setImmediate))
     this.#events = events
@@ -232,6 +240,8 @@ export class Broker {
     this.#forwarder = new Forwarder({ view: machine, log, reader, space: groupSpace, clock, logger, now })
     this.#bulk = new BulkDriver({ view: machine, log, clock, logger })
     this.activation = new Activation({ view: machine, log, levels: options.peerLevels, clock, logger })
+    const { firstUser = () => undefined } = options
+    this.#userMaintenance = new UserMaintenance({ view: machine, log, firstUser, now, clock, logger })
     const names = new NameResolver({ view: machine, log, reader, autoCreateGroups: options.autoCreateGroups })
     this.arrivals = new Arrivals(clock)
     this.queueReads = new QueueReads({
@@ -276,6 +286,7 @@ export class Broker {
       this.#forwarder,
       this.#bulk,
       this.activation,
+      this.#userMaintenance,
       this.diskGuard,
       this.ledger.kept,
     ].map(({ health }) => health)
@@ -309,6 +320,7 @@ export class Broker {
     this.#forwarder.stop()
     this.#bulk.stop()
     this.activation.stop()
+    this.#userMaintenance.stop()
     this.groupSpace.stop()
     this.diskGuard.stop()
     await this.ledger.close()
@@ -331,6 +343,7 @@ export class Broker {
       this.#forwarder.start()
       this.#bulk.start()
       this.activation.start()
+      this.#userMaintenance.start()
       this.groupSpace.start()
       this.receivers.pumpAll()
     } else {
@@ -344,6 +357,7 @@ export class Broker {
       this.#forwarder.stop()
       this.#bulk.stop()
       this.activation.stop()
+      this.#userMaintenance.stop()
       this.groupSpace.stop()
       this.receivers.leadershipLost()
       this.arrivals.leadershipLost()
@@ -353,6 +367,7 @@ export class Broker {
 
   #applied(): void {
     this.#events.applied()
+    this.users.applied()
     const effects = this.machine.takeEffects()
     if (effects.catalogChanged) this.#events.catalogChanged()
     if (!this.ledger.leading) return
@@ -364,5 +379,6 @@ export class Broker {
     this.#timers.made(effects.timersMade)
     this.#forwarder.look(effects.arrived, effects.catalogChanged)
     this.#driver.look()
+    this.#userMaintenance.applied()
   }
 }

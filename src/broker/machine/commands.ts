@@ -18,6 +18,7 @@ import type {
   RequestKey,
   TopicId,
 } from './primitives.ts'
+import type { AccessCommand } from './access/access-commands.ts'
 import type { BulkStep, InProgress } from './bulk/bulk-commands.ts'
 import type { ConsumeCommand, QueuePlace } from './consume/consume-commands.ts'
 import type { ForwardCommand } from './forward/forward-commands.ts'
@@ -321,6 +322,7 @@ export type Command =
   | LiteCommand
   | ForwardCommand
   | BulkStep
+  | AccessCommand
 
 /** The command was applied and changed nothing, for a reason that the caller is told. */
 export interface Refused {

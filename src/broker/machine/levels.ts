@@ -3,6 +3,7 @@
  * member knows it: the group then goes up to the level that the command came with, by an `activate` in the log, and
  * never down again. `test/broker/machine/levels.test.ts` lists every kind and version with its level.
  */
+import { ACCESS_KINDS } from './access/access-codec.ts'
 import { BULK_KINDS } from './bulk/bulk-codec.ts'
 import { CONSUME_KINDS } from './consume/consume-codec.ts'
 import { FORWARD_KINDS } from './forward/forward-codec.ts'
@@ -11,7 +12,7 @@ import { LITE_KINDS } from './lite/lite-codec.ts'
 /** What every program knows. A group begins here. */
 export const FIRST_LEVEL = 1
 /** The highest level that this program knows: one more with each release that brings new kinds or versions. */
-export const NEWEST_LEVEL = 5
+export const NEWEST_LEVEL = 6
 
 /** From here on there are topics of type LITE. */
 export const LITE_LEVEL = 2
@@ -44,6 +45,9 @@ export const RETENTION_LEVEL = 5
 /** From here on entries can set log time back (`time-set-back.ts`). */
 export const SET_BACK_LEVEL = 5
 
+/** From here on the log holds users and their policies (`access/`). */
+export const ACCESS_LEVEL = 6
+
 /** The newest version of the kinds that have more than one. */
 export const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   1: 2,
@@ -74,6 +78,7 @@ const LEVELS: Readonly<Record<number, readonly number[]>> = {
   [BULK_KINDS.bulkStep]: [BULK_LEVEL],
   // setGrace.
   58: [RETENTION_LEVEL],
+  ...Object.fromEntries(Object.values(ACCESS_KINDS).map((kind) => [kind, [ACCESS_LEVEL]])),
   // moveEntries, of the ledgers.
   69: [PART_MOVES_LEVEL],
 }

@@ -8,6 +8,7 @@ import { BytesError, viewOf } from '../../base/bytes.ts'
 import { DIGEST_EVERY_ENTRIES } from '../../base/limits.ts'
 import type { KvWrite } from '../../base/ports.ts'
 import type { EntryMeta, MachineDigests, MachinePart, StateMachine } from '../../base/state-machine.ts'
+import { applyAccess } from './access/apply-access.ts'
 import { bulkStep, interceptForBulk } from './bulk/bulk-operation.ts'
 import { contact, createGroup, createTopic, deleteGroup, deleteTopic } from './catalog/catalog-commands.ts'
 import { leaveTopic, updateGroup, updateTopic } from './catalog/catalog-updates.ts'
@@ -320,6 +321,12 @@ function applyCommand(state: MachineState, command: Command, position: number): 
       return forward(state, command, position)
     case 'stopForward':
       return stopForward(state, command)
+    case 'createUser':
+    case 'updateUser':
+    case 'deleteUser':
+    case 'setPolicy':
+    case 'deletePolicy':
+      return applyAccess(state, command)
     case 'bulkStep':
       return bulkStep(state, command, (stored) => applyCommand(state, stored, position))
     case 'send':

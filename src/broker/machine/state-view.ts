@@ -19,6 +19,7 @@ import type {
 import type { DedupeWindow } from './dedupe/dedupe.ts'
 import { entryInPage, pageOf, pointerInPage } from './queue/consume-queue.ts'
 import type { Claim, ClientClaims, Consumer } from './consume/consumer.ts'
+import type { UserTable } from './access/users.ts'
 import type { Grace } from './retention/grace.ts'
 import { groupRoom } from './consume/group-limits.ts'
 import type { Losses } from './retention/losses.ts'
@@ -82,6 +83,10 @@ export class StateView implements MachineView {
     let own = 0
     for (const book of this.state.groups.byId.get(groupId)?.books() ?? []) own += book.parked
     return groupRoom({ capacity: PARKED_MAX, total: this.state.parked, own })
+  }
+
+  get users(): UserTable {
+    return this.state.users
   }
 
   get grace(): Grace {

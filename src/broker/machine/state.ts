@@ -4,6 +4,7 @@
  */
 import type { LogIndex, LogPosition, Millis } from '../../base/brand.ts'
 import { BULK_STEP_COST_MAX, IN_FLIGHT_CROWD, PARKED_PER_GROUP_TOPIC_MAX } from '../../base/limits.ts'
+import { Users } from './access/users.ts'
 import type { BulkOperation } from './bulk/bulk-row.ts'
 import { ClaimHeap } from './consume/claim-heap.ts'
 import type { GroupId, Refused, TopicId } from './commands.ts'
@@ -58,6 +59,7 @@ export class MachineState {
   readonly lite = new LiteTopics()
   readonly forwards = new Forwards()
   readonly deletedTopics = new DeletedTopics(this.rows)
+  readonly users = new Users(this.rows)
   /** The bulk operation that is running. */
   bulk: BulkOperation | undefined
   readonly grace = new GraceRow()

@@ -18,6 +18,7 @@ import type {
   Timer,
   TopicId,
 } from './commands.ts'
+import type { UserTable } from './access/users.ts'
 import type { Grace } from './retention/grace.ts'
 import type { Losses } from './retention/losses.ts'
 import type { DedupeWindow } from './dedupe/dedupe.ts'
@@ -177,6 +178,8 @@ export interface MachineView {
   inFlightMax(groupId: GroupId): number
   /** How many more messages a group may park in all its topics together. Planners heed it. */
   parkedRoom(groupId: GroupId): number
+  /** The users, with their secrets. */
+  readonly users: UserTable
   /** The recorded grace period. */
   readonly grace: Grace
   /** A snapshot of what retention removed unconsumed, by group id, and in total under `ALL_GROUPS`. */

@@ -4,6 +4,7 @@
  * or kind that is not known throws `UnknownVersionError`.
  */
 import type { LogPosition, Millis, QueueOffset } from '../../../base/brand.ts'
+import { readAccess } from '../access/access-codec.ts'
 import { readBulkStep } from '../bulk/bulk-codec.ts'
 import {
   readCreateGroup,
@@ -126,7 +127,13 @@ function readCommand(kind: number, version: number, body: Reader): Command {
     case COMMAND_KINDS.bulkStep:
       return readBulkStep(body)
     default:
-      return readConsume(kind, body) ?? readLite(kind, body) ?? readForward(kind, body) ?? unknownKind(kind)
+      return (
+        readConsume(kind, body) ??
+        readLite(kind, body) ??
+        readForward(kind, body) ??
+        readAccess(kind, body) ??
+        unknownKind(kind)
+      )
   }
 }
 

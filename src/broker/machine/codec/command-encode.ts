@@ -39,10 +39,13 @@
  *  52 to 54            of lite topics: see `lite-codec.ts`
  *  55 bulkStep         see `bulk-codec.ts`
  *  58 setGrace         u64 reviewed paused ms, u64 ends at
+ *  59 to 63            of users and policies: see `access-codec.ts`
  *
  * delivery: u32 group id, u32 queue, u64 offset, u32 attempt. receipt: a delivery, u64 deadline.
  */
 import { assert, unreachable } from '../../../base/assert.ts'
+import { ACCESS_KINDS, isAccessCommand, writeAccess } from '../access/access-codec.ts'
+import type { AccessCommand } from '../access/access-commands.ts'
 import { BULK_KINDS, writeBulkStep } from '../bulk/bulk-codec.ts'
 import {
   catalogVersionOf,
@@ -127,6 +130,7 @@ export const COMMAND_KINDS = {
   ...LITE_KINDS,
   ...FORWARD_KINDS,
   ...BULK_KINDS,
+  ...ACCESS_KINDS,
 } as const satisfies Record<Command['type'], number>
 
 /** A command as bytes with its header. Large message bytes are a chunk of their own and are not copied. */
@@ -173,6 +177,7 @@ export function encodeCommand(command: Command): EncodedCommand {
   if (isConsumeCommand(command)) writeConsume(body, command)
   else if (isLiteCommand(command)) writeLite(body, command)
   else if (isForwardCommand(command)) writeForward(body, command)
+  else if (isAccessCommand(command)) writeAccess(body, command)
   else writeBody(body, command)
   const bytes = body.done()
   viewOf(bytes).setUint32(4, bytes.byteLength - COMMAND_HEADER_BYTES)
@@ -244,7 +249,14 @@ function writeBody(
   into: Writer,
   command: Exclude<
     Command,
-    Send | ConsumeCommand | LiteCommand | ForwardCommand | MoveUp | MoveTimers | MoveTransactions
+    | Send
+    | ConsumeCommand
+    | LiteCommand
+    | ForwardCommand
+    | AccessCommand
+    | MoveUp
+    | MoveTimers
+    | MoveTransactions
   >,
 ): void {
   switch (command.type) {

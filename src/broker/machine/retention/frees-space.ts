@@ -3,6 +3,7 @@
  * everything that a round of retention proposes must be among them: one that is refused ends the round before the floor
  * has risen.
  */
+import { ACCESS_KINDS } from '../access/access-codec.ts'
 import { COMMAND_KINDS } from '../codec/command-encode.ts'
 
 const FREEING: ReadonlySet<number> = new Set([
@@ -23,6 +24,8 @@ const FREEING: ReadonlySet<number> = new Set([
   COMMAND_KINDS.bulkStep,
   // Ledgers are moved up from a level on.
   COMMAND_KINDS.activate,
+  // An operator must be able to get in to free space, and to lock out the client that fills the disks.
+  ...Object.values(ACCESS_KINDS),
   // deleteLedger, trimLedger, expireLedgers and moveEntries, of the ledgers.
   66,
   67,

@@ -55,6 +55,7 @@ import {
   TABLE_TIMER_ENDS,
   TABLE_TOPIC,
   TABLE_TRANSACTION,
+  TABLE_USER,
 } from './tables.ts'
 
 const TABLES: ReadonlySet<number> = new Set([
@@ -82,6 +83,7 @@ const TABLES: ReadonlySet<number> = new Set([
   TABLE_LITE_SUBSCRIPTION,
   TABLE_BULK_OPERATION,
   TABLE_DELETED_TOPICS,
+  TABLE_USER,
 ])
 
 /** Problems beyond this many are not listed. */
@@ -174,6 +176,7 @@ export class StateLoader {
     })
     this.#each(TABLE_GRACE, ({ key, value }) => state.grace.restore(state.rows, key, value))
     this.#each(TABLE_LOSS, ({ key, value }) => readLossRow(state, key, value))
+    this.#each(TABLE_USER, ({ key, value }) => state.users.restore(key, value))
     this.#loadRings(meta)
     if (this.#part !== null) this.#problems.push(...this.#part.finishRows())
     this.#compareDigest(meta)

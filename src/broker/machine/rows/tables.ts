@@ -27,6 +27,7 @@
  *    56 deleted topics  u32 group id                     topics that were deleted while the group read them
  *    58 grace      nothing                              the grace period after an outage
  *    59 loss       u32 group id                         what retention removed unconsumed
+ *    60 user       name                                 a user with its secrets and policy entries
  *
  * Every value starts with a u8 version.
  */
@@ -64,6 +65,7 @@ export const TABLE_BULK_OPERATION = 55
 export const TABLE_DELETED_TOPICS = 56
 export const TABLE_GRACE = 58
 export const TABLE_LOSS = 59
+export const TABLE_USER = 60
 
 /** The first version of every row's value. */
 export const ROW_VERSION = 1

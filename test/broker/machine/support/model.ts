@@ -131,9 +131,14 @@ export class Model extends ModelCatalog implements ConsumeModel {
       case 'forward':
       case 'stopForward':
       case 'bulkStep':
+      case 'createUser':
+      case 'updateUser':
+      case 'deleteUser':
+      case 'setPolicy':
+      case 'deletePolicy':
       default:
         throw new Error(
-          'retention, order, expiry, lite topics, forwards and changes of rules are not modelled here',
+          'retention, order, expiry, lite topics, forwards, users and changes of rules are not modelled here',
         )
     }
   }

@@ -7,6 +7,7 @@ import { clientHash, delayedMessage, requestKey, storedMessage } from './message
 
 const FAR = 2 ** 53 - 1
 const offset = (n: number) => n as QueueOffset
+const user = { request: Buffer.from(requestKey(4)), name: 'ann' }
 const receipt: Receipt = {
   groupId: 7,
   queue: 0xffff_ffff,
@@ -253,4 +254,30 @@ export const SAMPLES: readonly Command[] = [
     ],
   },
   { type: 'stopForward', from: 1, to: 2 },
+  { type: 'createUser', ...user, userType: 'Super', isEnabled: true, secret: 'sécret', isBootstrap: true },
+  { type: 'updateUser', ...user, userType: null, isEnabled: null, secretChange: { type: 'expire' } },
+  ...[null, 0, FAR].map(
+    (graceMs) =>
+      ({
+        type: 'updateUser',
+        ...user,
+        userType: 'Normal',
+        isEnabled: false,
+        secretChange: { type: 'rotate', secret: 's', graceMs },
+      }) as const,
+  ),
+  { type: 'deleteUser', ...user },
+  {
+    type: 'setPolicy',
+    ...user,
+    entries: [
+      {
+        resource: { type: 'Ledger', pattern: 'Prefixed', name: 'a' },
+        actions: ['Pub', 'List'],
+        sourceIps: ['10.0.0.0/8', '::1'],
+        decision: 'Deny',
+      },
+    ],
+  },
+  { type: 'deletePolicy', ...user, resources: [{ type: 'Any', pattern: 'Any', name: '' }], decision: null },
 ]

@@ -1,0 +1,134 @@
+/**
+ * Administration of users and policies, on any member. Changes run on the leader and complete when every reachable member
+ * has applied them. Reads are linearizable and answered locally. No result contains a secret.
+ */
+import { randomUUID } from 'node:crypto'
+import type { PolicyEntry, User } from '../../base/access.ts'
+import { POLICY_ENTRIES_PER_USER_MAX, userNameFault } from '../../base/access-limits.ts'
+import { actionWords, selectorText } from '../../base/access-text.ts'
+import type { LogIndex } from '../../base/brand.ts'
+import { BrokerError } from '../../base/errors.ts'
+import type { Clock } from '../../base/ports.ts'
+import { expectReply } from '../../broker/catalog/name-resolver.ts'
+import { ACCESS_LEVEL, encodeCommand } from '../../broker/machine/index.ts'
+import type { MachineView } from '../../broker/machine/view.ts'
+import type { ReplicatedLog } from '../../broker/replicated-log.ts'
+import type { AdminRouter } from '../../routing/admin-router.ts'
+import type { AdminCall } from '../../routing/internal-calls.ts'
+import type {
+  AccessChange,
+  AclEntry,
+  ListPoliciesRequest,
+  PolicyList,
+  UserDetail,
+  UserPolicy,
+  UserSummary,
+} from '../../rpc/generated/access-types.ts'
+import { type ChangeRequest, commandOf } from './access-changes.ts'
+
+const CHANGE_CALL = 'access/change'
+/** A page of policies ends with the user that reaches this count, which keeps it below gRPC's default 4 MiB. */
+const PAGE_ENTRIES = POLICY_ENTRIES_PER_USER_MAX
+
+export interface AccessAdminOptions {
+  readonly view: Pick<MachineView, 'users' | 'level'>
+  readonly log: Pick<ReplicatedLog, 'propose'>
+  readonly atLeader: Pick<AdminRouter, 'call'>
+  /** Resolves once this member has applied everything that was acknowledged before the call. */
+  readonly caughtUp: () => Promise<void>
+  /** Waits until the reachable members have applied an entry. */
+  readonly serving: (index: LogIndex) => Promise<AccessChange>
+  readonly clock: Pick<Clock, 'wall'>
+}
+
+/** Every operation throws `BrokerError`. */
+export class AccessAdmin {
+  readonly #options: AccessAdminOptions
+
+  constructor(options: AccessAdminOptions) {
+    this.#options = options
+  }
+
+  /** Applies a change once, even if it is proposed again after a change of leader. */
+  async change(change: ChangeRequest): Promise<AccessChange> {
+    const { view, atLeader, caughtUp, serving } = this.#options
+    const request = { ...change, requestId: change.requestId === '' ? randomUUID() : change.requestId }
+    // Invalid input is rejected before it is forwarded.
+    commandOf(request)
+    if (view.level < ACCESS_LEVEL) await caughtUp()
+    if (view.level < ACCESS_LEVEL) {
+      const message = `users and policies need format level ${ACCESS_LEVEL}, and the group is at level ${view.level}; the level rises once every member is connected and runs a version that supports it (see dledger-cli status)`
+      throw new BrokerError('NOT_IMPLEMENTED', message)
+    }
+    return serving((await atLeader.call({ method: CHANGE_CALL, request })) as LogIndex)
+  }
+
+  /** Throws USER_NOT_FOUND. */
+  async getUser(name: string): Promise<UserDetail> {
+    await this.#options.caughtUp()
+    const user = this.#user(name)
+    return { user: this.#summary(user), entries: user.entries.map(entryText) }
+  }
+
+  async listUsers(): Promise<readonly UserSummary[]> {
+    await this.#options.caughtUp()
+    return this.#options.view.users.list().map((user) => this.#summary(user))
+  }
+
+  /** One page of policies. Throws USER_NOT_FOUND. */
+  async listPolicies({ user, after }: ListPoliciesRequest): Promise<PolicyList> {
+    await this.#options.caughtUp()
+    const users = user === '' ? this.#options.view.users.list() : [this.#user(user)]
+    const policies: UserPolicy[] = []
+    let count = 0
+    for (const { name, entries } of users) {
+      if (name <= after || entries.length === 0) continue
+      if (count >= PAGE_ENTRIES) return { policies, more: true }
+      policies.push({ user: name, entries: entries.map(entryText) })
+      count += entries.length
+    }
+    return { policies, more: false }
+  }
+
+  /** Whether `run` handles the call. */
+  knows({ method }: AdminCall): boolean {
+    return method === CHANGE_CALL
+  }
+
+  /** Proposes a change on this member, which must be the leader. Returns the index of its entry. */
+  async run({ request }: AdminCall): Promise<LogIndex> {
+    const { index, reply } = await this.#options.log.propose(
+      encodeCommand(commandOf(request as ChangeRequest)),
+    )
+    expectReply(reply, 'done')
+    return index
+  }
+
+  #user(name: string): User {
+    const fault = userNameFault(name)
+    if (fault !== undefined) throw new BrokerError('BAD_REQUEST', fault)
+    const user = this.#options.view.users.user(name)
+    if (user === undefined) throw new BrokerError('USER_NOT_FOUND', `user "${name}" does not exist`)
+    return user
+  }
+
+  #summary({ name, type, isEnabled, previousSecret, entries, createdAtMs, updatedAtMs }: User): UserSummary {
+    const expiresAtMs = previousSecret?.expiresAtMs
+    const isValid = previousSecret !== undefined && (expiresAtMs ?? Infinity) > this.#options.clock.wall()
+    return {
+      name,
+      type,
+      enabled: isEnabled,
+      hasPreviousSecret: isValid,
+      previousSecretExpiresMs: isValid ? (expiresAtMs ?? 0) : 0,
+      entryCount: entries.length,
+      createdMs: createdAtMs,
+      updatedMs: updatedAtMs,
+    }
+  }
+}
+
+/** An entry in RocketMQ's notation. */
+export function entryText({ resource, actions, sourceIps, decision }: PolicyEntry): AclEntry {
+  return { resource: selectorText(resource), actions: actionWords(actions), sourceIps, decision }
+}

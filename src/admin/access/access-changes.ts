@@ -1,0 +1,100 @@
+/** Translates requests to change users and policies into commands of the state machine. */
+import { createHash } from 'node:crypto'
+import type { PolicyEntry } from '../../base/access.ts'
+import { parseActions, parseDecision, parseSelector, parseUserType } from '../../base/access-text.ts'
+import { BrokerError } from '../../base/errors.ts'
+import type { AccessCommand, SecretChange } from '../../broker/machine/access/access-commands.ts'
+import { REQUEST_KEY_BYTES } from '../../broker/machine/codec/command-encode.ts'
+import { accessCommandFault } from '../../broker/machine/index.ts'
+import type {
+  AclEntry,
+  CreateUserRequest,
+  DeletePolicyRequest,
+  DeleteUserRequest,
+  SetPolicyRequest,
+  UpdateUserRequest,
+} from '../../rpc/generated/access-types.ts'
+import { parseSource } from './source-address.ts'
+
+const REQUEST_ID_LENGTH_MAX = 128
+
+/** A change as a client requests it. It survives JSON, so a follower can forward it. */
+export type ChangeRequest =
+  | ({ readonly change: 'createUser' } & CreateUserRequest)
+  | ({ readonly change: 'updateUser' } & UpdateUserRequest)
+  | ({ readonly change: 'deleteUser' } & DeleteUserRequest)
+  | ({ readonly change: 'setPolicy' } & SetPolicyRequest)
+  | ({ readonly change: 'deletePolicy' } & DeletePolicyRequest)
+
+/** The valid command for a change. Equal requests have equal request keys. Throws BAD_REQUEST. */
+export function commandOf(change: ChangeRequest): AccessCommand {
+  if (change.requestId.length > REQUEST_ID_LENGTH_MAX) {
+    throw new BrokerError('BAD_REQUEST', `a request id has at most ${REQUEST_ID_LENGTH_MAX} characters`)
+  }
+  // The contents are part of the key, so that a reused id cannot suppress a different change.
+  const request = createHash('sha256').update(JSON.stringify(change)).digest().subarray(0, REQUEST_KEY_BYTES)
+  const command = translate(change, request)
+  const fault = accessCommandFault(command)
+  if (fault !== undefined) throw new BrokerError('BAD_REQUEST', fault)
+  return command
+}
+
+/** Parses an entry in RocketMQ's notation. Throws BAD_REQUEST. */
+export function parseEntry({ resource, actions, sourceIps, decision }: AclEntry): PolicyEntry {
+  return {
+    resource: parseSelector(resource),
+    actions: parseActions(actions),
+    sourceIps: [...new Set(sourceIps.map(parseSource))],
+    decision: decision === '' ? 'Allow' : parseDecision(decision),
+  }
+}
+
+function translate(change: ChangeRequest, request: Uint8Array): AccessCommand {
+  switch (change.change) {
+    case 'createUser':
+      return {
+        type: 'createUser',
+        request,
+        name: change.name,
+        userType: change.type === '' ? 'Normal' : parseUserType(change.type),
+        isEnabled: !change.disabled,
+        secret: change.secretKey,
+        isBootstrap: false,
+      }
+    case 'updateUser':
+      return {
+        type: 'updateUser',
+        request,
+        name: change.name,
+        userType: change.type === '' ? null : parseUserType(change.type),
+        isEnabled: change.enabled ?? null,
+        secretChange: secretChangeOf(change),
+      }
+    case 'deleteUser':
+      return { type: 'deleteUser', request, name: change.name }
+    case 'setPolicy':
+      return { type: 'setPolicy', request, name: change.user, entries: change.entries.map(parseEntry) }
+    case 'deletePolicy':
+      return {
+        type: 'deletePolicy',
+        request,
+        name: change.user,
+        resources: change.resources.map(parseSelector),
+        decision: change.decision === '' ? null : parseDecision(change.decision),
+      }
+    default:
+      throw new BrokerError('NOT_IMPLEMENTED', 'the leader does not know this change to users')
+  }
+}
+
+function secretChangeOf({ secretKey, graceMs, retirePreviousSecret }: UpdateUserRequest): SecretChange {
+  if (secretKey === undefined) {
+    if (graceMs !== undefined) throw new BrokerError('BAD_REQUEST', 'a grace period needs a new secret key')
+    return { type: retirePreviousSecret ? 'retire' : 'keep' }
+  }
+  if (retirePreviousSecret) {
+    const message = 'a rotation cannot also retire the previous secret; use a grace period of 0'
+    throw new BrokerError('BAD_REQUEST', message)
+  }
+  return { type: 'rotate', secret: secretKey, graceMs: graceMs ?? null }
+}

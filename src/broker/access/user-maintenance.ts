@@ -1,0 +1,112 @@
+/** The leader's work on users: it stores the first user once, and deletes previous secrets whose grace period has ended. */
+import { randomBytes } from 'node:crypto'
+import { BrokerError } from '../../base/errors.ts'
+import type { JobHealth } from '../../base/job-health.ts'
+import type { Clock, Logger } from '../../base/ports.ts'
+import { expectReply } from '../catalog/name-resolver.ts'
+import { LeaderJob } from '../leader-job.ts'
+import type { AccessCommand } from '../machine/access/access-commands.ts'
+import { REQUEST_KEY_BYTES } from '../machine/codec/command-encode.ts'
+import { ACCESS_LEVEL, accessCommandFault, encodeCommand } from '../machine/index.ts'
+import type { MachineView } from '../machine/view.ts'
+import type { ReplicatedLog } from '../replicated-log.ts'
+
+const ROUND_EVERY_MS = 1_000
+
+/** The contents of `auth.firstUserFile`. */
+export interface FirstUser {
+  readonly accessKey: string
+  readonly secretKey: string
+}
+
+export interface UserMaintenanceOptions {
+  readonly view: Pick<MachineView, 'users' | 'level'>
+  readonly log: Pick<ReplicatedLog, 'propose'>
+  /** Reads the first user, if one is configured. Called only while the log has no user. */
+  readonly firstUser: () => FirstUser | undefined
+  /** Log time. */
+  readonly now: () => number
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+export class UserMaintenance {
+  readonly #options: UserMaintenanceOptions
+  readonly #rounds: LeaderJob
+  #seenLevel = 0
+
+  constructor(options: UserMaintenanceOptions) {
+    this.#options = options
+    this.#rounds = new LeaderJob({
+      name: 'users',
+      everyMs: ROUND_EVERY_MS,
+      round: () => (options.view.users.hasEverHadUsers ? this.#expireSecrets() : this.#storeFirstUser()),
+      phrase: 'could not store the first user or expire a secret',
+      clock: options.clock,
+      logger: options.logger,
+    })
+  }
+
+  get health(): JobHealth {
+    return this.#rounds.health
+  }
+
+  /** This member is now the leader. */
+  start(): void {
+    this.#rounds.start()
+    this.#rounds.poke()
+  }
+
+  stop(): void {
+    this.#rounds.stop()
+  }
+
+  /** Entries were applied. A new group gets its first user as soon as its format level allows. */
+  applied(): void {
+    if (this.#seenLevel === this.#options.view.level) return
+    this.#seenLevel = this.#options.view.level
+    this.#rounds.poke()
+  }
+
+  async #storeFirstUser(): Promise<void> {
+    const { view, firstUser, logger } = this.#options
+    if (view.level < ACCESS_LEVEL) return
+    const first = firstUser()
+    if (first === undefined) return
+    await this.#propose({
+      type: 'createUser',
+      request: randomBytes(REQUEST_KEY_BYTES),
+      name: first.accessKey,
+      userType: 'Super',
+      isEnabled: true,
+      secret: first.secretKey,
+      isBootstrap: true,
+    })
+    if (view.users.user(first.accessKey) !== undefined) {
+      logger.info({ user: first.accessKey }, 'stored the first super user')
+    }
+  }
+
+  /** Members refuse an expired secret by their own clocks. Deleting it also signals open streams, and is irreversible. */
+  async #expireSecrets(): Promise<void> {
+    const { view, now, logger } = this.#options
+    for (const name of view.users.withExpiredSecret(now())) {
+      if (view.users.user(name) === undefined) continue
+      await this.#propose({
+        type: 'updateUser',
+        request: randomBytes(REQUEST_KEY_BYTES),
+        name,
+        userType: null,
+        isEnabled: null,
+        secretChange: { type: 'expire' },
+      })
+      logger.info({ user: name }, 'the grace period of a previous secret ended')
+    }
+  }
+
+  async #propose(command: AccessCommand): Promise<void> {
+    const fault = accessCommandFault(command)
+    if (fault !== undefined) throw new BrokerError('BAD_REQUEST', fault)
+    expectReply((await this.#options.log.propose(encodeCommand(command))).reply, 'done')
+  }
+}

@@ -1,0 +1,37 @@
+/** Users and policies, changed through a follower and read after the leader's death. */
+import { expect, vi } from 'vitest'
+import { ADMIN, type Story } from './story.ts'
+
+const ACCESS = 'dledger.v1.Access'
+const SECRET = 'a secret that no response contains'
+
+const users: Story = {
+  claim: 'users and their policies survive the leader, and no response contains a secret',
+  covers: 'CreateUser UpdateUser DeleteUser GetUser ListUsers SetPolicy DeletePolicy ListPolicies'
+    .split(' ')
+    .map((name) => `${ACCESS}/${name}`),
+  act: async (calls) => {
+    const level = async (): Promise<number> => (await calls.ask(`${ADMIN}/DescribeMember`, {})).formatLevel
+    await vi.waitUntil(async () => (await level()) >= 6, { timeout: 20_000 })
+    await calls.ask(`${ACCESS}/CreateUser`, { name: 'root', secretKey: SECRET, type: 'super' })
+    for (const name of ['ann', 'bob']) await calls.ask(`${ACCESS}/CreateUser`, { name, secretKey: SECRET })
+    await calls.ask(`${ACCESS}/UpdateUser`, { name: 'ann', secretKey: `${SECRET} 2` })
+    await calls.ask(`${ACCESS}/DeleteUser`, { name: 'bob' })
+    await expect(calls.ask(`${ACCESS}/DeleteUser`, { name: 'bob' })).rejects.toThrow('5 user "bob" does not')
+    const kept = { resource: 'Topic:a*', actions: ['Pub'], sourceIps: ['10.0.0.0/8'], decision: 'Allow' }
+    const entries = [kept, { resource: 'Group:g', actions: ['Sub'] }]
+    await calls.ask(`${ACCESS}/SetPolicy`, { user: 'ann', entries })
+    await calls.ask(`${ACCESS}/DeletePolicy`, { user: 'ann', resources: ['Group:g'] })
+    return async (after) => {
+      const list = await after.ask(`${ACCESS}/ListUsers`, {})
+      const ann = await after.ask(`${ACCESS}/GetUser`, { name: 'ann' })
+      const { policies } = await after.ask(`${ACCESS}/ListPolicies`, {})
+      expect(list.users).toMatchObject([{ name: 'ann' }, { name: 'root', type: 'Super' }])
+      expect(ann).toMatchObject({ user: { enabled: true, hasPreviousSecret: true }, entries: [kept] })
+      expect(policies).toEqual([{ user: 'ann', entries: [kept] }])
+      expect(JSON.stringify([list, ann, policies])).not.toContain(SECRET)
+    }
+  },
+}
+
+export const ACCESS_STORIES: readonly Story[] = [users]
