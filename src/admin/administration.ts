@@ -7,7 +7,8 @@ import { TransactionAdmin } from '../broker/transaction/transaction-admin.ts'
 import { AdminRouter } from '../routing/admin-router.ts'
 import type { GroupCluster } from '../routing/group-cluster.ts'
 import type { AdminCall, InternalCalls } from '../routing/internal-calls.ts'
-import { BrokerAdmin } from './broker-admin.ts'
+import { AccessAdmin } from './access/access-admin.ts'
+import { BrokerAdmin, READ_MS_MAX } from './broker-admin.ts'
 import { ClientAdmin, type LocalClients } from './client-admin.ts'
 import { MemberAdmin } from './member-admin.ts'
 import type { MemberChanges } from './member-changes.ts'
@@ -37,6 +38,7 @@ export class Administration {
   readonly members: MemberAdmin
   readonly clients: ClientAdmin
   readonly transactions: TransactionOperations
+  readonly access: AccessAdmin
 
   constructor(options: AdministrationOptions) {
     const { ownId, members, broker, catalog, changes, cluster, calls, facts, clock, logger } = options
@@ -70,11 +72,19 @@ export class Administration {
       new TransactionAdmin(machine, ledger, reader, operations),
       atLeader,
     )
+    this.access = new AccessAdmin({
+      view: machine,
+      log: ledger,
+      atLeader,
+      caughtUp: () => this.broker.caughtUp(AbortSignal.timeout(READ_MS_MAX)),
+      serving: (index) => this.broker.serving(index),
+      clock,
+    })
   }
 
   /** Runs a routed call on this member. Throws NOT_IMPLEMENTED for an unknown one. */
   run(call: AdminCall): Promise<unknown> {
-    const part = [this.members, this.clients, this.transactions].find((one) => one.knows(call))
+    const part = [this.members, this.clients, this.transactions, this.access].find((one) => one.knows(call))
     return (part ?? this.broker).run(call)
   }
 }

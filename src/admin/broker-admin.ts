@@ -26,7 +26,7 @@ import type { AdminCall, InternalCalls } from '../routing/internal-calls.ts'
 /** A change waits this long for the other members to serve it. */
 const SERVING_MS_MAX = 3_000
 /** A read waits this long for this member to hold what was acknowledged before it. */
-const READ_MS_MAX = 5_000
+export const READ_MS_MAX = 5_000
 
 export interface BrokerAdminOptions {
   readonly ownId: NodeId
@@ -59,11 +59,11 @@ export class BrokerAdmin {
   }
 
   async createTopic(request: CreateTopicRequest): Promise<ServingMembers> {
-    return this.#serving(await this.#atLeader({ method: 'createTopic', request }))
+    return this.serving(await this.#atLeader({ method: 'createTopic', request }))
   }
 
   async updateTopic(request: UpdateTopicRequest): Promise<ServingMembers> {
-    return this.#serving(await this.#atLeader({ method: 'updateTopic', request }))
+    return this.serving(await this.#atLeader({ method: 'updateTopic', request }))
   }
 
   async deleteTopic(name: string): Promise<void> {
@@ -127,7 +127,7 @@ export class BrokerAdmin {
   /** Makes a topic with the defaults, on this member, which must lead; resolves when the members serve it. */
   async createDefaultTopic(name: string): Promise<void> {
     const request = { name, messageType: 0, queueCount: 0 }
-    await this.#serving(await this.#change({ method: 'createTopic', request }))
+    await this.serving(await this.#change({ method: 'createTopic', request }))
   }
 
   /** How far a read must see that begins now, as the leader says (thesis 6.4). */
@@ -186,7 +186,7 @@ export class BrokerAdmin {
   }
 
   /** Waits until the members that can be reached have applied the entry. */
-  async #serving(index: LogIndex): Promise<ServingMembers> {
+  async serving(index: LogIndex): Promise<ServingMembers> {
     const { ownId, members, broker, calls } = this.#options
     const serving: number[] = []
     const unreachable: number[] = []

@@ -20,6 +20,8 @@ export type ErrorCode =
   | 'GROUP_EXISTS'
   | 'LEDGER_NOT_FOUND'
   | 'LEDGER_EXISTS'
+  | 'USER_NOT_FOUND'
+  | 'USER_EXISTS'
   | 'ILLEGAL_LEDGER'
   | 'CONDITION_FAILED'
   | 'INDEX_OUT_OF_RANGE'

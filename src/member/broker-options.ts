@@ -2,6 +2,7 @@
 import { randomInt } from 'node:crypto'
 import { nodeId, type NodeId } from '../base/brand.ts'
 import type { BrokerConfig } from '../config/config.ts'
+import { readCredentialsFile } from '../config/credentials-file.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { BrokerOptions } from '../broker/broker.ts'
 import { Raft } from '../raft/index.ts'
@@ -31,6 +32,7 @@ export interface BrokerParts {
 export function brokerOptions(parts: BrokerParts): BrokerOptions {
   const { config, ownId, storage, link, raft, clock, logger, relay } = parts
   const { log, meta, machine, kv, disk } = storage
+  const firstUserFile = config.auth?.firstUserFile
   const peers = (): NodeId[] => link.members.members.map(({ id }) => nodeId(id)).filter((id) => id !== ownId)
   return {
     id: ownId,
@@ -58,6 +60,7 @@ export function brokerOptions(parts: BrokerParts): BrokerOptions {
     },
     transactions: config.transactions,
     relay,
+    firstUser: () => (firstUserFile === undefined ? undefined : readCredentialsFile(firstUserFile)),
   }
 }
 

@@ -15,6 +15,7 @@ const SERVICES = [
   'dledger.v1.Query',
   'dledger.v1.Clients',
   'dledger.v1.Transactions',
+  'dledger.v1.Access',
   'grpc.health.v1.Health',
 ] as const
 

@@ -43,6 +43,7 @@ import { drainClients } from '../routing/drain.ts'
 import { snapshotMethods } from '../admin/grpc/snapshot-service.ts'
 import { type MemberStorage, openStorage, openScrub } from './storage.ts'
 import { answerLedgerCall } from '../ledger-service/forwarding.ts'
+import { accessMethods } from '../admin/grpc/access-service.ts'
 import { adminMethods } from '../admin/grpc/admin-service.ts'
 import { clientsMethods } from '../admin/grpc/clients-service.ts'
 import { membersMethods } from '../admin/grpc/members-service.ts'
@@ -287,6 +288,7 @@ class Member implements RunningMember {
           ...membersMethods(this.#admin.members),
           ...clientsMethods(this.#admin.clients),
           ...transactionsMethods(this.#admin.transactions),
+          ...accessMethods(this.#admin.access),
           ...this.#ledgers.service.methods(),
           ...queryMethods(queries.admin),
           ...this.#apacheAdmin(queries).methods(),

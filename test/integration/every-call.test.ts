@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { ACCESS_STORIES } from './calls/access-stories.ts'
 import { ADMIN_STORIES } from './calls/admin-stories.ts'
 import { ATTRIBUTE_STORIES } from './calls/attribute-stories.ts'
 import { CALLS, Caller } from './calls/caller.ts'
@@ -22,6 +23,7 @@ const STORIES: readonly Story[] = [
   ...LITE_STORIES,
   ...ATTRIBUTE_STORIES,
   ...ADMIN_STORIES,
+  ...ACCESS_STORIES,
   ...CLIENT_STORIES,
   ...GROUP_STORIES,
 ]

@@ -31,6 +31,8 @@ const CODES: Readonly<Record<ErrorCode, true>> = {
   GROUP_EXISTS: true,
   LEDGER_NOT_FOUND: true,
   LEDGER_EXISTS: true,
+  USER_NOT_FOUND: true,
+  USER_EXISTS: true,
   ILLEGAL_LEDGER: true,
   CONDITION_FAILED: true,
   INDEX_OUT_OF_RANGE: true,
