@@ -1,19 +1,117 @@
-/** The certificate that a member serves its clients with. */
+/**
+ * The certificate of a member process and the TLS mode of its client port. They outlast a reopening of the member, so
+ * files that were refused in between cannot stop it.
+ */
 import { join } from 'node:path'
-import type { BrokerConfig } from '../config/config.ts'
+import { BrokerError } from '../base/errors.ts'
 import type { Clock, Logger } from '../base/ports.ts'
-import { keptCertificate, loadCertificate, type ServerCertificate } from '../rpc/tls/certificate.ts'
+import type { BrokerConfig, TlsMode } from '../config/config.ts'
+import type { Family } from '../observe/prometheus.ts'
 import { addressOf } from '../routing/peer-link.ts'
+import { keptCertificate } from '../rpc/tls/certificate.ts'
+import { CertificateHolder, type CertificateOrigin } from '../rpc/tls/certificate-holder.ts'
+import type { ServerTls } from '../rpc/transport/port-gate.ts'
 
-/** The configured certificate, or one that is made at the first start and kept in the data folder. */
-export async function ownCertificate(
-  { tls, dataFolder, members, id }: BrokerConfig,
-  clock: Clock,
-  logger: Logger,
-): Promise<ServerCertificate> {
-  if (tls?.cert !== undefined && tls.key !== undefined) return loadCertificate(tls.key, tls.cert)
-  const own = members.filter((member) => member.id === id).map((member) => addressOf(member.client).host)
-  const certificate = await keptCertificate(join(dataFolder, 'tls'), own, clock.wall())
-  logger.info({ caPath: certificate.caPath }, 'certificate made by this member is used')
-  return certificate
+export class MemberTls {
+  /** Started by `open` if the certificate is configured, as it is with peer TLS, and otherwise by `start`. */
+  readonly certificates: CertificateHolder
+  readonly #config: BrokerConfig
+  readonly #logger: Logger
+  #mode: TlsMode
+  #isStarted = false
+  #listener: ((tls: ServerTls) => void) | undefined
+
+  /** Checks configured files before the member touches its data directory. Rejects with CONFIG_INVALID. */
+  static async open(config: BrokerConfig, clock: Clock, logger: Logger): Promise<MemberTls> {
+    const tls = new MemberTls(config, clock, logger.child({ part: 'tls' }))
+    if (config.tls?.cert !== undefined) await tls.start()
+    return tls
+  }
+
+  private constructor(config: BrokerConfig, clock: Clock, logger: Logger) {
+    this.#config = config
+    this.#logger = logger
+    this.#mode = config.tls?.mode ?? 'optional'
+    this.certificates = new CertificateHolder(originOf(config), clock, logger)
+    this.certificates.onChange(() => this.#listener?.(this.clientPort))
+  }
+
+  /** Creates the member's own certificate if it needs one. The member must hold the lock of its data directory. */
+  async start(): Promise<void> {
+    if (this.#isStarted) return
+    await this.certificates.start()
+    this.#isStarted = true
+    if (this.#config.tls?.cert !== undefined) return
+    this.#logger.info(
+      { caPath: join(this.#config.dataFolder, 'tls', 'ca.crt') },
+      'certificate made by this member is used',
+    )
+  }
+
+  /** The current settings of the client port. */
+  get clientPort(): ServerTls {
+    return { ...this.certificates.current, mode: this.#mode }
+  }
+
+  /** Gives `listener` the settings now and after each change. It replaces the previous listener. */
+  follow(listener: (tls: ServerTls) => void): void {
+    this.#listener = listener
+    listener(this.clientPort)
+  }
+
+  /** Checks the section `tls` of a reloaded configuration and returns the step that applies it. */
+  async prepare({ tls }: Pick<BrokerConfig, 'tls'>): Promise<() => void> {
+    const { mode } = this.#config.peerTls
+    if (mode !== 'off' && (tls?.cert === undefined || tls.ca === undefined)) {
+      const message = `tls.cert, tls.key and tls.ca are needed while this member runs with peerTls.mode ${mode}`
+      throw new BrokerError('CONFIG_INVALID', message)
+    }
+    const applyCertificate = await this.certificates.prepare(originOf({ ...this.#config, tls }))
+    return () => {
+      const previous = this.#mode
+      // Rule: the listener sees the new mode only together with the new CA.
+      this.#mode = tls?.mode ?? 'optional'
+      applyCertificate()
+      if (this.#mode !== previous) this.#listener?.(this.clientPort)
+    }
+  }
+
+  /** The expiry times, and whether the files on disk are refused. */
+  metrics(): Family[] {
+    const { certificateMs, authorityMs } = this.certificates.expiry
+    const expiry = (certificate: string, ms: number | undefined) =>
+      ms === undefined ? [] : [{ labels: { certificate }, value: ms / 1000 }]
+    return [
+      {
+        type: 'gauge',
+        name: 'rocketmq_dledger_tls_expiry_timestamp_seconds',
+        help: 'When the certificate in use, or the first CA that it depends on, expires.',
+        samples: [...expiry('server', certificateMs), ...expiry('ca', authorityMs)],
+      },
+      {
+        type: 'gauge',
+        name: 'rocketmq_dledger_tls_reload_failed',
+        help: 'Whether the TLS files on disk are refused, so that a restart would fail.',
+        samples: [{ value: this.certificates.isRefusing ? 1 : 0 }],
+      },
+    ]
+  }
+
+  close(): Promise<void> {
+    return this.certificates.close()
+  }
+}
+
+/** The configured files, or else those that the member keeps in its data directory. */
+export function originOf({ tls = {}, peerTls, dataFolder, members, id }: BrokerConfig): CertificateOrigin {
+  const { cert, key, ca, caKey } = tls
+  if (cert !== undefined && key !== undefined)
+    return { paths: { cert, key, ca, caKey }, use: peerTls.mode === 'off' ? 'client port' : 'member' }
+  const directory = join(dataFolder, 'tls')
+  const hosts = members.filter((member) => member.id === id).map((member) => addressOf(member.client).host)
+  return {
+    paths: { cert: join(directory, 'server.crt'), key: join(directory, 'server.key'), ca },
+    use: 'client port',
+    generate: (nowMs) => keptCertificate(directory, hosts, nowMs),
+  }
 }

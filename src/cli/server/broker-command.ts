@@ -7,6 +7,8 @@ import { brokerConfigText, type LoadedBroker, resolveBrokerConfig } from '../../
 import { configKeys } from '../../config/config-keys.ts'
 import { brokerSchema } from '../../config/config-schema.ts'
 import { configTextReader } from '../../config/config-text.ts'
+import type { MemberEvents } from '../../member/member.ts'
+import { checkTlsFiles, readTlsFiles } from '../../rpc/tls/tls-material.ts'
 import { logWarnings, printWarnings } from './config-warnings.ts'
 import { withImplicitFounding } from './implicit-founding.ts'
 import { Reloader } from './reloader.ts'
@@ -59,6 +61,7 @@ async function runBroker(options: BrokerOptions): Promise<void> {
   // Loaded only here: the other commands start faster without them.
   const { openLogger } = await import('../../observe/logger.ts')
   const { startMember } = await import('../../member/start-member.ts')
+  const { MemberTls } = await import('../../member/own-certificate.ts')
   const fields = { node: config.id, group: config.group }
   const log = openLogger({ level: config.logLevel, file: config.logFile, fields })
   const { logger } = log
@@ -76,11 +79,14 @@ async function runBroker(options: BrokerOptions): Promise<void> {
   const clock = new RealClock()
   const reloader = new Reloader({ log, keys: configKeys(brokerSchema), started, load })
   await runServer(log, reloader, async (failed) => {
-    const member = await startMember(config, clock, logger, {
+    const tls = await MemberTls.open(config, clock, logger)
+    const events: Omit<MemberEvents, 'stateTaken'> = {
       roleChanged: ({ role, term, leader }) => tellParent({ type: 'role', role, term, leaderId: leader }),
       setLogLevel: log.setLevel,
       failed,
-    })
+    }
+    const member = await startMember(config, clock, logger, events, tls)
+    await reloader.add((next) => tls.prepare(next))
     await reloader.add((next) => () => member.setNameServers(next.nameServers))
     const own = config.members.find(({ id }) => id === config.id)
     const facts = {
@@ -89,14 +95,17 @@ async function runBroker(options: BrokerOptions): Promise<void> {
       nameServers: config.nameServers,
       data: config.dataFolder,
     }
-    return { facts, close: () => member.close() }
+    return { facts, close: () => tls.close().then(() => member.close()) }
   })
 }
 
 /** Throws CONFIG_INVALID, after printing, when the member could not start on this machine. */
-function printConfig({ config, warnings }: LoadedBroker): void {
+async function printConfig({ config, warnings }: LoadedBroker): Promise<void> {
   say(brokerConfigText(config).trimEnd())
   printWarnings(warnings)
   const faults = certificateFaults(config)
   if (faults.length > 0) throw new BrokerError('CONFIG_INVALID', faults.join('\n'))
+  const { originOf } = await import('../../member/own-certificate.ts')
+  const { paths, use, generate } = originOf(config)
+  if (generate === undefined) await checkTlsFiles(await readTlsFiles(paths), use, Date.now())
 }

@@ -1,23 +1,27 @@
 /**
- * Certificates of the server: the user's own files, or a certificate authority and a server certificate made
- * here and kept in a folder, so that clients trust the authority once.
+ * The certificate of a server that has none configured: a CA and a server certificate that are created in a directory
+ * and kept there. The CA keeps its name and key, so a client that trusts it goes on working after every renewal.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto'
-import { chmod, readFile, writeFile } from 'node:fs/promises'
-import { isIP } from 'node:net'
+import { readFile } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
-import { BrokerError } from '../../base/errors.ts'
-import { makeDirectoryDurably, renameDurably } from '../../store/durable-files.ts'
-import { type CertificatePair, makeCertificate } from './certificate-maker.ts'
+import {
+  altNameOf,
+  CERTIFICATE_DAYS,
+  createAuthority,
+  issueCertificate,
+  LOOPBACK_HOSTS,
+  renewAuthority,
+} from './authority.ts'
+import type { CertificatePair } from './certificate-maker.ts'
+import { replacePemFile, writeCertificatePair } from './pem-files.ts'
+import { isIssuedBy } from './tls-material.ts'
+import { DAY_MS, notAfterMs, renewAtMs, validityFault } from './validity.ts'
 
-const DAY_MS = 24 * 3600_000
-const AUTHORITY_DAYS = 10 * 365
-const SERVER_DAYS = 397
-/** A certificate with less time left is made anew. */
-const LEFT_DAYS_MIN = 30
-const ALWAYS = ['localhost', '127.0.0.1', '::1']
-const KEY_MODE = 0o600
+/** The DER encodings of the object identifiers 2.5.29.14 and 2.5.29.35. Node does not expose these extensions. */
+const SUBJECT_KEY_ID = Buffer.from('0603551d0e', 'hex')
+const AUTHORITY_KEY_ID = Buffer.from('0603551d23', 'hex')
 
 /** What the server needs and where clients find whom to trust. PEM. */
 export interface ServerCertificate {
@@ -27,120 +31,71 @@ export interface ServerCertificate {
   readonly caPath: string
 }
 
-/** Loads the user's own files. Throws `BrokerError` CONFIG_INVALID when they cannot be read or do not fit. */
-export async function loadCertificate(keyPath: string, certPath: string): Promise<ServerCertificate> {
-  try {
-    const [key, cert] = await Promise.all([readFile(keyPath, 'utf8'), readFile(certPath, 'utf8')])
-    if (!new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))) {
-      throw new Error('the key does not belong to the certificate')
-    }
-    return { key, cert, caPath: certPath }
-  } catch (cause) {
-    throw new BrokerError('CONFIG_INVALID', `cannot use the certificate ${certPath} with ${keyPath}`, {
-      cause,
-    })
-  }
-}
-
 /**
- * The certificate kept in `folder`, made when it is missing, does not name all of `names` beside the local
- * ones, or expires within 30 days. `nowMs` is the wall clock.
+ * The certificate kept in `folder`. It is replaced when it is missing or damaged, does not name exactly `names` and the
+ * local names, or is due for renewal. `nowMs` is the wall clock.
  */
 export async function keptCertificate(
   folder: string,
   names: readonly string[],
   nowMs: number,
 ): Promise<ServerCertificate> {
-  const wanted = [...new Set([...ALWAYS, hostname(), ...names])]
-  const authority = (await keptAuthority(folder, nowMs)) ?? (await makeAuthority(folder, nowMs))
+  const hosts = [
+    ...new Set([...LOOPBACK_HOSTS, hostname(), ...names].flatMap((host) => altNameOf(host)?.value ?? [])),
+  ]
+  const authority = await keptAuthority(folder, nowMs)
   const kept = await pairIn(folder, 'server')
   const caPath = join(folder, 'ca.crt')
-  if (kept !== undefined && serves(kept.cert, authority.cert, wanted, nowMs)) return { ...kept, caPath }
-  return { ...(await makeServer(folder, authority, wanted, nowMs)), caPath }
+  if (kept !== undefined && serves(kept.cert, authority.cert, hosts, nowMs)) return { ...kept, caPath }
+  const made = await issueCertificate(authority, { type: 'server', hosts }, nowMs)
+  await writeCertificatePair(folder, 'server', made)
+  return { ...made, caPath }
 }
 
-async function keptAuthority(folder: string, nowMs: number): Promise<CertificatePair | undefined> {
+async function keptAuthority(folder: string, nowMs: number): Promise<CertificatePair> {
   const kept = await pairIn(folder, 'ca')
-  return kept !== undefined && lastsFor(kept.cert, SERVER_DAYS, nowMs) ? kept : undefined
-}
-
-async function makeAuthority(folder: string, nowMs: number): Promise<CertificatePair> {
-  const made = await makeCertificate(`dledger authority of ${hostname()}`, {
-    notBeforeDate: new Date(nowMs - DAY_MS),
-    notAfterDate: new Date(nowMs + AUTHORITY_DAYS * DAY_MS),
-    extensions: [
-      { name: 'basicConstraints', cA: true, critical: true },
-      { name: 'keyUsage', keyCertSign: true, cRLSign: true, critical: true },
-    ],
-  })
-  return store(folder, 'ca', made)
-}
-
-async function makeServer(
-  folder: string,
-  authority: CertificatePair,
-  names: readonly string[],
-  nowMs: number,
-): Promise<CertificatePair> {
-  const made = await makeCertificate('dledger', {
-    notBeforeDate: new Date(nowMs - DAY_MS),
-    notAfterDate: new Date(nowMs + SERVER_DAYS * DAY_MS),
-    ca: authority,
-    extensions: [
-      { name: 'basicConstraints', cA: false, critical: true },
-      { name: 'keyUsage', digitalSignature: true, critical: true },
-      { name: 'extKeyUsage', serverAuth: true },
-      {
-        name: 'subjectAltName',
-        altNames: names.map((name) => (isIP(name) === 0 ? { type: 2, value: name } : { type: 7, ip: name })),
-      },
-    ],
-  })
-  return store(folder, 'server', made)
+  if (kept === undefined) {
+    const made = await createAuthority(hostname(), nowMs)
+    await writeCertificatePair(folder, 'ca', made)
+    return made
+  }
+  const current = new X509Certificate(kept.cert)
+  const lasts =
+    validityFault(current, nowMs) === undefined && notAfterMs(current) > nowMs + CERTIFICATE_DAYS * DAY_MS
+  if (lasts && current.raw.includes(SUBJECT_KEY_ID)) return kept
+  const cert = await renewAuthority(kept, nowMs)
+  await replacePemFile(join(folder, 'ca.crt'), cert, 0o644)
+  return { key: kept.key, cert }
 }
 
 /** Whether a kept server certificate is of this authority, names everything and lasts. */
-function serves(cert: string, authority: string, names: readonly string[], nowMs: number): boolean {
+function serves(cert: string, authority: string, hosts: readonly string[], nowMs: number): boolean {
   const own = new X509Certificate(cert)
-  const named = names.every((name) =>
-    isIP(name) === 0 ? own.checkHost(name) !== undefined : own.checkIP(name) !== undefined,
+  const listed = own.subjectAltName?.split(', ') ?? []
+  const named = hosts.every((host) =>
+    altNameOf(host)?.type === 'ip' ? own.checkIP(host) !== undefined : listed.includes(`DNS:${host}`),
   )
-  const count = own.subjectAltName?.split(', ').length
-  const signed = own.verify(new X509Certificate(authority).publicKey)
-  return signed && named && count === names.length && lastsFor(cert, LEFT_DAYS_MIN, nowMs)
+  const lasts = validityFault(own, nowMs) === undefined && nowMs < renewAtMs(own)
+  const signed = isIssuedBy(own, new X509Certificate(authority)) && own.raw.includes(AUTHORITY_KEY_ID)
+  return signed && named && listed.length === hosts.length && lasts
 }
 
-function lastsFor(cert: string, days: number, nowMs: number): boolean {
-  return Date.parse(new X509Certificate(cert).validTo) > nowMs + days * DAY_MS
-}
-
+/** `undefined` for a missing or damaged pair. A read error is thrown, because it must not cost the CA. */
 async function pairIn(folder: string, name: string): Promise<CertificatePair | undefined> {
+  const [key, cert] = await Promise.all([
+    textOrEmpty(join(folder, `${name}.key`)),
+    textOrEmpty(join(folder, `${name}.crt`)),
+  ])
   try {
-    const [key, cert] = await Promise.all([
-      readFile(join(folder, `${name}.key`), 'utf8'),
-      readFile(join(folder, `${name}.crt`), 'utf8'),
-    ])
-    // A file that is no certificate counts as missing.
-    return isCertificate(cert) ? { key, cert } : undefined
+    return new X509Certificate(cert).checkPrivateKey(createPrivateKey(key)) ? { key, cert } : undefined
   } catch {
     return undefined
   }
 }
 
-function isCertificate(pem: string): boolean {
-  return new X509Certificate(pem).validTo !== ''
-}
-
-async function store(folder: string, name: string, pair: CertificatePair): Promise<CertificatePair> {
-  await makeDirectoryDurably(folder)
-  await replace(join(folder, `${name}.key`), pair.key, KEY_MODE)
-  await replace(join(folder, `${name}.crt`), pair.cert, 0o644)
-  return pair
-}
-
-/** Clients trust the authority, so a power failure must not replace it. */
-async function replace(path: string, text: string, mode: number): Promise<void> {
-  await writeFile(`${path}.new`, text, { mode, flush: true })
-  await chmod(`${path}.new`, mode)
-  await renameDurably(`${path}.new`, path)
+function textOrEmpty(path: string): Promise<string> {
+  return readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOENT') return ''
+    throw error
+  })
 }

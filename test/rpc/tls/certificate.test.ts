@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { connect } from 'node:tls'
 import { ChannelCredentials, Client, status } from '@grpc/grpc-js'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { keptCertificate, loadCertificate } from '../../../src/rpc/tls/certificate.ts'
+import { keptCertificate } from '../../../src/rpc/tls/certificate.ts'
 import type { Method } from '../../../src/rpc/service.ts'
 import { grpcClient, plainSocket, same, serve, unary } from '../support/rpc-world.ts'
 
@@ -101,18 +101,6 @@ test('a damaged file is made anew', async () => {
   const first = await keptCertificate(folder, [], Date.now())
   await writeFile(join(folder, 'server.crt'), 'nothing of use')
   expect((await keptCertificate(folder, [], Date.now())).cert).not.toBe(first.cert)
-})
-
-test("the user's own files are used as they are, if they fit", async () => {
-  const made = await keptCertificate(folder, [], Date.now())
-  const files = [join(folder, 'server.key'), join(folder, 'server.crt')] as const
-  expect(await loadCertificate(...files)).toEqual({ key: made.key, cert: made.cert, caPath: files[1] })
-  await expect(loadCertificate(join(folder, 'ca.key'), files[1])).rejects.toMatchObject({
-    code: 'CONFIG_INVALID',
-  })
-  await expect(loadCertificate(join(folder, 'none'), files[1])).rejects.toMatchObject({
-    code: 'CONFIG_INVALID',
-  })
 })
 
 test('TLS that stops half-way or does not speak HTTP/2 is closed, and the server serves on', async () => {

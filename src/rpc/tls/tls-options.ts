@@ -1,0 +1,28 @@
+/** The protocol versions and ciphers of every TLS listener and of connections between servers. */
+import { constants } from 'node:crypto'
+import type { SecureContextOptions } from 'node:tls'
+
+const CIPHERS = [
+  'TLS_AES_128_GCM_SHA256',
+  'TLS_AES_256_GCM_SHA384',
+  'TLS_CHACHA20_POLY1305_SHA256',
+  'ECDHE-ECDSA-AES128-GCM-SHA256',
+  'ECDHE-RSA-AES128-GCM-SHA256',
+  'ECDHE-ECDSA-AES256-GCM-SHA384',
+  'ECDHE-RSA-AES256-GCM-SHA384',
+  'ECDHE-ECDSA-CHACHA20-POLY1305',
+  'ECDHE-RSA-CHACHA20-POLY1305',
+  // Refuses RSA keys under 2048 bits and SHA-1 signatures, in the certificates of both sides.
+  '@SECLEVEL=2',
+]
+
+/**
+ * TLS 1.2 or later, forward secrecy, AEAD ciphers and no renegotiation, as RFC 9113 section 9.2 asks of HTTP/2. Pass
+ * them to `setSecureContext` too, which resets every option that it is not given.
+ */
+export const HARDENED_TLS_OPTIONS = {
+  minVersion: 'TLSv1.2',
+  ciphers: CIPHERS.join(':'),
+  honorCipherOrder: true,
+  secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
+} as const satisfies SecureContextOptions

@@ -1,0 +1,48 @@
+/** The validity period of a certificate, and when it is time to renew it or to warn about it. */
+import type { X509Certificate } from 'node:crypto'
+
+/** One day. */
+export const DAY_MS = 24 * 3600_000
+
+const RENEW_DAYS = 60
+const WARN_DAYS = 30
+/** Replacing a CA involves every client, so the warning comes earlier. */
+const AUTHORITY_WARN_DAYS = 180
+
+/** The start of the validity period, in milliseconds since 1970. */
+export function notBeforeMs(certificate: X509Certificate): number {
+  return Date.parse(certificate.validFrom)
+}
+
+/** The end of the validity period. */
+export function notAfterMs(certificate: X509Certificate): number {
+  return Date.parse(certificate.validTo)
+}
+
+/** The length of the validity period. */
+export function lifetimeMs(certificate: X509Certificate): number {
+  return notAfterMs(certificate) - notBeforeMs(certificate)
+}
+
+/** 60 days before expiry, or when a third of a shorter lifetime is left. */
+export function renewAtMs(certificate: X509Certificate): number {
+  return notAfterMs(certificate) - Math.min(RENEW_DAYS * DAY_MS, lifetimeMs(certificate) / 3)
+}
+
+/** 30 days (for a CA 180) before expiry, or when a fifth of a shorter lifetime is left: always after renewal was due. */
+export function warnAtMs(certificate: X509Certificate): number {
+  const days = certificate.ca ? AUTHORITY_WARN_DAYS : WARN_DAYS
+  return notAfterMs(certificate) - Math.min(days * DAY_MS, lifetimeMs(certificate) / 5)
+}
+
+/** Why the certificate is not valid now, as the end of a sentence; `undefined` if it is valid. */
+export function validityFault(certificate: X509Certificate, nowMs: number): string | undefined {
+  if (nowMs > notAfterMs(certificate)) return `expired at ${timeText(notAfterMs(certificate))}`
+  if (nowMs >= notBeforeMs(certificate)) return undefined
+  return `is not valid before ${timeText(notBeforeMs(certificate))}; check the clock of this machine`
+}
+
+/** ISO 8601, to the second. */
+export function timeText(ms: number): string {
+  return new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z')
+}
