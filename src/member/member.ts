@@ -34,7 +34,7 @@ import { type MemberLedgers, openLedgers } from './ledgers.ts'
 import { MemberChanges } from '../admin/member-changes.ts'
 import { memberMetrics } from '../admin/status/member-metrics.ts'
 import { Overload } from '../admin/status/overload.ts'
-import { ownCertificate } from './own-certificate.ts'
+import type { MemberTls } from './own-certificate.ts'
 import { addressOf, PeerLink } from '../routing/peer-link.ts'
 import type { Rebuilds } from '../dledger/tables/rebuilds.ts'
 import { registration } from '../admin/status/registration.ts'
@@ -87,6 +87,7 @@ export async function openMember(
   events: MemberEvents,
   rebuilds: Rebuilds,
   monitoring: Monitoring,
+  tls: MemberTls,
 ): Promise<RunningMember> {
   const link = new PeerLink(config, clock, logger)
   const failed = (error: unknown): void => events.failed(error)
@@ -96,7 +97,7 @@ export async function openMember(
       throw error
     },
   )
-  const member = new Member(config, clock, logger, events, storage, link, monitoring)
+  const member = new Member(config, clock, logger, events, storage, link, monitoring, tls)
   try {
     await member.start()
   } catch (error) {
@@ -116,6 +117,7 @@ class Member implements RunningMember {
   readonly #startedMono: number
   readonly #link: PeerLink
   readonly #monitoring: Monitoring
+  readonly #tls: MemberTls
   readonly #overload: Overload
   readonly #broker: Broker
   readonly #cluster: GroupCluster
@@ -146,6 +148,7 @@ class Member implements RunningMember {
     storage: MemberStorage,
     link: PeerLink,
     monitoring: Monitoring,
+    tls: MemberTls,
   ) {
     this.#config = config
     this.#clock = clock
@@ -156,6 +159,7 @@ class Member implements RunningMember {
     this.#startedMono = clock.mono()
     this.#link = link
     this.#monitoring = monitoring
+    this.#tls = tls
     this.#overload = new Overload(config.clients.memoryBytes, clock, logger.child({ part: 'overload' }))
     link.onCrowded = () => this.#overload.peerRefusals.add()
     const { calls } = link
@@ -273,10 +277,11 @@ class Member implements RunningMember {
 
   /** Opens the client port. */
   async #serve(queries: MemberQueries): Promise<RpcServer> {
-    return startRpcServer({
+    await this.#tls.start()
+    const server = await startRpcServer({
       ...addressOf(this.#config.listen.client),
       transport: await loadTransport(this.#config.transport),
-      certificate: await ownCertificate(this.#config, this.#clock, this.#logger),
+      tls: this.#tls.clientPort,
       budget: this.#overload.budget,
       connectionLimit: this.#overload.connections,
       statusPaths: STATUS_PATHS,
@@ -304,6 +309,8 @@ class Member implements RunningMember {
       clock: this.#clock,
       logger: this.#logger.child({ part: 'rpc' }),
     })
+    this.#tls.follow((tls) => server.setTls(tls))
+    return server
   }
 
   async close(): Promise<void> {
@@ -426,7 +433,7 @@ class Member implements RunningMember {
   #metricsPage(): string {
     const { cluster, group, id } = this.#config
     const common = { cluster, group, peer_id: String(id) }
-    return exposition(memberMetrics(this.#facts()), common)
+    return exposition([...memberMetrics(this.#facts()), ...this.#tls.metrics()], common)
   }
 
   #facts(): MemberFacts {
@@ -454,7 +461,7 @@ class Member implements RunningMember {
       foundingProblems: this.#founding.problems(),
       clientWarnings: this.#admin.clients.warnings,
       nameServerFailures: this.#nameServerFailures.current,
-      securityNotes: [],
+      securityNotes: [...this.#tls.certificates.warnings],
     }
   }
 }

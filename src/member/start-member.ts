@@ -9,6 +9,7 @@ import { TablesDamaged } from '../dledger/tables/tables-damaged.ts'
 import { type MemberEvents, openMember, type RunningMember } from './member.ts'
 import { withBindAddresses } from './listen-addresses.ts'
 import { Monitoring } from './monitoring.ts'
+import type { MemberTls } from './own-certificate.ts'
 import { Rebuilds } from '../dledger/tables/rebuilds.ts'
 
 /** Starts a member. Throws `BrokerError` with one sentence when it cannot start. */
@@ -17,6 +18,7 @@ export async function startMember(
   clock: Clock,
   logger: Logger,
   events: Omit<MemberEvents, 'stateTaken'>,
+  tls: MemberTls,
 ): Promise<RunningMember> {
   const rebuilds = new Rebuilds()
   const monitoring = new Monitoring()
@@ -30,7 +32,15 @@ export async function startMember(
       else events.failed(fatal)
     }
     const bound = await withBindAddresses(current, { clock, logger })
-    return openMember(bound, clock, logger, { ...events, stateTaken: reopen, failed }, rebuilds, monitoring)
+    return openMember(
+      bound,
+      clock,
+      logger,
+      { ...events, stateTaken: reopen, failed },
+      rebuilds,
+      monitoring,
+      tls,
+    )
   })
   await lives.open().catch(async (error: unknown) => {
     await monitoring.close()

@@ -5,6 +5,7 @@
 import type { Socket } from 'node:net'
 import { createServer, type Server as TlsServer, type TLSSocket } from 'node:tls'
 import { assert } from '../../base/assert.ts'
+import { HARDENED_TLS_OPTIONS } from '../tls/tls-options.ts'
 
 /** What a connection speaks. */
 export type Speech = 'tls' | 'http2' | 'http1' | 'unknown'
@@ -86,7 +87,7 @@ export class TlsGate {
     this.mode = mode
     const options = {
       ALPNProtocols: ['h2'],
-      minVersion: 'TLSv1.2' as const,
+      ...HARDENED_TLS_OPTIONS,
       handshakeTimeout: handshakeMsMax,
       // Without `ca`, Node would verify clients against the public roots.
       requestCert: ca !== undefined,
