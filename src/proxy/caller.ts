@@ -1,4 +1,5 @@
 /** Who is calling, read from what the transport knows of a call. */
+import type { Principal } from '../auth/principal.ts'
 import { CLIENT_ID_BYTES_MAX } from '../base/limits.ts'
 import { Code } from '../rpc/generated/apache-enums.ts'
 import type { CallContext } from '../rpc/service.ts'
@@ -13,6 +14,8 @@ export interface Caller {
   readonly language: string
   readonly clientVersion: string
   readonly userAgent: string
+  /** The user at the start of the call; absent unless the call was authenticated. */
+  readonly principal?: Principal
 }
 
 /** Throws `Refusal` CLIENT_ID_REQUIRED. Nothing else about the metadata is required or believed. */

@@ -2,6 +2,7 @@
  * The door of the gRPC facade: every method of apache.rocketmq.v2.MessagingService on one node. It serves any
  * client without having seen it before; what matters is known from the request, the group and the log.
  */
+import type { AccessControl } from '../auth/access-control.ts'
 import { RECEIVERS_PARKED_MAX, REQUEST_BYTES_WAITING_MAX, REQUESTS_WAITING_MAX } from '../base/limits.ts'
 import { broken } from '../base/assert.ts'
 import type { Logger } from '../base/ports.ts'
@@ -9,7 +10,8 @@ import type { CallContext, Method, NotTakenReply, ServerStreamMethod, UnaryMetho
 import { readsLite } from '../broker/catalog/topic-rules.ts'
 import { Admission } from '../routing/admission.ts'
 import type { CallHead, LeaderMethod } from '../routing/call-head.ts'
-import { type Caller, callerOf, headOf } from './caller.ts'
+import { CallerAccess } from './access/caller-access.ts'
+import { type Caller, headOf } from './caller.ts'
 import type { ClientCommands } from './session/client-commands.ts'
 import type { ClientSessions } from './session/client-sessions.ts'
 import type { Cluster } from '../routing/cluster.ts'
@@ -51,6 +53,8 @@ export interface ProxyOptions {
   /** This node's own: used while it leads, and to answer from what it knows. */
   readonly context: LeaderContext
   readonly logger: Logger
+  /** The same one that guards `methods` with `messagingRules`. */
+  readonly access?: AccessControl
   readonly requestsMax?: number
   readonly requestBytesMax?: number
   readonly receiversMax?: number
@@ -64,6 +68,7 @@ export class Proxy {
   /** For the server of `src/rpc`. */
   readonly methods: readonly Method[]
   readonly #options: ProxyOptions
+  readonly #access: CallerAccess
   readonly #router: Router
   readonly #telemetry: Telemetry
   readonly #life: Heartbeats
@@ -82,6 +87,7 @@ export class Proxy {
   constructor(options: ProxyOptions) {
     const { cluster, context, logger } = options
     this.#options = options
+    this.#access = new CallerAccess(options.access)
     this.#tasks = new Tasks(logger)
     this.#parked = new ParkedPolls(context.clock)
     this.#calls = new Admission(
@@ -103,6 +109,7 @@ export class Proxy {
       this.#tell(head, ackRequests.encode({ entries }), true)
     })
     this.#telemetry = new Telemetry({
+      access: this.#access,
       clock: context.clock,
       storeHost: context.storeHost,
       group: (name) => context.view.group(name),
@@ -110,7 +117,8 @@ export class Proxy {
       seen: (caller) => this.#life.seen(caller),
       announced: (caller, subscription) => {
         const head = headOf(caller, 'contact', this.#requestKeys.next())
-        this.#tell(head, subscriptions.encode(subscription), true)
+        const request = subscriptions.encode(subscription)
+        this.#tell(this.#access.confine(head, caller, request), request, true)
       },
     })
     this.methods = this.#methods()
@@ -191,6 +199,7 @@ export class Proxy {
 
   #receive(): ServerStreamMethod {
     return receiveMethod({
+      access: this.#access,
       router: this.#router,
       clock: this.#options.context.clock,
       admission: this.#receives,
@@ -204,6 +213,7 @@ export class Proxy {
 
   #pull(): ServerStreamMethod {
     return pullMethod({
+      access: this.#access,
       router: this.#router,
       clock: this.#options.context.clock,
       admission: this.#receives,
@@ -216,7 +226,7 @@ export class Proxy {
   #atLeader(method: LeaderMethod, unreached?: Uint8Array): UnaryMethod {
     return async (context, request) => {
       try {
-        const caller = callerOf(context)
+        const caller = this.#access.identify(context)
         if (method === 'heartbeat') this.#heard(caller)
         return await this.#ask(context, caller, method, request)
       } catch (error) {
@@ -230,7 +240,7 @@ export class Proxy {
   #hereOrAtLeader(method: LeaderMethod, answer: AnswerHere): UnaryMethod {
     return async (context, request) => {
       try {
-        const caller = callerOf(context)
+        const caller = this.#access.identify(context)
         const reply = answer(this.#options.context, request)
         if (reply === undefined) return await this.#ask(context, caller, method, request)
         this.#life.seen(caller)
@@ -248,8 +258,8 @@ export class Proxy {
     request: Uint8Array,
   ): Promise<Uint8Array> {
     const { clock } = this.#options.context
+    const head = this.#access.confine(headOf(caller, method, this.#requestKeys.next()), caller, request)
     const patience = new Deadline(clock, dueMonoOf(context.deadlineMono, clock.mono()))
-    const head = headOf(caller, method, this.#requestKeys.next())
     try {
       const how = { admission: this.#calls, reserveMs: 0, repeatable: true, abortable: false }
       const ask = async (asked: Uint8Array): Promise<Uint8Array> =>

@@ -8,15 +8,16 @@ import type { MachineView, TopicView } from '../broker/machine/view.ts'
 import { topicMissing } from '../broker/catalog/name-resolver.ts'
 import type { Broker, Endpoints } from '../rpc/generated/apache-definition.ts'
 import type { QueryRouteRequest } from '../rpc/generated/apache-service.ts'
+import { NO_CREATE } from './access/confinement.ts'
 import { routeRequests, routeResponses } from './codecs.ts'
 import type { LeaderContext, LeaderPart } from './leader-context.ts'
 import { checkTopic } from './names.ts'
 import { OK } from './status.ts'
 
 /** The leader's part: only for topics that the client's node does not know. */
-export const queryRoute: LeaderPart = async (context, _head, request) => {
+export const queryRoute: LeaderPart = async (context, head, request) => {
   const wish = routeRequests.decode(request)
-  const topic = await topicAtLeader(context, checkTopic(wish.topic?.name))
+  const topic = await topicAtLeader(context, checkTopic(wish.topic?.name), head.isConfined === true)
   return [routeReply(context, wish, topic)]
 }
 
@@ -28,9 +29,12 @@ export function routeHere(context: LeaderContext, request: Uint8Array): Uint8Arr
 }
 
 /** The topic, made if that is configured. Throws TOPIC_NOT_FOUND, but only when it is sure. */
-async function topicAtLeader(context: LeaderContext, name: string): Promise<TopicView> {
+async function topicAtLeader(context: LeaderContext, name: string, isConfined: boolean): Promise<TopicView> {
   const known = context.view.topic(name) ?? (await confirmedTopic(context, name))
   if (known !== undefined) return known
+  if (context.createTopic !== null && isConfined) {
+    throw new BrokerError('TOPIC_NOT_FOUND', `${NO_CREATE}: ${topicMissing(name)}`)
+  }
   if (context.createTopic !== null) await createOnce(context.createTopic, name)
   const made = context.view.topic(name)
   if (made === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(name))

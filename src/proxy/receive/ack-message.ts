@@ -6,6 +6,7 @@ import { Code } from '../../rpc/generated/apache-enums.ts'
 import type { AckMessageRequest } from '../../rpc/generated/apache-service.ts'
 import { ackRequests, ackResponses, readable } from '../codecs.ts'
 import { invalidHandle } from './invalid-handle.ts'
+import { isOfOtherTopic } from '../access/confinement.ts'
 import type { LeaderPart } from '../leader-context.ts'
 import { checkGroup, checkTopic } from '../names.ts'
 import { refuse } from '../refusal.ts'
@@ -17,7 +18,7 @@ const INVALID = invalidHandle('expired')
 /** The leader part: one status for each entry, in order. Throws `Refusal` for what no ack may ask. */
 export const ackMessage: LeaderPart = async ({ operations, view }, head, request) => {
   const wish = ackRequests.decode(request)
-  checkTopic(wish.topic?.name)
+  const topic = checkTopic(wish.topic?.name)
   const group = checkGroup(wish.group?.name)
   if (wish.entries.length === 0) refuse(Code.INTERNAL_SERVER_ERROR, 'no messages to acknowledge')
   if (wish.entries.length > BATCH_MESSAGES_MAX) {
@@ -26,7 +27,8 @@ export const ackMessage: LeaderPart = async ({ operations, view }, head, request
   const groupId = view.group(group)?.id
   const receipts = wish.entries.map(({ receiptHandle }): Receipt | undefined => {
     const receipt = parseReceiptHandle(receiptHandle)
-    return receipt?.groupId === groupId ? receipt : undefined
+    if (receipt === undefined || receipt.groupId !== groupId) return undefined
+    return isOfOtherTopic(view, head, receipt, topic) ? undefined : receipt
   })
   const { requestKey, clientId } = head
   const valid = await operations.ack({ requestKey, clientId, receipts })

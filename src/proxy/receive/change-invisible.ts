@@ -5,6 +5,7 @@ import { Code } from '../../rpc/generated/apache-enums.ts'
 import { changeRequests, changeResponses, readable } from '../codecs.ts'
 import { durationMs } from '../../rpc/durations.ts'
 import { refuseHandle } from './invalid-handle.ts'
+import { isOfOtherTopic } from '../access/confinement.ts'
 import type { LeaderPart } from '../leader-context.ts'
 import { checkGroup, checkTopic } from '../names.ts'
 import { tooLarge } from './receive-message.ts'
@@ -15,7 +16,7 @@ import { statusReply } from '../status-reply.ts'
 /** The leader part: answers with the handle to use from now on. Throws `Refusal` INVALID_RECEIPT_HANDLE and others. */
 export const changeInvisible: LeaderPart = async ({ operations, view }, head, request) => {
   const wish = changeRequests.decode(request)
-  checkTopic(wish.topic?.name)
+  const topic = checkTopic(wish.topic?.name)
   const group = checkGroup(wish.group?.name)
   const invisibleMs = durationMs(wish.invisibleDuration) ?? 0
   if (invisibleMs < 0) refuse(Code.ILLEGAL_INVISIBLE_TIME, 'the invisibleTime is too small: at least 0 ms')
@@ -29,6 +30,7 @@ export const changeInvisible: LeaderPart = async ({ operations, view }, head, re
       refuseHandle('otherGroup')
     }
   }
+  if (isOfOtherTopic(view, head, receipt, topic)) refuseHandle('otherTopic')
   const { requestKey, clientId } = head
   const suspend = wish.suspend === true
   const changed = await operations.changeInvisible({ requestKey, clientId, receipt, invisibleMs, suspend })

@@ -6,6 +6,7 @@ import { parseReceiptHandle } from '../../broker/machine/consume/receipt-handle.
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import { forwardRequests } from '../codecs.ts'
 import { refuseHandle } from './invalid-handle.ts'
+import { isOfOtherTopic } from '../access/confinement.ts'
 import type { LeaderPart } from '../leader-context.ts'
 import { checkGroup, checkTopic } from '../names.ts'
 import { refuse } from '../refusal.ts'
@@ -31,6 +32,7 @@ export const forwardDead: LeaderPart = async ({ operations, deadLetters, view },
   // A member that was deposed may not know the group: then this throws.
   if (!isOfGroup() || view.group(group) === undefined) await operations.confirmAbsent()
   if (!isOfGroup()) refuseHandle('otherGroup')
+  if (receipt !== undefined && isOfOtherTopic(view, head, receipt, topic)) refuseHandle('otherTopic')
   const { requestKey, clientId } = head
   const valid = await deadLetters.forward({ requestKey, clientId, group, topic, receipt, messageId })
   if (!valid) {

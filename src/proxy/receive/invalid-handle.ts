@@ -9,6 +9,7 @@ import type { ClientStatus } from '../status.ts'
 const CAUSES = {
   unreadable: 'is not readable',
   otherGroup: 'is not one of this group',
+  otherTopic: 'is not one of this topic',
   expired: 'is not of the current delivery, or has expired',
 } as const
 

@@ -15,6 +15,7 @@ import {
   updateOffsetRequests,
 } from '../codecs.ts'
 import { durationMs } from '../../rpc/durations.ts'
+import { requireGroup, wouldCreateGroup } from '../access/confinement.ts'
 import type { LeaderPart } from '../leader-context.ts'
 import { checkGroup, checkTopic } from '../names.ts'
 import { refuse } from '../refusal.ts'
@@ -24,12 +25,13 @@ import { statusReply } from '../status-reply.ts'
 const OK_REPLY = statusReply(OK)
 
 /** Stores how far a group has read a queue. */
-export const updateOffset: LeaderPart = async ({ offsets }, head, request) => {
+export const updateOffset: LeaderPart = async (context, head, request) => {
   const wish = updateOffsetRequests.decode(request)
   const group = checkGroup(wish.group?.name)
   const queue = checkQueue(wish.messageQueue)
   const offset = checkOffset(wish.offset)
-  await offsets.updateOffset({ requestKey: head.requestKey, group, offset, ...queue })
+  if (wouldCreateGroup(context.view, head, group)) await requireGroup(context, group)
+  await context.offsets.updateOffset({ requestKey: head.requestKey, group, offset, ...queue })
   return [OK_REPLY]
 }
 

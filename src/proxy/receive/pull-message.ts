@@ -8,6 +8,7 @@ import type { PullMessageRequest } from '../../rpc/generated/apache-service.ts'
 import { pullRequests, pullResponses } from '../codecs.ts'
 import { deliverMessage } from './deliver-message.ts'
 import { filterOf } from './filter-expression.ts'
+import { requireGroup, wouldCreateGroup } from '../access/confinement.ts'
 import type { LeaderPart } from '../leader-context.ts'
 import { checkGroup } from '../names.ts'
 import { checkOffset, checkQueue } from './offset-calls.ts'
@@ -24,6 +25,7 @@ export type PullWish = Omit<PullRequest, 'pollUntilMono' | 'signal' | 'memory'>
 export const pullMessage: LeaderPart = async (context, head, request, signal) => {
   const { offsets, clock, storeHost, budget } = context
   const wish = pullWishOf(pullRequests.decode(request))
+  if (wouldCreateGroup(context.view, head, wish.group)) await requireGroup(context, wish.group)
   const pollUntilMono = clock.mono() + head.remainingMs
   const memory = budget?.replyMemory(signal)
   const pulling = offsets.pull({ ...wish, pollUntilMono, signal, memory })

@@ -7,7 +7,8 @@ import { ANSWER_BEFORE_DEADLINE_MS, POLLING_MS_MAX } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { CallContext, ServerStreamMethod } from '../../rpc/service.ts'
 import type { Admission } from '../../routing/admission.ts'
-import { callerOf, headOf } from '../caller.ts'
+import type { CallerAccess } from '../access/caller-access.ts'
+import { headOf } from '../caller.ts'
 import { pullRequests } from '../codecs.ts'
 import { durationMs } from '../../rpc/durations.ts'
 import type { ParkedPolls } from './parked-polls.ts'
@@ -23,6 +24,7 @@ const ANSWER_MS = 3_000
 
 /** What pulls work with. */
 export interface PullOptions {
+  readonly access: CallerAccess
   readonly router: Router
   readonly clock: Clock
   readonly admission: Admission
@@ -32,11 +34,12 @@ export interface PullOptions {
 
 /** Answers as soon as there are messages, and otherwise when the asked polling time is over; none is no time. */
 export function pullMethod(options: PullOptions): ServerStreamMethod {
-  const { router, clock, admission, parked } = options
+  const { access, router, clock, admission, parked } = options
   return async (context, request) => {
     let patience: Deadline | undefined
     try {
-      const head = headOf(callerOf(context), 'pullMessage', options.requestKeys.next())
+      const caller = access.identify(context)
+      const head = access.confine(headOf(caller, 'pullMessage', options.requestKeys.next()), caller, request)
       const pollMs = pollMsOf(context, clock, request)
       patience = new Deadline(clock, clock.mono() + pollMs + answerMs(context, clock, pollMs), context.signal)
       parked.enter(patience)

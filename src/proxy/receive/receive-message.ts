@@ -9,6 +9,7 @@ import { receiveRequests } from '../codecs.ts'
 import { deliverMessage } from './deliver-message.ts'
 import { durationMs } from '../../rpc/durations.ts'
 import { filterOf } from './filter-expression.ts'
+import { requireGroup, wouldCreateGroup } from '../access/confinement.ts'
 import type { LeaderPart } from '../leader-context.ts'
 import { checkGroup, checkTopic } from '../names.ts'
 import { refuse } from '../refusal.ts'
@@ -34,6 +35,7 @@ export interface ReceiveWish {
 export const receiveMessage: LeaderPart = async (context, head, request, signal) => {
   const { operations, clock } = context
   const wish = wishOf(receiveRequests.decode(request))
+  if (wouldCreateGroup(context.view, head, wish.group)) await requireGroup(context, wish.group)
   const memory = context.budget?.replyMemory(signal)
   let messages: readonly ReceivedMessage[]
   try {

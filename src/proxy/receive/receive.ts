@@ -8,7 +8,8 @@ import type { ReceiveMessageRequest } from '../../rpc/generated/apache-service.t
 import type { CallContext, ServerStreamMethod, StreamReply } from '../../rpc/service.ts'
 import type { Admission } from '../../routing/admission.ts'
 import { type CallHead, REQUEST_KEY_BYTES } from '../../routing/call-head.ts'
-import { type Caller, callerOf, headOf } from '../caller.ts'
+import type { CallerAccess } from '../access/caller-access.ts'
+import { type Caller, headOf } from '../caller.ts'
 import { ackRequests, receiveRequests } from '../codecs.ts'
 import { receiptHandleOf } from './deliver-message.ts'
 import { durationMs } from '../../rpc/durations.ts'
@@ -32,6 +33,7 @@ const EMPTY_ITEM = Buffer.from(statusReply(NO_NEW_MESSAGE))
 
 /** What receives work with. */
 export interface ReceiveOptions {
+  readonly access: CallerAccess
   readonly router: Router
   readonly clock: Clock
   readonly admission: Admission
@@ -48,9 +50,10 @@ export function receiveMethod(options: ReceiveOptions): ServerStreamMethod {
   return async (context, request) => {
     let head: CallHead | undefined
     try {
-      const caller = callerOf(context)
+      const caller = options.access.identify(context)
       const wish = receiveRequests.decode(request)
       head = headOf(caller, 'receiveMessage', requestKeyOf(options, caller, wish))
+      head = options.access.confine(head, caller, request)
       const pollMs = pollMsOf(options, context, wish, caller.clientVersion)
       const items = await receive(options, context, head, request, pollMs)
       return reply(options, head, items, wish.autoRenew)

@@ -7,6 +7,7 @@ import type { OffsetOption } from '../../rpc/generated/apache-definition.ts'
 import { Code, LiteSubscriptionAction, OffsetOptionPolicy } from '../../rpc/generated/apache-enums.ts'
 import { checkLiteTopic } from '../send/check-message.ts'
 import { syncLiteRequests } from '../codecs.ts'
+import { requireGroup, wouldCreateGroup } from '../access/confinement.ts'
 import type { LeaderPart } from '../leader-context.ts'
 import { checkGroup, checkTopic } from '../names.ts'
 import { refuse } from '../refusal.ts'
@@ -23,7 +24,7 @@ const ACTIONS: ReadonlyMap<number, LiteAction> = new Map([
 ])
 
 /** Throws `Refusal` ILLEGAL_LITE_TOPIC, LITE_SUBSCRIPTION_QUOTA_EXCEEDED and others. */
-export const syncLite: LeaderPart = async ({ lite }, head, request) => {
+export const syncLite: LeaderPart = async (context, head, request) => {
   const wish = syncLiteRequests.decode(request)
   const { liteTopicSet, version = 0, offsetOption } = wish
   const topic = checkTopic(wish.topic?.name)
@@ -34,8 +35,9 @@ export const syncLite: LeaderPart = async ({ lite }, head, request) => {
     refuse(Code.LITE_SUBSCRIPTION_QUOTA_EXCEEDED, text)
   }
   const names = [...new Set(liteTopicSet.map(checkLiteTopic))]
+  if (wouldCreateGroup(context.view, head, group)) await requireGroup(context, group)
   const { requestKey, clientId } = head
-  await lite.sync({
+  await context.lite.sync({
     requestKey,
     clientId,
     group,

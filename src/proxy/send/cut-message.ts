@@ -46,10 +46,34 @@ export function cutSendRequest(
     const plain = new Uint8Array(request.buffer, request.byteOffset, request.byteLength)
     return cut(plain, clientId, { nowMs, delayMsMax, checkAfterMs })
   } catch (error) {
-    if (error instanceof WireError)
-      refuse(Code.MESSAGE_CORRUPTED, `the message is malformed: ${error.message}`)
-    throw error
+    return refuseMalformed(error)
   }
+}
+
+/**
+ * The topic in which `cutSendRequest` would store the request: that of its first message, which all others must share.
+ * Throws `Refusal` for a request that `cutSendRequest` refuses too.
+ */
+export function sendTopicOf(request: Uint8Array): string {
+  try {
+    const plain = new Uint8Array(request.buffer, request.byteOffset, request.byteLength)
+    const [start, end] = messageRanges(plain)
+    if (start === undefined || end === undefined) refuse(Code.MESSAGE_CORRUPTED, 'no message to send')
+    const scan = new MessageScan(plain)
+    scan.scan(start, end)
+    return topicOf(scan)
+  } catch (error) {
+    return refuseMalformed(error)
+  }
+}
+
+function refuseMalformed(error: unknown): never {
+  if (error instanceof WireError) refuse(Code.MESSAGE_CORRUPTED, `the message is malformed: ${error.message}`)
+  throw error
+}
+
+function topicOf({ bytes, topic }: MessageScan): string {
+  return checkTopic(utf8Text(bytes.subarray(topic.start, topic.end)))
 }
 
 function cut(bytes: Uint8Array, clientId: string, times: Times): CutRequest {
@@ -115,7 +139,7 @@ interface Resource {
 
 function resourceOf(scan: MessageScan, clientId: string): Resource {
   const topicBytes = scan.bytes.subarray(scan.topic.start, scan.topic.end)
-  const name = checkTopic(utf8Text(topicBytes))
+  const name = topicOf(scan)
   return {
     name,
     identity: new MessageIdentity(clientId, name),

@@ -7,6 +7,7 @@ import { parseReceiptHandle } from '../../broker/machine/consume/receipt-handle.
 import type { MachineView } from '../../broker/machine/view.ts'
 import type { AckMessageRequest } from '../../rpc/generated/apache-service.ts'
 import { ackRequests, heartbeatRequests, subscriptions, terminationRequests } from '../codecs.ts'
+import { requireGroup, wouldCreateGroup } from '../access/confinement.ts'
 import type { LeaderPart } from '../leader-context.ts'
 import { checkGroup } from '../names.ts'
 import { OK } from '../status.ts'
@@ -15,17 +16,22 @@ import { statusReply } from '../status-reply.ts'
 const OK_REPLY = statusReply(OK)
 
 /** Fixes where a consumer's group starts, if nothing did so before. Producers have no group. */
-export const heartbeat: LeaderPart = async ({ operations }, head, request) => {
+export const heartbeat: LeaderPart = async (context, head, request) => {
   const { group } = heartbeatRequests.decode(request)
-  if (group !== undefined) await operations.contact(checkGroup(group.name), [], head.clientId)
+  if (group === undefined) return [OK_REPLY]
+  const name = checkGroup(group.name)
+  if (wouldCreateGroup(context.view, head, name)) await requireGroup(context, name)
+  await context.operations.contact(name, [], head.clientId)
   return [OK_REPLY]
 }
 
 /** `request` is a `Subscription` with names that were checked: what a consumer's settings say it reads. */
-export const contact: LeaderPart = async ({ operations }, head, request) => {
+export const contact: LeaderPart = async (context, head, request) => {
   const { group, subscriptions: entries } = subscriptions.decode(request)
   const topics = entries.map(({ topic }) => topic?.name ?? '')
-  if (group !== undefined) await operations.contact(group.name, topics, head.clientId)
+  if (group === undefined) return []
+  if (wouldCreateGroup(context.view, head, group.name)) await requireGroup(context, group.name)
+  await context.operations.contact(group.name, topics, head.clientId)
   return []
 }
 

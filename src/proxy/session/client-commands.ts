@@ -3,10 +3,12 @@
  * where a client's threads are, what it does with a message, to connect anew. Answers carry the number of their
  * question, and count only from the client that was asked.
  */
+import { onTopic } from '../../auth/permission.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import type { TelemetryCommand } from '../../rpc/generated/apache-service.ts'
+import { CallerAccess } from '../access/caller-access.ts'
 import type { ClientSessions, Session } from './client-sessions.ts'
 import { telemetryCommands } from '../codecs.ts'
 import { deliveredMessage } from '../receive/deliver-message.ts'
@@ -48,23 +50,29 @@ export class ClientCommands {
   readonly #sessions: ClientSessions
   readonly #clock: Clock
   readonly #storeHost: string
+  readonly #access: CallerAccess
   readonly #questions = new Map<string, Question>()
   #asked = 0
 
-  constructor(sessions: ClientSessions, clock: Clock, storeHost: string) {
+  constructor(sessions: ClientSessions, clock: Clock, storeHost: string, access = new CallerAccess()) {
+    this.#access = access
     this.#sessions = sessions
     this.#clock = clock
     this.#storeHost = storeHost
   }
 
-  /** Asks one producer of the topic what became of a transaction. False when none has a stream here. */
+  /**
+   * Asks one producer of the topic what became of a transaction. False when none has a stream here. The check contains
+   * the message, so it goes only to a producer that has Pub on the topic at this moment.
+   */
   check(topic: string, transactionId: string, stored: Uint8Array): boolean {
     const producers = this.#sessions.producersOf(topic, this.#clock.mono())
     if (producers.length === 0) return false
     const message = this.#messageBytes({ stored, queueId: 0, offset: 0 })
     const command = new WireWriter().bytes(1, message).text(2, transactionId)
     const bytes = commandBytes(RECOVER_ORPHANED_TRANSACTION, command)
-    return producers.some(({ stream }) => stream.send(bytes))
+    const publish = onTopic(topic, 'Pub')
+    return producers.some(({ caller, stream }) => this.#access.may(caller, publish) && stream.send(bytes))
   }
 
   /** The text of a client's threads. Throws CLIENT_NOT_FOUND when the client has no stream here, and TIMEOUT. */

@@ -49,7 +49,7 @@ export class ClientSessions {
     if (before !== undefined) this.#unlist(before)
     session.settings = settings
     this.#byClient.set(clientId, session)
-    for (const topic of topicsOf(settings)) {
+    for (const topic of publishedTopics(settings)) {
       const producers = this.#producers.get(topic)
       if (producers === undefined) this.#producers.set(topic, new Set([session]))
       else producers.add(session)
@@ -87,7 +87,7 @@ export class ClientSessions {
   }
 
   #unlist(session: Session): void {
-    for (const topic of topicsOf(session.settings)) {
+    for (const topic of publishedTopics(session.settings)) {
       const producers = this.#producers.get(topic)
       producers?.delete(session)
       if (producers?.size === 0) this.#producers.delete(topic)
@@ -96,7 +96,7 @@ export class ClientSessions {
 }
 
 /** The topics that a producer says it publishes; none for a consumer. */
-function topicsOf({ publishing, subscription }: Settings): readonly string[] {
+export function publishedTopics({ publishing, subscription }: Settings): readonly string[] {
   if (subscription !== undefined || publishing === undefined) return []
   return publishing.topics.map(({ name }) => name).filter((name) => name.trim() !== '')
 }

@@ -4,6 +4,9 @@
  */
 import type { Method } from '../../rpc/service.ts'
 
+/** The full path of the method. */
+export const METRICS_EXPORT_PATH = '/opentelemetry.proto.collector.metrics.v1.MetricsService/Export'
+
 /** `ExportMetricsServiceResponse` without a partial failure. */
 const ACCEPTED = new Uint8Array(0)
 
@@ -11,7 +14,7 @@ const ACCEPTED = new Uint8Array(0)
 export function metricsExportMethod(): Method {
   return {
     type: 'unary',
-    path: '/opentelemetry.proto.collector.metrics.v1.MetricsService/Export',
+    path: METRICS_EXPORT_PATH,
     handle: () => Promise.resolve(ACCEPTED),
   }
 }

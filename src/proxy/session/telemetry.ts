@@ -16,7 +16,8 @@ import {
   GrpcCode,
   GrpcFailure,
 } from '../../rpc/service.ts'
-import { type Caller, callerOf } from '../caller.ts'
+import { CallerAccess } from '../access/caller-access.ts'
+import type { Caller } from '../caller.ts'
 import { ClientCommands } from './client-commands.ts'
 import { checkClientProperties } from './client-properties.ts'
 import { ClientSessions, type Session } from './client-sessions.ts'
@@ -39,6 +40,7 @@ export interface TelemetryOptions {
   announced(caller: Caller, subscription: Subscription): void
   /** A producer announced itself. */
   seen(caller: Caller): void
+  readonly access?: CallerAccess
   readonly clock: Clock
   /** Where this member serves clients, `host:port`. */
   readonly storeHost: string
@@ -47,12 +49,14 @@ export interface TelemetryOptions {
 /** All telemetry streams of one node. */
 export class Telemetry {
   readonly #options: TelemetryOptions
+  readonly #access: CallerAccess
   readonly sessions = new ClientSessions()
   readonly commands: ClientCommands
 
   constructor(options: TelemetryOptions) {
     this.#options = options
-    this.commands = new ClientCommands(this.sessions, options.clock, options.storeHost)
+    this.#access = options.access ?? new CallerAccess()
+    this.commands = new ClientCommands(this.sessions, options.clock, options.storeHost, this.#access)
   }
 
   /** Pushes settings to the clients whose group has changed since they were told. */
@@ -102,7 +106,7 @@ export class Telemetry {
   /** A client without an id is told so and its stream stays open, as RocketMQ does. */
   #callerOf(context: CallContext, stream: BidiStream): Caller | undefined {
     try {
-      return callerOf(context)
+      return this.#access.identify(context)
     } catch (error) {
       if (!(error instanceof Refusal)) throw error
       stream.send(statusOf(error))

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { Admission } from '../../../src/routing/admission.ts'
+import { CallerAccess } from '../../../src/proxy/access/caller-access.ts'
 import { runLeaderCall } from '../../../src/proxy/leader-calls.ts'
 import { ParkedPolls } from '../../../src/proxy/receive/parked-polls.ts'
 import { pullMethod } from '../../../src/proxy/receive/pull.ts'
@@ -41,6 +42,7 @@ function scene(place: 'here' | 'nobody' = 'here') {
   const parked = new ParkedPolls(at.clock)
   const runHere: RunHere = (head, request, signal) => runLeaderCall(at.context, head, request, signal)
   const handle = pullMethod({
+    access: new CallerAccess(),
     router: new Router({ cluster, clock: at.clock, runHere }),
     clock: at.clock,
     admission: new Admission(10, 1_000_000),

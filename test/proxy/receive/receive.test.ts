@@ -4,6 +4,7 @@ import { encodeReceiptHandle } from '../../../src/broker/machine/consume/receipt
 import { Admission } from '../../../src/routing/admission.ts'
 import type { CallHead, LeaderMethod } from '../../../src/routing/call-head.ts'
 import type { LeaderPlace } from '../../../src/routing/cluster.ts'
+import { CallerAccess } from '../../../src/proxy/access/caller-access.ts'
 import { runLeaderCall } from '../../../src/proxy/leader-calls.ts'
 import { receiveMethod } from '../../../src/proxy/receive/receive.ts'
 import { emptyItems } from '../../../src/proxy/receive/receive-message.ts'
@@ -37,6 +38,7 @@ class Case {
     this.admission = new Admission(parkedMax, 1_000_000)
     const runHere: RunHere = (head, request, signal) => runLeaderCall(context, head, request, signal)
     this.#handle = receiveMethod({
+      access: new CallerAccess(),
       router: new Router({ cluster: this.cluster, clock, runHere }),
       clock,
       admission: this.admission,

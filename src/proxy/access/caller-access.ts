@@ -1,0 +1,87 @@
+/** What the proxy needs of access control after the guard has allowed a call: whose call it is, and what else it may do. */
+import type { AccessControl } from '../../auth/access-control.ts'
+import { authenticateCall } from '../../auth/grpc-caller.ts'
+import { onGroup, onTopic, type Permission } from '../../auth/permission.ts'
+import { AccessRefusal } from '../../auth/refusal.ts'
+import type { CallHead, LeaderMethod } from '../../routing/call-head.ts'
+import type { Resource } from '../../rpc/generated/apache-definition.ts'
+import { Code } from '../../rpc/generated/apache-enums.ts'
+import type { MessageCodec } from '../../rpc/protos.ts'
+import type { CallContext } from '../../rpc/service.ts'
+import { type Caller, callerOf } from '../caller.ts'
+import {
+  heartbeatRequests,
+  pullRequests,
+  receiveRequests,
+  routeRequests,
+  subscriptions,
+  syncLiteRequests,
+  updateOffsetRequests,
+} from '../codecs.ts'
+import { refuse } from '../refusal.ts'
+
+/** For each call that can create a topic or group automatically, the permission that this needs. */
+const CREATES: Readonly<Partial<Record<LeaderMethod, (request: Uint8Array) => Permission>>> = {
+  queryRoute: (request) => onTopic(routeRequests.decode(request).topic?.name ?? '', 'Create'),
+  heartbeat: createsGroup(heartbeatRequests),
+  contact: createsGroup(subscriptions),
+  receiveMessage: createsGroup(receiveRequests),
+  pullMessage: createsGroup(pullRequests),
+  updateOffset: createsGroup(updateOffsetRequests),
+  syncLite: createsGroup(syncLiteRequests),
+}
+
+const WITH_RECEIPT_HANDLES: ReadonlySet<LeaderMethod> = new Set([
+  'ackMessage',
+  'changeInvisible',
+  'forwardDead',
+])
+
+/** One for each member. Without an `AccessControl`, or while its mode is `off`, it changes and restricts nothing. */
+export class CallerAccess {
+  readonly #control: AccessControl | undefined
+
+  constructor(control?: AccessControl) {
+    this.#control = control
+  }
+
+  /**
+   * The caller. A client chooses its id freely, so the id of an authenticated client becomes `user/id`; a user name has no
+   * slash. Claims, lite subscriptions, telemetry sessions and deduplication are thereby separate for each user, on
+   * every member. Throws `Refusal`.
+   */
+  identify(context: CallContext): Caller {
+    const caller = callerOf(context)
+    const control = this.#control
+    if (control === undefined || control.mode === 'off') return caller
+    const principal = authenticateCall(control, context)
+    if (principal instanceof AccessRefusal) {
+      return control.mode === 'enforce' ? refuse(Code.UNAUTHORIZED, principal.message) : caller
+    }
+    const { clientId, language, clientVersion, userAgent } = caller
+    return { clientId: `${principal.name}/${clientId}`, language, clientVersion, userAgent, principal }
+  }
+
+  /** Decides under the current users, however long ago the caller was identified. */
+  may({ principal }: Caller, permission: Permission): boolean {
+    const control = this.#control
+    if (control?.mode !== 'enforce') return true
+    const current = principal && control.refresh(principal)
+    return current !== undefined && !(current instanceof AccessRefusal) && current.may(permission)
+  }
+
+  /** The head, marked as confined if the leader has to restrict the call (`confinement.ts`). */
+  confine(head: CallHead, caller: Caller, request: Uint8Array): CallHead {
+    if (this.#control?.mode !== 'enforce' || caller.principal?.isSuper === true) return head
+    const create = CREATES[head.method]
+    const isConfined =
+      create === undefined ? WITH_RECEIPT_HANDLES.has(head.method) : !this.may(caller, create(request))
+    return isConfined ? { ...head, isConfined } : head
+  }
+}
+
+function createsGroup<Request extends { readonly group?: Resource | null | undefined }>(
+  requests: MessageCodec<Request>,
+): (request: Uint8Array) => Permission {
+  return (request) => onGroup(requests.decode(request).group?.name ?? '', 'Create')
+}
