@@ -3,7 +3,7 @@
  * travel together over the internal stream, so that a call's leader part runs the same wherever it came in.
  *
  *   0  u8   version, 1
- *   1  u8   method
+ *   1  u8   method, plus 0x80 for a confined call
  *   2  16   request key: the same for every try of one call
  *  18  u32  milliseconds that are left
  *  22  text client id, language, client version, user agent: each a u16 length and UTF-8
@@ -46,6 +46,8 @@ export type LeaderMethod = keyof typeof LEADER_METHODS
 /** Length of a request key. */
 export const REQUEST_KEY_BYTES = 16
 const VERSION = 1
+/** Only calls of normal users set it. Those exist from format level 6 on, so every member can read it. */
+const CONFINED = 0x80
 
 /** A call as the leader hears of it. The texts are what the client said and are not to be believed. */
 export interface CallHead {
@@ -59,6 +61,8 @@ export interface CallHead {
   readonly language: string
   readonly clientVersion: string
   readonly userAgent: string
+  /** The call creates no topic or group automatically, and its receipt handles must be of the topic that it names. */
+  readonly isConfined?: boolean
 }
 
 const methodOf = new Map<number, LeaderMethod>(
@@ -70,7 +74,7 @@ export function encodeCallHead(head: CallHead): Uint8Array {
   assert(head.requestKey.byteLength === REQUEST_KEY_BYTES, 'a request key has 16 bytes')
   return new Writer(128)
     .uint8(VERSION)
-    .uint8(LEADER_METHODS[head.method])
+    .uint8(LEADER_METHODS[head.method] | (head.isConfined === true ? CONFINED : 0))
     .raw(head.requestKey)
     .uint32(Math.min(Math.max(Math.trunc(head.remainingMs), 0), 0xffff_ffff))
     .text16(head.clientId)
@@ -84,7 +88,8 @@ export function encodeCallHead(head: CallHead): Uint8Array {
 export function decodeCallHead(bytes: Uint8Array): CallHead {
   const reader = new Reader(bytes)
   if (reader.uint8() !== VERSION) throw new BytesError('a call head of an unknown version')
-  const method = methodOf.get(reader.uint8())
+  const code = reader.uint8()
+  const method = methodOf.get(code & ~CONFINED)
   if (method === undefined) throw new BytesError('a call head of an unknown method')
   const head: CallHead = {
     method,
@@ -96,5 +101,5 @@ export function decodeCallHead(bytes: Uint8Array): CallHead {
     userAgent: reader.text16(),
   }
   reader.end()
-  return head
+  return (code & CONFINED) === 0 ? head : { ...head, isConfined: true }
 }
