@@ -37,6 +37,7 @@ const CONCURRENT = integration([
   'grpc-js-transport',
   'member-addresses',
   'message-options',
+  'namespaces',
   'namesrv',
   'operator',
   'push',

@@ -1,4 +1,5 @@
 /** What a member serves on its client port: its services, and what tools ask any gRPC server. */
+import { type NamespaceOptions, withNamespaces } from '../proxy/namespace/namespaces.ts'
 import { healthMethods } from '../rpc/health.ts'
 import { reflectionMethods } from '../rpc/reflection/reflection.ts'
 import type { Method } from '../rpc/service.ts'
@@ -29,14 +30,15 @@ export interface ClientPortOptions {
   readonly cluster: GroupCluster
   /** The methods of the services. */
   readonly served: readonly Method[]
+  readonly namespaces: NamespaceOptions
 }
 
 /** All methods. A member is healthy while it takes part in its group and knows who leads. */
-export function clientPortMethods({ cluster, served }: ClientPortOptions): readonly Method[] {
+export function clientPortMethods({ cluster, namespaces, served }: ClientPortOptions): readonly Method[] {
   const health = healthMethods({
     services: SERVICES,
     isServing: () => ['here', 'elsewhere'].includes(cluster.leaderPlace()),
     changed: (signal) => cluster.leaderChange(signal),
   })
-  return [...served, ...health, ...reflectionMethods(SERVICES)]
+  return withNamespaces([...served, ...health, ...reflectionMethods(SERVICES)], namespaces)
 }

@@ -16,6 +16,7 @@ import { unreadyReason } from '../routing/readiness.ts'
 import { exposition } from '../observe/prometheus.ts'
 import type { LeaderContext } from '../proxy/leader-context.ts'
 import { runLeaderCall } from '../proxy/leader-calls.ts'
+import { SharedNames } from '../proxy/namespace/shared-names.ts'
 import { Proxy } from '../proxy/proxy.ts'
 import type { RoleChange } from '../raft/types.ts'
 import { loadTransport } from '../rpc/transport/load-transport.ts'
@@ -125,6 +126,7 @@ class Member implements RunningMember {
   readonly #changes: MemberChanges
   readonly #context: LeaderContext
   readonly #proxy: Proxy
+  readonly #sharedNames: SharedNames
   readonly #relay: ProducerRelay
   readonly #ledgers: MemberLedgers
   #queries: MemberQueries | null = null
@@ -195,6 +197,7 @@ class Member implements RunningMember {
       context: this.#context,
       logger: logger.child({ part: 'proxy' }),
     })
+    this.#sharedNames = new SharedNames(clock, logger.child({ part: 'namespaces' }))
     const members = (): NodeId[] => link.members.members.map(({ id }) => id)
     this.#admin = new Administration({
       ownId: this.#ownId,
@@ -287,6 +290,7 @@ class Member implements RunningMember {
       statusPaths: STATUS_PATHS,
       methods: clientPortMethods({
         cluster: this.#cluster,
+        namespaces: { ...this.#config.namespaces, sharedNames: this.#sharedNames },
         served: [
           ...this.#proxy.methods,
           ...adminMethods(this.#admin.broker, () => describeMember(this.#facts())),
@@ -461,7 +465,7 @@ class Member implements RunningMember {
       foundingProblems: this.#founding.problems(),
       clientWarnings: this.#admin.clients.warnings,
       nameServerFailures: this.#nameServerFailures.current,
-      securityNotes: [...this.#tls.certificates.warnings],
+      securityNotes: [...this.#tls.certificates.warnings, ...this.#sharedNames.notes()],
     }
   }
 }
