@@ -42,7 +42,7 @@ export class LevelKv implements Kv {
    */
   static async open(path: string): Promise<LevelKv> {
     try {
-      await mkdir(path, { recursive: true })
+      await mkdir(path, { recursive: true, mode: 0o700 })
       const damaged = await findDamagedTable(path)
       if (damaged !== undefined) throw new Error(`Corruption: table file ${damaged} is damaged or missing`)
       await cutAtGap(path)
