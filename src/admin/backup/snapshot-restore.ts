@@ -22,6 +22,7 @@ import {
 import { type SnapshotFrame, type SnapshotManifest, tailOf } from '../../dledger/snapshot/snapshot-frames.ts'
 import { SyncedMark } from '../../dledger/log/files/synced-mark.ts'
 import { loadMachine } from '../../broker/load-machine.ts'
+import { checkedFrames, rowsError } from './snapshot-check.ts'
 
 export interface NewFolder {
   readonly disk: Disk
@@ -44,20 +45,15 @@ export async function restoreSnapshot(
   await refuseExisting(disk)
   const writer = new LogWriter(disk, shape)
   let manifest: SnapshotManifest | undefined
-  const found = { rows: 0, logBytes: 0 }
   try {
-    for await (const frame of frames) {
+    for await (const frame of checkedFrames(frames)) {
       if (frame.type === 'manifest') {
         manifest = frame.manifest
         checkSegmentBytes(manifest.segmentBytes, shape.segmentBytes)
       } else if (frame.type === 'rows') {
         await kv.batch(frame.rows.map(([key, value]) => ({ key, value })))
-        found.rows += frame.rows.length
       } else if (frame.type === 'log') {
         await writer.write(frame.position, frame.bytes)
-        found.logBytes += frame.bytes.byteLength
-      } else if (frame.rows !== found.rows || frame.logBytes !== found.logBytes) {
-        throw damaged('rows or bytes are missing')
       }
     }
   } finally {
@@ -102,7 +98,9 @@ class LogWriter {
 }
 
 async function checkTables(kv: Kv, manifest: SnapshotManifest): Promise<void> {
-  const { machine, problems } = await loadMachine(kv)
+  const { machine, problems } = await loadMachine(kv).catch((error: unknown) =>
+    Promise.reject(rowsError(error)),
+  )
   if (problems.length > 0) throw damaged(problems[0] ?? '')
   const { index, digest } = machine.digests().applied
   if (index === manifest.appliedIndex && digest === manifest.digest) return
@@ -144,9 +142,12 @@ async function checkLog(
     const fault = await new LogScan(files, index, shape, () => Promise.resolve(undefined)).toFault()
     if (fault !== undefined)
       throw damaged(`the record at position ${fault.position} is wrong: ${fault.reason}`)
-    const { lastIndex } = tailOf(manifest)
-    if (index.lastIndex === lastIndex && index.end === manifest.end) return
-    throw damaged(`its log ends with entry ${index.lastIndex} instead of ${lastIndex}`)
+    const { lastIndex, lastTerm } = tailOf(manifest)
+    if (index.lastIndex !== lastIndex || index.end !== manifest.end) {
+      throw damaged(`its log ends with entry ${index.lastIndex} instead of ${lastIndex}`)
+    }
+    const found = index.termOf(index.lastIndex)
+    if (found !== lastTerm) throw damaged(`its log ends in term ${found} instead of ${lastTerm}`)
   } finally {
     await files.close()
   }

@@ -3,17 +3,20 @@ import { BrokerError } from '../../base/errors.ts'
 import type { KvRows } from '../../base/ports.ts'
 import type { SnapshotFrame, SnapshotManifest } from '../../dledger/snapshot/snapshot-frames.ts'
 import { examineRows } from '../../broker/load-machine.ts'
+import { checkedFrames, rowsError } from './snapshot-check.ts'
 
 /** Reads every frame and returns the manifest. Throws DATA_DAMAGED unless the rows give the digest that it names. */
 export async function verifySnapshot(frames: AsyncIterable<SnapshotFrame>): Promise<SnapshotManifest> {
   const manifests: SnapshotManifest[] = []
   async function* rows(): KvRows {
-    for await (const frame of frames) {
+    for await (const frame of checkedFrames(frames)) {
       if (frame.type === 'manifest') manifests.push(frame.manifest)
       if (frame.type === 'rows') yield frame.rows
     }
   }
-  const { index, digest } = await examineRows(rows())
+  const { index, digest } = await examineRows(rows()).catch((error: unknown) =>
+    Promise.reject(rowsError(error)),
+  )
   const [manifest] = manifests
   if (manifest === undefined) throw new BrokerError('DATA_DAMAGED', 'The backup has no manifest.')
   if (index === manifest.appliedIndex && digest === manifest.digest) return manifest
