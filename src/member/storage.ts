@@ -24,6 +24,7 @@ import { Rebuilds } from '../dledger/tables/rebuilds.ts'
 import { FolderLock } from '../store/folder-lock.ts'
 import { LevelKv } from '../store/level-kv.ts'
 import { NodeDisk } from '../store/node-disk.ts'
+import { restrictDataDirectory } from '../store/private-files.ts'
 import { Scrub } from '../dledger/repair/scrub.ts'
 import { ScrubFile } from '../dledger/repair/scrub-file.ts'
 
@@ -65,6 +66,8 @@ export async function openStorage(
   rebuilds: Rebuilds = new Rebuilds(),
 ): Promise<MemberStorage> {
   const lock = await FolderLock.take(config.dataFolder)
+  const warning = await restrictDataDirectory(config.dataFolder)
+  if (warning !== undefined) logger.warn({ warning }, 'the data directory is not private')
   const disk = new NodeDisk(config.dataFolder)
   const file = config.members.map((member) => nodeId(member.id)).sort((a, b) => a - b)
   const clusterId = config.bootstrap ?? config.join

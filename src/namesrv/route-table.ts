@@ -18,11 +18,18 @@ import type {
 export const ENTRY_MS_MAX = 120_000
 export const GROUPS_MAX = 10_000
 export const MEMBERS_PER_GROUP_MAX = 100
+/** Of every name, address and version in a registration. */
+export const TEXT_LENGTH_MAX = 1_024
+export const TOPICS_PER_GROUP_MAX = 65_536
+/** Of all registrations together, counted as the length of each text plus `ITEM_BYTES`. */
+export const TABLE_BYTES_MAX = 128 * 1024 * 1024
+const ITEM_BYTES = 64
 
 interface Entry {
   readonly request: RegisterRequest
   /** The time of the registration on the name server's own monotonic clock. */
   readonly seenMs: number
+  readonly bytes: number
 }
 
 /** The entries of one group by member id. Rule: never empty. */
@@ -36,8 +43,9 @@ export class RouteTable {
     if (request.group === '' || request.memberId < 1) {
       throw new BrokerError('BAD_REQUEST', 'a registration names a group and a member id of 1 or more')
     }
+    const bytes = checkedBytes(request)
     this.#expire(nowMs)
-    const key = `${request.clusterId}\n${request.group}`
+    const key = JSON.stringify([request.clusterId, request.group])
     const entries: GroupEntries = this.#groups.get(key) ?? new Map<number, Entry>()
     if (entries.size === 0 && this.#groups.size >= GROUPS_MAX) {
       throw new BrokerError('LIMIT_REACHED', `a name server knows at most ${GROUPS_MAX} broker groups`)
@@ -45,7 +53,13 @@ export class RouteTable {
     if (!entries.has(request.memberId) && entries.size >= MEMBERS_PER_GROUP_MAX) {
       throw new BrokerError('LIMIT_REACHED', `a broker group has at most ${MEMBERS_PER_GROUP_MAX} members`)
     }
-    entries.set(request.memberId, { request, seenMs: nowMs })
+    if (this.#bytes() - (entries.get(request.memberId)?.bytes ?? 0) + bytes > TABLE_BYTES_MAX) {
+      throw new BrokerError(
+        'LIMIT_REACHED',
+        `a name server keeps at most ${TABLE_BYTES_MAX} bytes of registrations`,
+      )
+    }
+    entries.set(request.memberId, { request, seenMs: nowMs, bytes })
     this.#groups.set(key, entries)
   }
 
@@ -76,12 +90,38 @@ export class RouteTable {
     return { groups: groups.sort((a, b) => compare(a.group, b.group)), topic: found }
   }
 
+  #bytes(): number {
+    let total = 0
+    for (const entries of this.#groups.values()) for (const { bytes } of entries.values()) total += bytes
+    return total
+  }
+
   #expire(nowMs: number): void {
     for (const [key, entries] of this.#groups) {
       for (const [id, entry] of entries) if (nowMs - entry.seenMs > ENTRY_MS_MAX) entries.delete(id)
       if (entries.size === 0) this.#groups.delete(key)
     }
   }
+}
+
+/** What a registration counts towards `TABLE_BYTES_MAX`. Throws BAD_REQUEST when a part of it exceeds its limit. */
+function checkedBytes({ clusterId, group, cluster, version, members, topics }: RegisterRequest): number {
+  const check = (what: string, size: number, sizeMax = TEXT_LENGTH_MAX): number => {
+    if (size <= sizeMax) return size + ITEM_BYTES
+    throw new BrokerError(
+      'BAD_REQUEST',
+      `the length of ${what} in a registration is ${size}, more than ${sizeMax}`,
+    )
+  }
+  check('members', members.length, MEMBERS_PER_GROUP_MAX)
+  check('topics', topics.length, TOPICS_PER_GROUP_MAX)
+  let bytes = check('cluster_id', clusterId.length) + check('group', group.length)
+  bytes += check('cluster', cluster.length) + check('version', version.length)
+  for (const { clientEndpoint, peerEndpoint } of members) {
+    bytes += check('an endpoint', clientEndpoint.length) + check('an endpoint', peerEndpoint.length)
+  }
+  for (const { name } of topics) bytes += check('a topic name', name.length)
+  return bytes
 }
 
 function groupOf(entries: GroupEntries, nowMs: number): BrokerGroup {

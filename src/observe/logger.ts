@@ -84,7 +84,7 @@ const LEVELS: Readonly<Record<LogLevel, number>> = { debug: 20, info: 30, warn: 
 function descriptorOf(file: string | undefined): number {
   if (file === undefined) return STANDARD_ERROR
   mkdirSync(dirname(file), { recursive: true })
-  return openSync(file, 'a')
+  return openSync(file, 'a', 0o600)
 }
 
 /** Errors in the field `error` keep their stack; texts stay texts. */

@@ -20,6 +20,7 @@ import { openLogger } from '../../observe/logger.ts'
 import { FolderLock } from '../../store/folder-lock.ts'
 import { LevelKv } from '../../store/level-kv.ts'
 import { NodeDisk } from '../../store/node-disk.ts'
+import { createPrivateFiles, restrictDataDirectory } from '../../store/private-files.ts'
 import { RealClock } from '../../store/real-clock.ts'
 
 /** The limits with which members write their logs. */
@@ -44,8 +45,11 @@ export async function withDirectory<T>(
   config: BrokerConfig,
   use: (directory: LockedDirectory) => Promise<T>,
 ): Promise<T> {
+  createPrivateFiles()
   const lock = await FolderLock.take(config.dataFolder)
   try {
+    // The member reports at its start what stays open.
+    await restrictDataDirectory(config.dataFolder)
     const { logger } = openLogger({ level: 'error', file: undefined, fields: {} })
     return await use({ config, disk: new NodeDisk(config.dataFolder), clock: new RealClock(), logger })
   } finally {

@@ -228,7 +228,9 @@ async function writeWhole(
   using progress = progressFor(options)
   let savedBytes = 0
   try {
-    const file = await open(part, 'w', 0o600)
+    // An existing file would keep its mode and its owner, and a symbolic link would be followed.
+    await rm(part, { force: true })
+    const file = await open(part, 'wx', 0o600)
     try {
       await fill(async (chunks) => {
         for (const chunk of chunks) {

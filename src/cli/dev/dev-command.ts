@@ -2,6 +2,7 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { BrokerError } from '../../base/errors.ts'
 import { DEV_SHAPE, DevCluster } from './dev-cluster.ts'
+import { createPrivateFiles } from '../../store/private-files.ts'
 import { DevDirectory } from './dev-directory.ts'
 import { type DevShape, METRICS_PORT, portsOf } from './dev-plan.ts'
 import { DEV_FOLDER } from '../options/endpoints.ts'
@@ -73,6 +74,7 @@ function nodeCount(text: string): number {
 async function dev(options: DevOptions): Promise<void> {
   // Before a reset, which deletes the credentials of the last start.
   const user = options.auth && chooseUser(options.data, environmentCredentials(process.env))
+  createPrivateFiles()
   const folder = await DevDirectory.open(options.data)
   try {
     if (options.reset === true && !(await reset(folder, options.yes === true))) return

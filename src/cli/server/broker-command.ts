@@ -1,5 +1,6 @@
 /** `broker -c FILE`: runs one member of a broker group until it is told to stop. */
 import type { Command } from 'commander'
+import { createPrivateFiles } from '../../store/private-files.ts'
 import { RealClock } from '../../store/real-clock.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { certificateFaults, configWarnings, secretFileWarnings } from '../../config/config-checks.ts'
@@ -46,6 +47,7 @@ export function addBrokerCommand(program: Command): void {
 }
 
 async function runBroker(options: BrokerOptions): Promise<void> {
+  createPrivateFiles()
   const { config: file, nameServers } = options
   const read = configTextReader(file)
   const load = (): LoadedBroker => {

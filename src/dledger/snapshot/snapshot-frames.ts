@@ -33,6 +33,8 @@ const HEAD_BYTES = 8
 const CRC_BYTES = 4
 /** A body is at most this large, so that a damaged length asks for no memory. */
 const BODY_BYTES_MAX = 64 * 1024 * 1024
+/** A row costs far more memory than its bytes. The largest frames, pages of a checkpoint, have at most half as many. */
+const FRAME_ROWS_MAX = 512 * 1024
 const KINDS = { manifest: 1, rows: 2, log: 3, end: 4 } as const
 
 /** What a saved group is. */
@@ -209,7 +211,9 @@ function parse(kind: number, body: Uint8Array): SnapshotFrame {
 
 function readRows(reader: Reader): SnapshotRow[] {
   const rows: SnapshotRow[] = []
-  for (let left = reader.uint32(); left > 0; left--) {
+  const count = reader.uint32()
+  if (count > FRAME_ROWS_MAX) throw damaged(`a frame has ${count} rows, more than ${FRAME_ROWS_MAX}`)
+  for (let left = count; left > 0; left--) {
     const keyLength = reader.uint32()
     const valueLength = reader.uint32()
     rows.push([reader.take(keyLength), reader.take(valueLength)])
