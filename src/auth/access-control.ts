@@ -91,7 +91,7 @@ export class AccessControl {
     this.#generation++
   }
 
-  /** Ends the replay phase if this member has caught up. Call it when entries were applied. */
+  /** Ends the replay phase if this member has caught up. Call it when `isCurrent` has become true. */
   observe(): void {
     if (this.#isReplaying && this.#options.isCurrent()) this.#isReplaying = false
   }

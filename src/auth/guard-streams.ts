@@ -33,6 +33,7 @@ export function guardFlow(gate: MethodGate, open: OpenCalls, handle: FlowMethod)
     const call = new OpenCall(gate, context)
     await call.check(request)
     if (call.refusal !== undefined) throw failureOfRefusal(call.refusal)
+    if (gate.control.mode !== 'off') gate.auditChange(context, call.userName, request, 'started')
     const running = handle(call.context, request, {
       over: flow.over,
       send: (bytes) => {

@@ -1,5 +1,5 @@
 /** Puts access control around the methods of a gRPC server. A method without a rule is refused. */
-import { InvariantError, unreachable } from '../base/assert.ts'
+import { unreachable } from '../base/assert.ts'
 import { BrokerError } from '../base/errors.ts'
 import { type CallContext, GrpcFailure, type Method, type UnaryMethod } from '../rpc/service.ts'
 import { CODE_KEY, OUTCOME_KEY } from '../rpc/status.ts'
@@ -10,9 +10,6 @@ import { OpenCalls } from './open-calls.ts'
 import type { Principal } from './principal.ts'
 import { AccessRefusal } from './refusal.ts'
 import type { AccessRules } from './rule.ts'
-import { hostOf } from './source-address.ts'
-
-const AUDITED_RESOURCE_LENGTH_MAX = 1_024
 
 /** The same methods, each behind its rule. They follow changes of the mode and of the users. */
 export function guard(
@@ -74,9 +71,7 @@ async function runObserved(
   request: Buffer,
   caller: Principal | undefined,
 ): Promise<Uint8Array> {
-  const { control, rule, path } = gate
-  const resource = rule?.change && describe(rule.change, request)
-  const address = hostOf(context.peer)
+  const { control, rule } = gate
   let result = 'ok'
   try {
     const response = await handle(context, request)
@@ -87,17 +82,7 @@ async function runObserved(
     result = resultOf(error)
     throw error
   } finally {
-    if (resource !== undefined)
-      control.audit.changed({ user: caller?.name, address, method: path, resource, result })
-  }
-}
-
-function describe(change: (request: Buffer) => string, request: Buffer): string {
-  try {
-    return change(request).slice(0, AUDITED_RESOURCE_LENGTH_MAX)
-  } catch (error) {
-    if (error instanceof InvariantError) throw error
-    return '(malformed request)'
+    gate.auditChange(context, caller?.name, request, result)
   }
 }
 

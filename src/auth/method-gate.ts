@@ -14,6 +14,7 @@ import { hostOf } from './source-address.ts'
 /** What one request needs. */
 export type Needs = readonly Permission[] | 'superUser' | AccessRefusal
 
+const AUDITED_RESOURCE_LENGTH_MAX = 4_096
 const NOTHING: readonly Permission[] = []
 const NO_RULE = new AccessRefusal('denied', 'the method has no access rule')
 
@@ -79,6 +80,14 @@ export class MethodGate {
     return isEnforced
   }
 
+  /** Writes the audit record of a call, if its rule asks for one. */
+  auditChange(context: CallContext, user: string | undefined, request: Buffer, result: string): void {
+    const change = this.rule?.change
+    if (change === undefined) return
+    const resource = describe(change, request)
+    this.control.audit.changed({ user, address: hostOf(context.peer), method: this.path, resource, result })
+  }
+
   /** The response that reports a refusal. Throws `GrpcFailure` if the protocol has none. */
   reply(refusal: AccessRefusal, request?: Buffer, hasRun = false): Uint8Array {
     const encode = this.rule?.refusal
@@ -92,4 +101,13 @@ function undecided({ name }: Principal, error: unknown): AccessRefusal {
   if (error instanceof InvariantError) throw error
   const isLookUp = error instanceof BrokerError && error.code !== 'BAD_REQUEST'
   return new AccessRefusal(isLookUp ? 'unavailable' : 'malformed', messageOf(error), name)
+}
+
+function describe(change: (request: Buffer) => string, request: Buffer): string {
+  try {
+    return change(request).slice(0, AUDITED_RESOURCE_LENGTH_MAX)
+  } catch (error) {
+    if (error instanceof InvariantError) throw error
+    return '(malformed request)'
+  }
 }

@@ -68,6 +68,10 @@ export class OpenCall {
     else this.#principal = caller
   }
 
+  get userName(): string | undefined {
+    return this.#principal?.name
+  }
+
   /** Checks a request, or the method alone. Afterwards `refusal` says whether the call may go on. */
   check(request: Buffer | undefined): void | Promise<void> {
     if (this.#gate.control.mode === 'off') this.#principal = undefined

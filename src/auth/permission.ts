@@ -9,6 +9,8 @@ export interface Resource {
    * that, and an entry that denies any one of them denies it.
    */
   readonly name: string | undefined
+  /** With no name: at least one resource of the type instead of all. For listings, which are then filtered. */
+  readonly isSome?: true
 }
 
 /** Granted if at least one of `actions` is allowed on `resource`. */
@@ -42,11 +44,17 @@ export function onEvery(type: 'Topic' | 'Group' | 'Ledger', ...actions: Action[]
   return { actions, resource: { type, name: undefined } }
 }
 
+/** A permission on at least one resource of a type. */
+export function onSome(type: 'Topic' | 'Group' | 'Ledger', ...actions: Action[]): Permission {
+  return { actions, resource: { type, name: undefined, isSome: true } }
+}
+
 /** A name in a request is not validated yet, so errors and audit records show only this much of it. */
 const SHOWN_NAME_LENGTH_MAX = 256
 
 /** For example `Topic:orders`. */
-export function resourceText({ type, name }: Resource): string {
+export function resourceText({ type, name, isSome }: Resource): string {
+  if (isSome === true) return `any ${type}`
   return `${type}:${name?.slice(0, SHOWN_NAME_LENGTH_MAX) ?? '*'}`
 }
 

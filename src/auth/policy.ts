@@ -25,7 +25,10 @@ function allows(
   let isAllowed = false
   for (const { resource: selector, actions, decision } of entries) {
     if (!actions.includes(action)) continue
-    if (decision === 'Deny') {
+    if (resource.isSome === true) {
+      if (decision === 'Allow') isAllowed ||= overlaps(selector, cluster, resource)
+      else if (covers(selector, cluster, resource)) return false
+    } else if (decision === 'Deny') {
       if (overlaps(selector, cluster, resource)) return false
       if (group !== undefined && covers(selector, cluster, group)) return false
     } else if (group === undefined) {

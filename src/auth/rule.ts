@@ -27,7 +27,7 @@ export interface AccessRule<Request = Buffer, Response = Uint8Array, Filtered = 
    * A bidirectional stream ends after this message. A method of type `flow` does not use it.
    */
   readonly refusal?: (refusal: AccessRefusal, request?: Buffer) => Uint8Array
-  /** Marks a unary method as an administrative change, and names what it changes. It must not return a secret. */
+  /** Has a unary or `flow` method audited, and names what it acts on. It must not return a secret. */
   readonly change?: (request: Request) => string
   /** The result for the audit record, for protocols with a status in the body. The default is `ok`. */
   readonly result?: (response: Response) => string
@@ -49,13 +49,18 @@ export type TypedRules<Calls extends CallTypes> = {
   >
 }
 
-/** The rules of a service whose calls are not hot. They decode with the codec that the handlers use. */
+/**
+ * The rules of a service whose calls are not hot. They decode with the codec that the handlers use.
+ * The caller adds the rules of the calls in `hot`.
+ */
 export function typedRules<Calls extends CallTypes>(
   serviceName: string,
   rules: TypedRules<Calls>,
+  hot: readonly string[] = [],
 ): AccessRules {
+  const calls = Object.entries(callsOf(serviceName)).filter(([name]) => !hot.includes(name))
   return new Map(
-    Object.entries(callsOf(serviceName)).map(([name, { path, request, response }]): [string, AccessRule] => {
+    calls.map(([name, { path, request, response }]): [string, AccessRule] => {
       const typed = rules[name] ?? broken('every call of a service has an access rule', { serviceName, name })
       const { requires, change, result, filter, ...untyped } = typed
       const rule: AccessRule = {

@@ -1,0 +1,193 @@
+/** Access control of a member: its files and audit log, which last as long as the process, and its decision point. */
+import { closeSync, mkdirSync, openSync } from 'node:fs'
+import { dirname } from 'node:path'
+import { AccessControl, type AccessSettings, type LocalUser } from '../auth/access-control.ts'
+import { AuditLog } from '../auth/audit-log.ts'
+import { Freshness, type ReadBarrier } from '../auth/freshness.ts'
+import { REFUSAL_REASONS } from '../auth/refusal.ts'
+import { hostOf, isLoopback } from '../auth/source-address.ts'
+import type { UserDirectory } from '../base/access.ts'
+import { BrokerError, messageOf } from '../base/errors.ts'
+import type { Clock, Logger } from '../base/ports.ts'
+import type { AuthConfig, BrokerConfig } from '../config/config.ts'
+import { readCredentialsFile } from '../config/credentials-file.ts'
+import { type OpenLogger, openLogger } from '../observe/logger.ts'
+import type { Family } from '../observe/prometheus.ts'
+
+const OPEN_LISTENER = 'anyone who can reach the client port has full access'
+const RECOVERY_USER =
+  'a recovery user is active; remove auth.recoveryUserFile and send SIGHUP when you are done'
+
+/** What the configuration says about access, across reloads and across the lives of a member. */
+export class AccessSetup {
+  readonly audit: AuditLog
+  settings: AccessSettings
+  /** Called after a reload has changed `settings`. */
+  onReload: (() => void) | undefined
+  readonly #logger: Logger
+  readonly #auditFile: { readonly path: string; readonly log: OpenLogger } | undefined
+
+  /** Throws CONFIG_INVALID if the recovery user or the audit file cannot be opened. */
+  constructor({ auth, id, group }: BrokerConfig, clock: Clock, logger: Logger) {
+    this.#logger = logger
+    this.settings = settingsOf(auth)
+    const path = auth.auditFile
+    if (path !== undefined) {
+      createPrivateFile(path)
+      this.#auditFile = { path, log: openLogger({ level: 'info', file: path, fields: { node: id, group } }) }
+    }
+    this.audit = new AuditLog(clock, (this.#auditFile?.log.logger ?? logger).child({ part: 'audit' }))
+  }
+
+  /** A reload hook. The audit file is reopened at once, because rotation must not depend on the rest of the reload. */
+  prepareReload({ auth }: BrokerConfig): () => void {
+    this.#reopenAuditFile()
+    const settings = settingsOf(auth)
+    return () => {
+      const before = summaryOf(this.settings)
+      this.settings = settings
+      this.onReload?.()
+      const resource = summaryOf(settings)
+      if (resource !== before)
+        this.audit.changed({ user: '(operator)', address: '', method: 'SIGHUP', resource, result: 'ok' })
+    }
+  }
+
+  #reopenAuditFile(): void {
+    if (this.#auditFile === undefined) return
+    try {
+      createPrivateFile(this.#auditFile.path)
+      this.#auditFile.log.reopen()
+    } catch (error) {
+      this.#logger.error({ error: messageOf(error) }, 'cannot reopen the audit file')
+    }
+  }
+}
+
+export interface MemberAccessOptions {
+  readonly setup: AccessSetup
+  /** With the address that the client port is bound to. */
+  readonly config: BrokerConfig
+  readonly directory: UserDirectory
+  readonly barrier: ReadBarrier
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+/** The decision point of one life of a member. */
+export class MemberAccess {
+  readonly control: AccessControl
+  readonly #options: MemberAccessOptions
+  readonly #freshness: Freshness
+  #firstUserFault: string | undefined
+
+  constructor(options: MemberAccessOptions) {
+    const { setup, config, directory, barrier, clock } = options
+    this.#options = options
+    this.#freshness = new Freshness(clock, barrier)
+    this.control = new AccessControl({
+      directory,
+      isCurrent: () => this.#freshness.isCurrent,
+      cluster: config.cluster,
+      clock,
+      audit: setup.audit,
+      settings: this.#settings(),
+    })
+  }
+
+  /** Call it once the member takes part in its group. */
+  start(): void {
+    this.#options.setup.onReload = () => this.#apply()
+    this.#apply()
+  }
+
+  stop(): void {
+    this.#options.setup.onReload = undefined
+    this.#freshness.stop()
+    this.control.audit.flush()
+  }
+
+  /** Sentences for `status`. */
+  notes(): readonly string[] {
+    const { config, directory } = this.#options
+    const { mode } = this.control
+    const notes = [...this.#warnings()]
+    if (mode !== 'off' && !directory.hasEverHadUsers && this.#firstUserFault === undefined) {
+      const remedy = config.auth.firstUserFile === undefined ? '; set auth.firstUserFile' : ''
+      notes.push(`auth.mode is ${mode}, but this member has no users yet${remedy}`)
+    }
+    return notes
+  }
+
+  metrics(): readonly Family[] {
+    const { refusals, dropped } = this.control.audit
+    return [
+      {
+        type: 'counter',
+        name: 'rocketmq_dledger_access_refusals_total',
+        help: 'Calls that access control refused, or would refuse if auth.mode were enforce.',
+        samples: REFUSAL_REASONS.map((reason) => ({ labels: { reason }, value: refusals[reason].value })),
+      },
+      {
+        type: 'counter',
+        name: 'rocketmq_dledger_audit_dropped_total',
+        help: 'Audit records that exceeded a rate limit.',
+        samples: [{ value: dropped.value }],
+      },
+    ]
+  }
+
+  #apply(): void {
+    const { control } = this
+    control.configure(this.#settings())
+    if (control.mode === 'off') this.#freshness.stop()
+    else this.#freshness.start(() => control.observe())
+    for (const warning of this.#warnings()) this.#options.logger.warn({ warning }, 'security warning')
+  }
+
+  #warnings(): readonly string[] {
+    const { config, setup, directory } = this.#options
+    const { mode } = this.control
+    const isOpen = mode !== 'enforce' && !isLoopback(hostOf(config.listen.client))
+    return [
+      ...(isOpen ? [`auth.mode is ${mode}: ${OPEN_LISTENER}`] : []),
+      ...(setup.settings.recoveryUser === undefined ? [] : [RECOVERY_USER]),
+      ...(this.#firstUserFault === undefined || directory.hasEverHadUsers ? [] : [this.#firstUserFault]),
+    ]
+  }
+
+  /** The first user's file may be deleted once the group has users, so a member without it still starts. */
+  #settings(): AccessSettings {
+    const { setup, config, directory } = this.#options
+    const file = config.auth.firstUserFile
+    let firstUser: LocalUser | undefined
+    this.#firstUserFault = undefined
+    try {
+      if (file !== undefined && !directory.hasEverHadUsers) firstUser = readCredentialsFile(file)
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error
+      this.#firstUserFault = error.message
+    }
+    return { ...setup.settings, firstUser }
+  }
+}
+
+function settingsOf({ mode, recoveryUserFile }: AuthConfig): AccessSettings {
+  return {
+    mode,
+    recoveryUser: recoveryUserFile === undefined ? undefined : readCredentialsFile(recoveryUserFile),
+  }
+}
+
+function summaryOf({ mode, recoveryUser }: AccessSettings): string {
+  return `auth.mode ${mode}${recoveryUser === undefined ? '' : `, recovery user ${recoveryUser.accessKey}`}`
+}
+
+function createPrivateFile(path: string): void {
+  try {
+    mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
+    closeSync(openSync(path, 'a', 0o600))
+  } catch (cause) {
+    throw new BrokerError('CONFIG_INVALID', `cannot open auth.auditFile: ${messageOf(cause)}`, { cause })
+  }
+}
