@@ -1,5 +1,15 @@
 /** What a member serves on its client port: its services, and what tools ask any gRPC server. */
+import { administrationRules } from '../admin/grpc/access-rules.ts'
+import type { AccessControl } from '../auth/access-control.ts'
+import { admission } from '../auth/admission.ts'
+import { guard } from '../auth/guard.ts'
+import type { AccessRule, AccessRules } from '../auth/rule.ts'
+import type { MachineView } from '../broker/machine/view.ts'
+import { ledgerRules } from '../ledger-service/access-rules.ts'
+import { messagingRules } from '../proxy/access/messaging-rules.ts'
 import { type NamespaceOptions, withNamespaces } from '../proxy/namespace/namespaces.ts'
+import { apacheAdminRules } from '../proxy/admin/access-rules.ts'
+import type { RpcServerOptions } from '../rpc/transport/server.ts'
 import { healthMethods } from '../rpc/health.ts'
 import { reflectionMethods } from '../rpc/reflection/reflection.ts'
 import type { Method } from '../rpc/service.ts'
@@ -28,17 +38,43 @@ export const STATUS_PATHS: ReadonlySet<string> = new Set([
 
 export interface ClientPortOptions {
   readonly cluster: GroupCluster
+  readonly access: AccessControl
+  readonly view: MachineView
   /** The methods of the services. */
   readonly served: readonly Method[]
   readonly namespaces: NamespaceOptions
 }
 
-/** All methods. A member is healthy while it takes part in its group and knows who leads. */
-export function clientPortMethods({ cluster, namespaces, served }: ClientPortOptions): readonly Method[] {
+/** All methods, behind access control. A member is healthy while it takes part in its group and knows who leads. */
+export function clientPort(
+  options: ClientPortOptions,
+): Pick<RpcServerOptions, 'methods' | 'admit' | 'isEnforcing'> {
+  const { cluster, access, view, served } = options
   const health = healthMethods({
     services: SERVICES,
     isServing: () => ['here', 'elsewhere'].includes(cluster.leaderPlace()),
     changed: (signal) => cluster.leaderChange(signal),
   })
-  return withNamespaces([...served, ...health, ...reflectionMethods(SERVICES)], namespaces)
+  const methods = [...served, ...health, ...reflectionMethods(SERVICES)]
+  const rules = clientPortRules(view)
+  return {
+    // Names are qualified before the guard sees them.
+    methods: withNamespaces(guard(methods, rules, access), options.namespaces),
+    admit: admission(methods, rules, access),
+    isEnforcing: () => access.mode === 'enforce',
+  }
+}
+
+/** The rule of every method on the client port. Only health is open. */
+export function clientPortRules(view: Pick<MachineView, 'topicById'>): AccessRules {
+  return new Map<string, AccessRule>([
+    ...messagingRules(),
+    ...apacheAdminRules(),
+    ...administrationRules(view),
+    ...ledgerRules(),
+    ['/grpc.reflection.v1.ServerReflection/ServerReflectionInfo', { requires: 'user' }],
+    ['/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo', { requires: 'user' }],
+    ['/grpc.health.v1.Health/Check', { requires: 'open' }],
+    ['/grpc.health.v1.Health/Watch', { requires: 'open' }],
+  ])
 }

@@ -23,7 +23,8 @@ import { loadTransport } from '../rpc/transport/load-transport.ts'
 import { type RpcServer, startRpcServer } from '../rpc/transport/server.ts'
 import { ApacheAdmin } from '../proxy/admin/service.ts'
 import { brokerOptions, openRaft } from './broker-options.ts'
-import { clientPortMethods, STATUS_PATHS } from './client-port.ts'
+import { type AccessSetup, MemberAccess } from './access.ts'
+import { clientPort, STATUS_PATHS } from './client-port.ts'
 import { ConnectionMonitor } from '../dledger/peers/connection-monitor.ts'
 import { NameServerFailures } from '../admin/status/name-server-failures.ts'
 import { describeMember, type MemberFacts } from '../admin/status/describe-member.ts'
@@ -89,6 +90,7 @@ export async function openMember(
   rebuilds: Rebuilds,
   monitoring: Monitoring,
   tls: MemberTls,
+  access: AccessSetup,
 ): Promise<RunningMember> {
   const link = new PeerLink(config, clock, logger)
   const failed = (error: unknown): void => events.failed(error)
@@ -98,7 +100,7 @@ export async function openMember(
       throw error
     },
   )
-  const member = new Member(config, clock, logger, events, storage, link, monitoring, tls)
+  const member = new Member(config, clock, logger, events, storage, link, monitoring, tls, access)
   try {
     await member.start()
   } catch (error) {
@@ -119,6 +121,7 @@ class Member implements RunningMember {
   readonly #link: PeerLink
   readonly #monitoring: Monitoring
   readonly #tls: MemberTls
+  readonly #access: MemberAccess
   readonly #overload: Overload
   readonly #broker: Broker
   readonly #cluster: GroupCluster
@@ -151,6 +154,7 @@ class Member implements RunningMember {
     link: PeerLink,
     monitoring: Monitoring,
     tls: MemberTls,
+    access: AccessSetup,
   ) {
     this.#config = config
     this.#clock = clock
@@ -192,7 +196,16 @@ class Member implements RunningMember {
       createTopic: (name) => this.#admin.broker.createDefaultTopic(name),
       budget: this.#overload.budget,
     })
+    this.#access = new MemberAccess({
+      setup: access,
+      config,
+      directory: this.#broker.machine.users,
+      barrier: (signal) => this.#admin.broker.caughtUp(signal),
+      clock,
+      logger: logger.child({ part: 'access' }),
+    })
     this.#proxy = new Proxy({
+      access: this.#access.control,
       cluster: this.#cluster,
       context: this.#context,
       logger: logger.child({ part: 'proxy' }),
@@ -259,6 +272,7 @@ class Member implements RunningMember {
     this.#rpc = await this.#serve(this.#queries)
     // Last, so that clients reach who is to lead, and wait while it applies what is left of the log.
     await this.#broker.start()
+    this.#access.start()
     await this.#ledgers.sweeper.start()
     this.#monitoring.attach({
       metrics: () => this.#metricsPage(),
@@ -288,7 +302,9 @@ class Member implements RunningMember {
       budget: this.#overload.budget,
       connectionLimit: this.#overload.connections,
       statusPaths: STATUS_PATHS,
-      methods: clientPortMethods({
+      ...clientPort({
+        access: this.#access.control,
+        view: this.#broker.machine,
         cluster: this.#cluster,
         namespaces: { ...this.#config.namespaces, sharedNames: this.#sharedNames },
         served: [
@@ -328,6 +344,7 @@ class Member implements RunningMember {
     const closed = this.#rpc?.close(CLOSE_GRACE_MS)
     this.#proxy.endPolls()
     await closed
+    this.#access.stop()
     await this.#proxy.close()
     this.#admin.clients.stop()
     this.#ledgers.sweeper.stop()
@@ -437,7 +454,10 @@ class Member implements RunningMember {
   #metricsPage(): string {
     const { cluster, group, id } = this.#config
     const common = { cluster, group, peer_id: String(id) }
-    return exposition([...memberMetrics(this.#facts()), ...this.#tls.metrics()], common)
+    return exposition(
+      [...memberMetrics(this.#facts()), ...this.#tls.metrics(), ...this.#access.metrics()],
+      common,
+    )
   }
 
   #facts(): MemberFacts {
@@ -465,7 +485,12 @@ class Member implements RunningMember {
       foundingProblems: this.#founding.problems(),
       clientWarnings: this.#admin.clients.warnings,
       nameServerFailures: this.#nameServerFailures.current,
-      securityNotes: [...this.#tls.certificates.warnings, ...this.#sharedNames.notes()],
+      authMode: this.#access.control.mode,
+      securityNotes: [
+        ...this.#access.notes(),
+        ...this.#tls.certificates.warnings,
+        ...this.#sharedNames.notes(),
+      ],
     }
   }
 }

@@ -6,6 +6,7 @@
 import type { BrokerConfig } from '../config/config.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import { TablesDamaged } from '../dledger/tables/tables-damaged.ts'
+import type { AccessSetup } from './access.ts'
 import { type MemberEvents, openMember, type RunningMember } from './member.ts'
 import { withBindAddresses } from './listen-addresses.ts'
 import { Monitoring } from './monitoring.ts'
@@ -19,6 +20,7 @@ export async function startMember(
   logger: Logger,
   events: Omit<MemberEvents, 'stateTaken'>,
   tls: MemberTls,
+  access: AccessSetup,
 ): Promise<RunningMember> {
   const rebuilds = new Rebuilds()
   const monitoring = new Monitoring()
@@ -40,6 +42,7 @@ export async function startMember(
       rebuilds,
       monitoring,
       tls,
+      access,
     )
   })
   await lives.open().catch(async (error: unknown) => {

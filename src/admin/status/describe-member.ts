@@ -44,6 +44,8 @@ export interface MemberFacts {
   /** What is odd about the clients, in sentences: known on the leader only. */
   readonly clientWarnings: readonly string[]
   readonly nameServerFailures: readonly NameServerFailure[]
+  /** The value of `auth.mode` that is in effect. */
+  readonly authMode: string
   /** Sentences that do not affect the verdict. Members that report the same sentence are listed together. */
   readonly securityNotes: readonly string[]
 }
@@ -98,6 +100,7 @@ export function describeMember(facts: MemberFacts): Draft<MemberStatus> {
     logCondition: logCondition(facts),
     retention: retentionStatus(broker),
     nameServerFailures: facts.nameServerFailures,
+    authMode: facts.authMode,
     securityNotes: facts.securityNotes,
   }
 }

@@ -63,6 +63,7 @@ async function runBroker(options: BrokerOptions): Promise<void> {
   // Loaded only here: the other commands start faster without them.
   const { openLogger } = await import('../../observe/logger.ts')
   const { startMember } = await import('../../member/start-member.ts')
+  const { AccessSetup } = await import('../../member/access.ts')
   const { MemberTls } = await import('../../member/own-certificate.ts')
   const fields = { node: config.id, group: config.group }
   const log = openLogger({ level: config.logLevel, file: config.logFile, fields })
@@ -81,13 +82,15 @@ async function runBroker(options: BrokerOptions): Promise<void> {
   const clock = new RealClock()
   const reloader = new Reloader({ log, keys: configKeys(brokerSchema), started, load })
   await runServer(log, reloader, async (failed) => {
+    const access = new AccessSetup(config, clock, logger)
     const tls = await MemberTls.open(config, clock, logger)
     const events: Omit<MemberEvents, 'stateTaken'> = {
       roleChanged: ({ role, term, leader }) => tellParent({ type: 'role', role, term, leaderId: leader }),
       setLogLevel: log.setLevel,
       failed,
     }
-    const member = await startMember(config, clock, logger, events, tls)
+    const member = await startMember(config, clock, logger, events, tls, access)
+    await reloader.add((next) => access.prepareReload(next))
     await reloader.add((next) => tls.prepare(next))
     await reloader.add((next) => () => member.setNameServers(next.nameServers))
     const own = config.members.find(({ id }) => id === config.id)

@@ -203,6 +203,7 @@ export class ApacheAdmin {
       localAddress: context.localAddress,
       deadlineMono: context.deadlineMono,
       signal: context.signal,
+      isTls: context.isTls === true,
       metadata: (name) => (name === 'x-mq-client-id' ? SENDER : context.metadata(name)),
     }
     const { status } = sent.decode(await send.handle(as, Buffer.from(bytes)))
