@@ -38,6 +38,7 @@ export interface AccessAdminOptions {
   readonly caughtUp: () => Promise<void>
   /** Waits until the reachable members have applied an entry. */
   readonly serving: (index: LogIndex) => Promise<AccessChange>
+  readonly clusterName: () => string
   readonly clock: Pick<Clock, 'wall'>
 }
 
@@ -67,7 +68,11 @@ export class AccessAdmin {
   async getUser(name: string): Promise<UserDetail> {
     await this.#options.caughtUp()
     const user = this.#user(name)
-    return { user: this.#summary(user), entries: user.entries.map(entryText) }
+    return {
+      user: this.#summary(user),
+      entries: user.entries.map(entryText),
+      cluster: this.#options.clusterName(),
+    }
   }
 
   async listUsers(): Promise<readonly UserSummary[]> {

@@ -90,6 +90,8 @@ export interface UserSummary {
 export interface UserDetail {
   readonly user: UserSummary | null
   readonly entries: readonly AclEntry[]
+  /** The cluster name against which this member matches `Cluster:NAME`. */
+  readonly cluster: string
 }
 
 export interface UserList {
