@@ -66,7 +66,7 @@ const LAYERS: Layers = {
     'admin',
     ...FRONT_ENDS,
   ],
-  cli: [...FOUNDATIONS, 'raft', 'dledger', ...BROKER, 'namesrv', 'client', 'admin', 'member'],
+  cli: [...FOUNDATIONS, 'auth', 'raft', 'dledger', ...BROKER, 'namesrv', 'client', 'admin', 'member'],
 }
 
 /** What administration may use of `rpc`: the plain types of dledger.v1, and the limits that it reports. */

@@ -78,6 +78,7 @@ export class Administration {
       atLeader,
       caughtUp: () => this.broker.caughtUp(AbortSignal.timeout(READ_MS_MAX)),
       serving: (index) => this.broker.serving(index),
+      clusterName: () => facts().config.cluster,
       clock,
     })
   }

@@ -1,5 +1,6 @@
 /** The program `dledger-cli`: operates a running cluster. */
 import { Command } from 'commander'
+import { addAclCommand } from './commands/acl-command.ts'
 import { addClientCommand } from './commands/client-command.ts'
 import { addConsumeCommand } from './commands/consume-command.ts'
 import { addDlqCommand } from './commands/dlq-command.ts'
@@ -14,6 +15,7 @@ import { addSnapshotCommand } from './commands/snapshot-command.ts'
 import { addStatusCommand } from './status/status-command.ts'
 import { addTopicCommand } from './commands/topic-command.ts'
 import { addTransactionCommand } from './commands/transaction-command.ts'
+import { addUserCommand } from './commands/user-command.ts'
 import { addDoctorCommand } from './doctor/doctor-command.ts'
 import { addVerifyCommand } from './verify/verify-command.ts'
 import { PROGRAM_VERSION } from '../observe/version.ts'
@@ -50,6 +52,8 @@ addLedgerCommand(program)
 addSnapshotCommand(program)
 addMemberCommand(program)
 addTransactionCommand(program)
+addUserCommand(program)
+addAclCommand(program)
 addClientCommand(program)
 
 await runCli(program)

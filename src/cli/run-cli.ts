@@ -30,7 +30,7 @@ const STATUS_UNREACHABLE = 3
 
 /** Verbs that leave no change in doubt: `consume` acknowledges only what it has printed. Any other verb is a change. */
 const READ_ONLY_VERBS: ReadonlySet<string> = new Set(
-  'browse consume describe doctor forwards get inspect list query read save show stack status tail trace whoami'.split(
+  'browse check consume describe doctor forwards get inspect list query read save show stack status tail trace whoami'.split(
     ' ',
   ),
 )

@@ -8,7 +8,7 @@ import { utf8 } from '../../src/base/bytes.ts'
 import { crc32 } from '../../src/base/crc32.ts'
 import { CatalogAdmin } from '../../src/broker/catalog/catalog-admin.ts'
 import type { PeerLevels } from '../../src/broker/activation.ts'
-import { Broker } from '../../src/broker/broker.ts'
+import { Broker, type BrokerOptions } from '../../src/broker/broker.ts'
 import type { PeerClocks } from '../../src/broker/clock/clock-monitor.ts'
 import type { CheckRelay } from '../../src/broker/transaction/transaction-checker.ts'
 import type { ReceivedMessage, ReceiveRequest, SendRequest } from '../../src/broker/leader-port.ts'
@@ -54,6 +54,7 @@ export interface SimBrokerOptions {
   readonly transactions?: TransactionConfig
   readonly diskReserveBytes?: number
   readonly relay?: CheckRelay
+  readonly firstUser?: BrokerOptions['firstUser']
   /** Hears why the member stopped. Without it that is thrown. */
   readonly failed?: (error: unknown) => void
   /** Goes on with what this one has on its disk and in its tables. */
@@ -85,6 +86,7 @@ export class SimBroker {
     transactions = CONFIG_DEFAULTS.transactions,
     diskReserveBytes = 0,
     relay = { check: () => Promise.resolve(false) },
+    firstUser = () => undefined,
     failed = (error) => {
       throw error
     },
@@ -153,6 +155,7 @@ export class SimBroker {
         retention,
         transactions,
         relay,
+        firstUser,
         states: {
           disk,
           source: { peers: [], fetch: () => Promise.reject(new Error('there are no others')) },
