@@ -6,6 +6,7 @@
 import type { NodeId } from '../../base/brand.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
+import type { PeerTls } from './peer-tls.ts'
 
 /**
  * `raft` carries Raft messages one way, log records in them; `beat` those few that must not wait behind such;
@@ -142,6 +143,8 @@ export interface PeerTransportOptions {
   readonly silenceMs: number
   /** Called when a connection that has not greeted is closed because there are too many of them. */
   readonly onCrowded?: () => void
+  /** The current TLS settings; `undefined` for plaintext only. Call `PeerTransport.tlsChanged` when they change. */
+  readonly tls?: () => PeerTls | undefined
 }
 
 /** How a call is limited, and which way it goes. */

@@ -7,6 +7,7 @@
  * long queue in one direction does not look like silence in the other (reliability notes 0.3).
  */
 import type { Socket } from 'node:net'
+import { TLSSocket } from 'node:tls'
 import { assert } from '../../base/assert.ts'
 import { messageOf } from '../../base/errors.ts'
 import { PEER_FRAME_BYTES_MAX } from '../../base/limits.ts'
@@ -67,6 +68,10 @@ export class Connection {
 
   get ended(): boolean {
     return this.#ended
+  }
+
+  get isTls(): boolean {
+    return this.#socket instanceof TLSSocket
   }
 
   /** Whether `bytes` more may be queued. */

@@ -1,8 +1,9 @@
 /**
  * Keeps one outgoing connection to one peer for one channel: dials, greets, and dials again after a pause that
  * doubles up to a limit. At any time there is at most one socket. Each dial resolves the peer's name again.
+ * In mode `prefer`, a failed TLS handshake is followed at once by one attempt in plaintext.
  */
-import { connect } from 'node:net'
+import { connect, type Socket } from 'node:net'
 import { BrokerError } from '../../base/errors.ts'
 import type { Prng } from '../../base/prng.ts'
 import type {
@@ -23,6 +24,7 @@ import {
   type HelloReply,
   PEER_PROTOCOL_VERSION,
 } from './greeting-codec.ts'
+import { CERTIFICATE_REFUSED, connectTls, tlsErrorText } from './peer-tls.ts'
 import type { ReachabilityLog } from './reachability-log.ts'
 import { sharedLookup } from './shared-lookup.ts'
 
@@ -30,7 +32,12 @@ type Address = Pick<PeerAddress, 'host' | 'port'>
 
 const lookup = sharedLookup()
 
+const HANDSHAKE_CLOSED =
+  'the peer closed the connection during the TLS handshake; its peerTls.mode may be "off", or its version too old'
+
 export class Dialer {
+  /** Why TLS with this peer failed last; empty after a success, and while the peer cannot be reached at all. */
+  tlsFailure = ''
   readonly #options: PeerTransportOptions
   readonly #handlers: PeerHandlers
   readonly #peer: PeerAddress
@@ -44,6 +51,8 @@ export class Dialer {
   #trusted: Address
   // Rule: while it runs there is either a socket or a timer for the next one.
   #attempt: Connection | null = null
+  /** The socket of `#attempt`, if that uses TLS. */
+  #socket: Socket | null = null
   #cancelRedial: (() => void) | null = null
   #cancelDeadline: () => void = () => undefined
   /** The connection after its greeting; never one that ended. */
@@ -53,6 +62,8 @@ export class Dialer {
   #failure = ''
   #refusedBefore = ''
   #stopped = false
+  /** Whether the handshake of the current attempt has failed. */
+  #isHandshakeFailed = false
 
   constructor(
     options: PeerTransportOptions,
@@ -75,6 +86,20 @@ export class Dialer {
   /** The connection that frames can be sent on, or `null`. */
   get up(): Connection | null {
     return this.#up
+  }
+
+  get peer(): PeerAddress {
+    return this.#peer
+  }
+
+  /** The address of the current or next attempt. */
+  get address(): Address {
+    return this.#address
+  }
+
+  /** The connection, including one that is not established yet. */
+  get attempt(): Connection | null {
+    return this.#attempt
   }
 
   /** Why the last attempt or connection ended. */
@@ -105,6 +130,12 @@ export class Dialer {
     this.#dial()
   }
 
+  /** Replaces the connection without a pause. Calls that wait end as after any lost connection. */
+  reconnect(reason: string): void {
+    this.#attempt?.end('local', reason)
+    this.kick()
+  }
+
   /** See `Connection.tick`. */
   tick(judge: boolean): void {
     this.#up?.tick(judge)
@@ -123,10 +154,16 @@ export class Dialer {
     this.#calls?.abandon(kind, reason)
   }
 
-  #dial(): void {
+  #dial(isFallback = false): void {
     this.#cancelRedial = null
+    this.#isHandshakeFailed = false
     const { ownId, clusterId, group, identity, version } = this.#options
-    const socket = connect({ host: this.#address.host, port: this.#address.port, noDelay: true, lookup })
+    const target = { host: this.#address.host, port: this.#address.port, noDelay: true, lookup }
+    const tls = this.#options.tls?.()
+    const isTls = tls?.mode === 'required' || (tls?.mode === 'prefer' && !isFallback)
+    if (!isFallback && !isTls) this.tlsFailure = ''
+    const socket = isTls ? connectTls(target, tls) : connect(target)
+    if (isTls) this.#watchHandshake(socket)
     const connection = new Connection(socket, {
       frame: (kind, body) => this.#answered(connection, kind, body),
       ended: (ending, reason) => this.#ended(ending, reason),
@@ -150,12 +187,44 @@ export class Dialer {
       level: identity.level,
       version,
     })
-    connection.send(FrameKind.hello, [hello], 1)
+    if (isTls) socket.once('secureConnect', () => connection.send(FrameKind.hello, [hello], 1))
+    else connection.send(FrameKind.hello, [hello], 1)
+  }
+
+  /** Must listen before the `Connection` does, which would report a failed handshake as a dead peer. */
+  #watchHandshake(socket: Socket): void {
+    let isShaking = false
+    socket.once('connect', () => (isShaking = true))
+    socket.once('secureConnect', () => (isShaking = false))
+    const closed = (): void => {
+      if (isShaking) this.#handshakeFailed('closed', HANDSHAKE_CLOSED)
+      isShaking = false
+    }
+    const isCurrent = (): boolean => this.#socket === socket
+    this.#socket = socket
+    socket.once('end', () => isCurrent() && closed())
+    socket.once('error', (error: NodeJS.ErrnoException) => {
+      if (!isCurrent()) return
+      if (error.code === 'ECONNRESET' || error.code === 'EPIPE') closed()
+      else if (isShaking) this.#handshakeFailed('broken', `the TLS handshake failed: ${tlsErrorText(error)}`)
+    })
+  }
+
+  #handshakeFailed(ending: Ending, reason: string): void {
+    this.#isHandshakeFailed = true
+    this.tlsFailure = reason
+    this.#attempt?.end(ending, reason)
   }
 
   #answered(connection: Connection, kind: number, body: Uint8Array): void {
     if (kind !== FrameKind.helloReply) throw new FrameError('the first frame is no answer to the greeting')
     const reply = decodeHelloReply(body)
+    if (!reply.accepted && connection.isTls && reply.reason.startsWith(CERTIFICATE_REFUSED)) {
+      const fault = reply.reason.slice(CERTIFICATE_REFUSED.length)
+      this.#handshakeFailed('broken', `the peer refuses this member's certificate: ${fault}`)
+      return
+    }
+    if (connection.isTls) this.tlsFailure = ''
     if (!reply.accepted) {
       this.#refused(connection, 'own', reply.reason, reply.folderRefused)
       return
@@ -198,7 +267,7 @@ export class Dialer {
     }
     connection.handTo({ frame, ended: (ending, reason) => this.#ended(ending, reason) })
     const about = { peer: this.#peer.id, channel: this.#channel, direction: 'out' } as const
-    this.#options.logger.info({ ...about, address: addressText(this.#address) }, 'peer connected')
+    this.#options.logger.info({ ...about, address: addressText(this.#address), tls: connection.isTls }, 'peer connected')
     this.#handlers.onConnection({ type: 'up', ...about })
   }
 
@@ -220,9 +289,15 @@ export class Dialer {
     const calls = this.#calls
     this.#failure = reason
     this.#cancelDeadline()
+    if (this.#socket !== null && !this.#isHandshakeFailed) this.tlsFailure = ''
     this.#attempt = null
+    this.#socket = null
     this.#up = null
     this.#calls = null
+    if (this.#isHandshakeFailed && !this.#stopped && this.#options.tls?.()?.mode === 'prefer') {
+      this.#dial(true)
+      return
+    }
     if (!this.#stopped) this.#redialLater()
     const about = { peer: this.#peer.id, channel: this.#channel, direction: 'out' } as const
     if (!wasUp) {

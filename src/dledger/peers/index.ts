@@ -21,4 +21,5 @@ export {
   encodeMessage,
   type WireMessage,
 } from './message-codec.ts'
+export type { PeerCredentials, PeerTls } from './peer-tls.ts'
 export { PeerTransport } from './transport.ts'

@@ -1,11 +1,12 @@
 /**
  * Where the other members come in. A socket is nobody until its greeting was judged: it has three seconds and
  * 4 KiB for that, and when too many such sockets are open the oldest of them makes room, so that strangers
- * cannot keep members out.
+ * cannot keep members out. A TLS handshake counts against the same time and number.
  */
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net'
 import type { NodeId } from '../../base/brand.ts'
 import { messageOf } from '../../base/errors.ts'
+import { RefusalLog } from '../../rpc/limits/refusal-log.ts'
 import { supersededReason, supersedes } from '../membership/cluster-lineage.ts'
 import {
   type ConnectionEvent,
@@ -18,6 +19,7 @@ import {
 import { Connection } from './connection.ts'
 import { FrameError, FrameKind, linkHash } from './frame-codec.ts'
 import { checkHello, decodeHello, encodeHelloReply, type Hello } from './greeting-codec.ts'
+import { CERTIFICATE_REFUSED, detectTls, TlsAcceptor } from './peer-tls.ts'
 
 /** How long a socket that came in may take to greet, and a refused one to go. */
 export const GREETING_MS = 3000
@@ -31,19 +33,33 @@ export interface ListenerOwner {
   accepted(connection: Connection, greeting: PeerGreeting, serial: number): void
 }
 
+/** A socket that has not been accepted yet. */
+interface Stranger {
+  readonly socket: Socket
+  readonly serial: number
+  /** `null` before the first byte and during the TLS handshake. */
+  connection: Connection | null
+}
+
+/** What a client that has not authenticated learns of this member's identity. */
+const ANONYMOUS = { folderId: '', startCount: 0, processId: '', level: 0 } as const
+
 export class Listener {
   readonly #options: PeerTransportOptions
   readonly #handlers: PeerHandlers
   readonly #owner: ListenerOwner
   readonly #server: Server
   /** In the order in which they came. */
-  readonly #strangers = new Set<Connection>()
+  readonly #strangers = new Set<Stranger>()
+  readonly #tlsRefusals: RefusalLog
+  #acceptor: TlsAcceptor | undefined
   #serial = 0
 
   constructor(options: PeerTransportOptions, handlers: PeerHandlers, owner: ListenerOwner) {
     this.#options = options
     this.#handlers = handlers
     this.#owner = owner
+    this.#tlsRefusals = new RefusalLog(options.clock, options.logger, 'peer TLS refused a connection')
     this.#server = createServer({ noDelay: true }, (socket) => this.#cameIn(socket))
   }
 
@@ -69,36 +85,85 @@ export class Listener {
 
   /** Closes the door and every socket that was not accepted; resolves when all that came in are gone. */
   async close(): Promise<void> {
-    for (const stranger of this.#strangers) stranger.end('local', 'the transport closes')
+    this.dropStrangers('the transport closes')
     await new Promise<void>((resolve) => void this.#server.close(() => resolve()))
   }
 
+  /** Closes every socket that has not been accepted yet. */
+  dropStrangers(reason: string): void {
+    for (const stranger of this.#strangers) this.#drop(stranger, reason)
+  }
+
+  #drop(stranger: Stranger, reason: string): void {
+    this.#strangers.delete(stranger)
+    stranger.connection?.end('local', reason)
+    stranger.socket.destroy()
+  }
+
   #cameIn(socket: Socket): void {
-    const serial = ++this.#serial
     const oldest = this.#strangers.values().next().value
     if (oldest !== undefined && this.#strangers.size >= STRANGERS_MAX) {
-      this.#strangers.delete(oldest)
-      oldest.end('local', 'too many connections have not greeted')
+      this.#drop(oldest, 'too many connections have not greeted')
       this.#options.onCrowded?.()
     }
-    const connection = new Connection(socket, {
-      frame: (kind, body, link) => this.#greeted(connection, serial, kind, body, link),
-      ended: (ending, reason) => {
-        this.#strangers.delete(connection)
-        this.#options.logger.debug({ from: socket.remoteAddress, ending, reason }, 'stranger went')
-      },
-    })
-    this.#strangers.add(connection)
+    const stranger: Stranger = { socket, serial: ++this.#serial, connection: null }
+    this.#strangers.add(stranger)
     const cancelTimer = this.#options.clock.timer(GREETING_MS, () => {
-      if (this.#strangers.has(connection)) connection.end('local', 'no greeting came in time')
+      if (this.#strangers.has(stranger)) this.#drop(stranger, 'no greeting came in time')
     })
+    socket.on('error', () => socket.destroy())
     socket.once('close', () => {
       cancelTimer()
-      this.#strangers.delete(connection)
+      this.#strangers.delete(stranger)
+    })
+    detectTls(socket, (isTls) => {
+      if (isTls) this.#secure(stranger)
+      else this.#awaitGreeting(stranger, socket, this.#plaintextRefusal())
     })
   }
 
-  #greeted(connection: Connection, serial: number, kind: number, body: Uint8Array, link: number): void {
+  #plaintextRefusal(): string | undefined {
+    if (this.#options.tls?.()?.mode !== 'required') return undefined
+    return 'This member requires TLS on its peer port: set peerTls.mode to "prefer" or "required" on the member that dials it'
+  }
+
+  #secure(stranger: Stranger): void {
+    const tls = this.#options.tls?.()
+    if (tls === undefined) {
+      const reason = 'the client speaks TLS, but peerTls.mode is "off"'
+      this.#tlsRefusals.add({ from: stranger.socket.remoteAddress, reason })
+      this.#drop(stranger, reason)
+      return
+    }
+    if (this.#acceptor?.tls !== tls) {
+      this.#acceptor = new TlsAcceptor(tls, (from, reason) => this.#tlsRefusals.add({ from, reason }))
+    }
+    this.#acceptor.accept(stranger.socket, (socket, fault) =>
+      this.#awaitGreeting(stranger, socket, fault === undefined ? undefined : CERTIFICATE_REFUSED + fault),
+    )
+  }
+
+  /** With a `refusal`, the greeting is read only to address the answer. */
+  #awaitGreeting(stranger: Stranger, socket: Socket, refusal: string | undefined): void {
+    const from = socket.remoteAddress
+    if (refusal !== undefined) this.#tlsRefusals.add({ from, reason: refusal })
+    const connection = new Connection(socket, {
+      frame: (kind, body, link) => {
+        const hello = this.#readHello(connection, kind, body, link)
+        if (refusal === undefined) return this.#greeted(stranger, connection, hello)
+        const reply = { accepted: false, reason: refusal, folderRefused: false, ...ANONYMOUS }
+        connection.send(FrameKind.helloReply, [encodeHelloReply(reply)], 1)
+        connection.endAfterSending()
+      },
+      ended: (ending, reason) => {
+        this.#strangers.delete(stranger)
+        this.#options.logger.debug({ from, ending, reason }, 'stranger went')
+      },
+    })
+    stranger.connection = connection
+  }
+
+  #readHello(connection: Connection, kind: number, body: Uint8Array, link: number): Hello {
     if (kind !== FrameKind.hello) throw new FrameError('the first frame is no greeting')
     const hello = decodeHello(body)
     if (link !== linkHash(hello.clusterId, hello.group, hello.fromId, hello.toId)) {
@@ -106,6 +171,10 @@ export class Listener {
     }
     // The answer is bound to what the greeting claims, so that a refused peer can read why.
     connection.bindOut(linkHash(hello.clusterId, hello.group, hello.toId, hello.fromId))
+    return hello
+  }
+
+  #greeted(stranger: Stranger, connection: Connection, hello: Hello): void {
     const { clusterId, group, ownId } = this.#options
     if (hello.group === group && supersedes(clusterId, hello.clusterId)) {
       const reason = supersededReason(clusterId, hello.clusterId)
@@ -122,12 +191,12 @@ export class Listener {
       frame: () => {
         throw new FrameError('a frame came before the greeting was answered')
       },
-      ended: () => void this.#strangers.delete(connection),
+      ended: () => void this.#strangers.delete(stranger),
     })
-    void this.#judge(connection, serial, hello, greeting)
+    void this.#judge(stranger, connection, hello, greeting)
   }
 
-  async #judge(connection: Connection, serial: number, hello: Hello, greeting: PeerGreeting): Promise<void> {
+  async #judge(stranger: Stranger, connection: Connection, hello: Hello, greeting: PeerGreeting): Promise<void> {
     const verdict = await this.#handlers.judgePeer(greeting)
     if (connection.ended) return
     if (!verdict.accepted) {
@@ -136,8 +205,8 @@ export class Listener {
     }
     this.#answer(connection, verdict)
     connection.bindIn(linkHash(hello.clusterId, hello.group, hello.fromId, hello.toId))
-    this.#strangers.delete(connection)
-    this.#owner.accepted(connection, greeting, serial)
+    this.#strangers.delete(stranger)
+    this.#owner.accepted(connection, greeting, stranger.serial)
   }
 
   #refuse(connection: Connection, hello: Hello, verdict: Verdict & { readonly accepted: false }): void {

@@ -1,5 +1,5 @@
 /**
- * The transport between the members of a group, over plain TCP with frames of its own (frame-codec.ts).
+ * The transport between the members of a group, over TCP or mutual TLS with frames of its own (frame-codec.ts).
  *
  * Each member dials every other one four times. Its `raft` connection carries its Raft messages to the peer and
  * nothing back but signs of life; the peer's messages come on the connection that the peer dialled. Beside it `beat`
@@ -25,8 +25,10 @@ import { type Connection, type ConnectionUser, TICKS_PER_SILENCE } from './conne
 import { Dialer } from './dialer.ts'
 import { FrameError, FrameKind } from './frame-codec.ts'
 import { Listener } from './listener.ts'
+import { type PeerTls, withdrawsTrust } from './peer-tls.ts'
 import { probePeer } from './probe.ts'
 import { ReachabilityLog } from './reachability-log.ts'
+import { TlsUpgrade } from './tls-upgrade.ts'
 
 /** The connection that a peer dialled. */
 interface Inbound {
@@ -45,6 +47,9 @@ export class PeerTransport {
   readonly #paused = new Set<NodeId>()
   readonly #tickMs: number
   readonly #prng: Prng
+  readonly #upgrade: TlsUpgrade
+  /** The settings that the open connections conform to. */
+  #tls: PeerTls | undefined
   #lastTick = 0
   #cancelTick: () => void = () => undefined
   #state: 'new' | 'running' | 'closed' = 'new'
@@ -55,6 +60,8 @@ export class PeerTransport {
     this.#handlers = handlers
     this.#tickMs = options.silenceMs / TICKS_PER_SILENCE
     this.#prng = new Prng(options.seed)
+    this.#upgrade = new TlsUpgrade(options, handlers, new Prng(options.seed))
+    this.#tls = options.tls?.()
     this.#listener = new Listener(options, handlers, {
       isMember: (id) => this.#dialers.raft.has(id),
       accepted: (connection, greeting, serial) => this.#accepted(connection, greeting, serial),
@@ -113,6 +120,40 @@ export class PeerTransport {
     for (const dialer of this.#allDialers()) dialer.stop('the transport closes')
     for (const inbound of this.#allInbound()) inbound.connection.end('local', 'the transport closes')
     await this.#listener.close()
+  }
+
+  /**
+   * Closes the connections that the current settings would not establish, so that a wrong setting shows now and not at
+   * the next restart. A renewed certificate or an added CA closes nothing.
+   */
+  tlsChanged(): void {
+    const previous = this.#tls
+    const next = this.#options.tls?.()
+    this.#tls = next
+    const isDistrusted = withdrawsTrust(previous, next)
+    if (previous?.mode === next?.mode && !isDistrusted) return
+    const reason = 'the TLS settings changed'
+    const mustClose = ({ isTls }: Connection): boolean =>
+      isTls ? next === undefined || isDistrusted : next?.mode === 'required'
+    this.#listener.dropStrangers(reason)
+    for (const { connection } of this.#allInbound()) if (mustClose(connection)) connection.end('local', reason)
+    for (const dialer of this.#allDialers()) {
+      const { attempt } = dialer
+      if (attempt === null) dialer.kick()
+      else if (mustClose(attempt) || (attempt.isTls && next?.mode === 'accept')) dialer.reconnect(reason)
+    }
+  }
+
+  /** Whether all of this member's own connections to the peer are up and use TLS. */
+  usesTls(peer: NodeId): boolean {
+    return PEER_CHANNELS.every((channel) => this.#dialers[channel].get(peer)?.up?.isTls === true)
+  }
+
+  /** Why this member cannot dial the peer with TLS; empty if it can, or does not try. */
+  tlsFailure(peer: NodeId): string {
+    if (this.#tls === undefined || this.#tls.mode === 'accept') return ''
+    const failures = PEER_CHANNELS.map((channel) => this.#dialers[channel].get(peer)?.tlsFailure ?? '')
+    return failures.find((failure) => failure !== '') ?? ''
   }
 
   /** See `probePeer`. */
@@ -247,7 +288,9 @@ export class PeerTransport {
       this.#lastTick = now
       for (const dialer of this.#allDialers()) dialer.tick(judge)
       for (const inbound of this.#allInbound()) inbound.connection.tick(judge)
-      if (!this.#closed) this.#tickLater()
+      if (this.#closed) return
+      this.#upgrade.tick(this.#allDialers())
+      this.#tickLater()
     })
   }
 }
