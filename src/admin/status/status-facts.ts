@@ -4,6 +4,9 @@ import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 /** A member that is further behind than this is catching up or stuck. */
 export const LAG_ENTRIES_MAX = 1_000
 
+/** What kept a server that is running from serving `status`. */
+export type Denial = 'credentials' | 'tls'
+
 /** One member as seen from here: its own words, or why there are none. */
 export interface MemberFacts {
   /** 0 while nobody told the member's id. */
@@ -14,6 +17,8 @@ export interface MemberFacts {
   readonly status: MemberStatus | undefined
   /** One sentence; empty when it answered. */
   readonly error: string
+  /** Set if the member is running but did not serve the call. */
+  readonly denied?: Denial | undefined
   /** The other member that answers at its address. A foreign one belongs to another cluster or group. */
   readonly occupant?: { readonly id: number; readonly isForeign: boolean }
 }
@@ -25,7 +30,7 @@ export interface GroupFacts {
   /** Running members of the clusters that this one has superseded by `member recover`. */
   readonly superseded?: readonly MemberFacts[]
   /** Entry points that do not answer and are not the address of any member. */
-  readonly failedEndpoints?: readonly Pick<MemberFacts, 'endpoint' | 'error'>[]
+  readonly failedEndpoints?: readonly Pick<MemberFacts, 'endpoint' | 'error' | 'denied'>[]
 }
 
 /** Member `from` has no peer connection to member `to`. */

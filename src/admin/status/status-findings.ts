@@ -3,8 +3,10 @@
  * that can succeed in the current state: a membership change needs a quorum. Pure.
  */
 import { isSupersededReason } from '../../dledger/membership/cluster-lineage.ts'
+import type { PeerStatus } from '../../rpc/generated/admin-types.ts'
 import { type Finding, type GroupFacts, type MemberFacts, memberName, runbook } from './status-facts.ts'
 import { canElect, isConnected, majorityOf, type Quorum } from './status-quorum.ts'
+import { denialFinding } from './status-security.ts'
 
 /** The peer protocol's refusal of a connection that was meant for another member. */
 const MISADDRESSED = /^This is member \d+, not (\d+):/
@@ -16,6 +18,8 @@ const MISADDRESSED = /^This is member \d+, not (\d+):/
 const UPGRADE_PENDING =
   /^(the group uses formats of level \d+ and could use|old entries of ledgers keep segments)/
 
+const TLS_LINK_ADVICE = `correct peerTls.mode or the certificates of these members, and send them SIGHUP (${runbook('peer-tls-fails')})`
+
 /** The findings about availability, the most urgent first. `cli` is the command that starts the CLI. */
 export function availabilityFindings(facts: GroupFacts, quorum: Quorum, cli: string): Finding[] {
   const { members } = facts
@@ -25,6 +29,7 @@ export function availabilityFindings(facts: GroupFacts, quorum: Quorum, cli: str
       : [{ reason: `${quorum.missing}: writes are unavailable`, advice: electionAdvice(quorum, cli) }]),
     ...members.flatMap((member) => memberFindings(member, members, quorum, cli)),
     ...linkFindings(members, quorum),
+    ...members.flatMap(tlsFindings),
     ...refusals(members),
     ...(facts.superseded ?? []).filter((member) => member.status?.role !== 'refused').map(supersededFinding),
   ]
@@ -37,10 +42,14 @@ export function warningsOf(facts: GroupFacts): Finding[] {
   const reported = facts.members.flatMap(({ status }) => status?.nameServerFailures ?? [])
   const endpoints = (facts.failedEndpoints ?? [])
     .filter(({ endpoint }) => !reported.some(({ address }) => address === endpoint))
-    .map(({ endpoint, error }) => ({
-      reason: `endpoint ${endpoint} does not answer: ${error}`,
-      advice: `if ${endpoint} is a name server, start it; if it was a member, remove it from the list of endpoints`,
-    }))
+    .map(({ endpoint, error, denied }) =>
+      denied === undefined
+        ? {
+            reason: `endpoint ${endpoint} does not answer: ${error}`,
+            advice: `if ${endpoint} is a name server, start it; if it was a member, remove it from the list of endpoints`,
+          }
+        : denialFinding(`endpoint ${endpoint}`, denied, error),
+    )
   return [
     ...nameServers,
     ...endpoints,
@@ -56,6 +65,9 @@ function electionAdvice({ voters, brokenLinks }: Quorum, cli: string): string {
   if (voters.some(({ occupant }) => occupant !== undefined && occupant.isForeign)) {
     return `another cluster answers at addresses of this one: check the cluster id and the addresses in each configuration (${runbook('wrong-process-at-an-address')})`
   }
+  if (voters.some(({ denied }) => denied !== undefined)) {
+    return 'first get access to all members that are running: without their answers, this verdict may be wrong'
+  }
   const count = voters.length
   const needed = majorityOf(count)
   const voting = voters.filter(({ status }) => status !== undefined && status.role !== 'refused')
@@ -63,6 +75,7 @@ function electionAdvice({ voters, brokenLinks }: Quorum, cli: string): string {
     return `start at least ${needed - voting.length} more of the ${count} members, or restore the network to them: an election needs ${needed}. Only if the data of a majority is permanently lost, stop a survivor and run: ${cli} member recover -c FILE (${runbook('no-leader')})`
   }
   if (!canElect(voting, needed, brokenLinks)) {
+    if (voting.some(({ status }) => status?.peers.some(isTlsBlocked))) return TLS_LINK_ADVICE
     return `restore the network between the members: enough of them are running, but none reaches a majority (${runbook('network-partition')})`
   }
   const inDoubt = voting.filter(({ status }) => status?.logCondition?.inDoubt === true)
@@ -110,6 +123,7 @@ function memberFindings(
 
 function absence(member: MemberFacts, members: readonly MemberFacts[], quorum: Quorum, cli: string): Finding {
   const who = memberName(member)
+  if (member.denied !== undefined) return denialFinding(who, member.denied, member.error)
   const reason = `${who} does not answer: ${member.error}`
   if (quorum.replicating.includes(member)) {
     return {
@@ -123,7 +137,11 @@ function absence(member: MemberFacts, members: readonly MemberFacts[], quorum: Q
   }
   const replace = replaceAdvice(member, quorum, cli)
   if (member.occupant === undefined) {
-    const advice = `start ${who}, or restore the network to it; it catches up automatically. If its data directory is lost, ${replace}`
+    const moved =
+      quorum.missing === ''
+        ? ` If it already runs at a new address, run: ${cli} member update ${member.id} --peer HOST:PORT --client HOST:PORT.`
+        : ''
+    const advice = `start ${who}, or restore the network to it; it catches up automatically.${moved} If its data directory is lost, ${replace}`
     return { reason, advice }
   }
   // Ids only increase, so a member with a lower id cannot be a successor: it was removed, or has the wrong address.
@@ -153,7 +171,9 @@ function linkFindings(members: readonly MemberFacts[], { brokenLinks }: Quorum):
   return members.flatMap(({ id, status }) => {
     const targets = members
       .filter((to) => isRunning(to) && brokenLinks.some((link) => link.from === id && link.to === to.id))
-      .filter((to) => status?.peers.find((peer) => peer.id === to.id)?.refusal === '')
+      .filter((to) =>
+        status?.peers.some((peer) => peer.id === to.id && peer.refusal === '' && !isTlsBlocked(peer)),
+      )
       .map((to) => `member ${to.id} at ${status?.members.find((one) => one.id === to.id)?.peerEndpoint}`)
     if (targets.length === 0) return []
     const advice = `check firewalls, routes and name resolution between these peer addresses, in both directions; members reconnect automatically (${runbook('network-partition')})`
@@ -161,12 +181,24 @@ function linkFindings(members: readonly MemberFacts[], { brokenLinks }: Quorum):
   })
 }
 
+function isTlsBlocked({ connected, tlsError, refusal }: PeerStatus): boolean {
+  return !connected && (tlsError !== undefined || refusal.includes('peerTls.mode'))
+}
+
+function tlsFindings({ id, status }: MemberFacts): Finding[] {
+  return (status?.peers ?? []).filter(isTlsBlocked).map((peer) => ({
+    reason: `member ${id} cannot connect to member ${peer.id}: ${peer.tlsError ?? peer.refusal}`,
+    advice: TLS_LINK_ADVICE,
+  }))
+}
+
 /** Both sides know a refusal, and a refused member lists it among its problems. Each is reported once. */
 function refusals(members: readonly MemberFacts[]): Finding[] {
   const reported = new Set(members.flatMap(({ status }) => status?.problems ?? []))
   return members.flatMap((member) =>
-    (member.status?.peers ?? []).flatMap(({ id, refusal, connected }) => {
-      if (refusal === '' || reported.has(refusal)) return []
+    (member.status?.peers ?? []).flatMap((peer) => {
+      const { id, refusal, connected } = peer
+      if (refusal === '' || isTlsBlocked(peer) || reported.has(refusal)) return []
       // A member that took over an address remembers, for a while, the connections that were meant for its predecessor.
       const meantFor = MISADDRESSED.exec(refusal)?.[1]
       if (connected && meantFor !== undefined && !members.some((one) => one.id === Number(meantFor)))
@@ -192,9 +224,12 @@ function nameServerWarnings(members: readonly MemberFacts[]): Finding[] {
   return [...new Set(failures.map(({ address }) => address))].sort().map((address) => {
     const own = failures.filter((failure) => failure.address === address)
     const who = `member${own.length === 1 ? '' : 's'} ${own.map(({ id }) => id).join(', ')}`
+    const error = own[0]?.error ?? ''
     return {
-      reason: `${who} cannot register with name server ${address}: ${own[0]?.error}`,
-      advice: `start name server ${address}, or restore the network to it (${runbook('name-server-down')})`,
+      reason: `${who} cannot register with name server ${address}: ${error}`,
+      advice: /certificate|TLS|SSL/.test(error)
+        ? `correct peerTls.mode or the certificates of name server ${address} and of the members (${runbook('peer-tls-fails')})`
+        : `start name server ${address}, or restore the network to it (${runbook('name-server-down')})`,
     }
   })
 }

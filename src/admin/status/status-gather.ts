@@ -7,7 +7,8 @@ import { describeError } from '../../client/error-description.ts'
 import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import type { BrokerGroup } from '../../rpc/generated/namesrv-types.ts'
-import type { GroupFacts, MemberFacts } from './status-facts.ts'
+import type { Denial, GroupFacts, MemberFacts } from './status-facts.ts'
+import { denialOf } from './status-security.ts'
 
 export const ASK_MS_MAX = 1_500
 /** A name server or a stale member names members, which name the current ones, which may name one more. */
@@ -39,6 +40,7 @@ interface Answer {
   readonly status?: MemberStatus
   readonly groups?: readonly BrokerGroup[]
   readonly error?: string
+  readonly denied?: Denial | undefined
 }
 
 /** All groups that the entry points know, or one nameless group of the entry points if nobody answers. */
@@ -61,19 +63,22 @@ export async function gather(entries: readonly string[], ask: Ask): Promise<read
   }
   const listings = currentListings(wanted(), answers)
   if (listings.length === 0) {
-    const members = answers.map(({ address, error = 'a name server with which no group is registered' }) => ({
-      id: 0,
-      endpoint: address,
-      status: undefined,
-      error,
-    }))
+    const members = answers.map(
+      ({ address, denied, error = 'a name server with which no group is registered' }) => ({
+        id: 0,
+        endpoint: address,
+        status: undefined,
+        error,
+        denied,
+      }),
+    )
     return [{ group: '', members }]
   }
   const isListed = (address: string): boolean =>
     listings.some(({ places }) => places.some(({ endpoint }) => endpoint === address))
-  const failedEndpoints = answers.flatMap(({ address, error }) =>
+  const failedEndpoints = answers.flatMap(({ address, error, denied }) =>
     error !== undefined && entries.includes(address) && !isListed(address)
-      ? [{ endpoint: address, error }]
+      ? [{ endpoint: address, error, denied }]
       : [],
   )
   return listings.map((listing) => ({
@@ -93,7 +98,7 @@ async function askEntry(address: string, ask: Ask): Promise<Answer> {
     return { address, status: await ask.describeMember(address) }
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error
-    if (error.code !== 'NOT_IMPLEMENTED') return { address, error: whyNot(error) }
+    if (error.code !== 'NOT_IMPLEMENTED') return failure(address, error)
   }
   try {
     return { address, groups: await ask.describeCluster(address) }
@@ -108,7 +113,7 @@ async function askMember(address: string, ask: Ask): Promise<Answer> {
     return { address, status: await ask.describeMember(address) }
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error
-    return { address, error: whyNot(error) }
+    return failure(address, error)
   }
 }
 
@@ -166,13 +171,17 @@ function memberOf({ id, endpoint }: Place, listing: Listing, answer: Answer | un
   if (status === undefined) {
     const error =
       answer?.error ?? (answer === undefined ? 'it was not contacted' : 'a name server has its address')
-    return { id, endpoint, status, error }
+    return { id, endpoint, status, error, denied: answer?.denied }
   }
   const isForeign = !isOf(status, listing)
   if (!isForeign && status.id === id) return { id, endpoint, status, error: '' }
   const origin = isForeign ? ` of group ${status.group} in cluster "${status.clusterId}"` : ''
   const error = `member ${status.id}${origin} has its address`
   return { id, endpoint, status: undefined, error, occupant: { id: status.id, isForeign } }
+}
+
+function failure(address: string, error: BrokerError): Answer {
+  return { address, error: whyNot(error), denied: denialOf(error) }
 }
 
 function whyNot(error: BrokerError): string {

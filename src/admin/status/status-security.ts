@@ -1,5 +1,6 @@
 /** What `status` reports about the security of a group. Pure. */
-import type { MemberFacts } from './status-facts.ts'
+import type { BrokerError } from '../../base/errors.ts'
+import { type Denial, type Finding, type MemberFacts, runbook } from './status-facts.ts'
 
 /** Each distinct note once, with the members that report it. `cli` is the command that starts the CLI. */
 export function securityNotesOf(members: readonly MemberFacts[], cli: string): string[] {
@@ -8,4 +9,29 @@ export function securityNotesOf(members: readonly MemberFacts[], cli: string): s
     const ids = members.filter(({ status }) => status?.securityNotes.includes(note)).map(({ id }) => id)
     return `member${ids.length === 1 ? '' : 's'} ${ids.join(', ')}: ${note.replaceAll('dledger-cli', () => cli)}`
   })
+}
+
+/** OpenSSL's and Node's words for a handshake that failed, as grpc-js passes them on. */
+const TLS_FAILURE = /certificate|SSL routines|\bERR_(SSL|TLS)_|before secure TLS/i
+
+/** Why a server that is running did not serve a call; `undefined` for any other failure. */
+export function denialOf(error: BrokerError): Denial | undefined {
+  if (error.code === 'TIMEOUT') return undefined
+  if (error.code === 'FORBIDDEN') return /this port requires TLS/.test(error.message) ? 'tls' : 'credentials'
+  return TLS_FAILURE.test(error.message) ? 'tls' : undefined
+}
+
+/** The finding about a server `who` that is running but did not serve `status`. */
+export function denialFinding(who: string, denied: Denial, error: string): Finding {
+  const section = runbook('status-is-denied')
+  if (denied === 'tls') {
+    return {
+      reason: `TLS between this command and ${who} failed: ${error}`,
+      advice: `give the cluster's CA with --ca FILE or DLEDGER_CA, and --cert and --key-file if a client certificate is required; or use --profile FILE (${section})`,
+    }
+  }
+  return {
+    reason: `${who} is running, but refuses this command's credentials: ${error}`,
+    advice: `set DLEDGER_ACCESS_KEY and DLEDGER_SECRET_KEY, or use --profile FILE, for a user that may read the cluster (${section})`,
+  }
 }

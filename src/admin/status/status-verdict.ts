@@ -16,7 +16,7 @@ import {
 } from './status-facts.ts'
 import { availabilityFindings, warningsOf } from './status-findings.ts'
 import { type Quorum, quorumOf, replicationLagOf } from './status-quorum.ts'
-import { securityNotesOf } from './status-security.ts'
+import { denialFinding, securityNotesOf } from './status-security.ts'
 
 /** The commands that advice names. */
 export interface Commands {
@@ -42,7 +42,7 @@ export function judgeGroup(facts: GroupFacts, commands: Commands = { cli: 'dledg
     group: facts.group,
     clusterId: answering[0]?.status?.clusterId ?? '',
     verdict: verdictOf(answering, quorum, findings),
-    summary: summaryOf(facts.members.length, answering.length, quorum),
+    summary: summaryOf(facts.members, answering.length, quorum),
     reasons: findings.map((finding) => finding.reason),
     warnings: warnings.map((warning) => warning.reason),
     securityNotes: securityNotesOf(facts.members, commands.cli),
@@ -62,7 +62,12 @@ function verdictOf(answering: readonly MemberFacts[], quorum: Quorum, findings: 
 }
 
 function nobody(facts: GroupFacts, { dev }: Commands): Finding[] {
-  const reasons = facts.members.map((member) => ({ reason: `${memberName(member)}: ${member.error}` }))
+  const reasons = facts.members.map((member) =>
+    member.denied === undefined
+      ? { reason: `${memberName(member)}: ${member.error}` }
+      : denialFinding(memberName(member), member.denied, member.error),
+  )
+  if (facts.members.some(({ denied }) => denied !== undefined)) return reasons
   const advice =
     dev !== undefined && facts.group === ''
       ? `name a member or a name server with --endpoints HOST:PORT or DLEDGER_ENDPOINTS. For a local development cluster, run: ${dev}`
@@ -100,8 +105,14 @@ function digests(answering: readonly MemberFacts[]): Finding[] {
   }))
 }
 
-function summaryOf(count: number, answering: number, quorum: Quorum): string {
-  const answers = `${answering} of ${count} member${count === 1 ? '' : 's'} answer${answering === 1 ? 's' : ''}`
+function summaryOf(members: readonly MemberFacts[], answering: number, quorum: Quorum): string {
+  const count = members.length
+  const denied = members.filter((member) => member.denied !== undefined).length
+  const ofAll = `of ${count} member${count === 1 ? '' : 's'}`
+  if (answering === 0 && denied > 0)
+    return `this command has no access to ${denied} ${ofAll}, so the state is unknown`
+  const noAccess = denied === 0 ? '' : `, ${denied} den${denied === 1 ? 'ies' : 'y'} access`
+  const answers = `${answering} ${ofAll} answer${answering === 1 ? 's' : ''}${noAccess}`
   if (quorum.missing !== '') return `${answers}, no leader is known`
   return `${answers}, ${quorum.margin} more may fail, member ${quorum.leaderId} leads in term ${quorum.term}`
 }

@@ -24,8 +24,9 @@ export function statusText(groups: readonly GroupVerdict[], paint: Paint, width?
 
 function groupText(group: GroupVerdict, paint: Paint, width: number | undefined): string {
   const name = group.group === '' ? 'The cluster' : `Group ${group.group}`
+  const isDenied = group.verdict === 'unreachable' && group.members.some(({ denied }) => denied !== undefined)
   return [
-    `${name} is ${paint(group.verdict, group.verdict.toUpperCase())}: ${group.summary}.`,
+    `${name} is ${paint(group.verdict, isDenied ? 'NOT ACCESSIBLE' : group.verdict.toUpperCase())}: ${group.summary}.`,
     ...labelled('why', group.reasons),
     ...labelled('warn', group.warnings),
     ...labelled('do', group.advice),
@@ -35,6 +36,7 @@ function groupText(group: GroupVerdict, paint: Paint, width: number | undefined)
       member.status === undefined ? { from: CELLS_BEFORE_ERROR, text: member.error } : undefined,
     ),
     ...notesOf(group),
+    ...securityLines(group.members),
   ].join('\n')
 }
 
@@ -52,6 +54,20 @@ function notesOf({ members, leaderId }: GroupVerdict): string[] {
   ]
 }
 
+/** The modes of the members, in one line for each combination. */
+function securityLines(members: readonly MemberFacts[]): string[] {
+  const ids = new Map<string, number[]>()
+  for (const { id, status } of members) {
+    if (status === undefined) continue
+    const { peerTlsMode = 'off', clientTlsMode = 'optional', authMode = 'off' } = status
+    const modes = `peerTls.mode ${peerTlsMode}, tls.mode ${clientTlsMode}, auth.mode ${authMode}`
+    ids.set(modes, [...(ids.get(modes) ?? []), id])
+  }
+  return [...ids].map(
+    ([modes, own]) => `Security of member${own.length === 1 ? '' : 's'} ${own.join(', ')}: ${modes}.`,
+  )
+}
+
 function labelled(label: string, sentences: readonly string[]): string[] {
   return sentences.map((sentence, at) => `  ${(at === 0 ? label : '').padEnd(4)} ${sentence}`)
 }
@@ -67,7 +83,11 @@ function columnsOf(members: readonly MemberFacts[]): readonly Column<MemberFacts
   return [
     { head: 'MEMBER', worth: 9, cell: (member) => (member.id === 0 ? '?' : String(member.id)) },
     { head: 'ENDPOINT', worth: 9, cell: (member) => member.endpoint },
-    { head: 'ROLE', worth: 9, cell: (member) => member.status?.role ?? 'unreachable' },
+    {
+      head: 'ROLE',
+      worth: 9,
+      cell: (member) => member.status?.role ?? (member.denied === undefined ? 'unreachable' : 'no access'),
+    },
     number('TERM', 8, (member) => member.status?.term),
     number('LAST', 5, (member) => member.status?.lastIndex),
     number('COMMITTED', 7, (member) => member.status?.commitIndex),
@@ -122,8 +142,8 @@ export function statusJson(groups: readonly GroupVerdict[]): object {
 }
 
 function memberJson(member: MemberFacts, committed: number): object {
-  const { id, endpoint, status, error } = member
-  if (status === undefined) return { id, endpoint, role: 'unreachable', error }
+  const { id, endpoint, status, error, denied } = member
+  if (status === undefined) return { id, endpoint, role: 'unreachable', error, denied }
   const { members, digests, ...facts } = status
   return {
     ...facts,

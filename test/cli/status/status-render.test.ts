@@ -15,7 +15,7 @@ test('the verdict comes first, then why, what to do, and all members', () => {
     [
       'Group broker-0 is DEGRADED: 2 of 3 members answer, 0 more may fail, member 1 leads in term 2.',
       '  why  member 3 (127.0.0.1:8083) does not answer: connection refused',
-      '  do   start member 3 (127.0.0.1:8083), or restore the network to it; it catches up automatically. If its data directory is lost, start a new member and run: dledger-cli member replace 3 --peer HOST:PORT --client HOST:PORT (docs/operating/runbook.md#lost-data-directory)',
+      '  do   start member 3 (127.0.0.1:8083), or restore the network to it; it catches up automatically. If it already runs at a new address, run: dledger-cli member update 3 --peer HOST:PORT --client HOST:PORT. If its data directory is lost, start a new member and run: dledger-cli member replace 3 --peer HOST:PORT --client HOST:PORT (docs/operating/runbook.md#lost-data-directory)',
       '',
       'MEMBER  ENDPOINT        ROLE         TERM  LAST  COMMITTED  APPLIED  LAG  DIGEST    UPTIME          DISK  SCRUB  VERSION  FORMATS',
       '1       127.0.0.1:8081  leader          2  2060       2060     2060    0  aaaa0000    1m1s  46.6 GB free   25 %  0.1.0          2',
@@ -23,6 +23,7 @@ test('the verdict comes first, then why, what to do, and all members', () => {
       '3       127.0.0.1:8083  unreachable  connection refused',
       '',
       'Deduplication window: 2m (41 messages).',
+      'Security of members 1, 2: peerTls.mode off, tls.mode optional, auth.mode off.',
     ].join('\n'),
   )
 })
