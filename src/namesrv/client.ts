@@ -3,17 +3,22 @@
  * when it is poked. A name server that is away is no reason to stop or to wait: each is told by itself. One that
  * starts again knows nothing, so the end of a connection is a reason to tell it again.
  */
+import { createSecureContext } from 'node:tls'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Clock, Logger } from '../base/ports.ts'
+import type { PeerTlsMode } from '../config/config.ts'
 import { openClient, type StreamingClient } from '../rpc/client.ts'
 import type { Draft } from '../rpc/draft.ts'
 import type { NameServerCalls, RegisterRequest } from '../rpc/generated/namesrv-types.ts'
+import type { TlsMaterial } from '../rpc/tls/tls-material.ts'
+import { HARDENED_TLS_OPTIONS } from '../rpc/tls/tls-options.ts'
 
 export const REGISTER_EVERY_MS = 30_000
 /** After a failure a name server is told again sooner, so that one that was restarted is soon complete. */
 export const REGISTER_RETRY_MS = 5_000
 export const REGISTER_TIMEOUT_MS = 3_000
 const LOG_EVERY_MS = 60_000
+const SERVICE = 'dledger.v1.NameServer'
 
 /** Tells one name server. Rejects when it was not told. */
 export type Register = (address: string, request: RegisterRequest, signal: AbortSignal) => Promise<void>
@@ -105,11 +110,22 @@ export class Registrar {
   }
 }
 
+/** How a member registers: with TLS from `prefer` on, and in `prefer` in plaintext where TLS fails. */
+export interface RegistrationTls {
+  readonly mode: PeerTlsMode
+  readonly credentials: TlsMaterial
+}
+
+type Client = StreamingClient<NameServerCalls>
+
 /** The real way to tell name servers: one connection to each, kept open until `close`. */
 export class NameServerClients {
-  readonly #open = new Map<string, StreamingClient<NameServerCalls>>()
-  /** The name servers that were told over the connection that is open. */
-  readonly #told = new Set<string>()
+  readonly #plaintext = new Map<string, Client>()
+  readonly #secure = new Map<string, Client>()
+  /** The clients whose name server was told over the connection that is open. */
+  readonly #told = new WeakSet<Client>()
+  readonly #notes = new Map<string, readonly string[]>()
+  #tls: RegistrationTls | undefined
   readonly #forgotten: () => void
 
   /** `forgotten` is called when a name server that was told has ended or is out of reach: it may know nothing now. */
@@ -117,7 +133,18 @@ export class NameServerClients {
     this.#forgotten = forgotten
   }
 
-  /** Calls one name server. Rejects with `BrokerError`. */
+  /** What the latest successful registrations showed about the security of the name servers, in sentences. */
+  get securityNotes(): string[] {
+    return [...this.#notes.values()].flat()
+  }
+
+  /** Registrations use these settings from now on. */
+  setTls(tls: RegistrationTls | undefined): void {
+    this.#tls = tls
+    this.close()
+  }
+
+  /** Calls one name server in plaintext. Rejects with `BrokerError`. */
   call<Name extends keyof NameServerCalls>(
     address: string,
     name: Name,
@@ -129,11 +156,33 @@ export class NameServerClients {
 
   /** For `RegistrarOptions`. */
   readonly register: Register = async (address, request, signal) => {
-    await this.call(address, 'Register', request, { timeoutMs: REGISTER_TIMEOUT_MS, signal })
-    if (signal.aborted || this.#told.has(address)) return
-    this.#told.add(address)
-    this.#client(address).whenLost(() => {
-      this.#told.delete(address)
+    const tls = this.#tls
+    if (tls?.mode !== 'prefer' && tls?.mode !== 'required') return this.#tell(this.#client(address), address, request, signal)
+    const client = this.#secureClient(address, tls.credentials)
+    try {
+      await this.#tell(client, address, request, signal)
+      this.#drop(this.#plaintext, address)
+    } catch (error) {
+      const hasNoConnection = error instanceof BrokerError && error.code === 'CLOSED'
+      if (!hasNoConnection || tls !== this.#tls) throw error
+      // An open channel would repeat the failing handshake twice a second.
+      this.#drop(this.#secure, address)
+      if (tls.mode === 'required') throw error
+      await this.#tell(this.#client(address), address, request, signal).catch(() => Promise.reject(error))
+      const note = `registration with name server ${address} is plaintext, because TLS failed: ${error.message}`
+      this.#notes.set(address, [...(this.#notes.get(address) ?? []), note])
+    }
+  }
+
+  async #tell(client: Client, address: string, request: RegisterRequest, signal: AbortSignal): Promise<void> {
+    const { securityNote } = await client.call('Register', request, { timeoutMs: REGISTER_TIMEOUT_MS, signal })
+    const isOpen = this.#plaintext.get(address) === client || this.#secure.get(address) === client
+    if (signal.aborted || !isOpen) return
+    this.#notes.set(address, securityNote === undefined ? [] : [`name server ${address}: ${securityNote}`])
+    if (this.#told.has(client)) return
+    this.#told.add(client)
+    client.whenLost(() => {
+      this.#told.delete(client)
       this.#forgotten()
     })
   }
@@ -159,24 +208,35 @@ export class NameServerClients {
 
   /** Closes the connections to all name servers except these. */
   retain(addresses: readonly string[]): void {
-    for (const [address, client] of this.#open) {
+    for (const address of [...this.#plaintext.keys(), ...this.#secure.keys()]) {
       if (addresses.includes(address)) continue
-      client.close()
-      this.#open.delete(address)
-      this.#told.delete(address)
+      this.#drop(this.#plaintext, address)
+      this.#drop(this.#secure, address)
+      this.#notes.delete(address)
     }
   }
 
   close(): void {
-    for (const client of this.#open.values()) client.close()
-    this.#open.clear()
+    this.retain([])
   }
 
-  #client(address: string): StreamingClient<NameServerCalls> {
-    const known = this.#open.get(address)
+  #drop(clients: Map<string, Client>, address: string): void {
+    clients.get(address)?.close()
+    clients.delete(address)
+  }
+
+  #client(address: string): Client {
+    const client = this.#plaintext.get(address) ?? openClient<NameServerCalls>({ service: SERVICE, address })
+    this.#plaintext.set(address, client)
+    return client
+  }
+
+  #secureClient(address: string, credentials: TlsMaterial): Client {
+    const known = this.#secure.get(address)
     if (known !== undefined) return known
-    const opened = openClient<NameServerCalls>({ service: 'dledger.v1.NameServer', address })
-    this.#open.set(address, opened)
-    return opened
+    const context = createSecureContext({ ...HARDENED_TLS_OPTIONS, ...credentials })
+    const client = openClient<NameServerCalls>({ service: SERVICE, address, tls: { context } })
+    this.#secure.set(address, client)
+    return client
   }
 }

@@ -6,10 +6,11 @@ import { HealthImplementation } from 'grpc-health-check'
 import { type NamesrvConfig, splitEndpoint } from '../config/config.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { Clock, Logger } from '../base/ports.ts'
-import { bindHost } from '../rpc/bind-address.ts'
+import { bindHost, isLoopback } from '../rpc/bind-address.ts'
 import { grpcJsTransport } from '../rpc/grpc-js/transport.ts'
 import { PROTO_FOLDER } from '../rpc/protos.ts'
 import { type RpcServer, startRpcServer } from '../rpc/transport/server.ts'
+import { NameServerSecurity, type SecurityConfig } from './security.ts'
 import { nameService } from './service.ts'
 
 /** What the process gives. */
@@ -18,20 +19,46 @@ export interface NameServerDependencies {
   readonly logger: Logger
 }
 
-/** Listens and serves. Rejects with `BrokerError` CONFIG_INVALID when the address cannot be used. */
+/** A name server that listens. */
+export interface NameServer extends Pick<RpcServer, 'port' | 'close'>, AsyncDisposable {
+  /** Loads the TLS settings and returns the step that applies them. Rejects with CONFIG_INVALID and changes nothing. */
+  prepareReload(config: SecurityConfig): Promise<() => void>
+}
+
+/** Listens and serves. Rejects with `BrokerError` CONFIG_INVALID when the address or a TLS file cannot be used. */
 export async function startNameServer(
-  config: Pick<NamesrvConfig, 'listen'>,
+  config: Pick<NamesrvConfig, 'listen'> & SecurityConfig,
   dependencies: NameServerDependencies,
-): Promise<RpcServer> {
+): Promise<NameServer> {
   const place = splitEndpoint(config.listen)
   if (place === undefined) throw new BrokerError('CONFIG_INVALID', `"${config.listen}" is not host:port`)
   const statusPaths = new Set(['/dledger.v1.NameServer/DescribeCluster'])
-  const methods = nameService(dependencies)
   const transport = grpcJsTransport(addStandardServices)
   const host = await bindHost(place.host, dependencies)
-  const server = await startRpcServer({ ...place, host, ...dependencies, methods, statusPaths, transport })
+  const security = new NameServerSecurity(isLoopback(host) || host === 'localhost', dependencies.clock, dependencies.logger)
+  const apply = await security.prepare(config)
+  apply()
+  const server = await startRpcServer({
+    ...place,
+    host,
+    ...dependencies,
+    methods: nameService({ ...dependencies, guard: security }),
+    statusPaths,
+    transport,
+    tls: security.tls,
+    admit: security.admit,
+    isEnforcing: () => security.isEnforcing,
+  }).catch(async (error: unknown) => {
+    await security.close()
+    throw error
+  })
+  security.onChange = () => server.setTls(security.tls)
   dependencies.logger.info({ listen: config.listen }, 'name server ready')
-  return server
+  const close = async (graceMs: number): Promise<void> => {
+    await security.close()
+    await server.close(graceMs)
+  }
+  return { port: server.port, close, prepareReload: (next) => security.prepare(next), [Symbol.asyncDispose]: () => close(0) }
 }
 
 /** Adds health and reflection. A name server has nothing to recover, so it is healthy whenever it answers. */

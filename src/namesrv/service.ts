@@ -1,14 +1,24 @@
 /** The calls of dledger.v1.NameServer over a route table. */
 import type { Clock, Logger } from '../base/ports.ts'
 import type { NameServerCalls, RegisterRequest } from '../rpc/generated/namesrv-types.ts'
-import type { Method } from '../rpc/service.ts'
+import type { CallContext, Method } from '../rpc/service.ts'
 import { typedService } from '../rpc/typed-service.ts'
 import { RouteTable } from './route-table.ts'
+
+/** Decides who may register. */
+export interface RegistrationGuard {
+  /** Throws `BrokerError` FORBIDDEN unless the caller may speak for the group of the request. */
+  check(context: CallContext, request: RegisterRequest): void
+  /** What members are to report about the security of this name server. */
+  readonly note: string | undefined
+}
 
 /** What the service needs from outside. */
 export interface NameServiceOptions {
   readonly clock: Clock
   readonly logger: Logger
+  /** Default: anyone may register. */
+  readonly guard?: RegistrationGuard
 }
 
 /** The methods to serve. Each call of this function has a table of its own. */
@@ -16,10 +26,12 @@ export function nameService(options: NameServiceOptions): readonly Method[] {
   const table = new RouteTable()
   const now = (): number => options.clock.mono()
   return typedService<NameServerCalls>('dledger.v1.NameServer', {
-    Register: (_, request) => {
+    Register: (context, request) => {
+      options.guard?.check(context, request)
       logLeader(table, request, now(), options.logger)
       table.register(request, now())
-      return Promise.resolve({})
+      const securityNote = options.guard?.note
+      return Promise.resolve(securityNote === undefined ? {} : { securityNote })
     },
     DescribeCluster: (_, { group, cluster }) =>
       Promise.resolve({ groups: table.groups(now(), group, cluster) }),

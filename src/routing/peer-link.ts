@@ -21,6 +21,7 @@ import {
   type ConnectionEvent,
   type PeerHandlers,
   type PeerIdentity,
+  type PeerTls,
   PeerTransport,
 } from '../dledger/peers/index.ts'
 import type { ConfigurationAt } from '../raft/types.ts'
@@ -65,6 +66,7 @@ export class PeerLink {
   readonly #config: BrokerConfig
   readonly #clock: Clock
   readonly #logger: Logger
+  readonly #tls: () => PeerTls | undefined
   /** The members as the configuration file lists them. */
   readonly #file: readonly MemberAddresses[]
   readonly #overridden: OverriddenAddresses
@@ -82,7 +84,9 @@ export class PeerLink {
   #starting: Promise<void> | undefined
   #serve: Serve | undefined
 
-  constructor(config: BrokerConfig, clock: Clock, logger: Logger) {
+  /** `tls` gives the current settings; call `tlsChanged` when they change. */
+  constructor(config: BrokerConfig, clock: Clock, logger: Logger, tls: () => PeerTls | undefined) {
+    this.#tls = tls
     this.#config = config
     this.#clock = clock
     this.#logger = logger
@@ -97,7 +101,8 @@ export class PeerLink {
     const own = { folderId, startCount, processId: randomUUID(), level: NEWEST_LEVEL }
     const judge = new PeerAdmission(identity, own, members, () => this.#user?.groupLevel() ?? 0)
     const onCrowded = (): void => this.onCrowded()
-    const transport = openTransport(this.#config, { identity, own, onCrowded }, this.#clock, this.#logger, {
+    const parts = { identity, own, onCrowded, tls: this.#tls }
+    const transport = openTransport(this.#config, parts, this.#clock, this.#logger, {
       judgePeer: (greeting) => judge.judge(greeting),
       onRaft: (from, body) => {
         if (this.#reach.has(from)) this.#user?.onRaft(from, body)
@@ -111,6 +116,11 @@ export class PeerLink {
     })
     this.#opened = { identity, members, judge, transport, calls: new InternalCalls(transport) }
     this.#follow()
+  }
+
+  /** See `PeerTransport.tlsChanged`. */
+  tlsChanged(): void {
+    this.#opened?.transport.tlsChanged()
   }
 
   /** Who belongs to the group, as far as is known. */
@@ -150,7 +160,7 @@ export class PeerLink {
       const end = this.#clock.mono() + MEET_MS_MAX
       while (!transport.connected(candidate.id, 'call') || judge.folderOf(candidate.id) === undefined) {
         if (this.#candidateRefusal !== '') throw new BrokerError('PEER_REFUSED', this.#candidateRefusal)
-        if (this.#clock.mono() > end) throw notMet(candidate)
+        if (this.#clock.mono() > end) throw notMet(candidate, transport.tlsFailure(candidate.id))
         await this.#clock.sleep(50, this.#stop.signal)
       }
       return judge.folderOf(candidate.id) ?? ''
@@ -308,13 +318,16 @@ export class PeerLink {
   }
 }
 
+interface TransportParts {
+  readonly identity: IdentityStore
+  readonly own: PeerIdentity
+  readonly onCrowded: () => void
+  readonly tls: () => PeerTls | undefined
+}
+
 function openTransport(
   config: BrokerConfig,
-  {
-    identity,
-    own,
-    onCrowded,
-  }: { readonly identity: IdentityStore; readonly own: PeerIdentity; readonly onCrowded: () => void },
+  { identity, own, onCrowded, tls }: TransportParts,
   clock: Clock,
   logger: Logger,
   handlers: PeerHandlers,
@@ -338,6 +351,7 @@ function openTransport(
       connectTimeoutMs: electionMs,
       silenceMs: electionMs,
       onCrowded,
+      tls,
     },
     handlers,
   )
@@ -368,7 +382,10 @@ function withNewer(
   return [...known, ...file.filter(({ id }) => known.every((member) => member.id !== id))]
 }
 
-function notMet({ id, peer }: MemberAddresses): BrokerError {
+function notMet({ id, peer }: MemberAddresses, tlsFailure: string): BrokerError {
+  if (tlsFailure !== '') {
+    return new BrokerError('PEER_REFUSED', `TLS with member ${id} at ${peer} fails: ${tlsFailure}`)
+  }
   const message = `member ${id} does not answer at ${peer}: start it first, with an empty data folder and "join" in its configuration`
   return new BrokerError('PEER_REFUSED', message)
 }

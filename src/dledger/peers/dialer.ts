@@ -267,7 +267,10 @@ export class Dialer {
     }
     connection.handTo({ frame, ended: (ending, reason) => this.#ended(ending, reason) })
     const about = { peer: this.#peer.id, channel: this.#channel, direction: 'out' } as const
-    this.#options.logger.info({ ...about, address: addressText(this.#address), tls: connection.isTls }, 'peer connected')
+    this.#options.logger.info(
+      { ...about, address: addressText(this.#address), tls: connection.isTls },
+      'peer connected',
+    )
     this.#handlers.onConnection({ type: 'up', ...about })
   }
 

@@ -196,7 +196,12 @@ export class Listener {
     void this.#judge(stranger, connection, hello, greeting)
   }
 
-  async #judge(stranger: Stranger, connection: Connection, hello: Hello, greeting: PeerGreeting): Promise<void> {
+  async #judge(
+    stranger: Stranger,
+    connection: Connection,
+    hello: Hello,
+    greeting: PeerGreeting,
+  ): Promise<void> {
     const verdict = await this.#handlers.judgePeer(greeting)
     if (connection.ended) return
     if (!verdict.accepted) {

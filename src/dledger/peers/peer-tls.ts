@@ -5,9 +5,10 @@
 import { X509Certificate } from 'node:crypto'
 import type { Socket, TcpNetConnectOpts } from 'node:net'
 import { connect, createSecureContext, createServer, type SecureContext, type TLSSocket } from 'node:tls'
+import { HARDENED_TLS_OPTIONS } from '../../rpc/tls/tls-options.ts'
 
 /** TLS 1.3 has neither renegotiation nor weak ciphers, and both ends are this program. */
-const VERSION = { minVersion: 'TLSv1.3' } as const
+const PROTOCOL = { ...HARDENED_TLS_OPTIONS, minVersion: 'TLSv1.3' } as const
 const TLS_HANDSHAKE_RECORD = 0x16
 
 /** Begins the reason in a `helloReply` that refuses the dialer's certificate. */
@@ -25,6 +26,8 @@ export interface PeerTls {
   /** `accept` dials plaintext; `prefer` dials TLS and falls back; `required` neither dials nor accepts plaintext. */
   readonly mode: 'accept' | 'prefer' | 'required'
   readonly credentials: PeerCredentials
+  /** The names that `certificateFault` accepts besides the URI of a member. */
+  readonly names: readonly string[]
   /** Why a certificate with a valid chain is not that of a member of this group; `undefined` if it is. */
   readonly certificateFault: (certificate: X509Certificate) => string | undefined
 }
@@ -33,7 +36,7 @@ const contexts = new WeakMap<PeerCredentials, SecureContext>()
 
 /** Dials with TLS. The socket emits `secureConnect` only if the server has proved to be a member. */
 export function connectTls(target: TcpNetConnectOpts, { credentials, certificateFault }: PeerTls): TLSSocket {
-  const secureContext = contexts.get(credentials) ?? createSecureContext({ ...credentials, ...VERSION })
+  const secureContext = contexts.get(credentials) ?? createSecureContext({ ...credentials, ...PROTOCOL })
   contexts.set(credentials, secureContext)
   return connect({
     ...target,
@@ -71,7 +74,7 @@ export class TlsAcceptor {
   constructor(tls: PeerTls, failed: (from: string | undefined, reason: string) => void) {
     this.tls = tls
     // The certificate is judged here and not by Node, so that the reason can be sent to a misconfigured member.
-    const options = { ...tls.credentials, ...VERSION, requestCert: true, rejectUnauthorized: false }
+    const options = { ...tls.credentials, ...PROTOCOL, requestCert: true, rejectUnauthorized: false }
     this.#server = createServer(options, (socket) => {
       const secured = this.#pending.get(endsOf(socket))
       if (secured === undefined) socket.destroy()
@@ -106,9 +109,10 @@ export function tlsErrorText(error: Error): string {
   return 'reason' in error && typeof error.reason === 'string' ? error.reason : error.message
 }
 
-/** Whether `next` lacks a CA of `previous`, so that established connections may no longer be trusted. */
+/** Whether `next` lacks a CA or a name of `previous`, so that established connections may no longer be trusted. */
 export function withdrawsTrust(previous: PeerTls | undefined, next: PeerTls | undefined): boolean {
   if (previous === undefined || next === undefined) return false
+  if (previous.names.some((name) => !next.names.includes(name))) return true
   const kept = certificatesIn(next.credentials.ca)
   return certificatesIn(previous.credentials.ca).some((certificate) => !kept.includes(certificate))
 }

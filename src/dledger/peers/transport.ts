@@ -136,7 +136,8 @@ export class PeerTransport {
     const mustClose = ({ isTls }: Connection): boolean =>
       isTls ? next === undefined || isDistrusted : next?.mode === 'required'
     this.#listener.dropStrangers(reason)
-    for (const { connection } of this.#allInbound()) if (mustClose(connection)) connection.end('local', reason)
+    for (const { connection } of this.#allInbound())
+      if (mustClose(connection)) connection.end('local', reason)
     for (const dialer of this.#allDialers()) {
       const { attempt } = dialer
       if (attempt === null) dialer.kick()

@@ -1,0 +1,109 @@
+/**
+ * The certificate of a name server, and who may register with it. Reading routes needs no credentials, because a name
+ * server knows no users (docs/decisions/0040-peer-tls.md).
+ */
+import { X509Certificate } from 'node:crypto'
+import { BrokerError } from '../base/errors.ts'
+import type { Clock, Logger } from '../base/ports.ts'
+import type { NamesrvConfig, PeerTlsConfig } from '../config/config.ts'
+import { RefusalLog } from '../rpc/limits/refusal-log.ts'
+import type { Admit, CallContext } from '../rpc/service.ts'
+import { failureOf } from '../rpc/status.ts'
+import { CertificateHolder } from '../rpc/tls/certificate-holder.ts'
+import { memberCertificateFault } from '../rpc/tls/member-certificate.ts'
+import { serverIdentities } from '../rpc/tls/server-identity.ts'
+import type { ServerTls } from '../rpc/transport/port-gate.ts'
+import type { RegistrationGuard } from './service.ts'
+
+const REGISTER_PATH = '/dledger.v1.NameServer/Register'
+
+export type SecurityConfig = Partial<Pick<NamesrvConfig, 'tls' | 'peerTls'>>
+
+export class NameServerSecurity implements RegistrationGuard {
+  /** Called when `tls` has changed. */
+  onChange: () => void = () => undefined
+  readonly #isLoopback: boolean
+  readonly #clock: Clock
+  readonly #logger: Logger
+  readonly #refusals: RefusalLog
+  #peerTls: PeerTlsConfig = { mode: 'off' }
+  #holder: CertificateHolder | undefined
+  /** The cluster in the name server's own certificate. Without one, members of every cluster can register. */
+  #cluster: string | undefined
+
+  constructor(isLoopback: boolean, clock: Clock, logger: Logger) {
+    this.#isLoopback = isLoopback
+    this.#clock = clock
+    this.#logger = logger
+    this.#refusals = new RefusalLog(clock, logger, 'registration refused')
+  }
+
+  get tls(): ServerTls | undefined {
+    return this.#holder && { ...this.#holder.current, mode: 'optional' }
+  }
+
+  get isEnforcing(): boolean {
+    return this.#peerTls.mode === 'required'
+  }
+
+  get note(): string | undefined {
+    const notes = [...this.#openNotes(), ...(this.#holder?.warnings ?? [])]
+    return notes.length === 0 ? undefined : notes.join('; ')
+  }
+
+  /** Loads the files of `config`, and returns the step that applies it. Rejects with CONFIG_INVALID. */
+  async prepare({ tls = {}, peerTls = { mode: 'off' } }: SecurityConfig): Promise<() => void> {
+    const { cert, key, ca, caKey } = tls
+    let holder: CertificateHolder | undefined
+    if (cert !== undefined && key !== undefined) {
+      const use = peerTls.mode === 'off' ? 'client port' : 'namesrv'
+      holder = new CertificateHolder({ paths: { cert, key, ca, caKey }, use }, this.#clock, this.#logger)
+      await holder.start()
+    }
+    return () => {
+      void this.#holder?.close()
+      this.#holder = holder
+      this.#peerTls = peerTls
+      holder?.onChange(() => this.#changed())
+      this.#changed()
+      for (const warning of this.#openNotes()) this.#logger.warn({ warning }, 'the name server is open')
+    }
+  }
+
+  /** Refuses a registration without a member certificate before its body is read. */
+  readonly admit: Admit = (context, path) => {
+    const fault = this.#faultOf(context, { cluster: this.#cluster })
+    if (fault === undefined) return 'authenticated'
+    return path === REGISTER_PATH && this.isEnforcing ? failureOf(this.#refusal(context, fault)) : 'anonymous'
+  }
+
+  check(context: CallContext, { cluster, group }: { readonly cluster: string; readonly group: string }): void {
+    const fault = this.isEnforcing ? this.#faultOf(context, { cluster, group }) : undefined
+    if (fault !== undefined) throw this.#refusal(context, fault)
+  }
+
+  async close(): Promise<void> {
+    await this.#holder?.close()
+  }
+
+  #changed(): void {
+    const own = this.#holder && new X509Certificate(this.#holder.current.cert).subjectAltName
+    this.#cluster = serverIdentities(own)[0]?.cluster
+    this.onChange()
+  }
+
+  #openNotes(): string[] {
+    if (this.isEnforcing || this.#isLoopback) return []
+    return [`anyone who reaches its port can register false routes (peerTls.mode: ${this.#peerTls.mode}); see docs/operating/securing-a-group.md`]
+  }
+
+  #faultOf({ clientCertificate }: CallContext, rule: { cluster: string | undefined; group?: string }): string | undefined {
+    if (clientCertificate === undefined) return 'the connection has no certificate of a trusted CA'
+    return memberCertificateFault(clientCertificate, { ...rule, names: this.#peerTls.names })
+  }
+
+  #refusal({ peer }: CallContext, fault: string): BrokerError {
+    this.#refusals.add({ from: peer, reason: fault })
+    return new BrokerError('FORBIDDEN', `this name server requires a member certificate to register: ${fault}`)
+  }
+}

@@ -1,0 +1,94 @@
+/** Who may register with a name server, and how members fall back. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import type { PeerTlsMode, TlsFiles } from '../../src/config/config.ts'
+import { NameServerClients } from '../../src/namesrv/client.ts'
+import { NameServerSecurity } from '../../src/namesrv/security.ts'
+import { type NameServer, startNameServer } from '../../src/namesrv/server.ts'
+import type { RegisterRequest } from '../../src/rpc/generated/namesrv-types.ts'
+import { RealClock } from '../../src/store/real-clock.ts'
+import { createPki, memberOf, type TestCredentials } from '../support/test-pki.ts'
+import { silentLogger as logger } from './silent-logger.ts'
+
+const clock = new RealClock()
+const folder = mkdtempSync(join(tmpdir(), 'dledger-namesrv-'))
+const tls: TlsFiles = { cert: join(folder, 'cert'), key: join(folder, 'key'), ca: join(folder, 'ca') }
+const REQUEST: RegisterRequest = {
+  clusterId: 'id', cluster: 'c', group: 'g', memberId: 1, members: [], leaderId: 1, term: 1, version: '', topics: [],
+}
+let certificates: Record<'member' | 'client' | 'otherCluster' | 'otherCa', TestCredentials>
+
+beforeAll(async () => {
+  const [pki, other] = await Promise.all([createPki(), createPki()])
+  const own = await pki.issue({ type: 'namesrv', cluster: 'c', hosts: [] })
+  for (const name of ['cert', 'key', 'ca'] as const) writeFileSync(join(folder, name), own[name])
+  certificates = {
+    member: await pki.issue(memberOf('c', 'g')),
+    client: await pki.issue({ type: 'client', name: 'app' }),
+    otherCluster: await pki.issue(memberOf('d', 'g')),
+    otherCa: { ...(await other.issue(memberOf('c', 'g'))), ca: pki.ca },
+  }
+}, 120_000)
+
+afterAll(() => rmSync(folder, { recursive: true, force: true }))
+
+function member(server: NameServer, mode: PeerTlsMode, credentials = certificates.member) {
+  const address = `127.0.0.1:${server.port}`
+  const clients = new NameServerClients()
+  onTestFinished(() => clients.close())
+  clients.setTls({ mode, credentials })
+  return {
+    clients,
+    register: (change: Partial<RegisterRequest> = {}) =>
+      clients.register(address, { ...REQUEST, ...change }, new AbortController().signal),
+    groups: async () => (await clients.call(address, 'DescribeCluster', {}, { timeoutMs: 20_000 })).groups,
+  }
+}
+
+test('in mode required, only a member registers and only its own group, and anyone reads', async () => {
+  await using server = await startNameServer({ listen: '127.0.0.1:0', tls, peerTls: { mode: 'required' } }, { clock, logger })
+  const refusal = { code: 'FORBIDDEN', message: expect.stringContaining('requires a member certificate') }
+  await expect(member(server, 'off').register()).rejects.toMatchObject(refusal)
+  for (const kind of ['client', 'otherCa'] as const) {
+    await expect(member(server, 'required', certificates[kind]).register()).rejects.toMatchObject(refusal)
+  }
+  await expect(member(server, 'required', certificates.otherCluster).register({ cluster: 'd' })).rejects.toMatchObject(refusal)
+  await expect(member(server, 'required').register({ group: 'h' })).rejects.toMatchObject(refusal)
+  expect(await member(server, 'off').groups()).toEqual([])
+  await member(server, 'required').register()
+  expect(await member(server, 'off').groups()).toMatchObject([{ group: 'g' }])
+})
+
+test('prefer falls back with a note until the name server has TLS, and required does not', async () => {
+  await using server = await startNameServer({ listen: '127.0.0.1:0' }, { clock, logger })
+  const [strict, lenient, open] = [member(server, 'required'), member(server, 'prefer'), member(server, 'off')]
+  await expect(strict.register()).rejects.toThrow(/TLS/)
+  expect(await open.groups()).toEqual([])
+  await lenient.register()
+  await open.register()
+  expect(lenient.clients.securityNotes).toEqual([expect.stringContaining('is plaintext')])
+  const apply = await server.prepareReload({ tls, peerTls: { mode: 'required' } })
+  apply()
+  await strict.register()
+  await lenient.register()
+  expect(lenient.clients.securityNotes).toEqual([])
+  await expect(open.register()).rejects.toMatchObject({ code: 'FORBIDDEN' })
+})
+
+test('a member does not register with a name server of another CA', async () => {
+  await using server = await startNameServer({ listen: '127.0.0.1:0', tls }, { clock, logger })
+  const distrusting = { ...certificates.member, ca: (await createPki()).ca }
+  await expect(member(server, 'required', distrusting).register()).rejects.toThrow(/certificate/)
+  expect(await member(server, 'off').groups()).toEqual([])
+})
+
+test('a name server that is open to the network has a note until it requires certificates', async () => {
+  const security = new NameServerSecurity(false, clock, logger)
+  onTestFinished(() => security.close())
+  expect(security.note).toContain('can register false routes')
+  const apply = await security.prepare({ tls, peerTls: { mode: 'required' } })
+  apply()
+  expect(security.note).toBeUndefined()
+})
