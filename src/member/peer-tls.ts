@@ -1,7 +1,10 @@
 /** The settings that a member process uses toward its peers and name servers. They follow reloads and the certificate. */
 import { isDeepStrictEqual } from 'node:util'
-import type { BrokerConfig, PeerTlsConfig } from '../config/config.ts'
+import { openPeerPortNote } from '../admin/status/peer-notes.ts'
+import type { AuthMode, BrokerConfig, PeerTlsConfig, PeerTlsMode } from '../config/config.ts'
 import type { PeerTls } from '../dledger/peers/index.ts'
+import { addressOf } from '../routing/peer-link.ts'
+import { isLoopback } from '../rpc/bind-address.ts'
 import type { CertificateSource } from '../rpc/tls/certificate-holder.ts'
 import { memberCertificateFault } from '../rpc/tls/member-certificate.ts'
 
@@ -25,6 +28,21 @@ export class MemberPeerTls {
     return this.#current
   }
 
+  get mode(): PeerTlsMode {
+    return this.#config.mode
+  }
+
+  /** The note about a peer port that accepts plaintext, if there is one. `listen` is its bind address. */
+  portNotes(listen: string, authMode: AuthMode): string[] {
+    const { host } = addressOf(listen)
+    const note = openPeerPortNote({
+      peerTlsMode: this.mode,
+      authMode,
+      isLoopback: isLoopback(host) || host === 'localhost',
+    })
+    return note === undefined ? [] : [note]
+  }
+
   /** Calls `listener` now and after each change. It replaces the previous listener. */
   follow(listener: () => void): void {
     this.#listener = listener
@@ -45,7 +63,12 @@ export class MemberPeerTls {
     this.#current =
       mode === 'off' || ca === undefined
         ? undefined
-        : { mode, credentials: { cert, key, ca }, names, certificateFault: (one) => memberCertificateFault(one, rule) }
+        : {
+            mode,
+            credentials: { cert, key, ca },
+            names,
+            certificateFault: (one) => memberCertificateFault(one, rule),
+          }
     this.#listener()
   }
 }

@@ -141,7 +141,7 @@ export class NameServerClients {
   /** Registrations use these settings from now on. */
   setTls(tls: RegistrationTls | undefined): void {
     this.#tls = tls
-    this.close()
+    for (const address of this.#secure.keys()) this.#drop(this.#secure, address)
   }
 
   /** Calls one name server in plaintext. Rejects with `BrokerError`. */
@@ -157,7 +157,8 @@ export class NameServerClients {
   /** For `RegistrarOptions`. */
   readonly register: Register = async (address, request, signal) => {
     const tls = this.#tls
-    if (tls?.mode !== 'prefer' && tls?.mode !== 'required') return this.#tell(this.#client(address), address, request, signal)
+    if (tls?.mode !== 'prefer' && tls?.mode !== 'required')
+      return this.#tell(this.#client(address), address, request, signal)
     const client = this.#secureClient(address, tls.credentials)
     try {
       await this.#tell(client, address, request, signal)
@@ -175,7 +176,10 @@ export class NameServerClients {
   }
 
   async #tell(client: Client, address: string, request: RegisterRequest, signal: AbortSignal): Promise<void> {
-    const { securityNote } = await client.call('Register', request, { timeoutMs: REGISTER_TIMEOUT_MS, signal })
+    const { securityNote } = await client.call('Register', request, {
+      timeoutMs: REGISTER_TIMEOUT_MS,
+      signal,
+    })
     const isOpen = this.#plaintext.get(address) === client || this.#secure.get(address) === client
     if (signal.aborted || !isOpen) return
     this.#notes.set(address, securityNote === undefined ? [] : [`name server ${address}: ${securityNote}`])

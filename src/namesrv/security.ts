@@ -9,13 +9,14 @@ import type { NamesrvConfig, PeerTlsConfig } from '../config/config.ts'
 import { RefusalLog } from '../rpc/limits/refusal-log.ts'
 import type { Admit, CallContext } from '../rpc/service.ts'
 import { failureOf } from '../rpc/status.ts'
-import { CertificateHolder } from '../rpc/tls/certificate-holder.ts'
+import { CertificateHolder, type CertificateOrigin } from '../rpc/tls/certificate-holder.ts'
 import { memberCertificateFault } from '../rpc/tls/member-certificate.ts'
 import { serverIdentities } from '../rpc/tls/server-identity.ts'
 import type { ServerTls } from '../rpc/transport/port-gate.ts'
 import type { RegistrationGuard } from './service.ts'
 
 const REGISTER_PATH = '/dledger.v1.NameServer/Register'
+const OFF: PeerTlsConfig = { mode: 'off' }
 
 export type SecurityConfig = Partial<Pick<NamesrvConfig, 'tls' | 'peerTls'>>
 
@@ -26,7 +27,7 @@ export class NameServerSecurity implements RegistrationGuard {
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #refusals: RefusalLog
-  #peerTls: PeerTlsConfig = { mode: 'off' }
+  #peerTls = OFF
   #holder: CertificateHolder | undefined
   /** The cluster in the name server's own certificate. Without one, members of every cluster can register. */
   #cluster: string | undefined
@@ -52,18 +53,14 @@ export class NameServerSecurity implements RegistrationGuard {
   }
 
   /** Loads the files of `config`, and returns the step that applies it. Rejects with CONFIG_INVALID. */
-  async prepare({ tls = {}, peerTls = { mode: 'off' } }: SecurityConfig): Promise<() => void> {
-    const { cert, key, ca, caKey } = tls
-    let holder: CertificateHolder | undefined
-    if (cert !== undefined && key !== undefined) {
-      const use = peerTls.mode === 'off' ? 'client port' : 'namesrv'
-      holder = new CertificateHolder({ paths: { cert, key, ca, caKey }, use }, this.#clock, this.#logger)
-      await holder.start()
-    }
+  async prepare(config: SecurityConfig): Promise<() => void> {
+    const origin = certificateOrigin(config)
+    const holder = origin && new CertificateHolder(origin, this.#clock, this.#logger.child({ part: 'tls' }))
+    await holder?.start()
     return () => {
       void this.#holder?.close()
       this.#holder = holder
-      this.#peerTls = peerTls
+      this.#peerTls = config.peerTls ?? OFF
       holder?.onChange(() => this.#changed())
       this.#changed()
       for (const warning of this.#openNotes()) this.#logger.warn({ warning }, 'the name server is open')
@@ -77,7 +74,10 @@ export class NameServerSecurity implements RegistrationGuard {
     return path === REGISTER_PATH && this.isEnforcing ? failureOf(this.#refusal(context, fault)) : 'anonymous'
   }
 
-  check(context: CallContext, { cluster, group }: { readonly cluster: string; readonly group: string }): void {
+  check(
+    context: CallContext,
+    { cluster, group }: { readonly cluster: string; readonly group: string },
+  ): void {
     const fault = this.isEnforcing ? this.#faultOf(context, { cluster, group }) : undefined
     if (fault !== undefined) throw this.#refusal(context, fault)
   }
@@ -94,16 +94,34 @@ export class NameServerSecurity implements RegistrationGuard {
 
   #openNotes(): string[] {
     if (this.isEnforcing || this.#isLoopback) return []
-    return [`anyone who reaches its port can register false routes (peerTls.mode: ${this.#peerTls.mode}); see docs/operating/securing-a-group.md`]
+    return [
+      `anyone who reaches its port can register false routes (peerTls.mode: ${this.#peerTls.mode}); see docs/operating/securing-a-group.md`,
+    ]
   }
 
-  #faultOf({ clientCertificate }: CallContext, rule: { cluster: string | undefined; group?: string }): string | undefined {
+  #faultOf(
+    { clientCertificate }: CallContext,
+    rule: { cluster: string | undefined; group?: string },
+  ): string | undefined {
     if (clientCertificate === undefined) return 'the connection has no certificate of a trusted CA'
     return memberCertificateFault(clientCertificate, { ...rule, names: this.#peerTls.names })
   }
 
   #refusal({ peer }: CallContext, fault: string): BrokerError {
     this.#refusals.add({ from: peer, reason: fault })
-    return new BrokerError('FORBIDDEN', `this name server requires a member certificate to register: ${fault}`)
+    return new BrokerError(
+      'FORBIDDEN',
+      `this name server requires a member certificate to register: ${fault}`,
+    )
   }
+}
+
+/** `undefined` for a name server without TLS. */
+export function certificateOrigin({
+  tls = {},
+  peerTls = OFF,
+}: SecurityConfig): CertificateOrigin | undefined {
+  const { cert, key, ca, caKey } = tls
+  if (cert === undefined || key === undefined) return undefined
+  return { paths: { cert, key, ca, caKey }, use: peerTls.mode === 'off' ? 'client port' : 'namesrv' }
 }

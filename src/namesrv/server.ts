@@ -35,7 +35,11 @@ export async function startNameServer(
   const statusPaths = new Set(['/dledger.v1.NameServer/DescribeCluster'])
   const transport = grpcJsTransport(addStandardServices)
   const host = await bindHost(place.host, dependencies)
-  const security = new NameServerSecurity(isLoopback(host) || host === 'localhost', dependencies.clock, dependencies.logger)
+  const security = new NameServerSecurity(
+    isLoopback(host) || host === 'localhost',
+    dependencies.clock,
+    dependencies.logger,
+  )
   const apply = await security.prepare(config)
   apply()
   const server = await startRpcServer({
@@ -58,7 +62,12 @@ export async function startNameServer(
     await security.close()
     await server.close(graceMs)
   }
-  return { port: server.port, close, prepareReload: (next) => security.prepare(next), [Symbol.asyncDispose]: () => close(0) }
+  return {
+    port: server.port,
+    close,
+    prepareReload: (next) => security.prepare(next),
+    [Symbol.asyncDispose]: () => close(0),
+  }
 }
 
 /** Adds health and reflection. A name server has nothing to recover, so it is healthy whenever it answers. */

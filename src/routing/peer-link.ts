@@ -84,7 +84,7 @@ export class PeerLink {
   #starting: Promise<void> | undefined
   #serve: Serve | undefined
 
-  /** `tls` gives the current settings; call `tlsChanged` when they change. */
+  /** `tls` gives the current settings; call `transport.tlsChanged` when they change. */
   constructor(config: BrokerConfig, clock: Clock, logger: Logger, tls: () => PeerTls | undefined) {
     this.#tls = tls
     this.#config = config
@@ -116,11 +116,6 @@ export class PeerLink {
     })
     this.#opened = { identity, members, judge, transport, calls: new InternalCalls(transport) }
     this.#follow()
-  }
-
-  /** See `PeerTransport.tlsChanged`. */
-  tlsChanged(): void {
-    this.#opened?.transport.tlsChanged()
   }
 
   /** Who belongs to the group, as far as is known. */

@@ -16,7 +16,15 @@ const clock = new RealClock()
 const folder = mkdtempSync(join(tmpdir(), 'dledger-namesrv-'))
 const tls: TlsFiles = { cert: join(folder, 'cert'), key: join(folder, 'key'), ca: join(folder, 'ca') }
 const REQUEST: RegisterRequest = {
-  clusterId: 'id', cluster: 'c', group: 'g', memberId: 1, members: [], leaderId: 1, term: 1, version: '', topics: [],
+  clusterId: 'id',
+  cluster: 'c',
+  group: 'g',
+  memberId: 1,
+  members: [],
+  leaderId: 1,
+  term: 1,
+  version: '',
+  topics: [],
 }
 let certificates: Record<'member' | 'client' | 'otherCluster' | 'otherCa', TestCredentials>
 
@@ -48,13 +56,18 @@ function member(server: NameServer, mode: PeerTlsMode, credentials = certificate
 }
 
 test('in mode required, only a member registers and only its own group, and anyone reads', async () => {
-  await using server = await startNameServer({ listen: '127.0.0.1:0', tls, peerTls: { mode: 'required' } }, { clock, logger })
+  await using server = await startNameServer(
+    { listen: '127.0.0.1:0', tls, peerTls: { mode: 'required' } },
+    { clock, logger },
+  )
   const refusal = { code: 'FORBIDDEN', message: expect.stringContaining('requires a member certificate') }
   await expect(member(server, 'off').register()).rejects.toMatchObject(refusal)
   for (const kind of ['client', 'otherCa'] as const) {
     await expect(member(server, 'required', certificates[kind]).register()).rejects.toMatchObject(refusal)
   }
-  await expect(member(server, 'required', certificates.otherCluster).register({ cluster: 'd' })).rejects.toMatchObject(refusal)
+  await expect(
+    member(server, 'required', certificates.otherCluster).register({ cluster: 'd' }),
+  ).rejects.toMatchObject(refusal)
   await expect(member(server, 'required').register({ group: 'h' })).rejects.toMatchObject(refusal)
   expect(await member(server, 'off').groups()).toEqual([])
   await member(server, 'required').register()
@@ -63,7 +76,11 @@ test('in mode required, only a member registers and only its own group, and anyo
 
 test('prefer falls back with a note until the name server has TLS, and required does not', async () => {
   await using server = await startNameServer({ listen: '127.0.0.1:0' }, { clock, logger })
-  const [strict, lenient, open] = [member(server, 'required'), member(server, 'prefer'), member(server, 'off')]
+  const [strict, lenient, open] = [
+    member(server, 'required'),
+    member(server, 'prefer'),
+    member(server, 'off'),
+  ]
   await expect(strict.register()).rejects.toThrow(/TLS/)
   expect(await open.groups()).toEqual([])
   await lenient.register()

@@ -1,6 +1,6 @@
 /** A member's own state in one answer, for `dledger-cli status` and tests. */
 import type { NodeId } from '../../base/brand.ts'
-import type { BrokerConfig } from '../../config/config.ts'
+import type { AuthMode, BrokerConfig, PeerTlsMode, TlsMode } from '../../config/config.ts'
 import type { JobHealth } from '../../base/job-health.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { Broker } from '../../broker/broker.ts'
@@ -8,6 +8,7 @@ import { NEWEST_LEVEL } from '../../broker/machine/index.ts'
 import { unaskedTopics } from '../../broker/transaction/transaction-checker.ts'
 import { diskHealthProblems } from '../../dledger/replication/disk-health.ts'
 import type { KnownMembers } from '../../dledger/membership/known-members.ts'
+import type { PeerTransport } from '../../dledger/peers/index.ts'
 import type { ScrubState } from '../../dledger/repair/scrub.ts'
 import { PROGRAM_VERSION } from '../../observe/version.ts'
 import type {
@@ -18,6 +19,7 @@ import type {
   RetentionStatus,
 } from '../../rpc/generated/admin-types.ts'
 import type { Draft } from '../../rpc/draft.ts'
+import { fallbackNotes } from './peer-notes.ts'
 import type { Overload } from './overload.ts'
 import type { LogStore } from '../../dledger/log/log-store.ts'
 import type { IdentityStore } from '../../dledger/membership/identity-store.ts'
@@ -44,8 +46,13 @@ export interface MemberFacts {
   /** What is odd about the clients, in sentences: known on the leader only. */
   readonly clientWarnings: readonly string[]
   readonly nameServerFailures: readonly NameServerFailure[]
-  /** The value of `auth.mode` that is in effect. */
-  readonly authMode: string
+  /** The modes that are in effect, which a reload can change. */
+  readonly securityModes: {
+    readonly peerTlsMode: PeerTlsMode
+    readonly clientTlsMode: TlsMode
+    readonly authMode: AuthMode
+  }
+  readonly peerTls: Pick<PeerTransport, 'usesTls' | 'tlsFailure'>
   /** Sentences that do not affect the verdict. Members that report the same sentence are listed together. */
   readonly securityNotes: readonly string[]
 }
@@ -57,6 +64,7 @@ export function describeMember(facts: MemberFacts): Draft<MemberStatus> {
   const dedupe = broker.machine.dedupeWindow()
   const { descriptorLimit } = facts.overload.connections
   const { freeBytes, totalBytes } = broker.diskGuard.space
+  const peers = peerStates(facts)
   return {
     clusterId: storage.identity.identity.clusterId,
     group: config.group,
@@ -77,7 +85,7 @@ export function describeMember(facts: MemberFacts): Draft<MemberStatus> {
       joining: role === 'learner' && goal === 'voter',
       replaces,
     })),
-    peers: peerStates(facts),
+    peers,
     uptimeMs: Math.round(clock.mono() - facts.startedMono),
     diskFreeBytes: freeBytes,
     diskTotalBytes: totalBytes,
@@ -100,8 +108,8 @@ export function describeMember(facts: MemberFacts): Draft<MemberStatus> {
     logCondition: logCondition(facts),
     retention: retentionStatus(broker),
     nameServerFailures: facts.nameServerFailures,
-    authMode: facts.authMode,
-    securityNotes: facts.securityNotes,
+    securityNotes: [...facts.securityNotes, ...fallbackNotes(facts.securityModes.peerTlsMode, peers)],
+    ...facts.securityModes,
   }
 }
 
@@ -124,10 +132,13 @@ export function peerStates(facts: MemberFacts): PeerStatus[] {
     .filter((member) => member.id !== facts.config.id)
     .map(({ id }) => {
       const known = progress.get(id)
+      const tlsError = facts.peerTls.tlsFailure(id)
       return {
         id,
         connected: facts.connected(id),
         refusal: facts.refusalOf(id, facts.connected(id)),
+        usesTls: facts.peerTls.usesTls(id),
+        ...(tlsError === '' ? {} : { tlsError }),
         ...(known === undefined
           ? {}
           : { matchIndex: known.matchIndex, silentMs: known.silentTicks * facts.config.raft.tickMs }),

@@ -17,7 +17,8 @@ export function memberCertificateFault(
 ): string | undefined {
   const identities = serverIdentities(subjectAltName)
   const isMarked = identities.some(
-    (one) => one.type === 'member' && one.cluster === (cluster ?? one.cluster) && one.group === (group ?? one.group),
+    (one) =>
+      one.type === 'member' && one.cluster === (cluster ?? one.cluster) && one.group === (group ?? one.group),
   )
   // Wildcards are not expanded, and the common name is ignored: anyone may be able to obtain either.
   const isListed = (subjectAltName?.split(', ') ?? []).some((altName) =>
@@ -25,6 +26,9 @@ export function memberCertificateFault(
   )
   if (isMarked || (isListed && identities.length === 0)) return undefined
   const wanted = identityUri({ type: 'member', cluster: cluster ?? 'CLUSTER', group: group ?? 'GROUP' })
-  const found = identities.length === 0 ? 'neither that URI nor a name in peerTls.names' : identities.map(identityUri).join(' and ')
+  const found =
+    identities.length === 0
+      ? 'neither that URI nor a name in peerTls.names'
+      : identities.map(identityUri).join(' and ')
   return `the certificate does not identify a member (${wanted}): it has ${found}`
 }

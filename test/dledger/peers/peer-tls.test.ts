@@ -36,11 +36,22 @@ interface Side extends Member {
   set(mode: Mode, credentials?: PeerCredentials, names?: string[]): void
 }
 
-async function start(net: Net, id: NodeId, mode: Mode, kind: Kind = 'member', more: Partial<PeerTransportOptions> = {}): Promise<Side> {
+async function start(
+  net: Net,
+  id: NodeId,
+  mode: Mode,
+  kind: Kind = 'member',
+  more: Partial<PeerTransportOptions> = {},
+): Promise<Side> {
   const settings = (next: Mode, credentials: PeerCredentials, names: string[] = []): PeerTls | undefined =>
     next === 'off'
       ? undefined
-      : { mode: next, credentials, names, certificateFault: (one) => memberCertificateFault(one, { cluster: 'c', group: 'g', names }) }
+      : {
+          mode: next,
+          credentials,
+          names,
+          certificateFault: (one) => memberCertificateFault(one, { cluster: 'c', group: 'g', names }),
+        }
   let tls = settings(mode, certificates[kind])
   // No connection may end because the machine is busy.
   const member = await net.start(id, { tls: () => tls, silenceMs: 4_000, connectTimeoutMs: 10_000, ...more })
@@ -64,7 +75,10 @@ test.each<[Mode, Mode, boolean, boolean]>([
 ])('members in modes %s and %s exchange large calls and Raft messages', async (modeA, modeB, tlsA, tlsB) => {
   await using net = await Net.of(A, B)
   const [a, b] = [await start(net, A, modeA), await start(net, B, modeB)]
-  await until(() => linked(a, b) && a.transport.usesTls(B) === tlsA && b.transport.usesTls(A) === tlsB, 'linked')
+  await until(
+    () => linked(a, b) && a.transport.usesTls(B) === tlsA && b.transport.usesTls(A) === tlsB,
+    'linked',
+  )
   const body = Buffer.alloc(1_000_000, 'abcdefg')
   expect(body.equals(await a.transport.call(B, 1, [body], { timeoutMs: 20_000 }))).toBe(true)
   let isSent = false
@@ -90,15 +104,22 @@ test.each<[Kind, RegExp, RegExp]>([
   expect(a.has('up') || a.has('refused') || b.has('up')).toBe(false)
 })
 
-test.each<Mode>(['off', 'accept'])('required never falls back for a peer in mode %s, which is told why', async (mode) => {
-  await using net = await Net.of(A, B)
-  const [a, b] = [await start(net, A, 'required'), await start(net, B, mode)]
-  await until(() => b.events.some((event) => event.type === 'refused' && /requires TLS/.test(event.reason)), 'told')
-  if (mode === 'off') await until(() => /peerTls.mode may be "off"/.test(a.transport.tlsFailure(B)), 'cause')
-  else await until(() => a.transport.usesTls(B), 'dialled with TLS')
-  expect(a.has('up', { direction: 'in' }) || a.has('refused')).toBe(false)
-  expect(a.has('up', { direction: 'out' })).toBe(mode === 'accept')
-})
+test.each<Mode>(['off', 'accept'])(
+  'required never falls back for a peer in mode %s, which is told why',
+  async (mode) => {
+    await using net = await Net.of(A, B)
+    const [a, b] = [await start(net, A, 'required'), await start(net, B, mode)]
+    await until(
+      () => b.events.some((event) => event.type === 'refused' && /requires TLS/.test(event.reason)),
+      'told',
+    )
+    if (mode === 'off')
+      await until(() => /peerTls.mode may be "off"/.test(a.transport.tlsFailure(B)), 'cause')
+    else await until(() => a.transport.usesTls(B), 'dialled with TLS')
+    expect(a.has('up', { direction: 'in' }) || a.has('refused')).toBe(false)
+    expect(a.has('up', { direction: 'out' })).toBe(mode === 'accept')
+  },
+)
 
 test('a running pair moves through all modes and back', async () => {
   await using net = await Net.of(A, B)
@@ -161,8 +182,14 @@ test('unfinished handshakes count as strangers, and cannot keep a member out', a
   await using net = await Net.of(A, B)
   let crowded = 0
   const a = await start(net, A, 'required', 'member', { onCrowded: () => crowded++ })
-  const sockets: Socket[] = Array.from({ length: STRANGERS_MAX + 8 }, () => connect(a.transport.port, '127.0.0.1'))
-  for (const socket of sockets) socket.on('error', () => undefined).resume().write(Buffer.from([0x16, 3, 1, 2, 0]))
+  const sockets: Socket[] = Array.from({ length: STRANGERS_MAX + 8 }, () =>
+    connect(a.transport.port, '127.0.0.1'),
+  )
+  for (const socket of sockets)
+    socket
+      .on('error', () => undefined)
+      .resume()
+      .write(Buffer.from([0x16, 3, 1, 2, 0]))
   await until(() => crowded >= 8, 'the oldest were closed')
   const b = await start(net, B, 'required')
   await until(() => secured(a, b), 'both use TLS')
@@ -173,6 +200,11 @@ test('unfinished handshakes count as strangers, and cannot keep a member out', a
 test('TLS 1.2 is refused', async () => {
   await using net = await Net.of(A, B)
   const a = await start(net, A, 'required')
-  const socket = connectTls({ ...certificates.member, host: '127.0.0.1', port: a.transport.port, maxVersion: 'TLSv1.2' })
+  const socket = connectTls({
+    ...certificates.member,
+    host: '127.0.0.1',
+    port: a.transport.port,
+    maxVersion: 'TLSv1.2',
+  })
   await expect(once(socket, 'secureConnect')).rejects.toThrow(/protocol version|disconnected/)
 })
