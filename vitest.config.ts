@@ -45,6 +45,7 @@ const CONCURRENT = integration([
   'recovery',
   'renew',
   'rot',
+  'securing',
   'status',
   'transaction',
   'typescript-client',

@@ -57,6 +57,8 @@ export type PeerTlsMode = (typeof PEER_TLS_MODES)[number]
 export interface PeerTlsConfig {
   /** Rule: any mode but `off` comes with `tls.cert`, `tls.key` and `tls.ca`. */
   readonly mode: PeerTlsMode
+  /** DNS names and URIs that mark a member in a certificate that has no `dledger:` URI. */
+  readonly names?: readonly string[] | undefined
 }
 
 /** `log` decides and audits as `enforce` does, but refuses nothing. */

@@ -1,5 +1,5 @@
 /** The configuration sections for TLS and access control. No key holds a secret; secrets are in files that keys name. */
-import type { z } from 'zod'
+import { z } from 'zod'
 import {
   AUTH_MODES,
   CONFIG_DEFAULTS as DEFAULTS,
@@ -8,7 +8,7 @@ import {
   TLS_MODES,
   type TlsConfig,
 } from './config.ts'
-import { choice, path, section } from './value-types.ts'
+import { choice, path, section, structured } from './value-types.ts'
 
 function reloadablePath(description: string, defaultText?: string): z.ZodOptional<typeof path> {
   return path.optional().meta({ description, defaultText, reloadable: true })
@@ -29,6 +29,20 @@ function certificateKeys(
 
 const peerTlsMode = choice(PEER_TLS_MODES, 'off, accept, prefer or required').default(DEFAULTS.peerTls.mode)
 
+const NAMES_EXPECTED = 'a list of up to 100 DNS names or URIs, without spaces, commas or wildcards'
+const altName = z
+  .string({ error: NAMES_EXPECTED })
+  .regex(/^[\w.:/~@%+=-]{1,2048}$/, { error: NAMES_EXPECTED })
+const peerTlsNames = structured(
+  'name list',
+  z.array(altName, { error: NAMES_EXPECTED }).max(100, { error: NAMES_EXPECTED }),
+)
+  .optional()
+  .meta({
+    description: 'DNS names or URIs that mark a member in a certificate without a `dledger:` URI.',
+    reloadable: true,
+  })
+
 /** The section `tls` of a member. */
 export const memberTls = section({
   ...certificateKeys('generated'),
@@ -45,14 +59,21 @@ export const namesrvTls = section(certificateKeys())
 
 /** The section `peerTls` of a member. */
 export const memberPeerTls = section({
-  mode: peerTlsMode.describe(
-    'Mutual TLS between members and for registration at name servers. A running group takes the modes in order.',
-  ),
+  mode: peerTlsMode.meta({
+    description:
+      'Mutual TLS between members and for registration at name servers. A running group takes the modes in order.',
+    reloadable: true,
+  }),
+  names: peerTlsNames,
 })
 
 /** The section `peerTls` of a name server. */
 export const namesrvPeerTls = section({
-  mode: peerTlsMode.describe('With `required`, only a holder of a member certificate can register.'),
+  mode: peerTlsMode.meta({
+    description: 'With `required`, only a holder of a member certificate can register.',
+    reloadable: true,
+  }),
+  names: peerTlsNames,
 })
 
 /** The section `auth` of a member. */

@@ -92,7 +92,7 @@ export async function openMember(
   tls: MemberTls,
   access: AccessSetup,
 ): Promise<RunningMember> {
-  const link = new PeerLink(config, clock, logger)
+  const link = new PeerLink(config, clock, logger, () => tls.peers.current)
   const failed = (error: unknown): void => events.failed(error)
   const storage = await openStorage(config, clock, logger, failed, link, rebuilds).catch(
     async (error: unknown) => {
@@ -260,6 +260,7 @@ class Member implements RunningMember {
       calls: this.#handlers(),
       groupLevel: () => this.#broker.machine.level,
     })
+    this.#tls.peers.follow(() => this.#peerTlsChanged())
     await this.#link.start()
     this.#queries = await MemberQueries.open({
       dataFolder: this.#config.dataFolder,
@@ -433,6 +434,18 @@ class Member implements RunningMember {
     }
   }
 
+  #peerTlsChanged(): void {
+    if (this.#stop.signal.aborted) return
+    this.#link.transport.tlsChanged()
+    this.#nameServers.setTls(this.#tls.peers.current)
+    this.#registrar.poke()
+    for (const warning of this.#peerPortNotes()) this.#logger.warn({ warning }, 'the peer port is open')
+  }
+
+  #peerPortNotes(): string[] {
+    return this.#tls.peers.portNotes(this.#config.listen.peer, this.#access.control.mode)
+  }
+
   #membersChanged(members: LoggedMembers): void {
     this.#link.membersChanged(members)
     this.#registrar.poke()
@@ -485,10 +498,17 @@ class Member implements RunningMember {
       foundingProblems: this.#founding.problems(),
       clientWarnings: this.#admin.clients.warnings,
       nameServerFailures: this.#nameServerFailures.current,
-      authMode: this.#access.control.mode,
+      securityModes: {
+        peerTlsMode: this.#tls.peers.mode,
+        clientTlsMode: this.#tls.mode,
+        authMode: this.#access.control.mode,
+      },
+      peerTls: this.#link.transport,
       securityNotes: [
         ...this.#access.notes(),
         ...this.#tls.certificates.warnings,
+        ...this.#peerPortNotes(),
+        ...this.#nameServers.securityNotes,
         ...this.#sharedNames.notes(),
       ],
     }

@@ -3,7 +3,6 @@
  * files that were refused in between cannot stop it.
  */
 import { join } from 'node:path'
-import { BrokerError } from '../base/errors.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { BrokerConfig, TlsMode } from '../config/config.ts'
 import type { Family } from '../observe/prometheus.ts'
@@ -11,10 +10,12 @@ import { addressOf } from '../routing/peer-link.ts'
 import { keptCertificate } from '../rpc/tls/certificate.ts'
 import { CertificateHolder, type CertificateOrigin } from '../rpc/tls/certificate-holder.ts'
 import type { ServerTls } from '../rpc/transport/port-gate.ts'
+import { MemberPeerTls } from './peer-tls.ts'
 
 export class MemberTls {
   /** Started by `open` if the certificate is configured, as it is with peer TLS, and otherwise by `start`. */
   readonly certificates: CertificateHolder
+  readonly peers: MemberPeerTls
   readonly #config: BrokerConfig
   readonly #logger: Logger
   #mode: TlsMode
@@ -33,6 +34,7 @@ export class MemberTls {
     this.#logger = logger
     this.#mode = config.tls?.mode ?? 'optional'
     this.certificates = new CertificateHolder(originOf(config), clock, logger)
+    this.peers = new MemberPeerTls(config, this.certificates)
     this.certificates.onChange(() => this.#listener?.(this.clientPort))
   }
 
@@ -48,6 +50,10 @@ export class MemberTls {
     )
   }
 
+  get mode(): TlsMode {
+    return this.#mode
+  }
+
   /** The current settings of the client port. */
   get clientPort(): ServerTls {
     return { ...this.certificates.current, mode: this.#mode }
@@ -59,19 +65,15 @@ export class MemberTls {
     listener(this.clientPort)
   }
 
-  /** Checks the section `tls` of a reloaded configuration and returns the step that applies it. */
-  async prepare({ tls }: Pick<BrokerConfig, 'tls'>): Promise<() => void> {
-    const { mode } = this.#config.peerTls
-    if (mode !== 'off' && (tls?.cert === undefined || tls.ca === undefined)) {
-      const message = `tls.cert, tls.key and tls.ca are needed while this member runs with peerTls.mode ${mode}`
-      throw new BrokerError('CONFIG_INVALID', message)
-    }
-    const applyCertificate = await this.certificates.prepare(originOf({ ...this.#config, tls }))
+  /** Checks the sections `tls` and `peerTls` of a reloaded configuration and returns the step that applies them. */
+  async prepare({ tls, peerTls }: Pick<BrokerConfig, 'tls' | 'peerTls'>): Promise<() => void> {
+    const applyCertificate = await this.certificates.prepare(originOf({ ...this.#config, tls, peerTls }))
     return () => {
       const previous = this.#mode
       // Rule: the listener sees the new mode only together with the new CA.
       this.#mode = tls?.mode ?? 'optional'
       applyCertificate()
+      this.peers.set(peerTls)
       if (this.#mode !== previous) this.#listener?.(this.clientPort)
     }
   }

@@ -29,6 +29,8 @@ export interface ClientTls {
   readonly keyPath?: string | undefined
   /** The name that the server's certificate must have. Default: the host of the address. */
   readonly serverName?: string | undefined
+  /** Takes the place of the files, for a certificate that is held in memory. */
+  readonly context?: SecureContext | undefined
 }
 
 export interface ClientSecurity {
@@ -56,7 +58,7 @@ export function channelSecurity(
   if (tls === undefined) return { credentials: ChannelCredentials.createInsecure(), options: {} }
   const name = tls.serverName ?? experimental.splitHostPort(address)?.host ?? address
   return {
-    credentials: ChannelCredentials.createFromSecureContext(secureContextOf(tls), {
+    credentials: ChannelCredentials.createFromSecureContext(tls.context ?? secureContextOf(tls), {
       checkServerIdentity: (_sent, certificate) => checkServerIdentity(name, certificate),
     }),
     options: { 'grpc.ssl_target_name_override': isIP(name) === 0 ? name : NO_SERVER_NAME },

@@ -2,6 +2,7 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { closeSync, openSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { expect, vi } from 'vitest'
 import { parse, stringify } from 'yaml'
 import type { Member } from './group.ts'
 
@@ -88,7 +89,7 @@ export class NameServerProcess {
   }
 
   start(): void {
-    const name = join(this.#folder, `namesrv-${this.address.replace(':', '-')}`)
+    const name = this.#name
     writeFileSync(`${name}.yaml`, stringify({ listen: this.address }))
     const log = openSync(`${name}.log`, 'a')
     const args = [join(BIN, 'dledger.cjs'), 'namesrv', '-c', `${name}.yaml`]
@@ -97,6 +98,20 @@ export class NameServerProcess {
     servers.add(child)
     child.once('exit', () => servers.delete(child))
     this.#process = child
+  }
+
+  get #name(): string {
+    return join(this.#folder, `namesrv-${this.address.replace(':', '-')}`)
+  }
+
+  /** Replaces the other keys of its configuration, and resolves when it has applied them. */
+  async reload(keys: Readonly<Record<string, unknown>>): Promise<void> {
+    const log = (): string => readFileSync(`${this.#name}.log`, 'utf8')
+    await vi.waitFor(() => expect(log()).toContain('name server ready'), END_MS_MAX)
+    const before = log().length
+    writeFileSync(`${this.#name}.yaml`, stringify({ listen: this.address, ...keys }))
+    this.#process?.kill('SIGHUP')
+    await vi.waitFor(() => expect(log().slice(before)).toContain('configuration reloaded'), END_MS_MAX)
   }
 
   async kill(): Promise<void> {

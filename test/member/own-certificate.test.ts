@@ -58,13 +58,12 @@ test('a reload changes the mode, and cannot take away the files that peer TLS us
   const tls = await MemberTls.open(config, clock, new QuietLogger())
   const modes: string[] = []
   tls.follow(({ mode }) => modes.push(mode))
-  const apply = await tls.prepare({ tls: { ...config.tls, mode: 'mutual' } })
+  const apply = await tls.prepare({ tls: { ...config.tls, mode: 'mutual' }, peerTls: { mode: 'prefer' } })
+  expect(tls.peers.current?.mode).toBe('required')
   expect(modes).toEqual(['optional'])
   apply()
   expect(modes).toEqual(['optional', 'mutual'])
-  await expect(tls.prepare({ tls: undefined })).rejects.toThrow(
-    'needed while this member runs with peerTls.mode',
-  )
+  expect(tls.peers.current?.mode).toBe('prefer')
   const page = exposition(tls.metrics(), {})
   expect(page).toContain(`{certificate="server"} ${(clock.wall() + 10 * DAY_MS) / 1000}`)
   expect(page).toContain(`{certificate="ca"} ${(clock.wall() + 20 * DAY_MS) / 1000}`)

@@ -1,14 +1,13 @@
 /** `namesrv`: runs one name server until it is told to stop. */
 import type { Command } from 'commander'
 import { RealClock } from '../../store/real-clock.ts'
-import { BrokerError } from '../../base/errors.ts'
 import type { NamesrvConfig } from '../../config/config.ts'
 import { secretFileWarnings } from '../../config/config-checks.ts'
 import { type Loaded, namesrvConfigText, resolveNamesrvConfig } from '../../config/config-file.ts'
 import { configKeys } from '../../config/config-keys.ts'
 import { namesrvSchema } from '../../config/config-schema.ts'
 import { configTextReader } from '../../config/config-text.ts'
-import { CertificateHolder, type CertificateOrigin } from '../../rpc/tls/certificate-holder.ts'
+import { certificateOrigin } from '../../namesrv/security.ts'
 import { checkTlsFiles, readTlsFiles } from '../../rpc/tls/tls-material.ts'
 import { logWarnings, printWarnings } from './config-warnings.ts'
 import { Reloader } from './reloader.ts'
@@ -46,10 +45,10 @@ async function runNamesrv(options: NamesrvOptions): Promise<void> {
   }
   const started = load()
   const { config } = started
-  const origin = originOf(config)
   if (options.printConfig === true) {
     say(namesrvConfigText(config).trimEnd())
     printWarnings(started.warnings)
+    const origin = certificateOrigin(config)
     if (origin !== undefined) await checkTlsFiles(await readTlsFiles(origin.paths), origin.use, Date.now())
     return
   }
@@ -63,37 +62,8 @@ async function runNamesrv(options: NamesrvOptions): Promise<void> {
   const clock = new RealClock()
   const reloader = new Reloader({ log, keys: configKeys(namesrvSchema), started, load })
   await runServer(log, reloader, async () => {
-    const certificates = origin && new CertificateHolder(origin, clock, logger.child({ part: 'tls' }))
-    await certificates?.start()
-    const parts = { clock, logger, certificates }
-    const server = await startNameServer(config, parts)
-    await reloader.add((next) => prepareCertificates(certificates, { ...config, tls: next.tls }))
-    const close = async (): Promise<void> => {
-      await certificates?.close()
-      await server.close(CLOSE_GRACE_MS)
-    }
-    return { facts: { listen: config.listen }, close }
+    const server = await startNameServer(config, { clock, logger })
+    await reloader.add((next) => server.prepareReload(next))
+    return { facts: { listen: config.listen }, close: () => server.close(CLOSE_GRACE_MS) }
   })
-}
-
-async function prepareCertificates(
-  holder: CertificateHolder | undefined,
-  config: NamesrvConfig,
-): Promise<() => void> {
-  const origin = originOf(config)
-  if (holder === undefined && origin === undefined) return () => undefined
-  if (holder === undefined || origin === undefined)
-    throw new BrokerError('CONFIG_INVALID', 'adding or removing tls.cert needs a restart of the name server')
-  if (origin.use === 'namesrv' && origin.paths.ca === undefined)
-    throw new BrokerError(
-      'CONFIG_INVALID',
-      `tls.ca is needed while the name server runs with peerTls.mode ${config.peerTls.mode}`,
-    )
-  return holder.prepare(origin)
-}
-
-function originOf({ tls = {}, peerTls }: NamesrvConfig): CertificateOrigin | undefined {
-  const { cert, key, ca, caKey } = tls
-  if (cert === undefined || key === undefined) return undefined
-  return { paths: { cert, key, ca, caKey }, use: peerTls.mode === 'off' ? 'client port' : 'namesrv' }
 }

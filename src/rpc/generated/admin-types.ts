@@ -60,6 +60,10 @@ export interface PeerStatus {
   readonly silentMs?: number
   /** Why this member refuses the peer or is refused by it, in one sentence; empty when all is well. */
   readonly refusal: string
+  /** Whether all of this member's own connections to the peer use TLS. Absent from a member of an older version. */
+  readonly usesTls?: boolean
+  /** Why this member cannot dial the peer with TLS; absent if it can, or does not try. */
+  readonly tlsError?: string
 }
 
 export interface MemberStatus {

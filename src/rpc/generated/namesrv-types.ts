@@ -44,7 +44,10 @@ export interface TopicEntry {
   readonly queueCount: number
 }
 
-export type RegisterResponse = Readonly<Record<string, never>>
+export interface RegisterResponse {
+  /** Present if anyone on the network can register here, or a certificate expires soon. Members show it in `status`. */
+  readonly securityNote?: string
+}
 
 export interface DescribeClusterRequest {
   /** Empty: all groups. */
