@@ -2,6 +2,8 @@
 import { distance, nearest } from '../base/suggest.ts'
 import { BROKER_CONF_MEMBER_KEYS, translateMembers } from './broker-conf-members.ts'
 import { BrokerError } from '../base/errors.ts'
+import { securityPropertyWarnings } from './broker-conf-security.ts'
+import type { BrokerConfig } from './config.ts'
 import { configKeys } from './config-keys.ts'
 import { brokerSchema } from './config-schema.ts'
 import type { Environment, Override } from './environment.ts'
@@ -35,14 +37,14 @@ export const BROKER_CONF_DIRECT_KEYS: readonly DirectKey[] = [
   { property: 'transactionCheckMax', key: 'transactions.checksMax' },
 ]
 
-const ACCESS_CONTROL_KEYS = ['aclEnable', 'authenticationEnabled', 'authorizationEnabled']
 /** The schema accepts these two, but they have no effect. */
 const IGNORED_OWN_KEYS = new Set(['flushDiskType', 'brokerRole'])
 
 /** What a broker.conf sets, in rising precedence, and what the operator should know about it. */
 export interface Translation {
   readonly overrides: readonly Override[]
-  readonly warnings: readonly string[]
+  /** Some depend on the effective configuration. */
+  readonly warnings: (config: BrokerConfig) => readonly string[]
 }
 
 /** Throws `BrokerError` CONFIG_INVALID when the file does not describe a DLedger group. */
@@ -84,9 +86,12 @@ export function translateBrokerConf(text: string, file: string, env: Environment
   }
   return {
     overrides: [...members.overrides, ...direct, ...metrics, ...own],
-    warnings: [...unusedKeyWarnings(properties, used), ...members.warnings].map(
-      (warning) => `${file}: ${warning}`,
-    ),
+    warnings: (config) =>
+      [
+        ...unusedKeyWarnings(properties, used),
+        ...securityPropertyWarnings(properties, config),
+        ...members.warnings,
+      ].map((warning) => `${file}: ${warning}`),
   }
 }
 
@@ -99,11 +104,5 @@ function unusedKeyWarnings(properties: ReadonlyMap<string, string>, used: readon
       meant !== undefined && !properties.has(meant) && distance(key.toLowerCase(), meant.toLowerCase()) <= 1
     return isTypo ? `${key} (did you mean ${meant}?)` : key
   })
-  const accessControl = ACCESS_CONTROL_KEYS.filter((key) => properties.get(key)?.toLowerCase() === 'true')
-  return [
-    ...(unused.length === 0 ? [] : [`these keys have no effect: ${listed.join(', ')}`]),
-    ...accessControl.map(
-      (key) => `${key}=true is not enforced: every client that reaches the port has full access`,
-    ),
-  ]
+  return unused.length === 0 ? [] : [`these keys have no effect: ${listed.join(', ')}`]
 }

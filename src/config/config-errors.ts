@@ -2,6 +2,7 @@
 import type { z } from 'zod'
 import { nearest } from '../base/suggest.ts'
 import { valueAt } from './config-keys.ts'
+import { SECRET_TEXT } from './value-types.ts'
 
 /** Names that other products use for our keys. */
 const SYNONYMS = new Map([
@@ -20,7 +21,8 @@ export function configErrorText(issue: z.core.$ZodIssue, input: unknown, schema:
   const isItem = typeof issue.path.at(-1) === 'number'
   const found = isItem ? issue.input : (valueAt(input, issue.path) ?? convertedValue(issue))
   const where = issue.path.length === 0 ? 'the file' : `key "${keyText(issue.path)}"`
-  const there = found === undefined ? 'is missing' : `is ${shown(found)}`
+  const there =
+    found === undefined ? 'is missing' : `is ${mayBeSecret(issue.path, found) ? kindOf(found) : shown(found)}`
   return [`${where} ${there}, expected ${issue.message}`]
 }
 
@@ -30,7 +32,24 @@ function convertedValue({ code, input, path }: z.core.$ZodIssue): unknown {
   return valueAt(input, path) ?? valueAt(input, path.slice(-1))
 }
 
-function unknownKey(path: readonly PropertyKey[], key: string, known: readonly string[]): string {
+/** A secret ends up where the path of its file belongs, or is the whole file if the wrong one is given. */
+function mayBeSecret(path: readonly PropertyKey[], value: unknown): boolean {
+  if (path.length === 0 && typeof value === 'string') return true
+  if ((path[0] === 'auth' || path[0] === 'tls') && path[1] !== 'mode') return true
+  return SECRET_TEXT.test(JSON.stringify(value))
+}
+
+function kindOf(value: unknown): string {
+  if (value === null || value === '' || typeof value === 'boolean') return shown(value)
+  const kind = Array.isArray(value) ? 'a list' : typeof value === 'object' ? 'a mapping' : `a ${typeof value}`
+  return `${kind} (not shown, because it may be a secret)`
+}
+
+function unknownKey(path: readonly PropertyKey[], written: string, known: readonly string[]): string {
+  // Without a space after the colon, YAML reads the value as a part of the key.
+  const key = written.replace(/([:=]).+/s, '$1...')
+  if (/^(?:accessKey|secretKey|password)/.test(key))
+    return `key "${keyText([...path, key])}" is unknown; credentials belong in the file that "auth.firstUserFile" names`
   const meant = known.find((one) => one === SYNONYMS.get(key)) ?? nearest(key, known)
   const hint =
     meant === undefined ? `known here: ${known.join(', ')}` : `did you mean "${keyText([...path, meant])}"?`

@@ -6,7 +6,7 @@
 import { dirname, resolve } from 'node:path'
 import { parseDocument, stringify } from 'yaml'
 import type { z } from 'zod'
-import { BrokerError, messageOf } from '../base/errors.ts'
+import { BrokerError } from '../base/errors.ts'
 import { translateBrokerConf } from './broker-conf.ts'
 import type { BrokerConfig, NamesrvConfig } from './config.ts'
 import { configErrorText } from './config-errors.ts'
@@ -21,6 +21,17 @@ import {
 } from './environment.ts'
 import { expandPath, expandValue } from './expansion.ts'
 import { isProperties } from './properties.ts'
+
+const YAML_FAULTS = new Map([
+  ['BAD_INDENT', 'wrong indentation or an unclosed bracket'],
+  ['BAD_DQ_ESCAPE', 'an invalid escape sequence in double quotes'],
+  ['BAD_SCALAR_START', 'an unquoted value that starts with a reserved character'],
+  ['BLOCK_AS_IMPLICIT_KEY', 'wrong indentation or an unquoted value with ": "'],
+  ['MISSING_CHAR', 'a missing quote, bracket, comma, colon or space'],
+  ['MULTILINE_IMPLICIT_KEY', 'a key without ": "'],
+  ['MULTIPLE_DOCS', 'a second document'],
+  ['TAB_AS_INDENT', 'a tab as indentation'],
+])
 
 /** The sources of values other than the file. */
 export interface ConfigSources {
@@ -70,7 +81,9 @@ export function resolveBrokerConfig(
   { env, nameServers }: ConfigSources,
 ): LoadedBroker {
   const isBrokerConf = isProperties(text)
-  const translation = isBrokerConf ? translateBrokerConf(text, file, env) : { overrides: [], warnings: [] }
+  const translation = isBrokerConf
+    ? translateBrokerConf(text, file, env)
+    : { overrides: [], warnings: () => [] }
   const input = isBrokerConf ? {} : parseYaml(text, file)
   const path = ['nameServers']
   // As in RocketMQ, NAMESRV_ADDR is only a default.
@@ -103,7 +116,7 @@ export function resolveBrokerConfig(
   return {
     config,
     values: { ...found, listen, data },
-    warnings: [...translation.warnings, ...warnings, ...unknownVariableWarnings(env, text)],
+    warnings: [...translation.warnings(config), ...warnings, ...unknownVariableWarnings(env, text)],
     isBrokerConf,
   }
 }
@@ -134,18 +147,25 @@ export function namesrvConfigText(config: NamesrvConfig): string {
   return stringify(config, { lineWidth: 0 })
 }
 
+/** The parser's own messages quote the file, which may be a file of secrets given by mistake. Only positions are kept. */
 function parseYaml(text: string, file: string): unknown {
-  try {
-    const document = parseDocument(text.replace(/^\uFEFF/, ''), { prettyErrors: true })
-    const [error] = document.errors
-    if (error !== undefined) throw error
-    return document.toJS() ?? {}
-  } catch (cause) {
+  const invalid = (fault: string): BrokerError => {
     const hint = /[{[].*[^"']\$\{/.test(text)
       ? ' (inside { } and [ ], quote a value that contains ${VAR})'
       : ''
-    const message = `${file} is not YAML: ${messageOf(cause).split('\n')[0] ?? ''}${hint}`
-    throw new BrokerError('CONFIG_INVALID', message, { cause })
+    return new BrokerError('CONFIG_INVALID', `${file} is not YAML: ${fault}${hint}`)
+  }
+  const document = parseDocument(text.replace(/^\uFEFF/, ''), { prettyErrors: true, logLevel: 'error' })
+  const [error] = document.errors
+  if (error !== undefined) {
+    const [at] = error.linePos ?? []
+    const fault = YAML_FAULTS.get(error.code) ?? error.code.toLowerCase().replaceAll('_', ' ')
+    throw invalid(at === undefined ? fault : `${fault} at line ${at.line}, column ${at.col}`)
+  }
+  try {
+    return document.toJS() ?? {}
+  } catch {
+    throw invalid('an alias cannot be resolved; quote a value that starts with *')
   }
 }
 

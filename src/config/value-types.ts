@@ -18,6 +18,9 @@ const FLAGS = new Map([
   ...['false', 'no', 'off', '0'].map((word) => [word, false] as const),
 ])
 
+/** PEM text, also in base64, and the content of a credentials file. */
+export const SECRET_TEXT = /-----BEGIN|LS0tLS1CRUdJT|secretKey[\\"']*\s*:/
+
 /** The name of a cluster or a broker group, or a cluster id. */
 export const name = z
   .string({ error: NAME_EXPECTED })
@@ -25,7 +28,11 @@ export const name = z
   .meta({ type: 'name' })
 
 /** A path in the file system. `config/expansion.ts` finds the keys of this type by its name. */
-export const path = z.string({ error: PATH_EXPECTED }).min(1, { error: PATH_EXPECTED }).meta({ type: 'path' })
+export const path = z
+  .string({ error: PATH_EXPECTED })
+  .min(1, { error: PATH_EXPECTED })
+  .refine((text) => !SECRET_TEXT.test(text), { error: 'the path of a file, not its content' })
+  .meta({ type: 'path' })
 
 /** True or false, also written as yes, no, on or off. */
 export const flag = fromText(

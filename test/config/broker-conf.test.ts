@@ -65,6 +65,20 @@ test('keys without effect are listed, and access control gets its own warning', 
   expect(warnings[1]).toContain('aclEnable=true is not enforced')
 })
 
+test.each([
+  ['authenticationEnabled=TRUE', 'auth.mode=enforce'],
+  ['initAuthenticationUser={"username":"a","password":"hunter2"}', 'auth.firstUserFile=user.yaml'],
+  ['tlsEnable=true', 'tls.mode=required'],
+  ['tls.server.mode=enforcing', 'tls.mode=required'],
+  ['tls.server.need.client.auth=require', 'tls.mode=mutual\ntls.ca=ca.crt'],
+  ['tls.server.certPath=a.crt', 'tls.cert=a.crt\ntls.key=a.key'],
+])('%s gets its own warning until the member key is set', (property, remedy) => {
+  const { warnings } = load(CONF + property)
+  expect(warnings[1]).toContain(`set ${remedy.split('=')[0]}`)
+  expect(warnings.join()).not.toContain('hunter2')
+  expect(load(`${CONF}${property}\n${remedy}`).warnings).toEqual(warnings.toSpliced(1, 1))
+})
+
 test('brokerIP1 is advertised and not bound', () => {
   const { members, listen } = load(`${CONF}brokerIP1=203.0.113.5`).config
   expect([members[1]?.client, listen.client]).toEqual(['203.0.113.5:30911', '0.0.0.0:30911'])

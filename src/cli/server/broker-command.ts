@@ -1,4 +1,5 @@
 /** `broker -c FILE`: runs one member of a broker group until it is told to stop. */
+import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
 import { createPrivateFiles } from '../../store/private-files.ts'
 import { RealClock } from '../../store/real-clock.ts'
@@ -8,6 +9,7 @@ import { brokerConfigText, type LoadedBroker, resolveBrokerConfig } from '../../
 import { configKeys } from '../../config/config-keys.ts'
 import { brokerSchema } from '../../config/config-schema.ts'
 import { configTextReader } from '../../config/config-text.ts'
+import { readCredentialsFile } from '../../config/credentials-file.ts'
 import type { MemberEvents } from '../../member/member.ts'
 import { checkTlsFiles, readTlsFiles } from '../../rpc/tls/tls-material.ts'
 import { logWarnings, printWarnings } from './config-warnings.ts'
@@ -110,6 +112,10 @@ async function printConfig({ config, warnings }: LoadedBroker): Promise<void> {
   printWarnings(warnings)
   const faults = certificateFaults(config)
   if (faults.length > 0) throw new BrokerError('CONFIG_INVALID', faults.join('\n'))
+  const { firstUserFile, recoveryUserFile } = config.auth
+  // The first user's file may be deleted once the group has stored that user.
+  if (firstUserFile !== undefined && existsSync(firstUserFile)) readCredentialsFile(firstUserFile)
+  if (recoveryUserFile !== undefined) readCredentialsFile(recoveryUserFile)
   const { originOf } = await import('../../member/own-certificate.ts')
   const { paths, use, generate } = originOf(config)
   if (generate === undefined) await checkTlsFiles(await readTlsFiles(paths), use, Date.now())
