@@ -8,6 +8,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { keptCertificate } from '../../../src/rpc/tls/certificate.ts'
 import type { Method } from '../../../src/rpc/service.ts'
 import { grpcClient, plainSocket, same, serve, unary } from '../support/rpc-world.ts'
+import { TlsDirectory } from './tls-directory.ts'
 
 const DAY_MS = 24 * 3600_000
 const path = '/t.T/Echo'
@@ -95,6 +96,30 @@ test.each([
   const next = await keptCertificate(folder, names, now + days * DAY_MS)
   expect(next.cert).not.toBe(first.cert)
   expect(await readFile(next.caPath, 'utf8')).toBe(ca)
+})
+
+test('a CA without key identifiers gets them, and clients that trust its old certificate still connect', async () => {
+  using directory = new TlsDirectory()
+  directory.write(
+    'extensions',
+    'basicConstraints=critical,CA:true\nkeyUsage=critical,keyCertSign\nsubjectKeyIdentifier=none\nauthorityKeyIdentifier=none',
+  )
+  directory.openssl(
+    'req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout ca.key -subj /CN=old -out ca.csr',
+  )
+  directory.openssl('x509 -req -in ca.csr -key ca.key -days 3000 -extfile extensions -out ca.crt')
+  const old = directory.read('ca.crt')
+  const certificate = await keptCertificate(directory.path, [], Date.now())
+  expect(directory.verifies(certificate.cert, old, 'sslserver')).toBe(false)
+  expect(directory.verifies(certificate.cert, directory.read('ca.crt'), 'sslserver')).toBe(true)
+  await using server = await serve([echo], { certificate })
+  expect(String(await call(`localhost:${server.port}`, old))).toBe('hello')
+})
+
+test('a key that does not fit its certificate is replaced', async () => {
+  const first = await keptCertificate(folder, [], Date.now())
+  await writeFile(join(folder, 'server.key'), await readFile(join(folder, 'ca.key')))
+  expect((await keptCertificate(folder, [], Date.now())).cert).not.toBe(first.cert)
 })
 
 test('a damaged file is made anew', async () => {
