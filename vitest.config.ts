@@ -47,6 +47,7 @@ const CONCURRENT = integration([
   'rot',
   'securing',
   'status',
+  'tls',
   'transaction',
   'typescript-client',
   'upgrade',

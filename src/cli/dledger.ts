@@ -1,6 +1,7 @@
 /** The program `dledger`: runs the servers. */
 import { Command } from 'commander'
 import { addBrokerCommand } from './server/broker-command.ts'
+import { addCertCommand } from './cert/cert-command.ts'
 import { addDevCommand } from './dev/dev-command.ts'
 import { addInitCommand } from './init/init-command.ts'
 import { addNamesrvCommand } from './server/namesrv-command.ts'
@@ -21,6 +22,7 @@ const program = new Command(serverCommand())
 
 addDevCommand(program)
 addInitCommand(program)
+addCertCommand(program)
 addBrokerCommand(program)
 addNamesrvCommand(program)
 
