@@ -1,10 +1,12 @@
 /** What a case is, what it gets, and what it says. */
+import type { Credentials } from '../../../src/rpc/client-security.ts'
 import { Caller } from '../../integration/calls/caller.ts'
 import type { Member } from '../../integration/group.ts'
 import type { Agent, Came, Received } from './agent.ts'
 import type { Feature } from './features.ts'
 import { lackOf } from './features.ts'
 import type { Language } from './languages.ts'
+import { publish, subscribe, type Users } from './users.ts'
 
 /** The numbers of `apache.rocketmq.v2.MessageType`. */
 export const TOPIC_TYPES = { normal: 1, fifo: 2, delay: 3, transaction: 4, lite: 5, priority: 6 } as const
@@ -19,6 +21,25 @@ export interface Case {
   readonly run: (setting: Setting) => Promise<void>
 }
 
+/** The fields of a request that starts a client. */
+type ClientFields = Readonly<Record<string, unknown>> & {
+  readonly name: string
+  readonly topics?: readonly string[]
+  readonly topic?: string
+  readonly group?: string
+}
+
+export interface SettingOptions {
+  readonly agent: Agent
+  readonly language: Language
+  readonly member: Member
+  readonly prefix: string
+  /** `undefined` for a group without access control. */
+  readonly users: Users | undefined
+  /** Starts another agent of the same language with more environment variables. */
+  readonly startAgent: (env: Readonly<Record<string, string>>) => Agent
+}
+
 /** What a case works with. All names it makes are its own. */
 export class Setting {
   readonly agent: Agent
@@ -27,13 +48,72 @@ export class Setting {
   readonly #member: Member
   readonly #prefix: string
   readonly #open: string[] = []
+  readonly #options: SettingOptions
+  #lastUser: Credentials | undefined
   #next = 1
 
-  constructor(agent: Agent, language: Language, member: Member, prefix: string) {
-    this.agent = agent
-    this.language = language
-    this.#member = member
-    this.#prefix = prefix
+  constructor(options: SettingOptions) {
+    this.agent = options.agent
+    this.language = options.language
+    this.#member = options.member
+    this.#prefix = options.prefix
+    this.#options = options
+  }
+
+  get users(): Users {
+    if (this.#options.users === undefined) throw new Error('the group has no access control')
+    return this.#options.users
+  }
+
+  /** The user that was created for the client started last. */
+  get lastUser(): Credentials {
+    if (this.#lastUser === undefined) throw new Error('no user was created')
+    return this.#lastUser
+  }
+
+  /**
+   * Starts a client. Under access control, a client without credentials in `fields` gets a user of its own that has
+   * only Pub on its topics, or Sub on its topic and group.
+   */
+  async start(op: string, fields: ClientFields): Promise<void> {
+    const { users } = this.#options
+    let user: Credentials | undefined
+    if (users !== undefined && !('accessKey' in fields)) {
+      const { topics, topic = '', group = '' } = fields
+      const grants = topics?.flatMap(publish) ?? subscribe(topic, group)
+      user = await users.create(`${fields.name}-user`, grants)
+      this.#lastUser = user
+    }
+    await this.agent.ask(op, { ...fields, ...user })
+    this.#open.push(fields.name)
+  }
+
+  /** Runs `work` with an agent of its own, which has these environment variables. */
+  async withEnvironment(
+    env: Readonly<Record<string, string>>,
+    work: (setting: Setting) => Promise<void>,
+  ): Promise<void> {
+    const agent = this.#options.startAgent(env)
+    try {
+      await work(new Setting({ ...this.#options, agent, prefix: this.name('e') }))
+    } finally {
+      await agent.end()
+    }
+  }
+
+  /** The ids of the clients that the members list. */
+  async clientIds(): Promise<string[]> {
+    const operator = new Caller(this.#member.endpoint, 'operator', new Set(), this.users.superUser)
+    try {
+      const { clients } = await operator.ask('dledger.v1.Clients/List', {})
+      return clients.map(({ clientId }: { clientId: string }) => clientId)
+    } finally {
+      operator.close()
+    }
+  }
+
+  async messageCount(topic: string): Promise<number> {
+    return (await this.#member.admin.describeTopic(topic)).summary.messageCount
   }
 
   has(feature: Feature): boolean {
@@ -60,7 +140,7 @@ export class Setting {
 
   /** Has the consumer of a group try a message. The code that it answers. */
   async verify(group: string, topic: string, messageId: string): Promise<number> {
-    const operator = new Caller(this.#member.endpoint, 'operator')
+    const operator = new Caller(this.#member.endpoint, 'operator', new Set(), this.#options.users?.superUser)
     try {
       const service = 'apache.rocketmq.v2.Admin'
       const connected = await operator.ask(`${service}/ListConsumerConnection`, { group: { name: group } })
@@ -104,15 +184,13 @@ export class Setting {
 
   async producer(topic: string, check?: 'commit' | 'rollback' | 'unknown'): Promise<string> {
     const name = this.name('p')
-    await this.agent.ask('producer', { name, topics: [topic], ...(check === undefined ? {} : { check }) })
-    this.#open.push(name)
+    await this.start('producer', { name, topics: [topic], ...(check === undefined ? {} : { check }) })
     return name
   }
 
   async simple(topic: string, group: string, expression = '*', sql = false): Promise<string> {
     const name = this.name('s')
-    await this.agent.ask('simple', { name, group, topic, expression, sql, awaitMs: 5_000 })
-    this.#open.push(name)
+    await this.start('simple', { name, group, topic, expression, sql, awaitMs: 5_000 })
     return name
   }
 
@@ -121,8 +199,7 @@ export class Setting {
     const name = this.name('c')
     const came: Came[] = []
     this.agent.on(name, (message) => came.push(message))
-    await this.agent.ask('push', { name, group, topic, expression, sql })
-    this.#open.push(name)
+    await this.start('push', { name, group, topic, expression, sql })
     return came
   }
 
@@ -131,8 +208,7 @@ export class Setting {
     const name = this.name('l')
     const came: Came[] = []
     this.agent.on(name, (message) => came.push(message))
-    await this.agent.ask('lite', { name, group, topic, liteTopics })
-    this.#open.push(name)
+    await this.start('lite', { name, group, topic, liteTopics })
     return came
   }
 

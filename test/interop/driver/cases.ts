@@ -1,5 +1,6 @@
 /** All cases, in the order in which they are told. */
 import type { Case } from './case.ts'
+import { NO_PERMISSION, REVOCATION, ROTATION, TIME_ZONES, WRONG_SECRET } from './cases/access.ts'
 import { CHANGE, DLQ, REDELIVERY, RETRY } from './cases/again.ts'
 import { NORMAL, PUSH, SIMPLE, SQL, TAG } from './cases/basic.ts'
 import { FIFO } from './cases/fifo.ts'
@@ -8,6 +9,9 @@ import { PRIORITY } from './cases/priority.ts'
 import { DELAY, RECALL } from './cases/timed.ts'
 import { BACK_OFF, VERIFY } from './cases/told.ts'
 import { TRANSACTION } from './cases/transaction.ts'
+
+/** These need a group that enforces access control. */
+export const ACCESS_CASES: readonly Case[] = [TIME_ZONES, WRONG_SECRET, NO_PERMISSION, REVOCATION, ROTATION]
 
 export const CASES: readonly Case[] = [
   NORMAL,
@@ -27,4 +31,5 @@ export const CASES: readonly Case[] = [
   BACK_OFF,
   DLQ,
   VERIFY,
+  ...ACCESS_CASES,
 ]

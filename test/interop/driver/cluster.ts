@@ -1,12 +1,14 @@
 /** The group that everything runs against: three members on three addresses of this machine and one port. */
-import { cpSync, mkdtempSync, rmSync } from 'node:fs'
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { stringify } from 'yaml'
 import { keptCertificate } from '../../../src/rpc/tls/certificate.ts'
 import { Group, type Member, freePort } from '../../integration/group.ts'
 import { GROUP_NAME, noHosts, withHosts } from './hosts.ts'
 import type { Language } from './languages.ts'
+import { newCredentials, Users } from './users.ts'
 
 export const HOSTS = ['127.0.0.1', '127.0.0.2', '127.0.0.3'] as const
 const PORT_TRIES = 20
@@ -16,24 +18,37 @@ export class Cluster {
   readonly port: number
   /** The authority that signed the members' certificate, as PEM. */
   readonly caPath: string
+  /** `undefined` without access control. */
+  readonly users: Users | undefined
   readonly #folder: string
 
-  private constructor(group: Group, port: number, caPath: string, folder: string) {
+  private constructor(group: Group, port: number, caPath: string, folder: string, users?: Users) {
+    this.users = users
     this.group = group
     this.port = port
     this.caPath = caPath
     this.#folder = folder
   }
 
-  static async start(): Promise<Cluster> {
+  /** With `enforces`, every call needs credentials. */
+  static async start(enforces: boolean): Promise<Cluster> {
     const folder = mkdtempSync(join(tmpdir(), 'dledger-interop-'))
     const { caPath } = await keptCertificate(folder, [GROUP_NAME, ...HOSTS], Date.now())
     const port = await portOnAll()
+    const user = enforces ? newCredentials('operator') : undefined
+    const firstUserFile = join(folder, 'first-user.yaml')
+    if (user !== undefined) writeFileSync(firstUserFile, stringify(user), { mode: 0o600 })
     const group = await Group.start({
+      user,
       clientAddress: (id) => `${HOSTS[id - 1]}:${port}`,
-      config: { tls: { cert: join(folder, 'server.crt'), key: join(folder, 'server.key') } },
+      config: {
+        tls: { cert: join(folder, 'server.crt'), key: join(folder, 'server.key') },
+        ...(enforces && { auth: { mode: 'enforce', firstUserFile } }),
+      },
     })
-    return new Cluster(group, port, caPath, folder)
+    const users = user && new Users(group.member(1).endpoint, user)
+    await users?.ready()
+    return new Cluster(group, port, caPath, folder, users)
   }
 
   /** The addresses of all members as this language takes them, and what must stand before its command. */
@@ -54,6 +69,7 @@ export class Cluster {
   /** Ends the members; what they logged is kept in `folder`. */
   async close(folder: string): Promise<void> {
     for (const { id, logFile } of this.group.members) cpSync(logFile, join(folder, `member-${id}.log`))
+    this.users?.close()
     await this.group.close()
     rmSync(this.#folder, { recursive: true, force: true })
   }

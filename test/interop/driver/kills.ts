@@ -106,13 +106,22 @@ function client(
   const folder = join(run.folder, `${language.name}-${kill}`)
   const command = [...before, ...(run.programs.get(language) ?? [])]
   const env = language.env(folder, run.cluster.caPath)
-  const agent = new Agent({ language: language.name, command, endpoints, tls: false, env, folder })
+  const startAgent = (more: Readonly<Record<string, string>>): Agent =>
+    new Agent({ language: language.name, command, endpoints, tls: false, env: { ...env, ...more }, folder })
+  const agent = startAgent({})
   const [member] = run.cluster.group.members
   if (member === undefined) throw new Error('the group has no members')
   return {
     language,
     agent,
-    setting: new Setting(agent, language, member, `${language.name}-${kill}`),
+    setting: new Setting({
+      agent,
+      language,
+      member,
+      prefix: `${language.name}-${kill}`,
+      users: run.cluster.users,
+      startAgent,
+    }),
     steadies: [],
   }
 }

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { Agent } from './agent.ts'
 import { type Case, Setting } from './case.ts'
-import { CASES } from './cases.ts'
+import { ACCESS_CASES, CASES } from './cases.ts'
 import { Cluster } from './cluster.ts'
 import { runExamples } from './examples.ts'
 import { lackOf } from './features.ts'
@@ -18,6 +18,8 @@ const CASES_AT_ONCE = 5
 const LANGUAGES_AT_ONCE = 2
 /** In CI TLS is tried with these. */
 const TLS_CASES_OF_CI = ['normal', 'push']
+/** Without `--auth`, these also run with credentials. */
+const AUTH_SAMPLE = [...ACCESS_CASES.map(({ name }) => name), 'push', 'transaction']
 const WRONG_USAGE = 64
 
 const options = optionsOf(process.argv.slice(2))
@@ -32,19 +34,39 @@ async function main(options: RunOptions): Promise<number> {
   const programs = buildAll(options, results)
   mkdirSync('interop-runs', { recursive: true })
   const folder = resolve(mkdtempSync(join('interop-runs', 'run-')))
-  const cluster = await Cluster.start()
-  try {
-    const run: Run = { options, cluster, results, folder, programs }
-    await inTurn([...programs.keys()], LANGUAGES_AT_ONCE, (language) => runCases(run, language))
-    if (options.cases.includes(EXAMPLES_CASE)) await runExamples(run)
-    await runKills(run)
-  } finally {
-    await cluster.close(folder)
+  for (const pass of passesOf(options)) {
+    const logs = join(folder, pass.auth ? 'auth' : 'open')
+    mkdirSync(logs)
+    const cluster = await Cluster.start(pass.auth)
+    try {
+      const run: Run = { options: pass, cluster, results, folder: logs, programs }
+      await inTurn([...programs.keys()], LANGUAGES_AT_ONCE, (language) => runCases(run, language))
+      if (pass.cases.includes(EXAMPLES_CASE)) await runExamples(run)
+      await runKills(run)
+    } finally {
+      await cluster.close(logs)
+    }
   }
   results.tell()
   console.log(`logs: ${folder}`)
   const missing = options.named ? results.count('no toolchain') : 0
   return results.count('failed') + missing === 0 ? 0 : 1
+}
+
+/** The options for each group that the run starts: one without access control, one with it, or both. */
+function passesOf(options: RunOptions): readonly RunOptions[] {
+  const only = (keep: (name: string) => boolean): RunOptions => ({
+    ...options,
+    cases: options.cases.filter(keep),
+  })
+  // The example programs take no credentials.
+  const passes = options.auth
+    ? [only((name) => name !== EXAMPLES_CASE)]
+    : [
+        only((name) => !ACCESS_CASES.some((one) => one.name === name)),
+        { ...only((name) => AUTH_SAMPLE.includes(name)), auth: true, tls: options.tls.slice(0, 1) },
+      ]
+  return passes.filter(({ cases }) => cases.length > 0)
 }
 
 function buildAll(options: RunOptions, results: Results): Map<Language, readonly string[]> {
@@ -74,7 +96,7 @@ function buildAll(options: RunOptions, results: Results): Map<Language, readonly
 async function runCases(run: Run, language: Language): Promise<void> {
   const { options, cluster, programs, results, folder } = run
   for (const tls of options.tls) {
-    const suffix = tls ? ' (TLS)' : ''
+    const suffix = `${options.auth ? ' (auth)' : ''}${tls ? ' (TLS)' : ''}`
     const wanted = CASES.filter(
       ({ name }) => options.cases.includes(name) && !(tls && options.ci && !TLS_CASES_OF_CI.includes(name)),
     )
@@ -96,10 +118,19 @@ async function runCases(run: Run, language: Language): Promise<void> {
     const logs = join(folder, `${language.name}${tls ? '-tls' : ''}`)
     const command = [...before, ...(programs.get(language) ?? [])]
     const env = language.env(logs, cluster.caPath)
-    const agent = new Agent({ language: language.name, command, endpoints, tls, env, folder: logs })
+    const startAgent = (more: Readonly<Record<string, string>>): Agent =>
+      new Agent({ language: language.name, command, endpoints, tls, env: { ...env, ...more }, folder: logs })
+    const agent = startAgent({})
     await inTurn(able, CASES_AT_ONCE, (one) => {
       const prefix = `${language.name}-${one.name}${tls ? '-tls' : ''}`
-      const setting = new Setting(agent, language, leader, prefix)
+      const setting = new Setting({
+        agent,
+        language,
+        member: leader,
+        prefix,
+        users: cluster.users,
+        startAgent,
+      })
       return runOne(results, language.name, one.name + suffix, one, setting)
     })
     await agent.end()

@@ -13,6 +13,8 @@ export const USAGE = `npm run interop -- [options]     the official clients of f
   --case push,tag      only these cases; leader-killed, node-killed and examples are cases too
   --ci                 the share of CI: short traffic, the connected node killed for node and go only, TLS for
                        normal and push only
+  --auth               every case with access control enforced and a least-privilege user for each client;
+                       without it, only the access cases, push and transaction run with credentials
   --seconds 60         length of the traffic in which a member is killed
   --rate 60            sends a second of each language in it
   --tls off|on|both    which connections the cases use (both)
@@ -27,6 +29,7 @@ export interface RunOptions {
   readonly named: boolean
   readonly cases: readonly string[]
   readonly ci: boolean
+  readonly auth: boolean
   readonly seconds: number
   readonly rate: number
   readonly tls: readonly boolean[]
@@ -42,6 +45,7 @@ export function optionsOf(args: readonly string[]): RunOptions | string {
         language: { type: 'string', default: 'all' },
         case: { type: 'string', default: 'all' },
         ci: { type: 'boolean', default: false },
+        auth: { type: 'boolean', default: false },
         seconds: { type: 'string' },
         rate: { type: 'string' },
         tls: { type: 'string', default: 'both' },
@@ -55,6 +59,7 @@ export function optionsOf(args: readonly string[]): RunOptions | string {
       named: values.language !== 'all',
       cases: chosen('case', values.case, cases),
       ci: values.ci,
+      auth: values.auth,
       seconds: positive('seconds', values.seconds ?? (values.ci ? '20' : '60')),
       rate: positive('rate', values.rate ?? (values.ci ? '30' : '60')),
       tls: { off: [false], on: [true], both: [false, true] }[values.tls] ?? wrong(`--tls ${values.tls}`),

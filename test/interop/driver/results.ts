@@ -1,5 +1,5 @@
 /** What came of the cases, and how it is told. */
-import { CASES } from './cases.ts'
+import { ACCESS_CASES, CASES } from './cases.ts'
 import { LACKS } from './features.ts'
 import { LANGUAGES } from './languages.ts'
 
@@ -57,16 +57,17 @@ export class Results {
 
 /** The tables of docs/internals/interop-tests.md. */
 export function tables(): string {
-  const cases = CASES.map((one) => `| \`${one.name}\` | ${one.about} |`)
+  const table = (isAccess: boolean): string[] => {
+    const cases = CASES.filter((one) => ACCESS_CASES.includes(one) === isAccess)
+    return ['| Case | Checks |', '|---|---|', ...cases.map((one) => `| \`${one.name}\` | ${one.about} |`), '']
+  }
   const lacks = LANGUAGES.map(({ name, library }) => {
     const list = Object.entries(LACKS[name]).map(([feature, why]) => `${feature}: ${why}`)
     return `| ${name} | ${library} | ${list.join('; ') || 'none'} |`
   })
   return [
-    '| Case | Checks |',
-    '|---|---|',
-    ...cases,
-    '',
+    ...table(false),
+    ...table(true),
     '| Language | Library | Missing features |',
     '|---|---|---|',
     ...lacks,

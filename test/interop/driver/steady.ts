@@ -133,7 +133,7 @@ export class Steady {
     const consumed = new Consumed('lite', await setting.group())
     const name = setting.name('l')
     setting.agent.on(name, (message) => consumed.add(message))
-    await setting.agent.ask('lite', { name, group: consumed.group, topic, liteTopics: LITE_TOPICS })
+    await setting.start('lite', { name, group: consumed.group, topic, liteTopics: LITE_TOPICS })
     const steady = new Steady(setting, topic, producer, [consumed], LITE_TOPICS)
     await steady.#seeItWork()
     return steady
@@ -266,5 +266,5 @@ export class Steady {
 async function listen(setting: Setting, topic: string, pushed: Consumed): Promise<void> {
   const name = setting.name('c')
   setting.agent.on(name, (message) => pushed.add(message))
-  await setting.agent.ask('push', { name, group: pushed.group, topic, expression: '*', sql: false })
+  await setting.start('push', { name, group: pushed.group, topic, expression: '*', sql: false })
 }

@@ -45,6 +45,8 @@ type request struct {
 	Max         int32             `json:"max"`
 	InvisibleMs int64             `json:"invisibleMs"`
 	Ref         int64             `json:"ref"`
+	AccessKey   string            `json:"accessKey"`
+	SecretKey   string            `json:"secretKey"`
 }
 
 type object = map[string]any
@@ -122,8 +124,9 @@ func messageOf(r *request) *rmq.Message {
 	return m
 }
 
-func config(group string) *rmq.Config {
-	return &rmq.Config{Endpoint: endpoints, ConsumerGroup: group, Credentials: &credentials.SessionCredentials{}}
+func config(r *request) *rmq.Config {
+	keys := &credentials.SessionCredentials{AccessKey: r.AccessKey, AccessSecret: r.SecretKey}
+	return &rmq.Config{Endpoint: endpoints, ConsumerGroup: r.Group, Credentials: keys}
 }
 
 func filters(r *request) map[string]*rmq.FilterExpression {
@@ -164,7 +167,7 @@ func startProducer(r *request) error {
 			},
 		}))
 	}
-	producer, err := rmq.NewProducer(config(""), options...)
+	producer, err := rmq.NewProducer(config(r), options...)
 	if err != nil {
 		return err
 	}
@@ -225,7 +228,7 @@ func listener(name string) rmq.MessageListener {
 }
 
 func startLite(r *request) error {
-	consumer, err := rmq.NewLitePushConsumer(config(r.Group),
+	consumer, err := rmq.NewLitePushConsumer(config(r),
 		rmq.NewLitePushConsumerConfig(r.Topic, 30*time.Second),
 		rmq.WithPushAwaitDuration(5*time.Second),
 		rmq.WithPushMessageListener(listener(r.Name)))
@@ -245,7 +248,7 @@ func startLite(r *request) error {
 }
 
 func startPush(r *request) error {
-	consumer, err := rmq.NewPushConsumer(config(r.Group),
+	consumer, err := rmq.NewPushConsumer(config(r),
 		rmq.WithPushAwaitDuration(5*time.Second),
 		rmq.WithPushSubscriptionExpressions(filters(r)),
 		rmq.WithPushMessageListener(listener(r.Name)))
@@ -272,7 +275,7 @@ func do(r *request) (object, error) {
 		id, err := get(producers, r.Producer).Recall(context.Background(), r.Topic, r.Handle)
 		return object{"id": id}, err
 	case "simple":
-		consumer, err := rmq.NewSimpleConsumer(config(r.Group),
+		consumer, err := rmq.NewSimpleConsumer(config(r),
 			rmq.WithSimpleAwaitDuration(time.Duration(r.AwaitMs)*time.Millisecond),
 			rmq.WithSimpleSubscriptionExpressions(filters(r)))
 		if err != nil {

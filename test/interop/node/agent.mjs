@@ -62,15 +62,21 @@ function messageOf({ topic, body, tag, keys, properties, group, deliverAt, prior
 const filterOf = ({ expression, sql }) =>
   new FilterExpression(expression, sql ? FilterType.SQL : FilterType.TAG)
 
+function configurationOf({ accessKey, secretKey }) {
+  if (accessKey === undefined) return BASE
+  return { ...BASE, sessionCredentials: { accessKey, accessSecret: secretKey } }
+}
+
 const operations = {
-  async producer({ name, topics, check }) {
+  async producer({ name, topics, check, ...request }) {
     const checker = {
       async check(message) {
         say({ event: 'check', producer: name, ...told(message) })
         return RESOLUTIONS[check]
       },
     }
-    await start(name, new Producer({ ...BASE, topics, ...(check === undefined ? {} : { checker }) }))
+    const options = { ...configurationOf(request), topics, ...(check === undefined ? {} : { checker }) }
+    await start(name, new Producer(options))
   },
 
   async send(request) {
@@ -91,9 +97,14 @@ const operations = {
     return { id: (await clients.get(producer).recallMessage(topic, handle)).messageId }
   },
 
-  async simple({ name, group, topic, awaitMs, ...filter }) {
-    const subscriptions = new Map([[topic, filterOf(filter)]])
-    const options = { ...BASE, consumerGroup: group, subscriptions, awaitDuration: awaitMs }
+  async simple({ name, group, topic, awaitMs, ...request }) {
+    const subscriptions = new Map([[topic, filterOf(request)]])
+    const options = {
+      ...configurationOf(request),
+      consumerGroup: group,
+      subscriptions,
+      awaitDuration: awaitMs,
+    }
     await start(name, new SimpleConsumer(options))
   },
 
@@ -119,15 +130,18 @@ const operations = {
     await clients.get(consumer).changeInvisibleDuration(message, invisibleMs)
   },
 
-  async push({ name, group, topic, ...filter }) {
+  async push({ name, group, topic, ...request }) {
     const messageListener = listenerOf(name)
-    const subscriptions = new Map([[topic, filterOf(filter)]])
-    await start(name, new PushConsumer({ ...BASE, consumerGroup: group, subscriptions, messageListener }))
+    const subscriptions = new Map([[topic, filterOf(request)]])
+    await start(
+      name,
+      new PushConsumer({ ...configurationOf(request), consumerGroup: group, subscriptions, messageListener }),
+    )
   },
 
-  async lite({ name, group, topic, liteTopics }) {
+  async lite({ name, group, topic, liteTopics, ...request }) {
     const consumer = await new LitePushConsumerBuilder()
-      .setClientConfiguration(BASE)
+      .setClientConfiguration(configurationOf(request))
       .setConsumerGroup(group)
       .bindTopic(topic)
       .setMessageListener(listenerOf(name))
@@ -159,6 +173,10 @@ function listenerOf(name) {
   }
 }
 
+function withCauses(error) {
+  return error?.cause === undefined ? String(error) : `${error}: ${withCauses(error.cause)}`
+}
+
 async function start(name, client) {
   await client.startup()
   clients.set(name, client)
@@ -174,7 +192,7 @@ lines.on('line', (line) => {
   const { n, op, ...request } = JSON.parse(line)
   operations[op](request).then(
     (ok) => say({ n, ok: ok ?? {} }),
-    (error) => say({ n, error: String(error) }),
+    (error) => say({ n, error: withCauses(error) }),
   )
 })
 say({ event: 'hello' })

@@ -83,8 +83,9 @@ def message_of(request):
     return message
 
 
-def configuration():
-    return ClientConfiguration(endpoints, Credentials())
+def configuration(request):
+    credentials = Credentials(request.get("accessKey", ""), request.get("secretKey", ""))
+    return ClientConfiguration(endpoints, credentials)
 
 
 def filters(request):
@@ -127,7 +128,7 @@ class Listener(MessageListener):
 def producer(request):
     name = request["name"]
     checker = Checker(name, request["check"]) if "check" in request else None
-    start(name, Producer(configuration(), tuple(request["topics"]), checker, tls_enable=tls))
+    start(name, Producer(configuration(request), tuple(request["topics"]), checker, tls_enable=tls))
 
 
 def send(request):
@@ -153,7 +154,7 @@ def recall(request):
 def simple(request):
     await_seconds = max(1, request["awaitMs"] // 1000)
     consumer = SimpleConsumer(
-        configuration(), request["group"], filters(request), await_seconds, tls_enable=tls
+        configuration(request), request["group"], filters(request), await_seconds, tls_enable=tls
     )
     start(request["name"], consumer)
 
@@ -182,14 +183,14 @@ def change(request):
 def push(request):
     name = request["name"]
     consumer = PushConsumer(
-        configuration(), request["group"], Listener(name), filters(request), tls_enable=tls
+        configuration(request), request["group"], Listener(name), filters(request), tls_enable=tls
     )
     start(name, consumer)
 
 
 def lite(request):
     consumer = LitePushConsumer(
-        configuration(), request["group"], request["topic"], Listener(request["name"]), tls_enable=tls
+        configuration(request), request["group"], request["topic"], Listener(request["name"]), tls_enable=tls
     )
     start(request["name"], consumer)
     for one in request["liteTopics"]:

@@ -24,7 +24,7 @@ describe.each([
     at.user('u', ...SUB)
     await at.sim.send(heldTopic, ['m'])
     const [held] = await at.sim.finish(at.sim.receive({ topic: heldTopic, group: heldGroup }))
-    const { receipt } = held!
+    const { receipt } = held ?? expect.unreachable()
     const code = await at.code('u', name, { topic, group, ...withHandle(encodeReceiptHandle(receipt)) })
     return { code, stand: at.sim.broker.machine.standOf(receipt.groupId, receipt.queue, receipt.offset) }
   }
@@ -85,8 +85,8 @@ test('a recall handle does not recall a message of another topic, even with its 
   const { recallHandle } = sent.entries[0]
   const { machine } = at.sim.broker
   const forged = encodeRecallHandle('broker-0', {
-    ...parseRecallHandle('broker-0', recallHandle)!,
-    topicId: machine.topic('mine')!.id,
+    ...(parseRecallHandle('broker-0', recallHandle) ?? expect.unreachable()),
+    topicId: machine.topic('mine')?.id ?? expect.unreachable(),
   })
   for (const handle of [recallHandle, forged]) {
     const { status } = await at.call('u', 'RecallMessage', { topic: { name: 'mine' }, recallHandle: handle })
@@ -104,7 +104,10 @@ test('a transaction id does not end a transaction of another topic, even with it
   const sent = await at.call('owner', 'SendMessage', sendRequest('theirs', 'm', { messageType: 4 }))
   const { transactionId: id } = sent.entries[0]
   const { machine } = at.sim.broker
-  const forged = encodeTransactionId({ ...parseTransactionId(id)!, topicId: machine.topic('mine')!.id })
+  const forged = encodeTransactionId({
+    ...(parseTransactionId(id) ?? expect.unreachable()),
+    topicId: machine.topic('mine')?.id ?? expect.unreachable(),
+  })
   for (const transactionId of [id, forged]) {
     for (const resolution of [TransactionResolution.COMMIT, TransactionResolution.ROLLBACK]) {
       await at.call('u', 'EndTransaction', { topic: { name: 'mine' }, transactionId, resolution })

@@ -123,7 +123,8 @@ describe('a rule and its handler read the same names', () => {
         try {
           name = cutSendRequest(request, 'client', 1).topic
         } catch (error) {
-          return void expect(error).toBeInstanceOf(Refusal)
+          expect(error).toBeInstanceOf(Refusal)
+          return
         }
         stored++
         expect(sendTopicOf(request)).toBe(name)

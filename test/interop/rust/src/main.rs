@@ -89,10 +89,14 @@ fn failed(error: impl std::fmt::Display) -> String {
 }
 
 impl Agent {
-    fn client(&self) -> ClientOption {
+    fn client(&self, request: &Value) -> ClientOption {
         let mut option = ClientOption::default();
         option.set_access_url(&self.endpoints);
         option.set_enable_tls(self.tls);
+        if let Some(access_key) = request["accessKey"].as_str() {
+            option.set_access_key(access_key);
+            option.set_secret_key(text(request, "secretKey"));
+        }
         option
     }
 
@@ -125,7 +129,7 @@ impl Agent {
         let topics = request["topics"].as_array().cloned().unwrap_or_default();
         option.set_topics(topics.iter().filter_map(Value::as_str).collect());
         let mut producer = match request["check"].as_str() {
-            None => Producer::new(option, self.client()).map_err(failed)?,
+            None => Producer::new(option, self.client(request)).map_err(failed)?,
             Some(check) => {
                 let (check, teller) = (check.to_string(), name.clone());
                 let checker = Box::new(move |_: String, message: MessageView| {
@@ -139,7 +143,7 @@ impl Agent {
                         _ => TransactionResolution::UNKNOWN,
                     }
                 });
-                Producer::new_transaction_producer(option, self.client(), checker).map_err(failed)?
+                Producer::new_transaction_producer(option, self.client(request), checker).map_err(failed)?
             }
         };
         producer.start().await.map_err(failed)?;
@@ -165,7 +169,7 @@ impl Agent {
         option.set_logging_format(LoggingFormat::Json);
         option.set_consumer_group(text(request, "group"));
         option.set_topics(vec![text(request, "topic")]);
-        let mut client = self.client();
+        let mut client = self.client(request);
         client.set_long_polling_timeout(Duration::from_millis(request["awaitMs"].as_u64().unwrap_or(5_000)));
         let mut consumer = SimpleConsumer::new(option, client).map_err(failed)?;
         consumer.start().await.map_err(failed)?;

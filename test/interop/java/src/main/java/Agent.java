@@ -17,6 +17,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.rocketmq.client.apis.ClientConfiguration;
 import org.apache.rocketmq.client.apis.ClientServiceProvider;
+import org.apache.rocketmq.client.apis.StaticSessionCredentialsProvider;
 import org.apache.rocketmq.client.apis.consumer.ConsumeResult;
 import org.apache.rocketmq.client.apis.consumer.FilterExpression;
 import org.apache.rocketmq.client.apis.consumer.FilterExpressionType;
@@ -42,7 +43,8 @@ public final class Agent {
   private static final Map<String, Closeable> CLIENTS = new ConcurrentHashMap<>();
   private static final Map<Long, Held> MESSAGES = new ConcurrentHashMap<>();
   private static final AtomicLong NEXT_REF = new AtomicLong(1);
-  private static ClientConfiguration configuration;
+  private static String endpoints;
+  private static boolean tls;
 
   /** A message that was received and can be acknowledged. */
   private record Held(MessageView message, SimpleConsumer consumer) {}
@@ -118,7 +120,7 @@ public final class Agent {
         return Map.of("id", id);
       }
       case "simple" -> CLIENTS.put(text(r, "name"), PROVIDER.newSimpleConsumerBuilder()
-          .setClientConfiguration(configuration).setConsumerGroup(text(r, "group"))
+          .setClientConfiguration(configuration(r)).setConsumerGroup(text(r, "group"))
           .setAwaitDuration(Duration.ofMillis(r.get("awaitMs").getAsLong()))
           .setSubscriptionExpressions(filters(r)).build());
       case "receive" -> {
@@ -145,9 +147,17 @@ public final class Agent {
     return (Producer) CLIENTS.get(text(r, "producer"));
   }
 
+  private static ClientConfiguration configuration(JsonObject r) {
+    var builder = ClientConfiguration.newBuilder().setEndpoints(endpoints).enableSsl(tls);
+    if (r.has("accessKey")) {
+      builder.setCredentialProvider(new StaticSessionCredentialsProvider(text(r, "accessKey"), text(r, "secretKey")));
+    }
+    return builder.build();
+  }
+
   private static void startProducer(JsonObject r) throws Exception {
     String name = text(r, "name");
-    var builder = PROVIDER.newProducerBuilder().setClientConfiguration(configuration)
+    var builder = PROVIDER.newProducerBuilder().setClientConfiguration(configuration(r))
         .setTopics(GSON.fromJson(r.get("topics"), String[].class));
     if (r.has("check")) {
       TransactionResolution answer = TransactionResolution.valueOf(text(r, "check").toUpperCase());
@@ -185,13 +195,13 @@ public final class Agent {
   }
 
   private static void startPush(JsonObject r) throws Exception {
-    CLIENTS.put(text(r, "name"), PROVIDER.newPushConsumerBuilder().setClientConfiguration(configuration)
+    CLIENTS.put(text(r, "name"), PROVIDER.newPushConsumerBuilder().setClientConfiguration(configuration(r))
         .setConsumerGroup(text(r, "group")).setSubscriptionExpressions(filters(r))
         .setMessageListener(listener(text(r, "name"))).build());
   }
 
   private static void startLite(JsonObject r) throws Exception {
-    LitePushConsumer consumer = PROVIDER.newLitePushConsumerBuilder().setClientConfiguration(configuration)
+    LitePushConsumer consumer = PROVIDER.newLitePushConsumerBuilder().setClientConfiguration(configuration(r))
         .setConsumerGroup(text(r, "group")).bindTopic(text(r, "topic"))
         .setMessageListener(listener(text(r, "name"))).build();
     CLIENTS.put(text(r, "name"), consumer);
@@ -225,13 +235,15 @@ public final class Agent {
     try {
       say(Map.of("n", n, "ok", perform(r)));
     } catch (Throwable error) {
-      say(Map.of("n", n, "error", String.valueOf(error)));
+      StringBuilder text = new StringBuilder(String.valueOf(error));
+      for (Throwable cause = error.getCause(); cause != null; cause = cause.getCause()) text.append(": ").append(cause);
+      say(Map.of("n", n, "error", text.toString()));
     }
   }
 
   public static void main(String[] arguments) throws Exception {
-    configuration = ClientConfiguration.newBuilder().setEndpoints(arguments[0])
-        .enableSsl(arguments[1].equals("on")).build();
+    endpoints = arguments[0];
+    tls = arguments[1].equals("on");
     say(Map.of("event", "hello"));
     ExecutorService threads = Executors.newCachedThreadPool();
     BufferedReader lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
