@@ -1,7 +1,8 @@
 /** The calls of `dledger.v1.Admin` that integration tests need. */
 import { join } from 'node:path'
-import { Client, credentials } from '@grpc/grpc-js'
+import { Client, credentials, Metadata } from '@grpc/grpc-js'
 import { loadSync, type ServiceDefinition } from '@grpc/proto-loader'
+import { type Credentials, signatureHeaders } from '../../src/rpc/client-security.ts'
 
 export interface MemberStatus {
   readonly id: number
@@ -43,6 +44,8 @@ const proto = loadSync('dledger/v1/admin.proto', {
 const service = proto['dledger.v1.Admin'] as ServiceDefinition
 
 export class Admin {
+  /** Signs the calls, if set. */
+  user: Credentials | undefined
   readonly #client: Client
 
   constructor(endpoint: string) {
@@ -86,6 +89,7 @@ export class Admin {
         definition.requestSerialize,
         definition.responseDeserialize,
         request,
+        Metadata.fromHttp2Headers(this.user ? signatureHeaders(this.user, Date.now()) : {}),
         { deadline: Date.now() + msMax },
         (error, answer) => (error === null ? resolve(answer) : reject(error)),
       )

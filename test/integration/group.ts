@@ -8,6 +8,7 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { stringify } from 'yaml'
+import type { Credentials } from '../../src/rpc/client-security.ts'
 import { Admin, type MemberStatus } from './admin.ts'
 
 const PROGRAM = process.env['DLEDGER_PROGRAM'] ?? join(import.meta.dirname, '..', '..', 'bin', 'dledger.cjs')
@@ -22,6 +23,8 @@ export interface GroupOptions {
   readonly count?: number
   /** More keys of the members' configuration. */
   readonly config?: Readonly<Record<string, unknown>>
+  /** The user that `Member.admin` calls as. */
+  readonly user?: Credentials | undefined
   /** The folder that holds each member's data, by id; a folder of the group's own if not given. */
   readonly dataFolder?: (id: number) => string
   /** Each member's client address, by id; 127.0.0.1 with a port of its own if not given. */
@@ -112,6 +115,7 @@ export class Group {
       members.push(new Member(id, endpoint, await freePort(), folder, dataFolder))
     }
     const group = new Group(members, folder)
+    for (const member of members) member.admin.user = options.user
     for (const member of members) group.#writeConfig(member, options.config ?? {})
     for (const member of members) member.start()
     try {

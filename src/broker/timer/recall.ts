@@ -51,12 +51,12 @@ export class MessageRecall {
     if (!acceptedTypes(topic.messageType).includes(MESSAGE_TYPE_DELAY)) {
       throw new BrokerError('WRONG_MESSAGE_TYPE', `topic ${topic.name} takes no delayed messages`)
     }
-    if (topic.id !== topicId) {
-      throw new BrokerError('ILLEGAL_OPERATION', `the recall handle is not one of topic ${topic.name}`)
-    }
+    requireTopic(topic, topicId)
     const unknown: Timer = { ...name, topicId, position: 0 as LogPosition, size: 0, tagHash: 0 }
     for (let reads = 0; reads < READS_MAX; reads++) {
       const timer = (await this.#read(unknown)) ?? unknown
+      // A handle carries no signature, so its timer id may be that of another topic.
+      requireTopic(topic, timer.topicId)
       const { reply } = await this.#options.log.propose(
         encodeCommand({ type: 'recall', request: requestKey, timer }),
       )
@@ -76,6 +76,11 @@ export class MessageRecall {
     const row = await log.readRow(key)
     return view.timerInMemory(timer.id) ?? (row === null ? undefined : readTimer(key, row))
   }
+}
+
+function requireTopic(topic: TopicView, topicId: number): void {
+  if (topic.id === topicId) return
+  throw new BrokerError('ILLEGAL_OPERATION', `the recall handle is not one of topic ${topic.name}`)
 }
 
 /** Is one of the stored messages a delayed one that is due after `afterMs` and by `lastMs`? */

@@ -3,6 +3,7 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { Client, type ClientDuplexStream, credentials, Metadata, type ServiceError } from '@grpc/grpc-js'
 import { loadSync, type MethodDefinition } from '@grpc/proto-loader'
+import { type Credentials, signatureHeaders } from '../../../src/rpc/client-security.ts'
 
 /** A decoded message: what a call answers depends on its name alone, and tests read what they know is there. */
 // oxlint-disable-next-line typescript/no-explicit-any
@@ -32,9 +33,11 @@ export class Caller {
   readonly made: Set<string>
   readonly clientId: string
   readonly #client: Client
+  readonly #user: Credentials | undefined
   readonly #others: Caller[] = []
 
-  constructor(endpoint: string, clientId: string, made = new Set<string>()) {
+  constructor(endpoint: string, clientId: string, made = new Set<string>(), user?: Credentials) {
+    this.#user = user
     this.made = made
     this.clientId = clientId
     this.#client = new Client(endpoint, credentials.createInsecure(), { 'grpc.use_local_subchannel_pool': 1 })
@@ -90,7 +93,7 @@ export class Caller {
 
   /** The same client at another address. */
   at(endpoint: string): Caller {
-    const other = new Caller(endpoint, this.clientId, this.made)
+    const other = new Caller(endpoint, this.clientId, this.made, this.#user)
     this.#others.push(other)
     return other
   }
@@ -108,7 +111,7 @@ export class Caller {
   }
 
   #metadata(): Metadata {
-    const metadata = new Metadata()
+    const metadata = Metadata.fromHttp2Headers(this.#user ? signatureHeaders(this.#user, Date.now()) : {})
     metadata.set('x-mq-client-id', this.clientId)
     metadata.set('x-mq-language', 'JAVA')
     metadata.set('x-mq-client-version', '5.2.1')
