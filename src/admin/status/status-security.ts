@@ -1,5 +1,6 @@
 /** What `status` reports about the security of a group. Pure. */
 import type { BrokerError } from '../../base/errors.ts'
+import { accessFailureOf } from '../../client/access-failure.ts'
 import { type Denial, type Finding, type MemberFacts, runbook } from './status-facts.ts'
 
 /** Each distinct note once, with the members that report it. `cli` is the command that starts the CLI. */
@@ -11,14 +12,11 @@ export function securityNotesOf(members: readonly MemberFacts[], cli: string): s
   })
 }
 
-/** OpenSSL's and Node's words for a handshake that failed, as grpc-js passes them on. */
-const TLS_FAILURE = /certificate|SSL routines|\bERR_(SSL|TLS)_|before secure TLS/i
-
 /** Why a server that is running did not serve a call; `undefined` for any other failure. */
 export function denialOf(error: BrokerError): Denial | undefined {
-  if (error.code === 'TIMEOUT') return undefined
-  if (error.code === 'FORBIDDEN') return /this port requires TLS/.test(error.message) ? 'tls' : 'credentials'
-  return TLS_FAILURE.test(error.message) ? 'tls' : undefined
+  const failure = accessFailureOf(error)
+  if (failure === undefined) return undefined
+  return failure === 'unauthenticated' || failure === 'denied' ? 'credentials' : 'tls'
 }
 
 /** The finding about a server `who` that is running but did not serve `status`. */

@@ -7,9 +7,11 @@ import type { GroupVerdict } from '../../../src/admin/status/status-facts.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { statusJson, statusText } from '../../../src/cli/status/status-render.ts'
 import type { MemberStatus } from '../../../src/rpc/generated/admin-types.ts'
+import { GrpcCode } from '../../../src/rpc/service.ts'
 import { state, up } from '../../cli/made-up.ts'
 
 const NO_CREDENTIALS = new BrokerError('FORBIDDEN', 'the call has no credentials')
+const UNAVAILABLE = { cause: { code: GrpcCode.UNAVAILABLE } }
 const plain = (_: string, text: string): string => text
 
 async function judge(...answers: (MemberStatus | BrokerError)[]): Promise<GroupVerdict> {
@@ -26,8 +28,16 @@ async function judge(...answers: (MemberStatus | BrokerError)[]): Promise<GroupV
 
 test.each([
   [NO_CREDENTIALS, 'credentials', 'DLEDGER_ACCESS_KEY'],
-  [new BrokerError('FORBIDDEN', 'this port requires TLS (tls.mode: required)'), 'tls', '--ca FILE'],
-  [new BrokerError('CLOSED', 'Last error: unable to verify the first certificate'), 'tls', '--ca FILE'],
+  [
+    new BrokerError('FORBIDDEN', 'this port requires TLS (tls.mode: required)', UNAVAILABLE),
+    'tls',
+    '--ca FILE',
+  ],
+  [
+    new BrokerError('CLOSED', 'Last error: unable to verify the first certificate', UNAVAILABLE),
+    'tls',
+    '--ca FILE',
+  ],
 ])('members that answer "%s" are not called down', async (error, denied, remedy) => {
   const group = await judge(error, error, error)
   expect(statusText([group], plain)).toMatch(/^The cluster is NOT ACCESSIBLE: .* no access to 3 of 3 members/)
