@@ -1,10 +1,11 @@
 import { describe, expect, test } from 'vitest'
 import { AccessAdmin } from '../../../src/admin/access/access-admin.ts'
-import type { ChangeRequest } from '../../../src/admin/access/access-changes.ts'
+import { type ChangeRequest, commandOf } from '../../../src/admin/access/access-changes.ts'
 import { accessMethods } from '../../../src/admin/grpc/access-service.ts'
 import { nodeId } from '../../../src/base/brand.ts'
+import { encodeCommand, encodeSend } from '../../../src/broker/machine/index.ts'
 import type { AdminCall } from '../../../src/routing/internal-calls.ts'
-import { SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
+import { bodyText, message, SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
 
 const ROOT = { accessKey: 'root', secretKey: 'secret-root' }
 
@@ -80,11 +81,11 @@ describe('changes', () => {
     [update('root', { type: 'admin' }), /Super, Normal/],
     [set('root', ['orders']), /TYPE:NAME/],
     [set('root', ['Topic:a'], ['10.0.0.0/33']), /0 to 32/],
-  ])('invalid request %# is rejected before the log, without its secret', async (request, message) => {
+  ])('invalid request %# is rejected before the log, without its secret', async (request, reason) => {
     const { sim, change } = await start()
     const before = sim.log.lastIndex
     const error = await change(request).catch((thrown: unknown) => thrown)
-    expect(error).toMatchObject({ code: 'BAD_REQUEST', message: expect.stringMatching(message) })
+    expect(error).toMatchObject({ code: 'BAD_REQUEST', message: expect.stringMatching(reason) })
     expect(String(error)).not.toContain('secret-')
     expect(sim.log.lastIndex).toBe(before)
   })
@@ -127,6 +128,21 @@ describe('reads', () => {
     expect(accessMethods(admin)).toHaveLength(8)
   })
 
+  test('messages that share a log entry with a secret are delivered without it', async () => {
+    const { sim } = await start()
+    await sim.finish(sim.admin.createTopic('t', 1, 1))
+    const { ledger, operations } = sim.broker
+    const { count, messages, bytes } = message('t', 'before')
+    const send = encodeSend(sim.broker.machine.topic('t')?.id ?? 0, count, messages, bytes)
+    const commands = [send, encodeCommand(commandOf(create('ann')))]
+    const [first, second] = await sim.finish(Promise.all(commands.map((command) => ledger.propose(command))))
+    expect(second?.index).toBe(first?.index)
+    await sim.finish(operations.send(message('t', 'after')))
+    const received = await sim.finish(sim.receive())
+    expect(received.map(bodyText)).toEqual(['before', 'after'])
+    expect(Buffer.concat(received.map(({ stored }) => stored)).includes('secret-')).toBe(false)
+  })
+
   test('a long list of policies continues after its last user', async () => {
     const { admin, change } = await start()
     const resources = Array.from({ length: 300 }, (_, n) => `Topic:t${n}`)
@@ -143,7 +159,7 @@ describe('reads', () => {
 })
 
 describe('the leader', () => {
-  test('reports an unusable first user in the health of its job, and stores a corrected one', async () => {
+  test('reports an unusable first user in its log, and stores a corrected one', async () => {
     let accessKey = 'not valid'
     const { sim } = await start({ firstUser: () => ({ ...ROOT, accessKey }) })
     expect(JSON.stringify(sim.logger)).toContain('could not store the first user')

@@ -65,7 +65,10 @@ test('any text is rejected with a short error, or gives an entry that survives p
       { weight: 6, arbitrary: fc.constantFrom(...words) },
       fc.string({ unit: 'binary', maxLength: 600, size: 'max' }),
       fc
-        .tuple(fc.constantFrom(...words), fc.string({ unit: fc.constantFrom(...'*:,/%. 0af'.split('')), maxLength: 4 }))
+        .tuple(
+          fc.constantFrom(...words),
+          fc.string({ unit: fc.constantFrom(...'*:,/%. 0af'.split('')), maxLength: 4 }),
+        )
         .map((parts) => parts.join('')),
     )
   const entries = fc.record({
