@@ -51,6 +51,7 @@ const CONCURRENT = integration([
   'transaction',
   'typescript-client',
   'upgrade',
+  'users',
   'verify',
 ])
 

@@ -147,6 +147,34 @@ test('a directory of format level 5 opens with its clock correction, its losses 
   await closed(storage)
 })
 
+test('a directory of format level 6 opens with its users, their secrets and its digest', async () => {
+  useFolder('folder-7')
+  const storage = await opened([1])
+  const { machine } = storage
+  expect(storage.rebuilds.tableCount).toBe(0)
+  expect(machine.level).toBe(6)
+  expect(machine.digests().applied).toEqual({ index: 94, digest: '8592b3ac4da79a04' })
+  const allowed = { actions: ['Pub', 'Sub'], sourceIps: ['10.0.0.0/8', '::1'], decision: 'Allow' }
+  expect(machine.users.list()).toMatchObject([
+    { name: 'root', type: 'Super', isEnabled: true, secret: 'fixture-secret-of-root' },
+    {
+      name: 'shop',
+      type: 'Normal',
+      secret: 'fixture-secret-2-of-shop',
+      previousSecret: {
+        secret: 'fixture-secret-1-of-shop',
+        expiresAtMs: Date.parse('2027-12-25T22:27:20.557Z'),
+      },
+      entries: [
+        { resource: { type: 'Topic', pattern: 'Prefixed', name: 'orders' }, ...allowed },
+        { resource: { type: 'Group', pattern: 'Literal', name: 'billing' }, ...allowed },
+        { resource: { name: 'orders-audit' }, decision: 'Deny' },
+      ],
+    },
+  ])
+  await closed(storage)
+})
+
 test('a file that names other members than the founders is refused as long as there was no change', async () => {
   await expect(opened([1, 2])).rejects.toThrow('belongs to members 1, not to members 1, 2')
 })
