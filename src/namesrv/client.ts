@@ -141,6 +141,7 @@ export class NameServerClients {
   /** Registrations use these settings from now on. */
   setTls(tls: RegistrationTls | undefined): void {
     this.#tls = tls
+    this.#notes.clear()
     for (const address of this.#secure.keys()) this.#drop(this.#secure, address)
   }
 
@@ -168,9 +169,11 @@ export class NameServerClients {
       if (!hasNoConnection || tls !== this.#tls) throw error
       // An open channel would repeat the failing handshake twice a second.
       this.#drop(this.#secure, address)
-      if (tls.mode === 'required') throw error
-      await this.#tell(this.#client(address), address, request, signal).catch(() => Promise.reject(error))
-      const note = `registration with name server ${address} is plaintext, because TLS failed: ${error.message}`
+      this.#notes.delete(address)
+      const failure = connectionFailure(error)
+      if (tls.mode === 'required') throw failure
+      await this.#tell(this.#client(address), address, request, signal).catch(() => Promise.reject(failure))
+      const note = `registration with name server ${address} is plaintext, because TLS failed: ${failure.message}`
       this.#notes.set(address, [...(this.#notes.get(address) ?? []), note])
     }
   }
@@ -243,4 +246,14 @@ export class NameServerClients {
     this.#secure.set(address, client)
     return client
   }
+}
+
+/** The cause of a failed TLS connection, without the text that grpc-js puts around it. */
+function connectionFailure(error: BrokerError): BrokerError {
+  const [, cause = error.message] =
+    /Last error: (?:Error: )?(.*?)\.? Resolution note:/s.exec(error.message) ?? []
+  const message = cause.includes('before secure TLS connection')
+    ? 'the connection was closed during the TLS handshake; the name server may have no tls.cert'
+    : cause
+  return new BrokerError(error.code, message, { outcome: error.outcome, cause: error.cause })
 }

@@ -81,7 +81,7 @@ test('prefer falls back with a note until the name server has TLS, and required 
     member(server, 'prefer'),
     member(server, 'off'),
   ]
-  await expect(strict.register()).rejects.toThrow(/TLS/)
+  await expect(strict.register()).rejects.toThrow(/^the connection was closed during the TLS handshake/)
   expect(await open.groups()).toEqual([])
   await lenient.register()
   await open.register()
@@ -92,6 +92,16 @@ test('prefer falls back with a note until the name server has TLS, and required 
   await lenient.register()
   expect(lenient.clients.securityNotes).toEqual([])
   await expect(open.register()).rejects.toMatchObject({ code: 'FORBIDDEN' })
+})
+
+test('the note about a fallback ends with mode prefer', async () => {
+  await using server = await startNameServer({ listen: '127.0.0.1:0' }, { clock, logger })
+  const { clients, register } = member(server, 'prefer')
+  await register()
+  expect(clients.securityNotes).toHaveLength(1)
+  clients.setTls({ mode: 'required', credentials: certificates.member })
+  await expect(register()).rejects.toThrow('TLS handshake')
+  expect(clients.securityNotes).toEqual([])
 })
 
 test('a member does not register with a name server of another CA', async () => {
