@@ -164,7 +164,12 @@ export class GrpcJsCall implements CallContext, Evictable {
   async #serve(gate: CallGate): Promise<void> {
     const method = this.#method
     const verdict = gate.admit(this, method.path)
-    if (verdict instanceof GrpcFailure) return this.#fail(verdict)
+    if (verdict instanceof GrpcFailure) {
+      this.#fail(verdict)
+      // The stream stays open until the client reads the refusal, and would buffer the body meanwhile.
+      this.#stream.removeAllListeners('data').resume()
+      return
+    }
     this.#restriction = verdict
     if (verdict !== undefined) this.#stream.once('close', () => verdict.end())
     if (method.type === 'bidi') {

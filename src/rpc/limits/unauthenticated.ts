@@ -101,6 +101,7 @@ export class ConnectionBudget {
   #calls = 0
   #openCalls = 0
   #sawOpenCall = false
+  #wasRenewed = false
   #draining: { readonly exceeded: Exceeded; readonly untilMono: number } | undefined
 
   constructor(connection: BudgetedConnection, clock: Clock, owner: UnauthenticatedConnections) {
@@ -161,10 +162,13 @@ export class ConnectionBudget {
     this.#periodStartMono = now
     this.#periodStartBytes = this.connection.bytesRead
     this.#calls = 0
+    this.#wasRenewed = true
     this.#sawOpenCall = this.#openCalls > 0
   }
 
   #report(exceeded: Exceeded): void {
+    // A probe that keeps its connection between checks is no cause for a warning.
+    if (exceeded === 'time' && this.#wasRenewed) return
     this.#owner.closed.add({ host: this.connection.host, exceeded })
   }
 }

@@ -114,6 +114,8 @@ class PortServer implements RpcServer {
   /** By `endsOf`: TLS wraps a socket in another one. */
   readonly #accepted = new Map<string, AcceptedConnection>()
   readonly #policy: AdmissionPolicy
+  /** Counts the overflow apart: closing one of its connections would free no place. */
+  readonly #overflowPolicy: AdmissionPolicy
   #tls: TlsGate | undefined
   readonly #limit: ConnectionLimit
   /** Connections beyond the limit, by `endsOf`: TLS wraps a socket in another one. */
@@ -147,6 +149,7 @@ class PortServer implements RpcServer {
       tlsMode: () => this.#tls?.mode ?? this.#defaultMode,
       unauthenticated: new UnauthenticatedConnections(clock, logger),
     }
+    this.#overflowPolicy = { ...this.#policy, unauthenticated: new UnauthenticatedConnections(clock, logger) }
     if (options.tls !== undefined) this.setTls(options.tls)
     else if (options.certificate !== undefined) this.setCertificate(options.certificate)
     const keepAlive = { keepAlive: true, keepAliveInitialDelay: PING_EVERY_MS }
@@ -228,7 +231,8 @@ class PortServer implements RpcServer {
     this.#sockets.add(socket)
     this.#silent.add(socket)
     const ends = endsOf(socket)
-    const accepted = new AcceptedConnection(socket, this.#policy, () => this.#limit.release(socket))
+    const policy = verdict === 'overflow' ? this.#overflowPolicy : this.#policy
+    const accepted = new AcceptedConnection(socket, policy, () => this.#limit.release(socket))
     this.#accepted.set(ends, accepted)
     const disarm = this.clock.timer(this.prefaceMsMax, () => socket.destroy())
     const spoke = (): void => {
