@@ -1,11 +1,13 @@
 /** Made-up requests to a name server: an answer or a refusal, which changes nothing, and bounded memory. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { startNameServer } from '../../src/namesrv/server.ts'
 import { nameService } from '../../src/namesrv/service.ts'
 import type { DescribeClusterResponse, RegisterRequest } from '../../src/rpc/generated/namesrv-types.ts'
 import { codecOf } from '../../src/rpc/protos.ts'
 import { type CallContext, GrpcCode, GrpcFailure } from '../../src/rpc/service.ts'
 import { registration } from '../namesrv/made-up.ts'
+import { clock, grpcClient, unary } from '../rpc/support/rpc-world.ts'
 import { ManualClock, QuietLogger } from '../support/manual-clock.ts'
 import { fuzzedCalls } from './requests.ts'
 
@@ -117,4 +119,12 @@ test('all registrations together have a limit, which spares known members and is
   expect(await server.register({ group: 'g0', topics })).not.toBeInstanceOf(GrpcFailure)
   server.clock.advance(120_001)
   expect(await server.register({ group: 'new', topics })).not.toBeInstanceOf(GrpcFailure)
+}, 60_000)
+
+test('a request of millions of empty topics is refused before it is decoded', async () => {
+  await using server = await startNameServer({ listen: '127.0.0.1:0' }, { clock, logger: new QuietLogger() })
+  const client = grpcClient(server.port)
+  const emptyTopics = Buffer.alloc(6_000_000, Buffer.of(0x42, 0))
+  await expect(unary(client, REGISTER, emptyTopics, 60_000)).rejects.toThrow('larger than 4194304')
+  client.close()
 }, 60_000)
