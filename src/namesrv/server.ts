@@ -13,6 +13,9 @@ import { type RpcServer, startRpcServer } from '../rpc/transport/server.ts'
 import { NameServerSecurity, type SecurityConfig } from './security.ts'
 import { nameService } from './service.ts'
 
+/** Room for the largest registration. A request is decoded, into far more memory, before its parts can be counted. */
+const REQUEST_BYTES_MAX = 4 * 1024 * 1024
+
 /** What the process gives. */
 export interface NameServerDependencies {
   readonly clock: Clock
@@ -48,6 +51,7 @@ export async function startNameServer(
     ...dependencies,
     methods: nameService({ ...dependencies, guard: security }),
     statusPaths,
+    requestBytesMax: REQUEST_BYTES_MAX,
     transport,
     tls: security.tls,
     admit: security.admit,

@@ -1,7 +1,7 @@
 /** What members make of data folders that were lost, copied, mixed up, damaged or cut. */
 import { createHash } from 'node:crypto'
 import { appendFileSync, cpSync, mkdirSync, readdirSync, readFileSync } from 'node:fs'
-import { renameSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Level } from 'level'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -343,3 +343,19 @@ function halfRecord(segment: Buffer): Buffer {
 function noise(): Buffer {
   return Buffer.from(Array.from({ length: 1000 }, (_, n) => (n * 7919) & 255))
 }
+
+test('a member restricts the tables of an older version, and it and its backups create only private files', async () => {
+  const member = await stoppedFollower()
+  const { dataFolder } = member
+  const modeOf = (path: string): number => statSync(path, { throwIfNoEntry: false })?.mode ?? 0
+  const tables = join(dataFolder, 'tables')
+  const backup = `${dataFolder}.dls`
+  writeFileSync(`${backup}.part`, 'left by an earlier attempt', { mode: 0o644 })
+  expect((await cli('snapshot', 'save', backup, '--config', member.configFile)).code).toBe(0)
+  expect(modeOf(backup) & 0o777).toBe(0o600)
+  for (const directory of [dataFolder, tables]) chmodSync(directory, 0o755)
+  for (const name of readdirSync(tables)) chmodSync(join(tables, name), 0o644)
+  await backToHealth(member)
+  const names = ['.', ...readdirSync(dataFolder, { recursive: true, encoding: 'utf8' })]
+  expect(names.filter((name) => (modeOf(join(dataFolder, name)) & 0o077) !== 0)).toEqual([])
+})
