@@ -5,10 +5,11 @@
 import { type AccessFailure, accessFailureOf } from '../../client/access-failure.ts'
 import { FailoverClient } from '../../client/failover-client.ts'
 import { openClient, type StreamingClient } from '../../rpc/client.ts'
-import type { ClientSecurity } from '../../rpc/client-security.ts'
+import type { ClientSecurity, ClientTls } from '../../rpc/client-security.ts'
 import type { CallTypes } from '../../rpc/typed-service.ts'
 
 let security: ClientSecurity = {}
+let memberTls: ClientTls | undefined
 let observe: (failure: AccessFailure) => void = () => {}
 
 /** Applies to the connections that are opened afterwards. `onFailure` also hears of failures that the command handles. */
@@ -17,16 +18,22 @@ export function configureConnections(settings: ClientSecurity, onFailure: typeof
   observe = onFailure
 }
 
+/** The TLS settings for members if the command has none. Name servers answer queries in plaintext too. */
+export function defaultMemberTls(tls: ClientTls): void {
+  memberTls = tls
+}
+
 /** A client for one service at one address. */
 export function openCliClient<Calls extends CallTypes>(target: {
   readonly service: string
   readonly address: string
 }): StreamingClient<Calls> {
+  const isNameServer = target.service === 'dledger.v1.NameServer'
   return openClient<Calls>({
     ...target,
-    tls: security.tls,
+    tls: security.tls ?? (isNameServer ? undefined : memberTls),
     // A signature can be replayed, and name servers have no use for one.
-    credentials: target.service === 'dledger.v1.NameServer' ? undefined : security.credentials,
+    credentials: isNameServer ? undefined : security.credentials,
     onError: (error) => {
       const failure = accessFailureOf(error)
       if (failure !== undefined) observe(failure)

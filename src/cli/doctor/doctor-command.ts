@@ -2,6 +2,7 @@
 import type { Command } from 'commander'
 import { BrokerError } from '../../base/errors.ts'
 import { loadBrokerConfig } from '../../config/config-file.ts'
+import { defaultMemberTls } from '../clients/connections.ts'
 import { EXIT } from '../exit-codes.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { note, say } from '../output/terminal.ts'
@@ -51,6 +52,9 @@ async function checkFile(file: string): Promise<Finding[]> {
   const finding = about('config', file)
   try {
     const config = loadBrokerConfig(file)
+    const { mode = 'optional', ca, cert, key } = config.tls ?? {}
+    if (mode !== 'optional')
+      defaultMemberTls({ caPath: ca, ...(mode === 'mutual' ? { certPath: cert, keyPath: key } : {}) })
     return [finding.ok(`member ${config.id} of ${config.group}`), ...(await checkHost(config, SYSTEM_PROBES))]
   } catch (error) {
     if (!(error instanceof BrokerError) || error.code !== 'CONFIG_INVALID') throw error

@@ -64,3 +64,7 @@ export function findingsText(findings: readonly Finding[]): string {
     `${countText(findings.length, 'check')}: ${total('failure')}, ${total('warning')}`,
   ].join('\n')
 }
+
+/** The advice for a call that TLS or access control has stopped. */
+export const ACCESS_ADVICE =
+  "give credentials and the cluster's CA certificate, for example with --profile FILE"

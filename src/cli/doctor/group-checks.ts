@@ -4,7 +4,7 @@ import { CONFIG_DEFAULTS } from '../../config/config.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import { checkResolution, resolveAll } from './address-checks.ts'
 import { checkClocks } from './clock-check.ts'
-import { about, type Finding } from './finding.ts'
+import { about, ACCESS_ADVICE, type Finding } from './finding.ts'
 import type { Probes } from './probes.ts'
 import { checkDescriptors, checkSpace } from './resource-checks.ts'
 
@@ -24,7 +24,10 @@ export async function checkGroup(endpoints: readonly string[], probes: Probes): 
     ...asked.flatMap(({ endpoint, answer }) =>
       answer.ok
         ? checkMember(endpoint, answer.value.status)
-        : about('member', endpoint).failure(answer.reason, advice),
+        : about('member', endpoint).failure(
+            answer.reason,
+            answer.access === undefined ? advice : ACCESS_ADVICE,
+          ),
     ),
     ...(answers.length === endpoints.length ? unchecked(answers.map(({ status }) => status)) : []),
     ...(answers.length > 0 ? checkClocks(answers, false) : []),

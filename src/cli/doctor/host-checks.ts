@@ -2,7 +2,7 @@
 import type { BrokerConfig, MemberEndpoints } from '../../config/config.ts'
 import { checkNames, checkPorts, partsOf, resolveAll } from './address-checks.ts'
 import { checkClocks } from './clock-check.ts'
-import { about, type Finding } from './finding.ts'
+import { about, ACCESS_ADVICE, type Finding } from './finding.ts'
 import type { Failed, MemberAnswer, Probed, Probes } from './probes.ts'
 import { checkDescriptors, checkDisk } from './resource-checks.ts'
 
@@ -36,9 +36,11 @@ export async function checkHost(config: BrokerConfig, probes: Probes): Promise<F
     self?.ok === true && self.value.status.id === config.id && self.value.status.group === config.group
       ? self.value.status
       : undefined
+  const refusal = self?.ok === false && self.access !== undefined ? self : undefined
   return [
     ...checkNames(config, addresses),
-    ...(await checkPorts(config, addresses, running !== undefined, probes)),
+    ...(await checkPorts(config, addresses, (running ?? refusal) !== undefined, probes)),
+    ...(refusal === undefined ? [] : [unreachable('member', listen.client, `member ${config.id}`, refusal)]),
     ...peers.flatMap(({ findings }) => findings),
     ...registries,
     ...(members.length > 1
@@ -97,9 +99,13 @@ function unreachable(
   check: Finding['check'],
   address: string,
   name: string,
-  { code, reason }: Failed,
+  { code, reason, access }: Failed,
 ): Finding {
   const finding = about(check, address)
+  if (access === 'unauthenticated' || access === 'denied') {
+    return finding.warning(`${name} answers, but refuses to identify itself: ${reason}`, ACCESS_ADVICE)
+  }
+  if (access !== undefined) return finding.failure(`cannot use ${name}: ${reason}`, ACCESS_ADVICE)
   if (code === 'ECONNREFUSED') {
     return finding.warning(
       'the host is reachable, but refuses the connection',

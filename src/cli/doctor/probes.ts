@@ -6,6 +6,7 @@ import { open, stat, statfs, unlink } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
 import { dirname, join } from 'node:path'
 import { BrokerError, messageOf } from '../../base/errors.ts'
+import { type AccessFailure, accessFailureOf } from '../../client/access-failure.ts'
 import { describeError } from '../../client/error-description.ts'
 import { openCliClient } from '../clients/connections.ts'
 import type { AdminCalls, MemberStatus } from '../../rpc/generated/admin-types.ts'
@@ -28,6 +29,8 @@ export interface Failed {
   readonly ok: false
   readonly code: string
   readonly reason: string
+  /** Set if the server is running, but TLS or access control stopped the call. */
+  readonly access?: AccessFailure | undefined
 }
 
 export type Probed<T> = { readonly ok: true; readonly value: T } | Failed
@@ -96,7 +99,7 @@ function bounded<T>(probe: (signal: AbortSignal) => Promise<T>): Promise<Probed<
 function failureOf(error: unknown): Failed {
   if (error instanceof BrokerError) {
     const code = error.message.includes('ECONNREFUSED') ? 'ECONNREFUSED' : error.code
-    return { ok: false, code, reason: describeError(error, CALL_MS) }
+    return { ok: false, code, reason: describeError(error, CALL_MS), access: accessFailureOf(error) }
   }
   const code = error instanceof Error && 'code' in error ? String(error.code) : ''
   // The error of a connection attempt to several addresses has no message.

@@ -1,0 +1,104 @@
+/** Generates the CA, the certificates and the first user of a deployment. Nothing here writes a file or prints. */
+import { randomBytes } from 'node:crypto'
+import { join } from 'node:path'
+import { stringify } from 'yaml'
+import { createAuthority, issueCertificate } from '../../rpc/tls/authority.ts'
+import type { CertificatePair } from '../../rpc/tls/certificate-maker.ts'
+import { parseAuthority, parseCertificates, readPemFile } from '../../rpc/tls/pem-files.ts'
+import { type Deployment, endpointOf, type GeneratedFile, SECRET_FILES } from './deployment.ts'
+
+const FIRST_USER = 'admin'
+const SECRET_BYTES = 32
+
+export interface SecretOptions {
+  /** The directory of an existing CA. `undefined`: a new CA. */
+  readonly caDirectory: string | undefined
+  /** Further names in every server certificate. */
+  readonly tlsNames: readonly string[]
+}
+
+export class Secrets {
+  readonly #deployment: Deployment
+  readonly #tlsNames: readonly string[]
+  readonly #authority: CertificatePair
+  /** The CAs to trust, which include `#authority`. */
+  readonly #bundle: string
+  readonly #user = { accessKey: FIRST_USER, secretKey: randomBytes(SECRET_BYTES).toString('hex') }
+
+  private constructor(
+    deployment: Deployment,
+    tlsNames: readonly string[],
+    authority: CertificatePair,
+    bundle: string,
+  ) {
+    this.#deployment = deployment
+    this.#tlsNames = tlsNames
+    this.#authority = authority
+    this.#bundle = bundle
+  }
+
+  /** Throws `BrokerError` CONFIG_INVALID if the existing CA cannot be used. */
+  static async create(deployment: Deployment, { caDirectory, tlsNames }: SecretOptions): Promise<Secrets> {
+    if (caDirectory === undefined) {
+      const authority = await createAuthority(deployment.cluster, Date.now())
+      return new Secrets(deployment, tlsNames, authority, authority.cert)
+    }
+    const ca = await readPemFile('the CA of --ca-dir', join(caDirectory, SECRET_FILES.ca))
+    const key = await readPemFile('the CA key of --ca-dir', join(caDirectory, SECRET_FILES.caKey))
+    const authority = parseAuthority(ca, key)
+    // Only the certificates are copied: the file may also hold a key.
+    const bundle = parseCertificates(ca)
+      .map((certificate) => certificate.toString())
+      .join('')
+    return new Secrets(deployment, tlsNames, authority, bundle)
+  }
+
+  /** What the administrator keeps: the CA and a profile for `dledger-cli`. */
+  administratorFiles(): GeneratedFile[] {
+    const { hosts, ports } = this.#deployment
+    const endpoints = hosts.map((host) => endpointOf(host, ports.client))
+    const profile = stringify({ ...this.#user, endpoints, tls: true, ca: SECRET_FILES.ca })
+    return [
+      this.#caFile(),
+      this.#caKeyFile(),
+      { name: SECRET_FILES.profile, text: profile, access: 'secret' },
+    ]
+  }
+
+  /** What a member that is reached at `hosts` needs. */
+  async memberFiles(hosts: readonly string[]): Promise<GeneratedFile[]> {
+    const { cluster, group, security } = this.#deployment
+    const subject = { type: 'member', cluster, group, hosts: [...hosts, ...this.#tlsNames] } as const
+    return [
+      this.#caFile(),
+      ...(security === 'renewing' ? [this.#caKeyFile()] : []),
+      ...pairFiles('member', await issueCertificate(this.#authority, subject, Date.now())),
+      { name: SECRET_FILES.firstUser, text: stringify(this.#user), access: 'secret' },
+    ]
+  }
+
+  /** What a name server needs in addition to the files of the member on its host. */
+  async nameServerFiles(host: string): Promise<GeneratedFile[]> {
+    const subject = {
+      type: 'namesrv',
+      cluster: this.#deployment.cluster,
+      hosts: [host, ...this.#tlsNames],
+    } as const
+    return pairFiles('namesrv', await issueCertificate(this.#authority, subject, Date.now()))
+  }
+
+  #caFile(): GeneratedFile {
+    return { name: SECRET_FILES.ca, text: this.#bundle, access: 'public' }
+  }
+
+  #caKeyFile(): GeneratedFile {
+    return { name: SECRET_FILES.caKey, text: this.#authority.key, access: 'secret' }
+  }
+}
+
+function pairFiles(server: 'member' | 'namesrv', { cert, key }: CertificatePair): GeneratedFile[] {
+  return [
+    { name: `${server}.crt`, text: cert, access: 'public' },
+    { name: `${server}.key`, text: key, access: 'secret' },
+  ]
+}
