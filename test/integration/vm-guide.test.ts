@@ -34,6 +34,7 @@ test.runIf(why === '')(
     expect(await run(firstMessage)).toContain('first message')
     // The verdict depends on the disk and the load of this machine, so only the configuration's finding is checked.
     expect(await run(`${doctor.trim()} || [ $? = 1 ]`)).toContain('member 1 of broker-0')
+    await refuseOutsiders(machines, run)
     await reload(machines, run)
 
     const [command = ''] = blocksUnder(GUIDE, '4. Test it under faults')
@@ -77,6 +78,22 @@ async function refuseForeignDirectory(machines: Machines): Promise<void> {
   rmSync(data, { recursive: true })
 }
 
+/** Each missing setting ends a command with its cause and its remedy. */
+async function refuseOutsiders(machines: Machines, run: Run): Promise<void> {
+  const bare = (command: string): Promise<string> =>
+    machines.run(WORKSTATION, `${command} -e vm1:8081,vm2:8081`)
+  await expect(bare('dledger-cli topic list')).rejects.toThrow('The server requires TLS')
+  await expect(bare('dledger-cli status --tls')).rejects.toThrow('certificate is not trusted')
+  await expect(bare('dledger-cli produce orders x --ca conf/ca.crt')).rejects.toThrow('requires credentials')
+  const wrong =
+    'DLEDGER_ACCESS_KEY=admin DLEDGER_SECRET_KEY=wrong dledger-cli snapshot save backup -e vm1:8081'
+  await expect(run(wrong)).rejects.toThrow('were refused')
+  await vi.waitFor(
+    async () => expect(await run('dledger-cli topic list -n vm2:9876')).toContain('orders'),
+    WAIT,
+  )
+}
+
 async function reload(machines: Machines, run: Run): Promise<void> {
   for (const unit of ['dledger-broker', 'dledger-namesrv']) {
     const log = (): string => readFileSync(machines.path('vm1', `${unit}.log`), 'utf8')
@@ -105,6 +122,7 @@ async function replaceDisk(machines: Machines, run: Run): Promise<void> {
   mkdirSync(`${data}/lost+found`, { recursive: true, mode: 0o700 })
 
   // Neither installing again nor starting the unit founds a group on the new disk.
+  await run('scp -r conf/vm3 vm3:dledger-prod-1')
   const install = 'ssh vm3 sudo sh dledger-prod-1/install.sh'
   await run(`${install}\nssh vm3 sudo systemctl start dledger-broker`)
   const status = machines.path('vm3', 'dledger-broker.status')

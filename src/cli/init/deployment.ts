@@ -14,6 +14,8 @@ export interface Deployment {
   readonly dataDirectory: string
   /** Existing name servers as `host:port`. `undefined`: each host runs one. */
   readonly nameServers: readonly string[] | undefined
+  /** `open`: no TLS or access control. `renewing`: the hosts have the CA key and renew their certificates. */
+  readonly security: 'open' | 'renewing' | 'offlineCa'
 }
 
 /** The TCP ports, which are the same on every host. */
@@ -24,19 +26,36 @@ export interface Ports {
   readonly namesrv: number
 }
 
+/** Who can read an installed file: everybody, root and the service group (`private`), or only the service user (`secret`). */
+export type FileAccess = 'public' | 'private' | 'secret'
+
+/** A file in the output directory. Only its owner can read one that is private or secret. */
+export interface GeneratedFile<Access = FileAccess> {
+  /** Relative to the output directory. */
+  readonly name: string
+  readonly text: string
+  readonly access: Access
+}
+
 /** A file that is installed on a host. */
 export interface HostFile {
   /** The absolute path on the host. Rule: its base name is unique among the host's files. */
   readonly path: string
   readonly text: string
-  /** Only root and the service user can read a private file, and only its owner can read the generated copy. */
-  readonly isPrivate: boolean
+  readonly access: FileAccess
 }
 
 /** The system user, and its group, that runs the servers. */
 export const SERVICE_USER = 'dledger'
 export const MEMBER_CONFIG_PATH = '/etc/dledger/member.yaml'
 export const NAMESRV_CONFIG_PATH = '/etc/dledger/namesrv.yaml'
+export const SECRETS_DIRECTORY = '/etc/dledger/secrets'
+export const SECRET_FILES = {
+  ca: 'ca.crt',
+  caKey: 'ca.key',
+  firstUser: 'first-user.yaml',
+  profile: 'admin.yaml',
+} as const
 export const BROKER_UNIT = 'dledger-broker'
 export const NAMESRV_UNIT = 'dledger-namesrv'
 export const INSTALL_SCRIPT = 'install.sh'

@@ -4,28 +4,65 @@ import {
   BROKER_UNIT,
   type Deployment,
   endpointOf,
+  type GeneratedFile,
   type HostFile,
   MEMBER_CONFIG_PATH,
   NAMESRV_CONFIG_PATH,
   NAMESRV_UNIT,
+  SECRET_FILES,
+  SECRETS_DIRECTORY,
 } from './deployment.ts'
+import type { Secrets } from './secrets.ts'
 import { brokerUnit, namesrvUnit } from './systemd-units.ts'
 
 const MEMBER_COMMENT = ` List all settings: dledger broker -c ${MEMBER_CONFIG_PATH} --print-config
  Do not add "bootstrap". Without it, a member that has lost its disk cannot found a new, empty group.`
 
-/** The configurations and systemd units of `host`, which is one of `deployment.hosts`. */
-export function hostFiles(deployment: Deployment, host: string): HostFile[] {
-  const broker = [
-    { path: MEMBER_CONFIG_PATH, text: memberConfig(deployment, host), isPrivate: true },
-    { path: unitPath(BROKER_UNIT), text: brokerUnit(deployment), isPrivate: false },
+/** The configurations, systemd units and secrets of `host`, which is one of `deployment.hosts`. */
+export async function hostFiles(
+  deployment: Deployment,
+  host: string,
+  secrets: Secrets | undefined,
+): Promise<HostFile[]> {
+  const broker: HostFile[] = [
+    { path: MEMBER_CONFIG_PATH, text: memberConfig(deployment, host), access: 'private' },
+    { path: unitPath(BROKER_UNIT), text: brokerUnit(deployment), access: 'public' },
+    ...installed(await secrets?.memberFiles([host])),
   ]
   if (deployment.nameServers !== undefined) return broker
   return [
     ...broker,
-    { path: NAMESRV_CONFIG_PATH, text: namesrvConfig(deployment, host), isPrivate: true },
-    { path: unitPath(NAMESRV_UNIT), text: namesrvUnit(), isPrivate: false },
+    { path: NAMESRV_CONFIG_PATH, text: namesrvConfig(deployment, host), access: 'private' },
+    { path: unitPath(NAMESRV_UNIT), text: namesrvUnit(), access: 'public' },
+    ...installed(await secrets?.nameServerFiles(host)),
   ]
+}
+
+function installed(files: readonly GeneratedFile[] = []): HostFile[] {
+  return files.map(({ name, ...file }) => ({ ...file, path: secretPath(name) }))
+}
+
+function secretPath(name: string): string {
+  return `${SECRETS_DIRECTORY}/${name}`
+}
+
+function tlsPaths({ security }: Deployment, server: 'member' | 'namesrv'): Record<string, string> {
+  return {
+    cert: secretPath(`${server}.crt`),
+    key: secretPath(`${server}.key`),
+    ca: secretPath(SECRET_FILES.ca),
+    ...(security === 'renewing' ? { caKey: secretPath(SECRET_FILES.caKey) } : {}),
+  }
+}
+
+function memberSecurity(deployment: Deployment): Record<string, unknown> {
+  if (deployment.security === 'open') return {}
+  return {
+    tls: { mode: 'required', ...tlsPaths(deployment, 'member') },
+    peerTls: { mode: 'required' },
+    auth: { mode: 'enforce', firstUserFile: secretPath(SECRET_FILES.firstUser) },
+    namespaces: { isolate: true },
+  }
 }
 
 function memberConfig(deployment: Deployment, host: string): string {
@@ -45,6 +82,7 @@ function memberConfig(deployment: Deployment, host: string): string {
       metrics: endpointOf(listen ?? host, ports.metrics),
     },
     nameServers: deployment.nameServers ?? hosts.map((one) => endpointOf(one, ports.namesrv)),
+    ...memberSecurity(deployment),
   })
   document.commentBefore = MEMBER_COMMENT
   const members = document.get('members')
@@ -52,8 +90,12 @@ function memberConfig(deployment: Deployment, host: string): string {
   return document.toString({ lineWidth: 0 })
 }
 
-function namesrvConfig({ listen, ports }: Deployment, host: string): string {
-  return new Document({ listen: endpointOf(listen ?? host, ports.namesrv) }).toString()
+function namesrvConfig(deployment: Deployment, host: string): string {
+  const { listen, ports, security } = deployment
+  return new Document({
+    listen: endpointOf(listen ?? host, ports.namesrv),
+    ...(security === 'open' ? {} : { tls: tlsPaths(deployment, 'namesrv'), peerTls: { mode: 'required' } }),
+  }).toString()
 }
 
 function unitPath(unit: string): string {

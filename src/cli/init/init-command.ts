@@ -4,18 +4,20 @@ import { type Command, Option } from 'commander'
 import { CONFIG_DEFAULTS } from '../../config/config.ts'
 import { UsageError } from '../exit-codes.ts'
 import { whole } from '../options/whole-option.ts'
-import { say } from '../output/terminal.ts'
+import { note, say } from '../output/terminal.ts'
 import { cliCommand, serverCommand } from '../program-path.ts'
-import type { Deployment } from './deployment.ts'
+import { type Deployment, SECRET_FILES } from './deployment.ts'
 import {
   dataDirectoryOption,
   hostOption,
   hostsOption,
   nameOption,
   nameServersOption,
+  tlsNamesOption,
 } from './init-options.ts'
-import { STEPS_FILE, writeDeployment } from './output-directory.ts'
+import { deploymentFiles, secretFiles, STEPS_FILE, writeFiles } from './output-directory.ts'
 import { remainingSteps } from './remaining-steps.ts'
+import { Secrets } from './secrets.ts'
 
 const METRICS_PORT = 5557
 /** The units grant no capability to bind a lower port. */
@@ -36,6 +38,11 @@ interface InitOptions {
   readonly peerPort: number
   readonly metricsPort: number
   readonly namesrvPort: number
+  readonly tlsNames?: readonly string[]
+  readonly caDir?: string
+  readonly offlineCa?: true
+  readonly secretsOnly?: true
+  readonly insecure?: true
 }
 
 /** Adds the command. */
@@ -43,7 +50,7 @@ export function addInitCommand(program: Command): void {
   const port = whole(PORT_MIN, 65_535)
   program
     .command('init')
-    .description('generate the configurations and systemd units of a broker group')
+    .description('generate the configurations, certificates, first user and systemd units of a broker group')
     .requiredOption('--hosts <HOST,...>', '1, 3 or 5 host names or IP addresses', hostsOption)
     .requiredOption('--out <DIR>', 'output directory, which must be missing or empty')
     .option('--cluster <NAME>', 'name of the installation', nameOption, CONFIG_DEFAULTS.cluster)
@@ -68,6 +75,28 @@ export function addInitCommand(program: Command): void {
         .argParser(nameServersOption)
         .conflicts('namesrvPort'),
     )
+    .option(
+      '--tls-names <HOST,...>',
+      'further names in every certificate, such as one DNS name for all members',
+      tlsNamesOption,
+    )
+    .option(
+      '--ca-dir <DIR>',
+      `use the ${SECRET_FILES.ca} and ${SECRET_FILES.caKey} in this directory, such as the output for another group`,
+    )
+    .option('--offline-ca', 'keep the CA key off the hosts, which then cannot renew their certificates')
+    .addOption(
+      new Option(
+        '--secrets-only',
+        'generate only the certificates and the first user, for containers',
+      ).conflicts('offlineCa'),
+    )
+    .addOption(
+      new Option(
+        '--insecure',
+        'generate an open group, without TLS, access control or namespace isolation',
+      ).conflicts(['tlsNames', 'caDir', 'offlineCa', 'secretsOnly']),
+    )
     .addHelpText('before', examples)
     .action(init)
 }
@@ -75,19 +104,36 @@ export function addInitCommand(program: Command): void {
 function examples(): string {
   return `Examples:
   ${serverCommand()} init --hosts vm1,vm2,vm3 --out conf
-  ${serverCommand()} init --hosts vm4,vm5,vm6 --out conf-1 --group broker-1 --name-servers vm1:9876,vm2:9876
+  ${serverCommand()} init --hosts vm4,vm5,vm6 --out conf-1 --group broker-1 --ca-dir conf --name-servers vm1:9876,vm2:9876
 `
 }
 
-function init(options: InitOptions): void {
+async function init(options: InitOptions): Promise<void> {
   if (options.out === '') throw new UsageError('--out is empty: give a directory')
+  if (options.caDir === '') throw new UsageError('--ca-dir is empty: give a directory')
   checkPorts(options)
   const deployment = deploymentOf(options)
+  const secrets = options.insecure
+    ? undefined
+    : await Secrets.create(deployment, { caDirectory: options.caDir, tlsNames: options.tlsNames ?? [] })
+  if (secrets !== undefined && options.secretsOnly) {
+    const files = await secretFiles(deployment, secrets)
+    writeFiles(options.out, files)
+    say(
+      `Wrote ${files.map(({ name }) => name).join(', ')} to ${options.out}. Keep them private and backed up.`,
+    )
+    return
+  }
   const steps = remainingSteps(deployment, options.out, cliCommand())
-  writeDeployment(deployment, options.out, steps)
+  writeFiles(options.out, await deploymentFiles(deployment, secrets, steps))
   say(
     `Wrote the files of ${deployment.hosts.join(', ')} to ${options.out}, and these steps to its ${STEPS_FILE}.\n${steps}`,
   )
+  if (secrets !== undefined && options.nameServers !== undefined && options.caDir === undefined) {
+    note(
+      'warning: this group has a new CA, so it cannot register at name servers that have another CA or no TLS. Use --ca-dir with their CA, or --insecure.',
+    )
+  }
 }
 
 function checkPorts(options: InitOptions): void {
@@ -123,5 +169,6 @@ function deploymentOf(options: InitOptions): Deployment {
     listen,
     dataDirectory: options.data,
     nameServers,
+    security: options.insecure ? 'open' : options.offlineCa ? 'offlineCa' : 'renewing',
   }
 }

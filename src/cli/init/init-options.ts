@@ -9,6 +9,7 @@ import { parseList } from '../../base/human-input.ts'
 import { splitEndpoint } from '../../config/config.ts'
 
 const GROUP_SIZES = [1, 3, 5]
+const TLS_NAMES_MAX = 64
 const HOST_NAME_LENGTH_MAX = 253
 const LABEL = /^[a-z0-9](?:[a-z0-9_-]{0,61}[a-z0-9])?$/
 const DATA_PATH = /^\/[\w./-]{1,200}$/
@@ -44,6 +45,14 @@ export function hostOption(text: string): string {
   if (isIP(host) === 4 || isHostName(host)) return host
   const hint = splitEndpoint(text) === undefined ? '' : ' Set ports with --port and --peer-port.'
   throw new InvalidArgumentError(`${JSON.stringify(text)} is not a host name or an IP address.${hint}`)
+}
+
+/** Parses further names for the certificates. */
+export function tlsNamesOption(text: string): string[] {
+  const names = parseList(text)
+  if (names.length === 0 || names.length > TLS_NAMES_MAX)
+    throw new InvalidArgumentError(`give 1 to ${TLS_NAMES_MAX} host names or IP addresses.`)
+  return names.map(hostOption)
 }
 
 /** Parses a list of `host:port`. */

@@ -46,6 +46,11 @@ echo 'Installed the files of ${host}.'
 `
 }
 
-function installCommand({ path, isPrivate }: HostFile): string {
-  return `install ${isPrivate ? `-m 0640 -g ${SERVICE_USER}` : '-m 0644'} ${posix.basename(path)} ${path}`
+function installCommand({ path, access }: HostFile): string {
+  const options = {
+    public: '-m 0644',
+    private: `-m 0640 -g ${SERVICE_USER}`,
+    secret: `-m 0600 -o ${SERVICE_USER} -g ${SERVICE_USER}`,
+  }
+  return `install ${options[access]} ${posix.basename(path)} ${path}`
 }

@@ -1,46 +1,70 @@
-/** Writes the output of `dledger init`. It never replaces a file. */
+/** Lays out and writes the output of `dledger init`. It never replaces a file. */
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { BrokerError, messageOf } from '../../base/errors.ts'
-import { type Deployment, directoryOf, INSTALL_SCRIPT } from './deployment.ts'
+import { type Deployment, directoryOf, type GeneratedFile, INSTALL_SCRIPT } from './deployment.ts'
 import { hostFiles } from './host-files.ts'
 import { installScript } from './install-script.ts'
+import type { Secrets } from './secrets.ts'
 
 /** The copy of the printed steps. No host name can equal it, because host names are in lower case. */
 export const STEPS_FILE = 'README'
 
+type OutputFile = GeneratedFile<keyof typeof MODES>
+
+const MODES = { public: 0o644, script: 0o755, private: 0o600, secret: 0o600 } as const
+
+/** One directory for each host, the administrator's files and `steps`. Without `secrets`, the group is open. */
+export async function deploymentFiles(
+  deployment: Deployment,
+  secrets: Secrets | undefined,
+  steps: string,
+): Promise<OutputFile[]> {
+  const ofHost = async (host: string): Promise<OutputFile[]> => {
+    const files = await hostFiles(deployment, host, secrets)
+    const script = {
+      path: INSTALL_SCRIPT,
+      text: installScript(deployment, host, files),
+      access: 'script',
+    } as const
+    return [...files, script].map(({ path, ...file }) => ({
+      ...file,
+      name: `${directoryOf(host)}/${posix.basename(path)}`,
+    }))
+  }
+  return [
+    ...(await Promise.all(deployment.hosts.map(ofHost))).flat(),
+    ...(secrets?.administratorFiles() ?? []),
+    { name: STEPS_FILE, text: `${steps}\n`, access: 'public' },
+  ]
+}
+
+/** The files of `--secrets-only`: no subdirectory, as a Kubernetes Secret needs, and one certificate for all members. */
+export async function secretFiles({ hosts }: Deployment, secrets: Secrets): Promise<OutputFile[]> {
+  const files = [...secrets.administratorFiles(), ...(await secrets.memberFiles(hosts))]
+  return [...new Map(files.map((file) => [file.name, file])).values()]
+}
+
 /**
- * Writes one directory for each host, and `steps`, into `out`, which must be missing or empty. Throws `BrokerError`
- * ILLEGAL_OPERATION otherwise, or if a write fails; what was written by then is removed.
+ * Writes the files into `out`, which must be missing or empty. Throws `BrokerError` ILLEGAL_OPERATION otherwise, or if a
+ * write fails; what was written by then is removed.
  */
-export function writeDeployment(deployment: Deployment, out: string, steps: string): void {
+export function writeFiles(out: string, files: readonly OutputFile[]): void {
   const created: string[] = []
   try {
     mkdirSync(out, { recursive: true })
     if (readdirSync(out).length > 0) throw new Error('it is not empty, and init never overwrites files')
-    for (const host of deployment.hosts) {
-      const directory = join(out, directoryOf(host))
-      mkdirSync(directory)
+    for (const directory of new Set(files.map(({ name }) => posix.dirname(name)))) {
+      if (directory === '.') continue
+      mkdirSync(join(out, directory), { mode: 0o700 })
       created.push(directory)
-      writeHost(deployment, host, directory)
     }
-    writeFileSync(join(out, STEPS_FILE), `${steps}\n`, { flag: 'wx' })
+    for (const { name, text, access } of files) {
+      writeFileSync(join(out, name), text, { flag: 'wx', mode: MODES[access] })
+      created.push(name)
+    }
   } catch (cause) {
-    for (const directory of created) rmSync(directory, { recursive: true, force: true })
+    for (const name of created) rmSync(join(out, name), { recursive: true, force: true })
     throw new BrokerError('ILLEGAL_OPERATION', `cannot write to ${out}: ${messageOf(cause)}`, { cause })
   }
-}
-
-function writeHost(deployment: Deployment, host: string, directory: string): void {
-  const files = hostFiles(deployment, host)
-  for (const { path, text, isPrivate } of files) {
-    writeFileSync(join(directory, posix.basename(path)), text, {
-      flag: 'wx',
-      mode: isPrivate ? 0o600 : 0o644,
-    })
-  }
-  writeFileSync(join(directory, INSTALL_SCRIPT), installScript(deployment, host, files), {
-    flag: 'wx',
-    mode: 0o755,
-  })
 }

@@ -9,12 +9,15 @@ import {
   INSTALL_SCRIPT,
   MEMBER_CONFIG_PATH,
   NAMESRV_UNIT,
+  SECRET_FILES,
   SERVICE_USER,
 } from './deployment.ts'
 
 /** The steps for files that were written to `out`. `cli` is how this user runs `dledger-cli`. */
 export function remainingSteps(deployment: Deployment, out: string, cli: string): string {
-  const { hosts, ports, clusterId, nameServers } = deployment
+  const { hosts, ports, clusterId, nameServers, security } = deployment
+  const endpoints = quoted(hosts.map((host) => endpointOf(host, ports.client)).join(','))
+  const profile = join(out, SECRET_FILES.profile)
   const staging = `dledger-${clusterId}`
   const units = nameServers === undefined ? `${NAMESRV_UNIT} ${BROKER_UNIT}` : BROKER_UNIT
   const opened = [ports.client, ports.peer, ...(nameServers === undefined ? [ports.namesrv] : [])]
@@ -33,8 +36,17 @@ export function remainingSteps(deployment: Deployment, out: string, cli: string)
     ),
     step('3. Start the servers, now and at every boot:', onEach(`systemctl enable --now ${units}`)),
     step('4. Wait for the group:', [
-      `${cli} status --wait healthy -e ${quoted(hosts.map((host) => endpointOf(host, ports.client)).join(','))}`,
+      `${cli} status --wait healthy ${security === 'open' ? `-e ${endpoints}` : `--profile ${localPath(profile)}`}`,
     ]),
+    ...(security === 'open'
+      ? ['This group has no TLS and no access control: anyone who reaches its ports controls it.']
+      : [
+          step(
+            '5. Delete the copies, which hold secrets:',
+            hosts.map((host) => `ssh ${host} rm -r ${staging}`),
+          ),
+          `Keep ${out} private and backed up. It holds the key of the CA, and the super user's secret key in ${SECRET_FILES.profile}.`,
+        ]),
   ].join('\n\n')
 }
 

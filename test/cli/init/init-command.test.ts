@@ -1,5 +1,6 @@
 /** `dledger init`: its files are read by the real parsers, and bad input writes nothing. */
 import { execFileSync } from 'node:child_process'
+import { X509Certificate } from 'node:crypto'
 import {
   existsSync,
   mkdirSync,
@@ -15,7 +16,12 @@ import { join } from 'node:path'
 import { Command } from 'commander'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { addInitCommand } from '../../../src/cli/init/init-command.ts'
+import { resolveSecurity } from '../../../src/cli/options/security-options.ts'
+import { readCredentialsFile } from '../../../src/config/credentials-file.ts'
 import { loadBrokerConfig, loadNamesrvConfig } from '../../../src/config/config-file.ts'
+
+// Each certificate is signed by a child process.
+vi.setConfig({ testTimeout: 120_000 })
 
 let root = ''
 let out = ''
@@ -28,12 +34,12 @@ beforeEach(() => {
 afterEach(() => rmSync(root, { recursive: true, force: true }))
 
 /** Runs the command and returns what it printed. */
-function init(...args: readonly string[]): string {
+async function init(...args: readonly string[]): Promise<string> {
   const program = new Command().exitOverride().configureOutput({ writeErr: () => {} })
   addInitCommand(program)
   const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true)
   try {
-    program.parse(['init', '--out', out, ...args], { from: 'user' })
+    await program.parseAsync(['init', '--out', out, ...args], { from: 'user' })
     return write.mock.calls.map(([text]) => String(text)).join('')
   } finally {
     write.mockRestore()
@@ -44,8 +50,8 @@ const textOf = (...path: string[]): string => readFileSync(join(out, ...path), '
 
 test.each([['a'], ['a,b,c'], ['a;b;c;d;e']])(
   'each host of %s gets its own id and the same members',
-  (list) => {
-    init('--hosts', list)
+  async (list) => {
+    await init('--hosts', list, '--insecure')
     const hosts = list.split(/[,;]/)
     for (const [at, host] of hosts.entries()) {
       expect(loadBrokerConfig(join(out, host, 'member.yaml'))).toMatchObject({
@@ -61,24 +67,24 @@ test.each([['a'], ['a,b,c'], ['a;b;c;d;e']])(
   },
 )
 
-test('no file of a host can found a group, and each run proposes a new cluster id', () => {
+test('no file of a host can found a group, and each run proposes a new cluster id', async () => {
   const clusterIds = (steps: string): Set<string> => new Set(steps.match(/(?<=--cluster-id )\S+/g))
-  const steps = init('--hosts', 'a,b,c')
+  const steps = await init('--hosts', 'a,b,c')
   const [clusterId = '', ...others] = clusterIds(steps)
   expect(others).toEqual([])
   expect(steps).toContain(textOf('README'))
   expect(loadBrokerConfig(join(out, 'a', 'member.yaml')).bootstrap).toBeUndefined()
   for (const name of readdirSync(join(out, 'a'))) expect(textOf('a', name)).not.toContain(clusterId)
   out = join(root, 'second')
-  expect(clusterIds(init('--hosts', 'a,b,c'))).not.toContain(clusterId)
+  expect(clusterIds(await init('--hosts', 'a,b,c', '--insecure'))).not.toContain(clusterId)
 })
 
-test('the options reach the configuration, the unit and the steps', () => {
-  const steps = init(
+test('the options reach the configuration, the unit and the steps', async () => {
+  const steps = await init(
     ...'--hosts a,b,c --cluster 2024 --group true --cluster-id prod-1 --data /srv/dl/ --listen 0.0.0.0'.split(
       ' ',
     ),
-    ...'--port 2001 --peer-port 2002 --metrics-port 2003 --namesrv-port 2004'.split(' '),
+    ...'--port 2001 --peer-port 2002 --metrics-port 2003 --namesrv-port 2004 --insecure'.split(' '),
   )
   expect(loadBrokerConfig(join(out, 'b', 'member.yaml'))).toMatchObject({
     cluster: '2024',
@@ -100,16 +106,24 @@ test('the options reach the configuration, the unit and the steps', () => {
   expect(statSync(join(out, 'b', 'member.yaml')).mode & 0o777).toBe(0o600)
 })
 
-test('a group that uses existing name servers runs none', () => {
-  const steps = init('--hosts', 'a,b,c', '--name-servers', 'x:9876;y:9876', '--port', '9876')
+test('a group that uses existing name servers runs none', async () => {
+  const steps = await init(
+    '--hosts',
+    'a,b,c',
+    '--name-servers',
+    'x:9876;y:9876',
+    '--port',
+    '9876',
+    '--insecure',
+  )
   expect(readdirSync(join(out, 'a'))).toEqual(['dledger-broker.service', 'install.sh', 'member.yaml'])
   expect(loadBrokerConfig(join(out, 'a', 'member.yaml')).nameServers).toEqual(['x:9876', 'y:9876'])
   expect(steps + textOf('a', 'install.sh')).not.toContain('namesrv')
 })
 
-test('IPv6 addresses and an awkward output path survive YAML and the shell', () => {
+test('IPv6 addresses and an awkward output path survive YAML and the shell', async () => {
   out = join(root, "it's $HOME")
-  const steps = init('--hosts', '[FD00::1], fd00:0::2, 10.0.0.3')
+  const steps = await init('--hosts', '[FD00::1], fd00:0::2, 10.0.0.3')
   expect(loadBrokerConfig(join(out, 'fd00__2', 'member.yaml')).members.map(({ peer }) => peer)).toEqual([
     '[fd00::1]:40911',
     '[fd00::2]:40911',
@@ -141,19 +155,83 @@ test.each([
   ['--hosts a --data /srv/100%', /absolute path/],
   ['--hosts a --data /var/../tmp/x', /cannot keep data under \/tmp/],
   ['--hosts a --group a/b', /1 to 100 letters/],
+  ['--hosts a --insecure --ca-dir x', /cannot be used with/],
+  ['--hosts a --ca-dir missing', /CA of --ca-dir .* cannot be read/],
+  ['--hosts a --tls-names a:1', /not a host name/],
   ['--hosts a --name-servers x', /host:port/],
   ['--hosts a --name-servers x:1 --namesrv-port 2000', /cannot be used with/],
-])('%s is rejected and writes nothing', (args, message) => {
-  expect(() => init(...args.split(' '))).toThrow(message)
+])('%s is rejected and writes nothing', async (args, message) => {
+  await expect(init(...args.split(' '))).rejects.toThrow(message)
   expect(existsSync(out)).toBe(false)
 })
 
-test('an output path that holds anything is left as it is', () => {
+test('an output path that holds anything is left as it is', async () => {
   mkdirSync(out)
   writeFileSync(join(out, 'notes'), 'mine')
-  expect(() => init('--hosts', 'a')).toThrow(/not empty, and init never overwrites/)
+  await expect(init('--hosts', 'a', '--insecure')).rejects.toThrow(/not empty, and init never overwrites/)
   expect(readdirSync(out)).toEqual(['notes'])
   out = join(out, 'notes')
-  expect(() => init('--hosts', 'a')).toThrow(/cannot write to .*notes/)
+  await expect(init('--hosts', 'a', '--insecure')).rejects.toThrow(/cannot write to .*notes/)
   expect(textOf()).toBe('mine')
+})
+
+test('by default everything is on, and no secret is printed or readable by others', async () => {
+  const steps = await init('--hosts', 'a', '--tls-names', 'mq.example')
+  expect(loadBrokerConfig(join(out, 'a', 'member.yaml'))).toMatchObject({
+    tls: { mode: 'required', caKey: '/etc/dledger/secrets/ca.key' },
+    peerTls: { mode: 'required' },
+    auth: { mode: 'enforce', firstUserFile: '/etc/dledger/secrets/first-user.yaml' },
+    namespaces: { isolate: true },
+  })
+  expect(loadNamesrvConfig(join(out, 'a', 'namesrv.yaml')).peerTls.mode).toBe('required')
+  const user = readCredentialsFile(join(out, 'a', 'first-user.yaml'))
+  expect(resolveSecurity({ profile: join(out, 'admin.yaml') }, {})).toMatchObject({
+    credentials: user,
+    endpoints: 'a:8081',
+    tls: { caPath: join(out, 'ca.crt') },
+  })
+  expect(new X509Certificate(textOf('a', 'member.crt')).checkHost('mq.example')).toBe('mq.example')
+  const hasSecret = (text: string): boolean => text.includes(user.secretKey) || text.includes('PRIVATE KEY')
+  expect(hasSecret(steps)).toBe(false)
+  const secrets = readdirSync(out, { recursive: true, encoding: 'utf8' }).filter(
+    (name) => name !== 'a' && hasSecret(textOf(name)),
+  )
+  expect(secrets.toSorted()).toEqual([
+    'a/ca.key',
+    'a/first-user.yaml',
+    'a/member.key',
+    'a/namesrv.key',
+    'admin.yaml',
+    'ca.key',
+  ])
+  for (const name of secrets) expect(statSync(join(out, name)).mode & 0o777).toBe(0o600)
+  execFileSync('sh', ['-n', join(out, 'a', 'install.sh')])
+})
+
+test('a further group can share the CA, and keep its key off the hosts', async () => {
+  await init('--hosts', 'a', '--secrets-only')
+  expect(readdirSync(out)).toEqual([
+    'admin.yaml',
+    'ca.crt',
+    'ca.key',
+    'first-user.yaml',
+    'member.crt',
+    'member.key',
+  ])
+  const [first, authority] = [out, new X509Certificate(textOf('ca.crt'))]
+  out = join(root, 'second')
+  await init(
+    '--hosts',
+    'b',
+    '--group',
+    'broker-1',
+    '--ca-dir',
+    first,
+    '--offline-ca',
+    '--name-servers',
+    'a:9876',
+  )
+  expect(new X509Certificate(textOf('b', 'member.crt')).verify(authority.publicKey)).toBe(true)
+  expect(readdirSync(join(out, 'b'))).not.toContain('ca.key')
+  expect(loadBrokerConfig(join(out, 'b', 'member.yaml')).tls?.caKey).toBeUndefined()
 })
