@@ -8,7 +8,7 @@ FROM node:22-bookworm-slim
 COPY --from=build /build/dledger.tgz /opt/dledger.tgz
 RUN npm install --global --ignore-scripts /opt/dledger.tgz && npm cache clean --force
 RUN useradd --uid 10001 --no-log-init --user-group --no-create-home --shell /usr/sbin/nologin dledger \
-  && install -d -m 0700 -o dledger -g dledger /var/lib/dledger
+  && install -d -m 0700 -o dledger -g dledger /var/lib/dledger /etc/dledger-secrets
 USER 10001:10001
 VOLUME /var/lib/dledger
 # Clients, replication, and metrics with probes.

@@ -1,4 +1,4 @@
-# Three members on one Docker host. Found the group before the first start: docs/operating/containers.md.
+# Three members on one Docker host. Generate the secrets and found the group before the first start: docs/operating/containers.md.
 x-member: &member
   image: dledger:local
   restart: unless-stopped
@@ -9,7 +9,7 @@ x-member: &member
   ulimits:
     nofile: 65536
   environment:
-    DLEDGER_ENDPOINTS: member1:8081,member2:8081,member3:8081
+    DLEDGER_PROFILE: /etc/dledger-secrets/admin.yaml
   healthcheck:
     test: [CMD, node, -e, "fetch('http://127.0.0.1:5557/readyz').then((r) => process.exit(r.ok ? 0 : 1))"]
     interval: 10s
@@ -22,18 +22,30 @@ services:
     volumes:
       - ./member1.yaml:/etc/dledger/member.yaml:ro
       - data1:/var/lib/dledger
+      - secrets:/etc/dledger-secrets:ro
   member2:
     <<: *member
     volumes:
       - ./member2.yaml:/etc/dledger/member.yaml:ro
       - data2:/var/lib/dledger
+      - secrets:/etc/dledger-secrets:ro
   member3:
     <<: *member
     volumes:
       - ./member3.yaml:/etc/dledger/member.yaml:ro
       - data3:/var/lib/dledger
+      - secrets:/etc/dledger-secrets:ro
+  # Runs only on request, once.
+  secrets:
+    image: dledger:local
+    profiles: [setup]
+    network_mode: none
+    command: [dledger, init, --secrets-only, --hosts, 'member1,member2,member3', --out, /etc/dledger-secrets]
+    volumes:
+      - secrets:/etc/dledger-secrets
 
 volumes:
+  secrets:
   data1:
   data2:
   data3:

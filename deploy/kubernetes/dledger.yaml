@@ -1,4 +1,4 @@
-# One broker group of three members. Found the group after the first apply: docs/operating/containers.md.
+# One broker group of three members. Create its Secret and found it after the first apply: docs/operating/containers.md.
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -17,6 +17,15 @@ data:
     id: 1
     data: /var/lib/dledger/data
     listen: { client: 0.0.0.0:8081, peer: 0.0.0.0:40911, metrics: 0.0.0.0:5557 }
+    tls:
+      mode: required
+      cert: /etc/dledger-secrets/member.crt
+      key: /etc/dledger-secrets/member.key
+      ca: /etc/dledger-secrets/ca.crt
+      caKey: /etc/dledger-secrets/ca.key
+    peerTls: { mode: required }
+    auth: { mode: enforce, firstUserFile: /etc/dledger-secrets/first-user.yaml }
+    namespaces: { isolate: true }
     members:
       - { id: 1, client: dledger-0.members.dledger.svc.cluster.local:8081, peer: dledger-0.members.dledger.svc.cluster.local:40911 }
       - { id: 2, client: dledger-1.members.dledger.svc.cluster.local:8081, peer: dledger-1.members.dledger.svc.cluster.local:40911 }
@@ -25,6 +34,15 @@ data:
     id: 2
     data: /var/lib/dledger/data
     listen: { client: 0.0.0.0:8081, peer: 0.0.0.0:40911, metrics: 0.0.0.0:5557 }
+    tls:
+      mode: required
+      cert: /etc/dledger-secrets/member.crt
+      key: /etc/dledger-secrets/member.key
+      ca: /etc/dledger-secrets/ca.crt
+      caKey: /etc/dledger-secrets/ca.key
+    peerTls: { mode: required }
+    auth: { mode: enforce, firstUserFile: /etc/dledger-secrets/first-user.yaml }
+    namespaces: { isolate: true }
     members:
       - { id: 1, client: dledger-0.members.dledger.svc.cluster.local:8081, peer: dledger-0.members.dledger.svc.cluster.local:40911 }
       - { id: 2, client: dledger-1.members.dledger.svc.cluster.local:8081, peer: dledger-1.members.dledger.svc.cluster.local:40911 }
@@ -33,6 +51,15 @@ data:
     id: 3
     data: /var/lib/dledger/data
     listen: { client: 0.0.0.0:8081, peer: 0.0.0.0:40911, metrics: 0.0.0.0:5557 }
+    tls:
+      mode: required
+      cert: /etc/dledger-secrets/member.crt
+      key: /etc/dledger-secrets/member.key
+      ca: /etc/dledger-secrets/ca.crt
+      caKey: /etc/dledger-secrets/ca.key
+    peerTls: { mode: required }
+    auth: { mode: enforce, firstUserFile: /etc/dledger-secrets/first-user.yaml }
+    namespaces: { isolate: true }
     members:
       - { id: 1, client: dledger-0.members.dledger.svc.cluster.local:8081, peer: dledger-0.members.dledger.svc.cluster.local:40911 }
       - { id: 2, client: dledger-1.members.dledger.svc.cluster.local:8081, peer: dledger-1.members.dledger.svc.cluster.local:40911 }
@@ -141,6 +168,8 @@ spec:
             - name: POD_NAME
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
+            # For dledger-cli in "kubectl exec".
+            - { name: DLEDGER_PROFILE, value: /etc/dledger-secrets/admin.yaml }
           ports:
             - { name: client, containerPort: 8081 }
             - { name: peer, containerPort: 40911 }
@@ -169,7 +198,11 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/dledger }
             - { name: config, mountPath: /etc/dledger, readOnly: true }
+            - { name: secrets, mountPath: /etc/dledger-secrets, readOnly: true }
       volumes:
+        # The mode is 0440: the files belong to root and to fsGroup.
+        - name: secrets
+          secret: { secretName: dledger, defaultMode: 288 }
         - name: config
           configMap: { name: dledger }
   volumeClaimTemplates:

@@ -2,24 +2,26 @@
  * Runs the commands and configurations of deploy/ as processes, with one test machine for each container. The commands
  * that an operator types come from docs/operating/containers.md.
  */
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { posix } from 'node:path'
 import { beforeAll, describe, expect, test, vi } from 'vitest'
 import { parse, parseAllDocuments } from 'yaml'
 import { noNamespaces } from '../../jepsen-like/cluster/namespaces.ts'
 import { textOf } from '../support/tree.ts'
 import { type InstalledPackage, installPackage } from './installed-package.ts'
-import { type Job, Machines } from './machines/machines.ts'
+import { type Job, Machines, WORKSTATION } from './machines/machines.ts'
 import { blocksUnder } from './machines/manual.ts'
 
 const PAGE = 'docs/operating/containers.md'
 const DOCKERFILE = textOf('deploy/Dockerfile')
+const SECRETS = '/etc/dledger-secrets'
 const WAIT = { timeout: 60_000, interval: 300 }
 const TEST_MS_MAX = 400_000
 
 interface Service {
   readonly environment: Readonly<Record<string, string>>
   readonly volumes: readonly string[]
+  readonly command?: readonly string[]
   readonly healthcheck: { readonly test: readonly string[] }
 }
 
@@ -29,6 +31,7 @@ interface Probe {
 
 interface Container extends Record<'startupProbe' | 'livenessProbe' | 'readinessProbe', Probe> {
   readonly command: readonly string[]
+  readonly env: readonly { readonly name: string; readonly value?: string }[]
   readonly ports: readonly { readonly name: string; readonly containerPort: number }[]
 }
 
@@ -59,8 +62,11 @@ describe.runIf(why === '')('the files in deploy/', { timeout: TEST_MS_MAX }, () 
     const compose = parse(textOf('deploy/compose/compose.yaml'), { merge: true }) as {
       readonly services: Readonly<Record<string, Service>>
     }
-    const services = Object.entries(compose.services)
-    const machines = await containers(installed, Object.keys(compose.services))
+    const { secrets, ...members } = compose.services
+    const services = Object.entries(members)
+    const machines = await containers(installed, Object.keys(members))
+    await start(machines, 'member1', {}, shellWords(secrets?.command ?? [])).done
+    await mountSecrets(machines, machines.path('member1', SECRETS), ['member2', 'member3'])
     const [page = ''] = blocksUnder(PAGE, 'Compose')
     const command = JSON.parse(matched(DOCKERFILE, /^CMD (.*)/m)) as string[]
     for (const [name, { volumes, environment }] of services) {
@@ -78,6 +84,8 @@ describe.runIf(why === '')('the files in deploy/', { timeout: TEST_MS_MAX }, () 
     const environment = compose.services['member1']?.environment ?? {}
     const status = start(machines, 'member1', environment, matched(page, /exec member1 (.*)/))
     expect(await status.done).toMatch(/healthy/i)
+    const anonymous = start(machines, 'member1', {}, `dledger-cli topic list --ca ${SECRETS}/ca.crt`)
+    await expect(anonymous.done).rejects.toThrow('requires credentials')
   })
 
   test('the pods wait to be founded, pass their probes, and replace a lost volume', async () => {
@@ -97,7 +105,12 @@ describe.runIf(why === '')('the files in deploy/', { timeout: TEST_MS_MAX }, () 
       pods,
       `${spec.serviceName}.${metadata.namespace}.svc.cluster.local`,
     )
-    const exec = (pod: string, command: string): Job => start(machines, pod, { POD_NAME: pod }, command)
+    const [prepare = '', found = ''] = blocksUnder(PAGE, 'Kubernetes')
+    await machines.run(WORKSTATION, prepare.replace(/^kubectl .*/gm, ''))
+    await mountSecrets(machines, machines.path(WORKSTATION, 'login/secrets'), pods)
+    const variables = Object.fromEntries(member.env.map(({ name, value = '' }) => [name, value]))
+    const exec = (pod: string, command: string): Job =>
+      start(machines, pod, { ...variables, POD_NAME: pod }, command)
     const launch = (pod: string, { command }: Container): Job =>
       exec(pod, shellWords(command.map((word) => word.replaceAll('$(POD_NAME)', pod))))
     /** Starts the init container, lets `release` end its wait, and starts the member. */
@@ -113,7 +126,6 @@ describe.runIf(why === '')('the files in deploy/', { timeout: TEST_MS_MAX }, () 
     const configure = (pod: string, text: string): void =>
       mount(machines, pod, `/etc/dledger/${pod}.yaml`, text)
 
-    const [, found = ''] = blocksUnder(PAGE, 'Kubernetes')
     const running: Job[] = []
     for (const [n, pod] of pods.entries()) {
       configure(pod, configOf(pod))
@@ -162,6 +174,13 @@ function start(
   const variables = shellWords(Object.entries(env).map(([key, value]) => `${key}=${value}`))
   const user = matched(DOCKERFILE, /^USER (\d+)/m)
   return machines.start(name, `cd /\nexec sudo -u ${user} env -u MACHINES ${variables} ${command}`)
+}
+
+async function mountSecrets(machines: Machines, source: string, names: readonly string[]): Promise<void> {
+  for (const name of names) {
+    cpSync(source, machines.path(name, SECRETS), { recursive: true })
+    await machines.run(name, `chown -R dledger ${SECRETS}`)
+  }
 }
 
 function mount(machines: Machines, name: string, path: string, text: string): void {
