@@ -8,7 +8,8 @@ export function describeError(error: BrokerError, waitedMs: number): string {
   if (/ECONNREFUSED/.test(error.message)) return 'connection refused, nothing listens there'
   if (/ENOTFOUND|EAI_AGAIN|Name resolution failed/.test(error.message)) return 'the host name is unknown'
   // A server that is stopping or overloaded does the same, so this is no certain failure of TLS.
-  if (/before secure TLS connection was established/.test(error.message)) return 'the server closed the connection during the TLS handshake; check that it offers TLS'
+  if (/before secure TLS connection was established/.test(error.message))
+    return 'the server closed the connection during the TLS handshake; check that it offers TLS'
   if (/ECONNRESET|socket hang up|EPIPE/.test(error.message)) return 'the connection was reset'
   if (/EHOSTUNREACH|ENETUNREACH|ETIMEDOUT/.test(error.message)) return 'the host cannot be reached'
   return describeTlsFailure(error) ?? error.message

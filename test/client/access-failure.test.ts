@@ -86,5 +86,11 @@ test.each([
 test('a member that closes the handshake is retried, and the error suggests that it has no TLS', async () => {
   await using plain = await serve([sendMessage])
   // On a loaded machine, the first attempts can time out before the handshake.
-  await vi.waitFor(() => expect(send([plain.port], { tls: { caPath }, timeoutMs: 300 })).rejects.toThrow('check that it offers TLS'), 20_000)
+  await vi.waitFor(
+    () =>
+      expect(send([plain.port], { tls: { caPath }, timeoutMs: 300 })).rejects.toThrow(
+        'check that it offers TLS',
+      ),
+    20_000,
+  )
 }, 30_000)

@@ -169,6 +169,27 @@ test.runIf(existsSync('/usr/bin/script'))('npm start ends with 0 after Ctrl-C to
   await dev.says(/Ctrl-C stops/)
 })
 
+test('an idle consume times out without doubt about a change', () => {
+  const { status: code, stderr } = cli('consume', 'hello', '-g', 'first', '--timeout', '1s')
+  expect(code).toBe(1)
+  expect(stderr).toContain('timed out')
+  expect(stderr).not.toContain('outcome')
+})
+
+test('with --auth the cluster is ready for its first user and refuses anyone else', async () => {
+  await dev.end('SIGINT')
+  const unset = new Dev([...args, '--auth'])
+  expect(await unset.ended()).toBe(64)
+  const env = { ...process.env, DLEDGER_ACCESS_KEY: 'root', DLEDGER_SECRET_KEY: 'first secret' }
+  dev = new Dev([...args, '--auth'], (given) => startDev(given, env))
+  await dev.says(/Ctrl-C stops/)
+  expect(dev.output).not.toContain('first secret')
+  const profile = ['--profile', join(folder, 'admin.yaml')]
+  expect(cli('produce', 'hello', 'signed', ...profile, '--ca', join(folder, 'tls', 'ca.crt')).status).toBe(0)
+  expect(cli('topic', 'list', ...profile).stdout).toContain('hello')
+  expect(cli('consume', 'hello', '-g', 'first').stderr).toContain('The cluster requires credentials')
+})
+
 test('the members end when their parent is killed', async () => {
   const pids = dev.pids()
   expect(pids).toHaveLength(4)
@@ -179,9 +200,9 @@ test('the members end when their parent is killed', async () => {
   )
 })
 
-function startDev(args: readonly string[]): ChildProcess {
+function startDev(args: readonly string[], env = process.env): ChildProcess {
   const all = [join(BIN, 'dledger.cjs'), 'dev', ...args]
-  return spawn(process.execPath, all, { stdio: ['ignore', 'pipe', 'pipe'] })
+  return spawn(process.execPath, all, { stdio: ['ignore', 'pipe', 'pipe'], env })
 }
 
 function cli(...words: readonly string[]) {
