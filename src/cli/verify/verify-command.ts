@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import type { Command } from 'commander'
 import { BrokerError } from '../../base/errors.ts'
+import { accessFailureOf } from '../../client/access-failure.ts'
 import { MessagingClient } from '../../client/messaging.ts'
 import { RealClock } from '../../store/real-clock.ts'
 import { AdminClient } from '../clients/admin-client.ts'
@@ -91,14 +92,16 @@ async function verify(options: VerifyOptions): Promise<void> {
   try {
     const refusal = await setUp(admin, name)
     if (refusal !== undefined) {
-      note(`error: could not create the topic and consumer group ${name}: ${refusal}`)
-      const cleanedUp = await cleanUp(admin, name, 'If they were created, delete them')
+      note(`error: could not create the topic and consumer group ${name}: ${refusal.message}`)
+      // Without a login or a handshake, the first call has created nothing.
+      const isUntouched = refusal.outcome === 'none' && (accessFailureOf(refusal) ?? 'denied') !== 'denied'
+      const cleanedUp = isUntouched || (await cleanUp(admin, name, 'If they were created, delete them'))
       if (options.json === true)
         say(
           JSON.stringify({
             verdict: 'inconclusive',
             drained: false,
-            lastError: refusal,
+            lastError: refusal.message,
             topic: name,
             group: name,
             cleanedUp,
@@ -127,13 +130,13 @@ async function verify(options: VerifyOptions): Promise<void> {
 }
 
 /** Returns why the setup failed, if it did. */
-async function setUp(admin: AdminClient, name: string): Promise<string | undefined> {
+async function setUp(admin: AdminClient, name: string): Promise<BrokerError | undefined> {
   try {
     await createResources(admin, name)
     return undefined
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error
-    return error.message
+    return error
   }
 }
 
