@@ -186,7 +186,11 @@ test('with --auth the cluster is ready for its first user and refuses anyone els
   expect(dev.output).not.toContain('first secret')
   const profile = ['--profile', join(folder, 'admin.yaml')]
   expect(cli('produce', 'hello', 'signed', ...profile, '--ca', join(folder, 'tls', 'ca.crt')).status).toBe(0)
-  expect(cli('topic', 'list', ...profile).stdout).toContain('hello')
+  const lookup = ['-n', `:${args.at(-1)}`, '--ca', join(folder, 'tls', 'ca.crt')]
+  await until(
+    () => cli('topic', 'list', ...profile, ...lookup).stdout.includes('hello'),
+    () => 'a lookup over TLS',
+  )
   expect(cli('consume', 'hello', '-g', 'first').stderr).toContain('The cluster requires credentials')
 })
 

@@ -63,11 +63,12 @@ export function processesOf(shape: DevShape, bootstrap: string | undefined): Dev
     client: `${HOST}:${shape.port + id - 1}`,
     peer: `${HOST}:${shape.peerPort + id - 1}`,
   }))
+  const tls = { cert: `${TLS_FOLDER}/server.crt`, key: `${TLS_FOLDER}/server.key` }
   const namesrv: DevProcess = {
     name: 'name server',
     file: 'namesrv',
     command: 'namesrv',
-    config: { listen: namesrvEndpoint(shape) },
+    config: { listen: namesrvEndpoint(shape), ...(shape.hasAuth ? { tls } : {}) },
   }
   const metrics = metricsEndpoints(shape)
   const brokers = members.map(
@@ -83,7 +84,7 @@ export function processesOf(shape: DevShape, bootstrap: string | undefined): Dev
         members,
         ...(metrics.length === 0 ? {} : { listen: { metrics: metrics[id - 1] } }),
         nameServers: [namesrvEndpoint(shape)],
-        tls: { cert: `${TLS_FOLDER}/server.crt`, key: `${TLS_FOLDER}/server.key` },
+        tls,
         ...(shape.hasAuth ? { auth: { mode: 'enforce', firstUserFile: USER_FILE } } : {}),
         ...(bootstrap === undefined ? {} : { bootstrap }),
       },
