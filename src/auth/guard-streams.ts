@@ -3,6 +3,7 @@ import { InvariantError } from '../base/assert.ts'
 import type { BidiMethod, BidiStream, FlowMethod, ServerStreamMethod } from '../rpc/service.ts'
 import { failureOfRefusal, type MethodGate } from './method-gate.ts'
 import { OpenCall, type OpenCalls } from './open-calls.ts'
+import type { AccessRefusal } from './refusal.ts'
 
 /** After a refusal, the handler of a bidirectional stream gets this long to answer the requests that were allowed. */
 const DRAIN_MS = 2_000
@@ -13,7 +14,7 @@ export function guardServerStream(
   open: OpenCalls,
   handle: ServerStreamMethod,
 ): ServerStreamMethod {
-  return async (context, request) => {
+  const guarded: ServerStreamMethod = async (context, request) => {
     const call = new OpenCall(gate, context)
     const checking = call.check(request)
     if (checking !== undefined) await checking
@@ -25,6 +26,8 @@ export function guardServerStream(
     void replying.then((reply) => reply.onLost?.(0), ignoreExpected)
     return { items: [gate.reply(call.refusal, request, true)] }
   }
+  // A long poll ends by itself, so one that began with access control off need not be tracked.
+  return (context, request) => (gate.control.mode === 'off' ? handle : guarded)(context, request)
 }
 
 /** A revocation ends the call even while the handler waits for a client that does not read. */
@@ -55,8 +58,8 @@ export function guardBidi(gate: MethodGate, open: OpenCalls, handle: BidiMethod)
     if (call.refusal !== undefined) return void stream.send(gate.reply(call.refusal))
     const checked = new CheckedStream(call, stream)
     const running = handle(call.context, checked)
-    await untilRefused(call, open, running)
-    if (call.refusal === undefined) return running
+    const refusal = await untilRefused(call, open, running)
+    if (refusal === undefined) return running
     checked.stopReading()
     const isDrained = await new Promise<boolean>((resolve) => {
       const cancel = gate.control.clock.timer(DRAIN_MS, () => resolve(false))
@@ -65,12 +68,18 @@ export function guardBidi(gate: MethodGate, open: OpenCalls, handle: BidiMethod)
         resolve(true)
       })
     })
-    stream.send(gate.reply(call.refusal, checked.refusedRequest, !isDrained))
+    // RocketMQ clients reopen a stream that ends with OK, as they do when a member stops.
+    if (refusal.reason === 'unavailable' && gate.rule?.refusal !== undefined) return
+    stream.send(gate.reply(refusal, checked.refusedRequest, !isDrained))
   }
 }
 
-/** Resolves when `running` has settled or the call is refused. */
-async function untilRefused(call: OpenCall, open: OpenCalls, running: Promise<unknown>): Promise<void> {
+/** Resolves when `running` has settled, or with the refusal that ends the call before. */
+async function untilRefused(
+  call: OpenCall,
+  open: OpenCalls,
+  running: Promise<unknown>,
+): Promise<AccessRefusal | undefined> {
   open.add(call)
   await new Promise<void>((resolve) => {
     call.onRefused = resolve
@@ -78,6 +87,7 @@ async function untilRefused(call: OpenCall, open: OpenCalls, running: Promise<un
     if (call.refusal !== undefined) resolve()
   })
   open.remove(call)
+  return call.refusal
 }
 
 function ignoreExpected(error: unknown): void {
