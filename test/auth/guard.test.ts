@@ -1,0 +1,213 @@
+/** The guard around each kind of method, in each mode, and what a revocation does to open calls. */
+import { PassThrough } from 'node:stream'
+import { expect, test } from 'vitest'
+import { admission } from '../../src/auth/admission.ts'
+import { guard } from '../../src/auth/guard.ts'
+import { PERMISSIONS_PER_STREAM_MAX, REVIEW_EVERY_MS } from '../../src/auth/open-calls.ts'
+import { onTopic } from '../../src/auth/permission.ts'
+import type { AccessRule } from '../../src/auth/rule.ts'
+import { BrokerError } from '../../src/base/errors.ts'
+import {
+  type BidiStream,
+  type CallContext,
+  GrpcCode,
+  GrpcFailure,
+  type Method,
+  type StreamReply,
+} from '../../src/rpc/service.ts'
+import { failureOf } from '../../src/rpc/status.ts'
+import { settle } from '../support/manual-clock.ts'
+import { World } from './support/world.ts'
+
+const path = '/Service/Method'
+/** The request is the name of a topic. */
+const PUB: AccessRule = { requires: (request) => [onTopic(request.toString(), 'Pub')] }
+const IN_BODY: AccessRule = { ...PUB, refusal: ({ reason }) => Buffer.from(reason) }
+const A = Buffer.from('a')
+const echo = { type: 'unary', path, handle: async (_context, request) => request } satisfies Method
+
+function guarded<Type extends Method['type']>(
+  world: World,
+  method: Method & { type: Type },
+  rule?: AccessRule,
+): Extract<Method, { type: Type }>['handle'] {
+  const [wrapped] = guard([method], new Map(rule && [[path, rule]]), world.control)
+  return (wrapped as Extract<Method, { type: Type }>).handle
+}
+
+/** The gRPC code with which a call ends. */
+function codeOf(call: Promise<unknown>): Promise<unknown> {
+  return call.then(
+    () => GrpcCode.OK,
+    (error: unknown) => (error instanceof GrpcFailure ? error.code : error),
+  )
+}
+
+function openStream(world: World, context: CallContext, rule = PUB) {
+  const input = new PassThrough({ objectMode: true })
+  const sent: string[] = []
+  const stream: BidiStream = {
+    send: (bytes) => sent.push(Buffer.from(bytes).toString()) > 0,
+    end: () => undefined,
+    [Symbol.asyncIterator]: () => input[Symbol.asyncIterator](),
+  }
+  const handle = async (_context: CallContext, inner: BidiStream): Promise<void> => {
+    for await (const request of inner) inner.send(request)
+  }
+  const ended = codeOf(guarded<'bidi'>(world, { type: 'bidi', path, handle }, rule)(context, stream))
+  const write = async (...names: string[]): Promise<void> => {
+    for (const name of names) input.write(Buffer.from(name))
+    await settle()
+  }
+  return { sent, ended, write }
+}
+
+test('a method without a rule is refused, even to a super user', async () => {
+  const world = new World()
+  world.put('root', [], { type: 'Super' })
+  expect(await codeOf(guarded<'unary'>(world, echo)(world.call('root'), A))).toBe(GrpcCode.PERMISSION_DENIED)
+})
+
+test('a request that its rule cannot read is refused', async () => {
+  const world = new World()
+  world.put('ann', ['All *'])
+  const requires = (): never => {
+    throw new BrokerError('BAD_REQUEST', 'unreadable')
+  }
+  expect(await codeOf(guarded<'unary'>(world, echo, { requires })(world.call('ann'), A))).toBe(
+    GrpcCode.INVALID_ARGUMENT,
+  )
+})
+
+test('off reads no header, log records and serves, enforce refuses', async () => {
+  const world = new World({ mode: 'off' })
+  const handle = guarded<'unary'>(world, echo, PUB)
+  const unread = world.call(undefined, '', { metadata: () => expect.fail('a header was read') })
+  expect(await handle(unread, A)).toBe(A)
+  world.control.configure({ mode: 'log' })
+  expect(await handle(world.call(), A)).toBe(A)
+  world.control.configure({ mode: 'enforce' })
+  expect(await codeOf(handle(world.call(), A))).toBe(GrpcCode.UNAUTHENTICATED)
+  expect(world.records.map(({ phrase }) => phrase)).toEqual(['access would be refused', 'access refused'])
+})
+
+test('a change is recorded with the code of its error, and an unknown access key is not recorded', async () => {
+  const world = new World()
+  world.put('ann', ['Pub Topic:a'])
+  const failure = failureOf(new BrokerError('TIMEOUT', 'private text', { outcome: 'unknown' }))
+  const handle = guarded<'unary'>(
+    world,
+    { ...echo, handle: () => Promise.reject(failure) },
+    { ...PUB, change: () => 'Topic:a' },
+  )
+  await codeOf(handle(world.call('ann'), A))
+  await codeOf(handle(world.call('ann'), Buffer.from('b')))
+  await codeOf(handle(world.call('private-key'), A))
+  expect(world.records).toMatchObject([
+    {
+      user: 'ann',
+      address: '10.0.0.1',
+      method: path,
+      resource: 'Topic:a',
+      result: 'TIMEOUT (outcome unknown)',
+    },
+    { user: 'ann', resource: 'Topic:b', result: 'denied' },
+    { user: undefined, result: 'unauthenticated' },
+  ])
+  expect(JSON.stringify(world.records)).not.toMatch(/private|secret-of/)
+})
+
+test('admission refuses an unknown caller at the headers, only when enforcing', () => {
+  const world = new World()
+  world.put('ann')
+  const admit = admission([echo], new Map([[path, PUB]]), world.control)
+  expect(admit(world.call('ann'), path)).toBe('authenticated')
+  expect(admit(world.call('ann', 'wrong'), path)).toMatchObject({ code: GrpcCode.UNAUTHENTICATED })
+  world.control.configure({ mode: 'log' })
+  expect(admit(world.call('ann', 'wrong'), path)).toBe('anonymous')
+})
+
+test.each([0, REVIEW_EVERY_MS])(
+  'a long poll delivers nothing %i ms after a revocation, and returns its messages',
+  async (ms) => {
+    const world = new World()
+    world.put('ann', ['Pub Topic:a'])
+    const waiting: { context: CallContext; answer: (reply: StreamReply) => void }[] = []
+    const handle = (context: CallContext): Promise<StreamReply> =>
+      new Promise((answer) => waiting.push({ context, answer }))
+    const polling = guarded<'serverStream'>(
+      world,
+      { type: 'serverStream', path, handle },
+      IN_BODY,
+    )(world.call('ann'), A)
+    world.put('ann', [])
+    world.clock.advance(ms)
+    expect(waiting[0]?.context.signal.aborted).toBe(ms > 0)
+    const lost: number[] = []
+    waiting[0]?.answer({ items: [A], onLost: (written) => void lost.push(written) })
+    expect((await polling).items).toEqual([Buffer.from('denied')])
+    await settle()
+    expect(lost).toEqual([0])
+  },
+)
+
+test('a response stream ends after a revocation although its handler is blocked', async () => {
+  const world = new World()
+  world.put('root', [], { type: 'Super' })
+  const blocked = { type: 'flow', path, handle: () => new Promise<void>(() => undefined) } satisfies Method
+  const flow = { over: new AbortController().signal, send: async () => true }
+  const ended = codeOf(
+    guarded<'flow'>(world, blocked, { requires: 'superUser' })(world.call('root'), A, flow),
+  )
+  await settle()
+  world.put('root', ['All *'])
+  world.clock.advance(REVIEW_EVERY_MS)
+  expect(await ended).not.toBe(GrpcCode.OK)
+})
+
+test('a stream ends at its first forbidden message, which its handler never sees', async () => {
+  const world = new World()
+  world.put('ann', ['Pub Topic:a'])
+  const { sent, ended, write } = openStream(world, world.call('ann'), IN_BODY)
+  await write('a', 'b', 'a')
+  expect([await ended, ...sent]).toEqual([GrpcCode.OK, 'a', 'denied'])
+})
+
+test('a stream outlives its signature and a rotation, until its secret is retired', async () => {
+  const world = new World()
+  world.put('ann', ['Pub Topic:a'])
+  const { sent, ended, write } = openStream(world, world.call('ann'))
+  world.clock.wallOffsetMs = 72 * 3_600_000
+  const previousSecret = { secret: 'secret-of-ann', expiresAtMs: world.clock.wall() + 5_000 }
+  world.put('ann', ['Pub Topic:a'], { secret: 'new', previousSecret })
+  await write('a')
+  world.clock.advance(4_000)
+  await write('a')
+  world.clock.advance(1_000 + REVIEW_EVERY_MS)
+  expect([await ended, ...sent]).toEqual([GrpcCode.UNAUTHENTICATED, 'a', 'a'])
+  world.control.audit.flush()
+  expect(world.clock.timers).toBe(0)
+})
+
+test('a stream that has used more permissions than are kept is reopened when its user changes', async () => {
+  const world = new World()
+  world.put('ann', ['Pub Topic:*'])
+  const { sent, ended, write } = openStream(world, world.call('ann'))
+  await write(...Array.from({ length: PERMISSIONS_PER_STREAM_MAX }, (_, n) => `t${n}`), 'last')
+  await expect.poll(() => sent.at(-1)).toBe('last')
+  world.put('ann', ['Pub Topic:*', '!Pub Topic:last'])
+  world.clock.advance(REVIEW_EVERY_MS)
+  expect(await ended).toBe(GrpcCode.UNAVAILABLE)
+})
+
+test.each(['off', 'log'] as const)(
+  'an anonymous stream from the mode %s ends when enforcement begins',
+  async (mode) => {
+    const world = new World({ mode })
+    const { sent, ended, write } = openStream(world, world.call())
+    await write('a')
+    world.control.configure({ mode: 'enforce' })
+    await write('b')
+    expect([await ended, ...sent]).toEqual([GrpcCode.UNAVAILABLE, 'a'])
+  },
+)
