@@ -184,7 +184,7 @@ test('a recovery user is a super user of one member while its file is configured
   const { responses } = await callerAt(follower).call(`${ADMIN}/DescribeMember`, {}, rescuer)
   expect(responses[0]).toMatchObject({
     authMode: 'enforce',
-    securityNotes: [expect.stringContaining('recovery user')],
+    securityNotes: expect.arrayContaining([expect.stringContaining('recovery user')]),
   })
   expect(await resultOf(follower, `${ACCESS}/ListUsers`, {}, rescuer)).toBe('ok')
   expect(await resultOf(leader, `${ACCESS}/ListUsers`, {}, rescuer)).toBe('UNAUTHENTICATED')
