@@ -1,8 +1,10 @@
 /** The few calls of `dledger.v1.Admin` that benches and runs with faults need. */
 import { join } from 'node:path'
-import { Client, credentials } from '@grpc/grpc-js'
+import { Client, Metadata } from '@grpc/grpc-js'
 import { loadSync, type ServiceDefinition } from '@grpc/proto-loader'
+import { channelSecurity, type Credentials, signatureHeaders } from '../src/rpc/client-security.ts'
 import { projectFolder } from './children.ts'
+import { securityOf } from './client-security.ts'
 
 const CALL_MS_MAX = 2_000
 const TOPIC_MS_MAX = 15_000
@@ -41,9 +43,14 @@ export function adminOf(address: string): Admin {
 
 export class Admin {
   private readonly client: Client
+  private readonly credentials: Credentials | undefined
 
   constructor(address: string) {
-    this.client = new Client(address, credentials.createInsecure(), {
+    const { credentials, tls } = securityOf(address)
+    const channel = channelSecurity(address, tls)
+    this.credentials = credentials
+    this.client = new Client(address, channel.credentials, {
+      ...channel.options,
       'grpc.initial_reconnect_backoff_ms': 50,
       'grpc.max_reconnect_backoff_ms': 200,
     })
@@ -77,12 +84,16 @@ export class Admin {
   private call(method: string, request: object, msMax: number): Promise<unknown> {
     const definition = service[method]
     if (definition === undefined) throw new Error(`dledger.v1.Admin has no ${method}`)
+    const metadata = new Metadata()
+    const signature = this.credentials && signatureHeaders(this.credentials, Date.now())
+    for (const [name, value] of Object.entries(signature ?? {})) metadata.set(name, value)
     return new Promise((resolve, reject) => {
       this.client.makeUnaryRequest(
         definition.path,
         definition.requestSerialize,
         definition.responseDeserialize,
         request,
+        metadata,
         { deadline: Date.now() + msMax },
         (error, answer) => (error === null ? resolve(answer) : reject(error)),
       )

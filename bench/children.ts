@@ -38,8 +38,12 @@ export function startLogged(
 }
 
 /** Starts a Node program and calls `line` for each line that it prints. */
-export function startRead(args: readonly string[], line: (text: string) => void): ChildProcess {
-  const child = spawn(process.execPath, [...args], { stdio: ['ignore', 'pipe', 'inherit'] })
+export function startRead(
+  args: readonly string[],
+  line: (text: string) => void,
+  env = process.env,
+): ChildProcess {
+  const child = spawn(process.execPath, [...args], { stdio: ['ignore', 'pipe', 'inherit'], env })
   let rest = ''
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
     const lines = (rest + text).split('\n')

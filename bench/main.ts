@@ -13,6 +13,10 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
     'send rate of three members on each gRPC transport, and their ratio (--seconds 4 --rounds 3)',
   ],
   [
+    'security',
+    'send rate with authentication, and with all TLS, relative to an open group (--seconds 4 --rounds 3)',
+  ],
+  [
     'ledger',
     'AppendStream of a ledger against three files with fdatasync: rate, latency, CPU (--seconds 4 --rounds 3)',
   ],

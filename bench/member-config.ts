@@ -1,6 +1,9 @@
 /** The configuration file of one member of a bench's group. */
 import { stringify } from 'yaml'
 
+/** The value of `cluster`, which certificates name too. */
+export const CLUSTER_NAME = 'bench'
+
 /** What a group is founded with, and what a member names that joins it later. */
 export const CLUSTER_ID = 'bench'
 
@@ -26,7 +29,7 @@ export function memberConfig(
   more: Readonly<Record<string, unknown>> = {},
 ): string {
   return stringify({
-    cluster: 'bench',
+    cluster: CLUSTER_NAME,
     group: groupOf(all.length),
     id: place.id,
     bootstrap: CLUSTER_ID,

@@ -4,6 +4,9 @@
  * generator shares its cores with what it measures.
  */
 import { connect, type Socket } from 'node:net'
+import { connect as connectTls } from 'node:tls'
+import { secureContextOf } from '../src/rpc/client-security.ts'
+import { securityOf } from './client-security.ts'
 import { type FrameSink, FrameReader } from './frame-reader.ts'
 import { frame } from './request.ts'
 
@@ -36,9 +39,15 @@ export abstract class RawConnection implements FrameSink {
     this.address = address
     this.out = Buffer.allocUnsafeSlow(Math.max(OUT_BYTES, callBytesMax))
     const [host = '', port = ''] = address.split(':')
-    this.socket = connect({ host, port: Number(port), noDelay: true })
+    const { tls } = securityOf(address)
+    const target = { host, port: Number(port) }
+    this.socket =
+      tls === undefined
+        ? connect(target)
+        : connectTls({ ...target, secureContext: secureContextOf(tls), ALPNProtocols: ['h2'] })
+    this.socket.setNoDelay(true)
     const reader = new FrameReader(this)
-    this.socket.on('connect', () => this.greet())
+    this.socket.on(tls === undefined ? 'connect' : 'secureConnect', () => this.greet())
     this.socket.on('data', (chunk: Buffer) => {
       reader.push(chunk)
       if (this.ready) this.read()

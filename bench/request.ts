@@ -2,6 +2,8 @@
  * One SendMessage call as raw HTTP/2 bytes, made once: a HEADERS frame and the DATA frames of a gRPC request.
  * Each call copies the bytes and writes its stream id and its message ids into the copy.
  */
+import { signatureHeaders } from '../src/rpc/client-security.ts'
+import { securityOf } from './client-security.ts'
 
 const FRAME_BYTES_MAX = 16_384
 const FRAME_HEAD_BYTES = 9
@@ -110,8 +112,10 @@ export function frame(type: number, flags: number, payload: Uint8Array): Buffer 
  * is the same for each call.
  */
 export function headerBlock(method: string, authority: string): Buffer {
+  const { credentials, tls } = securityOf(authority)
+  const signature = credentials === undefined ? {} : signatureHeaders(credentials, Date.now())
   return Buffer.concat([
-    Buffer.from([0x80 | 3, 0x80 | 6]), // :method POST, :scheme http
+    Buffer.from([0x80 | 3, 0x80 | (tls === undefined ? 6 : 7)]), // :method POST, :scheme http or https
     named(4, `/apache.rocketmq.v2.MessagingService/${method}`),
     named(1, authority),
     named(31, 'application/grpc'),
@@ -121,6 +125,7 @@ export function headerBlock(method: string, authority: string): Buffer {
     literal('x-mq-protocol', 'v2'),
     literal('x-mq-client-version', '5.1.0'),
     literal('x-mq-namespace', ''),
+    ...Object.entries(signature).map(([name, value]) => literal(name, value)),
   ])
 }
 

@@ -1,5 +1,7 @@
 /** Runs the load generator once and measures the CPU time of the servers meanwhile. */
+import type { ClientSecurity } from '../src/rpc/client-security.ts'
 import { benchProgram, startRead } from './children.ts'
+import { environmentWith } from './client-security.ts'
 import { cpuMicros } from './cpu.ts'
 import type { LoadResult } from './load-result.ts'
 
@@ -23,6 +25,8 @@ export interface LoadPlan {
   readonly keyed?: 1
   /** Messages are delayed: due so many seconds from now, and spread over an hour from there. */
   readonly due?: number
+  /** The generator's credentials and CA. Default: those of the environment. */
+  readonly security?: ClientSecurity | undefined
 }
 
 /** The generator's result and, for each watched process in order, its CPU microseconds for each message. */
@@ -40,7 +44,7 @@ export async function runLoad(
   let before: number[] = []
   let load: LoadResult | undefined
   let spent: number[] = []
-  const child = startRead([benchProgram('load'), ...argumentsOf(plan)], (line) => {
+  const read = (line: string): void => {
     const said = JSON.parse(line) as LoadResult | { readonly event: 'measuring' }
     if (said.event === 'measuring') {
       before = pids.map(cpuMicros)
@@ -49,7 +53,9 @@ export async function runLoad(
     }
     load = said
     spent = pids.map((pid, n) => cpuMicros(pid) - (before[n] ?? 0))
-  })
+  }
+  const environment = plan.security && environmentWith(plan.security)
+  const child = startRead([benchProgram('load'), ...argumentsOf(plan)], read, environment)
   const code = await new Promise((resolve) => child.once('close', resolve))
   if (load === undefined) throw new Error(`the load generator ended with code ${String(code)} and no result`)
   const messages = Math.max(1, load.calls * (plan.batch ?? 1))
