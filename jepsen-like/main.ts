@@ -2,7 +2,7 @@
  * `npm run jepsen`: makes the network namespaces of a run, runs it where its clients are, and removes everything
  * again, however the run ends. If this process is killed a caretaker does it, and if that is killed too the next start.
  */
-import { spawn } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -18,6 +18,7 @@ import { commandLine, commandLineOfMany, commandOf, type RunOptions, USAGE } fro
 import { endRuns } from './many/child-run.ts'
 import type { RunPlace } from './place.ts'
 import { healNow } from './scripts.ts'
+import { generateSecurity } from './security.ts'
 import { WORKLOADS } from './workloads/all.ts'
 
 const MEMBERS = 3
@@ -32,7 +33,7 @@ if (typeof command === 'string') {
 else if (command.type === 'clean') clean()
 else if (command.type === 'broken') await many('broken', breakAll, command.options)
 else if (command.type === 'campaign') await many('campaign', campaign, command.options)
-else supervise(command.type, command.options)
+else await supervise(command.type, command.options)
 
 function list(): void {
   console.log('faults (what they need)')
@@ -64,8 +65,9 @@ async function many(
   process.exitCode = await program(newFolder(options), options)
 }
 
-function supervise(program: string, asked: RunOptions): void {
-  const options = program === 'run' ? withOlder(asked, projectFolder()) : asked
+async function supervise(program: string, asked: RunOptions): Promise<void> {
+  // The last release may predate the security settings, so a secure run upgrades only from a build that it is given.
+  const options = program === 'run' && !asked.secure ? withOlder(asked, projectFolder()) : asked
   const isElsewhere = options.nodes !== ''
   const why = isElsewhere ? 'the group runs elsewhere' : noNamespaces()
   if (why !== '' && !isElsewhere)
@@ -85,17 +87,27 @@ function supervise(program: string, asked: RunOptions): void {
     endCaretaker()
   })
   // Ctrl-C may reach the program below too; when it has ended, this process ends.
-  onEndSignal((signal) => child?.kill(signal))
+  let child: ChildProcess | undefined
+  onEndSignal((signal) => (child === undefined ? process.exit(1) : child.kill(signal)))
   const spaces = why === '' ? makeNamespaces(MEMBERS) : undefined
   const nodesText = isElsewhere ? readFileSync(options.nodes, 'utf8') : spaces?.nodesText
   if (nodesText !== undefined) writeFileSync(nodesFile, nodesText)
   // What a run left there whose machine lost its power.
   if (isElsewhere) healNow(nodesFile)
   const clientHost = spaces?.clientHost ?? '127.0.0.1'
-  const place: RunPlace = { members: spaces?.members, clientHost, nodesFile, folder, options }
+  const hosts = [clientHost, ...(spaces?.members ?? []).map(({ host }) => host)]
+  const security = options.secure ? await generateSecurity(folder, MEMBERS, hosts) : undefined
+  const place: RunPlace = {
+    members: spaces?.members,
+    clientHost,
+    nodesFile,
+    folder,
+    options,
+    secureConfig: security?.config,
+  }
   const file = fileURLToPath(new URL(`./${program}.js`, import.meta.url))
   const line = [...(spaces?.clientPrefix ?? []), process.execPath, file, JSON.stringify(place)]
-  const child = spawn(line[0] ?? '', line.slice(1), { stdio: 'inherit' })
+  child = spawn(line[0] ?? '', line.slice(1), { stdio: 'inherit', env: security?.environment })
   child.once('exit', (code) => (process.exitCode = code ?? 1))
 }
 

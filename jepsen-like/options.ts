@@ -14,6 +14,7 @@ export const USAGE = `npm run jepsen -- [options]      one run: a group of three
   --workload queue   workloads, with commas, each with a history of its own; all leaves out those that fill the log
   --rate 300         sends a second of each workload
   --start-near 2^31  log index, log position, term, queue offsets and ids start just below 2^31, or 2^32
+  --secure           authentication, TLS on every port and namespace isolation; also for all runs of a campaign
   --folder PATH      where the folder of the run is made (jepsen-runs)
   --build PATH       the members run the build of the broker in this folder
   --nodes FILE       a group that runs on other hosts, as the fault scripts read them: only its network is broken
@@ -48,6 +49,8 @@ export interface RunOptions {
   readonly folder: string
   readonly ci: boolean
   readonly once: boolean
+  /** The group enforces authentication, requires TLS and isolates namespaces. */
+  readonly secure: boolean
   /** Empty for the project's own. */
   readonly build: string
   /** The file that names the hosts of a group that runs already; empty when the run makes its own. */
@@ -83,6 +86,7 @@ export function commandOf(args: readonly string[]): Command | string {
         runs: { type: 'string', default: '25' },
         sample: { type: 'string' },
         once: { type: 'boolean', default: false },
+        secure: { type: 'boolean', default: false },
         build: { type: 'string', default: '' },
         nodes: { type: 'string', default: '' },
         'upgrade-from': { type: 'string', default: '' },
@@ -99,6 +103,8 @@ export function commandOf(args: readonly string[]): Command | string {
     if (word === 'clean') return { type: 'clean' }
     const type = PROGRAMS.find((program) => program === word)
     if (type === undefined) throw new Error(`there is no '${word}'`)
+    if (values.secure && (values.nodes !== '' || (type !== 'run' && type !== 'campaign')))
+      throw new Error('--secure is for a run or a campaign that starts its own members')
     const options: RunOptions = {
       seconds: positive('time', values.time),
       seed: values.seed === undefined ? newSeed() : positive('seed', values.seed),
@@ -115,6 +121,7 @@ export function commandOf(args: readonly string[]): Command | string {
       folder: values.folder,
       ci: values.ci,
       once: values.once,
+      secure: values.secure,
       build: values.build === '' ? '' : resolve(values.build),
       nodes: values.nodes === '' ? '' : resolve(values.nodes),
       upgradeFrom: values['upgrade-from'],
@@ -133,6 +140,7 @@ export function commandLine(options: RunOptions): string {
   const nemesis = faults.length === FAULTS.length ? 'all' : faults.join(',') || 'none'
   const more = [
     ...(once ? ['--once'] : []),
+    ...(options.secure ? ['--secure'] : []),
     ...(startNear === '' ? [] : [`--start-near ${startNear}`]),
     ...(build === '' ? [] : [`--build ${build}`]),
     ...(nodes === '' ? [] : [`--nodes ${nodes}`]),
@@ -150,6 +158,7 @@ export function commandLineOfMany(name: 'broken' | 'campaign', options: RunOptio
     ...own,
     ...(upgradeFrom === '' ? [] : [`--upgrade-from ${upgradeFrom}`]),
     ...(name === 'campaign' && sample < runs ? [`--sample ${sample}`] : []),
+    ...(options.secure ? ['--secure'] : []),
     ...(ci ? ['--ci'] : []),
   ]
   return [`npm run jepsen -- ${name} --seed ${seed} --rate ${rate}`, ...more].join(' ')

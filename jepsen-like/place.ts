@@ -1,6 +1,7 @@
 /** Where a run takes place, told by the supervisor (main.ts) to the program that runs where the clients are. */
 import type { MemberPlace } from '../bench/member-config.ts'
 import type { RunOptions } from './options.ts'
+import type { SecureConfig } from './security.ts'
 
 export interface RunPlace {
   /** `undefined`: on loopback, for want of namespaces. */
@@ -12,6 +13,8 @@ export interface RunPlace {
   /** The folder of the run. */
   readonly folder: string
   readonly options: RunOptions
+  /** Only with `--secure`. It names files and holds no secret. */
+  readonly secureConfig: SecureConfig | undefined
 }
 
 /** Reads what the supervisor wrote on the command line. */

@@ -25,6 +25,7 @@ import { htmlReport } from './report/html.ts'
 import { SUMMARY_FILE, summaryOf } from './report/summary.ts'
 import { withTales } from './report/tale.ts'
 import { type RunReport, textReport } from './report/text.ts'
+import { judgeSecurity } from './security.ts'
 import { Stage } from './stage.ts'
 import { Stalls } from './stalls.ts'
 import { readDigests } from './status.ts'
@@ -111,6 +112,7 @@ async function run(at: RunPlace): Promise<RunReport> {
   judgements.push(checkInjected(nemesis.injected, machine))
   if (isUp) judgements.push(checkDigests(await readDigests(scene.cluster.addresses())))
   if (isUp) judgements.push(...(await judgeNames(scene, machine)))
+  if (isUp && options.secure) judgements.push(await judgeSecurity(scene.cluster.addresses()))
   const known = checkKnown(counts, UNKNOWN_SHARE_MAX)
   judgements.push(known)
   const first = histories[0]?.events ?? []

@@ -3,8 +3,10 @@ import type { ChildProcess } from 'node:child_process'
 import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { stringify } from 'yaml'
 import { projectFolder, startLogged } from '../bench/children.ts'
 import { loopbackPlaces, startMembers } from '../bench/cluster.ts'
+import type { ConfigKeys } from '../bench/secure-group.ts'
 import { RETENTION_HOURS_DEFAULT } from '../src/base/limits.ts'
 import { buildCommit } from './builds/build.ts'
 import { ageMember, BOUNDARIES } from './cluster/aging.ts'
@@ -18,6 +20,7 @@ import { isAlive, Scene } from './nemesis/scene.ts'
 import type { RunOptions } from './options.ts'
 import type { RunPlace } from './place.ts'
 import { haveNetem, remoteCluster } from './remote.ts'
+import { secureWorkloads, storedName } from './security.ts'
 import type { Judgement } from './verdict.ts'
 import { WORKLOADS } from './workloads/all.ts'
 import type { OwnLog } from './workloads/workload.ts'
@@ -58,7 +61,7 @@ export class Stage {
 
   /** Starts everything, or finds what others have started, and waits until the group is well. */
   static async set(place: RunPlace): Promise<Stage> {
-    const { members, nodesFile, clientHost, folder, options } = place
+    const { members, nodesFile, clientHost, folder, options, secureConfig } = place
     if (options.nodes !== '') return Stage.#elsewhere(place)
     const spaces = members !== undefined
     const older = olderBuild(folder, options.upgradeFrom)
@@ -66,12 +69,12 @@ export class Stage {
     const throttle = new Throttle(process.ppid)
     const disks = spaces ? new ImageDisks(join(folder, 'disks'), imagesFolder(process.ppid)) : undefined
     const names = `${clientHost}:${NAME_SERVER_PORT}`
-    const nameServer = spaces ? startNameServer(folder, names) : undefined
+    const nameServer = spaces ? startNameServer(folder, names, secureConfig?.nameServer) : undefined
     const lineSwitch = spaces ? startSwitch(folder, clientHost, `${nodesFile}.shapes`) : undefined
     const dataFolder = (id: number): string =>
       disks === undefined ? join(folder, 'cluster', `data-${id}`) : join(disks.folder(id), 'data')
     const cluster = await startMembers(members ?? (await loopbackPlaces(MEMBERS)), join(folder, 'cluster'), {
-      config: { ...configOf(options), ...(spaces ? { nameServers: [names] } : {}) },
+      config: { ...configOf(options), ...secureConfig?.member, ...(spaces ? { nameServers: [names] } : {}) },
       program: (id) => programs.argsOf(id),
       dataFolder: (id) => {
         disks?.make(id)
@@ -80,6 +83,7 @@ export class Stage {
     })
     const scene = new Scene({ cluster, nodesFile, disks, nameServer, programs, throttle, dataFolder })
     await age(scene, options)
+    if (options.secure) await secureWorkloads(cluster.addresses()[0] ?? '')
     return new Stage(scene, lineSwitch, [
       'nothing',
       'own members',
@@ -129,10 +133,15 @@ export class Stage {
 }
 
 /** With `--start-near`, restarts the new group with its counters just below the boundary. */
-async function age({ cluster, dataFolder }: Scene, { startNear, workloads }: RunOptions): Promise<void> {
+async function age(
+  { cluster, dataFolder }: Scene,
+  { startNear, workloads, secure }: RunOptions,
+): Promise<void> {
   const boundary = BOUNDARIES.get(startNear)
   if (boundary === undefined) return
-  const topics = WORKLOADS.flatMap(({ name, topics: own = [] }) => (workloads.includes(name) ? own : []))
+  const topics = WORKLOADS.flatMap(({ name, topics: own = [] }) => (workloads.includes(name) ? own : [])).map(
+    (topic) => ({ ...topic, name: storedName(topic.name, secure) }),
+  )
   await cluster.close()
   for (const { id } of cluster.members) await ageMember(dataFolder(id), boundary, SEGMENT_BYTES, topics)
   for (const member of cluster.members) cluster.restart(member)
@@ -153,9 +162,9 @@ function startSwitch(folder: string, host: string, file: string): ChildProcess {
   return startLogged([program, host, String(SWITCH_PORT), file], join(folder, 'switch.log'))
 }
 
-function startNameServer(folder: string, address: string): NameServer {
+function startNameServer(folder: string, address: string, more: ConfigKeys = {}): NameServer {
   const file = join(folder, 'namesrv.yaml')
-  writeFileSync(file, `listen: ${address}\n`)
+  writeFileSync(file, stringify({ listen: address, ...more }))
   const program = join(projectFolder(), 'bin', 'dledger.cjs')
   const start = (): ChildProcess => startLogged([program, 'namesrv', '-c', file], join(folder, 'namesrv.log'))
   return { address, process: start(), start }

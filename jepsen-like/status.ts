@@ -2,10 +2,12 @@
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { projectFolder, sleep } from '../bench/children.ts'
+import { securityOf } from '../bench/client-security.ts'
 import { checkDigests, type MemberDigests } from './checkers/digests.ts'
 import type { GroupVerdict } from '../src/admin/status/status-facts.ts'
 import { gather } from '../src/admin/status/status-gather.ts'
 import { judgeGroup } from '../src/admin/status/status-verdict.ts'
+import { configureConnections } from '../src/cli/clients/connections.ts'
 import { openStatusClient } from '../src/cli/status/status-client.ts'
 import { expectedStatus, hasRecovered, isOptimistic } from './nemesis/expected-status.ts'
 
@@ -46,6 +48,7 @@ async function untilStatus(
   askMs?: number,
 ): Promise<string> {
   const end = performance.now() + VERDICT_MS_MAX
+  configureConnections(securityOf(addresses[0] ?? ''))
   const ask = openStatusClient(askMs)
   try {
     for (;;) {

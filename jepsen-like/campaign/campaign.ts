@@ -16,7 +16,7 @@ import type { RunOptions } from '../options.ts'
 import { escaped, page, table } from '../report/page.ts'
 import type { Verdict } from '../verdict.ts'
 import { type Aim, aimsOf } from './numbers.ts'
-import { dealt, sampleOf, type Scenario } from './plan.ts'
+import { dealt, sampleOf, secureOf, type Scenario } from './plan.ts'
 
 const AT_A_TIME = 2
 const NOT_BEGUN = 2
@@ -32,9 +32,12 @@ export async function campaign(folder: string, asked: RunOptions): Promise<numbe
   const kinds = FAULTS.filter((fault) => options.faults.includes(fault.name) && isPossible(fault))
   const minutes = (): number => (performance.now() - started) / 60_000
   const scenarios = sampleOf(dealt(new Prng(options.seed), kinds, options.runs), options.sample)
+  const secure = secureOf(scenarios, options.secure)
   const runs = await workOff(scenarios, AT_A_TIME, async (scenario) => {
     if (performance.now() - started > LAST_BEGIN_MS) return undefined
-    const ended = await runOne(folder, { name: `seed-${scenario.seed}`, args: argsOf(scenario, options) })
+    const args = argsOf(scenario, { ...options, secure: secure.has(scenario) })
+    const name = `${secure.has(scenario) ? 'secure' : 'seed'}-${scenario.seed}`
+    const ended = await runOne(folder, { name, args })
     console.log(lineOf(ended))
     return ended
   })
@@ -81,13 +84,13 @@ function possibleFor({ upgradeFrom }: RunOptions): (fault: Fault) => boolean {
 
 function argsOf(
   { seed, faults, workloads, startNear }: Scenario,
-  { rate, ci, upgradeFrom }: RunOptions,
+  { rate, ci, upgradeFrom, secure }: RunOptions,
 ): string[] {
   const what = ['--nemesis', faults.join(','), '--workload', workloads.join(','), '--once']
   const how = ['--time', String(SECONDS_MIN), '--seed', String(seed), '--rate', String(rate)]
   const older = faults.includes('rolling-upgrade') ? ['--upgrade-from', upgradeFrom] : []
   const aged = startNear === '' ? [] : ['--start-near', startNear]
-  return [...what, ...how, ...older, ...aged, ...(ci ? ['--ci'] : [])]
+  return [...what, ...how, ...older, ...aged, ...(secure ? ['--secure'] : []), ...(ci ? ['--ci'] : [])]
 }
 
 /** A run that ended without a summary is false, something of it broke; but for one that never began. */
@@ -96,7 +99,7 @@ function verdictOf({ summary, code }: Ended): Verdict {
 }
 
 function lineOf(run: Ended): string {
-  const head = `${String(verdictOf(run)).padEnd(8)}${run.plan.name.padEnd(12)} ${String(run.seconds).padStart(4)} s`
+  const head = `${String(verdictOf(run)).padEnd(8)}${run.plan.name.padEnd(14)} ${String(run.seconds).padStart(4)} s`
   return `${head}  ${wordsOf(run).join('\n          ')}`
 }
 

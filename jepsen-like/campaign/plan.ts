@@ -16,6 +16,7 @@ const OWN_TIMES = new Map([
   ['replace-leader', 2],
 ])
 const RUNS_PER_STORAGE_RUN = 8
+const RUNS_PER_SECURE_RUN = 4
 /** The workload and the `--start-near` of the runs with storage faults, in turn. */
 const STORAGE_SETTINGS = [
   ['conservation', '2^31'],
@@ -83,6 +84,15 @@ export function dealt(prng: Prng, kinds: readonly Dealable[], count: number): re
 /** `count` evenly spaced scenarios of a plan, or all of them. The first is included: it has the storage faults. */
 export function sampleOf(plan: readonly Scenario[], count: number): readonly Scenario[] {
   return plan.filter((_, place) => (place * count) % plan.length < count)
+}
+
+/**
+ * The scenarios that run with `--secure`: every fourth, from the second, or all. Nothing is drawn, so the faults of a seed
+ * stay the same. Rolling upgrades stay open, because the older build may predate the security settings.
+ */
+export function secureOf(scenarios: readonly Scenario[], all: boolean): ReadonlySet<Scenario> {
+  const possible = scenarios.filter(({ faults }) => !faults.includes('rolling-upgrade'))
+  return new Set(possible.filter((_, n) => all || n % RUNS_PER_SECURE_RUN === 1))
 }
 
 function handsOf(prng: Prng, cards: readonly string[], count: number): string[][] {

@@ -1,15 +1,21 @@
 /** What a run asks of the group itself. Topics and groups are made before a workload starts: any member takes these calls then. */
+import { securityOf } from '../../bench/client-security.ts'
 import type { AdminCalls } from '../../src/rpc/generated/admin-types.ts'
 import { openClient } from '../../src/rpc/client.ts'
 import type { Draft } from '../../src/rpc/draft.ts'
 import type { MembersCalls } from '../../src/rpc/generated/members-types.ts'
+import { storedName } from '../security.ts'
 
 const CALL_MS = 15_000
 
 /** `type` as in apache.rocketmq.v2.MessageType. */
 export async function createTopic(address: string, name: string, type: number, queues = 0): Promise<void> {
-  await using admin = openClient<AdminCalls>({ service: 'dledger.v1.Admin', address })
-  await admin.call('CreateTopic', { name, messageType: type, queueCount: queues }, { timeoutMs: CALL_MS })
+  await using admin = openClient<AdminCalls>({ service: 'dledger.v1.Admin', address, ...securityOf(address) })
+  await admin.call(
+    'CreateTopic',
+    { name: storedName(name), messageType: type, queueCount: queues },
+    { timeoutMs: CALL_MS },
+  )
 }
 
 /** A group whose messages of one message group come one after the other. */
@@ -21,12 +27,20 @@ export async function createGroup(
   address: string,
   request: Draft<AdminCalls['CreateGroup']['request']>,
 ): Promise<void> {
-  await using admin = openClient<AdminCalls>({ service: 'dledger.v1.Admin', address })
-  await admin.call('CreateGroup', request, { timeoutMs: CALL_MS })
+  await using admin = openClient<AdminCalls>({ service: 'dledger.v1.Admin', address, ...securityOf(address) })
+  await admin.call(
+    'CreateGroup',
+    { ...request, name: storedName(request.name ?? '') },
+    { timeoutMs: CALL_MS },
+  )
 }
 
 /** Asks the member at `address` once to let another one lead. */
 export async function transferTo(address: string, id: number): Promise<void> {
-  await using members = openClient<MembersCalls>({ service: 'dledger.v1.Members', address })
+  await using members = openClient<MembersCalls>({
+    service: 'dledger.v1.Members',
+    address,
+    ...securityOf(address),
+  })
   await members.call('Transfer', { to: id }, { timeoutMs: CALL_MS })
 }

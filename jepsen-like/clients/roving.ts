@@ -6,6 +6,7 @@ import { BrokerError, type ErrorCode, messageOf } from '../../src/base/errors.ts
 import { openClient, type StreamingClient } from '../../src/rpc/client.ts'
 import type { Draft } from '../../src/rpc/draft.ts'
 import type { CallTypes } from '../../src/rpc/typed-service.ts'
+import { workloadNamespace, workloadSecurity } from '../security.ts'
 
 const ABOUT_MEMBER: readonly ErrorCode[] = ['CLOSED', 'NOT_LEADER', 'NO_LEADER', 'TIMEOUT']
 const NO_CONNECTION = 'No connection established'
@@ -36,7 +37,7 @@ export class RovingClient<Calls extends CallTypes> {
     callMs: number,
     clientId = `jepsen@${process.pid}@${clientsMade++}`,
   ) {
-    this.#metadata = { ...METADATA, 'x-mq-client-id': clientId }
+    this.#metadata = { ...METADATA, 'x-mq-client-id': clientId, 'x-mq-namespace': workloadNamespace() }
     this.#service = service
     this.#addresses = addresses
     this.#callMs = callMs
@@ -80,7 +81,9 @@ export class RovingClient<Calls extends CallTypes> {
 
   async #ask<T>(attempt: (client: StreamingClient<Calls>) => Promise<T>): Promise<T> {
     const address = this.#addresses[this.#at] ?? ''
-    const client = this.#clients.get(address) ?? openClient<Calls>({ service: this.#service, address })
+    const client =
+      this.#clients.get(address) ??
+      openClient<Calls>({ service: this.#service, address, ...workloadSecurity(address) })
     this.#clients.set(address, client)
     try {
       return await attempt(client)

@@ -1,4 +1,5 @@
 /** Wall clocks that are set wrong while their members run. Time in the log must neither jump nor stand still. */
+import { securityOf } from '../../bench/client-security.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import { type Begun, chosen, type Fault, KILL_MS_MAX, namesOf, type Target } from './fault.ts'
 import type { Scene } from './scene.ts'
@@ -7,6 +8,8 @@ const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
 /** A jump ahead, one back, and one that is too small to be noticed by eye. */
 const JUMPS_MS = [HOUR_MS, -HOUR_MS, DAY_MS, -DAY_MS, 40_000]
+/** A member whose clock is further off refuses every signed call, whatever the client's time zone. */
+const SIGNED_JUMP_MS_MAX = 11 * HOUR_MS
 
 export const CLOCK_FAULTS: readonly Fault[] = [
   jump('clock-jump-leader', 'leader'),
@@ -19,7 +22,11 @@ function jump(name: string, target: Target): Fault {
   const begin = async (scene: Scene, prng: Prng): Promise<Begun> => {
     const members = await chosen(target, scene, prng)
     const first = prng.below(JUMPS_MS.length)
-    const offs = members.map((_, n) => JUMPS_MS[(first + n) % JUMPS_MS.length] ?? 0)
+    const offs = members.map(({ clientAddress }, n) => {
+      const ms = JUMPS_MS[(first + n) % JUMPS_MS.length] ?? 0
+      const isSigned = securityOf(clientAddress).credentials !== undefined
+      return isSigned ? Math.sign(ms) * Math.min(Math.abs(ms), SIGNED_JUMP_MS_MAX) : ms
+    })
     const ids = members.map(({ id }) => id)
     for (const [n, id] of ids.entries()) scene.programs.setClock(id, offs[n] ?? 0)
     const undo = (): Promise<void> => {

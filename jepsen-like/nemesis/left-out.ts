@@ -10,7 +10,7 @@ const MISSING: Readonly<Record<Need, string>> = {
   disks: 'the members have no disks of their own',
   'control groups': 'control groups cannot slow disks here',
   'name server': 'the run has no name server',
-  'older build': 'no earlier release is tagged, and --upgrade-from names none',
+  'older build': 'no earlier release is tagged or the run is secure, and --upgrade-from names none',
 }
 
 /** A sentence for each thing that is missing. `names` may hold several faults with a plus between them. */

@@ -1,5 +1,6 @@
 /** The ledger: appends with and without a key for repeats, compare-and-append, and reads to the end at every member. */
 import { BrokerError } from '../../src/base/errors.ts'
+import { securityOf } from '../../bench/client-security.ts'
 import { openClient } from '../../src/rpc/client.ts'
 import { WhenFull } from '../../src/rpc/generated/dledger-enums.ts'
 import type { LedgerCalls } from '../../src/rpc/generated/ledger-types.ts'
@@ -27,7 +28,8 @@ export const LEDGER_WORKLOAD: Workload = {
   name: 'ledger',
   about: 'appends, compare-and-append and reads of a ledger at every member',
   async start(setting: WorkloadSetting): Promise<RunningWorkload> {
-    await using client = openClient<LedgerCalls>({ service: SERVICE, address: setting.addresses[0] ?? '' })
+    const address = setting.addresses[0] ?? ''
+    await using client = openClient<LedgerCalls>({ service: SERVICE, address, ...securityOf(address) })
     const retention = { entriesMax: 0, bytesMax: 0, ageMsMax: 0, whenFull: WhenFull.WHEN_FULL_REFUSE }
     await client.call('CreateLedger', { name: LEDGER, retention }, { timeoutMs: CREATE_MS })
     return new LedgerRun(setting)

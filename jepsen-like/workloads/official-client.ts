@@ -1,8 +1,9 @@
 /** The official Node client as tests with real processes use it. */
-import { Producer, SimpleConsumer } from 'rocketmq-client-nodejs'
+import { type BaseClientOptions, Producer, SimpleConsumer } from 'rocketmq-client-nodejs'
 import { sleep } from '../../bench/children.ts'
 import { hadNoConnection } from '../clients/roving.ts'
 import { History } from '../history.ts'
+import { workloadNamespace, workloadSecurity } from '../security.ts'
 
 /** Logical processes of the history: the receiving loops come after this, their acks after the other. */
 const CONSUMER_PROCESS = 1_000_000
@@ -32,7 +33,7 @@ export async function startProducer(
   const checker = {
     check: (message: { readonly body: Buffer }) => Promise.resolve(check(message.body.toString())),
   }
-  const options = { endpoints: endpoint, namespace: '', topics: [topic], checker, logger: SILENT }
+  const options = { ...connectionTo(endpoint), topics: [topic], checker, logger: SILENT }
   const producer = new Producer(options as unknown as ConstructorParameters<typeof Producer>[0])
   await producer.startup()
   return producer
@@ -63,8 +64,7 @@ export class DrainingConsumer {
     history = new History(() => performance.now()),
   ): Promise<DrainingConsumer> {
     const consumer = new SimpleConsumer({
-      endpoints: endpoint,
-      namespace: '',
+      ...connectionTo(endpoint),
       consumerGroup: group,
       subscriptions: new Map([[topic, '*']]),
       awaitDuration: 5_000,
@@ -127,6 +127,18 @@ export class DrainingConsumer {
     this.#running = false
     await this.#loop
     await this.#consumer.shutdown().catch(() => undefined)
+  }
+}
+
+function connectionTo(endpoint: string): BaseClientOptions {
+  const { credentials, tls } = workloadSecurity(endpoint)
+  return {
+    endpoints: endpoint,
+    namespace: workloadNamespace(),
+    sslEnabled: tls !== undefined,
+    ...(credentials && {
+      sessionCredentials: { accessKey: credentials.accessKey, accessSecret: credentials.secretKey },
+    }),
   }
 }
 

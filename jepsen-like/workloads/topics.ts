@@ -3,12 +3,15 @@ import { adminOf } from '../../bench/admin.ts'
 import { sleep } from '../../bench/children.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import { MessagingClient } from '../../src/client/messaging.ts'
+import { openClient } from '../../src/rpc/client.ts'
 import { checkTopics } from '../checkers/topics.ts'
 import type { HistoryEvent } from '../history.ts'
 import { ownName } from '../own-name.ts'
+import { storedName, workloadSecurity } from '../security.ts'
 import type { Judgement } from '../verdict.ts'
 import type { RunningWorkload, Workload, WorkloadSetting } from './workload.ts'
 
+const SERVICE = 'apache.rocketmq.v2.MessagingService'
 const PAUSE_MS = 700
 const CALL_MS = 5_000
 const CREATED_MIN = 5
@@ -30,7 +33,11 @@ class TopicsRun implements RunningWorkload {
 
   constructor(setting: WorkloadSetting) {
     this.#setting = setting
-    this.#client = new MessagingClient(setting.addresses, undefined, CALL_MS)
+    this.#client = new MessagingClient(
+      setting.addresses,
+      (address) => openClient({ service: SERVICE, address, ...workloadSecurity(address) }),
+      CALL_MS,
+    )
     this.#creating = this.#create()
   }
 
@@ -68,7 +75,7 @@ class TopicsRun implements RunningWorkload {
       const address = addresses[count++ % addresses.length] ?? ''
       const ref = history.invoke(PROCESS, { f: 'create', key })
       try {
-        await adminOf(address).createTopic(key)
+        await adminOf(address).createTopic(storedName(key))
         history.ok(PROCESS, ref)
         this.#names.push(key)
         await this.#use(key)
@@ -84,7 +91,7 @@ class TopicsRun implements RunningWorkload {
     const { history } = this.#setting
     const ref = history.invoke(PROCESS, { f: 'use', key })
     try {
-      await this.#client.send(key, [{ body: Buffer.from(key) }])
+      await this.#client.send(storedName(key), [{ body: Buffer.from(key) }])
       history.ok(PROCESS, ref)
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error
@@ -96,7 +103,7 @@ class TopicsRun implements RunningWorkload {
   async #find(address: string, key: string): Promise<boolean | undefined> {
     for (let tried = 0; tried < FIND_TRIES; tried++) {
       try {
-        return await adminOf(address).hasTopic(key)
+        return await adminOf(address).hasTopic(storedName(key))
       } catch {
         await sleep(PAUSE_MS)
       }

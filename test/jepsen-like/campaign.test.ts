@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { aimsOf } from '../../jepsen-like/campaign/numbers.ts'
-import { dealt, sampleOf } from '../../jepsen-like/campaign/plan.ts'
+import { dealt, sampleOf, secureOf } from '../../jepsen-like/campaign/plan.ts'
 import { BOUNDARIES } from '../../jepsen-like/cluster/aging.ts'
 import { FAULTS } from '../../jepsen-like/nemesis/faults.ts'
 import { STORAGE_FAULTS } from '../../jepsen-like/nemesis/storage-faults.ts'
@@ -82,4 +82,15 @@ test('every storage fault meets an old group under retention pressure, and every
   expect(new Set(aged.map(({ startNear }) => startNear))).toEqual(new Set(BOUNDARIES.keys()))
   const short = dealt(new Prng(1), FAULTS, 3).flatMap(({ faults }) => faults)
   expect(new Set(short)).toEqual(new Set(FAULTS.map(({ name }) => name)))
+})
+
+test('a sample of four has one secure run, and a rolling upgrade is never secure', () => {
+  for (let seed = 1; seed <= 20; seed++) {
+    const plan = dealt(new Prng(seed), FAULTS, RUNS)
+    expect(secureOf(sampleOf(plan, 4), false).size).toBe(1)
+    const secure = secureOf(plan, true)
+    expect(plan.filter((run) => !secure.has(run))).toEqual(
+      plan.filter(({ faults }) => faults.includes('rolling-upgrade')),
+    )
+  }
 })

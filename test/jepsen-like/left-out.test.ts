@@ -6,7 +6,7 @@ import { leftOut } from '../../jepsen-like/nemesis/left-out.ts'
 test('a fault that is not possible is told with what is missing for it', () => {
   const names = ['kill-leader', 'rolling-upgrade', 'ring', 'kill-leader+isolate-follower']
   expect(leftOut(names, FAULTS, ({ needs }) => needs === 'own members')).toEqual([
-    'left out, because no earlier release is tagged, and --upgrade-from names none: rolling-upgrade',
+    'left out, because no earlier release is tagged or the run is secure, and --upgrade-from names none: rolling-upgrade',
     'left out, because there are neither network namespaces nor hosts: ring, kill-leader+isolate-follower',
   ])
   expect(leftOut(names, FAULTS, () => true)).toEqual([])
