@@ -13,9 +13,12 @@ export interface Credentials {
   readonly secretKey: string
 }
 
-/** Reads a file with exactly `accessKey` and `secretKey`. Throws `BrokerError` CONFIG_INVALID. */
+/** The keys of a profile of the CLI. */
+export const PROFILE_KEYS = ['accessKey', 'secretKey', 'endpoints', 'tls', 'ca', 'cert', 'key'] as const
+
+/** Reads `accessKey` and `secretKey` from a file that may be a whole profile. Throws `BrokerError` CONFIG_INVALID. */
 export function readCredentialsFile(file: string): Credentials {
-  const { accessKey, secretKey } = readSecretFile(file, ['accessKey', 'secretKey'])
+  const { accessKey, secretKey } = readSecretFile(file, PROFILE_KEYS, ['endpoints'])
   if (accessKey === undefined) throw invalid(file, 'key "accessKey" is missing or empty')
   if (secretKey === undefined) throw invalid(file, 'key "secretKey" is missing or empty')
   return { accessKey, secretKey }

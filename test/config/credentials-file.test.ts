@@ -24,6 +24,11 @@ test.each([
   expect(readCredentialsFile(fileWith(content))).toEqual({ accessKey, secretKey })
 })
 
+test('a profile of the CLI serves as a user file', () => {
+  const file = fileWith('accessKey: a\nsecretKey: b\nendpoints: [h:1, h:2]\ntls: true\nca: ca.crt')
+  expect(readCredentialsFile(file)).toEqual({ accessKey: 'a', secretKey: 'b' })
+})
+
 test.each([
   ['hunter2', 'expected lines of the form'],
   ['accessKey: a\nhunter2: b', 'line 2 has an unknown key'],

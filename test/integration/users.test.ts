@@ -1,8 +1,9 @@
 /** `dledger-cli user` and `acl` against a member that enforces access, as docs/operating/access-control.md describes them. */
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { parse } from 'yaml'
 import { freePort, Group, type Member } from './group.ts'
 import { cli, editConfig, type Ended } from './programs.ts'
 
@@ -75,6 +76,26 @@ test('a policy entry takes effect when the command returns, and acl check agrees
       },
     ],
   })
+})
+
+test('a saved profile is enough to reach the group, also over TLS', async () => {
+  const ca = join(member.dataFolder, 'tls', 'ca.crt')
+  await succeed('root', 'user create remote --super --ca', relative('.', ca), '--save', profile('remote'))
+  expect(parse(readFileSync(profile('remote'), 'utf8'))).toMatchObject({ tls: true, ca })
+  expect(await cli('user', 'list', '--profile', profile('remote'))).toMatchObject({ code: 0 })
+})
+
+test('choosing among several members causes no refusal in the audit log', async () => {
+  const auditFile = join(directory, 'audit.log')
+  await restart('root', { auditFile })
+  await succeed('root', 'user create sender --save', profile('sender'))
+  await succeed('root', 'acl set sender Topic:orders -a Pub')
+  const endpoints = `${member.endpoint},127.0.0.1:${await freePort()}`
+  const sent = await cli('produce', 'orders', 'body', '--profile', profile('sender'), '-e', endpoints)
+  expect(sent).toMatchObject({ code: 0 })
+  await succeed('root', 'user delete sender')
+  await expect.poll(() => readFileSync(auditFile, 'utf8'), { timeout: 20_000 }).toContain('DeleteUser')
+  expect(readFileSync(auditFile, 'utf8')).not.toContain('"user":"sender"')
 })
 
 test('a failed change saves no credentials, and one in doubt shows its generated secret', async () => {

@@ -23,6 +23,11 @@ export function defaultMemberTls(tls: ClientTls): void {
   memberTls = tls
 }
 
+/** The TLS settings that the command was given. */
+export function configuredTls(): ClientTls | undefined {
+  return security.tls
+}
+
 /** A client for one service at one address. */
 export function openCliClient<Calls extends CallTypes>(target: {
   readonly service: string

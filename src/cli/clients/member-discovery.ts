@@ -2,7 +2,6 @@
 import { BrokerError } from '../../base/errors.ts'
 import { describeError } from '../../client/error-description.ts'
 import { openCliClient } from './connections.ts'
-import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
 import type { BrokerGroup, NameServerCalls } from '../../rpc/generated/namesrv-types.ts'
 import { UsageError } from '../exit-codes.ts'
 
@@ -11,6 +10,11 @@ const NAME_SERVER_MS_MAX = 5_000
 export const PROBES_MS_MAX = 2_000
 /** The next address is probed after this long without an answer, as in RFC 8305. */
 const PROBE_DELAY_MS = 250
+
+/** `ServingStatus.SERVING` of grpc.health.v1. */
+const SERVING = 1
+
+type HealthCalls = { Check: { request: { service: string }; response: { status: number } } }
 
 /** `serving`: the member knows a leader. */
 export type ProbeResult = 'serving' | 'leaderless' | 'silent'
@@ -57,16 +61,16 @@ function settledOrAfter(work: Promise<void>, ms: number): Promise<void> {
   return Promise.race([work, elapsed]).finally(() => clearTimeout(timer))
 }
 
-/** Asks a member whether it knows a leader. */
+/** Asks a member whether it knows a leader. Health needs no permission, so a probe is never audited as a refusal. */
 export async function probeMember(address: string, signal: AbortSignal): Promise<ProbeResult> {
-  await using client = openCliClient<AdminCalls>({ service: 'dledger.v1.Admin', address })
+  await using client = openCliClient<HealthCalls>({ service: 'grpc.health.v1.Health', address })
   try {
-    const { leaderId } = await client.call('DescribeMember', {}, { timeoutMs: PROBES_MS_MAX, signal })
-    return leaderId === 0 ? 'leaderless' : 'serving'
+    const request = { service: 'dledger.v1.Admin' }
+    const { status } = await client.call('Check', request, { timeoutMs: PROBES_MS_MAX, signal })
+    return status === SERVING ? 'serving' : 'leaderless'
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error
-    // Every member would refuse the probe alike, and record it in its audit log.
-    return error.code === 'FORBIDDEN' ? 'serving' : 'silent'
+    return 'silent'
   }
 }
 

@@ -1,9 +1,12 @@
 /** The secret key of `user create` and `user rotate`: read or generated, and never lost once it may be in effect. */
 import { randomBytes } from 'node:crypto'
 import { rmSync, writeFileSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { SECRET_LENGTH_MAX, secretFault } from '../../base/access-limits.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
+import { configuredTls } from '../clients/connections.ts'
 import { UsageError } from '../exit-codes.ts'
+import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
 import { note, say } from '../output/terminal.ts'
 import { openInput, readAll } from './byte-input.ts'
 
@@ -12,12 +15,11 @@ const GENERATED_BYTES = 24
 const STRONG_LENGTH_MIN = 16
 const FILE_BYTES_MAX = 4 * SECRET_LENGTH_MAX + 8
 
-export interface SecretOptions {
+export interface SecretOptions extends CommonOptions {
   /** A path, or `-` for standard input. */
   readonly secretFile?: string
   /** A new file for the credentials. */
   readonly save?: string
-  readonly json?: true
 }
 
 /**
@@ -32,7 +34,7 @@ export async function withNewSecret<Result>(
   const { secretFile, save, json } = options
   const secretKey =
     secretFile === undefined ? randomBytes(GENERATED_BYTES).toString('hex') : await readSecret(secretFile)
-  if (save !== undefined) saveCredentials(save, accessKey, secretKey)
+  if (save !== undefined) saveProfile(save, { accessKey, secretKey, ...connectionOf(options) })
   const shown = secretFile === undefined && save === undefined ? secretKey : undefined
   const showInDoubt = (): void => {
     if (save !== undefined) note(`${save} holds the secret key, in case the change was applied.`)
@@ -74,9 +76,22 @@ export async function readSecret(path: string): Promise<string> {
   return secret
 }
 
-/** Writes the form that `--profile` and `auth.firstUserFile` read. JSON strings are valid YAML. */
-function saveCredentials(file: string, accessKey: string, secretKey: string): void {
-  const text = `accessKey: ${JSON.stringify(accessKey)}\nsecretKey: ${JSON.stringify(secretKey)}\n`
+/** How this command reaches the group. A client certificate is left out, because it belongs to whoever runs the command. */
+function connectionOf(options: CommonOptions): object {
+  const { addresses, given } = endpointsOf(options)
+  const tls = configuredTls()
+  return {
+    ...(given && { endpoints: addresses.toSorted() }),
+    ...(tls !== undefined && { tls: true }),
+    ...(tls?.caPath !== undefined && { ca: resolve(tls.caPath) }),
+  }
+}
+
+/** Writes the form that `--profile` and `auth.firstUserFile` read. JSON values are valid YAML. */
+function saveProfile(file: string, values: object): void {
+  const text = Object.entries(values)
+    .map(([key, value]) => `${key}: ${JSON.stringify(value)}\n`)
+    .join('')
   try {
     writeFileSync(file, text, { flag: 'wx', mode: 0o600, flush: true })
   } catch (cause) {

@@ -5,7 +5,7 @@
 import { dirname, resolve } from 'node:path'
 import { Option } from 'commander'
 import { BrokerError } from '../../base/errors.ts'
-import { readSecretFile } from '../../config/credentials-file.ts'
+import { PROFILE_KEYS, readSecretFile } from '../../config/credentials-file.ts'
 import type { Environment } from '../../config/environment.ts'
 import {
   ACCESS_KEY,
@@ -117,8 +117,7 @@ function credentialsOf(
 }
 
 function readProfile(file: string): Layer {
-  const keys = ['accessKey', 'secretKey', 'endpoints', 'tls', 'ca', 'cert', 'key'] as const
-  const values = readSecretFile(file, keys, ['endpoints'])
+  const values = readSecretFile(file, PROFILE_KEYS, ['endpoints'])
   const invalid = (reason: string): BrokerError =>
     new BrokerError('CONFIG_INVALID', `the profile ${file} is invalid: ${reason}`)
   const tls = values.tls?.toLowerCase()
