@@ -96,6 +96,10 @@ export async function createUser(
     }
   }
   await access.call('CreateUser', { name, secretKey, type: 'normal' }, { timeoutMs: CALL_MS })
-  const entries = resources.map((resource) => ({ resource, actions: ['Pub', 'Sub', 'Create'], decision: 'Allow' }))
+  const entries = resources.map((resource) => ({
+    resource,
+    actions: ['Pub', 'Sub', 'Create'],
+    decision: 'Allow',
+  }))
   await access.call('SetPolicy', { user: name, entries }, { timeoutMs: CALL_MS })
 }

@@ -285,7 +285,7 @@ describe('as a part of the broker machine', () => {
     for (const [kind, version] of [
       [70, 1],
       [64, 2],
-      [63, 1],
+      [57, 1],
     ] as const) {
       const bytes = Uint8Array.of(kind, version, 0, 0, 0, 0, 0, 0)
       expect(() => harness.apply([{ size: 8, chunks: [bytes] }])).toThrow(UnknownVersionError)
