@@ -45,7 +45,10 @@ function lastTag(root: string): string {
   }
 }
 
-/** Builds what a commit, branch or tag of the project's repository holds, with the packages of today. */
+/**
+ * Builds what a commit, branch or tag of the project's repository holds, with the packages of today. A package that only
+ * a released version needs (`selfsigned`) therefore stays among the development dependencies.
+ */
 export function buildCommit(root: string, folder: string, commit: string): void {
   mkdirSync(folder, { recursive: true })
   const names = ['src', 'tsconfig.json', 'tsconfig.build.json', 'package.json', ...FOLDERS]
