@@ -1,10 +1,10 @@
 /** `dledger dev` and `dledger-cli` as a person uses them: real processes, real ports, real signals. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
-import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { isFree } from './group.ts'
 
 const BIN = join(import.meta.dirname, '..', '..', 'bin')
 const READY_MS_MAX = 60_000
@@ -248,12 +248,4 @@ async function freePorts(): Promise<[number, number, number]> {
     const free = await Promise.all([0, 1, 2, 3, 4, 5, 6].map((n) => isFree(start + n)))
     if (free.every(Boolean)) return [start, start + 3, start + 6]
   }
-}
-
-function isFree(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const server = createServer()
-    server.once('error', () => resolve(false))
-    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)))
-  })
 }

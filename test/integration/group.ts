@@ -258,31 +258,27 @@ export function sleep(ms: number): Promise<void> {
 
 /** At least the number of workers of the project `concurrent` in vitest.config.ts. */
 const PORT_SETS = 4
-const given = new Set<number>()
+const PORTS_PER_SET = 2_000
+/** Below the ephemeral range, so that no outgoing connection or `listen(0)` takes the port of a stopped member. */
+const PORT_FIRST = 12_000
+/** Test files that run side by side draw from disjoint sets. */
+const OWN_PORT_FIRST = PORT_FIRST + (Number(process.env['VITEST_POOL_ID'] ?? 0) % PORT_SETS) * PORTS_PER_SET
+/** A random start keeps separate test runs on one machine apart. */
+let portCursor = Math.floor(Math.random() * PORTS_PER_SET)
 
-/** A port of this machine that nobody uses now, and that was not given before. */
+/** A port of this machine that nobody uses now, and that was not given recently. */
 export async function freePort(): Promise<number> {
-  for (;;) {
-    const port = await anyPort()
-    if (given.has(port) || !isOfThisWorker(port)) continue
-    given.add(port)
-    return port
+  for (let tries = 0; tries < PORTS_PER_SET; tries++) {
+    const port = OWN_PORT_FIRST + (portCursor++ % PORTS_PER_SET)
+    if (await isFree(port)) return port
   }
+  throw new Error(`all ${PORTS_PER_SET} ports from ${OWN_PORT_FIRST} on are in use`)
 }
 
-/**
- * Test files that run side by side draw from disjoint sets, so that none takes the port of another's stopped member.
- * The lowest bit is ignored, because Linux prefers odd ports for listeners.
- */
-function isOfThisWorker(port: number): boolean {
-  return (port >> 1) % PORT_SETS === Number(process.env['VITEST_POOL_ID'] ?? 0) % PORT_SETS
-}
-
-async function anyPort(): Promise<number> {
-  const server = createServer()
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-  const address = server.address()
-  await new Promise((resolve) => server.close(resolve))
-  if (address === null || typeof address === 'string') throw new Error('no port was given')
-  return address.port
+export function isFree(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const server = createServer()
+    server.once('error', () => resolve(false))
+    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)))
+  })
 }
