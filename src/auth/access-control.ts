@@ -5,6 +5,7 @@
 import { randomBytes } from 'node:crypto'
 import type { User, UserDirectory } from '../base/access.ts'
 import type { Clock } from '../base/ports.ts'
+import type { Signal } from '../base/signal.ts'
 import type { AuditLog } from './audit-log.ts'
 import type { Credentials } from './credentials.ts'
 import { type Permission, permissionText, resourceText } from './permission.ts'
@@ -39,10 +40,15 @@ export interface AccessControlOptions {
   readonly settings: AccessSettings
 }
 
+/** A call waits this long for its member to become current, or until shortly before its own deadline. */
+export const CURRENT_WAIT_MS_MAX = 10_000
+const REPLY_RESERVE_MS = 250
+
 const WRONG_CREDENTIALS = 'the access key or the secret key is wrong, or the user is disabled'
 const REVOKED = 'the credentials of this call are no longer valid'
 const NO_USERS = 'this member has no users yet: it is catching up, or the group has not stored its first user'
-const CATCHING_UP = 'this member is catching up and its users may be outdated; retry, or use another member'
+const CATCHING_UP =
+  'this member has no leader or is catching up, so its users may be outdated; retry, or use another member'
 const STALE_SIGNATURE = `the signed time differs from this member's clock by more than the time zone and ${CLOCK_SKEW_MS_MAX / 60_000} minutes`
 
 /** One for each member. */
@@ -55,8 +61,8 @@ export class AccessControl {
   #mode: AccessSettings['mode'] = 'off'
   #firstUser: User | undefined
   #recoveryUser: User | undefined
-  /** A member that starts without users replays the log, and passes through secrets that were replaced long ago. */
-  #isReplaying: boolean
+  /** Resumes each call that waits in `untilCurrent`, in the order of their arrival. */
+  readonly #waiting = new Set<() => void>()
   #generation = 0
   #directoryVersion: number
 
@@ -64,7 +70,6 @@ export class AccessControl {
     this.#options = options
     this.clock = options.clock
     this.audit = options.audit
-    this.#isReplaying = !options.directory.hasEverHadUsers
     this.#directoryVersion = options.directory.version
     this.configure(options.settings)
   }
@@ -91,9 +96,30 @@ export class AccessControl {
     this.#generation++
   }
 
-  /** Ends the replay phase if this member has caught up. Call it when `isCurrent` has become true. */
+  /** Whether this member enforces users of whom the group may have revoked some since. */
+  get isBehind(): boolean {
+    return this.#mode === 'enforce' && !this.#options.isCurrent() && this.#options.directory.hasEverHadUsers
+  }
+
+  /** Resumes the waiting calls if this member is current. Call it after each successful read barrier. */
   observe(): void {
-    if (this.#isReplaying && this.#options.isCurrent()) this.#isReplaying = false
+    if (!this.isBehind) for (const resume of this.#waiting) resume()
+  }
+
+  /** Resolves when this member is current, the wait is over or `signal` aborts. */
+  untilCurrent(deadlineMono: number, signal: Signal): Promise<void> {
+    const leftMs = Math.max(0, deadlineMono - this.clock.mono() - REPLY_RESERVE_MS)
+    return new Promise((resolve) => {
+      const resume = (): void => {
+        this.#waiting.delete(resume)
+        signal.removeEventListener('abort', resume)
+        cancelTimer()
+        resolve()
+      }
+      const cancelTimer = this.clock.timer(Math.min(leftMs, CURRENT_WAIT_MS_MAX), resume)
+      signal.addEventListener('abort', resume, { once: true })
+      this.#waiting.add(resume)
+    })
   }
 
   /** `host` is the caller's IP address. `known` is reused if it is the same principal, which saves building it again. */
@@ -131,7 +157,7 @@ export class AccessControl {
     return new AccessRefusal('unauthenticated', REVOKED, principal.name)
   }
 
-  /** Refuses while this member does not have the users of its group. Only status calls may skip this check. */
+  /** Refuses while this member does not have the current users of its group. Only status calls may skip this check. */
   checkReady(principal: Principal): AccessRefusal | undefined {
     const message = this.#unready()
     if (message === undefined) return undefined
@@ -155,9 +181,8 @@ export class AccessControl {
   }
 
   #unready(): string | undefined {
-    this.observe()
     if (!this.#options.directory.hasEverHadUsers) return NO_USERS
-    return this.#isReplaying ? CATCHING_UP : undefined
+    return this.isBehind ? CATCHING_UP : undefined
   }
 
   /** A member that is behind may lack the user or the grant, so its refusal is retryable. */

@@ -24,17 +24,28 @@ export function guard(
     const gate = new MethodGate(control, method.path, rule)
     switch (method.type) {
       case 'unary':
-        return { ...method, handle: guardUnary(gate, method.handle) }
+        return { ...method, handle: whenCurrent(gate, guardUnary(gate, method.handle)) }
       case 'serverStream':
-        return { ...method, handle: guardServerStream(gate, open, method.handle) }
+        return { ...method, handle: whenCurrent(gate, guardServerStream(gate, open, method.handle)) }
       case 'flow':
-        return { ...method, handle: guardFlow(gate, open, method.handle) }
+        return { ...method, handle: whenCurrent(gate, guardFlow(gate, open, method.handle)) }
       case 'bidi':
-        return { ...method, handle: guardBidi(gate, open, method.handle) }
+        return { ...method, handle: whenCurrent(gate, guardBidi(gate, open, method.handle)) }
       default:
         return unreachable(method)
     }
   })
+}
+
+/** Holds a call back while this member is behind, as after a restart or during an election, instead of refusing it. */
+function whenCurrent<Rest extends unknown[], Result>(
+  gate: MethodGate,
+  handle: (context: CallContext, ...rest: Rest) => Promise<Result>,
+): typeof handle {
+  return (context, ...rest) =>
+    gate.mustWait(context)
+      ? gate.control.untilCurrent(context.deadlineMono, context.signal).then(() => handle(context, ...rest))
+      : handle(context, ...rest)
 }
 
 /** An allowed call of a method without a filter or an audit record adds no promise. */

@@ -45,12 +45,24 @@ export class MethodGate {
     this.rule = rule
   }
 
+  /** Whether only this member's lag stands between the caller and a decision. */
+  mustWait(context: CallContext): boolean {
+    if (!this.control.isBehind) return false
+    const principal = authenticateCall(this.control, context)
+    return !(principal instanceof AccessRefusal) && this.checkReady(principal) !== undefined
+  }
+
+  /** Refuses while this member's users may be outdated, unless the method reports its status. */
+  checkReady(principal: Principal): AccessRefusal | undefined {
+    return this.rule?.isStatus === true ? undefined : this.control.checkReady(principal)
+  }
+
   /** The check that needs only the headers. */
   caller(context: CallContext): Principal | AccessRefusal {
     const principal = authenticateCall(this.control, context)
     if (principal instanceof AccessRefusal) return principal
     if (this.rule === undefined) return NO_RULE
-    return (this.rule.isStatus === true ? undefined : this.control.checkReady(principal)) ?? principal
+    return this.checkReady(principal) ?? principal
   }
 
   /** What `request` needs from `principal`. Without a request, what the method needs for any request. */

@@ -39,7 +39,7 @@ export class OpenCalls {
 
   #review(): void {
     this.#cancelTimer = this.#clock.timer(REVIEW_EVERY_MS, () => this.#review())
-    for (const call of this.#calls) call.review()
+    for (const call of this.#calls) call.reviewUsers()
   }
 }
 
@@ -83,8 +83,17 @@ export class OpenCall {
     this.#require(principal, needs)
   }
 
-  /** Decides again under the current users and mode. */
+  /** Decides again before a message passes. None passes while this member's users may be outdated. */
   review(): void {
+    this.reviewUsers()
+    const principal = this.#principal
+    if (principal === undefined || !this.#gate.control.isBehind) return
+    const refusal = this.#gate.checkReady(principal)
+    if (refusal !== undefined) this.#refuse(refusal)
+  }
+
+  /** Decides again under the users and the mode that this member has. An idle stream thus outlasts an outage. */
+  reviewUsers(): void {
     const { control } = this.#gate
     const known = this.#principal
     if (this.refusal !== undefined || control.mode === 'off') return

@@ -33,7 +33,7 @@ export interface AccessRule<Request = Buffer, Response = Uint8Array, Filtered = 
   readonly result?: (response: Response) => string
   /** Removes from a unary response what a normal user may not see. */
   readonly filter?: (response: Response, principal: Principal, request: Request) => Filtered
-  /** The method reports this member's status, and is served before the member has the users of its group. */
+  /** The method reports this member's status, and is served while the member's users are missing or may be outdated. */
   readonly isStatus?: boolean
 }
 

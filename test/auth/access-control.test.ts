@@ -89,11 +89,14 @@ test('an empty member lets no outdated secret in while it replays the log', () =
   expect(verdicts()).toEqual(['unauthenticated', 'root'])
 })
 
-test('a member that is behind serves its users and refuses others retryably', () => {
+test('a member that is behind refuses everybody retryably, because it may have missed a revocation', () => {
   const world = new World()
   world.put('ann')
   world.isCurrent = false
-  expect(['ann', 'bob'].map((name) => verdict(world, world.call(name)))).toEqual(['ann', 'unavailable'])
+  expect(['ann', 'bob'].map((name) => verdict(world, world.call(name)))).toEqual([
+    'unavailable',
+    'unavailable',
+  ])
 })
 
 test('the recovery user works without users and beside a stored user of its name', () => {

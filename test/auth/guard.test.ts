@@ -1,6 +1,7 @@
 /** The guard around each kind of method, in each mode, and what a revocation does to open calls. */
 import { PassThrough } from 'node:stream'
 import { expect, test } from 'vitest'
+import { CURRENT_WAIT_MS_MAX } from '../../src/auth/access-control.ts'
 import { admission } from '../../src/auth/admission.ts'
 import { guard } from '../../src/auth/guard.ts'
 import { PERMISSIONS_PER_STREAM_MAX, REVIEW_EVERY_MS } from '../../src/auth/open-calls.ts'
@@ -211,3 +212,48 @@ test.each(['off', 'log'] as const)(
     expect([await ended, ...sent]).toEqual([GrpcCode.UNAVAILABLE, 'a'])
   },
 )
+
+test('a call on a member that is behind waits, and is decided under the users that the member catches up to', async () => {
+  const world = new World()
+  world.put('ann', ['Pub Topic:a'])
+  world.put('bob', ['Pub Topic:a'])
+  world.isCurrent = false
+  const handle = guarded<'unary'>(world, echo, PUB)
+  const codes = Promise.all(['ann', 'bob'].map((name) => codeOf(handle(world.call(name), A))))
+  await settle()
+  world.delete('bob')
+  world.isCurrent = true
+  world.control.observe()
+  expect(await codes).toEqual([GrpcCode.OK, GrpcCode.UNAUTHENTICATED])
+  expect(world.clock.timers).toBe(1) // The audit window.
+})
+
+test('a member that stays behind serves only status calls and the recovery user', async () => {
+  const world = new World({
+    mode: 'enforce',
+    recoveryUser: { accessKey: 'rescue', secretKey: 'secret-of-rescue' },
+  })
+  world.put('ann', ['Pub Topic:a'])
+  world.isCurrent = false
+  const handle = guarded<'unary'>(world, echo, PUB)
+  const status = guarded<'unary'>(world, echo, { ...PUB, isStatus: true })
+  expect(await codeOf(handle(world.call('rescue'), A))).toBe(GrpcCode.OK)
+  expect(await codeOf(status(world.call('ann'), A))).toBe(GrpcCode.OK)
+  const code = codeOf(handle(world.call('ann'), A))
+  world.clock.advance(CURRENT_WAIT_MS_MAX)
+  expect(await code).toBe(GrpcCode.UNAVAILABLE)
+})
+
+test('an open stream carries nothing while its member is behind, and an idle one outlasts an outage', async () => {
+  const world = new World()
+  world.put('ann', ['Pub Topic:a'])
+  const [busy, idle] = [openStream(world, world.call('ann')), openStream(world, world.call('ann'))]
+  await settle()
+  world.isCurrent = false
+  world.clock.advance(REVIEW_EVERY_MS)
+  await busy.write('a')
+  expect([await busy.ended, busy.sent]).toEqual([GrpcCode.UNAVAILABLE, []])
+  world.isCurrent = true
+  await idle.write('a')
+  expect(idle.sent).toEqual(['a'])
+})
