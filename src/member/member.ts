@@ -144,6 +144,7 @@ class Member implements RunningMember {
   #sendingAway: Promise<void> = Promise.resolve()
   #scrubbing: Promise<void> = Promise.resolve()
   #rpc: RpcServer | null = null
+  #peerPortWarnings: readonly string[] = []
 
   constructor(
     config: BrokerConfig,
@@ -439,7 +440,11 @@ class Member implements RunningMember {
     this.#link.transport.tlsChanged()
     this.#nameServers.setTls(this.#tls.peers.current)
     this.#registrar.poke()
-    for (const warning of this.#peerPortNotes()) this.#logger.warn({ warning }, 'the peer port is open')
+    const warnings = this.#peerPortNotes()
+    for (const warning of warnings) {
+      if (!this.#peerPortWarnings.includes(warning)) this.#logger.warn({ warning }, 'the peer port is open')
+    }
+    this.#peerPortWarnings = warnings
   }
 
   #peerPortNotes(): string[] {
