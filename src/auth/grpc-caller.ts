@@ -14,7 +14,9 @@ interface Verified {
   readonly control: AccessControl
   readonly generation: number
   readonly untilMono: number
-  readonly authorization: string | undefined
+  /** The `authorization` header, split where its proof begins. */
+  readonly claim: string
+  readonly proof: string
   readonly dateTime: string | undefined
   readonly principal: Principal
 }
@@ -31,7 +33,7 @@ export function authenticateCall(control: AccessControl, context: CallContext): 
   const last = connection && verified.get(connection)
   const isUsable = last !== undefined && last.control === control && last.generation === generation
   if (isUsable && nowMono < last.untilMono && dateTime === last.dateTime) {
-    if (isSame(authorization ?? '', last.authorization ?? '')) return last.principal
+    if (isSame(authorization ?? '', last)) return last.principal
   }
   const credentials = credentialsOf(authorization, dateTime, context.isTls === true)
   if (credentials instanceof AccessRefusal) return credentials
@@ -42,15 +44,19 @@ export function authenticateCall(control: AccessControl, context: CallContext): 
   )
   if (connection !== undefined && !(principal instanceof AccessRefusal)) {
     const untilMono = nowMono + CACHE_MS
-    verified.set(connection, { control, generation, untilMono, authorization, dateTime, principal })
+    const header = authorization ?? ''
+    const proofStart = Math.max(0, header.indexOf('Signature='))
+    const [claim, proof] = [header.slice(0, proofStart), header.slice(proofStart)]
+    verified.set(connection, { control, generation, untilMono, claim, proof, dateTime, principal })
   }
   return principal
 }
 
-/** In constant time, because a proxy can put the calls of several clients on one connection. */
-function isSame(given: string, known: string): boolean {
-  if (given.length !== known.length) return false
+/** Compares the proof in constant time, because a proxy can put the calls of several clients on one connection. */
+function isSame(given: string, { claim, proof }: Verified): boolean {
+  const start = claim.length
+  if (given.length !== start + proof.length || given.slice(0, start) !== claim) return false
   let difference = 0
-  for (let at = 0; at < given.length; at++) difference |= given.charCodeAt(at) ^ known.charCodeAt(at)
+  for (let at = 0; at < proof.length; at++) difference |= given.charCodeAt(start + at) ^ proof.charCodeAt(at)
   return difference === 0
 }
