@@ -427,7 +427,7 @@ class Member implements RunningMember {
       adminCall: (call) => this.#admin.run(call),
       waitApplied: (index, aborted) => this.#broker.ledger.waitApplied(index, aborted),
       clock: () => this.#clock.wall(),
-      space: async () => this.#broker.diskGuard.space,
+      space: () => this.#broker.diskGuard.measuredSpace(),
       fetchLog: (first, bytesMax) => this.#storage.log.care.serve(first, bytesMax),
       stateCall: (from, request) => this.#broker.ledger.states.answer(from, request),
       check: async (topic, id, stored) => this.#proxy.commands.check(topic, id, stored),

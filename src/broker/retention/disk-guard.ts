@@ -33,6 +33,12 @@ export class DiskGuard {
     return { freeBytes: this.#freeBytes, totalBytes: this.#totalBytes, reserveBytes: this.#reserveBytes }
   }
 
+  /** `space` for the leader, which may ask before `start` and would take an unmeasured disk for an empty one. */
+  async measuredSpace(): Promise<DiskGuard['space']> {
+    if (this.#totalBytes === 0) await this.#check()
+    return this.space
+  }
+
   /** The size of the disk; endless while it could not be read. */
   get totalBytes(): number {
     return this.#totalBytes === 0 ? Number.POSITIVE_INFINITY : this.#totalBytes

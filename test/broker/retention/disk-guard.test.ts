@@ -25,3 +25,10 @@ test('sends are refused while less than the reserve is free, and taken again whe
   guard.stop()
   expect(clock.timers).toBe(0)
 })
+
+test('a member that is asked for its space before it has started answers with a measurement', async () => {
+  const disk = new SimDisk()
+  disk.capacityBytes = 1 << 20
+  const guard = new DiskGuard(disk, 4 << 20, new ManualClock(), new QuietLogger())
+  expect(await guard.measuredSpace()).toMatchObject({ freeBytes: 1 << 20, reserveBytes: 4 << 20 })
+})
