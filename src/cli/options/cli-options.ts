@@ -58,7 +58,7 @@ export function endpointsOf(options: CommonOptions): Endpoints {
 
 /** The name servers through which the members are found, or `undefined` if the members are named directly. */
 export function nameServersOf(options: LocateOptions): readonly string[] | undefined {
-  return resolveNameServers(options, process.env)
+  return resolveNameServers(options, process.env, process.cwd())
 }
 
 /** The members to contact, with one that answers first. Uses a third of `--timeout` at most for probes. */

@@ -42,15 +42,19 @@ export function resolveEndpoints(
   return { addresses: devAddresses(folder) ?? defaultAddresses(), given: false }
 }
 
-/** The name servers to use. A flag wins over the environment, and in each, members win over name servers. */
+/**
+ * The name servers to use. A flag wins over the environment, and in each, members win over name servers. NAMESRV_ADDR
+ * may be set for other RocketMQ tools, so a development cluster in `folder` wins over it too.
+ */
 export function resolveNameServers(
   flags: { readonly endpoints?: string; readonly namesrv?: string },
   environment: Readonly<Record<string, string | undefined>>,
+  folder: string,
 ): string[] | undefined {
   if (flags.namesrv !== undefined) return parseAddresses(flags.namesrv)
   if ((flags.endpoints ?? environment['DLEDGER_ENDPOINTS'] ?? '') !== '') return undefined
   const listed = environment['NAMESRV_ADDR'] ?? ''
-  return listed.trim() === '' ? undefined : parseAddresses(listed)
+  return listed.trim() === '' || devAddresses(folder) !== undefined ? undefined : parseAddresses(listed)
 }
 
 function defaultAddresses(): string[] {

@@ -32,11 +32,11 @@ type CalendarDate = readonly [year: number, month: number, day: number]
 
 /** The date as it is written. `Date.parse` would turn February 30 into March 2, and "item 1" into 2001. */
 function calendarDateOf(text: string): CalendarDate | undefined {
-  const yearFirst = /^(\d{4})(?:[-/](\d\d?)(?:[-/](\d\d?))?)?(?:$|[T ])/i.exec(text)
+  const yearFirst = /^(\d{4})(?:[-/.](\d\d?)(?:[-/.](\d\d?))?)?(?:$|[TZ ])/i.exec(text)
   if (yearFirst !== null) return [Number(yearFirst[1]), Number(yearFirst[2] ?? 1), Number(yearFirst[3] ?? 1)]
-  const yearLast = /^(\d\d?)\/(\d\d?)\/(\d{4})\b/.exec(text)
+  const yearLast = /^(\d\d?)[-/.](\d\d?)[-/.](\d{4})\b/.exec(text)
   if (yearLast !== null) return [Number(yearLast[3]), Number(yearLast[1]), Number(yearLast[2])]
-  const words = text.toLowerCase().split(/[\s,]+/)
+  const words = text.toLowerCase().split(/[\s,]+|\b[-/]\b/)
   const month = MONTHS.findIndex((name) => words.some((word) => word.startsWith(name))) + 1
   const year = words.find((word) => /^\d{4}$/.test(word))
   const day = words.find((word) => /^\d\d?$/.test(word))

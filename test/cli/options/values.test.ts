@@ -1,4 +1,7 @@
 /** Option values as people write them. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { Command, Option } from 'commander'
 import { expect, test } from 'vitest'
 import { addProperty } from '../../../src/cli/commands/produce-command.ts'
@@ -63,10 +66,10 @@ test('an address without a host is this machine', () => {
 
 test('flags win over the environment, and members over name servers', () => {
   const both = { NAMESRV_ADDR: 'a:1;b:1', DLEDGER_ENDPOINTS: 'm:1' }
-  expect(resolveNameServers({ namesrv: 'c:1' }, both)).toEqual(['c:1'])
-  expect(resolveNameServers({}, both)).toBeUndefined()
-  expect(resolveNameServers({ endpoints: 'm:1' }, { NAMESRV_ADDR: 'a:1' })).toBeUndefined()
-  expect(resolveNameServers({}, { NAMESRV_ADDR: 'a:1;b:1' })).toEqual(['a:1', 'b:1'])
+  expect(resolveNameServers({ namesrv: 'c:1' }, both, '/nonexistent')).toEqual(['c:1'])
+  expect(resolveNameServers({}, both, '/nonexistent')).toBeUndefined()
+  expect(resolveNameServers({ endpoints: 'm:1' }, { NAMESRV_ADDR: 'a:1' }, '/nonexistent')).toBeUndefined()
+  expect(resolveNameServers({}, { NAMESRV_ADDR: 'a:1;b:1' }, '/nonexistent')).toEqual(['a:1', 'b:1'])
 })
 
 test('a property has a unique name and a limited size', () => {
@@ -75,3 +78,27 @@ test('a property has a unique name and a limited size', () => {
   expect(() => addProperty('a=2', { a: '1' })).toThrow('given twice')
   expect(() => addProperty(`a=${'x'.repeat(16_384)}`)).toThrow('16384 bytes')
 })
+
+test('a development cluster in the working directory wins over NAMESRV_ADDR, but not over the flag', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'dledger-endpoints-'))
+  try {
+    mkdirSync(join(folder, '.dledger'))
+    writeFileSync(join(folder, '.dledger', 'dev.json'), JSON.stringify({ clients: ['127.0.0.1:1'] }))
+    expect(resolveNameServers({}, { NAMESRV_ADDR: 'a:1' }, folder)).toBeUndefined()
+    expect(resolveNameServers({ namesrv: 'c:1' }, {}, folder)).toEqual(['c:1'])
+  } finally {
+    rmSync(folder, { recursive: true })
+  }
+})
+
+test.each(['1-Nov-2026', '01/Nov/2026', '11-01-2026', '2026.11.01', '2026-11-01Z'])(
+  '%s is a date, and its February 30 is not',
+  (text) => {
+    expect(timeMs(text)).toBe(Date.parse(text))
+    const impossible = text
+      .replace(/\b0?1(?!\d)/, '30')
+      .replace('Nov', 'Feb')
+      .replace('11', '02')
+    expect(() => timeMs(impossible)).toThrow('not in the calendar')
+  },
+)
