@@ -462,6 +462,7 @@ class Member implements RunningMember {
       place: this.#cluster.leaderPlace(),
       refusal: this.#broker.ledger.refusal,
       isReceivingState: this.#broker.ledger.states.progress !== undefined,
+      hasOutdatedUsers: this.#access.control.isBehind,
       isMember: members.some(({ id }) => id === this.#ownId),
       unreachable: members.filter(
         ({ id }) => id !== this.#ownId && !this.#link.transport.connected(id, 'raft'),

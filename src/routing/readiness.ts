@@ -8,6 +8,8 @@ export interface ReadinessFacts {
   /** Whether the newest known configuration lists this member. */
   readonly isMember: boolean
   readonly isReceivingState: boolean
+  /** Access control holds calls back until this member has caught up. */
+  readonly hasOutdatedUsers: boolean
   /** The other members that this one has no connection to. */
   readonly unreachable: readonly { readonly id: number; readonly peer: string }[]
 }
@@ -17,7 +19,9 @@ export function unreadyReason(facts: ReadinessFacts): string | undefined {
   const { place, refusal, isMember, unreachable } = facts
   if (refusal !== null) return `the group rejects this member: ${refusal}`
   if (facts.isReceivingState) return 'this member is receiving a state transfer'
-  if (place === 'here' || place === 'elsewhere') return undefined
+  if (place === 'here' || place === 'elsewhere') {
+    return facts.hasOutdatedUsers ? 'this member is catching up, and its users may be outdated' : undefined
+  }
   if (!isMember) return 'this member is not in the group: run "dledger-cli member add" or "member replace"'
   const peers = unreachable.map(({ id, peer }) => `member ${id} at ${peer}`).join(', ')
   return peers === '' ? 'no leader is ready' : `no leader is ready; cannot reach ${peers}`

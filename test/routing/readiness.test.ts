@@ -6,6 +6,7 @@ const facts: ReadinessFacts = {
   refusal: null,
   isMember: true,
   isReceivingState: false,
+  hasOutdatedUsers: false,
   unreachable: [{ id: 2, peer: 'vm2:1' }],
 }
 
@@ -19,4 +20,8 @@ test('any other member names the cause', () => {
   expect(unreadyReason({ ...facts, place: 'elsewhere', isReceivingState: true })).toContain('state transfer')
   expect(unreadyReason({ ...facts, isMember: false })).toContain('member add')
   expect(unreadyReason({ ...facts, place: 'never', refusal: 'it was removed' })).toContain('it was removed')
+})
+
+test('a member that holds calls back for its outdated users is not ready', () => {
+  expect(unreadyReason({ ...facts, place: 'elsewhere', hasOutdatedUsers: true })).toContain('catching up')
 })
