@@ -16,8 +16,7 @@ export function guardServerStream(
 ): ServerStreamMethod {
   const guarded: ServerStreamMethod = async (context, request) => {
     const call = new OpenCall(gate, context)
-    const checking = call.check(request)
-    if (checking !== undefined) await checking
+    call.check(request)
     if (call.refusal !== undefined) return { items: [gate.reply(call.refusal, request)] }
     const replying = handle(call.context, request)
     await untilRefused(call, open, replying)
@@ -34,7 +33,7 @@ export function guardServerStream(
 export function guardFlow(gate: MethodGate, open: OpenCalls, handle: FlowMethod): FlowMethod {
   return async (context, request, flow) => {
     const call = new OpenCall(gate, context)
-    await call.check(request)
+    call.check(request)
     if (call.refusal !== undefined) throw failureOfRefusal(call.refusal)
     if (gate.control.mode !== 'off') gate.auditChange(context, call.userName, request, 'started')
     const running = handle(call.context, request, {
@@ -54,7 +53,7 @@ export function guardFlow(gate: MethodGate, open: OpenCalls, handle: FlowMethod)
 export function guardBidi(gate: MethodGate, open: OpenCalls, handle: BidiMethod): BidiMethod {
   return async (context, stream) => {
     const call = new OpenCall(gate, context)
-    await call.check(undefined)
+    call.check(undefined)
     if (call.refusal !== undefined) return void stream.send(gate.reply(call.refusal))
     const checked = new CheckedStream(call, stream)
     const running = handle(call.context, checked)
@@ -126,8 +125,7 @@ class CheckedStream implements BidiStream {
         requests.next().then(resolve, reject)
       })
       if (next.done === true) return
-      const checking = this.#call.check(next.value)
-      if (checking !== undefined) await checking
+      this.#call.check(next.value)
       if (this.#call.refusal === undefined) yield next.value
       else this.refusedRequest = next.value
     }

@@ -68,9 +68,7 @@ function guardUnary(gate: MethodGate, handle: UnaryMethod): UnaryMethod {
     if (control.mode === 'off') return handle(context, request)
     const caller = gate.caller(context)
     if (caller instanceof AccessRefusal) return decide(context, request, undefined, caller)
-    const needs = gate.needs(caller, request)
-    if (needs instanceof Promise) return needs.then((later) => decide(context, request, caller, later))
-    return decide(context, request, caller, needs)
+    return decide(context, request, caller, gate.needs(caller, request))
   }
 }
 

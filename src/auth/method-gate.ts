@@ -66,15 +66,14 @@ export class MethodGate {
   }
 
   /** What `request` needs from `principal`. Without a request, what the method needs for any request. */
-  needs(principal: Principal, request: Buffer | undefined): Needs | Promise<Needs> {
+  needs(principal: Principal, request: Buffer | undefined): Needs {
     const requires = this.rule?.requires ?? broken('a method without a rule is refused by its headers')
 
     if (requires === 'superUser') return 'superUser'
     if (typeof requires === 'string' || request === undefined) return NOTHING
     if (principal.isSuper) return 'superUser'
     try {
-      const needs = requires(request)
-      return needs instanceof Promise ? needs.catch((error: unknown) => undecided(principal, error)) : needs
+      return requires(request)
     } catch (error) {
       return undecided(principal, error)
     }

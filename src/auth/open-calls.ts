@@ -73,14 +73,12 @@ export class OpenCall {
   }
 
   /** Checks a request, or the method alone. Afterwards `refusal` says whether the call may go on. */
-  check(request: Buffer | undefined): void | Promise<void> {
+  check(request: Buffer | undefined): void {
     if (this.#gate.control.mode === 'off') this.#principal = undefined
     this.review()
     const principal = this.#principal
     if (principal === undefined || this.refusal !== undefined) return
-    const needs = this.#gate.needs(principal, request)
-    if (needs instanceof Promise) return needs.then((later) => this.#require(principal, later))
-    this.#require(principal, needs)
+    this.#require(principal, this.#gate.needs(principal, request))
   }
 
   /** Decides again before a message passes. None passes while this member's users may be outdated. */

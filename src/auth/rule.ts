@@ -10,13 +10,13 @@ import type { AccessRefusal } from './refusal.ts'
 /**
  * Who may call: anyone, any authenticated user, a super user, or a user with all the permissions that the function
  * returns. The function sees each request message of a stream, and is not called for a super user. If it throws, the
- * call is refused as `malformed`. Only a method with one request may return a promise.
+ * call is refused as `malformed`.
  */
 export type Requirement<Request> =
   | 'open'
   | 'user'
   | 'superUser'
-  | ((request: Request) => readonly Permission[] | Promise<readonly Permission[]>)
+  | ((request: Request) => readonly Permission[])
 
 /** The rule of one method. */
 export interface AccessRule<Request = Buffer, Response = Uint8Array, Filtered = Uint8Array> {

@@ -38,7 +38,7 @@ async function isAllowed(
   const requires = rules.get(path)?.requires
   if (typeof requires !== 'function') return expect.fail(`${path} asks for no permission`)
   const caller = principalWith(entries)
-  return (await requires(definitionOf(path).requestSerialize(request))).every((one) => caller.may(one))
+  return requires(definitionOf(path).requestSerialize(request)).every((one) => caller.may(one))
 }
 
 function filtered(
@@ -124,9 +124,7 @@ test('an append that names two ledgers is judged by the one that it reaches', as
     ['mine', 'theirs'].map((ledger) => requestSerialize({ ledger, entries: [Buffer.from('x')] })),
   )
   const requires = ledgerRules().get(path)?.requires
-  expect(typeof requires === 'function' && (await requires(both))).toMatchObject([
-    { resource: { name: 'theirs' } },
-  ])
+  expect(typeof requires === 'function' && requires(both)).toMatchObject([{ resource: { name: 'theirs' } }])
 })
 
 test('traces, topics, forwards and subscriptions hide the groups and topics of others', () => {
