@@ -52,11 +52,3 @@ function familyOf(address: string): 'ipv4' | 'ipv6' | undefined {
   if (version === 0) return undefined
   return version === 4 ? 'ipv4' : 'ipv6'
 }
-
-/** Whether only this machine can reach a listener on `host`. */
-export function isLoopback(host: string): boolean {
-  const family = familyOf(host)
-  return family === undefined
-    ? host === 'localhost'
-    : parseSources(['127.0.0.0/8', '::1'])?.check(host, family) === true
-}

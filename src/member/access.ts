@@ -5,7 +5,7 @@ import { AccessControl, type AccessSettings, type LocalUser } from '../auth/acce
 import { AuditLog } from '../auth/audit-log.ts'
 import { Freshness, type ReadBarrier } from '../auth/freshness.ts'
 import { REFUSAL_REASONS } from '../auth/refusal.ts'
-import { hostOf, isLoopback } from '../auth/source-address.ts'
+import { hostOf } from '../auth/source-address.ts'
 import type { UserDirectory } from '../base/access.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Clock, Logger } from '../base/ports.ts'
@@ -13,6 +13,7 @@ import type { AuthConfig, BrokerConfig } from '../config/config.ts'
 import { readCredentialsFile } from '../config/credentials-file.ts'
 import { type OpenLogger, openLogger } from '../observe/logger.ts'
 import type { Family } from '../observe/prometheus.ts'
+import { isLoopback } from '../rpc/bind-address.ts'
 
 const OPEN_LISTENER = 'anyone who can reach the client port has full access'
 const RECOVERY_USER =

@@ -38,7 +38,7 @@ export class MemberPeerTls {
     const note = openPeerPortNote({
       peerTlsMode: this.mode,
       authMode,
-      isLoopback: isLoopback(host) || host === 'localhost',
+      isLoopback: isLoopback(host),
     })
     return note === undefined ? [] : [note]
   }

@@ -38,11 +38,7 @@ export async function startNameServer(
   const statusPaths = new Set(['/dledger.v1.NameServer/DescribeCluster'])
   const transport = grpcJsTransport(addStandardServices)
   const host = await bindHost(place.host, dependencies)
-  const security = new NameServerSecurity(
-    isLoopback(host) || host === 'localhost',
-    dependencies.clock,
-    dependencies.logger,
-  )
+  const security = new NameServerSecurity(isLoopback(host), dependencies.clock, dependencies.logger)
   const apply = await security.prepare(config)
   apply()
   const server = await startRpcServer({

@@ -4,7 +4,7 @@
  * the machines that know it by that name. IP addresses and `localhost` are always used as written.
  */
 import { lookup } from 'node:dns/promises'
-import { isIP } from 'node:net'
+import { BlockList, isIP } from 'node:net'
 import { hostname, networkInterfaces } from 'node:os'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Clock, Logger } from '../base/ports.ts'
@@ -12,6 +12,9 @@ import type { Clock, Logger } from '../base/ports.ts'
 /** How long a listener waits for its own name: Kubernetes publishes a pod's name after the pod has started. */
 export const RESOLVE_MS_MAX = 30_000
 const RESOLVE_RETRY_MS = 500
+const LOOPBACK = new BlockList()
+LOOPBACK.addSubnet('127.0.0.0', 8)
+LOOPBACK.addAddress('::1', 'ipv6')
 const DEBIAN_HOST_ADDRESS = '127.0.1.1'
 const LOCALHOST = /^(?:(?:.+\.)?localhost[46]?(?:\.localdomain[46]?)?|ip6-localhost|ip6-loopback)\.?$/i
 
@@ -91,14 +94,10 @@ async function isAnyRemote(hosts: readonly string[], network: HostNetwork): Prom
   return false
 }
 
-/** Whether a name is one of the conventional names of loopback. */
-export function isLocalhost(name: string): boolean {
-  return LOCALHOST.test(name)
-}
-
-/** Whether an IP address is a loopback address. */
-export function isLoopback(address: string): boolean {
-  return address === '::1' || /^(?:::ffff:)?127\./.test(address)
+/** Whether `host` is a loopback address or one of the conventional names of loopback. No name is resolved. */
+export function isLoopback(host: string): boolean {
+  const family = isIP(host)
+  return family === 0 ? LOCALHOST.test(host) : LOOPBACK.check(host, family === 6 ? 'ipv6' : 'ipv4')
 }
 
 function firstLabel(name: string): string {

@@ -11,7 +11,7 @@ import {
   type Permission,
 } from '../../src/auth/permission.ts'
 import { grants } from '../../src/auth/policy.ts'
-import { entriesFor, hostOf, isLoopback } from '../../src/auth/source-address.ts'
+import { entriesFor, hostOf } from '../../src/auth/source-address.ts'
 import { ACTIONS } from '../../src/base/access.ts'
 import { parseSelector, selectorText } from '../../src/base/access-text.ts'
 import { BrokerError } from '../../src/base/errors.ts'
@@ -169,9 +169,4 @@ test('a source or an address that does not parse keeps a deny and drops an allow
     }),
     { numRuns: 500 },
   )
-})
-
-test('wildcard and routable addresses are not loopback', () => {
-  const hosts = ['127.0.0.1', '127.8.0.1', '::1', 'localhost', '0.0.0.0', '::', '10.0.0.1', 'broker']
-  expect(hosts.filter(isLoopback)).toEqual(hosts.slice(0, 4))
 })

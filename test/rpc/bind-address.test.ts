@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { bindHost, type HostNetwork, RESOLVE_MS_MAX } from '../../src/rpc/bind-address.ts'
+import { bindHost, type HostNetwork, isLoopback, RESOLVE_MS_MAX } from '../../src/rpc/bind-address.ts'
 import { ManualClock, QuietLogger, settle } from '../support/manual-clock.ts'
 
 function machine(hosts: Readonly<Record<string, string>>): HostNetwork {
@@ -64,4 +64,19 @@ test('a name that never resolves is a configuration error', async () => {
     code: 'CONFIG_INVALID',
     message: expect.stringContaining('typo'),
   })
+})
+
+test('wildcard and routable addresses are not loopback', () => {
+  const hosts = [
+    '127.0.0.1',
+    '127.8.0.1',
+    '::1',
+    '::ffff:127.0.0.1',
+    'localhost',
+    '0.0.0.0',
+    '::',
+    '10.0.0.1',
+    'broker',
+  ]
+  expect(hosts.filter(isLoopback)).toEqual(hosts.slice(0, 5))
 })

@@ -1,7 +1,7 @@
 /** The checks of a member's own addresses: name resolution, and whether it can listen on its ports. */
 import { isIP } from 'node:net'
 import { type BrokerConfig, splitEndpoint } from '../../config/config.ts'
-import { isLocalhost, isLoopback } from '../../rpc/bind-address.ts'
+import { isLoopback } from '../../rpc/bind-address.ts'
 import { about, type Finding } from './finding.ts'
 import type { Probed, Probes } from './probes.ts'
 
@@ -42,7 +42,7 @@ export function checkNames(config: BrokerConfig, addresses: Addresses): Finding[
   return [...addresses].flatMap(([host, address]) => {
     const finding = about('name', host)
     if (address.ok && isLoopback(address.value) && isSpread) {
-      if (own.includes(host) && !isLocalOnly(host)) {
+      if (own.includes(host) && !isLoopback(host)) {
         return finding.ok(
           `resolves to ${address.value} here, as Debian and Ubuntu map a machine's own name in /etc/hosts; the member therefore listens on all interfaces, and the other hosts must resolve the name to its real address`,
         )
@@ -75,14 +75,14 @@ export async function checkPorts(
     // `checkNames` reports a name that does not resolve.
     if (address?.ok !== true) continue
     const finding = about('port', `${endpoint} (${role})`)
-    if (isSpread && role !== 'metrics' && isLocalOnly(host)) {
+    if (isSpread && role !== 'metrics' && isLoopback(host)) {
       const report = role === 'peer' ? finding.failure : finding.warning
       findings.push(
         report('other hosts cannot connect to a loopback address', `set "listen.${role}" to 0.0.0.0:${port}`),
       )
       continue
     }
-    const isWidened = isSpread && isLoopback(address.value) && !isLocalOnly(host)
+    const isWidened = isSpread && isLoopback(address.value) && !isLoopback(host)
     const bound = await probes.bind(isWidened ? '0.0.0.0' : address.value, port)
     if (bound.ok) {
       findings.push(
@@ -126,9 +126,4 @@ function spansMachines({ members, id }: BrokerConfig, addresses: Addresses): boo
     const address = addresses.get(partsOf(member.peer).host)
     return member.id !== id && !(address?.ok === true && isLoopback(address.value))
   })
-}
-
-/** Whether a host is written so that a listener stays on loopback. */
-function isLocalOnly(host: string): boolean {
-  return isIP(host) === 0 ? isLocalhost(host) : isLoopback(host)
 }

@@ -2,11 +2,12 @@
  * Parsers for the options of `dledger init`. Each throws commander's `InvalidArgumentError`. The values end up in YAML,
  * systemd units and shell commands, so only characters that have no special meaning in any of them are accepted.
  */
-import { BlockList, isIP } from 'node:net'
+import { isIP } from 'node:net'
 import { posix } from 'node:path'
 import { InvalidArgumentError } from 'commander'
 import { parseList } from '../../base/human-input.ts'
 import { splitEndpoint } from '../../config/config.ts'
+import { isLoopback } from '../../rpc/bind-address.ts'
 
 const GROUP_SIZES = [1, 3, 5]
 const TLS_NAMES_MAX = 64
@@ -98,12 +99,4 @@ function isHostName(host: string): boolean {
   return (
     host.length <= HOST_NAME_LENGTH_MAX && !isMistypedAddress && labels.every((label) => LABEL.test(label))
   )
-}
-
-function isLoopback(host: string): boolean {
-  if (isIP(host) === 0) return /(?:^|\.)localhost\.?$/.test(host)
-  const loopback = new BlockList()
-  loopback.addSubnet('127.0.0.0', 8)
-  loopback.addAddress('::1', 'ipv6')
-  return loopback.check(host, isIP(host) === 6 ? 'ipv6' : 'ipv4')
 }
