@@ -1,0 +1,44 @@
+/**
+ * What a broker group records in its log about the cluster that it has joined: the groups, and the placement of ordered
+ * messages among them.
+ *
+ * Pure.
+ */
+
+/** Where one member of a broker group is reached, as `host:port`. */
+export interface GroupMember {
+  readonly id: number
+  readonly peer: string
+  readonly client: string
+}
+
+/** A draining group takes no new messages and still delivers those that it has. */
+export type GroupState = 'active' | 'draining'
+
+/** One broker group of the cluster. Immutable: a change replaces the object. */
+export interface KnownGroup {
+  /** RocketMQ's `brokerName`. Unique in the cluster. */
+  readonly name: string
+  /** The identity of the group's Raft cluster, which tells it from another group of the same name. */
+  readonly clusterId: string
+  readonly members: readonly GroupMember[]
+  readonly state: GroupState
+}
+
+/** The groups that take a topic's ordered messages. Each group that holds the topic stores a copy. */
+export interface Placement {
+  /** Grows with each change, from 1. */
+  readonly epoch: number
+  /** Group names, sorted. Rule: not empty. */
+  readonly groups: readonly string[]
+  /** During a change, the groups after it. Keys whose owner differs between the two lists are fenced. */
+  readonly next: readonly string[] | undefined
+}
+
+/** The applied state of one member. */
+export interface GroupDirectory {
+  /** All groups of the cluster by name, the own one included. Empty until the group joins a cluster. */
+  readonly groups: ReadonlyMap<string, KnownGroup>
+  /** Changes whenever `groups` does. */
+  readonly version: number
+}

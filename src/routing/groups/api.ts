@@ -1,0 +1,79 @@
+/** What the front ends and administration use to reach the other broker groups of the cluster. */
+import type { GroupDirectory, Placement } from '../../base/broker-groups.ts'
+import type { Signal } from '../../base/signal.ts'
+import type { CallHead } from '../call-head.ts'
+import type { Cluster } from '../cluster.ts'
+
+/** On whose behalf a call crosses to another group, which authorizes it again under its own policies. */
+export interface CallerIdentity {
+  /** The authenticated user; empty for a caller without credentials. */
+  readonly user: string
+  /** The client's IP address. */
+  readonly address: string
+}
+
+/** A call head that can cross to another group. Without `identity` it is the member's own call. */
+export interface GroupCallHead extends CallHead {
+  readonly identity?: CallerIdentity | undefined
+}
+
+/** The connections from this member to the other groups. Errors have outcome `none` only if nothing was delivered. */
+export interface GroupLinks {
+  readonly ownGroup: string
+  readonly directory: GroupDirectory
+  /** The way to another group's leader, for a `Router`. Its place is never `here`. */
+  leaderOf(group: string): Cluster<GroupCallHead>
+  /** False once the group has had no reachable leader for longer than an election takes. Also for the own group. */
+  isAvailable(group: string): boolean
+  /** Runs a unary client-port method on a member of the group, for that group alone, and returns the response bytes. */
+  callMethod(
+    group: string,
+    path: string,
+    request: Uint8Array,
+    identity: CallerIdentity | undefined,
+    signal: Signal,
+  ): Promise<Uint8Array>
+  /** Runs a call between members, outside access control, on the group's leader or on the member `to`. */
+  call(
+    group: string,
+    kind: number,
+    request: readonly Uint8Array[],
+    options: { readonly to?: number; readonly timeoutMs: number; readonly signal?: Signal },
+  ): Promise<Uint8Array>
+  /** Registers the handler of one kind of `call`. */
+  answer(
+    kind: number,
+    handler: (fromGroup: string, request: Uint8Array, signal: Signal) => Promise<readonly Uint8Array[]>,
+  ): void
+}
+
+/** One group's part of a topic. */
+export interface TopicShard {
+  readonly group: string
+  readonly queueCount: number
+  /** As in `apache.rocketmq.v2.MessageType`. */
+  readonly messageType: number
+  /** As in `apache.rocketmq.v2.Permission`. */
+  readonly permission: number
+}
+
+/** Where a topic is. A group that is down keeps its last known shard. Immutable. */
+export interface TopicRoute {
+  /** Sorted by group name. Rule: not empty. */
+  readonly shards: readonly TopicShard[]
+  /** The copy with the highest epoch. */
+  readonly placement: Placement | undefined
+}
+
+/** This member's cache of topic routes, refreshed from the groups themselves. */
+export interface TopicRoutes {
+  /** The route if it is known without a call. */
+  cached(topic: string): TopicRoute | undefined
+  /**
+   * Asks all groups now. `undefined` means that every group denied having the topic. Throws NO_LEADER if no group that
+   * answered has it and another one did not answer.
+   */
+  lookUp(topic: string, signal: Signal): Promise<TopicRoute | undefined>
+  /** Calls the listener whenever a cached route changes. Returns the function that unsubscribes. */
+  onChange(listener: (topic: string) => void): () => void
+}
