@@ -11,7 +11,8 @@ import { stringify } from 'yaml'
 import type { Credentials } from '../../src/rpc/client-security.ts'
 import { Admin, type MemberStatus } from './admin.ts'
 
-const PROGRAM = process.env['DLEDGER_PROGRAM'] ?? join(import.meta.dirname, '..', '..', 'bin', 'dledger.cjs')
+export const PROGRAM =
+  process.env['DLEDGER_PROGRAM'] ?? join(import.meta.dirname, '..', '..', 'bin', 'dledger.cjs')
 const HEALTHY_MS_MAX = 30_000
 const started = new Set<ChildProcess>()
 

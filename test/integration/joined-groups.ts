@@ -1,0 +1,115 @@
+/** A cluster of broker groups for integration tests: real processes, joined with `dledger-cli cluster join`. */
+import { execFile } from 'node:child_process'
+import { dirname, join } from 'node:path'
+import { Group, type GroupOptions, type Member, PROGRAM, sleep } from './group.ts'
+
+const CLI_MS_MAX = 60_000
+/** A new group refuses to join until it has raised its format level and stored its first user. */
+const JOIN_MS_MAX = 30_000
+const JOIN_RETRY_MS = 250
+
+export interface JoinedGroupsOptions {
+  /** The number of broker groups. Default: 2. */
+  readonly groups?: number
+  /** The options of the group at an index. A group has one member unless `count` is given. */
+  readonly group?: (index: number) => GroupOptions
+}
+
+/** `broker-a` for index 0, `broker-b` for index 1, and so on. */
+export function groupName(index: number): string {
+  return `broker-${String.fromCharCode('a'.charCodeAt(0) + index)}`
+}
+
+export class JoinedGroups {
+  readonly #groups: Group[] = []
+  readonly #options: JoinedGroupsOptions
+
+  private constructor(options: JoinedGroupsOptions) {
+    this.#options = options
+  }
+
+  /** Starts the groups and joins them. A single group is not joined. */
+  static async start(options: JoinedGroupsOptions = {}): Promise<JoinedGroups> {
+    const cluster = new JoinedGroups(options)
+    const count = options.groups ?? 2
+    try {
+      const starts = Array.from({ length: count }, (_, index) => cluster.#start(index))
+      // All starts settle first, so that `close` sees every group.
+      await Promise.allSettled(starts)
+      await Promise.all(starts)
+      if (count > 1) await cluster.join()
+    } catch (error) {
+      await cluster.close()
+      throw error
+    }
+    return cluster
+  }
+
+  /** The group at index `n` is named `groupName(n)`. */
+  get groups(): readonly Group[] {
+    return this.#groups
+  }
+
+  group(index: number): Group {
+    const group = this.#groups[index]
+    if (group === undefined) throw new Error(`there is no ${groupName(index)}`)
+    return group
+  }
+
+  /** The first member of a group. */
+  member(index: number): Member {
+    return this.group(index).member(1)
+  }
+
+  /** Starts one more group, which stays separate until `join` is called. */
+  add(): Promise<Group> {
+    return this.#start(this.#groups.length)
+  }
+
+  /** Joins all groups, and waits until their members have applied the change. */
+  async join(): Promise<void> {
+    const endpoints = this.#groups.map((group) => group.member(1).endpoint).join(',')
+    const end = Date.now() + JOIN_MS_MAX
+    for (;;) {
+      try {
+        await this.#cli(['cluster', 'join', '-e', endpoints])
+        break
+      } catch (error) {
+        if (Date.now() > end) throw error
+        await sleep(JOIN_RETRY_MS)
+      }
+    }
+    await Promise.all(this.#groups.map((group) => group.healthy()))
+  }
+
+  /** Runs `dledger-cli` against the first member of a group. Returns its output, and rejects unless it exits with 0. */
+  cli(index: number, ...args: readonly string[]): Promise<string> {
+    return this.#cli([...args, '-e', this.member(index).endpoint])
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.#groups.map((group) => group.close()))
+  }
+
+  async #start(index: number): Promise<Group> {
+    const options = this.#options.group?.(index)
+    const name = groupName(index)
+    const config = { group: name, bootstrap: `${name}-test`, ...options?.config }
+    const group = await Group.start({ count: 1, ...options, config })
+    this.#groups[index] = group
+    return group
+  }
+
+  #cli(args: readonly string[]): Promise<string> {
+    const { user } = this.member(0).admin
+    const credentials = user && { DLEDGER_ACCESS_KEY: user.accessKey, DLEDGER_SECRET_KEY: user.secretKey }
+    const options = { timeout: CLI_MS_MAX, env: { ...process.env, ...credentials } }
+    const program = join(dirname(PROGRAM), 'dledger-cli.cjs')
+    return new Promise((resolve, reject) => {
+      execFile(process.execPath, [program, ...args], options, (error, out, notes) => {
+        if (error === null) resolve(out)
+        else reject(new Error(`dledger-cli ${args.join(' ')}: ${`${out}${notes}` || error.message}`))
+      })
+    })
+  }
+}
