@@ -1,0 +1,44 @@
+/** The administration operations of each broker group of the cluster, on behalf of one caller. */
+import type { GroupDirectory } from '../../base/broker-groups.ts'
+import type { CallerIdentity, GroupLinks } from '../../routing/groups/api.ts'
+import type { Draft } from '../../rpc/draft.ts'
+import type { AccessCalls } from '../../rpc/generated/access-types.ts'
+import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
+import type { ClientsCalls } from '../../rpc/generated/clients-types.ts'
+import type { QueryCalls } from '../../rpc/generated/query-types.ts'
+import type { TransactionsCalls } from '../../rpc/generated/transactions-types.ts'
+
+export type { CallerIdentity }
+
+/** What administration needs of the links between groups. */
+export type AdminLinks = Pick<GroupLinks, 'ownGroup' | 'directory' | 'isAvailable' | 'callMethod'>
+
+/** The calls of one service by name. Throws `BrokerError`. */
+export type ServiceCaller<Calls extends Record<string, { request: object; response: object }>> = <
+  Name extends keyof Calls & string,
+>(
+  name: Name,
+  request: Draft<Calls[Name]['request']>,
+) => Promise<Calls[Name]['response']>
+
+/** Each call acts on one broker group alone, which authorizes it under its own policies. */
+export interface GroupClient {
+  readonly group: string
+  readonly admin: ServiceCaller<AdminCalls>
+  readonly access: ServiceCaller<AccessCalls>
+  readonly query: ServiceCaller<QueryCalls>
+  readonly clients: ServiceCaller<ClientsCalls>
+  readonly transactions: ServiceCaller<TransactionsCalls>
+  /** Any other service of the client port, by its full name. */
+  service<Calls extends Record<string, { request: object; response: object }>>(
+    name: string,
+  ): ServiceCaller<Calls>
+}
+
+/** The cluster as one request sees it. */
+export interface GroupClients {
+  readonly ownGroup: string
+  readonly directory: GroupDirectory
+  /** The client of a group, the own one included. */
+  on(group: string): GroupClient
+}
