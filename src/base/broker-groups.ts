@@ -42,3 +42,14 @@ export interface GroupDirectory {
   /** Changes whenever `groups` does. */
   readonly version: number
 }
+
+/** The directory, with a signal after each batch of entries that changed it. */
+export interface WatchedGroupDirectory extends GroupDirectory {
+  /** Returns the function that unsubscribes. */
+  onChange(listener: () => void): () => void
+}
+
+/** Broker groups in one cluster. */
+export const BROKER_GROUPS_MAX = 256
+/** Characters of a broker group's name, of its cluster id and of a member's address. */
+export const BROKER_GROUP_TEXT_LENGTH_MAX = 300

@@ -27,6 +27,8 @@ import { DeadlineDriver } from './consume/deadline-driver.ts'
 import { MessageRecall } from './timer/recall.ts'
 import { DiskGuard } from './retention/disk-guard.ts'
 import { Forwarder } from './forward/forwarder.ts'
+import { ClusterChanges } from './groups/cluster-changes.ts'
+import { DirectoryWatch } from './groups/directory-watch.ts'
 import { GroupDiskSpace, type PeerSpaces } from './retention/group-disk-space.ts'
 import { NameResolver } from './catalog/name-resolver.ts'
 import { LeaderClock } from './clock/leader-clock.ts'
@@ -109,6 +111,9 @@ export class Broker {
   readonly activation: Activation
   /** The users in the applied state, for access decisions. */
   readonly users: UserWatch
+  /** The broker groups in the applied state. A change of a placement is reported by `catalogChanged`. */
+  readonly brokerGroups: DirectoryWatch
+  readonly clusterChanges: ClusterChanges
   readonly retention: Retention
   readonly grace: RetentionGrace
   readonly lite: LiteOperations
@@ -132,6 +137,7 @@ export class Broker {
     const { machine, clock, logger } = options
     this.machine = machine
     this.users = new UserWatch(machine.users)
+    this.brokerGroups = new DirectoryWatch(machine.brokerGroups)
     this.#clock = clock
     this.clientClock = clockInTurns(clock, new Turns(() => clock.mono(), options.schedule ?? setImmediate))
     this.#events = events
@@ -156,6 +162,7 @@ export class Broker {
     })
     this.clocks = new ClockMonitor(options.peerClocks, clock, logger)
     const log = this.ledger
+    this.clusterChanges = new ClusterChanges(log)
     const stepped = (): void => {
       this.#driver.poke()
       this.#timers.poke()
@@ -368,6 +375,7 @@ export class Broker {
   #applied(): void {
     this.#events.applied()
     this.users.applied()
+    this.brokerGroups.applied()
     const effects = this.machine.takeEffects()
     if (effects.catalogChanged) this.#events.catalogChanged()
     if (!this.ledger.leading) return

@@ -98,7 +98,7 @@ export interface ChangeInvisibleRequest {
  * DISK_FULL, TOPIC_NOT_FOUND, WRONG_MESSAGE_TYPE, GROUP_NOT_FOUND and others.
  */
 export interface LeaderOperations {
-  /** Stores the messages, all or none. */
+  /** Stores the messages, all or none. Throws WRONG_BROKER_GROUP, outcome none, if they are fenced (`send-fence.ts`). */
   send(request: SendRequest): Promise<readonly SendResult[]>
   /**
    * Ends a transaction; a repeat is the same. Throws INVALID_TRANSACTION_ID for one that is of another topic, ended

@@ -1,5 +1,6 @@
 /** What the leader does for clients: each call checks what must be checked before the log, then proposes. */
 import { millis } from '../base/brand.ts'
+import { viewOf } from '../base/bytes.ts'
 import { BrokerError } from '../base/errors.ts'
 import { RENEW_MS } from '../base/limits.ts'
 import type { Clock } from '../base/ports.ts'
@@ -69,9 +70,26 @@ export class Operations implements LeaderOperations {
     const topic = await this.#names.topic(request.topic)
     requireWritable(topic)
     requireTypes(topic, request.messageTypes)
+    this.#requireUnfenced(topic, request)
     if (request.messageTypes.has(MESSAGE_TYPE_DELAY)) await this.#options.delays.admit(request)
     if (topic.messageType === MESSAGE_TYPE_LITE) return this.#storeLite(topic, request)
     return this.#options.room.admit(request, () => this.#store(topic, request))
+  }
+
+  /**
+   * Applying the send checks the fence again, and decides. This check keeps the retries of a fenced producer out of the
+   * log, and keeps a group from opening a lite topic that it does not own. It copies the messages, so other sends skip it.
+   */
+  #requireUnfenced(topic: TopicView, request: SendRequest): void {
+    const { view } = this.#options
+    const { own } = view.brokerGroups
+    if (own === undefined) return
+    const opensLite = [...(request.liteTopics ?? [])].some(
+      (name) => view.liteTopic(topic.id, name) === undefined,
+    )
+    if (own.state === 'active' && topic.placement?.next === undefined && !opensLite) return
+    const fenced = view.fenceOf(topic, viewOf(Buffer.concat(request.messages)))
+    if (fenced !== undefined) throw new BrokerError(fenced.code, fenced.message)
   }
 
   async #storeLite(topic: TopicView, request: SendRequest): Promise<readonly SendResult[]> {

@@ -20,6 +20,7 @@ import type {
 } from './primitives.ts'
 import type { AccessCommand } from './access/access-commands.ts'
 import type { BulkStep, InProgress } from './bulk/bulk-commands.ts'
+import type { ClusterCommand } from './cluster/cluster-commands.ts'
 import type { ConsumeCommand, QueuePlace } from './consume/consume-commands.ts'
 import type { ForwardCommand } from './forward/forward-commands.ts'
 import type { GroupPolicy } from './catalog/group-policy.ts'
@@ -323,6 +324,7 @@ export type Command =
   | ForwardCommand
   | BulkStep
   | AccessCommand
+  | ClusterCommand
 
 /** The command was applied and changed nothing, for a reason that the caller is told. */
 export interface Refused {

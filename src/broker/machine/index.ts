@@ -23,7 +23,16 @@ export {
   type RetryBackoff,
 } from './catalog/group-policy.ts'
 export { accessCommandFault } from './access/apply-access.ts'
-export { ACCESS_LEVEL, levelOf, LITE_LEVEL, NEWEST_LEVEL, PART_MOVES_LEVEL, PAUSES_LEVEL } from './levels.ts'
+export { clusterCommandFault } from './cluster/cluster-rules.ts'
+export {
+  ACCESS_LEVEL,
+  CLUSTER_LEVEL,
+  levelOf,
+  LITE_LEVEL,
+  NEWEST_LEVEL,
+  PART_MOVES_LEVEL,
+  PAUSES_LEVEL,
+} from './levels.ts'
 export { laneKeyOf } from './fifo/lane.ts'
 export { BrokerMachine, type MachineLoader } from './machine.ts'
 export { MachineDigester } from './rows/machine-audit.ts'

@@ -24,7 +24,7 @@ export function stateFaults(state: MachineState): string[] {
   }
   for (const topic of state.topics.byId.values()) topicFaults(state, topic, faults)
   for (const group of state.groups.byId.values()) groupFaults(state, group, faults)
-  faults.push(...liteFaults(state), ...state.users.faults())
+  faults.push(...liteFaults(state), ...state.users.faults(), ...state.brokerGroups.faults())
   for (const { source } of state.lite.byQueue.values()) {
     movedFaults(state, source, faults)
     queueFaults(source, faults)

@@ -5,6 +5,7 @@
  */
 import { ACCESS_KINDS } from './access/access-codec.ts'
 import { BULK_KINDS } from './bulk/bulk-codec.ts'
+import { CLUSTER_KINDS } from './cluster/cluster-codec.ts'
 import { CONSUME_KINDS } from './consume/consume-codec.ts'
 import { FORWARD_KINDS } from './forward/forward-codec.ts'
 import { LITE_KINDS } from './lite/lite-codec.ts'
@@ -12,7 +13,7 @@ import { LITE_KINDS } from './lite/lite-codec.ts'
 /** What every program knows. A group begins here. */
 export const FIRST_LEVEL = 1
 /** The highest level that this program knows: one more with each release that brings new kinds or versions. */
-export const NEWEST_LEVEL = 6
+export const NEWEST_LEVEL = 7
 
 /** From here on there are topics of type LITE. */
 export const LITE_LEVEL = 2
@@ -48,6 +49,9 @@ export const SET_BACK_LEVEL = 5
 /** From here on the log holds users and their policies (`access/`). */
 export const ACCESS_LEVEL = 6
 
+/** From here on the log holds the broker groups of a cluster and the placements of topics (`cluster/`). */
+export const CLUSTER_LEVEL = 7
+
 /** The newest version of the kinds that have more than one. */
 export const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   1: 2,
@@ -79,6 +83,7 @@ const LEVELS: Readonly<Record<number, readonly number[]>> = {
   // setGrace.
   58: [RETENTION_LEVEL],
   ...Object.fromEntries(Object.values(ACCESS_KINDS).map((kind) => [kind, [ACCESS_LEVEL]])),
+  ...Object.fromEntries(Object.values(CLUSTER_KINDS).map((kind) => [kind, [CLUSTER_LEVEL]])),
   // moveEntries, of the ledgers.
   69: [PART_MOVES_LEVEL],
 }

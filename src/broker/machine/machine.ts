@@ -12,6 +12,7 @@ import { applyAccess } from './access/apply-access.ts'
 import { bulkStep, interceptForBulk } from './bulk/bulk-operation.ts'
 import { contact, createGroup, createTopic, deleteGroup, deleteTopic } from './catalog/catalog-commands.ts'
 import { leaveTopic, updateGroup, updateTopic } from './catalog/catalog-updates.ts'
+import { applyCluster } from './cluster/apply-cluster.ts'
 import { decodeCommand } from './codec/command-decode.ts'
 import { COMMAND_HEADER_BYTES, COMMAND_KINDS, isKnownKind } from './codec/command-encode.ts'
 import type { Command, Reply } from './commands.ts'
@@ -327,6 +328,11 @@ function applyCommand(state: MachineState, command: Command, position: number): 
     case 'setPolicy':
     case 'deletePolicy':
       return applyAccess(state, command)
+    case 'setBrokerGroup':
+    case 'updateBrokerGroup':
+    case 'forgetBrokerGroup':
+    case 'setPlacement':
+      return applyCluster(state, command)
     case 'bulkStep':
       return bulkStep(state, command, (stored) => applyCommand(state, stored, position))
     case 'send':

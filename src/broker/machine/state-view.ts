@@ -12,6 +12,7 @@ import type {
   QueueEntry,
   QueueNumber,
   Receipt,
+  Refused,
   RequestKey,
   Timer,
   TopicId,
@@ -20,6 +21,8 @@ import type { DedupeWindow } from './dedupe/dedupe.ts'
 import { entryInPage, pageOf, pointerInPage } from './queue/consume-queue.ts'
 import type { Claim, ClientClaims, Consumer } from './consume/consumer.ts'
 import type { UserTable } from './access/users.ts'
+import type { DirectoryView } from './cluster/directory.ts'
+import { fenceOf } from './cluster/send-fence.ts'
 import type { Grace } from './retention/grace.ts'
 import { groupRoom } from './consume/group-limits.ts'
 import type { Losses } from './retention/losses.ts'
@@ -87,6 +90,14 @@ export class StateView implements MachineView {
 
   get users(): UserTable {
     return this.state.users
+  }
+
+  get brokerGroups(): DirectoryView {
+    return this.state.brokerGroups
+  }
+
+  fenceOf(topic: TopicView, messages: DataView): Refused | undefined {
+    return fenceOf(this.state, topic, messages, 0, messages.byteLength)
   }
 
   get grace(): Grace {

@@ -6,6 +6,7 @@ import type { LogIndex, LogPosition, Millis } from '../../base/brand.ts'
 import { BULK_STEP_COST_MAX, IN_FLIGHT_CROWD, PARKED_PER_GROUP_TOPIC_MAX } from '../../base/limits.ts'
 import { Users } from './access/users.ts'
 import type { BulkOperation } from './bulk/bulk-row.ts'
+import { Directory } from './cluster/directory.ts'
 import { ClaimHeap } from './consume/claim-heap.ts'
 import type { GroupId, Refused, TopicId } from './commands.ts'
 import type { ErrorCode } from '../../base/errors.ts'
@@ -60,6 +61,7 @@ export class MachineState {
   readonly forwards = new Forwards()
   readonly deletedTopics = new DeletedTopics(this.rows)
   readonly users = new Users(this.rows)
+  readonly brokerGroups = new Directory(this.rows)
   /** The bulk operation that is running. */
   bulk: BulkOperation | undefined
   readonly grace = new GraceRow()

@@ -3,6 +3,7 @@
  * own and must not be changed or kept across an `await`.
  */
 import type { LogIndex, LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
+import type { Placement } from '../../base/broker-groups.ts'
 import type { BulkItem } from './bulk/bulk-commands.ts'
 import type {
   ClaimedMessage,
@@ -13,12 +14,14 @@ import type {
   QueueEntry,
   QueueNumber,
   Receipt,
+  Refused,
   RequestKey,
   StartPolicy,
   Timer,
   TopicId,
 } from './commands.ts'
 import type { UserTable } from './access/users.ts'
+import type { DirectoryView } from './cluster/directory.ts'
 import type { Grace } from './retention/grace.ts'
 import type { Losses } from './retention/losses.ts'
 import type { DedupeWindow } from './dedupe/dedupe.ts'
@@ -39,6 +42,8 @@ export interface TopicView {
   readonly retentionMs: Millis
   /** After what time its idle lite topics end (RocketMQ: lite.topic.expiration); 0: after the usual times. */
   readonly liteExpirationMs: Millis
+  /** The broker groups that take its ordered messages; `undefined` unless one was stored. */
+  readonly placement: Placement | undefined
 }
 
 export interface GroupView {
@@ -180,6 +185,10 @@ export interface MachineView {
   parkedRoom(groupId: GroupId): number
   /** The users, with their secrets. */
   readonly users: UserTable
+  /** The broker groups of the cluster. */
+  readonly brokerGroups: DirectoryView
+  /** Why a send of these stored messages would be refused now (`send-fence.ts`); `undefined` if it would pass. */
+  fenceOf(topic: TopicView, messages: DataView): Refused | undefined
   /** The recorded grace period. */
   readonly grace: Grace
   /** A snapshot of what retention removed unconsumed, by group id, and in total under `ALL_GROUPS`. */

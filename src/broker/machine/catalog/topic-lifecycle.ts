@@ -1,4 +1,5 @@
 /** Makes and removes topics, whoever asks for it. */
+import { removePlacement } from '../cluster/placements.ts'
 import type { TopicId } from '../commands.ts'
 import { Queue } from '../queue/consume-queue.ts'
 import { endForwardsOf } from '../forward/forward.ts'
@@ -50,6 +51,7 @@ export function removeTopic(state: MachineState, topic: Topic): void {
   for (const lite of state.lite.of(topic.id).values()) endLiteTopic(state, lite)
   forgetTransactions(state, topic)
   endForwardsOf(state, topic)
+  removePlacement(state.rows, topic)
   state.topics.remove(topic)
   state.rows.remove(topic)
   state.catalogMoved()

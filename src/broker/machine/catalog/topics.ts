@@ -6,8 +6,10 @@
  * also u64 lite expiration ms.
  */
 import type { Millis } from '../../../base/brand.ts'
+import type { Placement } from '../../../base/broker-groups.ts'
 import type { Writer } from '../../../base/bytes.ts'
 import { LITE_EXPIRATION_MS_MAX, LITE_EXPIRATION_UNIT_MS } from '../../../base/limits.ts'
+import type { PlacementRow } from '../cluster/placements.ts'
 import type { QueueNumber, TopicId } from '../commands.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import { Row } from '../rows/rows.ts'
@@ -134,6 +136,7 @@ export class Topic extends Row implements TopicView {
   liteExpirationMs = 0 as Millis
   /** Which queue the next message goes to. Rule: below the number of queues. */
   nextQueue = 0
+  placementRow: PlacementRow | undefined = undefined
 
   constructor(id: TopicId, name: string, messageType: number, createdAt: Millis, queues: readonly Queue[]) {
     super()
@@ -143,6 +146,10 @@ export class Topic extends Row implements TopicView {
     this.createdAt = createdAt
     this.queueList = queues
     this.queues = queues.map((queue) => queue.queue)
+  }
+
+  get placement(): Placement | undefined {
+    return this.placementRow?.placement
   }
 
   /** The queue for the next message: each in turn, so that queues differ by one message at most. */

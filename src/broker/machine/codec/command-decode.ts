@@ -5,6 +5,7 @@
  */
 import type { LogPosition, Millis, QueueOffset } from '../../../base/brand.ts'
 import { readAccess } from '../access/access-codec.ts'
+import { readCluster } from '../cluster/cluster-codec.ts'
 import { readBulkStep } from '../bulk/bulk-codec.ts'
 import {
   readCreateGroup,
@@ -132,6 +133,7 @@ function readCommand(kind: number, version: number, body: Reader): Command {
         readLite(kind, body) ??
         readForward(kind, body) ??
         readAccess(kind, body) ??
+        readCluster(kind, body) ??
         unknownKind(kind)
       )
   }

@@ -40,12 +40,15 @@
  *  55 bulkStep         see `bulk-codec.ts`
  *  58 setGrace         u64 reviewed paused ms, u64 ends at
  *  59 to 63            of users and policies: see `access-codec.ts`
+ *  71 to 74            of broker groups and placements: see `cluster-codec.ts`
  *
  * delivery: u32 group id, u32 queue, u64 offset, u32 attempt. receipt: a delivery, u64 deadline.
  */
 import { assert, unreachable } from '../../../base/assert.ts'
 import { ACCESS_KINDS, isAccessCommand, writeAccess } from '../access/access-codec.ts'
 import type { AccessCommand } from '../access/access-commands.ts'
+import { CLUSTER_KINDS, isClusterCommand, writeCluster } from '../cluster/cluster-codec.ts'
+import type { ClusterCommand } from '../cluster/cluster-commands.ts'
 import { BULK_KINDS, writeBulkStep } from '../bulk/bulk-codec.ts'
 import {
   catalogVersionOf,
@@ -131,6 +134,7 @@ export const COMMAND_KINDS = {
   ...FORWARD_KINDS,
   ...BULK_KINDS,
   ...ACCESS_KINDS,
+  ...CLUSTER_KINDS,
 } as const satisfies Record<Command['type'], number>
 
 /** A command as bytes with its header. Large message bytes are a chunk of their own and are not copied. */
@@ -178,6 +182,7 @@ export function encodeCommand(command: Command): EncodedCommand {
   else if (isLiteCommand(command)) writeLite(body, command)
   else if (isForwardCommand(command)) writeForward(body, command)
   else if (isAccessCommand(command)) writeAccess(body, command)
+  else if (isClusterCommand(command)) writeCluster(body, command)
   else writeBody(body, command)
   const bytes = body.done()
   viewOf(bytes).setUint32(4, bytes.byteLength - COMMAND_HEADER_BYTES)
@@ -254,6 +259,7 @@ function writeBody(
     | LiteCommand
     | ForwardCommand
     | AccessCommand
+    | ClusterCommand
     | MoveUp
     | MoveTimers
     | MoveTransactions

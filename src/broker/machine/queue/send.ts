@@ -4,6 +4,7 @@
  */
 import type { LogPosition, Millis, QueueOffset } from '../../../base/brand.ts'
 import { getUint64 } from '../../../base/bytes.ts'
+import { fenceOf } from '../cluster/send-fence.ts'
 import type { Reply, SentMessage, TopicId } from '../commands.ts'
 import type { Queue } from './consume-queue.ts'
 import type { Dedupe } from '../dedupe/dedupe.ts'
@@ -57,6 +58,8 @@ export function send(
   }
   const topic = state.topics.byId.get(topicId)
   if (topic === undefined) return refused('TOPIC_NOT_FOUND', `topic ${topicId} does not exist`)
+  const fenced = fenceOf(state, topic, entry, start + SEND_HEADER_BYTES, end)
+  if (fenced !== undefined) return fenced
   const isLite = topic.messageType === MESSAGE_TYPE_LITE
   if (isLite && !areOpen(state, topicId, entry, start + SEND_HEADER_BYTES, count)) {
     return { type: 'changedMeanwhile' }

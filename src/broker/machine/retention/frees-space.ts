@@ -4,6 +4,7 @@
  * has risen.
  */
 import { ACCESS_KINDS } from '../access/access-codec.ts'
+import { CLUSTER_KINDS } from '../cluster/cluster-codec.ts'
 import { COMMAND_KINDS } from '../codec/command-encode.ts'
 
 const FREEING: ReadonlySet<number> = new Set([
@@ -26,6 +27,8 @@ const FREEING: ReadonlySet<number> = new Set([
   COMMAND_KINDS.activate,
   // An operator must be able to get in to free space, and to lock out the client that fills the disks.
   ...Object.values(ACCESS_KINDS),
+  // A full group must still be able to join a new one and move its traffic there.
+  ...Object.values(CLUSTER_KINDS),
   // deleteLedger, trimLedger, expireLedgers and moveEntries, of the ledgers.
   66,
   67,

@@ -7,6 +7,7 @@ import { BytesError, Reader } from '../../../base/bytes.ts'
 import { messageOf } from '../../../base/errors.ts'
 import type { MachinePart } from '../../../base/state-machine.ts'
 import { BulkOperation } from '../bulk/bulk-row.ts'
+import { restorePlacement } from '../cluster/placements.ts'
 import {
   finishLanes,
   readClaim,
@@ -31,6 +32,7 @@ import { MachineState, type WindowSizes } from '../state.ts'
 import {
   readRowVersion,
   readTable,
+  TABLE_BROKER_GROUP,
   TABLE_BULK_OPERATION,
   TABLE_CLAIM,
   TABLE_CONSUMER,
@@ -48,6 +50,7 @@ import {
   TABLE_MOVED,
   TABLE_PAGE,
   TABLE_PARKED,
+  TABLE_PLACEMENT,
   TABLE_PULL_OFFSET,
   TABLE_QUEUE,
   TABLE_REQUEST,
@@ -84,6 +87,8 @@ const TABLES: ReadonlySet<number> = new Set([
   TABLE_BULK_OPERATION,
   TABLE_DELETED_TOPICS,
   TABLE_USER,
+  TABLE_BROKER_GROUP,
+  TABLE_PLACEMENT,
 ])
 
 /** Problems beyond this many are not listed. */
@@ -177,6 +182,8 @@ export class StateLoader {
     this.#each(TABLE_GRACE, ({ key, value }) => state.grace.restore(state.rows, key, value))
     this.#each(TABLE_LOSS, ({ key, value }) => readLossRow(state, key, value))
     this.#each(TABLE_USER, ({ key, value }) => state.users.restore(key, value))
+    this.#each(TABLE_BROKER_GROUP, ({ key, value }) => state.brokerGroups.restore(key, value))
+    this.#each(TABLE_PLACEMENT, (row) => restorePlacement(state.rows, state.topics.byId, row))
     this.#loadRings(meta)
     if (this.#part !== null) this.#problems.push(...this.#part.finishRows())
     this.#compareDigest(meta)

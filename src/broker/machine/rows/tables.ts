@@ -28,6 +28,8 @@
  *    58 grace      nothing                              the grace period after an outage
  *    59 loss       u32 group id                         what retention removed unconsumed
  *    60 user       name                                 a user with its secrets and policy entries
+ *    61 broker group  name                               a broker group of the cluster
+ *    62 placement  u32 topic id                         the groups that take a topic's ordered messages
  *
  * Every value starts with a u8 version.
  */
@@ -66,6 +68,8 @@ export const TABLE_DELETED_TOPICS = 56
 export const TABLE_GRACE = 58
 export const TABLE_LOSS = 59
 export const TABLE_USER = 60
+export const TABLE_BROKER_GROUP = 61
+export const TABLE_PLACEMENT = 62
 
 /** The first version of every row's value. */
 export const ROW_VERSION = 1

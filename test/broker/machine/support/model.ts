@@ -136,6 +136,10 @@ export class Model extends ModelCatalog implements ConsumeModel {
       case 'deleteUser':
       case 'setPolicy':
       case 'deletePolicy':
+      case 'setBrokerGroup':
+      case 'updateBrokerGroup':
+      case 'forgetBrokerGroup':
+      case 'setPlacement':
       default:
         throw new Error(
           'retention, order, expiry, lite topics, forwards, users and changes of rules are not modelled here',

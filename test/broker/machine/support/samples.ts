@@ -8,6 +8,7 @@ import { clientHash, delayedMessage, requestKey, storedMessage } from './message
 const FAR = 2 ** 53 - 1
 const offset = (n: number) => n as QueueOffset
 const user = { request: Buffer.from(requestKey(4)), name: 'ann' }
+const brokerGroup = { name: 'b', clusterId: 'c', members: [{ id: 1, peer: 'h:1', client: '[::1]:2' }] }
 const receipt: Receipt = {
   groupId: 7,
   queue: 0xffff_ffff,
@@ -280,4 +281,20 @@ export const SAMPLES: readonly Command[] = [
     ],
   },
   { type: 'deletePolicy', ...user, resources: [{ type: 'Any', pattern: 'Any', name: '' }], decision: null },
+  { type: 'setBrokerGroup', group: { ...brokerGroup, state: 'draining' }, isOwn: true },
+  { type: 'updateBrokerGroup', ...brokerGroup, state: null },
+  { type: 'updateBrokerGroup', ...brokerGroup, state: 'active', members: null },
+  { type: 'forgetBrokerGroup', name: 'b' },
+  {
+    type: 'setPlacement',
+    topic: 't',
+    expectedEpoch: 0,
+    placement: { epoch: 1, groups: ['a'], next: undefined },
+  },
+  {
+    type: 'setPlacement',
+    topic: 't',
+    expectedEpoch: null,
+    placement: { epoch: FAR, groups: ['a'], next: ['a', 'b'] },
+  },
 ]

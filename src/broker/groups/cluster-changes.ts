@@ -1,0 +1,54 @@
+/**
+ * Changes the directory of broker groups and the placements of topics, on the leader. Every method can be repeated. All
+ * throw NOT_LEADER, BAD_REQUEST for input beyond the limits, and NOT_IMPLEMENTED below format level 7.
+ */
+import type { GroupMember, GroupState, KnownGroup, Placement } from '../../base/broker-groups.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { expectReply } from '../catalog/name-resolver.ts'
+import type { ClusterCommand } from '../machine/cluster/cluster-commands.ts'
+import { clusterCommandFault, encodeCommand } from '../machine/index.ts'
+import type { ReplicatedLog } from '../replicated-log.ts'
+
+export class ClusterChanges {
+  readonly #log: Pick<ReplicatedLog, 'propose'>
+
+  constructor(log: Pick<ReplicatedLog, 'propose'>) {
+    this.#log = log
+  }
+
+  /** Adds a group or replaces the one with its name. `ownGroup` is this member's configured group. Throws LIMIT_REACHED. */
+  setGroup(group: KnownGroup, ownGroup: string): Promise<void> {
+    return this.#propose({ type: 'setBrokerGroup', group, isOwn: group.name === ownGroup })
+  }
+
+  /**
+   * Changes only the given fields, so that a refresh of addresses undoes neither a drain nor a removal. Throws
+   * CONDITION_FAILED unless the group is recorded with this cluster id.
+   */
+  updateGroup(
+    { name, clusterId }: Pick<KnownGroup, 'name' | 'clusterId'>,
+    change: { readonly state?: GroupState; readonly members?: readonly GroupMember[] },
+  ): Promise<void> {
+    const { state = null, members = null } = change
+    return this.#propose({ type: 'updateBrokerGroup', name, clusterId, state, members })
+  }
+
+  /** Removes a group. Removing the own group leaves the cluster, which also removes all other groups and all placements. */
+  forgetGroup(name: string): Promise<void> {
+    return this.#propose({ type: 'forgetBrokerGroup', name })
+  }
+
+  /**
+   * Stores a placement if the stored one has `expectedEpoch` (0: none; `null`: any lower epoch) or is equal to it. Throws
+   * CONDITION_FAILED otherwise, and TOPIC_NOT_FOUND. No send that the placement forbids follows it in the log.
+   */
+  setPlacement(topic: string, expectedEpoch: number | null, placement: Placement): Promise<void> {
+    return this.#propose({ type: 'setPlacement', topic, expectedEpoch, placement })
+  }
+
+  async #propose(command: ClusterCommand): Promise<void> {
+    const fault = clusterCommandFault(command)
+    if (fault !== undefined) throw new BrokerError('BAD_REQUEST', fault)
+    expectReply((await this.#log.propose(encodeCommand(command))).reply, 'done')
+  }
+}

@@ -1,0 +1,91 @@
+/** Applies the commands for broker groups and placements. A rejected command changes nothing. */
+import { unreachable } from '../../../base/assert.ts'
+import { BROKER_GROUPS_MAX } from '../../../base/broker-groups.ts'
+import { isSamePlacement } from '../../../base/placement.ts'
+import type { Reply } from '../commands.ts'
+import { type MachineState, refused } from '../state.ts'
+import type { ClusterCommand, SetBrokerGroup, SetPlacement, UpdateBrokerGroup } from './cluster-commands.ts'
+import { clusterCommandFault } from './cluster-rules.ts'
+import { putPlacement, removePlacement } from './placements.ts'
+
+const DONE: Reply = { type: 'done' }
+
+export function applyCluster(state: MachineState, command: ClusterCommand): Reply {
+  const fault = clusterCommandFault(command)
+  if (fault !== undefined) return refused('BAD_REQUEST', fault)
+  switch (command.type) {
+    case 'setBrokerGroup':
+      return setGroup(state, command)
+    case 'updateBrokerGroup':
+      return updateGroup(state, command)
+    case 'forgetBrokerGroup':
+      return forgetGroup(state, command.name)
+    case 'setPlacement':
+      return setPlacement(state, command)
+    default:
+      return unreachable(command)
+  }
+}
+
+function setGroup(state: MachineState, { group, isOwn }: SetBrokerGroup): Reply {
+  const { brokerGroups } = state
+  const { own, groups } = brokerGroups
+  // Placements name their owners, so they would be wrong under another own name.
+  if (own !== undefined && isOwn !== (own.name === group.name)) {
+    const text = `this group joined its cluster as "${own.name}"; it must leave that cluster before it uses another name`
+    return refused('CONDITION_FAILED', text)
+  }
+  if (!groups.has(group.name) && groups.size >= BROKER_GROUPS_MAX) {
+    return refused('LIMIT_REACHED', `a cluster has at most ${BROKER_GROUPS_MAX} broker groups`)
+  }
+  brokerGroups.put(group, isOwn)
+  state.catalogMoved()
+  return DONE
+}
+
+function updateGroup(state: MachineState, command: UpdateBrokerGroup): Reply {
+  const { brokerGroups } = state
+  const { name, clusterId } = command
+  const known = brokerGroups.groups.get(name)
+  if (known?.clusterId !== clusterId) {
+    return refused(
+      'CONDITION_FAILED',
+      `broker group "${name}" with cluster id ${clusterId} is not in the cluster`,
+    )
+  }
+  const group = { ...known, state: command.state ?? known.state, members: command.members ?? known.members }
+  brokerGroups.put(group, known === brokerGroups.own)
+  state.catalogMoved()
+  return DONE
+}
+
+function forgetGroup(state: MachineState, name: string): Reply {
+  const { brokerGroups } = state
+  if (brokerGroups.own?.name === name) {
+    for (const known of brokerGroups.groups.keys()) brokerGroups.delete(known)
+    for (const topic of state.topics.byId.values()) removePlacement(state.rows, topic)
+  } else {
+    brokerGroups.delete(name)
+  }
+  state.catalogMoved()
+  return DONE
+}
+
+function setPlacement(state: MachineState, { topic: name, expectedEpoch, placement }: SetPlacement): Reply {
+  const topic = state.topics.named(name)
+  if (topic === undefined) return refused('TOPIC_NOT_FOUND', `topic "${name}" does not exist`)
+  if (state.brokerGroups.own === undefined) {
+    return refused('ILLEGAL_OPERATION', 'this broker group has not joined a cluster')
+  }
+  if (isSamePlacement(topic.placement, placement)) return DONE
+  const epoch = topic.placement?.epoch ?? 0
+  if (epoch >= placement.epoch || epoch !== (expectedEpoch ?? epoch)) {
+    return refused(
+      'CONDITION_FAILED',
+      `the placement of topic "${name}" has changed and is at epoch ${epoch}`,
+    )
+  }
+  putPlacement(state.rows, topic, placement)
+  state.catalogMoved()
+  return DONE
+}
