@@ -12,6 +12,7 @@ export type ErrorCode =
   | 'CANCELLED'
   | 'BUSY'
   | 'CLOSED'
+  | 'WRONG_BROKER_GROUP'
   // What the request asked
   | 'BAD_REQUEST'
   | 'TOPIC_NOT_FOUND'

@@ -23,6 +23,7 @@ const CODES: Readonly<Record<ErrorCode, true>> = {
   TIMEOUT: true,
   CANCELLED: true,
   BUSY: true,
+  WRONG_BROKER_GROUP: true,
   CLOSED: true,
   BAD_REQUEST: true,
   TOPIC_NOT_FOUND: true,
