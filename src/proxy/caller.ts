@@ -3,7 +3,8 @@ import type { Principal } from '../auth/principal.ts'
 import { CLIENT_ID_BYTES_MAX } from '../base/limits.ts'
 import { Code } from '../rpc/generated/apache-enums.ts'
 import type { CallContext } from '../rpc/service.ts'
-import type { CallHead, LeaderMethod } from '../routing/call-head.ts'
+import type { LeaderMethod } from '../routing/call-head.ts'
+import type { CallerIdentity, GroupCallHead } from '../routing/groups/api.ts'
 import { refuse } from './refusal.ts'
 
 const HEADER_CHARACTERS_MAX = 256
@@ -16,6 +17,8 @@ export interface Caller {
   readonly userAgent: string
   /** The user at the start of the call; absent unless the call was authenticated. */
   readonly principal?: Principal
+  /** What another broker group authorizes. Absent outside a cluster. */
+  readonly identity?: CallerIdentity
 }
 
 /** Throws `Refusal` CLIENT_ID_REQUIRED. Nothing else about the metadata is required or believed. */
@@ -39,7 +42,7 @@ function header(context: CallContext, name: string): string {
 }
 
 /** What the leader is told of the call. The router fills in the time that is left at each try. */
-export function headOf(caller: Caller, method: LeaderMethod, requestKey: Uint8Array): CallHead {
+export function headOf(caller: Caller, method: LeaderMethod, requestKey: Uint8Array): GroupCallHead {
   return {
     method,
     requestKey,
@@ -48,5 +51,6 @@ export function headOf(caller: Caller, method: LeaderMethod, requestKey: Uint8Ar
     language: caller.language,
     clientVersion: caller.clientVersion,
     userAgent: caller.userAgent,
+    identity: caller.identity,
   }
 }

@@ -28,6 +28,7 @@ import { assignmentHere } from './query-assignment.ts'
 import { routeHere } from './query-route.ts'
 import { receiveMethod } from './receive/receive.ts'
 import { RequestKeys } from '../routing/request-keys.ts'
+import { type ClusterAccess, GroupRouters } from '../routing/groups/group-routers.ts'
 import { Router } from '../routing/router.ts'
 import { messageGroupsOf } from './send/send-order.ts'
 import { Heartbeats } from './session/heartbeats.ts'
@@ -55,6 +56,8 @@ export interface ProxyOptions {
   readonly logger: Logger
   /** The same one that guards `methods` with `messagingRules`. */
   readonly access?: AccessControl
+  /** The other broker groups. Without it the proxy serves only its own. */
+  readonly groups?: ClusterAccess
   readonly requestsMax?: number
   readonly requestBytesMax?: number
   readonly receiversMax?: number
@@ -70,6 +73,7 @@ export class Proxy {
   readonly #options: ProxyOptions
   readonly #access: CallerAccess
   readonly #router: Router
+  readonly #groups: GroupRouters | undefined
   readonly #telemetry: Telemetry
   readonly #life: Heartbeats
   readonly #tasks: Tasks
@@ -87,7 +91,7 @@ export class Proxy {
   constructor(options: ProxyOptions) {
     const { cluster, context, logger } = options
     this.#options = options
-    this.#access = new CallerAccess(options.access)
+    this.#access = new CallerAccess(options.access, options.groups?.links)
     this.#tasks = new Tasks(logger)
     this.#parked = new ParkedPolls(context.clock)
     this.#calls = new Admission(
@@ -100,6 +104,7 @@ export class Proxy {
       clock: context.clock,
       runHere: (head, request, signal) => runLeaderCall(context, head, request, signal),
     })
+    this.#groups = options.groups && new GroupRouters(options.groups, this.#router, context.clock)
     this.#life = new Heartbeats(context.clock, (caller) => {
       this.#tell(headOf(caller, 'clientSeen', this.#requestKeys.next()), NOTHING, true)
     })
@@ -131,6 +136,11 @@ export class Proxy {
       receives: this.#receives.count,
       telemetrySessions: this.#telemetry.sessions.count,
     }
+  }
+
+  /** The routers of all broker groups; `undefined` until the group joins a cluster. */
+  get joined(): GroupRouters | undefined {
+    return this.#groups?.isJoined === true ? this.#groups : undefined
   }
 
   /** The clients with a stream on this node. */

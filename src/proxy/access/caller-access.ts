@@ -3,7 +3,10 @@ import type { AccessControl } from '../../auth/access-control.ts'
 import { authenticateCall } from '../../auth/grpc-caller.ts'
 import { onGroup, onTopic, type Permission } from '../../auth/permission.ts'
 import { AccessRefusal } from '../../auth/refusal.ts'
-import type { CallHead, LeaderMethod } from '../../routing/call-head.ts'
+import { hostOf } from '../../auth/source-address.ts'
+import type { GroupDirectory } from '../../base/broker-groups.ts'
+import type { LeaderMethod } from '../../routing/call-head.ts'
+import type { GroupCallHead } from '../../routing/groups/api.ts'
 import type { Resource } from '../../rpc/generated/apache-definition.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import type { MessageCodec } from '../../rpc/protos.ts'
@@ -40,9 +43,12 @@ const WITH_RECEIPT_HANDLES: ReadonlySet<LeaderMethod> = new Set([
 /** One for each member. Without an `AccessControl`, or while its mode is `off`, it changes and restricts nothing. */
 export class CallerAccess {
   readonly #control: AccessControl | undefined
+  readonly #cluster: { readonly directory: GroupDirectory } | undefined
 
-  constructor(control?: AccessControl) {
+  /** With `cluster`, callers carry an identity for the other broker groups once the group has joined. */
+  constructor(control?: AccessControl, cluster?: { readonly directory: GroupDirectory }) {
     this.#control = control
+    this.#cluster = cluster
   }
 
   /**
@@ -51,6 +57,16 @@ export class CallerAccess {
    * every member. Throws `Refusal`.
    */
   identify(context: CallContext): Caller {
+    const caller = this.#authenticate(context)
+    if ((this.#cluster?.directory.groups.size ?? 0) === 0) return caller
+    const { clientId, language, clientVersion, userAgent, principal } = caller
+    const identity = { user: principal?.name ?? '', address: principal?.host ?? hostOf(context.peer) }
+    return principal === undefined
+      ? { clientId, language, clientVersion, userAgent, identity }
+      : { clientId, language, clientVersion, userAgent, principal, identity }
+  }
+
+  #authenticate(context: CallContext): Caller {
     const caller = callerOf(context)
     const control = this.#control
     if (control === undefined || control.mode === 'off') return caller
@@ -71,7 +87,7 @@ export class CallerAccess {
   }
 
   /** The head, marked as confined if the leader has to restrict the call (`confinement.ts`). */
-  confine(head: CallHead, caller: Caller, request: Uint8Array): CallHead {
+  confine(head: GroupCallHead, caller: Caller, request: Uint8Array): GroupCallHead {
     if (this.#control?.mode !== 'enforce' || caller.principal?.isSuper === true) return head
     const create = CREATES[head.method]
     const isConfined =

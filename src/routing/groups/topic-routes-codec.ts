@@ -1,0 +1,84 @@
+/**
+ * The call with which a member asks another broker group for its part of some topics.
+ *
+ *   request   u16 count, then each topic name as text16
+ *   response  for each name: u16 queue count (0: no such topic, and nothing follows), u8 message type, u8 permission,
+ *             u64 placement epoch (0: no placement, and nothing follows), the groups, the next groups (empty: no change)
+ *
+ * A list of groups has the layout of the request. Pure.
+ */
+import type { Placement } from '../../base/broker-groups.ts'
+import { BytesError, Reader, Writer } from '../../base/bytes.ts'
+
+/** The kind of `GroupLinks.call`. */
+export const TOPIC_PARTS_CALL = 40
+
+/** What one group stores about a topic. */
+export interface TopicPart {
+  readonly queueCount: number
+  readonly messageType: number
+  readonly permission: number
+  readonly placement: Placement | undefined
+}
+
+/** The request. */
+export function encodeTopicNames(topics: readonly string[]): Uint8Array {
+  return writeNames(new Writer(), topics).done()
+}
+
+/** Throws `BytesError`. */
+export function decodeTopicNames(bytes: Uint8Array): string[] {
+  const reader = new Reader(bytes)
+  const topics = readNames(reader)
+  reader.end()
+  return topics
+}
+
+/** The response; `null` stands for a topic that the group does not have. */
+export function encodeTopicParts(parts: readonly (TopicPart | null)[]): Uint8Array {
+  const writer = new Writer()
+  for (const part of parts) {
+    writer.uint16(part?.queueCount ?? 0)
+    if (part === null) continue
+    const { messageType, permission, placement } = part
+    writer.uint8(messageType).uint8(permission)
+    writer.uint64(placement?.epoch ?? 0)
+    if (placement !== undefined) writeNames(writeNames(writer, placement.groups), placement.next ?? [])
+  }
+  return writer.done()
+}
+
+/** Reads exactly `count` parts. Throws `BytesError`. */
+export function decodeTopicParts(bytes: Uint8Array, count: number): (TopicPart | null)[] {
+  const reader = new Reader(bytes)
+  const parts = Array.from({ length: count }, () => readPart(reader))
+  reader.end()
+  return parts
+}
+
+function readPart(reader: Reader): TopicPart | null {
+  const queueCount = reader.uint16()
+  if (queueCount === 0) return null
+  const messageType = reader.uint8()
+  const permission = reader.uint8()
+  return { queueCount, messageType, permission, placement: readPlacement(reader) }
+}
+
+function readPlacement(reader: Reader): Placement | undefined {
+  const epoch = reader.uint64()
+  if (epoch === 0) return undefined
+  const groups = readNames(reader)
+  if (groups.length === 0) throw new BytesError('a placement names no broker group')
+  const next = readNames(reader)
+  return { epoch, groups, next: next.length === 0 ? undefined : next }
+}
+
+function writeNames(writer: Writer, names: readonly string[]): Writer {
+  writer.uint16(names.length)
+  for (const name of names) writer.text16(name)
+  return writer
+}
+
+function readNames(reader: Reader): string[] {
+  return Array.from({ length: reader.uint16() }, () => reader.text16())
+}
