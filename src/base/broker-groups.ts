@@ -53,3 +53,23 @@ export interface WatchedGroupDirectory extends GroupDirectory {
 export const BROKER_GROUPS_MAX = 256
 /** Characters of a broker group's name, of its cluster id and of a member's address. */
 export const BROKER_GROUP_TEXT_LENGTH_MAX = 300
+
+/** Messages of a topic in one broker group that a reader has not finished. */
+export interface TopicBacklog {
+  readonly topic: string
+  /** Empty if the reader is a forward, or if nobody reads the topic. */
+  readonly consumerGroup: string
+  /** The target topic, if the reader is a forward. */
+  readonly forwardTo?: string | undefined
+  readonly messages: number
+}
+
+/** One group's copy of a topic's placement. */
+export interface ShardProgress {
+  readonly placement: Placement | undefined
+  /** During a change: what must be finished here before keys can leave, largest first, at most `BACKLOGS_LISTED_MAX`. */
+  readonly blockers: readonly TopicBacklog[]
+}
+
+/** Backlogs that one answer lists. */
+export const BACKLOGS_LISTED_MAX = 10

@@ -29,6 +29,8 @@ import { DiskGuard } from './retention/disk-guard.ts'
 import { Forwarder } from './forward/forwarder.ts'
 import { ClusterChanges } from './groups/cluster-changes.ts'
 import { DirectoryWatch } from './groups/directory-watch.ts'
+import { type DrainProgress, drainProgress } from './groups/drain-progress.ts'
+import { PlacementProgress } from './groups/placement-progress.ts'
 import { GroupDiskSpace, type PeerSpaces } from './retention/group-disk-space.ts'
 import { NameResolver } from './catalog/name-resolver.ts'
 import { LeaderClock } from './clock/leader-clock.ts'
@@ -43,6 +45,7 @@ import { QueueReads } from './consume/offset-operations.ts'
 import { OffsetReset } from './consume/offset-reset.ts'
 import { Operations } from './operations.ts'
 import { Receivers } from './consume/receivers.ts'
+import { readBarrier } from './replicated-log.ts'
 import { Retention } from './retention/retention.ts'
 import { RetentionGrace } from './retention/retention-grace.ts'
 import { TimerDriver } from './timer/timer-driver.ts'
@@ -114,6 +117,7 @@ export class Broker {
   /** The broker groups in the applied state. A change of a placement is reported by `catalogChanged`. */
   readonly brokerGroups: DirectoryWatch
   readonly clusterChanges: ClusterChanges
+  readonly placementProgress: PlacementProgress
   readonly retention: Retention
   readonly grace: RetentionGrace
   readonly lite: LiteOperations
@@ -163,6 +167,7 @@ export class Broker {
     this.clocks = new ClockMonitor(options.peerClocks, clock, logger)
     const log = this.ledger
     this.clusterChanges = new ClusterChanges(log)
+    this.placementProgress = new PlacementProgress(machine, () => readBarrier(log))
     const stepped = (): void => {
       this.#driver.poke()
       this.#timers.poke()
@@ -307,6 +312,12 @@ export class Broker {
   /** The store timestamp of new messages. */
   storeTime(): Millis {
     return this.time.storeTime()
+  }
+
+  /** What would be lost with this broker group. Linearizable. Throws NOT_LEADER. */
+  async drainProgress(): Promise<DrainProgress> {
+    await readBarrier(this.ledger)
+    return drainProgress(this.machine)
   }
 
   async start(): Promise<void> {

@@ -1,0 +1,88 @@
+/** Who reads a topic in this broker group, and what each reader has not finished. Reads only memory. */
+import { BACKLOGS_LISTED_MAX, type TopicBacklog } from '../../base/broker-groups.ts'
+import { queueLag } from '../consume/group-lags.ts'
+import type { GroupId, QueueNumber, TopicId } from '../machine/commands.ts'
+import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
+
+/** For each queue, the offset before which messages count. A queue that is missing has none that count. */
+export type QueueEnds = ReadonlyMap<QueueNumber, number>
+
+/** The consumer groups of each topic: those that receive from it, and those that store pull offsets in it. */
+export function readersByTopic(view: MachineView): ReadonlyMap<TopicId, ReadonlySet<GroupView>> {
+  const readers = new Map<TopicId, Set<GroupView>>()
+  for (const group of view.groups()) {
+    const pulled = [...view.pullQueues(group.id)].flatMap((queue) => view.queue(queue)?.topicId ?? [])
+    for (const id of [...group.topics, ...pulled]) readers.set(id, (readers.get(id) ?? new Set()).add(group))
+  }
+  return readers
+}
+
+/** The current ends of queues. */
+export function endsOf(view: MachineView, queues: readonly QueueNumber[]): QueueEnds {
+  return new Map(queues.map((queue) => [queue, view.queue(queue)?.nextOffset ?? 0]))
+}
+
+/**
+ * What each consumer group and each forward has not finished before `ends`, in-flight and parked messages included. If the
+ * topic has no reader, all retained messages count. Readers that have finished are left out.
+ */
+export function topicBacklogs(
+  view: MachineView,
+  topic: TopicView,
+  readers: Iterable<GroupView>,
+  ends: QueueEnds,
+): TopicBacklog[] {
+  const backlogs: TopicBacklog[] = []
+  const add = (reader: Partial<TopicBacklog>, lagOf: (queue: QueueNumber, end: number) => number): void => {
+    let messages = 0
+    for (const [queue, end] of ends) messages += lagOf(queue, end)
+    backlogs.push({ topic: topic.name, consumerGroup: '', ...reader, messages })
+  }
+  for (const { id, name } of readers)
+    add({ consumerGroup: name }, (queue, end) => unfinished(view, id, queue, end))
+  for (const forward of view.forwards()) {
+    if (forward.from !== topic.id) continue
+    const forwardTo = view.topicById(forward.to)?.name
+    add({ forwardTo }, (queue, end) => retained(view, queue, forward.place(queue), end))
+  }
+  if (backlogs.length === 0) add({}, (queue, end) => retained(view, queue, 0, end))
+  return backlogs.filter(({ messages }) => messages > 0)
+}
+
+/** As `topicBacklogs`, for lite topics. Only a group with a position in a lite topic reads it. */
+export function liteBacklogs(
+  view: MachineView,
+  topic: TopicView,
+  readers: Iterable<GroupView>,
+  queues: readonly QueueNumber[],
+): TopicBacklog[] {
+  const backlogs = Array.from(readers, ({ id, name }) => ({
+    topic: topic.name,
+    consumerGroup: name,
+    messages: queues.reduce((sum, queue) => sum + (queueLag(view, id, queue) ?? 0), 0),
+  }))
+  return backlogs.filter(({ messages }) => messages > 0)
+}
+
+/** The largest first, at most `BACKLOGS_LISTED_MAX`. */
+export function largest(backlogs: readonly TopicBacklog[]): readonly TopicBacklog[] {
+  return backlogs.toSorted((a, b) => b.messages - a.messages).slice(0, BACKLOGS_LISTED_MAX)
+}
+
+/** 0 exactly if the group has finished every message before `end`; otherwise an upper bound. */
+function unfinished(view: MachineView, group: GroupId, queue: QueueNumber, end: number): number {
+  const consumer = view.consumer(group, queue)
+  const unpulled = retained(view, queue, view.pullOffset(group, queue)?.offset ?? 0, end)
+  if (consumer === undefined) return unpulled
+  // A pull consumer that announces its subscription also gets a cursor, which never moves.
+  if (consumer.inFlight + consumer.parked === 0)
+    return Math.min(unpulled, retained(view, queue, consumer.cursor, end))
+  const lag = queueLag(view, group, queue) ?? 0
+  // `committed` walks the lanes of a FIFO group, so it is read only if later messages contribute to the lag.
+  if (end === view.queue(queue)?.nextOffset) return lag
+  return Math.min(lag, Math.max(0, end - consumer.committed))
+}
+
+function retained(view: MachineView, queue: QueueNumber, start: number, end: number): number {
+  return Math.max(0, end - Math.max(start, view.queue(queue)?.minOffset ?? end))
+}

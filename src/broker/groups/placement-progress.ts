@@ -1,0 +1,98 @@
+/**
+ * On the leader: whether this group's readers have finished the messages from before a placement's fence.
+ *
+ * Keys that do not move are still written, so the queues never run empty. The leader therefore notes the queue ends when
+ * it is first asked about an epoch, and waits for those. Any ends noted after the fence are safe, so a new leader notes
+ * its own.
+ */
+import type { Placement, ShardProgress, TopicBacklog } from '../../base/broker-groups.ts'
+import { ownerOf } from '../../base/placement.ts'
+import type { TopicId } from '../machine/commands.ts'
+import { acceptedTypes, MESSAGE_TYPE_FIFO, MESSAGE_TYPE_LITE } from '../machine/index.ts'
+import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
+import { endsOf, largest, liteBacklogs, type QueueEnds, readersByTopic, topicBacklogs } from './backlog.ts'
+
+/** The noted ends, by topic and by the number of forwards that lead to it. */
+type Marks = Map<string, QueueEnds>
+
+export class PlacementProgress {
+  readonly #view: MachineView
+  readonly #barrier: () => Promise<void>
+  /** The state machine replaces the placement object with each epoch, which discards the marks. */
+  readonly #marks = new WeakMap<Placement, Marks>()
+
+  /** `barrier` is a read barrier of the leader. */
+  constructor(view: MachineView, barrier: () => Promise<void>) {
+    this.#view = view
+    this.#barrier = barrier
+  }
+
+  /** Linearizable. `undefined` if this group does not have the topic. Throws NOT_LEADER. */
+  async read(name: string): Promise<ShardProgress | undefined> {
+    await this.#barrier()
+    const topic = this.#view.topic(name)
+    return topic && { placement: topic.placement, blockers: largest(this.#blockers(topic)) }
+  }
+
+  #blockers(topic: TopicView): readonly TopicBacklog[] {
+    const view = this.#view
+    const { placement } = topic
+    const own = view.brokerGroups.own?.name ?? ''
+    if (placement?.next === undefined || !placement.groups.includes(own)) return []
+    const { groups, next } = placement
+    const losesKeys = !next.includes(own) || next.some((group) => !groups.includes(group))
+    if (!losesKeys) return []
+    const readers = readersByTopic(view)
+    if (topic.messageType === MESSAGE_TYPE_LITE) {
+      const leaving = [...view.liteTopics(topic.id)].filter(
+        ({ name }) => ownerOf(name, groups) === own && ownerOf(name, next) !== own,
+      )
+      return liteBacklogs(
+        view,
+        topic,
+        readers.get(topic.id) ?? [],
+        leaving.map(({ queue }) => queue),
+      )
+    }
+    const marks = this.#marks.get(placement) ?? new Map<string, QueueEnds>()
+    this.#marks.set(placement, marks)
+    return orderedBacklogs(view, readers, marks, topic)
+  }
+}
+
+/**
+ * A forward stays within its broker group, so the keys of its target move with those of its source. The ends of a target
+ * are noted once the forwards before it have copied everything from before the fence.
+ */
+function orderedBacklogs(
+  view: MachineView,
+  readers: ReadonlyMap<TopicId, ReadonlySet<GroupView>>,
+  marks: Marks,
+  source: TopicView,
+): readonly TopicBacklog[] {
+  const backlogs: TopicBacklog[] = []
+  const counted = new Set<TopicId>()
+  let topics = new Set([source])
+  // Forwards form no cycle, so the depth is bounded.
+  for (let depth = 0; topics.size > 0; depth++) {
+    const targets = new Set<TopicView>()
+    let isCopied = true
+    for (const topic of topics) {
+      if (!acceptedTypes(topic.messageType).includes(MESSAGE_TYPE_FIFO)) continue
+      const key = `${depth}/${topic.id}`
+      const ends = marks.get(key) ?? endsOf(view, topic.queues)
+      marks.set(key, ends)
+      const found = topicBacklogs(view, topic, readers.get(topic.id) ?? [], ends)
+      if (!counted.has(topic.id)) backlogs.push(...found)
+      if (found.length > 0) counted.add(topic.id)
+      isCopied &&= found.every(({ forwardTo }) => forwardTo === undefined)
+      for (const { from, to } of view.forwards()) {
+        const target = from === topic.id ? view.topicById(to) : undefined
+        if (target !== undefined) targets.add(target)
+      }
+    }
+    if (!isCopied) break
+    topics = targets
+  }
+  return backlogs
+}
