@@ -15,7 +15,9 @@ import { type Caller, headOf } from './caller.ts'
 import type { ClientCommands } from './session/client-commands.ts'
 import type { ClientSessions } from './session/client-sessions.ts'
 import type { Cluster } from '../routing/cluster.ts'
+import { clusterRoute } from './cluster-route.ts'
 import { ackRequests, subscriptions } from './codecs.ts'
+import { routeProducerCall } from './send/producer-routing.ts'
 import { SendBatcher } from './send/send-batcher.ts'
 import { DeliveryReports } from './receive/delivery-reports.ts'
 import { refusalReply, runLeaderCall } from './leader-calls.ts'
@@ -190,7 +192,7 @@ export class Proxy {
       unary('ChangeInvisibleDuration', this.#atLeader('changeInvisible')),
       unary('RecallMessage', this.#atLeader('recallMessage')),
       unary('EndTransaction', this.#atLeader('endTransaction')),
-      unary('QueryRoute', this.#hereOrAtLeader('queryRoute', routeHere)),
+      unary('QueryRoute', this.#queryRoute()),
       unary('QueryAssignment', this.#hereOrAtLeader('queryAssignment', assignmentHere)),
       unary('ForwardMessageToDeadLetterQueue', this.#atLeader('forwardDead')),
       unary('UpdateOffset', this.#atLeader('updateOffset')),
@@ -246,6 +248,32 @@ export class Proxy {
     }
   }
 
+  #queryRoute(): UnaryMethod {
+    const alone = this.#hereOrAtLeader('queryRoute', routeHere)
+    return (context, request) => {
+      const groups = this.joined
+      return groups === undefined ? alone(context, request) : this.#clusterRoute(groups, context, request)
+    }
+  }
+
+  async #clusterRoute(groups: GroupRouters, call: CallContext, request: Uint8Array): Promise<Uint8Array> {
+    const { context } = this.#options
+    const deadline = new Deadline(context.clock, dueMonoOf(call.deadlineMono, context.clock.mono()))
+    try {
+      const caller = this.#access.identify(call)
+      const head = this.#access.confine(headOf(caller, 'queryRoute', NOTHING), caller, request)
+      this.#life.seen(caller)
+      this.#calls.enter(request.byteLength)
+      return await clusterRoute(groups, context, head, request, deadline).finally(() =>
+        this.#calls.leave(request.byteLength),
+      )
+    } catch (error) {
+      return this.#refusal('queryRoute', request, error)
+    } finally {
+      deadline.close()
+    }
+  }
+
   /** Answers from this node's state, or asks the leader about what it does not know. */
   #hereOrAtLeader(method: LeaderMethod, answer: AnswerHere): UnaryMethod {
     return async (context, request) => {
@@ -272,8 +300,11 @@ export class Proxy {
     const patience = new Deadline(clock, dueMonoOf(context.deadlineMono, clock.mono()))
     try {
       const how = { admission: this.#calls, reserveMs: 0, repeatable: true, abortable: false }
-      const ask = async (asked: Uint8Array): Promise<Uint8Array> =>
-        firstOf(await this.#router.call({ head, request: asked, patience, ...how }))
+      const ask = async (asked: Uint8Array): Promise<Uint8Array> => {
+        const call = { head, request: asked, patience, ...how }
+        const { joined } = this
+        return firstOf(await (joined ? routeProducerCall(joined, clock, call) : this.#router.call(call)))
+      }
       const groups = method === 'sendMessage' ? messageGroupsOf(request, caller.clientId) : []
       return groups.length === 0 ? await ask(request) : await this.#inOrder(groups, request, patience, ask)
     } finally {
@@ -296,10 +327,11 @@ export class Proxy {
     }
     this.#calls.enter(bytes)
     try {
-      return await this.#sends.run(groups, request, patience, (all) => {
+      const start = (all: Uint8Array): Promise<Uint8Array> => {
         leave()
         return send(all)
-      })
+      }
+      return await this.#sends.run(groups, request, patience, start, this.joined === undefined)
     } finally {
       leave()
     }

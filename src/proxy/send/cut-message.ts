@@ -67,12 +67,14 @@ export function sendTopicOf(request: Uint8Array): string {
   }
 }
 
-function refuseMalformed(error: unknown): never {
+/** Throws `Refusal` for a `WireError`, and any other error as it is. */
+export function refuseMalformed(error: unknown): never {
   if (error instanceof WireError) refuse(Code.MESSAGE_CORRUPTED, `the message is malformed: ${error.message}`)
   throw error
 }
 
-function topicOf({ bytes, topic }: MessageScan): string {
+/** The checked topic name of a scanned message. */
+export function topicOf({ bytes, topic }: MessageScan): string {
   return checkTopic(utf8Text(bytes.subarray(topic.start, topic.end)))
 }
 
@@ -115,7 +117,7 @@ function cut(bytes: Uint8Array, clientId: string, times: Times): CutRequest {
 }
 
 /** Start and end of each message, one after the other. */
-function messageRanges(bytes: Uint8Array): number[] {
+export function messageRanges(bytes: Uint8Array): number[] {
   const reader = new WireReader(bytes)
   const ranges: number[] = []
   while (reader.next()) {

@@ -2,6 +2,7 @@
  * EndTransaction at the leader. Whoever knows the transaction id may end the transaction, at any
  * time while it is open. A resolution that is not specified leaves it open: it is checked again when that is due.
  */
+import { groupOfHandle, withoutGroup } from '../../base/group-handle.ts'
 import { parseTransactionId } from '../../broker/machine/transaction/transaction-id.ts'
 import { Code, TransactionResolution } from '../../rpc/generated/apache-enums.ts'
 import { endTransactionRequests } from '../codecs.ts'
@@ -14,12 +15,15 @@ import { statusReply } from '../status-reply.ts'
 const OK_REPLY = statusReply(OK)
 
 /** The leader part. Throws `Refusal` and INVALID_TRANSACTION_ID. */
-export const endTransaction: LeaderPart = async ({ operations }, _head, request) => {
+export const endTransaction: LeaderPart = async ({ operations, brokerName }, _head, request) => {
   const wish = endTransactionRequests.decode(request)
   const topic = checkTopic(wish.topic?.name)
   if (wish.transactionId.trim() === '') refuse(Code.INVALID_TRANSACTION_ID, 'transaction id cannot be blank')
-  const id = parseTransactionId(wish.transactionId)
+  const id = parseTransactionId(withoutGroup(wish.transactionId))
   if (id === undefined) refuse(Code.INVALID_TRANSACTION_ID, 'the transaction id is none of this broker')
+  if ((groupOfHandle(wish.transactionId) ?? brokerName) !== brokerName) {
+    refuse(Code.INVALID_TRANSACTION_ID, 'the transaction id names a broker group that is not in the cluster')
+  }
   switch (wish.resolution) {
     case TransactionResolution.COMMIT:
       await operations.endTransaction({ topic, id, resolution: 'commit' })

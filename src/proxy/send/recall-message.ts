@@ -1,5 +1,6 @@
 /** RecallMessage at the leader: takes a delayed message back that is not due yet. */
 import { utf8Text } from '../../base/bytes.ts'
+import { groupOfHandle, withoutGroup } from '../../base/group-handle.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import { recallRequests, recallResponses } from '../codecs.ts'
 import type { LeaderPart } from '../leader-context.ts'
@@ -12,7 +13,10 @@ import { OK } from '../status.ts'
 export const recallMessage: LeaderPart = async ({ operations, brokerName }, head, request) => {
   const wish = recallRequests.decode(request)
   const topic = checkTopic(wish.topic?.name)
-  const name = parseRecallHandle(brokerName, wish.recallHandle)
+  if ((groupOfHandle(wish.recallHandle) ?? brokerName) !== brokerName) {
+    refuse(Code.INTERNAL_SERVER_ERROR, 'the recall handle names a broker group that is not in the cluster')
+  }
+  const name = parseRecallHandle(brokerName, withoutGroup(wish.recallHandle))
   if (name === undefined) return refuse(Code.INTERNAL_SERVER_ERROR, 'the recall handle is not readable')
   const { topicId, timer, messageId } = name
   await operations.recall({ requestKey: head.requestKey, topic, topicId, timer })

@@ -7,8 +7,9 @@ import { BATCH_MESSAGES_MAX, ENTRY_BYTES_TARGET } from '../../base/limits.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { WIRE_BYTES, WireReader } from '../../base/wire.ts'
 import type { Deadline } from '../../routing/deadline.ts'
+import { Refusal } from '../refusal.ts'
 import { SendOrder } from './send-order.ts'
-import { isMomentary, isPassing } from '../../routing/retry.ts'
+import { isPassing } from '../../routing/retry.ts'
 
 /** `SendMessageRequest.messages`, and the answer's status and entries. */
 const MESSAGES = 1
@@ -38,13 +39,15 @@ export class SendBatcher {
 
   /**
    * Sends a request after all that came before it in one of its message groups, alone or with those behind it. What went
-   * along and got no answer is sent again in its turn: it has the same message ids. Throws as `SendOrder.run`.
+   * along and got no answer is sent again in its turn: it has the same message ids. Without `resends` its outcome
+   * stays unknown instead, because in a cluster the second send could reach another broker group. Throws as `SendOrder.run`.
    */
   async run(
     groups: readonly string[],
     request: Uint8Array,
     patience: Deadline,
     send: (request: Uint8Array) => Promise<Uint8Array>,
+    resends = true,
   ): Promise<Uint8Array> {
     const own: Waiting = {
       request: groups.length === 1 ? request : undefined,
@@ -56,6 +59,10 @@ export class SendBatcher {
       return await this.#order.run(groups, patience, async () => {
         this.#leave(groups, own)
         if (own.answer !== undefined) return own.answer
+        if (own.taken && !resends) {
+          const message = 'sendMessage: it was sent together with others and not confirmed'
+          throw new BrokerError('TIMEOUT', message, { outcome: 'unknown' })
+        }
         const others = own.request === undefined ? [] : this.#behind(groups[0] ?? '', request)
         return (await sendTogether(request, others, send)) ?? (await send(request))
       })
@@ -107,12 +114,17 @@ async function sendTogether(
   const requests = [request, ...others.map((one) => one.request ?? new Uint8Array())]
   const takenBefore = others.map((one) => one.taken)
   for (const one of others) one.taken = true
+  const restore = (): void => {
+    for (const [i, one] of others.entries()) one.taken = takenBefore[i] ?? false
+  }
   const answer = await send(Buffer.concat(requests)).catch((error: unknown) => {
-    if (isPassing(error) || !isMomentary(error)) throw error
+    const isUndone = error instanceof Refusal || (error instanceof BrokerError && error.outcome === 'none')
+    if (isUndone) restore()
+    if (!isUndone || isPassing(error)) throw error
   })
   const answers = answer && cutAnswer(answer, requests.map(countOf))
   // Refused: something of one of them is wrong, or the leader does not take so much, and nothing was stored this time.
-  if (answers === undefined) for (const [i, one] of others.entries()) one.taken = takenBefore[i] ?? false
+  if (answers === undefined) restore()
   for (const [i, one] of others.entries()) one.answer = answers?.[i + 1]
   return answers?.[0]
 }

@@ -1,4 +1,6 @@
 /** SendMessage at the leader: cut, store all or none, answer with the clients' own ids. */
+import { BrokerError } from '../../base/errors.ts'
+import { withGroup } from '../../base/group-handle.ts'
 import type { SendResult } from '../../broker/leader-port.ts'
 import { cutSendRequest } from './cut-message.ts'
 import type { LeaderContext, LeaderPart } from '../leader-context.ts'
@@ -17,8 +19,15 @@ const entry = new WireWriter(512)
 /** The leader part. Throws `Refusal` for the first rule that is broken; then nothing of the request is stored. */
 export const sendMessage: LeaderPart = async (context, head, request) => {
   const cut = cutSendRequest(request, head.clientId, context.now(), context.delayMsMax, context.checkAfterMs)
-  const results = await context.operations.send(cut)
-  return [sendReply(context, cut.topic, cut.messageIds, results)]
+  try {
+    return [sendReply(context, cut.topic, cut.messageIds, await context.operations.send(cut))]
+  } catch (error) {
+    const isMissing = error instanceof BrokerError && error.code === 'TOPIC_NOT_FOUND'
+    if (!isMissing || context.view.brokerGroups.own === undefined) throw error
+    // Another group may have the topic. The client's member refreshes its route and decides.
+    const message = `broker group ${context.brokerName} does not have topic "${cut.topic}"`
+    throw new BrokerError('WRONG_BROKER_GROUP', message, { outcome: error.outcome, cause: error })
+  }
 }
 
 /** `SendMessageResponse`: one entry for each message. */
@@ -32,14 +41,18 @@ function sendReply(
   for (const [i, messageId] of messageIds.entries()) {
     entry.clear().bytes(1, OK_BYTES).bytes(2, messageId)
     const { offset = 0, transactionId } = results[i] ?? NO_RESULT
-    if (transactionId !== undefined) entry.text(3, transactionId)
+    if (transactionId !== undefined) entry.text(3, qualified(view, transactionId))
     if (offset !== 0) entry.number(4, offset)
     const timer = results[i]?.timer
     const topicId = timer && view.topic(topic)?.id
     if (timer !== undefined && topicId !== undefined) {
-      entry.text(5, encodeRecallHandle(brokerName, { topicId, timer, messageId }))
+      entry.text(5, qualified(view, encodeRecallHandle(brokerName, { topicId, timer, messageId })))
     }
     reply.bytes(2, entry.view())
   }
   return reply.done()
+}
+
+function qualified({ brokerGroups: { own } }: LeaderContext['view'], handle: string): string {
+  return own === undefined ? handle : withGroup(handle, own.name)
 }

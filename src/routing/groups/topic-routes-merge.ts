@@ -1,5 +1,6 @@
 /** Combines what the broker groups report about one topic into its route. Pure. */
 import type { Placement } from '../../base/broker-groups.ts'
+import { isSamePlacement } from '../../base/placement.ts'
 import type { TopicRoute, TopicShard } from './api.ts'
 import type { TopicPart } from './topic-routes-codec.ts'
 
@@ -43,13 +44,6 @@ export function isSamePart(a: TopicPart | null | undefined, b: TopicPart | null)
     a.messageType === b.messageType &&
     a.permission === b.permission &&
     isSamePlacement(a.placement, b.placement)
-  )
-}
-
-function isSamePlacement(a: Placement | undefined, b: Placement | undefined): boolean {
-  return (
-    a === b ||
-    JSON.stringify([a?.epoch, a?.groups, a?.next]) === JSON.stringify([b?.epoch, b?.groups, b?.next])
   )
 }
 

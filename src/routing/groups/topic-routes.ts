@@ -36,7 +36,7 @@ interface LocalTopic {
   readonly queues: readonly unknown[]
   readonly messageType: number
   readonly permission: number
-  readonly placement?: Placement | undefined
+  readonly placement: Placement | undefined
 }
 
 /** What the cache works with. */

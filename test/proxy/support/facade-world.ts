@@ -68,11 +68,16 @@ export const GROUP: GroupView = {
 export class FakeView {
   readonly topicsByName = new Map([[TOPIC.name, TOPIC]])
   readonly groupsByName = new Map([[GROUP.name, GROUP]])
+  brokerGroups: MachineView['brokerGroups'] = { groups: new Map(), version: 0, own: undefined }
   /** What requests hold, by the text of their keys. */
   readonly held = new Map<string, readonly ClaimedMessage[]>()
 
   asView(): MachineView {
+    const brokerGroups = (): MachineView['brokerGroups'] => this.brokerGroups
     const asked = {
+      get brokerGroups() {
+        return brokerGroups()
+      },
       now: millis(0),
       topic: (name: string) => this.topicsByName.get(name),
       topicById: (id: number) => [...this.topicsByName.values()].find((topic) => topic.id === id),

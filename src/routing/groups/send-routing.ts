@@ -1,0 +1,90 @@
+/**
+ * Takes a send to one broker group of the cluster, whole. Rule: a second group is tried only if every attempt so far had
+ * outcome `none`, so one call never stores a message in two groups.
+ */
+import { BrokerError } from '../../base/errors.ts'
+import type { Clock } from '../../base/ports.ts'
+import { topicMissing } from '../../broker/catalog/name-resolver.ts'
+import { isMomentary, isPassing } from '../retry.ts'
+import type { RoutedCall } from '../router.ts'
+import type { GroupCallHead } from './api.ts'
+import type { GroupRouters } from './group-routers.ts'
+import { candidatesOf, type SendTarget, takeCandidate } from './send-choice.ts'
+import type { MergedRoute } from './topic-routes-merge.ts'
+
+const PAUSE_MS_FIRST = 25
+const PAUSE_MS_MAX = 400
+/** With less time left a fenced send is not tried again, because a timeout would turn its refusal into `unknown`. */
+const ATTEMPT_MS_MIN = 200
+
+type Send = RoutedCall<GroupCallHead>
+
+/**
+ * The response of the group that took the send. Throws TOPIC_NOT_FOUND, WRONG_BROKER_GROUP if the send stayed fenced until
+ * its deadline, and what `candidatesOf` and `Router.call` throw.
+ */
+export async function routeSend(
+  groups: GroupRouters,
+  clock: Clock,
+  target: SendTarget,
+  call: Send,
+): Promise<readonly Uint8Array[]> {
+  let route = groups.routes.cached(target.topic) ?? (await lookUp(groups, clock, target.topic, call, 0))
+  for (let pauseMs = 0; ; pauseMs = Math.min(Math.max(2 * pauseMs, PAUSE_MS_FIRST), PAUSE_MS_MAX)) {
+    try {
+      return await sendToAny(groups, target, candidatesOf(target, route, groups.links), call)
+    } catch (error) {
+      const isFenced = isRefusal(error) && error.code === 'WRONG_BROKER_GROUP'
+      if (!isFenced || call.patience.remainingMs() < pauseMs + ATTEMPT_MS_MIN) throw error
+      route = await lookUp(groups, clock, target.topic, call, pauseMs)
+      if (call.patience.remainingMs() < ATTEMPT_MS_MIN) throw error
+    }
+  }
+}
+
+async function sendToAny(
+  groups: GroupRouters,
+  target: SendTarget,
+  candidates: string[],
+  call: Send,
+): Promise<readonly Uint8Array[]> {
+  const { head, request, patience, admission, reserveMs, repeatable, abortable } = call
+  while (candidates.length > 1) {
+    const group = takeCandidate(target, candidates)
+    // An election is waited for, so that a client's repeat meets the first copy. Half the time stays for another group.
+    const leaveAtMs = patience.remainingMs() / 2
+    const givesUp = (mayHaveWorked: boolean): boolean =>
+      !groups.links.isAvailable(group) || (!mayHaveWorked && patience.remainingMs() <= leaveAtMs)
+    try {
+      const attempt = { head, request, patience, admission, reserveMs, repeatable, abortable, givesUp }
+      return await groups.routerOf(group).call(attempt)
+    } catch (error) {
+      if (!isRefusal(error) || patience.over !== undefined) throw error
+    }
+  }
+  return groups.routerOf(takeCandidate(target, candidates)).call(call)
+}
+
+/** Nothing was stored, for a reason that lies in the group and not in the request. */
+function isRefusal(error: unknown): error is BrokerError {
+  return (isPassing(error) || isMomentary(error)) && error.outcome === 'none'
+}
+
+/** The current route, after a pause. The send counts as under way meanwhile, because its bytes are held. */
+async function lookUp(
+  { routes }: GroupRouters,
+  clock: Clock,
+  topic: string,
+  { admission, patience, request }: Send,
+  pauseMs: number,
+): Promise<MergedRoute> {
+  admission.enter(request.byteLength)
+  try {
+    if (pauseMs > 0) await clock.sleep(pauseMs, patience.signal)
+    const route = await patience.wait(routes.lookUp(topic, patience.signal))
+    if (route === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(topic))
+    return route
+  } finally {
+    admission.leave(request.byteLength)
+  }
+}
