@@ -8,7 +8,13 @@ const PASSING: ReadonlySet<ErrorCode> = new Set(['NOT_LEADER', 'NO_LEADER', 'TIM
  * These tell of what the leader takes at this moment and not of the request: an earlier try of the same call may have
  * gone well.
  */
-const MOMENTARY: ReadonlySet<ErrorCode> = new Set(['BUSY', 'DISK_FULL', 'LIMIT_REACHED', 'FORBIDDEN'])
+const MOMENTARY: ReadonlySet<ErrorCode> = new Set([
+  'BUSY',
+  'DISK_FULL',
+  'LIMIT_REACHED',
+  'FORBIDDEN',
+  'WRONG_BROKER_GROUP',
+])
 
 /** Whether the request may be tried again, at another leader or later, before its client is answered. */
 export function isPassing(error: unknown): error is BrokerError {

@@ -52,10 +52,13 @@ export interface RoutedCall<Head = CallHead, Request = Uint8Array, Reply = reado
    * lost.
    */
   readonly unheard?: (reply: Reply | undefined) => void
+  /** Asked between tries. True ends the call with NO_LEADER and the outcome so far, while time is left for another group. */
+  readonly givesUp?: (mayHaveWorked: boolean) => boolean
 }
 
 const PAUSE_MS_FIRST = 20
 const PAUSE_MS_MAX = 500
+const GIVE_UP_CHECK_MS = 100
 const NEVER_ABORTED = new AbortController().signal
 
 /** Owns no call: each is over when its promise is settled, but for the memory that `admission` still counts. */
@@ -121,7 +124,12 @@ export class Router<
           this.#judge(call, attempts, error)
         }
       }
-      await this.#change(call, nobody ? Number.POSITIVE_INFINITY : pauseMs)
+      if (call.givesUp?.(attempts.unknown) === true) {
+        const outcome = attempts.unknown ? 'unknown' : 'none'
+        throw new BrokerError('NO_LEADER', `${call.head.method}: the broker group has no leader`, { outcome })
+      }
+      const waitMs = nobody ? Number.POSITIVE_INFINITY : pauseMs
+      await this.#change(call, call.givesUp === undefined ? waitMs : Math.min(waitMs, GIVE_UP_CHECK_MS))
     }
   }
 
