@@ -6,11 +6,13 @@ import { randomBytes } from 'node:crypto'
 import type { User, UserDirectory } from '../base/access.ts'
 import type { Clock } from '../base/ports.ts'
 import type { Signal } from '../base/signal.ts'
+import type { ForwardedCaller } from '../rpc/service.ts'
 import type { AuditLog } from './audit-log.ts'
 import type { Credentials } from './credentials.ts'
 import { type Permission, permissionText, resourceText } from './permission.ts'
 import { Principal } from './principal.ts'
 import { AccessRefusal } from './refusal.ts'
+import { isProofOf, secretProof } from './secret-proof.ts'
 import { CLOCK_SKEW_MS_MAX } from './signed-time.ts'
 
 /** A user from a file of this member. */
@@ -45,6 +47,8 @@ export const CURRENT_WAIT_MS_MAX = 10_000
 const REPLY_RESERVE_MS = 250
 
 const WRONG_CREDENTIALS = 'the access key or the secret key is wrong, or the user is disabled'
+const NOT_FORWARDED =
+  'credentials are required, and the member that received the call verified none; check its auth.mode'
 const REVOKED = 'the credentials of this call are no longer valid'
 const NO_USERS = 'this member has no users yet: it is catching up, or the group has not stored its first user'
 const CATCHING_UP =
@@ -141,6 +145,30 @@ export class AccessControl {
     }
     if (known?.isOf(proven) && known.used(provenSecret) && known.host === host) return known
     return new Principal(proven, provenSecret, host, this.#options.cluster)
+  }
+
+  /**
+   * The principal of a call that a member forwarded. The user must exist here with the secret that the caller used: the
+   * same name alone could be another person's, or have been created in a group that does not enforce access control.
+   */
+  recognize({ user: name, address, proof }: ForwardedCaller): Principal | AccessRefusal {
+    if (name === '') return new AccessRefusal('unauthenticated', NOT_FORWARDED)
+    for (const user of [this.#user(name), this.#recovery(name)]) {
+      if (user === undefined) continue
+      for (const secret of validSecrets(user, this.clock.wall())) {
+        if (secret !== undefined && isProofOf(user, secret, proof)) {
+          return new Principal(user, secret, address, this.#options.cluster)
+        }
+      }
+    }
+    const message = `user "${name}" is missing or disabled here, or has another secret key`
+    return this.#refusal(new AccessRefusal('unauthenticated', message, name))
+  }
+
+  /** The proof of a user's current secret; empty if there is no such user. */
+  proofOf(name: string): string {
+    const user = this.#user(name) ?? this.#recovery(name)
+    return user === undefined ? '' : secretProof(user, user.secret)
   }
 
   /** The principal under the current users, for a call that is still open. */

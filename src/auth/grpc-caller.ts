@@ -25,6 +25,7 @@ const verified = new WeakMap<object, Verified>()
 
 /** Who makes the call, or why nobody is recognised. */
 export function authenticateCall(control: AccessControl, context: CallContext): Principal | AccessRefusal {
+  if (context.forwarded !== undefined) return control.recognize(context.forwarded)
   const authorization = context.metadata('authorization')
   const dateTime = context.metadata('x-mq-date-time')
   const { connection } = context

@@ -2,6 +2,7 @@
 import type { PolicyEntry, User } from '../base/access.ts'
 import type { Permission } from './permission.ts'
 import { grants } from './policy.ts'
+import { secretProof } from './secret-proof.ts'
 import { entriesFor } from './source-address.ts'
 
 /** Immutable. `AccessControl.refresh` returns the principal that replaces it after a change. */
@@ -24,6 +25,11 @@ export class Principal {
     this.#secret = secret
     this.#cluster = cluster
     this.#entries = entriesFor(user.entries, host)
+  }
+
+  /** What another broker group needs to recognize this caller. */
+  get identity(): { readonly user: string; readonly address: string; readonly proof: string } {
+    return { user: this.name, address: this.host, proof: secretProof(this.#user, this.#secret) }
   }
 
   /** A super user has every permission. */

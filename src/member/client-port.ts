@@ -43,6 +43,8 @@ export interface ClientPortOptions {
   /** The methods of the services. */
   readonly served: readonly Method[]
   readonly namespaces: NamespaceOptions
+  /** Receives the methods for forwarded calls, whose names are qualified already. */
+  readonly serveForwarded?: (methods: readonly Method[]) => void
 }
 
 /** All methods, behind access control. A member is healthy while it takes part in its group and knows who leads. */
@@ -57,9 +59,11 @@ export function clientPort(
   })
   const methods = [...served, ...health, ...reflectionMethods(SERVICES)]
   const rules = clientPortRules(view)
+  const guarded = guard(methods, rules, access)
+  options.serveForwarded?.(guarded)
   return {
     // Names are qualified before the guard sees them.
-    methods: withNamespaces(guard(methods, rules, access), options.namespaces),
+    methods: withNamespaces(guarded, options.namespaces),
     admit: admission(methods, rules, access),
     isEnforcing: () => access.mode === 'enforce',
   }

@@ -24,6 +24,7 @@ import { type RpcServer, startRpcServer } from '../rpc/transport/server.ts'
 import { ApacheAdmin } from '../proxy/admin/service.ts'
 import { brokerOptions, openRaft } from './broker-options.ts'
 import { type AccessSetup, MemberAccess } from './access.ts'
+import { MemberBrokerGroups } from './broker-groups.ts'
 import { clientPort, STATUS_PATHS } from './client-port.ts'
 import { ConnectionMonitor } from '../dledger/peers/connection-monitor.ts'
 import { NameServerFailures } from '../admin/status/name-server-failures.ts'
@@ -128,6 +129,7 @@ class Member implements RunningMember {
   readonly #admin: Administration
   readonly #changes: MemberChanges
   readonly #context: LeaderContext
+  readonly #groups: MemberBrokerGroups
   readonly #proxy: Proxy
   readonly #sharedNames: SharedNames
   readonly #relay: ProducerRelay
@@ -205,7 +207,22 @@ class Member implements RunningMember {
       clock,
       logger: logger.child({ part: 'access' }),
     })
+    this.#groups = new MemberBrokerGroups({
+      config: () => this.#config,
+      clusterId: storage.identity.identity.clusterId,
+      broker: this.#broker,
+      cluster: this.#cluster,
+      link,
+      access: this.#access.control,
+      runHere: (head, request, signal) => runLeaderCall(this.#context, head, request, signal),
+      barrier: (signal) => this.#admin.broker.caughtUp(signal),
+      budget: this.#overload.budget,
+      nameServers: this.#nameServers,
+      clock,
+      logger: logger.child({ part: 'groups' }),
+    })
     this.#proxy = new Proxy({
+      groups: this.#groups,
       access: this.#access.control,
       cluster: this.#cluster,
       context: this.#context,
@@ -259,6 +276,7 @@ class Member implements RunningMember {
         this.#founding.connectionChanged(event)
       },
       calls: this.#handlers(),
+      groupCall: (kind, body, signal) => this.#groups.links.answerOwnGroup(kind, body, signal),
       groupLevel: () => this.#broker.machine.level,
     })
     this.#tls.peers.follow(() => this.#peerTlsChanged())
@@ -272,6 +290,7 @@ class Member implements RunningMember {
       logger: this.#logger.child({ part: 'index' }),
     })
     this.#rpc = await this.#serve(this.#queries)
+    this.#groups.start()
     // Last, so that clients reach who is to lead, and wait while it applies what is left of the log.
     await this.#broker.start()
     this.#access.start()
@@ -309,6 +328,7 @@ class Member implements RunningMember {
         view: this.#broker.machine,
         cluster: this.#cluster,
         namespaces: { ...this.#config.namespaces, sharedNames: this.#sharedNames },
+        serveForwarded: (methods) => this.#groups.forwarded.serve(methods),
         served: [
           ...this.#proxy.methods,
           ...adminMethods(this.#admin.broker, () => describeMember(this.#facts())),
@@ -352,7 +372,9 @@ class Member implements RunningMember {
     this.#ledgers.sweeper.stop()
     this.#changes.stop()
     await this.#queries?.close()
+    const groupsClosed = this.#groups.close()
     await this.#broker.close()
+    await groupsClosed
     await this.#link.close()
     await this.#registering
     await this.#sendingAway
@@ -394,6 +416,7 @@ class Member implements RunningMember {
       {
         roleChanged: (change) => {
           this.#cluster.changed()
+          this.#groups.links.ownGroupChanged()
           this.#registrar.poke()
           this.#events.roleChanged(change)
         },
@@ -401,6 +424,7 @@ class Member implements RunningMember {
           if (leading) this.#link.members.lead()
           this.#changes.lead(leading)
           this.#cluster.changed()
+          this.#groups.links.ownGroupChanged()
         },
         membersChanged: (members) => this.#membersChanged(members),
         catalogChanged: () => {
@@ -453,6 +477,7 @@ class Member implements RunningMember {
 
   #membersChanged(members: LoggedMembers): void {
     this.#link.membersChanged(members)
+    this.#groups.links.ownGroupChanged()
     this.#registrar.poke()
   }
 

@@ -67,7 +67,7 @@ export class MemberPeerTls {
             mode,
             credentials: { cert, key, ca },
             names,
-            certificateFault: (one) => memberCertificateFault(one, rule),
+            certificateFault: (one, group = rule.group) => memberCertificateFault(one, { ...rule, group }),
           }
     this.#listener()
   }

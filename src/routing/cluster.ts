@@ -11,6 +11,8 @@ export type LeaderPlace = 'here' | 'elsewhere' | 'nobody' | 'never'
  */
 export interface Cluster<Head = CallHead, Request = Uint8Array, Reply = readonly Uint8Array[]> {
   leaderPlace(): LeaderPlace
+  /** Why the place is `never`, if the reason is not that the group refuses this node. */
+  readonly outage?: string
   /**
    * Resolves at the next change of leadership that this node hears of: of the place, of the leader, or of
    * the term. Rejects with the signal's reason when it aborts.

@@ -13,6 +13,7 @@
  *                   producer of the topic was asked on that member
  *  28 clock         answer: u64 milliseconds since 1970 by the member's clock
  *  29 space        answer: u64 free bytes of the disk under the member's data folder, u64 bytes that it keeps free
+ *  35, 36           `GroupLinks.call` within the own group (routing/groups/link-codec.ts)
  *  16 ledger call   as in `ledger-service/leader-calls.ts`
  */
 import { type LogIndex, logIndex, type Millis, type NodeId } from '../base/brand.ts'
@@ -56,9 +57,9 @@ const LEDGER_CALL = 16
 const CHECK_MS_MAX = 2_000
 
 /** A forwarded call has its own deadline inside; this one only frees what nobody waits for any more. */
-const CLIENT_CALL_MS_MAX = POLLING_MS_MAX + 60_000
+export const CLIENT_CALL_MS_MAX = POLLING_MS_MAX + 60_000
 /** Messages that were on their way when their client went are waited for, so that they can be given back. */
-const RECEIVE_LINGER_MS = 1_000
+export const RECEIVE_LINGER_MS = 1_000
 
 /** An administration call as it travels. */
 export interface AdminCall {
@@ -228,11 +229,13 @@ export function decodeTold(body: Uint8Array): ConfigurationAt {
   return { index: logIndex(reader.uint64()), configuration: decodeConfiguration(reader.take(reader.left)) }
 }
 
-function framed(messages: readonly Uint8Array[]): Uint8Array[] {
+/** The response messages of a client call, each after its length. */
+export function framed(messages: readonly Uint8Array[]): Uint8Array[] {
   return messages.flatMap((message) => [new Writer(4).uint32(message.byteLength).done(), message])
 }
 
-function unframed(bytes: Uint8Array): Uint8Array[] {
+/** Reads what `framed` wrote. Throws `BytesError`. */
+export function unframed(bytes: Uint8Array): Uint8Array[] {
   const reader = new Reader(bytes)
   const messages: Uint8Array[] = []
   while (reader.left > 0) messages.push(reader.bytes32())

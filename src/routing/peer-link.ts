@@ -11,6 +11,7 @@ import { BytesError } from '../base/bytes.ts'
 import { type BrokerConfig, splitEndpoint } from '../config/config.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Clock, Logger } from '../base/ports.ts'
+import type { Signal } from '../base/signal.ts'
 import type { IdentityStore } from '../dledger/membership/identity-store.ts'
 import { NEWEST_LEVEL } from '../broker/machine/index.ts'
 import { KnownMembers, type LoggedMembers } from '../dledger/membership/known-members.ts'
@@ -27,6 +28,7 @@ import {
 import type { ConfigurationAt } from '../raft/types.ts'
 import type { StateOptions } from '../dledger/snapshot/state-transfer.ts'
 import { PROGRAM_VERSION } from '../observe/version.ts'
+import { LinkCall } from './groups/link-codec.ts'
 import {
   answerCall,
   decodeTold,
@@ -42,6 +44,8 @@ export interface LinkUser {
   onRaft: PeerHandlers['onRaft']
   onConnection: PeerHandlers['onConnection']
   readonly calls: InternalHandlers
+  /** Answers `GroupLinks.call` from a member of the own group. */
+  readonly groupCall: (kind: number, body: Uint8Array, signal: Signal) => Promise<readonly Uint8Array[]>
   /** The level of formats that the group uses. */
   readonly groupLevel: () => number
 }
@@ -109,6 +113,8 @@ export class PeerLink {
       },
       onCall: (from, kind, body, signal) => {
         if (kind === MEMBERS_CALL) return this.#told(from, body)
+        const isGroupCall = kind === LinkCall.toLeader || kind === LinkCall.toMember
+        if (isGroupCall && this.#user !== null) return this.#user.groupCall(kind, body, signal)
         const handlers = this.#user?.calls ?? recovering(this.#serve, this.#clock)
         return answerCall(handlers, from, kind, body, signal)
       },

@@ -110,7 +110,7 @@ export class Router<
     for (let pauseMs = PAUSE_MS_FIRST; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
       if (patience.over !== undefined) throw this.#overdue(call, attempts, patience.over)
       const place = this.#options.cluster.leaderPlace()
-      if (place === 'never') throw refusedHere(call.head.method, attempts)
+      if (place === 'never') throw refusedHere(call.head.method, attempts, this.#options.cluster.outage)
       const nobody = place === 'nobody'
       if (!nobody) {
         try {
@@ -214,8 +214,12 @@ function mayHaveWorked(method: string, refusal: BrokerError): BrokerError {
 }
 
 /** Its client does better to ask another node at once than to wait here. */
-function refusedHere(method: string, { unknown }: Pick<Attempts<unknown>, 'unknown'>): BrokerError {
-  const message = `${method}: the group does not take this node, ask another one`
+function refusedHere(
+  method: string,
+  { unknown }: Pick<Attempts<unknown>, 'unknown'>,
+  outage = 'the group does not take this node, ask another one',
+): BrokerError {
+  const message = `${method}: ${outage}`
   return new BrokerError('NO_LEADER', message, { outcome: unknown ? 'unknown' : 'none' })
 }
 

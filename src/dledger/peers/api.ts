@@ -15,6 +15,15 @@ import type { PeerTls } from './peer-tls.ts'
 export const PEER_CHANNELS = ['raft', 'beat', 'call', 'bulk'] as const
 export type PeerChannel = (typeof PEER_CHANNELS)[number]
 
+/** The channel of calls between broker groups. It carries neither Raft messages nor the calls within a group. */
+export const CLUSTER_CHANNEL = 'cluster'
+
+/** Names a broker group in a greeting. */
+export interface GroupIdentity {
+  readonly name: string
+  readonly clusterId: string
+}
+
 /** Who opened the connection: `out` this member, `in` the peer. */
 export type Direction = 'out' | 'in'
 
@@ -128,6 +137,8 @@ export interface PeerTransportOptions {
   readonly listen: { readonly host: string; readonly port: number }
   readonly clusterId: string
   readonly group: string
+  /** For a dialer on the `cluster` channel: its own group. `clusterId` and `group` then name the group that it dials. */
+  readonly origin?: GroupIdentity
   readonly identity: PeerIdentity
   /** Program version, for people. */
   readonly version: string

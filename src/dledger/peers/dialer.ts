@@ -6,13 +6,14 @@
 import { connect, type Socket } from 'node:net'
 import { BrokerError } from '../../base/errors.ts'
 import type { Prng } from '../../base/prng.ts'
-import type {
-  CallOptions,
-  Ending,
-  PeerAddress,
-  PeerChannel,
-  PeerHandlers,
-  PeerTransportOptions,
+import {
+  type CallOptions,
+  CLUSTER_CHANNEL,
+  type Ending,
+  type PeerAddress,
+  type PeerChannel,
+  type PeerHandlers,
+  type PeerTransportOptions,
 } from './api.ts'
 import { CallClient } from './call-client.ts'
 import { Connection } from './connection.ts'
@@ -157,7 +158,7 @@ export class Dialer {
   #dial(isFallback = false): void {
     this.#cancelRedial = null
     this.#isHandshakeFailed = false
-    const { ownId, clusterId, group, identity, version } = this.#options
+    const { ownId, clusterId, group, identity, version, origin } = this.#options
     const target = { host: this.#address.host, port: this.#address.port, noDelay: true, lookup }
     const tls = this.#options.tls?.()
     const isTls = tls?.mode === 'required' || (tls?.mode === 'prefer' && !isFallback)
@@ -186,6 +187,7 @@ export class Dialer {
       processId: identity.processId,
       level: identity.level,
       version,
+      ...(origin && { channel: CLUSTER_CHANNEL, fromGroup: origin.name, fromClusterId: origin.clusterId }),
     })
     if (isTls) socket.once('secureConnect', () => connection.send(FrameKind.hello, [hello], 1))
     else connection.send(FrameKind.hello, [hello], 1)

@@ -51,6 +51,9 @@ export interface Hello extends PeerIdentity {
   readonly toId: NodeId
   readonly channel: string
   readonly version: string
+  /** The dialing member's own group, on the `cluster` channel only. */
+  readonly fromGroup?: string
+  readonly fromClusterId?: string
 }
 
 /** The answer of the one who was dialled, with the identity of its own folder. */
@@ -71,7 +74,9 @@ export function encodeHelloReply(reply: HelloReply): Uint8Array {
 /** Reads a greeting. Throws `FrameError` for bytes that are none. */
 export function decodeHello(body: Uint8Array): Hello {
   const { processId, fields } = decoded(helloCodec, body)
+  const origin = { fromGroup: textIn(fields, 'fromGroup'), fromClusterId: textIn(fields, 'fromClusterId') }
   return {
+    ...(origin.fromGroup !== '' && origin),
     processId,
     protocolVersion: wholeIn(fields, 'protocolVersion'),
     clusterId: textIn(fields, 'clusterId'),

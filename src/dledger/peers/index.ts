@@ -5,6 +5,7 @@ export type {
   ConnectionEvent,
   Direction,
   Ending,
+  GroupIdentity,
   PeerAddress,
   PeerChannel,
   PeerGreeting,
@@ -13,6 +14,7 @@ export type {
   PeerTransportOptions,
   Verdict,
 } from './api.ts'
+export type { ClusterChannel, GroupConnection, GroupConnectionEvent } from './cluster-channel.ts'
 export {
   type AppendBytes,
   type DecodedRaft,

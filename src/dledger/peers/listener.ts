@@ -9,6 +9,7 @@ import { messageOf } from '../../base/errors.ts'
 import { RefusalLog } from '../../rpc/limits/refusal-log.ts'
 import { supersededReason, supersedes } from '../membership/cluster-lineage.ts'
 import {
+  CLUSTER_CHANNEL,
   type ConnectionEvent,
   PEER_CHANNELS,
   type PeerGreeting,
@@ -16,10 +17,11 @@ import {
   type PeerTransportOptions,
   type Verdict,
 } from './api.ts'
+import type { ClusterChannel } from './cluster-channel.ts'
 import { Connection } from './connection.ts'
 import { FrameError, FrameKind, linkHash } from './frame-codec.ts'
 import { checkHello, decodeHello, encodeHelloReply, type Hello } from './greeting-codec.ts'
-import { CERTIFICATE_REFUSED, detectTls, TlsAcceptor } from './peer-tls.ts'
+import { CERTIFICATE_REFUSED, clientFault, detectTls, TlsAcceptor } from './peer-tls.ts'
 
 /** How long a socket that came in may take to greet, and a refused one to go. */
 export const GREETING_MS = 3000
@@ -31,6 +33,8 @@ export interface ListenerOwner {
   isMember(id: NodeId): boolean
   /** Takes over an accepted connection. `serial` grows with each socket that came in. */
   accepted(connection: Connection, greeting: PeerGreeting, serial: number): void
+  /** Decides on members of other groups, and takes over their connections. */
+  readonly cluster: Pick<ClusterChannel, 'refusalOf' | 'accepted'>
 }
 
 /** A socket that has not been accepted yet. */
@@ -118,7 +122,7 @@ export class Listener {
     })
     detectTls(socket, (isTls) => {
       if (isTls) this.#secure(stranger)
-      else this.#awaitGreeting(stranger, socket, this.#plaintextRefusal())
+      else this.#awaitGreeting(stranger, socket, () => this.#plaintextRefusal())
     })
   }
 
@@ -138,24 +142,36 @@ export class Listener {
     if (this.#acceptor?.tls !== tls) {
       this.#acceptor = new TlsAcceptor(tls, (from, reason) => this.#tlsRefusals.add({ from, reason }))
     }
-    this.#acceptor.accept(stranger.socket, (socket, fault) =>
-      this.#awaitGreeting(stranger, socket, fault === undefined ? undefined : CERTIFICATE_REFUSED + fault),
+    this.#acceptor.accept(stranger.socket, (socket) =>
+      this.#awaitGreeting(stranger, socket, (group) => {
+        const fault = clientFault(socket, tls, group)
+        return fault === undefined ? undefined : CERTIFICATE_REFUSED + fault
+      }),
     )
   }
 
-  /** With a `refusal`, the greeting is read only to address the answer. */
-  #awaitGreeting(stranger: Stranger, socket: Socket, refusal: string | undefined): void {
+  /** `refusalAs` tells why the client cannot be a member of a group (default: the own) under the TLS settings. */
+  #awaitGreeting(
+    stranger: Stranger,
+    socket: Socket,
+    refusalAs: (group?: string) => string | undefined,
+  ): void {
     const from = socket.remoteAddress
-    if (refusal !== undefined) this.#tlsRefusals.add({ from, reason: refusal })
+    // Logged only if no greeting follows, because a greeting can show that the client is of another group.
+    const ownRefusal = refusalAs()
     const connection = new Connection(socket, {
       frame: (kind, body, link) => {
         const hello = this.#readHello(connection, kind, body, link)
-        if (refusal === undefined) return this.#greeted(stranger, connection, hello)
-        const reply = { accepted: false, reason: refusal, folderRefused: false, ...ANONYMOUS }
-        connection.send(FrameKind.helloReply, [encodeHelloReply(reply)], 1)
-        connection.endAfterSending()
+        const isOfOtherGroup = hello.channel === CLUSTER_CHANNEL
+        const refusal = refusalAs(isOfOtherGroup ? (hello.fromGroup ?? '') : undefined)
+        if (refusal !== undefined) {
+          this.#tlsRefusals.add({ from, reason: refusal })
+          answerAnonymously(connection, refusal)
+        } else if (isOfOtherGroup) this.#greetedByOtherGroup(stranger, connection, hello)
+        else this.#greeted(stranger, connection, hello)
       },
       ended: (ending, reason) => {
+        if (ownRefusal !== undefined) this.#tlsRefusals.add({ from, reason: ownRefusal })
         this.#strangers.delete(stranger)
         this.#options.logger.debug({ from, ending, reason }, 'stranger went')
       },
@@ -172,6 +188,15 @@ export class Listener {
     // The answer is bound to what the greeting claims, so that a refused peer can read why.
     connection.bindOut(linkHash(hello.clusterId, hello.group, hello.toId, hello.fromId))
     return hello
+  }
+
+  #greetedByOtherGroup(stranger: Stranger, connection: Connection, hello: Hello): void {
+    const refusal = this.#owner.cluster.refusalOf(hello)
+    answerAnonymously(connection, refusal)
+    if (refusal !== undefined) return
+    connection.bindIn(linkHash(hello.clusterId, hello.group, hello.fromId, hello.toId))
+    this.#strangers.delete(stranger)
+    this.#owner.cluster.accepted(connection, hello)
   }
 
   #greeted(stranger: Stranger, connection: Connection, hello: Hello): void {
@@ -234,4 +259,11 @@ export class Listener {
     const reply = { accepted, reason, folderRefused, folderId, startCount, processId, level }
     connection.send(FrameKind.helloReply, [encodeHelloReply(reply)], 1)
   }
+}
+
+/** Accepts, or refuses with `refusal` and closes, without revealing this member's identity. */
+function answerAnonymously(connection: Connection, refusal: string | undefined): void {
+  const reply = { accepted: refusal === undefined, reason: refusal ?? '', folderRefused: false, ...ANONYMOUS }
+  connection.send(FrameKind.helloReply, [encodeHelloReply(reply)], 1)
+  if (refusal !== undefined) connection.endAfterSending()
 }

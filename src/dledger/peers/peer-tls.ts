@@ -28,8 +28,8 @@ export interface PeerTls {
   readonly credentials: PeerCredentials
   /** The names that `certificateFault` accepts besides the URI of a member. */
   readonly names: readonly string[]
-  /** Why a certificate with a valid chain is not that of a member of this group; `undefined` if it is. */
-  readonly certificateFault: (certificate: X509Certificate) => string | undefined
+  /** Why a certificate with a valid chain is not that of a member of `group` (default: the own); `undefined` if it is. */
+  readonly certificateFault: (certificate: X509Certificate, group?: string) => string | undefined
 }
 
 const contexts = new WeakMap<PeerCredentials, SecureContext>()
@@ -61,8 +61,16 @@ export function detectTls(socket: Socket, decided: (isTls: boolean) => void): vo
   socket.on('readable', readable)
 }
 
-/** The result of a handshake. With a `fault`, the client is not a member and may only be told so. */
-export type Secured = (socket: TLSSocket, fault: string | undefined) => void
+/** The result of a handshake. The client is not authenticated until `clientFault` has found no fault. */
+export type Secured = (socket: TLSSocket) => void
+
+/** Why the client of an accepted socket is not a member of `group` (default: the own); `undefined` if it is. */
+export function clientFault(socket: TLSSocket, tls: PeerTls, group?: string): string | undefined {
+  const certificate = socket.getPeerX509Certificate()
+  if (certificate === undefined) return 'no certificate was presented'
+  if (!socket.authorized) return `the certificate fails verification (${String(socket.authorizationError)})`
+  return tls.certificateFault(certificate, group)
+}
 
 /** Performs the server side of handshakes with one set of settings. The caller limits their number and duration. */
 export class TlsAcceptor {
@@ -78,7 +86,7 @@ export class TlsAcceptor {
     this.#server = createServer(options, (socket) => {
       const secured = this.#pending.get(endsOf(socket))
       if (secured === undefined) socket.destroy()
-      else secured(socket, this.#faultOf(socket))
+      else secured(socket)
     })
     this.#server.on('tlsClientError', (error, socket) => {
       failed(socket.remoteAddress, tlsErrorText(error))
@@ -94,13 +102,6 @@ export class TlsAcceptor {
       if (this.#pending.get(ends) === secured) this.#pending.delete(ends)
     })
     this.#server.emit('connection', socket)
-  }
-
-  #faultOf(socket: TLSSocket): string | undefined {
-    const certificate = socket.getPeerX509Certificate()
-    if (certificate === undefined) return 'no certificate was presented'
-    if (!socket.authorized) return `the certificate fails verification (${String(socket.authorizationError)})`
-    return this.tls.certificateFault(certificate)
   }
 }
 

@@ -21,6 +21,7 @@ import {
   type PeerTransportOptions,
 } from './api.ts'
 import { CallServer } from './call-server.ts'
+import { ClusterChannel } from './cluster-channel.ts'
 import { type Connection, type ConnectionUser, TICKS_PER_SILENCE } from './connection.ts'
 import { Dialer } from './dialer.ts'
 import { FrameError, FrameKind } from './frame-codec.ts'
@@ -37,6 +38,8 @@ interface Inbound {
 }
 
 export class PeerTransport {
+  /** The connections with other broker groups. */
+  readonly cluster: ClusterChannel
   readonly #options: PeerTransportOptions
   readonly #handlers: PeerHandlers
   readonly #listener: Listener
@@ -62,7 +65,9 @@ export class PeerTransport {
     this.#prng = new Prng(options.seed)
     this.#upgrade = new TlsUpgrade(options, handlers, new Prng(options.seed))
     this.#tls = options.tls?.()
+    this.cluster = new ClusterChannel(options)
     this.#listener = new Listener(options, handlers, {
+      cluster: this.cluster,
       isMember: (id) => this.#dialers.raft.has(id),
       accepted: (connection, greeting, serial) => this.#accepted(connection, greeting, serial),
     })
@@ -119,6 +124,7 @@ export class PeerTransport {
     this.#cancelTick()
     for (const dialer of this.#allDialers()) dialer.stop('the transport closes')
     for (const inbound of this.#allInbound()) inbound.connection.end('local', 'the transport closes')
+    this.cluster.close()
     await this.#listener.close()
   }
 
@@ -138,7 +144,8 @@ export class PeerTransport {
     this.#listener.dropStrangers(reason)
     for (const { connection } of this.#allInbound())
       if (mustClose(connection)) connection.end('local', reason)
-    for (const dialer of this.#allDialers()) {
+    for (const connection of this.cluster.inbound) if (mustClose(connection)) connection.end('local', reason)
+    for (const dialer of [...this.#allDialers(), ...this.cluster.dialers]) {
       const { attempt } = dialer
       if (attempt === null) dialer.kick()
       else if (mustClose(attempt) || (attempt.isTls && next?.mode === 'accept')) dialer.reconnect(reason)
@@ -289,6 +296,7 @@ export class PeerTransport {
       this.#lastTick = now
       for (const dialer of this.#allDialers()) dialer.tick(judge)
       for (const inbound of this.#allInbound()) inbound.connection.tick(judge)
+      this.cluster.tick(judge)
       if (this.#closed) return
       this.#upgrade.tick(this.#allDialers())
       this.#tickLater()

@@ -10,9 +10,11 @@ export interface CallerIdentity {
   readonly user: string
   /** The client's IP address. */
   readonly address: string
+  /** Shows which secret the caller authenticated with (`Principal.identity`). The default is the user's current one. */
+  readonly proof?: string | undefined
 }
 
-/** A call head that can cross to another group. Without `identity` it is the member's own call. */
+/** A call head that can cross to another group. Without `identity` it is anonymous, unless its method is a member's own. */
 export interface GroupCallHead extends CallHead {
   readonly identity?: CallerIdentity | undefined
 }
@@ -25,7 +27,10 @@ export interface GroupLinks {
   leaderOf(group: string): Cluster<GroupCallHead>
   /** False once the group has had no reachable leader for longer than an election takes. Also for the own group. */
   isAvailable(group: string): boolean
-  /** Runs a unary client-port method on a member of the group, for that group alone, and returns the response bytes. */
+  /**
+   * Runs a unary client-port method on a member of the group, for that group alone (`CallContext.forwarded`), and returns
+   * the response bytes. Without `identity` the caller is anonymous. The group may be the own one. Throws `BrokerError`.
+   */
   callMethod(
     group: string,
     path: string,
@@ -33,7 +38,7 @@ export interface GroupLinks {
     identity: CallerIdentity | undefined,
     signal: Signal,
   ): Promise<Uint8Array>
-  /** Runs a call between members, outside access control, on the group's leader or on the member `to`. */
+  /** Runs a call between members, outside access control, on the group's leader or on the member `to`. The group may be the own one. */
   call(
     group: string,
     kind: number,
@@ -45,6 +50,23 @@ export interface GroupLinks {
     kind: number,
     handler: (fromGroup: string, request: Uint8Array, signal: Signal) => Promise<readonly Uint8Array[]>,
   ): void
+}
+
+/** What this member knows about the way to another group. */
+export interface GroupReachability {
+  readonly group: string
+  /** As `GroupLinks.isAvailable`. */
+  readonly isAvailable: boolean
+  /** The leader that this member is connected to; 0 if there is none. */
+  readonly leaderId: number
+  /** The highest term that a connected member reports; 0 if none is connected. */
+  readonly term: number
+  /** The time since this member last had a connection to a leader; 0 while it has one. */
+  readonly leaderlessMs: number
+  /** Why there is no leader connection; empty while there is one. */
+  readonly cause: string
+  /** Whether the leader connection uses TLS. */
+  readonly usesTls: boolean
 }
 
 /** One group's part of a topic. */

@@ -1,0 +1,125 @@
+/** Wires a member's links to the other broker groups of its cluster. */
+import type { AccessControl } from '../auth/access-control.ts'
+import { BrokerError } from '../base/errors.ts'
+import type { Clock, Logger } from '../base/ports.ts'
+import type { Broker } from '../broker/broker.ts'
+import type { BrokerConfig } from '../config/config.ts'
+import type { NameServerClients } from '../namesrv/client.ts'
+import type { GroupCluster } from '../routing/group-cluster.ts'
+import { DirectoryRefresh, type DirectoryRefreshOptions } from '../routing/groups/directory-refresh.ts'
+import type { GroupReport } from '../routing/groups/link-codec.ts'
+import { Links } from '../routing/groups/links.ts'
+import { TopicRouteCache } from '../routing/groups/topic-routes.ts'
+import type { PeerLink } from '../routing/peer-link.ts'
+import type { RunHere } from '../routing/router.ts'
+import type { ByteBudget } from '../rpc/limits/byte-budget.ts'
+import { ForwardedCalls } from './forwarded-calls.ts'
+
+/** A group is unavailable after this many of the longest election timeouts without a leader: one vote may split. */
+const GRACE_ELECTIONS = 2
+const LOOKUP_MS_MAX = 2_000
+
+export interface BrokerGroupsOptions {
+  /** The current configuration. */
+  readonly config: () => BrokerConfig
+  readonly clusterId: string
+  readonly broker: Broker
+  readonly cluster: GroupCluster
+  readonly link: PeerLink
+  readonly access: AccessControl
+  readonly runHere: RunHere
+  /** A read barrier of the own group. */
+  readonly barrier: (signal: AbortSignal) => Promise<void>
+  readonly budget: ByteBudget
+  readonly nameServers: NameServerClients
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+export class MemberBrokerGroups {
+  readonly links: Links
+  readonly routes: TopicRouteCache
+  readonly forwarded: ForwardedCalls
+  readonly #options: BrokerGroupsOptions
+  readonly #stop = new AbortController()
+  #refreshing: Promise<void> = Promise.resolve()
+
+  constructor(options: BrokerGroupsOptions) {
+    const { broker, cluster, link, access } = options
+    const { group, id, raft } = options.config()
+    this.#options = options
+    this.forwarded = new ForwardedCalls(group, access, options.runHere)
+    this.links = new Links({
+      ownGroup: group,
+      self: () => ({ id, peer: link.members.members.find((member) => member.id === id)?.peer ?? '' }),
+      directory: () => broker.brokerGroups,
+      transport: link.transport,
+      own: { leaderPlace: () => cluster.leaderPlace(), leaderId: () => broker.ledger.role.leader },
+      services: this.forwarded,
+      report: () => this.#report(),
+      proofOf: (user) => access.proofOf(user),
+      budget: options.budget,
+      graceMs: GRACE_ELECTIONS * raft.electionTicksMax * raft.tickMs,
+      clock: options.clock,
+      logger: options.logger,
+    })
+    this.routes = new TopicRouteCache({
+      links: this.links,
+      view: broker.machine,
+      barrier: options.barrier,
+      clock: options.clock,
+    })
+    broker.brokerGroups.onChange(() => this.links.followDirectory())
+  }
+
+  /** Call it once the peer port listens and the methods are served. */
+  start(): void {
+    const { broker, clock, logger } = this.#options
+    this.links.start()
+    const refresh = new DirectoryRefresh({
+      links: this.links,
+      ownReport: () => this.#report(),
+      changes: broker.clusterChanges,
+      lookUp: () => this.#lookUp(),
+      clock,
+      logger,
+    })
+    this.#refreshing = refresh.run(this.#stop.signal)
+  }
+
+  /** Resolves when the refresh has ended, which may take until the broker has closed. */
+  close(): Promise<void> {
+    this.#stop.abort(new BrokerError('CLOSED', 'the member stops'))
+    this.routes.close()
+    this.links.close()
+    return this.#refreshing
+  }
+
+  #report(): GroupReport {
+    const { broker, clusterId, link } = this.#options
+    return {
+      clusterId,
+      term: broker.ledger.role.term,
+      isLeading: broker.ledger.leading,
+      state: broker.brokerGroups.groups.get(this.links.ownGroup)?.state ?? 'active',
+      members: link.members.members.map(({ id, peer, client }) => ({ id, peer, client })),
+    }
+  }
+
+  /** Asks every name server, because one that has just restarted knows only some groups. */
+  async #lookUp(): ReturnType<DirectoryRefreshOptions['lookUp']> {
+    const { cluster, nameServers } = this.#options.config()
+    const options = { timeoutMs: LOOKUP_MS_MAX, signal: this.#stop.signal }
+    const answers = await Promise.allSettled(
+      nameServers.map((address) =>
+        this.#options.nameServers.call(address, 'DescribeCluster', { cluster }, options),
+      ),
+    )
+    return answers
+      .flatMap((answer) => (answer.status === 'fulfilled' ? answer.value.groups : []))
+      .map(({ group, members }) => ({
+        name: group,
+        members: members.map(({ id, peerEndpoint }) => ({ id, peer: peerEndpoint })),
+      }))
+  }
+}

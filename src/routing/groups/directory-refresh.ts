@@ -1,0 +1,102 @@
+/**
+ * Keeps the recorded groups current. The leader writes each group's own report into the log, so that a restart needs no
+ * name server. Any member asks the name servers for the addresses of a group that it cannot reach.
+ */
+import type { GroupMember, KnownGroup } from '../../base/broker-groups.ts'
+import { BrokerError } from '../../base/errors.ts'
+import type { Clock, Logger } from '../../base/ports.ts'
+import type { ClusterChanges } from '../../broker/groups/cluster-changes.ts'
+import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
+import type { GroupReport, MemberAddress } from './link-codec.ts'
+import type { Links } from './links.ts'
+
+export const REFRESH_MS = 1_000
+/** The name servers are asked at most this often. */
+export const LOOKUP_PERIOD_MS = 5_000
+
+export interface DirectoryRefreshOptions {
+  readonly links: Pick<Links, 'ownGroup' | 'directory' | 'isAvailable' | 'leaderReport' | 'hint'>
+  readonly ownReport: () => GroupReport
+  readonly changes: Pick<ClusterChanges, 'setGroup' | 'updateGroup'>
+  /** The members of each group as the name servers know them. Throws `BrokerError`. */
+  readonly lookUp: () => Promise<
+    readonly { readonly name: string; readonly members: readonly MemberAddress[] }[]
+  >
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+export class DirectoryRefresh {
+  readonly #options: DirectoryRefreshOptions
+  /** The records that differed from their reports in the previous round. */
+  #outdated: ReadonlySet<KnownGroup> = new Set()
+  #lookupDueMono = 0
+
+  constructor(options: DirectoryRefreshOptions) {
+    this.#options = options
+  }
+
+  /** Resolves after the signal has aborted. */
+  async run(signal: AbortSignal): Promise<void> {
+    // Separate loops, so that a silent name server delays no write.
+    await Promise.all([
+      this.#repeat(() => this.#record(), signal),
+      this.#repeat(() => this.#lookUp(), signal),
+    ])
+  }
+
+  async #repeat(round: () => Promise<void>, signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      try {
+        await this.#options.clock.sleep(REFRESH_MS, signal)
+        await round()
+      } catch (error) {
+        if (signal.aborted && error === signal.reason) return
+        if (!(error instanceof BrokerError)) throw error
+        this.#options.logger.debug({ error: error.message }, 'broker groups not refreshed')
+      }
+    }
+  }
+
+  /** A difference must last a round, because a cluster-wide command changes the groups one after another. */
+  async #record(): Promise<void> {
+    const { links, changes, logger } = this.#options
+    const previous = this.#outdated
+    const outdated = new Set<KnownGroup>()
+    this.#outdated = outdated
+    if (links.directory.groups.size === 0 || !this.#options.ownReport().isLeading) return
+    for (const known of links.directory.groups.values()) {
+      const report =
+        known.name === links.ownGroup ? this.#options.ownReport() : links.leaderReport(known.name)
+      if (report === undefined) continue
+      const { clusterId, state, members } = report
+      const isSuccessor = supersedes(clusterId, known.clusterId)
+      const hasMoved = textOf(members) !== textOf(known.members)
+      if (!isSuccessor && (clusterId !== known.clusterId || (!hasMoved && state === known.state))) continue
+      outdated.add(known)
+      if (!previous.has(known)) continue
+      if (isSuccessor) await changes.setGroup({ name: known.name, clusterId, members, state }, links.ownGroup)
+      else
+        await changes.updateGroup(known, {
+          ...(hasMoved && { members }),
+          ...(state !== known.state && { state }),
+        })
+      logger.info({ brokerGroup: known.name, clusterId, state, members }, 'broker group record updated')
+    }
+  }
+
+  async #lookUp(): Promise<void> {
+    const { links, clock } = this.#options
+    const isLost = (name: string): boolean => name !== links.ownGroup && !links.isAvailable(name)
+    if (clock.mono() < this.#lookupDueMono || ![...links.directory.groups.keys()].some(isLost)) return
+    this.#lookupDueMono = clock.mono() + LOOKUP_PERIOD_MS
+    for (const { name, members } of await this.#options.lookUp()) if (isLost(name)) links.hint(name, members)
+  }
+}
+
+function textOf(members: readonly GroupMember[]): string {
+  return members
+    .map(({ id, peer, client }) => `${id} ${peer} ${client}`)
+    .sort()
+    .join()
+}
