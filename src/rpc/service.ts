@@ -46,6 +46,18 @@ export class GrpcFailure extends Error {
   }
 }
 
+/** The caller of a forwarded call, as the member that received it reports it. */
+export interface ForwardedCaller {
+  /** The broker group of that member. */
+  readonly group: string
+  /** Empty for a caller without credentials. */
+  readonly user: string
+  /** The client's IP address. */
+  readonly address: string
+  /** `secretProof` of the secret that the caller authenticated with. */
+  readonly proof: string
+}
+
 /** What a handler may know about its call. Everything is worked out only when it is asked for. */
 export interface CallContext {
   /** The value of a metadata entry by its lower-case name; the first one when there are several. */
@@ -64,6 +76,11 @@ export interface CallContext {
   readonly clientCertificate?: X509Certificate | undefined
   /** The same object for all calls of one connection: the key of a `WeakMap` that caches per connection. */
   readonly connection?: object
+  /**
+   * Present if a member forwarded the call on a caller's behalf. The method must then act on its own broker group alone.
+   * No client can set it.
+   */
+  readonly forwarded?: ForwardedCaller
 }
 
 /**
