@@ -6,30 +6,32 @@
 import { BrokerError } from '../base/errors.ts'
 import { topicMissing } from '../broker/catalog/name-resolver.ts'
 import { acceptedTypes } from '../broker/machine/index.ts'
-import type { CallHead } from '../routing/call-head.ts'
-import type { Deadline } from '../routing/deadline.ts'
-import type { TopicRoute } from '../routing/groups/api.ts'
+import { Deadline } from '../routing/deadline.ts'
+import type { GroupCallHead, TopicRoute } from '../routing/groups/api.ts'
 import type { GroupRouters } from '../routing/groups/group-routers.ts'
+import type { RoutedCall } from '../routing/router.ts'
 import { NO_CREATE } from './access/confinement.ts'
 import { routeRequests, routeResponses } from './codecs.ts'
 import type { LeaderContext } from './leader-context.ts'
 import { checkTopic } from './names.ts'
-import { brokerOf, createOnce } from './query-route.ts'
+import { brokerOf } from './query-route.ts'
 import { OK } from './status.ts'
+
+/** The share of the remaining time that an automatic creation may take. The rest is for the lookup after it. */
+const CREATE_SHARE = 0.7
 
 /** The response. Throws `Refusal`, TOPIC_NOT_FOUND, and NO_LEADER if only a group that is down could have the topic. */
 export async function clusterRoute(
   groups: GroupRouters,
   context: LeaderContext,
-  head: CallHead,
-  request: Uint8Array,
-  deadline: Deadline,
+  call: RoutedCall<GroupCallHead>,
 ): Promise<Uint8Array> {
-  const { topic, endpoints } = routeRequests.decode(request)
+  const { topic, endpoints } = routeRequests.decode(call.request)
   const name = checkTopic(topic?.name)
   const { shards } =
-    (await deadline.wait(groups.routeOf(name, deadline.signal))) ??
-    (await deadline.wait(create(groups, context, head, name, deadline)))
+    groups.routes.cached(name) ??
+    (await groups.lookUpFor(name, call)) ??
+    (await create(groups, context, name, call))
   const messageQueues = shards.flatMap(({ group, queueCount, messageType, permission }) => {
     const broker = brokerOf({ brokerName: group, advertised: context.advertised }, endpoints)
     const acceptMessageTypes = acceptedTypes(messageType)
@@ -44,19 +46,37 @@ export async function clusterRoute(
   return routeResponses.encode({ status: OK, messageQueues })
 }
 
-/** Runs only after every group has denied the topic, so it cannot give a second placement to one that exists. */
+/**
+ * Runs only after every group has denied the topic. The leader of each active group creates its own shard, under its own
+ * configuration and policies. An automatic topic is NORMAL and has no placement, so concurrent creations agree.
+ */
 async function create(
-  { routes }: GroupRouters,
-  { createTopic }: LeaderContext,
-  head: CallHead,
+  groups: GroupRouters,
+  { createTopic, clock }: LeaderContext,
   name: string,
-  deadline: Deadline,
+  call: RoutedCall<GroupCallHead>,
 ): Promise<TopicRoute> {
   if (createTopic === null) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(name))
-  if (head.isConfined === true)
+  if (call.head.isConfined === true)
     throw new BrokerError('TOPIC_NOT_FOUND', `${NO_CREATE}: ${topicMissing(name)}`)
-  await createOnce(createTopic, name)
-  const route = await routes.lookUp(name, deadline.signal)
-  if (route === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(name))
-  return route
+  const dueMono = clock.mono() + call.patience.remainingMs() * CREATE_SHARE
+  const createIn = async (group: string): Promise<BrokerError | undefined> => {
+    const patience = new Deadline(clock, dueMono)
+    try {
+      await groups.routerOf(group).call({ ...call, patience })
+      return undefined
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error
+      return error
+    } finally {
+      patience.close()
+    }
+  }
+  const active = [...groups.links.directory.groups.values()].filter(({ state }) => state === 'active')
+  const failures = await Promise.all(active.map((group) => createIn(group.name)))
+  const route = await groups.lookUpFor(name, call)
+  if (route !== undefined) return route
+  throw (
+    failures.find((error) => error !== undefined) ?? new BrokerError('TOPIC_NOT_FOUND', topicMissing(name))
+  )
 }

@@ -258,19 +258,21 @@ export class Proxy {
 
   async #clusterRoute(groups: GroupRouters, call: CallContext, request: Uint8Array): Promise<Uint8Array> {
     const { context } = this.#options
-    const deadline = new Deadline(context.clock, dueMonoOf(call.deadlineMono, context.clock.mono()))
+    const patience = new Deadline(context.clock, dueMonoOf(call.deadlineMono, context.clock.mono()))
     try {
       const caller = this.#access.identify(call)
-      const head = this.#access.confine(headOf(caller, 'queryRoute', NOTHING), caller, request)
-      this.#life.seen(caller)
-      this.#calls.enter(request.byteLength)
-      return await clusterRoute(groups, context, head, request, deadline).finally(() =>
-        this.#calls.leave(request.byteLength),
+      const head = this.#access.confine(
+        headOf(caller, 'queryRoute', this.#requestKeys.next()),
+        caller,
+        request,
       )
+      this.#life.seen(caller)
+      const how = { admission: this.#calls, reserveMs: 0, repeatable: true, abortable: false }
+      return await clusterRoute(groups, context, { head, request, patience, ...how })
     } catch (error) {
       return this.#refusal('queryRoute', request, error)
     } finally {
-      deadline.close()
+      patience.close()
     }
   }
 
@@ -303,7 +305,7 @@ export class Proxy {
       const ask = async (asked: Uint8Array): Promise<Uint8Array> => {
         const call = { head, request: asked, patience, ...how }
         const { joined } = this
-        return firstOf(await (joined ? routeProducerCall(joined, clock, call) : this.#router.call(call)))
+        return firstOf(await (joined ? routeProducerCall(joined, call) : this.#router.call(call)))
       }
       const groups = method === 'sendMessage' ? messageGroupsOf(request, caller.clientId) : []
       return groups.length === 0 ? await ask(request) : await this.#inOrder(groups, request, patience, ask)

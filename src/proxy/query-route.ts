@@ -32,10 +32,6 @@ export function routeHere(context: LeaderContext, request: Uint8Array): Uint8Arr
 async function topicAtLeader(context: LeaderContext, name: string, isConfined: boolean): Promise<TopicView> {
   const known = context.view.topic(name) ?? (await confirmedTopic(context, name))
   if (known !== undefined) return known
-  // The caller's member has not applied the join yet. This group can neither deny the topic nor create it alone.
-  if (context.view.brokerGroups.own !== undefined) {
-    throw new BrokerError('BUSY', 'the broker group has just joined a cluster, try again')
-  }
   if (context.createTopic !== null && isConfined) {
     throw new BrokerError('TOPIC_NOT_FOUND', `${NO_CREATE}: ${topicMissing(name)}`)
   }
@@ -46,7 +42,7 @@ async function topicAtLeader(context: LeaderContext, name: string, isConfined: b
 }
 
 /** Two routes may ask for the same new topic at once. */
-export async function createOnce(create: (name: string) => Promise<unknown>, name: string): Promise<void> {
+async function createOnce(create: (name: string) => Promise<unknown>, name: string): Promise<void> {
   try {
     await create(name)
   } catch (error) {

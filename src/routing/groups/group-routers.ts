@@ -3,7 +3,7 @@ import { broken } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
-import { Router } from '../router.ts'
+import { type RoutedCall, Router } from '../router.ts'
 import type { GroupCallHead, GroupLinks } from './api.ts'
 import type { MergedRoute } from './topic-routes-merge.ts'
 import type { TopicRouteCache } from './topic-routes.ts'
@@ -54,6 +54,21 @@ export class GroupRouters {
   /** The cached route, or the result of a lookup. Throws as `TopicRoutes.lookUp`. */
   async routeOf(topic: string, signal: Signal): Promise<MergedRoute | undefined> {
     return this.routes.cached(topic) ?? (await this.routes.lookUp(topic, signal))
+  }
+
+  /** Looks a route up after a pause, within a call's deadline. The call counts as under way, because its bytes are held. */
+  async lookUpFor(
+    topic: string,
+    { admission, patience, request }: RoutedCall<GroupCallHead>,
+    pauseMs = 0,
+  ): Promise<MergedRoute | undefined> {
+    admission.enter(request.byteLength)
+    try {
+      if (pauseMs > 0) await this.#clock.sleep(pauseMs, patience.signal)
+      return await patience.wait(this.routes.lookUp(topic, patience.signal))
+    } finally {
+      admission.leave(request.byteLength)
+    }
   }
 
   #open(group: string): Router<GroupCallHead> {

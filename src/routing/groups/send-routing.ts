@@ -3,7 +3,6 @@
  * outcome `none`, so one call never stores a message in two groups.
  */
 import { BrokerError } from '../../base/errors.ts'
-import type { Clock } from '../../base/ports.ts'
 import { topicMissing } from '../../broker/catalog/name-resolver.ts'
 import { isMomentary, isPassing } from '../retry.ts'
 import type { RoutedCall } from '../router.ts'
@@ -25,18 +24,17 @@ type Send = RoutedCall<GroupCallHead>
  */
 export async function routeSend(
   groups: GroupRouters,
-  clock: Clock,
   target: SendTarget,
   call: Send,
 ): Promise<readonly Uint8Array[]> {
-  let route = groups.routes.cached(target.topic) ?? (await lookUp(groups, clock, target.topic, call, 0))
+  let route = groups.routes.cached(target.topic) ?? (await lookUp(groups, target.topic, call, 0))
   for (let pauseMs = 0; ; pauseMs = Math.min(Math.max(2 * pauseMs, PAUSE_MS_FIRST), PAUSE_MS_MAX)) {
     try {
       return await sendToAny(groups, target, candidatesOf(target, route, groups.links), call)
     } catch (error) {
       const isFenced = isRefusal(error) && error.code === 'WRONG_BROKER_GROUP'
       if (!isFenced || call.patience.remainingMs() < pauseMs + ATTEMPT_MS_MIN) throw error
-      route = await lookUp(groups, clock, target.topic, call, pauseMs)
+      route = await lookUp(groups, target.topic, call, pauseMs)
       if (call.patience.remainingMs() < ATTEMPT_MS_MIN) throw error
     }
   }
@@ -70,21 +68,13 @@ function isRefusal(error: unknown): error is BrokerError {
   return (isPassing(error) || isMomentary(error)) && error.outcome === 'none'
 }
 
-/** The current route, after a pause. The send counts as under way meanwhile, because its bytes are held. */
 async function lookUp(
-  { routes }: GroupRouters,
-  clock: Clock,
+  groups: GroupRouters,
   topic: string,
-  { admission, patience, request }: Send,
+  call: Send,
   pauseMs: number,
 ): Promise<MergedRoute> {
-  admission.enter(request.byteLength)
-  try {
-    if (pauseMs > 0) await clock.sleep(pauseMs, patience.signal)
-    const route = await patience.wait(routes.lookUp(topic, patience.signal))
-    if (route === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(topic))
-    return route
-  } finally {
-    admission.leave(request.byteLength)
-  }
+  const route = await groups.lookUpFor(topic, call, pauseMs)
+  if (route === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(topic))
+  return route
 }

@@ -12,7 +12,6 @@ import {
   routeResponses,
 } from '../../../src/proxy/codecs.ts'
 import { runLeaderCall } from '../../../src/proxy/leader-calls.ts'
-import type { LeaderContext } from '../../../src/proxy/leader-context.ts'
 import { Proxy } from '../../../src/proxy/proxy.ts'
 import { Code, MessageType, TransactionResolution } from '../../../src/rpc/generated/apache-enums.ts'
 import type { SendMessageResponse } from '../../../src/rpc/generated/apache-service.ts'
@@ -24,6 +23,7 @@ import {
   FakeCluster,
   sendBytes,
   systemOf,
+  TOPIC,
   v2,
   world,
 } from '../support/facade-world.ts'
@@ -53,12 +53,16 @@ function keyOf(group: string): string {
   return IDS.find((key) => ownerOf(key, NAMES) === group) ?? ''
 }
 
-function setUp(placement?: Placement, changes: Partial<LeaderContext> = {}) {
+function setUp(placement?: Placement, autoCreate = false) {
   const net = new RoutesWorld(NAMES)
   /** The group of each attempt that reached a leader. */
   const attempts: string[] = []
   const open = (name: string) => {
-    const leader = world({ brokerName: name, clock: net.clock, ...changes })
+    const create = async (topic: string): Promise<void> => {
+      net.group(name).topics.set(topic, topicOf(1))
+      leader.view.topicsByName.set(topic, { ...TOPIC, name: topic })
+    }
+    const leader = world({ brokerName: name, clock: net.clock, createTopic: autoCreate ? create : null })
     leader.view.brokerGroups = { ...net.directory, own: net.directory.groups.get(name) }
     const cluster = new FakeCluster('elsewhere')
     cluster.onCall = (head, request, signal) => {
@@ -308,20 +312,17 @@ describe('QueryRoute', () => {
     expect(await route(cluster, 'orders')).toEqual(before)
   })
 
-  test('creates a topic only after every group has denied it', async () => {
-    const created: string[] = []
-    const cluster = setUp(undefined, {
-      createTopic: async (name) => {
-        created.push(name)
-        for (const group of NAMES) cluster.net.group(group).topics.set(name, topicOf(1))
-      },
-    })
+  test('creates a topic in the active groups, and only after every group has denied it', async () => {
+    const cluster = setUp(undefined, true)
+    const groupsOf = async (name: string) =>
+      (await route(cluster, name)).messageQueues.map(({ broker }) => broker?.name)
     cluster.net.group('c').topics.set('remote', topicOf(1))
-    expect((await route(cluster, 'remote')).messageQueues).toHaveLength(1)
-    expect((await route(cluster, 'new')).messageQueues).toHaveLength(3)
+    cluster.net.setState('b', 'draining')
+    expect(await groupsOf('remote')).toEqual(['c'])
+    expect(await groupsOf('new')).toEqual(['a', 'c'])
     cluster.kill('c')
     expect((await route(cluster, 'other')).status?.code).toBe(Code.INTERNAL_SERVER_ERROR)
-    expect(created).toEqual(['new'])
+    expect([...cluster.net.group('a').topics.keys()]).toEqual(['orders', 'new'])
   })
 
   test('denies a topic that no group has', async () => {

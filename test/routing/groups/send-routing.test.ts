@@ -1,0 +1,63 @@
+import { expect, test } from 'vitest'
+import { Admission } from '../../../src/routing/admission.ts'
+import { Deadline } from '../../../src/routing/deadline.ts'
+import { GroupRouters } from '../../../src/routing/groups/group-routers.ts'
+import { routeSend } from '../../../src/routing/groups/send-routing.ts'
+import { Router } from '../../../src/routing/router.ts'
+import { FakeCluster, headFor } from '../../proxy/support/facade-world.ts'
+import { RoutesWorld, topicOf } from './routes-world.ts'
+
+/** Sends from group `a`. Each leader answers with the name of its group. */
+function setUp(holders: readonly string[]) {
+  const world = new RoutesWorld(['a', 'b', 'c', 'd'])
+  for (const name of holders) world.group(name).topics.set('t', topicOf(1))
+  world.leaderOf = (name) => {
+    const cluster = new FakeCluster('elsewhere')
+    cluster.onCall = async () => [Buffer.from(name)]
+    return cluster
+  }
+  const { clock } = world
+  const own = new Router({ cluster: world.leaderOf('a'), clock, runHere: () => expect.unreachable() })
+  const groups = new GroupRouters(world.group('a'), own, clock)
+  const admission = new Admission(2, 1_000)
+  const send = async (spread: number): Promise<string> => {
+    const patience = new Deadline(clock, clock.mono() + 2_500)
+    const how = { admission, reserveMs: 0, repeatable: true, abortable: false }
+    const call = { head: headFor('sendMessage'), request: new Uint8Array(10), patience, ...how }
+    const reply = await routeSend(groups, { topic: 't', orderedKeys: [], spread }, call).finally(() =>
+      patience.close(),
+    )
+    return Buffer.concat(reply).toString()
+  }
+  return { world, groups, admission, send }
+}
+
+test('a group that gets the topic takes its share within one route period, and no send moves elsewhere', async () => {
+  const { world, send } = setUp(['a', 'b', 'c'])
+  const homes = async (): Promise<string[]> => {
+    const found = []
+    for (let spread = 0; spread < 1_000; spread++) found.push(await send(spread))
+    return found
+  }
+  const before = await homes()
+  world.group('d').topics.set('t', topicOf(1))
+  await world.pass(1_000)
+  const moved = (await homes()).filter((home, i) => home !== before[i])
+  expect(new Set(moved)).toEqual(new Set(['d']))
+  expect(Math.abs(moved.length - 250)).toBeLessThan(50)
+})
+
+test('sends that wait for a route count against the admission limit', async () => {
+  const { world, admission, send } = setUp(['b'])
+  world.group('c').health = 'hung'
+  const results = await world.finish(Promise.allSettled([send(1), send(2), send(3)]))
+  expect(results).toMatchObject([{ value: 'b' }, { value: 'b' }, { reason: { code: 'BUSY' } }])
+  expect(admission.count).toBe(0)
+})
+
+test('a group that was removed has no router', () => {
+  const { world, groups } = setUp([])
+  expect(groups.routerOf('b')).toBe(groups.routerOf('b'))
+  world.setState('b', 'removed')
+  expect(() => groups.routerOf('b')).toThrow('broker group "b" is not in the cluster')
+})
