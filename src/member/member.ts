@@ -54,6 +54,7 @@ import { queryMethods } from '../admin/grpc/query-service.ts'
 import { transactionsMethods } from '../admin/grpc/transactions-service.ts'
 import { Administration } from '../admin/administration.ts'
 import { localClients } from '../proxy/session/local-clients.ts'
+import { ClusterCheckRelay } from '../routing/groups/check-back.ts'
 import { ProducerRelay } from '../routing/producer-relay.ts'
 
 /** What is in the log of a leader that stops gets this long to be answered before another one is to lead. */
@@ -132,7 +133,7 @@ class Member implements RunningMember {
   readonly #groups: MemberBrokerGroups
   readonly #proxy: Proxy
   readonly #sharedNames: SharedNames
-  readonly #relay: ProducerRelay
+  readonly #relay: ClusterCheckRelay
   readonly #ledgers: MemberLedgers
   #queries: MemberQueries | null = null
   readonly #connections: ConnectionMonitor
@@ -244,7 +245,11 @@ class Member implements RunningMember {
       clock,
       logger: logger.child({ part: 'clients' }),
     })
-    this.#relay = new ProducerRelay({ ownId: this.#ownId, members, commands: this.#proxy.commands, calls })
+    this.#relay = new ClusterCheckRelay({
+      links: this.#groups.links,
+      local: new ProducerRelay({ ownId: this.#ownId, members, commands: this.#proxy.commands, calls }),
+      isEnforcing: () => this.#access.control.mode === 'enforce',
+    })
     this.#scrub = openScrub(config, storage, clock, logger.child({ part: 'log' }))
     this.#ledgers = openLedgers({
       view: storage.ledgers,
