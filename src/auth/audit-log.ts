@@ -15,6 +15,8 @@ export interface AuditedCall {
   /** The caller's IP address. */
   readonly address: string
   readonly method: string
+  /** The broker group whose member forwarded the call. */
+  readonly via?: string
 }
 
 /** An administrative call that has ended. */

@@ -4,6 +4,7 @@ import { BrokerError, type ErrorCode, messageOf } from '../base/errors.ts'
 import { type CallContext, GrpcCode, GrpcFailure } from '../rpc/service.ts'
 import { failureOf } from '../rpc/status.ts'
 import type { AccessControl } from './access-control.ts'
+import type { AuditedCall } from './audit-log.ts'
 import { authenticateCall } from './grpc-caller.ts'
 import type { Permission } from './permission.ts'
 import type { Principal } from './principal.ts'
@@ -87,7 +88,7 @@ export class MethodGate {
   /** Audits a refusal. Returns whether the call has to end. */
   refuses(context: CallContext, refusal: AccessRefusal): boolean {
     const isEnforced = this.control.mode === 'enforce'
-    this.control.audit.refused({ address: hostOf(context.peer), method: this.path }, refusal, isEnforced)
+    this.control.audit.refused(this.#audited(context), refusal, isEnforced)
     return isEnforced
   }
 
@@ -96,7 +97,7 @@ export class MethodGate {
     const change = this.rule?.change
     if (change === undefined) return
     const resource = describe(change, request)
-    this.control.audit.changed({ user, address: hostOf(context.peer), method: this.path, resource, result })
+    this.control.audit.changed({ user, ...this.#audited(context), resource, result })
   }
 
   /** The response that reports a refusal. Throws `GrpcFailure` if the protocol has none. */
@@ -104,6 +105,10 @@ export class MethodGate {
     const encode = this.rule?.refusal
     if (encode === undefined) throw failureOfRefusal(refusal, hasRun)
     return encode(refusal, request)
+  }
+
+  #audited({ peer, forwarded }: CallContext): AuditedCall {
+    return { address: hostOf(peer), method: this.path, ...(forwarded && { via: forwarded.group }) }
   }
 }
 

@@ -5,7 +5,7 @@ import { BrokerError } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { Aborter, type Signal } from '../../base/signal.ts'
 import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
-import type { CallOptions, PeerTransport } from '../../dledger/peers/index.ts'
+import type { CallOptions, ClusterChannel, PeerTransport } from '../../dledger/peers/index.ts'
 import type { Cluster } from '../cluster.ts'
 import { CLIENT_CALL_MS_MAX, RECEIVE_LINGER_MS, unframed } from '../internal-calls.ts'
 import type { CallerIdentity, GroupCallHead, GroupLinks, GroupReachability } from './api.ts'
@@ -31,7 +31,9 @@ export interface LinksOptions extends Pick<LinkServerOptions, 'services' | 'repo
   readonly ownGroup: string
   readonly self: () => MemberAddress
   readonly directory: () => GroupDirectory
-  readonly transport: Pick<PeerTransport, 'cluster' | 'call'>
+  readonly transport: Pick<PeerTransport, 'call'> & {
+    readonly cluster: Pick<ClusterChannel, 'serve' | 'dial' | 'groupsChanged'>
+  }
   /** The own group's leadership. */
   readonly own: Pick<Cluster, 'leaderPlace'> & { leaderId(): NodeId | 0 }
   /** The proof of a user's current secret, for an identity that has none. */

@@ -260,7 +260,7 @@ export class RemoteGroup {
     }
   }
 
-  /** The member that says that it leads, unless another one reports a later term or a successor cluster. */
+  /** The member that says that it leads, unless another one leads a later term or is of a successor cluster. */
   #findLeader(): MemberLink | undefined {
     const isOutdated = (report: GroupReport): boolean =>
       supersedes(this.#known.clusterId, report.clusterId) ||
@@ -338,7 +338,7 @@ function isSame(one: MemberAddress, other: MemberAddress): boolean {
 }
 
 function isLater(one: GroupReport, other: GroupReport): boolean {
-  return one.clusterId === other.clusterId
-    ? one.term > other.term
-    : supersedes(one.clusterId, other.clusterId)
+  if (one.clusterId !== other.clusterId) return supersedes(one.clusterId, other.clusterId)
+  // A candidate that is cut off from its group can have a later term than the leader.
+  return one.isLeading && one.term > other.term
 }

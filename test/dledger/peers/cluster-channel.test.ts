@@ -1,0 +1,151 @@
+/** Who is admitted on the `cluster` channel, over real sockets. Member A is of group g, and member B of group h. */
+import { beforeAll, expect, test } from 'vitest'
+import type { NodeId } from '../../../src/base/brand.ts'
+import {
+  GROUP_CONNECTIONS_MAX,
+  type GroupConnectionEvent,
+} from '../../../src/dledger/peers/cluster-channel.ts'
+import type { PeerCredentials, PeerTls } from '../../../src/dledger/peers/peer-tls.ts'
+import { memberCertificateFault } from '../../../src/rpc/tls/member-certificate.ts'
+import { createPki, memberOf } from '../../support/test-pki.ts'
+import { A, B, Net, until } from './harness.ts'
+
+type Mode = PeerTls['mode'] | 'off'
+type Kind = 'g' | 'h' | 'third' | 'otherCluster' | 'client' | 'listed'
+
+let certificates: Record<Kind, PeerCredentials>
+
+beforeAll(async () => {
+  const pki = await createPki()
+  certificates = {
+    g: await pki.issue(memberOf('c', 'g')),
+    h: await pki.issue(memberOf('c', 'h')),
+    third: await pki.issue(memberOf('c', 'i')),
+    otherCluster: await pki.issue(memberOf('d', 'g')),
+    client: await pki.issue({ type: 'client', name: 'dledger://c/g/member' }),
+    listed: await pki.issue({ type: 'server', hosts: ['vm.example'] }),
+  }
+}, 120_000)
+
+interface Side {
+  mode?: Mode
+  kind?: Kind
+  clusterId?: string
+}
+
+async function start(net: Net, from: Side = {}, to: Side = {}) {
+  const open = (id: NodeId, group: 'g' | 'h', side: Side) => {
+    const credentials = certificates[side.kind ?? group]
+    const tls = (): PeerTls | undefined =>
+      side.mode === undefined || side.mode === 'off'
+        ? undefined
+        : {
+            mode: side.mode,
+            credentials,
+            names: [],
+            certificateFault: (one, of = group) => memberCertificateFault(one, { cluster: 'c', group: of }),
+          }
+    const clusterId = side.clusterId ?? `id-${group}`
+    return net.start(id, { group, clusterId, members: [], tls, silenceMs: 4_000, connectTimeoutMs: 10_000 })
+  }
+  const [a, b] = [await open(A, 'g', from), await open(B, 'h', to)]
+  const recorded = new Map([['g', 'id-g']])
+  b.transport.cluster.serve({
+    clusterIdOf: (group) => recorded.get(group),
+    onCall: async (group, kind) => [Buffer.from(`${group} ${kind}`)],
+    onAccepted: () => undefined,
+  })
+  const events: GroupConnectionEvent[] = []
+  const dial = () =>
+    a.transport.cluster.dial(
+      { name: 'h', clusterId: 'id-h' },
+      { id: B, host: '127.0.0.1', port: b.transport.port },
+      (event) => events.push(event),
+    )
+  const saw = (pattern: RegExp) =>
+    until(() => events.some((event) => pattern.test(JSON.stringify(event))), String(pattern))
+  return { a, b, recorded, events, dial, saw }
+}
+
+test.each<[Mode, Mode, boolean]>([
+  ['off', 'off', false],
+  ['accept', 'prefer', false],
+  ['prefer', 'off', false],
+  ['prefer', 'accept', true],
+  ['required', 'required', true],
+])('a member in mode %s calls one in mode %s, and never its handlers for peers', async (from, to, isTls) => {
+  await using net = await Net.of(A, B)
+  const { b, dial, saw } = await start(net, { mode: from }, { mode: to })
+  const connection = dial()
+  await saw(/"up"/)
+  expect(String(await connection.call(5, [], { timeoutMs: 20_000 }))).toBe('g 5')
+  expect([connection.isTls, b.greetings, b.events]).toEqual([isTls, [], []])
+})
+
+test.each<[Side, Side, RegExp]>([
+  [{ mode: 'off' }, {}, /requires TLS/],
+  [{ kind: 'third' }, {}, /refuses this member's certificate.*c\/i\/member/],
+  [{ kind: 'otherCluster' }, {}, /refuses this member's certificate.*d\/g\/member/],
+  [{ kind: 'client' }, {}, /refuses this member's certificate/],
+  [{ kind: 'listed' }, {}, /refuses this member's certificate/],
+  [{}, { kind: 'third' }, /handshake failed.*c\/i\/member/],
+  [{ clusterId: 'namesake' }, {}, /with cluster id .*id-g.*namesake/],
+  [{}, { clusterId: 'namesake' }, /has cluster id .*namesake/],
+])('%j is not connected to %j', async (from, to, reason) => {
+  await using net = await Net.of(A, B)
+  const { events, dial, saw } = await start(net, { mode: 'required', ...from }, { mode: 'required', ...to })
+  dial()
+  await saw(reason)
+  expect(events).not.toContainEqual({ type: 'up' })
+})
+
+test('successors of recorded clusters connect, and a superseded cluster is disconnected', async () => {
+  await using net = await Net.of(A, B)
+  const { b, recorded, dial, saw } = await start(
+    net,
+    { clusterId: 'id-g.r1-0123abcd' },
+    { clusterId: 'id-h.r1-0123abcd' },
+  )
+  dial()
+  await saw(/"up"/)
+  recorded.set('g', 'id-g.r2-0123abcd')
+  b.transport.cluster.groupsChanged()
+  await saw(/"refused".*id-g\.r2/)
+  expect(b.transport.cluster.inbound).toEqual([])
+})
+
+test('a removed group is disconnected and refused', async () => {
+  await using net = await Net.of(A, B)
+  const { b, recorded, dial, saw } = await start(net)
+  const connection = dial()
+  await saw(/"up"/)
+  recorded.clear()
+  b.transport.cluster.groupsChanged()
+  await saw(/"refused".*was removed/)
+  await expect(connection.call(5, [], { timeoutMs: 1_000 })).rejects.toMatchObject({ outcome: 'none' })
+})
+
+test('a plaintext connection moves to TLS when the other group offers it, and ends when it requires it', async () => {
+  await using net = await Net.of(A, B)
+  const [from, to]: [Side, Side] = [{ mode: 'off' }, { mode: 'accept' }]
+  const { a, b, dial, saw } = await start(net, from, to)
+  const connection = dial()
+  await saw(/"up"/)
+  from.mode = 'prefer'
+  a.transport.tlsChanged()
+  await until(() => connection.isTls, 'TLS is used')
+  from.mode = 'off'
+  a.transport.tlsChanged()
+  await until(() => b.transport.cluster.inbound.some(({ isTls }) => !isTls), 'plaintext is used')
+  to.mode = 'required'
+  b.transport.tlsChanged()
+  expect(b.transport.cluster.inbound.filter(({ isTls }) => !isTls)).toEqual([])
+})
+
+test('one group holds a bounded number of connections', async () => {
+  await using net = await Net.of(A, B)
+  const { b, dial, saw } = await start(net)
+  for (let count = 0; count <= GROUP_CONNECTIONS_MAX; count++) dial()
+  await saw(/"down"/)
+  expect(b.transport.cluster.inbound).toHaveLength(GROUP_CONNECTIONS_MAX)
+})
