@@ -1,0 +1,161 @@
+/** Extends topics to further groups: first the consumer groups, then the topic, then the placement of ordered keys. */
+import { BrokerError } from '../../base/errors.ts'
+import { topicMissing } from '../../broker/catalog/name-resolver.ts'
+import { messageTypeName, PERMISSION_READ } from '../../broker/machine/index.ts'
+import type {
+  ClusterChanges,
+  ExtendTopicsRequest,
+  TopicInventory,
+} from '../../rpc/generated/cluster-types.ts'
+import { changePlacement, type PlacementPort, syncPlacement } from '../placement/change-placement.ts'
+import { readersByTopic } from './backlog.ts'
+import {
+  type ClusterAccess,
+  type ClusterTopic,
+  isActive,
+  isOrdered,
+  isUnsettled,
+  onEach,
+  ownersOf,
+  partialResult,
+  placementsIn,
+  readersOf,
+  recordOf,
+  refusal,
+  requireComplete,
+  type Survey,
+  takeSurvey,
+  topicsOf,
+} from './survey.ts'
+import { copyConsumerGroups, namesText } from './sync.ts'
+
+/** Throws TOPIC_NOT_FOUND, BAD_REQUEST and ILLEGAL_OPERATION. Topics that were extended before a failure stay so. */
+export async function extendTopics(
+  access: ClusterAccess,
+  request: ExtendTopicsRequest,
+): Promise<ClusterChanges> {
+  if (request.all === request.topics.length > 0)
+    throw new BrokerError('BAD_REQUEST', 'name the topics or ask for all, not both')
+  const survey = await takeSurvey(access)
+  requireComplete(survey, 'extend topics')
+  const targets = targetsOf(survey, request.brokerGroups)
+  const topics = chosenTopics(survey, request)
+  const changes = await spreadConsumerGroups(access, survey, targets, request.dryRun)
+  const readers = readersByTopic(await readersOf(access, survey))
+  const port = placementsIn(access, survey.records.keys())
+  // A refused change of placement must not keep the other topics from being extended.
+  for (const topic of topics) {
+    const { name } = topic.newest
+    const template = templateOf(topic)
+    const missing = targets.filter((group) => isMissing(topic.copies.get(group), template))
+    if (missing.length === 0) continue
+    changes.push(`create topic ${name} in ${missing.join(', ')}`)
+    if (!request.dryRun) await addTopic(access, port, template, missing, [...(readers.get(name) ?? [])])
+  }
+  const failures: string[] = []
+  for (const topic of topics.filter(({ newest }) => isOrdered(newest))) {
+    const { name } = topic.newest
+    const groups = union(ownersOf(topic), targets)
+    if (groups.length === ownersOf(topic).length && !isUnsettled(topic)) continue
+    changes.push(`place the ordered messages of topic ${name} on ${groups.join(', ')}`)
+    if (request.dryRun) continue
+    try {
+      const target = (current: readonly string[]): string[] => union(current, targets)
+      await changePlacement(port, { topic: name, target, fenceMs: request.fenceMs }, access.signal)
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error
+      if (error.code !== 'ILLEGAL_OPERATION')
+        throw partialResult(`placing topic "${name}"`, [], new Map([['every group', error]]))
+      failures.push(error.message)
+    }
+  }
+  if (failures.length > 0) throw refusal('move all ordered keys, although the topics are created', failures)
+  return { changes, warnings: [] }
+}
+
+/** The placement is stored before the topic exists elsewhere, because without one the first group by name has the keys. */
+async function addTopic(
+  access: ClusterAccess,
+  port: PlacementPort,
+  topic: TopicInventory,
+  groups: readonly string[],
+  readers: readonly string[],
+): Promise<void> {
+  const placement = isOrdered(topic) ? await syncPlacement(port, topic.name) : undefined
+  await onEach(groups, `creating topic "${topic.name}"`, (group) =>
+    access.at(group).addTopic({ topic, placement, readers }),
+  )
+}
+
+function targetsOf(survey: Survey, names: readonly string[]): string[] {
+  if (names.length === 0) return [...survey.records.keys()].filter((name) => isActive(survey, name))
+  const draining = names.filter((name) => !isActive(survey, recordOf(survey, name).name))
+  if (draining.length === 0) return union(names, [])
+  throw refusal(
+    'extend topics',
+    draining.map((name) => `${name} is draining (see "cluster drain ${name} --cancel")`),
+  )
+}
+
+function chosenTopics(survey: Survey, { all, topics: names }: ExtendTopicsRequest): ClusterTopic[] {
+  const known = topicsOf(survey)
+  const topics = (all ? [...known.keys()] : [...new Set(names)]).map((name) => {
+    const topic = known.get(name)
+    if (topic === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(name))
+    return topic
+  })
+  const conflicts = topics
+    .filter(({ newest, copies }) =>
+      [...copies.values()].some(({ messageType }) => messageType !== newest.messageType),
+    )
+    .map(({ newest, copies }) => {
+      const types = [...copies].map(
+        ([group, { messageType }]) => `${messageTypeName(messageType)} in ${group}`,
+      )
+      return `topic "${newest.name}" is ${types.join(', ')}`
+    })
+  if (conflicts.length > 0) throw refusal('extend topics', conflicts)
+  return topics
+}
+
+/** Copies each consumer group of the cluster to the targets that lack it. */
+async function spreadConsumerGroups(
+  access: ClusterAccess,
+  { inventories }: Survey,
+  targets: readonly string[],
+  dryRun: boolean,
+): Promise<string[]> {
+  const changes = await onEach(targets, 'copying consumer groups', async (to) => {
+    const present = new Set(inventories.get(to)?.consumerGroups.map(({ name }) => name))
+    const copied: string[] = []
+    for (const [from, { consumerGroups }] of inventories) {
+      const names = consumerGroups.map(({ name }) => name).filter((name) => !present.has(name))
+      if (names.length === 0) continue
+      for (const name of names) present.add(name)
+      if (!dryRun) await copyConsumerGroups(access, from, to, names)
+      copied.push(`copy ${namesText('consumer group', names)} from ${from} to ${to}`)
+    }
+    return copied
+  })
+  return [...changes.values()].flat()
+}
+
+/** A new copy is read-only until its readers have subscribed, so a read-only copy may be an unfinished one. */
+function isMissing(copy: TopicInventory | undefined, template: TopicInventory): boolean {
+  return (
+    copy === undefined ||
+    (copy.permission === PERMISSION_READ && template.permission !== PERMISSION_READ && !copy.used)
+  )
+}
+
+/** The copy whose settings new copies get. */
+function templateOf({ newest, copies }: ClusterTopic): TopicInventory {
+  const all = [...copies.values()]
+  return (
+    all.find(({ used }) => used) ?? all.find(({ permission }) => permission !== PERMISSION_READ) ?? newest
+  )
+}
+
+function union(one: readonly string[], other: readonly string[]): string[] {
+  return [...new Set([...one, ...other])].sort()
+}

@@ -1,0 +1,164 @@
+/** The operations of `dledger.v1.Cluster`, on any member: joining, synchronizing, extending, draining and removing. */
+import { BROKER_GROUPS_MAX, type KnownGroup } from '../../base/broker-groups.ts'
+import { utf8, utf8Text } from '../../base/bytes.ts'
+import { BrokerError } from '../../base/errors.ts'
+import type { Signal } from '../../base/signal.ts'
+import type { GroupLinks } from '../../routing/groups/api.ts'
+import type {
+  BrokerGroupList,
+  ClusterChanges,
+  DrainGroupRequest,
+  DrainGroupResponse,
+  ExtendTopicsRequest,
+  GroupInventory,
+  GroupRecord,
+  RemoveBrokerGroupRequest,
+  RemoveBrokerGroupResponse,
+  SyncGroupsRequest,
+} from '../../rpc/generated/cluster-types.ts'
+import { drainGroup } from './drain.ts'
+import { extendTopics } from './extend.ts'
+import { removeGroup } from './remove.ts'
+import { type GroupSteps, type StepCall, stepsThrough } from './steps.ts'
+import { type ClusterAccess, knownGroup, takeSurvey } from './survey.ts'
+import { syncGroups } from './sync.ts'
+
+/** The kind of the call between groups that carries a `StepCall` as JSON. */
+const STEP_CALL = 70
+const ELECTION_MS_MAX = 10_000
+const RETRY_MS = 100
+const NEVER_ABORTED = new AbortController().signal
+const STEP_MS_MAX = 15_000
+const SALT_LENGTH = { min: 16, max: 128 } as const
+const FENCE_MS = { default: 30_000, max: 600_000 } as const
+const PROBED_MEMBERS_MAX = 16
+
+export interface GrowthAdminOptions {
+  readonly ownGroup: string
+  /** The steps on this member, for when it leads. */
+  readonly steps: GroupSteps
+  readonly links: Pick<GroupLinks, 'call' | 'answer' | 'isAvailable'>
+  readonly clock: ClusterAccess['clock']
+  /** Why this member cannot use a peer port of a group; `undefined` if it can. */
+  readonly probePeer: (group: string, address: string) => Promise<string | undefined>
+}
+
+/** Every operation throws `BrokerError`. */
+export class GrowthAdmin {
+  readonly #options: GrowthAdminOptions
+  readonly #own: GroupSteps
+
+  constructor(options: GrowthAdminOptions) {
+    this.#options = options
+    this.#own = this.#at(options.ownGroup)
+    options.links.answer(STEP_CALL, async (_from, bytes) => {
+      const { step, request } = JSON.parse(utf8Text(bytes)) as StepCall
+      if (!Object.hasOwn(this.#own, step))
+        throw new BrokerError('NOT_IMPLEMENTED', `this version has no step "${step}"`)
+      return [utf8(JSON.stringify((await options.steps[step](request as never)) ?? {}))]
+    })
+  }
+
+  async inventory(salt: string): Promise<GroupInventory> {
+    if (salt.length < SALT_LENGTH.min || salt.length > SALT_LENGTH.max) {
+      throw new BrokerError('BAD_REQUEST', `the salt has ${SALT_LENGTH.min} to ${SALT_LENGTH.max} characters`)
+    }
+    return this.#own.inventory({ salt })
+  }
+
+  /** One sentence for each peer port that this member cannot use. */
+  async probe(groups: readonly GroupRecord[]): Promise<string[]> {
+    const { ownGroup, probePeer } = this.#options
+    const probes = checkedGroups(groups).flatMap(({ name, members }) =>
+      members.map(async ({ id, peer }) => {
+        const fault = await probePeer(name, peer)
+        return fault === undefined
+          ? []
+          : [`${ownGroup} cannot connect to member ${id} of ${name} at ${peer}: ${fault}`]
+      }),
+    )
+    return (await Promise.all(probes)).flat()
+  }
+
+  async record(groups: readonly GroupRecord[]): Promise<void> {
+    await this.#own.record({ groups: checkedGroups(groups) })
+  }
+
+  async list(signal: Signal): Promise<BrokerGroupList> {
+    const { own, records, inventories, failures } = await takeSurvey(this.#access(signal))
+    const groups = [...records].map(([name, record]) => {
+      const inventory = inventories.get(name)
+      return {
+        group: inventory?.own ?? record,
+        error: failures.get(name)?.message ?? '',
+        topicCount: inventory?.topics.length ?? 0,
+        consumerGroupCount: inventory?.consumerGroups.length ?? 0,
+        ledgerCount: inventory?.ledgers.length ?? 0,
+      }
+    })
+    return { cluster: own.cluster, ownGroup: this.#options.ownGroup, joined: own.groups.length > 0, groups }
+  }
+
+  sync(request: SyncGroupsRequest, signal: Signal): Promise<ClusterChanges> {
+    return syncGroups(this.#access(signal), request)
+  }
+
+  async extend(request: ExtendTopicsRequest, signal: Signal): Promise<ClusterChanges> {
+    return extendTopics(this.#access(signal), { ...request, fenceMs: checkedFence(request.fenceMs) })
+  }
+
+  async drain(request: DrainGroupRequest, signal: Signal): Promise<DrainGroupResponse> {
+    return drainGroup(this.#access(signal), { ...request, fenceMs: checkedFence(request.fenceMs) })
+  }
+
+  remove(request: RemoveBrokerGroupRequest, signal: Signal): Promise<RemoveBrokerGroupResponse> {
+    return removeGroup(this.#access(signal), request)
+  }
+
+  #access(signal: Signal): ClusterAccess {
+    const { ownGroup, clock } = this.#options
+    return { ownGroup, clock, signal, at: (group) => this.#at(group) }
+  }
+
+  /** Steps are idempotent, so they are repeated through an election. They outlast their caller, because a rollback must. */
+  #at(group: string): GroupSteps {
+    const { links, clock } = this.#options
+    return stepsThrough(async (call) => {
+      const request = [utf8(JSON.stringify(call))]
+      const deadline = clock.mono() + ELECTION_MS_MAX
+      for (;;) {
+        try {
+          return JSON.parse(utf8Text(await links.call(group, STEP_CALL, request, { timeoutMs: STEP_MS_MAX })))
+        } catch (error) {
+          const isElection =
+            error instanceof BrokerError && ['NOT_LEADER', 'NO_LEADER', 'CLOSED'].includes(error.code)
+          const isAwaited = group === this.#options.ownGroup || links.isAvailable(group)
+          if (!isElection || !isAwaited || clock.mono() > deadline) throw error
+        }
+        await clock.sleep(RETRY_MS, NEVER_ABORTED)
+      }
+    })
+  }
+}
+
+function checkedGroups(groups: readonly GroupRecord[]): KnownGroup[] {
+  if (
+    groups.length > BROKER_GROUPS_MAX ||
+    groups.some(({ members }) => members.length > PROBED_MEMBERS_MAX)
+  ) {
+    throw new BrokerError(
+      'LIMIT_REACHED',
+      `give at most ${BROKER_GROUPS_MAX} broker groups of at most ${PROBED_MEMBERS_MAX} members`,
+    )
+  }
+  if (new Set(groups.map(({ name }) => name)).size < groups.length) {
+    throw new BrokerError('BAD_REQUEST', 'two broker groups have the same name')
+  }
+  return groups.map(knownGroup)
+}
+
+function checkedFence(fenceMs: number): number {
+  if (fenceMs > FENCE_MS.max)
+    throw new BrokerError('BAD_REQUEST', 'keys can be fenced for at most 10 minutes')
+  return fenceMs === 0 ? FENCE_MS.default : fenceMs
+}

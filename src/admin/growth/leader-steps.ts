@@ -1,0 +1,226 @@
+/** Runs the steps of cluster-wide changes on this member, which must be the leader of its group. */
+import { createHash } from 'node:crypto'
+import type { User } from '../../base/access.ts'
+import { queueOffset } from '../../base/brand.ts'
+import type { GroupState, KnownGroup } from '../../base/broker-groups.ts'
+import { BrokerError } from '../../base/errors.ts'
+import type { CatalogAdmin, GroupWish } from '../../broker/catalog/catalog-admin.ts'
+import { expectReply } from '../../broker/catalog/name-resolver.ts'
+import { policyUpdateOf } from '../../broker/catalog/policy-update.ts'
+import { allQueuesOf } from '../../broker/catalog/topic-queues.ts'
+import type { ClusterChanges } from '../../broker/groups/cluster-changes.ts'
+import type { PlacementProgress } from '../../broker/groups/placement-progress.ts'
+import { holdsOldMessages } from '../../broker/machine/catalog/topics.ts'
+import type { Command, Reply } from '../../broker/machine/commands.ts'
+import { encodeCommand, PERMISSION_READ } from '../../broker/machine/index.ts'
+import type { MachineView, TopicView } from '../../broker/machine/view.ts'
+import { readBarrier, type ReplicatedLog } from '../../broker/replicated-log.ts'
+import type { GroupBacklog, GroupInventory, TopicInventory } from '../../rpc/generated/cluster-types.ts'
+import { backlogOf, readersIn } from './backlog.ts'
+import type { GroupSteps, NewTopic, TopicReaders } from './steps.ts'
+import { isOrdered } from './survey.ts'
+import { commandsToCopy, userDigest } from './user-copy.ts'
+
+/** What an inventory holds besides the broker's state. */
+export interface GroupFacts
+  extends Pick<GroupInventory, 'cluster' | 'authMode' | 'peerTlsMode' | 'isolatesNamespaces' | 'ledgers'> {
+  readonly own: Omit<KnownGroup, 'state'>
+}
+
+export interface LeaderStepsOptions {
+  readonly view: MachineView
+  readonly log: ReplicatedLog
+  readonly catalog: CatalogAdmin
+  readonly changes: ClusterChanges
+  readonly progress: PlacementProgress
+  readonly facts: () => GroupFacts
+}
+
+/** Every step throws NOT_LEADER on a follower, and reads are linearizable. */
+export class LeaderSteps implements GroupSteps {
+  readonly #options: LeaderStepsOptions
+
+  constructor(options: LeaderStepsOptions) {
+    this.#options = options
+  }
+
+  async inventory({ salt }: { readonly salt: string }): Promise<GroupInventory> {
+    const view = await this.#read()
+    const { own, ...facts } = this.#options.facts()
+    const { groups } = view.brokerGroups
+    return {
+      ...facts,
+      own: { ...own, state: groups.get(own.name)?.state ?? 'active' },
+      formatLevel: view.level,
+      groups: [...groups.values()],
+      topics: [...view.topics()]
+        .filter(({ name }) => !holdsOldMessages(name))
+        .map((topic) => topicInventory(view, topic)),
+      consumerGroups: [...view.groups()].map(({ name, fifo, policy }) => ({
+        name,
+        fifo,
+        digest: createHash('sha256')
+          .update(JSON.stringify(policyUpdateOf(policy)))
+          .digest('base64url'),
+      })),
+      users: view.users.list().map((user) => ({ name: user.name, digest: userDigest(user, salt, view.now) })),
+    }
+  }
+
+  async readers(): Promise<readonly TopicReaders[]> {
+    return readersIn(await this.#read())
+  }
+
+  async backlog({ readers }: { readonly readers: readonly TopicReaders[] }): Promise<GroupBacklog> {
+    return backlogOf(await this.#read(), readers)
+  }
+
+  async record({ groups }: { readonly groups: readonly KnownGroup[] }): Promise<void> {
+    const view = await this.#read()
+    const { changes, facts } = this.#options
+    const { name, clusterId } = facts().own
+    const own = groups.find((group) => group.name === name && group.clusterId === clusterId)
+    if (own === undefined) {
+      throw new BrokerError(
+        'BAD_REQUEST',
+        `the list must include this group: ${name}, cluster id ${clusterId}`,
+      )
+    }
+    const recorded = view.brokerGroups.groups
+    for (const group of groups) {
+      const known = recorded.get(group.name)?.clusterId ?? group.clusterId
+      if (known === group.clusterId || group === own) continue
+      const message = `the cluster already has a group named ${group.name}, with cluster id ${known}: remove it first`
+      throw new BrokerError('ILLEGAL_OPERATION', message)
+    }
+    const missing = groups.filter((group) => group !== own && !recorded.has(group.name))
+    const isFirst = recorded.size < 2
+    // One entry holds all of it, so no group is seen to have joined without listing the others.
+    await Promise.all([
+      ...(isFirst ? [changes.setGroup(own, name), this.#pinOrderedTopics(name)] : []),
+      ...missing.map((group) => changes.setGroup(group, name)),
+    ])
+  }
+
+  async setState({ name, state }: { readonly name: string; readonly state: GroupState }): Promise<void> {
+    const known = (await this.#read()).brokerGroups.groups.get(name)
+    if (known !== undefined && known.state !== state)
+      await this.#options.changes.updateGroup(known, { state })
+  }
+
+  async forget({ names }: { readonly names: readonly string[] }): Promise<void> {
+    await Promise.all(names.map((name) => this.#options.changes.forgetGroup(name)))
+  }
+
+  async progress({ topic }: { readonly topic: string }): ReturnType<GroupSteps['progress']> {
+    return { shard: await this.#options.progress.read(topic) }
+  }
+
+  async place({ topic, expectedEpoch, placement }: Parameters<GroupSteps['place']>[0]): Promise<void> {
+    await this.#options.changes.setPlacement(topic, expectedEpoch, placement)
+  }
+
+  async exportUsers({ names }: { readonly names: readonly string[] }): Promise<readonly User[]> {
+    const view = await this.#read()
+    return names.flatMap((name) => view.users.user(name) ?? [])
+  }
+
+  async importUsers({ users }: { readonly users: readonly User[] }): Promise<void> {
+    const view = await this.#read()
+    const commands = users.flatMap((user) => commandsToCopy(user, view.users.user(user.name), view.now))
+    // Commands that are proposed together share an entry, so clients see no intermediate secret.
+    await Promise.all(commands.map((command) => this.#propose(command, 'done')))
+  }
+
+  async exportConsumerGroups({
+    names,
+  }: {
+    readonly names: readonly string[]
+  }): Promise<readonly GroupWish[]> {
+    const view = await this.#read()
+    return names
+      .flatMap((name) => view.group(name) ?? [])
+      .map(({ name, start, policy }) => ({
+        name,
+        start: start.from,
+        startTimeMs: start.from === 'time' ? start.time : 0,
+        ...policyUpdateOf(policy),
+      }))
+  }
+
+  async importConsumerGroups({ groups }: { readonly groups: readonly GroupWish[] }): Promise<void> {
+    const view = await this.#read()
+    const { catalog } = this.#options
+    await Promise.all(
+      groups.map((group) =>
+        view.group(group.name) === undefined ? catalog.createGroup(group) : catalog.updateGroup(group),
+      ),
+    )
+  }
+
+  async addTopic(request: NewTopic): Promise<void> {
+    const view = await this.#read()
+    const { catalog, changes } = this.#options
+    const { name, messageType, queueCount, liteExpirationMs, permission, retentionMs } = request.topic
+    if (view.topic(name) === undefined) {
+      // A consumer group that starts at the latest message must subscribe before the first send.
+      await Promise.all([
+        catalog.createTopic(name, messageType, queueCount, liteExpirationMs),
+        catalog.updateTopic({ name, queueCount: 0, permission: PERMISSION_READ }),
+      ])
+    }
+    if (request.placement !== undefined && view.topic(name)?.placement === undefined) {
+      await changes.setPlacement(name, 0, request.placement)
+    }
+    await Promise.all(request.readers.map((reader) => this.#subscribe(reader, name)))
+    await catalog.updateTopic({ name, queueCount: 0, permission, retentionMs })
+  }
+
+  /** Until it meets other groups, this group has taken every ordered message of its topics. */
+  async #pinOrderedTopics(own: string): Promise<void> {
+    const { view, changes } = this.#options
+    const topics = [...view.topics()].filter((topic) => isOrdered(topic) && !holdsOldMessages(topic.name))
+    await Promise.all(
+      topics.map(async ({ name, placement }) => {
+        if (placement?.groups.join() === own && placement.next === undefined) return
+        const epoch = placement?.epoch ?? 0
+        await changes.setPlacement(name, epoch, { epoch: epoch + 1, groups: [own], next: undefined })
+      }),
+    )
+  }
+
+  async #subscribe(group: string, topicName: string): Promise<void> {
+    const { view } = this.#options
+    const [topic, start] = [view.topic(topicName), view.group(group)?.start]
+    if (topic === undefined || start === undefined) return
+    const timeOffsets = start.from === 'time' ? topic.queues.map(() => queueOffset(0)) : []
+    await this.#propose({ type: 'contact', group, topicId: topic.id, timeOffsets }, 'group')
+  }
+
+  async #read(): Promise<MachineView> {
+    const { view, log } = this.#options
+    if (!log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
+    await readBarrier(log)
+    return view
+  }
+
+  async #propose(command: Command, wanted: Reply['type']): Promise<void> {
+    expectReply((await this.#options.log.propose(encodeCommand(command))).reply, wanted)
+  }
+}
+
+function topicInventory(view: MachineView, topic: TopicView): TopicInventory {
+  const { name, messageType, queues, permission, retentionMs, liteExpirationMs, placement } = topic
+  return {
+    name,
+    messageType,
+    queueCount: queues.length,
+    permission,
+    retentionMs,
+    liteExpirationMs,
+    placement: placement?.groups ?? [],
+    placementEpoch: placement?.epoch ?? 0,
+    used: [...allQueuesOf(view, topic)].some((queue) => (view.queue(queue)?.nextOffset ?? 0) > 0),
+    moving: placement?.next !== undefined,
+  }
+}

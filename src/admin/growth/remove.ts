@@ -1,0 +1,108 @@
+/** Removes a group from the cluster. */
+import type {
+  RemoveBrokerGroupRequest,
+  RemoveBrokerGroupResponse,
+} from '../../rpc/generated/cluster-types.ts'
+import { backlogPhrases } from './backlog.ts'
+import { moveKeys, obstaclesToDrain, placedOn } from './drain.ts'
+import {
+  type ClusterAccess,
+  isActive,
+  onEach,
+  ownersOf,
+  partialResult,
+  placementsIn,
+  readersOf,
+  recordOf,
+  refusal,
+  requireComplete,
+  requireJoined,
+  type Survey,
+  takeSurvey,
+  topicsOf,
+} from './survey.ts'
+
+/** Only the removed group loses keys, and it is not waited for. */
+const FENCE_MS = 30_000
+
+/**
+ * The other groups forget the group before its keys get new owners, so that it cannot take them through the cluster
+ * again. The own group forgets it last, so that a repeat finds it.
+ */
+export async function removeGroup(
+  access: ClusterAccess,
+  request: RemoveBrokerGroupRequest,
+): Promise<RemoveBrokerGroupResponse> {
+  const { group, force, dryRun } = request
+  const { ownGroup, at } = access
+  const what = `remove ${group}`
+  const survey = await takeSurvey(access)
+  // With `force`, several groups may be gone, and each removal would otherwise wait for the other.
+  if (force) requireJoined(survey.own, what)
+  else requireComplete(survey, what, group)
+  const others = new Map([...survey.inventories].filter(([name]) => name !== group))
+  const isListed = [...others.values()].some(({ groups }) => groups.some(({ name }) => name === group))
+  const orphaned = [...topicsOf({ inventories: others }).values()].filter((topic) =>
+    ownersOf(topic).includes(group),
+  )
+  if (!isListed && orphaned.length === 0) recordOf(survey, group)
+  if (group === ownGroup)
+    throw refusal(what, [others.size === 0 ? 'no other group answers' : 'ask a member of another group'])
+  const losses = await lossesOf(access, survey, group)
+  if (!force) requireDrained(survey, group, losses)
+  if (!dryRun) {
+    // It stays draining, so clients that still reach it directly cannot send to it.
+    if (survey.inventories.has(group)) await at(group).setState({ name: group, state: 'draining' })
+    const forget = (name: string): Promise<void> => at(name).forget({ names: [group] })
+    await onEach(
+      [...others.keys()].filter((name) => name !== ownGroup),
+      `removing ${group}`,
+      forget,
+    )
+    await forget(ownGroup)
+  }
+  // A group that is down may be about to commit another change, so its placements wait for it or for its removal.
+  const silent = [...survey.failures.keys()].filter((name) => name !== group)
+  const port = placementsIn(access, others.keys())
+  const moves =
+    silent.length > 0
+      ? []
+      : await moveKeys(access, port, survey, orphaned, { group, fenceMs: FENCE_MS, dryRun })
+  if (silent.length > 0 && !dryRun) {
+    const next = `removing ${group} and placing its ordered keys (if those groups are gone too, remove them first)`
+    throw partialResult(
+      next,
+      [...others.keys()],
+      new Map([...survey.failures].filter(([name]) => name !== group)),
+    )
+  }
+  return { changes: [`remove ${group} from ${[...others.keys()].join(', ')}`, ...moves], losses }
+}
+
+function requireDrained(survey: Survey, group: string, losses: readonly string[]): void {
+  const what = `remove ${group}`
+  if (!survey.inventories.has(group)) {
+    throw refusal(what, [
+      'it does not answer, so it may hold messages. Start and drain it, or use --force if it is gone for good',
+    ])
+  }
+  if (isActive(survey, group) || placedOn(survey, group).length > 0) {
+    throw refusal(what, [`it is not drained (use "cluster drain ${group}")`])
+  }
+  if (losses.length > 0) throw refusal(`${what} without loss`, losses)
+}
+
+async function lossesOf(access: ClusterAccess, survey: Survey, group: string): Promise<string[]> {
+  if (!survey.inventories.has(group)) {
+    return [
+      `all unconsumed and delayed messages, open transactions and dead letters in ${group}; their number is unknown, because it does not answer`,
+      `all topics and ledgers that only ${group} has`,
+      `the order of the FIFO message groups and lite topics on ${group}: they continue elsewhere without their unconsumed messages`,
+    ]
+  }
+  const backlog = await access.at(group).backlog({ readers: await readersOf(access, survey) })
+  return [
+    ...backlogPhrases(backlog).map((phrase) => `${group} holds ${phrase}`),
+    ...obstaclesToDrain(survey, group),
+  ]
+}

@@ -1,0 +1,195 @@
+/** What the groups of a cluster hold at the start of a cluster-wide change. */
+import { randomUUID } from 'node:crypto'
+import type { GroupDirectory, KnownGroup } from '../../base/broker-groups.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_LITE, TOPIC_TYPE_MIXED } from '../../broker/machine/index.ts'
+import type { GroupInventory, GroupRecord, TopicInventory } from '../../rpc/generated/cluster-types.ts'
+import type { Signal } from '../../base/signal.ts'
+import type { PlacementPort } from '../placement/change-placement.ts'
+import type { GroupSteps, TopicReaders } from './steps.ts'
+
+/** What cluster-wide changes work with. */
+export interface ClusterAccess {
+  readonly ownGroup: string
+  /** The steps of a group's leader, the own one included. */
+  readonly at: (group: string) => GroupSteps
+  readonly clock: PlacementPort['clock']
+  /** Aborts when the caller has gone. */
+  readonly signal: Signal
+}
+
+export interface Survey {
+  readonly own: GroupInventory
+  /** The groups that the own group lists, by name. */
+  readonly records: GroupDirectory['groups']
+  /** The groups that answered, ordered by name. */
+  readonly inventories: ReadonlyMap<string, GroupInventory>
+  /** The error of each other group. */
+  readonly failures: ReadonlyMap<string, BrokerError>
+}
+
+/** One topic across the groups that answered. */
+export interface ClusterTopic {
+  /** The copy with the newest placement. */
+  readonly newest: TopicInventory
+  /** By group, ordered by name. */
+  readonly copies: ReadonlyMap<string, TopicInventory>
+}
+
+/** Asks every group. Throws only if the own group does not answer. */
+export async function takeSurvey({ ownGroup, at }: ClusterAccess): Promise<Survey> {
+  const salt = randomUUID()
+  const own = await at(ownGroup).inventory({ salt })
+  const groups = own.groups.length === 0 ? [ownOf(own)] : own.groups
+  const records = new Map(
+    groups.toSorted((a, b) => (a.name < b.name ? -1 : 1)).map((one) => [one.name, knownGroup(one)]),
+  )
+  const { results, failures } = await settle([...records.keys()], async (name) =>
+    name === ownGroup ? own : at(name).inventory({ salt }),
+  )
+  return { own, records, inventories: results, failures }
+}
+
+/** Runs `step` for all groups at once. A failure of one does not stop the others. */
+export async function settle<Result>(
+  groups: readonly string[],
+  step: (group: string) => Promise<Result>,
+): Promise<{ readonly results: Map<string, Result>; readonly failures: Map<string, BrokerError> }> {
+  const outcomes = await Promise.allSettled(groups.map(step))
+  const [results, failures] = [new Map<string, Result>(), new Map<string, BrokerError>()]
+  for (const [at, outcome] of outcomes.entries()) {
+    const group = groups[at] ?? ''
+    if (outcome.status === 'fulfilled') results.set(group, outcome.value)
+    else if (outcome.reason instanceof BrokerError) failures.set(group, outcome.reason)
+    else throw outcome.reason
+  }
+  return { results, failures }
+}
+
+/** As `settle`, but throws `partialResult` if a group fails. */
+export async function onEach<Result>(
+  groups: readonly string[],
+  what: string,
+  step: (group: string) => Promise<Result>,
+): Promise<Map<string, Result>> {
+  const { results, failures } = await settle(groups, step)
+  if (failures.size > 0) throw partialResult(what, [...results.keys()], failures)
+  return results
+}
+
+/** The error for a change that is not done everywhere. Clients do not repeat its code on another member. */
+export function partialResult(
+  what: string,
+  done: readonly string[],
+  failures: Survey['failures'],
+): BrokerError {
+  const doneText = done.length === 0 ? '' : `done in ${done.join(', ')}, but `
+  const message = `${what}: ${doneText}not done in ${failuresText(failures)}. Repeat the command to finish it`
+  return new BrokerError('ILLEGAL_OPERATION', message, { cause: [...failures.values()][0] })
+}
+
+/** The error for a change that was not begun. */
+export function refusal(what: string, reasons: readonly string[]): BrokerError {
+  const more = reasons.length > REASONS_MAX ? [`and ${reasons.length - REASONS_MAX} more`] : []
+  return new BrokerError(
+    'ILLEGAL_OPERATION',
+    `cannot ${what}: ${[...reasons.slice(0, REASONS_MAX), ...more].join('; ')}`,
+  )
+}
+
+/** A gRPC status message travels in a header, whose size is limited. */
+const REASONS_MAX = 5
+
+/** Throws unless the own group has joined a cluster and all groups but `except` have answered. */
+export function requireComplete({ own, failures }: Survey, what: string, except?: string): void {
+  requireJoined(own, what)
+  const others = new Map([...failures].filter(([name]) => name !== except))
+  if (others.size > 0) throw refusal(what, [`no answer from ${failuresText(others)}`])
+}
+
+export function requireJoined(own: GroupInventory, what: string): void {
+  if (own.groups.length > 0) return
+  throw refusal(what, [`${ownOf(own).name} has not joined a cluster (see "dledger-cli cluster join")`])
+}
+
+/** Throws BAD_REQUEST for a name that the cluster does not have. */
+export function recordOf({ records }: Survey, name: string): KnownGroup {
+  const record = records.get(name)
+  if (record !== undefined) return record
+  const message = `the cluster has no broker group "${name.slice(0, 100)}", only ${[...records.keys()].join(', ')}`
+  throw new BrokerError('BAD_REQUEST', message)
+}
+
+/** A group's own record decides, because its leader enforces it. */
+export function isActive({ inventories }: Survey, name: string): boolean {
+  return inventories.get(name)?.own?.state === 'active'
+}
+
+export function topicsOf({ inventories }: Pick<Survey, 'inventories'>): Map<string, ClusterTopic> {
+  const topics = new Map<string, { newest: TopicInventory; copies: Map<string, TopicInventory> }>()
+  for (const [group, inventory] of inventories) {
+    for (const copy of inventory.topics) {
+      const topic = topics.get(copy.name) ?? { newest: copy, copies: new Map<string, TopicInventory>() }
+      if (copy.placementEpoch > topic.newest.placementEpoch) topic.newest = copy
+      topic.copies.set(group, copy)
+      topics.set(copy.name, topic)
+    }
+  }
+  return topics
+}
+
+/** The groups that take the ordered messages of a topic. Without a placement, that is its first group by name. */
+export function ownersOf({ newest, copies }: ClusterTopic): readonly string[] {
+  return newest.placement.length > 0 ? newest.placement : [...copies.keys()].slice(0, 1)
+}
+
+/** Whether a change of the topic's placement was begun and has not reached all groups. */
+export function isUnsettled({ newest, copies }: ClusterTopic): boolean {
+  return [...copies.values()].some(
+    ({ moving, placementEpoch }) => moving || placementEpoch !== newest.placementEpoch,
+  )
+}
+
+/** The way to the placements in `groups`. A placement's other groups count as removed. */
+export function placementsIn({ at, clock }: ClusterAccess, groups: Iterable<string>): PlacementPort {
+  return {
+    groups: [...groups],
+    read: async (group, topic) => (await at(group).progress({ topic })).shard,
+    write: (group, topic, expectedEpoch, placement) => at(group).place({ topic, expectedEpoch, placement }),
+    clock,
+  }
+}
+
+/** The readers of every topic in the groups that answered. */
+export async function readersOf({ at }: ClusterAccess, survey: Survey): Promise<TopicReaders[]> {
+  const lists = await onEach([...survey.inventories.keys()], 'listing subscriptions', (group) =>
+    at(group).readers(),
+  )
+  return [...lists.values()].flat()
+}
+
+/** Whether a topic takes messages that must reach one group in order. */
+export function isOrdered({ messageType }: { readonly messageType: number }): boolean {
+  return [MESSAGE_TYPE_FIFO, MESSAGE_TYPE_LITE, TOPIC_TYPE_MIXED].includes(messageType)
+}
+
+/** Throws BAD_REQUEST for an inventory that does not name its group. */
+export function ownOf({ own }: GroupInventory): GroupRecord {
+  if (own === null) throw new BrokerError('BAD_REQUEST', 'the inventory does not name its group')
+  return own
+}
+
+/** Throws BAD_REQUEST for an unknown state. An empty one is `active`. */
+export function knownGroup({ name, clusterId, members, state }: GroupRecord): KnownGroup {
+  if (state !== '' && state !== 'active' && state !== 'draining') {
+    throw new BrokerError('BAD_REQUEST', 'the state of a broker group is active or draining')
+  }
+  return { name, clusterId, members, state: state === '' ? 'active' : state }
+}
+
+function failuresText(failures: Survey['failures']): string {
+  const texts = [...failures].map(([name, { message }], at) =>
+    at < REASONS_MAX ? `${name} (${message})` : name,
+  )
+  return texts.join(', ')
+}

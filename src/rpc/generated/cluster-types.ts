@@ -1,0 +1,212 @@
+/**
+ * @generated from proto/dledger/v1/cluster.proto by scripts/proto-types.mjs. Do not edit; run `npm run generate`.
+ */
+
+/**
+ * The broker groups of a cluster, on the client port of every member (docs/operating/cluster.md). Each group stores its
+ * own copy of the list of groups. Every change is idempotent: after an error, repeat the call to finish it.
+ *
+ * Errors are reported as in dledger.v1.Admin. ILLEGAL_OPERATION is a refusal, and its message gives the reasons.
+ *
+ * To join groups, call Inventory and Probe on each of them, then Record on each, then Sync on one.
+ */
+export type ClusterCalls = {
+  /** What this group holds, for the checks before a join. Linearizable. */
+  readonly Inventory: { readonly request: InventoryRequest; readonly response: GroupInventory }
+  /** Checks that this member can connect to the peer ports of other groups. */
+  readonly Probe: { readonly request: ProbeGroupsRequest; readonly response: ProbeGroupsResponse }
+  /** Adds groups to the list of this group, which must be one of them. Needs format level 7. */
+  readonly Record: { readonly request: RecordGroupsRequest; readonly response: RecordGroupsResponse }
+  /** The groups of the cluster. A group that has not joined lists only itself. */
+  readonly List: { readonly request: ListBrokerGroupsRequest; readonly response: BrokerGroupList }
+  /**
+   * Copies this group's list of groups, users, policies and consumer groups to the other groups. It deletes no user or
+   * consumer group.
+   */
+  readonly Sync: { readonly request: SyncGroupsRequest; readonly response: ClusterChanges }
+  /** Creates topics on further groups, and adds those groups to the placements of ordered topics. */
+  readonly ExtendTopics: { readonly request: ExtendTopicsRequest; readonly response: ClusterChanges }
+  /** Moves ordered keys away from a group, stops sends to it, and returns what it still holds. Repeat it to see progress. */
+  readonly Drain: { readonly request: DrainGroupRequest; readonly response: DrainGroupResponse }
+  /** Removes a drained group. Call it on a member of another group. */
+  readonly Remove: { readonly request: RemoveBrokerGroupRequest; readonly response: RemoveBrokerGroupResponse }
+}
+
+export interface GroupMemberRecord {
+  readonly id: number
+  /** host:port. */
+  readonly peer: string
+  readonly client: string
+}
+
+export interface GroupRecord {
+  readonly name: string
+  readonly clusterId: string
+  readonly members: readonly GroupMemberRecord[]
+  /** active or draining. */
+  readonly state: string
+}
+
+export interface InventoryRequest {
+  /** Keys the digests of users: 16 to 128 random characters, the same for the groups that are compared. */
+  readonly salt: string
+}
+
+export interface TopicInventory {
+  readonly name: string
+  /** As in TopicSummary. */
+  readonly messageType: number
+  readonly queueCount: number
+  readonly permission: number
+  readonly retentionMs: number
+  readonly liteExpirationMs: number
+  /** The groups that take its ordered messages. Empty without a placement. */
+  readonly placement: readonly string[]
+  /** 0 without a placement. */
+  readonly placementEpoch: number
+  /** A change of the placement has not finished. */
+  readonly moving: boolean
+  /** It has stored a message. */
+  readonly used: boolean
+}
+
+export interface ConsumerGroupInventory {
+  readonly name: string
+  readonly fifo: boolean
+  /** Equal for equal delivery settings. */
+  readonly digest: string
+}
+
+export interface UserInventory {
+  readonly name: string
+  /** Equal for equal type, state, secrets and policy under the same salt. */
+  readonly digest: string
+}
+
+export interface GroupInventory {
+  /** This group with its current members. */
+  readonly own: GroupRecord | null
+  /** The setting `cluster`. */
+  readonly cluster: string
+  readonly formatLevel: number
+  readonly authMode: string
+  readonly peerTlsMode: string
+  /** The setting `namespaces.isolate`. */
+  readonly isolatesNamespaces: boolean
+  /** The groups that it has recorded. Empty until it joins a cluster. */
+  readonly groups: readonly GroupRecord[]
+  /** Without dead letter and retry topics. */
+  readonly topics: readonly TopicInventory[]
+  readonly consumerGroups: readonly ConsumerGroupInventory[]
+  readonly users: readonly UserInventory[]
+  readonly ledgers: readonly string[]
+}
+
+export interface ProbeGroupsRequest {
+  readonly groups: readonly GroupRecord[]
+}
+
+export interface ProbeGroupsResponse {
+  /** One sentence for each peer port that cannot be used. */
+  readonly faults: readonly string[]
+}
+
+export interface RecordGroupsRequest {
+  readonly groups: readonly GroupRecord[]
+}
+
+export type RecordGroupsResponse = Readonly<Record<string, never>>
+
+export type ListBrokerGroupsRequest = Readonly<Record<string, never>>
+
+export interface BrokerGroupSummary {
+  readonly group: GroupRecord | null
+  /** Why the group did not answer. If it is set, the counts are 0. */
+  readonly error: string
+  readonly topicCount: number
+  readonly consumerGroupCount: number
+  readonly ledgerCount: number
+}
+
+export interface BrokerGroupList {
+  readonly cluster: string
+  /** The group that answered. */
+  readonly ownGroup: string
+  readonly joined: boolean
+  /** Ordered by name. */
+  readonly groups: readonly BrokerGroupSummary[]
+}
+
+export interface SyncGroupsRequest {
+  /** First copy to this group the users and consumer groups that only these groups have. */
+  readonly importFrom: readonly string[]
+  readonly dryRun: boolean
+}
+
+export interface ClusterChanges {
+  /** One sentence for each change that was made, or would be with `dry_run`. */
+  readonly changes: readonly string[]
+  /** One sentence for each difference that remains. */
+  readonly warnings: readonly string[]
+}
+
+export interface ExtendTopicsRequest {
+  readonly topics: readonly string[]
+  /** Every topic of the cluster, instead of `topics`. */
+  readonly all: boolean
+  /** Empty: every active group. */
+  readonly brokerGroups: readonly string[]
+  /** How long the keys of one ordered topic may be fenced while its consumers catch up. 0 is 30 s; at most 10 minutes. */
+  readonly fenceMs: number
+  readonly dryRun: boolean
+}
+
+export interface DrainGroupRequest {
+  readonly group: string
+  /** Let the group take sends again. */
+  readonly cancel: boolean
+  /** As in ExtendTopicsRequest. */
+  readonly fenceMs: number
+  readonly dryRun: boolean
+}
+
+export interface TopicBacklog {
+  readonly topic: string
+  /** Empty if no consumer group reads the topic. */
+  readonly consumerGroup: string
+  readonly messages: number
+}
+
+/** What would be lost with a group. */
+export interface GroupBacklog {
+  /** Unconsumed messages, counted once for each consumer group. */
+  readonly messages: number
+  readonly timers: number
+  readonly transactions: number
+  /** Neither redriven nor read. */
+  readonly deadLetters: number
+  /** Messages that are still to be forwarded to another topic. */
+  readonly forwards: number
+  /** The largest parts of `messages` and `dead_letters`, at most 10. */
+  readonly largest: readonly TopicBacklog[]
+}
+
+export interface DrainGroupResponse {
+  readonly changes: readonly string[]
+  readonly backlog: GroupBacklog | null
+  /** The group is draining and its backlog is empty. */
+  readonly drained: boolean
+}
+
+export interface RemoveBrokerGroupRequest {
+  readonly group: string
+  /** Remove it even if it is unreachable or has a backlog. */
+  readonly force: boolean
+  readonly dryRun: boolean
+}
+
+export interface RemoveBrokerGroupResponse {
+  readonly changes: readonly string[]
+  /** With `force`: one sentence for each kind of data that is lost. */
+  readonly losses: readonly string[]
+}
