@@ -22,6 +22,7 @@ const TYPE_MODULES = {
   'dledger/v1/access.proto': 'access-types.ts',
   'dledger/v1/admin.proto': 'admin-types.ts',
   'dledger/v1/clients.proto': 'clients-types.ts',
+  'dledger/v1/cluster.proto': 'cluster-types.ts',
   'dledger/v1/ledger.proto': 'ledger-types.ts',
   'dledger/v1/members.proto': 'members-types.ts',
   'dledger/v1/namesrv.proto': 'namesrv-types.ts',

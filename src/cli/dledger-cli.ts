@@ -2,6 +2,7 @@
 import { Command } from 'commander'
 import { addAclCommand } from './commands/acl-command.ts'
 import { addClientCommand } from './commands/client-command.ts'
+import { addClusterCommand } from './cluster/cluster-command.ts'
 import { addConsumeCommand } from './commands/consume-command.ts'
 import { addDlqCommand } from './commands/dlq-command.ts'
 import { addGroupCommand } from './commands/group-command.ts'
@@ -51,6 +52,7 @@ addMessageCommand(program)
 addLedgerCommand(program)
 addSnapshotCommand(program)
 addMemberCommand(program)
+addClusterCommand(program)
 addTransactionCommand(program)
 addUserCommand(program)
 addAclCommand(program)

@@ -120,6 +120,8 @@ async function addressesFor(command: Command, isStatus: boolean): Promise<readon
   const options = command.opts<Options>()
   const nameServers = nameServersOf(options)
   if (isStatus && options.brokerGroup === undefined) return nameServers
+  // `cluster join` contacts several groups, and finds them itself.
+  if (command.name() === 'join') return undefined
   // `doctor -c` contacts only the addresses in its file, whatever NAMESRV_ADDR says.
   const isFileOnly = command.getOptionValue('config') !== undefined && options.namesrv === undefined
   if (command.name() === 'doctor' && (nameServers === undefined || isFileOnly)) return undefined

@@ -1,5 +1,6 @@
 /** What a member serves on its client port: its services, and what tools ask any gRPC server. */
 import { administrationRules } from '../admin/grpc/access-rules.ts'
+import { clusterRules } from '../admin/grpc/cluster-service.ts'
 import type { AccessControl } from '../auth/access-control.ts'
 import { admission } from '../auth/admission.ts'
 import { guard } from '../auth/guard.ts'
@@ -27,6 +28,7 @@ const SERVICES = [
   'dledger.v1.Clients',
   'dledger.v1.Transactions',
   'dledger.v1.Access',
+  'dledger.v1.Cluster',
   'grpc.health.v1.Health',
 ] as const
 
@@ -75,6 +77,7 @@ export function clientPortRules(view: Pick<MachineView, 'topicById'>): AccessRul
     ...messagingRules(),
     ...apacheAdminRules(),
     ...administrationRules(view),
+    ...clusterRules(),
     ...ledgerRules(),
     ['/grpc.reflection.v1.ServerReflection/ServerReflectionInfo', { requires: 'user' }],
     ['/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo', { requires: 'user' }],

@@ -30,6 +30,7 @@ import { ConnectionMonitor } from '../dledger/peers/connection-monitor.ts'
 import { NameServerFailures } from '../admin/status/name-server-failures.ts'
 import { describeMember, type MemberFacts } from '../admin/status/describe-member.ts'
 import { FoundingGuard } from '../dledger/membership/founding-guard.ts'
+import { openGrowth } from './growth.ts'
 import { GroupCluster } from '../routing/group-cluster.ts'
 import type { InternalHandlers } from '../routing/internal-calls.ts'
 import { leaderContextOf } from './leader-context.ts'
@@ -341,6 +342,13 @@ class Member implements RunningMember {
           ...clientsMethods(this.#admin.clients),
           ...transactionsMethods(this.#admin.transactions),
           ...accessMethods(this.#admin.access),
+          ...openGrowth({
+            facts: () => this.#facts(),
+            catalog: this.#admin.broker.catalog,
+            ledgers: this.#storage.ledgers,
+            links: this.#groups.links,
+            peerTls: () => this.#tls.peers.current,
+          }),
           ...this.#ledgers.service.methods(),
           ...queryMethods(queries.admin),
           ...this.#apacheAdmin(queries).methods(),

@@ -46,6 +46,7 @@ const FILES: Readonly<Record<string, readonly string[]>> = {
     'dledger/v1/clients.proto',
     'dledger/v1/transactions.proto',
     'dledger/v1/access.proto',
+    'dledger/v1/cluster.proto',
   ],
   'grpc.health.v1.': ['grpc/health/v1/health.proto'],
   'grpc.reflection.v1.': ['grpc/reflection/v1/reflection.proto'],

@@ -8,6 +8,7 @@ import { withAdmin, withTopicHint } from '../clients/admin-client.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { durationMs } from '../options/duration-option.ts'
 import { listText } from '../output/format.ts'
+import { addExtendCommand } from '../cluster/extend-command.ts'
 import { addForwardCommands } from './forward-command.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
@@ -70,6 +71,7 @@ export function addTopicCommand(program: Command): void {
   withCommonOptions(topic.command('delete <NAME>'))
     .description('delete a topic and its messages')
     .action(remove)
+  addExtendCommand(topic)
   addForwardCommands(topic)
 }
 

@@ -205,6 +205,18 @@ export function methodCases(leaderId: number): readonly MethodCase[] {
       ['Remove', 'superUser', { id: 9 }, 'ILLEGAL_OPERATION'],
       ['Transfer', ['Update Cluster:*'], { to: leaderId }],
     ),
+    ...service(
+      'dledger.v1.Cluster',
+      ['Inventory', 'superUser', { salt: 'sixteen-characters' }],
+      ['Probe', 'superUser', {}],
+      ['Record', 'superUser', {}, 'BAD_REQUEST'],
+      ['List', ['List Cluster:*'], {}],
+      ['Sync', 'superUser', {}, 'ILLEGAL_OPERATION'],
+      ['ExtendTopics', ['Update Cluster:*', 'Create Topic:t'], { topics: ['t'] }, 'ILLEGAL_OPERATION'],
+      ['ExtendTopics', ['Update Cluster:*', 'Create Topic:*'], { all: true }, 'ILLEGAL_OPERATION'],
+      ['Drain', 'superUser', { group: 'none' }, 'ILLEGAL_OPERATION'],
+      ['Remove', 'superUser', { group: 'none' }, 'ILLEGAL_OPERATION'],
+    ),
     ...service('dledger.v1.Snapshots', ['Save', 'superUser', {}]),
     ...service(
       'dledger.v1.Access',
