@@ -49,6 +49,9 @@ const REPLY_RESERVE_MS = 250
 const WRONG_CREDENTIALS = 'the access key or the secret key is wrong, or the user is disabled'
 const NOT_FORWARDED =
   'credentials are required, and the member that received the call verified none; check its auth.mode'
+const NOT_ENFORCING = 'the member that received the call does not have auth.mode "enforce"; use one that has'
+/** No stored user can have this name. */
+const MEMBER = superUser({ accessKey: '(member)', secretKey: '' })
 const REVOKED = 'the credentials of this call are no longer valid'
 const NO_USERS = 'this member has no users yet: it is catching up, or the group has not stored its first user'
 const CATCHING_UP =
@@ -153,6 +156,11 @@ export class AccessControl {
    */
   recognize({ user: name, address, proof }: ForwardedCaller): Principal | AccessRefusal {
     if (name === '') return new AccessRefusal('unauthenticated', NOT_FORWARDED)
+    if (name === MEMBER.name) {
+      if (this.#mode === 'enforce' && proof !== 'enforce')
+        return new AccessRefusal('denied', NOT_ENFORCING, name)
+      return new Principal(MEMBER, MEMBER.secret, address, this.#options.cluster)
+    }
     for (const user of [this.#user(name), this.#recovery(name)]) {
       if (user === undefined) continue
       for (const secret of validSecrets(user, this.clock.wall())) {
@@ -163,6 +171,11 @@ export class AccessControl {
     }
     const message = `user "${name}" is missing or disabled here, or has another secret key`
     return this.#refusal(new AccessRefusal('unauthenticated', message, name))
+  }
+
+  /** The identity of this member's own calls. An enforcing group trusts them only from a member that enforces too. */
+  get memberIdentity(): Omit<ForwardedCaller, 'group'> {
+    return { user: MEMBER.name, address: '', proof: this.#mode }
   }
 
   /** The proof of a user's current secret; empty if there is no such user. */

@@ -57,6 +57,7 @@ export class MemberBrokerGroups {
       own: { leaderPlace: () => cluster.leaderPlace(), leaderId: () => broker.ledger.role.leader },
       services: this.forwarded,
       report: () => this.#report(),
+      memberIdentity: () => access.memberIdentity,
       proofOf: (user) => access.proofOf(user),
       budget: options.budget,
       graceMs: GRACE_ELECTIONS * raft.electionTicksMax * raft.tickMs,

@@ -129,11 +129,28 @@ export class ForwardedCalls implements LinkServices {
     }
   }
 
-  #refuse({ reason, message }: AccessRefusal): Promise<never> {
-    const code = reason === 'unavailable' ? 'NO_LEADER' : reason === 'malformed' ? 'BAD_REQUEST' : 'FORBIDDEN'
-    return Promise.reject(
-      new BrokerError(code, `broker group "${this.#ownGroup}" refuses the call: ${message}`),
+  /** Members of one group trust each other, also while they change their mode one at a time. */
+  authorizeMember(group: string, caller: WireCaller, kind: number): void {
+    const control = this.#control
+    if (control.mode !== 'enforce' || group === this.#ownGroup) return
+    const principal = control.recognize({ group, ...caller })
+    const refusal = principal instanceof AccessRefusal ? principal : control.authorize(principal, 'superUser')
+    if (refusal === undefined) return
+    control.audit.refused(
+      { address: caller.address, method: `cluster call ${kind}`, via: group },
+      refusal,
+      true,
     )
+    throw this.#errorOf(refusal)
+  }
+
+  #refuse(refusal: AccessRefusal): Promise<never> {
+    return Promise.reject(this.#errorOf(refusal))
+  }
+
+  #errorOf({ reason, message }: AccessRefusal): BrokerError {
+    const code = reason === 'unavailable' ? 'NO_LEADER' : reason === 'malformed' ? 'BAD_REQUEST' : 'FORBIDDEN'
+    return new BrokerError(code, `broker group "${this.#ownGroup}" refuses the call: ${message}`)
   }
 
   #contextOf(group: string, { user, address, proof }: WireCaller, signal: Signal): CallContext {

@@ -36,6 +36,7 @@ function serving(world = new World()) {
   calls.serve(guard([{ type: 'unary', path: '/s/Change', handle }], rules, world.control))
   return {
     world,
+    calls,
     client: (caller: WireCaller, method: LeaderMethod = 'queryRoute', request: Uint8Array = ROUTE) =>
       calls.clientCall('a', caller, headFor(method), request, new Aborter()).then(String, codeOf),
     method: (caller: WireCaller, path = '/s/Change') =>
@@ -121,4 +122,17 @@ test('mode log audits and serves, and a member with outdated users asks for a re
 
 test('an unknown method is refused', async () => {
   expect(await serving(new World({ mode: 'off' })).method(ANONYMOUS, '/s/Other')).toBe('NOT_IMPLEMENTED none')
+})
+
+test("an enforcing group takes a member's own calls only from a member that enforces", async () => {
+  const { world, calls, client, method } = serving()
+  world.put('ann')
+  const memberIn = (mode: 'off' | 'log' | 'enforce'): WireCaller => new World({ mode }).control.memberIdentity
+  for (const caller of [memberIn('off'), memberIn('log'), ANONYMOUS]) {
+    expect([await client(caller), await method(caller)]).toEqual(['FORBIDDEN none', 'FORBIDDEN none'])
+    expect(() => calls.authorizeMember('a', caller, 70)).toThrow(/auth\.mode/)
+  }
+  expect([await client(memberIn('enforce')), await method(memberIn('enforce'))]).toEqual(['free', 'from a'])
+  expect(() => calls.authorizeMember('a', memberIn('enforce'), 70)).not.toThrow()
+  expect(() => calls.authorizeMember('b', memberIn('log'), 70)).not.toThrow()
 })

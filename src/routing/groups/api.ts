@@ -14,7 +14,7 @@ export interface CallerIdentity {
   readonly proof?: string | undefined
 }
 
-/** A call head that can cross to another group. Without `identity` it is anonymous, unless its method is a member's own. */
+/** A call head that can cross to another group. Without `identity` it is the member's own call. */
 export interface GroupCallHead extends CallHead {
   readonly identity?: CallerIdentity | undefined
 }
@@ -29,7 +29,8 @@ export interface GroupLinks {
   isAvailable(group: string): boolean
   /**
    * Runs a unary client-port method on a member of the group, for that group alone (`CallContext.forwarded`), and returns
-   * the response bytes. Without `identity` the caller is anonymous. The group may be the own one. Throws `BrokerError`.
+   * the response bytes. The group may be the own one. Without `identity` it is the member's own call, which an enforcing
+   * group refuses unless this member enforces too. Throws `BrokerError`.
    */
   callMethod(
     group: string,
@@ -38,7 +39,10 @@ export interface GroupLinks {
     identity: CallerIdentity | undefined,
     signal: Signal,
   ): Promise<Uint8Array>
-  /** Runs a call between members, outside access control, on the group's leader or on the member `to`. The group may be the own one. */
+  /**
+   * Runs a call between members on the group's leader or on the member `to`. The group may be the own one. Kinds below 64
+   * are outside access control. The others are administrative, and are authorized as the member's own calls.
+   */
   call(
     group: string,
     kind: number,

@@ -4,7 +4,7 @@
  *   32 watch     u64 version of the last report (0: none), u32 id and peer address of the caller; reply: a report
  *   33 client    caller, u32 length and call head, the client's request; reply as for a client call within a group
  *   34 method    caller, path, request; reply: the response
- *   35 toLeader  u16 kind, request; reply: the handler's
+ *   35 toLeader  caller, u16 kind, request; reply: the handler's
  *   36 toMember  as 35
  *
  * A report is u64 version, cluster id, u64 term, u8 flags (1 leading, 2 draining), u8 count of members, and for each
@@ -19,6 +19,9 @@ import type { CallerIdentity } from './api.ts'
 
 /** The call kinds on the wire. */
 export const LinkCall = { watch: 32, client: 33, method: 34, toLeader: 35, toMember: 36 } as const
+
+/** The kinds of `GroupLinks.call` from this one on change the cluster or return secrets. */
+export const ADMINISTRATIVE_KIND_FIRST = 64
 
 /** The limit of names, addresses, ids and proofs. */
 export const LINK_TEXT_LENGTH_MAX = 512
@@ -109,13 +112,21 @@ export function decodeMethodCall(body: Uint8Array): {
   return { caller: readCaller(reader), path: readText(reader), request: reader.take(reader.left) }
 }
 
-export function encodeMemberCall(kind: number, request: readonly Uint8Array[]): Uint8Array[] {
-  return [new Writer(2).uint16(kind).done(), ...request]
+export function encodeMemberCall(
+  caller: WireCaller,
+  kind: number,
+  request: readonly Uint8Array[],
+): Uint8Array[] {
+  return [callerWriter(caller).uint16(kind).done(), ...request]
 }
 
-export function decodeMemberCall(body: Uint8Array): { kind: number; request: Uint8Array } {
+export function decodeMemberCall(body: Uint8Array): {
+  caller: WireCaller
+  kind: number
+  request: Uint8Array
+} {
   const reader = new Reader(body)
-  return { kind: reader.uint16(), request: reader.take(reader.left) }
+  return { caller: readCaller(reader), kind: reader.uint16(), request: reader.take(reader.left) }
 }
 
 function callerWriter({ user, address, proof }: WireCaller): Writer {

@@ -11,6 +11,7 @@ import { framed } from '../internal-calls.ts'
 import type { GroupLinks } from './api.ts'
 import { ChangeSignal } from './change-signal.ts'
 import {
+  ADMINISTRATIVE_KIND_FIRST,
   decodeClientCall,
   decodeMemberCall,
   decodeMethodCall,
@@ -31,6 +32,8 @@ type Handler = Parameters<GroupLinks['answer']>[1]
 
 /** What this member does for callers of other groups. Both calls authorize the caller. */
 export interface LinkServices {
+  /** Throws `BrokerError` unless the caller may make an administrative call between members. */
+  authorizeMember(group: string, caller: WireCaller, kind: number): void
   clientCall(group: string, caller: WireCaller, head: CallHead, request: Uint8Array, signal: Signal): Reply
   methodCall(
     group: string,
@@ -111,6 +114,7 @@ export class LinkServer {
         const call = decodeMemberCall(body)
         const handler = this.#handlers.get(call.kind)
         if (handler === undefined) throw unknownKind(call.kind)
+        if (call.kind >= ADMINISTRATIVE_KIND_FIRST) services.authorizeMember(group, call.caller, call.kind)
         if (kind === LinkCall.toLeader && !this.#options.isLeading()) {
           throw new BrokerError('NOT_LEADER', 'this member does not lead its broker group')
         }

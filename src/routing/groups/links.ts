@@ -24,7 +24,6 @@ import { IDLE_MS, RemoteGroup } from './remote-group.ts'
 
 /** The caller's signal ends a method call; this limit only frees one that has none. */
 export const METHOD_MS_MAX = 600_000
-const ANONYMOUS: WireCaller = { user: '', address: '', proof: '' }
 const RETRY_MS = 20
 
 export interface LinksOptions extends Pick<LinkServerOptions, 'services' | 'report' | 'budget'> {
@@ -36,6 +35,8 @@ export interface LinksOptions extends Pick<LinkServerOptions, 'services' | 'repo
   }
   /** The own group's leadership. */
   readonly own: Pick<Cluster, 'leaderPlace'> & { leaderId(): NodeId | 0 }
+  /** The caller of this member's own calls. */
+  readonly memberIdentity: () => WireCaller
   /** The proof of a user's current secret, for an identity that has none. */
   readonly proofOf: (user: string) => string
   /** How long a group may be without a reachable leader before it counts as unavailable. */
@@ -189,7 +190,7 @@ export class Links implements GroupLinks {
     request: readonly Uint8Array[],
     { to, ...options }: Parameters<GroupLinks['call']>[3],
   ): Promise<Uint8Array> {
-    const body = bounded(encodeMemberCall(kind, request))
+    const body = bounded(encodeMemberCall(this.#options.memberIdentity(), kind, request))
     if (to === undefined) return this.#callLeader(group, body, options)
     if (group === this.ownGroup) return this.#callOwn(nodeId(to), LinkCall.toMember, body, options)
     const remote = this.#require(group)
@@ -281,7 +282,7 @@ export class Links implements GroupLinks {
   }
 
   #caller(identity: CallerIdentity | undefined): WireCaller {
-    if (identity === undefined) return ANONYMOUS
+    if (identity === undefined) return this.#options.memberIdentity()
     const { user, address, proof = user === '' ? '' : this.#options.proofOf(user) } = identity
     return { user, address, proof }
   }

@@ -33,7 +33,8 @@ test('every call and report is read back', () => {
         path,
         request,
       })
-      expect(codec.decodeMemberCall(joined(codec.encodeMemberCall(40, [request])))).toEqual({
+      expect(codec.decodeMemberCall(joined(codec.encodeMemberCall(caller, 40, [request])))).toEqual({
+        caller,
         kind: 40,
         request,
       })

@@ -55,7 +55,11 @@ export class Node {
         leaderPlace: () => (this.leader === id ? 'here' : this.leader === 0 ? 'nobody' : 'elsewhere'),
         leaderId: () => nodeId(this.leader),
       },
+      memberIdentity: () => ({ user: '(member)', address: '', proof: 'off' }),
       services: {
+        authorizeMember: () => {
+          throw new BrokerError('FORBIDDEN', 'the caller does not enforce')
+        },
         clientCall: (_group, _caller, _head, _request, signal) => this.clientCall(signal),
         methodCall: async (group, { user, proof }, path) =>
           Buffer.from(`${group}>${own.name}${id} ${user} ${proof} ${path}`),
@@ -141,7 +145,7 @@ class Wire {
       this.#calls.set(fail, kind)
       handlers.onCall(this.from.own.name, kind, Buffer.concat(body), signal).then((reply) => {
         this.#calls.delete(fail)
-        resolve(Buffer.concat(reply))
+        return resolve(Buffer.concat(reply))
       }, fail)
     })
   }

@@ -191,3 +191,9 @@ test('a request or reply that exceeds a frame is an error', async () => {
   b(1).clientCall = () => Promise.resolve(huge)
   expect(await send()).toMatchObject({ code: 'LIMIT_REACHED', outcome: 'unknown' })
 })
+
+test('an administrative call is authorized before its handler runs', async () => {
+  const { links, b } = await start()
+  b(1).links.answer(64, () => Promise.resolve([]))
+  await expect(links.call('b', 64, [], { timeoutMs: 100 })).rejects.toMatchObject({ code: 'FORBIDDEN' })
+})
