@@ -60,7 +60,7 @@ export class CallerAccess {
     const caller = this.#authenticate(context)
     if ((this.#cluster?.directory.groups.size ?? 0) === 0) return caller
     const { clientId, language, clientVersion, userAgent, principal } = caller
-    const identity = { user: principal?.name ?? '', address: principal?.host ?? hostOf(context.peer) }
+    const identity = principal?.identity ?? { user: '', address: hostOf(context.peer) }
     return principal === undefined
       ? { clientId, language, clientVersion, userAgent, identity }
       : { clientId, language, clientVersion, userAgent, principal, identity }
