@@ -43,7 +43,7 @@ export function isSamePart(a: TopicPart | null | undefined, b: TopicPart | null)
     a.queueCount === b.queueCount &&
     a.messageType === b.messageType &&
     a.permission === b.permission &&
-    isSamePlacement(a.placement, b.placement)
+    (a.placement === b.placement || isSamePlacement(a.placement, b.placement))
   )
 }
 
