@@ -14,6 +14,8 @@ export interface Deployment {
   readonly dataDirectory: string
   /** Existing name servers as `host:port`. `undefined`: each host runs one. */
   readonly nameServers: readonly string[] | undefined
+  /** The client addresses of a group in the cluster that this one is to join. */
+  readonly joins?: readonly string[] | undefined
   /** `open`: no TLS or access control. `renewing`: the hosts have the CA key and renew their certificates. */
   readonly security: 'open' | 'renewing' | 'offlineCa'
 }

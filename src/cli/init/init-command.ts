@@ -6,7 +6,8 @@ import { UsageError } from '../exit-codes.ts'
 import { whole } from '../options/whole-option.ts'
 import { note, say } from '../output/terminal.ts'
 import { cliCommand, serverCommand } from '../program-path.ts'
-import { type Deployment, SECRET_FILES } from './deployment.ts'
+import { type Deployment, endpointOf, SECRET_FILES } from './deployment.ts'
+import { type ExistingCluster, readExistingCluster } from './existing-cluster.ts'
 import {
   dataDirectoryOption,
   hostOption,
@@ -40,6 +41,7 @@ interface InitOptions {
   readonly namesrvPort: number
   readonly tlsNames?: readonly string[]
   readonly caDir?: string
+  readonly join?: string
   readonly offlineCa?: true
   readonly secretsOnly?: true
   readonly insecure?: true
@@ -84,6 +86,12 @@ export function addInitCommand(program: Command): void {
       '--ca-dir <DIR>',
       `use the ${SECRET_FILES.ca} and ${SECRET_FILES.caKey} in this directory, such as the output for another group`,
     )
+    .addOption(
+      new Option(
+        '--join <DIR>',
+        'generate a further group with the cluster name, name servers, CA and super user of this earlier output directory',
+      ).conflicts(['cluster', 'caDir', 'insecure', 'secretsOnly', 'namesrvPort']),
+    )
     .option('--offline-ca', 'keep the CA key off the hosts, which then cannot renew their certificates')
     .addOption(
       new Option(
@@ -104,18 +112,24 @@ export function addInitCommand(program: Command): void {
 function examples(): string {
   return `Examples:
   ${serverCommand()} init --hosts vm1,vm2,vm3 --out conf
-  ${serverCommand()} init --hosts vm4,vm5,vm6 --out conf-1 --group broker-1 --ca-dir conf --name-servers vm1:9876,vm2:9876
+  ${serverCommand()} init --hosts vm4,vm5,vm6 --out conf-1 --group broker-1 --join conf
 `
 }
 
-async function init(options: InitOptions): Promise<void> {
+async function init(given: InitOptions): Promise<void> {
+  const existing = given.join === undefined ? undefined : readExistingCluster(given.join)
+  const options = existing === undefined ? given : inherit(given, existing)
   if (options.out === '') throw new UsageError('--out is empty: give a directory')
   if (options.caDir === '') throw new UsageError('--ca-dir is empty: give a directory')
   checkPorts(options)
-  const deployment = deploymentOf(options)
+  const deployment = { ...deploymentOf(options), joins: existing?.endpoints }
   const secrets = options.insecure
     ? undefined
-    : await Secrets.create(deployment, { caDirectory: options.caDir, tlsNames: options.tlsNames ?? [] })
+    : await Secrets.create(deployment, {
+        caDirectory: options.caDir,
+        tlsNames: options.tlsNames ?? [],
+        administrator: existing?.administrator,
+      })
   if (secrets !== undefined && options.secretsOnly) {
     const files = await secretFiles(deployment, secrets)
     writeFiles(options.out, files)
@@ -133,6 +147,31 @@ async function init(options: InitOptions): Promise<void> {
     note(
       'warning: this group has a new CA, so it cannot register at name servers that have another CA or no TLS. Use --ca-dir with their CA, or --insecure.',
     )
+  }
+}
+
+/** The options of a further group of a cluster. */
+function inherit(options: InitOptions, existing: ExistingCluster): InitOptions {
+  const { hosts, port, peerPort, join = '' } = options
+  if (options.group === existing.group) {
+    throw new UsageError(
+      `${join} is the output for group ${existing.group}: give the new group another name with --group`,
+    )
+  }
+  const addresses = hosts.flatMap((host) => [endpointOf(host, port), endpointOf(host, peerPort)])
+  const taken = addresses.find((address) => existing.addresses.includes(address))
+  if (taken !== undefined)
+    throw new UsageError(`${taken} belongs to group ${existing.group}: give other hosts`)
+  const isOpen = existing.administrator === undefined
+  if (isOpen && (options.tlsNames ?? options.offlineCa) !== undefined) {
+    throw new UsageError(`the cluster in ${join} has no TLS, so --tls-names and --offline-ca do not apply`)
+  }
+  return {
+    ...options,
+    cluster: existing.cluster,
+    nameServers: options.nameServers ?? existing.nameServers,
+    ...(isOpen ? { insecure: true } : { caDir: join }),
+    ...(existing.isOfflineCa && { offlineCa: true }),
   }
 }
 

@@ -15,9 +15,14 @@ import {
 
 /** The steps for files that were written to `out`. `cli` is how this user runs `dledger-cli`. */
 export function remainingSteps(deployment: Deployment, out: string, cli: string): string {
-  const { hosts, ports, clusterId, nameServers, security } = deployment
+  const { hosts, ports, clusterId, nameServers, security, joins } = deployment
   const endpoints = quoted(hosts.map((host) => endpointOf(host, ports.client)).join(','))
   const profile = join(out, SECRET_FILES.profile)
+  const access = security === 'open' ? '' : ` --profile ${localPath(profile)}`
+  const members = [
+    ...(joins ?? []).slice(0, 1),
+    ...hosts.slice(0, 1).map((host) => endpointOf(host, ports.client)),
+  ]
   const staging = `dledger-${clusterId}`
   const units = nameServers === undefined ? `${NAMESRV_UNIT} ${BROKER_UNIT}` : BROKER_UNIT
   const opened = [ports.client, ports.peer, ...(nameServers === undefined ? [ports.namesrv] : [])]
@@ -38,11 +43,22 @@ export function remainingSteps(deployment: Deployment, out: string, cli: string)
     step('4. Wait for the group:', [
       `${cli} status --wait healthy ${security === 'open' ? `-e ${endpoints}` : `--profile ${localPath(profile)}`}`,
     ]),
+    ...(joins === undefined
+      ? []
+      : [
+          step(
+            '5. Join the cluster, whose members must reach the peer port too, and spread its topics over the new group:',
+            [
+              `${cli} cluster join -e ${quoted(members.join(','))}${access}`,
+              `${cli} topic extend --all --broker-groups ${deployment.group} -e ${endpoints}${access}`,
+            ],
+          ),
+        ]),
     ...(security === 'open'
       ? ['This group has no TLS and no access control: anyone who reaches its ports controls it.']
       : [
           step(
-            '5. Delete the copies, which hold secrets:',
+            `${joins === undefined ? 5 : 6}. Delete the copies, which hold secrets:`,
             hosts.map((host) => `ssh ${host} rm -r ${staging}`),
           ),
           `Keep ${out} private and backed up. It holds the key of the CA, and the super user's secret key in ${SECRET_FILES.profile}.`,

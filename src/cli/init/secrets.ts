@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
 import { stringify } from 'yaml'
+import type { Credentials } from '../../rpc/client-security.ts'
 import { createAuthority, issueCertificate } from '../../rpc/tls/authority.ts'
 import type { CertificatePair } from '../../rpc/tls/certificate-maker.ts'
 import { parseAuthority, parseCertificates, readPemFile } from '../../rpc/tls/pem-files.ts'
@@ -15,6 +16,8 @@ export interface SecretOptions {
   readonly caDirectory: string | undefined
   /** Further names in every server certificate. */
   readonly tlsNames: readonly string[]
+  /** The super user of an existing cluster. `undefined`: a new one. */
+  readonly administrator?: Credentials | undefined
 }
 
 export class Secrets {
@@ -23,11 +26,11 @@ export class Secrets {
   readonly #authority: CertificatePair
   /** The CAs to trust, which include `#authority`. */
   readonly #bundle: string
-  readonly #user = { accessKey: FIRST_USER, secretKey: randomBytes(SECRET_BYTES).toString('hex') }
+  readonly #user: Credentials
 
   private constructor(
     deployment: Deployment,
-    tlsNames: readonly string[],
+    { tlsNames, administrator }: SecretOptions,
     authority: CertificatePair,
     bundle: string,
   ) {
@@ -35,13 +38,18 @@ export class Secrets {
     this.#tlsNames = tlsNames
     this.#authority = authority
     this.#bundle = bundle
+    this.#user = administrator ?? {
+      accessKey: FIRST_USER,
+      secretKey: randomBytes(SECRET_BYTES).toString('hex'),
+    }
   }
 
   /** Throws `BrokerError` CONFIG_INVALID if the existing CA cannot be used. */
-  static async create(deployment: Deployment, { caDirectory, tlsNames }: SecretOptions): Promise<Secrets> {
+  static async create(deployment: Deployment, options: SecretOptions): Promise<Secrets> {
+    const { caDirectory } = options
     if (caDirectory === undefined) {
       const authority = await createAuthority(deployment.cluster, Date.now())
-      return new Secrets(deployment, tlsNames, authority, authority.cert)
+      return new Secrets(deployment, options, authority, authority.cert)
     }
     const ca = await readPemFile('the CA of --ca-dir', join(caDirectory, SECRET_FILES.ca))
     const key = await readPemFile('the CA key of --ca-dir', join(caDirectory, SECRET_FILES.caKey))
@@ -50,7 +58,7 @@ export class Secrets {
     const bundle = parseCertificates(ca)
       .map((certificate) => certificate.toString())
       .join('')
-    return new Secrets(deployment, tlsNames, authority, bundle)
+    return new Secrets(deployment, options, authority, bundle)
   }
 
   /** What the administrator keeps: the CA and a profile for `dledger-cli`. */

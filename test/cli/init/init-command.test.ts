@@ -235,3 +235,33 @@ test('a further group can share the CA, and keep its key off the hosts', async (
   expect(readdirSync(join(out, 'b'))).not.toContain('ca.key')
   expect(loadBrokerConfig(join(out, 'b', 'member.yaml')).tls?.caKey).toBeUndefined()
 })
+
+test('a further group shares the CA, name servers and super user of its cluster, and its steps join it', async () => {
+  await init('--hosts', 'a', '--cluster', 'prod', '--offline-ca')
+  const [first, ca, user] = [out, textOf('ca.crt'), textOf('a', 'first-user.yaml')]
+  out = join(root, 'second')
+  await expect(init('--hosts', 'b', '--join', first)).rejects.toThrow(/another name with --group/)
+  await expect(init('--hosts', 'a', '--group', 'g', '--join', first)).rejects.toThrow(
+    /a:8081 belongs to group/,
+  )
+  await expect(init('--hosts', 'b', '--group', 'g', '--join', out)).rejects.toThrow(
+    /has no HOST\/member.yaml/,
+  )
+  const steps = await init('--hosts', 'b', '--group', 'broker-1', '--join', first)
+  expect(loadBrokerConfig(join(out, 'b', 'member.yaml'))).toMatchObject({
+    cluster: 'prod',
+    nameServers: ['a:9876'],
+  })
+  expect([textOf('ca.crt'), textOf('b', 'first-user.yaml')]).toEqual([ca, user])
+  expect(readdirSync(join(out, 'b'))).not.toContain('ca.key')
+  expect(steps).toContain(`cluster join -e a:8081,b:8081 --profile ${join(out, 'admin.yaml')}`)
+})
+
+test('a further group of an open cluster is open', async () => {
+  await init('--hosts', 'a', '--insecure')
+  const first = out
+  out = join(root, 'second')
+  const steps = await init('--hosts', 'b,c,d', '--group', 'broker-1', '--join', first)
+  expect(loadBrokerConfig(join(out, 'c', 'member.yaml')).tls).toBeUndefined()
+  expect(steps).toContain('cluster join -e a:8081,b:8081\n')
+})

@@ -1,0 +1,58 @@
+/** Reads what a further group shares with its cluster from the output of an earlier `dledger init`. */
+import { existsSync, readdirSync } from 'node:fs'
+import { join, posix } from 'node:path'
+import { loadBrokerConfig } from '../../config/config-file.ts'
+import type { Credentials } from '../../rpc/client-security.ts'
+import { UsageError } from '../exit-codes.ts'
+import { resolveSecurity } from '../options/security-options.ts'
+import { MEMBER_CONFIG_PATH, SECRET_FILES } from './deployment.ts'
+
+export interface ExistingCluster {
+  readonly cluster: string
+  readonly group: string
+  readonly nameServers: readonly string[]
+  /** The client addresses of that group. */
+  readonly endpoints: readonly string[]
+  /** Every address that its members listen on. */
+  readonly addresses: readonly string[]
+  /** The super user. `undefined` for an open cluster. */
+  readonly administrator: Credentials | undefined
+  readonly isOfflineCa: boolean
+}
+
+/** Throws `UsageError`, or `BrokerError` CONFIG_INVALID for a file that cannot be used. */
+export function readExistingCluster(directory: string): ExistingCluster {
+  const file = entriesOf(directory)
+    .map((name) => join(directory, name, posix.basename(MEMBER_CONFIG_PATH)))
+    .find((path) => existsSync(path))
+  if (file === undefined) {
+    throw new UsageError(
+      `--join needs the output directory of an earlier init, but "${directory}" has no HOST/member.yaml`,
+    )
+  }
+  const { cluster, group, nameServers, members, tls } = loadBrokerConfig(file)
+  return {
+    cluster,
+    group,
+    nameServers,
+    endpoints: members.map(({ client }) => client),
+    addresses: members.flatMap(({ client, peer }) => [client, peer]),
+    administrator: tls === undefined ? undefined : administratorIn(join(directory, SECRET_FILES.profile)),
+    isOfflineCa: tls !== undefined && tls.caKey === undefined,
+  }
+}
+
+function entriesOf(directory: string): string[] {
+  try {
+    return readdirSync(directory).sort()
+  } catch {
+    // The caller reports a directory that cannot be read like one without the files.
+    return []
+  }
+}
+
+function administratorIn(profile: string): Credentials {
+  const { credentials } = resolveSecurity({ profile }, {})
+  if (credentials === undefined) throw new UsageError(`${profile} has no accessKey and secretKey`)
+  return credentials
+}
