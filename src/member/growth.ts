@@ -2,25 +2,39 @@
 import { GrowthAdmin } from '../admin/growth/growth-admin.ts'
 import { type GroupFacts, LeaderSteps } from '../admin/growth/leader-steps.ts'
 import { probePeerPort } from '../admin/growth/peer-probe.ts'
+import { watchRemoval } from '../admin/growth/removal-watch.ts'
 import { clusterMethods } from '../admin/grpc/cluster-service.ts'
 import type { MemberFacts } from '../admin/status/describe-member.ts'
+import type { Clock, Logger } from '../base/ports.ts'
+import type { Broker } from '../broker/broker.ts'
 import type { CatalogAdmin } from '../broker/catalog/catalog-admin.ts'
 import type { PeerTls } from '../dledger/peers/index.ts'
 import type { LedgersView } from '../ledger-service/machine/view.ts'
-import type { GroupLinks } from '../routing/groups/api.ts'
+import type { Links } from '../routing/groups/links.ts'
 import type { Method } from '../rpc/service.ts'
 
 export interface GrowthOptions {
+  readonly broker: Broker
+  readonly clock: Clock
   readonly facts: () => MemberFacts
   readonly catalog: CatalogAdmin
   readonly ledgers: LedgersView
-  readonly links: GroupLinks
+  readonly links: Links
+  readonly logger: Logger
   readonly peerTls: () => PeerTls | undefined
 }
 
-/** Starts to answer the other groups, and returns the methods of `dledger.v1.Cluster`. */
-export function openGrowth({ facts, catalog, ledgers, links, peerTls }: GrowthOptions): readonly Method[] {
-  const { broker, clock } = facts()
+export interface MemberGrowth {
+  /** Those of `dledger.v1.Cluster`. */
+  readonly methods: readonly Method[]
+  /** Resolves after `stop` has aborted, which may take until the broker has closed. */
+  readonly stopped: Promise<void>
+}
+
+/** Starts to answer the other groups, and to watch for the removal of the own one. */
+export function openGrowth(options: GrowthOptions, stop: AbortSignal): MemberGrowth {
+  const { broker, facts, catalog, ledgers, links, peerTls, clock, logger } = options
+  const { ownGroup } = links
   const steps = new LeaderSteps({
     view: broker.machine,
     log: broker.ledger,
@@ -31,7 +45,19 @@ export function openGrowth({ facts, catalog, ledgers, links, peerTls }: GrowthOp
   })
   const probePeer = (group: string, address: string): Promise<string | undefined> =>
     probePeerPort(group, address, peerTls())
-  return clusterMethods(new GrowthAdmin({ ownGroup: links.ownGroup, steps, links, clock, probePeer }))
+  const watch = {
+    ownGroup,
+    directory: broker.brokerGroups,
+    isLeading: () => broker.ledger.leading,
+    reachability: () => links.reachability(),
+    changes: broker.clusterChanges,
+    clock,
+    logger,
+  }
+  return {
+    methods: clusterMethods(new GrowthAdmin({ ownGroup, steps, links, clock, probePeer })),
+    stopped: watchRemoval(watch, stop),
+  }
 }
 
 function groupFacts(

@@ -1,58 +1,42 @@
-/** What a group still holds for consumers, and would be lost with it. */
-import { allQueuesOf } from '../../broker/catalog/topic-queues.ts'
-import { queueLag } from '../../broker/consume/group-lags.ts'
-import { isRetryTopic } from '../../broker/machine/catalog/topics.ts'
+/** What a group still holds for the consumer groups of the whole cluster, and would be lost with it. */
+import { BACKLOGS_LISTED_MAX } from '../../base/broker-groups.ts'
+import { readersByTopic } from '../../broker/groups/backlog.ts'
+import { drainProgress } from '../../broker/groups/drain-progress.ts'
 import { isDeadLetterTopic } from '../../broker/machine/index.ts'
-import type { MachineView, QueueView, TopicView } from '../../broker/machine/view.ts'
+import type { MachineView } from '../../broker/machine/view.ts'
 import type { GroupBacklog, TopicBacklog } from '../../rpc/generated/cluster-types.ts'
 import type { TopicReaders } from './steps.ts'
 
-const LARGEST_MAX = 10
-
 /** The consumer groups that receive or pull from each topic of this group. */
 export function readersIn(view: MachineView): TopicReaders[] {
-  const readers: TopicReaders[] = []
-  for (const group of view.groups()) {
-    const pulled = [...view.pullQueues(group.id)].flatMap((number) => view.queue(number)?.topicId ?? [])
-    for (const id of new Set([...group.topics, ...pulled])) {
-      const topic = view.topicById(id)?.name
-      if (topic !== undefined) readers.push({ topic, consumerGroups: [group.name] })
-    }
-  }
-  return [...readersByTopic(readers)].map(([topic, names]) => ({ topic, consumerGroups: [...names] }))
+  return [...readersByTopic(view)].map(([id, groups]) => ({
+    topic: view.topicById(id)?.name ?? '',
+    consumerGroups: Array.from(groups, ({ name }) => name),
+  }))
 }
 
-/** Merges lists of readers. */
-export function readersByTopic(readers: readonly TopicReaders[]): Map<string, Set<string>> {
+/** The names of the readers, by topic. */
+export function mergeReaders(readers: readonly TopicReaders[]): Map<string, Set<string>> {
   const byTopic = new Map<string, Set<string>>()
   for (const { topic, consumerGroups } of readers) {
-    const names = byTopic.get(topic) ?? new Set()
-    for (const name of consumerGroups) names.add(name)
-    byTopic.set(topic, names)
+    byTopic.set(topic, new Set([...(byTopic.get(topic) ?? []), ...consumerGroups]))
   }
   return byTopic
 }
 
-/** A message counts until every reader of its topic in the cluster has consumed it. Without a reader, it always counts. */
+/** The group's own backlog, and all messages of a topic for each of its readers that has not reached this group yet. */
 export function backlogOf(view: MachineView, clusterReaders: readonly TopicReaders[]): GroupBacklog {
-  const readers = readersByTopic([...readersIn(view), ...clusterReaders])
-  const parts = [...view.topics()].flatMap((topic) =>
-    topicBacklog(view, topic, [...(readers.get(topic.name) ?? [])]),
-  )
+  const { messages, timers, transactions, deadLetters, forwards, largest } = drainProgress(view)
+  const absent = absentReaders(view, clusterReaders)
   const sumOf = (isDead: boolean): number =>
-    sum(parts.filter(({ topic }) => isDeadLetterTopic(topic) === isDead).map(({ messages }) => messages))
-  const forwards = [...view.forwards()].flatMap((forward) =>
-    queuesOf(view, view.topicById(forward.from)).map(
-      ({ queue, minOffset, nextOffset }) => nextOffset - Math.max(forward.place(queue), minOffset),
-    ),
-  )
+    absent.reduce((sum, part) => sum + (isDeadLetterTopic(part.topic) === isDead ? part.messages : 0), 0)
   return {
-    messages: sumOf(false),
-    timers: view.timers.count,
-    transactions: view.transactionCounts.open,
-    deadLetters: sumOf(true),
-    forwards: sum(forwards),
-    largest: parts.sort((a, b) => b.messages - a.messages).slice(0, LARGEST_MAX),
+    messages: messages + sumOf(false),
+    timers,
+    transactions,
+    deadLetters: deadLetters + sumOf(true),
+    forwards,
+    largest: [...largest, ...absent].sort((a, b) => b.messages - a.messages).slice(0, BACKLOGS_LISTED_MAX),
   }
 }
 
@@ -70,32 +54,14 @@ export function backlogPhrases(backlog: GroupBacklog): string[] {
     .map(([count, what]) => `${count} ${what}${count === 1 ? '' : 's'}`)
 }
 
-function topicBacklog(view: MachineView, topic: TopicView, readers: readonly string[]): TopicBacklog[] {
-  const queues = queuesOf(view, topic)
-  const stored = ({ minOffset, nextOffset }: QueueView): number => nextOffset - minOffset
-  const lagOf = (name: string): number => {
-    const id = view.group(name)?.id
-    return sum(
-      queues.map(
-        (queue) => (id === undefined ? undefined : queueLag(view, id, queue.queue)) ?? stored(queue),
-      ),
-    )
-  }
-  // A forward reads its topic, and a retry topic without its consumer group is never read again.
-  const isSettled = isRetryTopic(topic.name) || [...view.forwards()].some(({ from }) => from === topic.id)
-  const parts =
-    readers.length > 0 || isSettled
-      ? readers.map((consumerGroup) => ({ consumerGroup, messages: lagOf(consumerGroup) }))
-      : [{ consumerGroup: '', messages: sum(queues.map(stored)) }]
-  return parts.filter(({ messages }) => messages > 0).map((part) => ({ topic: topic.name, ...part }))
-}
-
-function queuesOf(view: MachineView, topic: TopicView | undefined): QueueView[] {
-  return topic === undefined
-    ? []
-    : [...allQueuesOf(view, topic)].flatMap((number) => view.queue(number) ?? [])
-}
-
-function sum(counts: readonly number[]): number {
-  return counts.reduce((total, count) => total + count, 0)
+/** A topic without any reader here is counted in the group's own backlog already. */
+function absentReaders(view: MachineView, clusterReaders: readonly TopicReaders[]): TopicBacklog[] {
+  const everywhere = mergeReaders(clusterReaders)
+  return readersIn(view).flatMap(({ topic, consumerGroups }) => {
+    const queues = (view.topic(topic)?.queues ?? []).flatMap((number) => view.queue(number) ?? [])
+    const messages = queues.reduce((sum, { minOffset, nextOffset }) => sum + nextOffset - minOffset, 0)
+    return [...(everywhere.get(topic) ?? [])]
+      .filter((name) => messages > 0 && !consumerGroups.includes(name))
+      .map((consumerGroup) => ({ topic, consumerGroup, messages }))
+  })
 }

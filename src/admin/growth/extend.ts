@@ -8,7 +8,7 @@ import type {
   TopicInventory,
 } from '../../rpc/generated/cluster-types.ts'
 import { changePlacement, type PlacementPort, syncPlacement } from '../placement/change-placement.ts'
-import { readersByTopic } from './backlog.ts'
+import { mergeReaders } from './backlog.ts'
 import {
   type ClusterAccess,
   type ClusterTopic,
@@ -41,7 +41,7 @@ export async function extendTopics(
   const targets = targetsOf(survey, request.brokerGroups)
   const topics = chosenTopics(survey, request)
   const changes = await spreadConsumerGroups(access, survey, targets, request.dryRun)
-  const readers = readersByTopic(await readersOf(access, survey))
+  const readers = mergeReaders(await readersOf(access, survey))
   const port = placementsIn(access, survey.records.keys())
   // A refused change of placement must not keep the other topics from being extended.
   for (const topic of topics) {

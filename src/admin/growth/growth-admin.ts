@@ -84,6 +84,14 @@ export class GrowthAdmin {
     await this.#own.record({ groups: checkedGroups(groups) })
   }
 
+  /** Ends a cluster that consists of this group alone. */
+  async dissolve(): Promise<void> {
+    const { groups } = await this.#own.inventory({ salt: '' })
+    if (groups.length > 1)
+      throw new BrokerError('ILLEGAL_OPERATION', 'the cluster has other groups: remove them first')
+    if (groups.length === 1) await this.#own.forget({ names: [this.#options.ownGroup] })
+  }
+
   async list(signal: Signal): Promise<BrokerGroupList> {
     const { own, records, inventories, failures } = await takeSurvey(this.#access(signal))
     const groups = [...records].map(([name, record]) => {

@@ -26,9 +26,11 @@ export function planJoin(reference: GroupInventory, groups: readonly GroupInvent
   const joining = groups.filter((group) => !members.includes(group))
   const refusals = groups.flatMap((group) => [...levelFaults(group), ...settingFaults(reference, group)])
   const warnings: string[] = []
-  for (const member of members.filter((group) => group.groups.length > 1 && !lists(group, reference))) {
+  for (const member of members.filter(
+    (group) => group !== reference && group.groups.length > 0 && !lists(group, reference),
+  )) {
     refusals.push(
-      `${nameOf(reference)} is not in the cluster of ${nameOf(member)}: name ${nameOf(member)} first`,
+      `${nameOf(reference)} is not in the cluster of ${nameOf(member)}. If it was removed, found it again with empty data directories; if a join was interrupted, repeat that one`,
     )
   }
   for (const [at, group] of joining.entries()) {

@@ -11,8 +11,8 @@ export function clusterMethods(growth: GrowthAdmin): readonly Method[] {
   return typedService<ClusterCalls>('dledger.v1.Cluster', {
     Inventory: (_context, { salt }) => growth.inventory(salt),
     Probe: async (_context, { groups }) => ({ faults: await growth.probe(groups) }),
-    Record: async (_context, { groups }) => {
-      await growth.record(groups)
+    Record: async (_context, { groups, dissolve }) => {
+      await (dissolve ? growth.dissolve() : growth.record(groups))
       return {}
     },
     List: ({ signal }) => growth.list(signal),

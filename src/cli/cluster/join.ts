@@ -48,6 +48,9 @@ export async function joinGroups(request: JoinRequest): Promise<JoinResult> {
     return { groups, joined, changes: plannedChanges(plan), warnings: plan.warnings }
   // The cluster records a new group before that group records the cluster, which tells it from a removed group.
   const isNew = ({ inventory }: Contact): boolean => plan.joining.includes(inventory)
+  for (const lone of contacts.filter((one) => isNew(one) && one.inventory.groups.length === 1)) {
+    await callCluster(lone, 'Record', { dissolve: true })
+  }
   for (const part of [
     [reference],
     contacts.filter((one) => one !== reference && !isNew(one)),

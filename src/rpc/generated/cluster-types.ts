@@ -113,6 +113,11 @@ export interface ProbeGroupsResponse {
 
 export interface RecordGroupsRequest {
   readonly groups: readonly GroupRecord[]
+  /**
+   * Instead, make a group that lists only itself a separate group again. Do this before other groups record it, or they
+   * take its refusals for their own removal.
+   */
+  readonly dissolve: boolean
 }
 
 export type RecordGroupsResponse = Readonly<Record<string, never>>

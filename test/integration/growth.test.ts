@@ -1,0 +1,89 @@
+/** Secure groups of one member join, grow and shrink through `dledger-cli`. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { stringify } from 'yaml'
+import { createAuthority, issueCertificate } from '../../src/rpc/tls/authority.ts'
+import { Group, type Member } from './group.ts'
+import { cli, type Ended } from './programs.ts'
+
+const WAIT = { timeout: 30_000, interval: 250 }
+const folder = mkdtempSync(join(tmpdir(), 'dledger-growth-'))
+const groups: Group[] = []
+let [a, b, c] = [] as unknown as [Member, Member, Member]
+
+function file(name: string, text: string): string {
+  writeFileSync(join(folder, name), text, { mode: 0o600 })
+  return join(folder, name)
+}
+
+/** Runs a command as the first user of `a`. */
+function run(endpoints: readonly Member[], command: string): Promise<Ended> {
+  const addresses = endpoints.map(({ endpoint }) => endpoint).join(',')
+  return cli(...command.split(' '), '-e', addresses, '--profile', join(folder, 'a.yaml'))
+}
+
+function ended(code: number, text: string): unknown {
+  return { code, text: expect.stringContaining(text) }
+}
+
+beforeAll(async () => {
+  const authority = await createAuthority('main', Date.now())
+  const start = async (group: string): Promise<Member> => {
+    const subject = { type: 'member', cluster: 'main', group, hosts: ['127.0.0.1'] } as const
+    const { cert, key } = await issueCertificate(authority, subject, Date.now())
+    const user = { accessKey: 'admin', secretKey: `secret-of-group-${group}` }
+    const files = {
+      cert: file(`${group}.crt`, cert),
+      key: file(`${group}.key`, key),
+      ca: file(`${group}-ca.crt`, authority.cert),
+    }
+    const config = {
+      cluster: 'main',
+      group,
+      bootstrap: `${group}-1`,
+      tls: { mode: 'optional', ...files },
+      peerTls: { mode: 'required' },
+      auth: { mode: 'enforce', firstUserFile: file(`${group}.yaml`, stringify(user)) },
+    }
+    const started = await Group.start({ count: 1, config, user })
+    groups.push(started)
+    return started.member(1)
+  }
+  ;[a, b, c] = await Promise.all([start('a'), start('b'), start('c')])
+})
+
+afterAll(async () => {
+  await Promise.all(groups.map((group) => group.close()))
+  rmSync(folder, { recursive: true, force: true })
+})
+
+test("a group with its own first user joins with that user's profile, and gets the users of the cluster", async () => {
+  await vi.waitFor(async () => expect((await run([a], 'topic create t')).code).toBe(0), WAIT)
+  expect(await run([a, b], 'cluster join')).toEqual(ended(1, 'give --group-profile'))
+  const joining = (name: string): string => `cluster join --group-profile ${join(folder, `${name}.yaml`)}`
+  expect(await run([a, b], `${joining('b')} --dry-run`)).toEqual(ended(0, 'Would add b to the cluster'))
+  const joined = await run([a, b], joining('b'))
+  expect(joined).toEqual(ended(0, 'copy user admin from a to b'))
+  expect(joined.text).not.toContain('secret-of')
+  expect(await run([c, b], joining('c'))).toEqual(ended(0, 'consists of a, b and c'))
+  expect(await run([c], 'topic extend t')).toEqual(ended(0, 'create topic t in b, c'))
+})
+
+test('a drained group is removed, even through its own member', async () => {
+  expect(await run([c], 'cluster remove c')).toEqual(ended(1, 'it is not drained'))
+  expect(await run([c], 'cluster drain c')).toEqual(ended(0, 'c is drained'))
+  expect(await run([c], 'cluster remove c')).toEqual(ended(0, 'Removed c'))
+})
+
+test('a group that was removed by force takes no sends when it returns, and cannot rejoin', async () => {
+  await b.signal('SIGKILL')
+  expect(await run([a], 'cluster remove b --force')).toEqual(ended(64, 'Would be lost: all unconsumed'))
+  expect((await run([a], 'cluster remove b --force --accept-data-loss')).code).toBe(0)
+  expect(JSON.parse((await run([a], 'cluster list --json')).text).groups).toMatchObject([{ name: 'a' }])
+  b.start()
+  await vi.waitFor(() => expect(b.log()).toContain('was removed from its cluster'), WAIT)
+  expect((await run([b], 'produce t late --timeout 3s')).code).toBe(1)
+  expect(await run([a, b], 'cluster join')).toEqual(ended(1, 'b is not in the cluster of a'))
+})
