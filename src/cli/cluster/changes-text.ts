@@ -12,7 +12,7 @@ export const DRY_RUN = ['--dry-run', 'run the checks and show the changes withou
 /** With `--json`, prints all of `result`. `conclusion` follows the changes unless this is a dry run. */
 export function reportChanges(
   options: ChangeOptions,
-  result: Partial<ClusterChanges> & Pick<ClusterChanges, 'changes'>,
+  result: Partial<ClusterChanges> & Pick<ClusterChanges, 'changes'> & { readonly group?: string },
   conclusion: string,
 ): void {
   const dryRun = options.dryRun === true

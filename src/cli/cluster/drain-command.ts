@@ -2,6 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { type Command, Option } from 'commander'
 import { backlogPhrases } from '../../admin/growth/backlog.ts'
+import { BrokerError } from '../../base/errors.ts'
 import type { DrainGroupResponse, GroupBacklog } from '../../rpc/generated/cluster-types.ts'
 import { UsageError } from '../exit-codes.ts'
 import { endpointsOf, withCommonOptions } from '../options/cli-options.ts'
@@ -45,36 +46,43 @@ export function addDrainCommands(cluster: Command): void {
 
 async function drain(group: string, options: DrainOptions): Promise<void> {
   const { cancel = false, dryRun = false, fence: fenceMs = 0 } = options
-  const step = (): Promise<DrainGroupResponse> =>
-    callCluster(endpointsOf(options), 'Drain', { group, cancel, dryRun, fenceMs })
-  let result = await step()
-  const { changes } = result
+  const access = endpointsOf(options)
+  const first = await callCluster(access, 'Drain', { group, cancel, dryRun, fenceMs })
   if (cancel) {
     const extend = `${cliCommand()} topic extend --all --broker-groups ${group}`
     return reportChanges(
       options,
-      { ...result, ...{ group } },
+      { ...first, group },
       `${group} is active. To give it ordered messages again: ${extend}`,
     )
   }
   const isText = options.json !== true
-  if (isText) sayChanges(options, changes)
-  if (isText && !result.drained && result.backlog !== null) sayBacklog(group, result.backlog)
-  using progress = progressFor(options)
-  for (
-    let pauseMs: number = POLL_MS.first;
-    options.wait && !dryRun && !result.drained;
-    pauseMs = Math.min(2 * pauseMs, POLL_MS.max)
-  ) {
-    await pause(pauseMs)
-    result = await step()
-    if (result.backlog !== null && !result.drained)
-      progress.update(`Draining ${group}: ${backlogPhrases(result.backlog).join(', ')}`)
-  }
-  const conclusion = result.drained
+  if (isText) sayChanges(options, first.changes)
+  if (isText && !first.drained && first.backlog !== null) sayBacklog(group, first.backlog)
+  const last = options.wait && !dryRun && !first.drained ? await awaitDrained(access, group, options) : first
+  const conclusion = last.drained
     ? `${group} is drained. To remove it: ${cliCommand()} cluster remove ${group}`
     : `${group} is draining. Repeat the command to see its progress.`
-  reportChanges(options, { ...result, ...{ group }, changes: isText ? [] : changes }, conclusion)
+  reportChanges(options, { ...last, group, changes: isText ? [] : first.changes }, conclusion)
+}
+
+/** Polls with dry runs, so that waiting does not undo another operator's `--cancel`. */
+async function awaitDrained(
+  access: GroupAccess,
+  group: string,
+  options: DrainOptions,
+): Promise<DrainGroupResponse> {
+  using progress = progressFor(options)
+  for (let pauseMs: number = POLL_MS.first; ; pauseMs = Math.min(2 * pauseMs, POLL_MS.max)) {
+    await pause(pauseMs)
+    const result = await callCluster(access, 'Drain', { group, dryRun: true })
+    if (result.drained) return result
+    if (result.changes.length > 0 || result.backlog === null) {
+      const message = `the drain of ${group} was cancelled, or an ordered topic was placed on it: repeat the command to drain it`
+      throw new BrokerError('ILLEGAL_OPERATION', message)
+    }
+    progress.update(`Draining ${group}: ${backlogPhrases(result.backlog).join(', ')}`)
+  }
 }
 
 function sayBacklog(group: string, backlog: GroupBacklog): void {
@@ -103,7 +111,7 @@ async function remove(group: string, options: RemoveOptions): Promise<void> {
   }
   reportChanges(
     options,
-    { ...result, ...{ group } },
+    { ...result, group },
     `Removed ${group}. Stop its members, and take their addresses out of the clients' endpoints.`,
   )
 }
