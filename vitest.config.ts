@@ -35,6 +35,7 @@ const CONCURRENT = integration([
   'fifo',
   'folders',
   'forward',
+  'growth',
   'grpc-js-transport',
   'member-addresses',
   'message-options',

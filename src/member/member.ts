@@ -30,7 +30,7 @@ import { ConnectionMonitor } from '../dledger/peers/connection-monitor.ts'
 import { NameServerFailures } from '../admin/status/name-server-failures.ts'
 import { describeMember, type MemberFacts } from '../admin/status/describe-member.ts'
 import { FoundingGuard } from '../dledger/membership/founding-guard.ts'
-import { openGrowth } from './growth.ts'
+import { type MemberGrowth, openGrowth } from './growth.ts'
 import { GroupCluster } from '../routing/group-cluster.ts'
 import type { InternalHandlers } from '../routing/internal-calls.ts'
 import { leaderContextOf } from './leader-context.ts'
@@ -136,6 +136,7 @@ class Member implements RunningMember {
   readonly #sharedNames: SharedNames
   readonly #relay: ClusterCheckRelay
   readonly #ledgers: MemberLedgers
+  readonly #growth: MemberGrowth
   #queries: MemberQueries | null = null
   readonly #connections: ConnectionMonitor
   readonly #founding: FoundingGuard
@@ -262,6 +263,19 @@ class Member implements RunningMember {
       clock,
       logger: logger.child({ part: 'ledger' }),
     })
+    this.#growth = openGrowth(
+      {
+        broker: this.#broker,
+        facts: () => this.#facts(),
+        catalog: this.#admin.broker.catalog,
+        ledgers: storage.ledgers,
+        links: this.#groups.links,
+        peerTls: () => tls.peers.current,
+        clock,
+        logger: logger.child({ part: 'groups' }),
+      },
+      this.#stop.signal,
+    )
     this.#nameServerFailures = new NameServerFailures(clock)
     this.#registrar = new Registrar({
       addresses: config.nameServers,
@@ -342,13 +356,7 @@ class Member implements RunningMember {
           ...clientsMethods(this.#admin.clients),
           ...transactionsMethods(this.#admin.transactions),
           ...accessMethods(this.#admin.access),
-          ...openGrowth({
-            facts: () => this.#facts(),
-            catalog: this.#admin.broker.catalog,
-            ledgers: this.#storage.ledgers,
-            links: this.#groups.links,
-            peerTls: () => this.#tls.peers.current,
-          }),
+          ...this.#growth.methods,
           ...this.#ledgers.service.methods(),
           ...queryMethods(queries.admin),
           ...this.#apacheAdmin(queries).methods(),
@@ -388,6 +396,7 @@ class Member implements RunningMember {
     const groupsClosed = this.#groups.close()
     await this.#broker.close()
     await groupsClosed
+    await this.#growth.stopped
     await this.#link.close()
     await this.#registering
     await this.#sendingAway

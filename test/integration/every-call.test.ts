@@ -11,6 +11,7 @@ import { ADMIN_STORIES } from './calls/admin-stories.ts'
 import { ATTRIBUTE_STORIES } from './calls/attribute-stories.ts'
 import { CALLS, Caller } from './calls/caller.ts'
 import { CLIENT_STORIES } from './calls/client-stories.ts'
+import { CLUSTER_STORIES } from './calls/cluster-stories.ts'
 import { GROUP_STORIES } from './calls/group-stories.ts'
 import { LITE_STORIES } from './calls/lite-stories.ts'
 import { MESSAGING_STORIES } from './calls/messaging-stories.ts'
@@ -25,6 +26,7 @@ const STORIES: readonly Story[] = [
   ...ADMIN_STORIES,
   ...ACCESS_STORIES,
   ...CLIENT_STORIES,
+  ...CLUSTER_STORIES,
   ...GROUP_STORIES,
 ]
 const EMPTY_MS_MAX = 2_000

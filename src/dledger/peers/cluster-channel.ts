@@ -13,6 +13,9 @@ import { Dialer } from './dialer.ts'
 import { type Hello, PEER_PROTOCOL_VERSION } from './greeting-codec.ts'
 import { TlsUpgrade } from './tls-upgrade.ts'
 
+/** Ends the refusal by a group that is in a cluster without the dialer's group, which then stops taking sends. */
+export const GROUP_REMOVED = 'it has not joined, or was removed'
+
 /** Connections from one other group. A further one closes the oldest. */
 export const GROUP_CONNECTIONS_MAX = 32
 
@@ -203,10 +206,12 @@ export class ClusterChannel {
     if (this.#handlers === undefined) return `This member of "${group}" is still starting`
     const recorded = name === group ? undefined : this.#handlers.clusterIdOf(name)
     if (recorded === undefined) {
-      return `Broker group "${quoted(name)}" is not in the cluster of "${group}": it has not joined, or was removed`
+      const isJoined = this.#handlers.clusterIdOf(group) !== undefined
+      const why = isJoined ? GROUP_REMOVED : `"${group}" has not joined a cluster`
+      return `Broker group "${quoted(name)}" is not in the cluster of "${group}": ${why}`
     }
     if (isSameOrSuccessor(clusterId, recorded)) return undefined
-    return `"${group}" knows broker group "${name}" with cluster id "${recorded}", not "${quoted(clusterId)}"`
+    return `"${group}" knows broker group "${name}" with cluster id "${recorded}", not "${quoted(clusterId)}": ${GROUP_REMOVED}`
   }
 }
 

@@ -121,6 +121,8 @@ test('a removed group is disconnected and refused', async () => {
   await saw(/"up"/)
   recorded.clear()
   b.transport.cluster.groupsChanged()
+  await saw(/"refused".*has not joined a cluster/)
+  recorded.set('h', 'id-h')
   await saw(/"refused".*was removed/)
   await expect(connection.call(5, [], { timeoutMs: 1_000 })).rejects.toMatchObject({ outcome: 'none' })
 })
