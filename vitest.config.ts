@@ -28,6 +28,7 @@ const CONCURRENT = integration([
   'apache-admin',
   'broker-conf',
   'cli-input',
+  'cluster-send',
   'containers',
   'derived-data',
   'doctor',
