@@ -175,6 +175,23 @@ test('a directory of format level 6 opens with its users, their secrets and its 
   await closed(storage)
 })
 
+test('a directory of format level 7 opens with its broker groups, its placement and its digest', async () => {
+  useFolder('folder-8')
+  const storage = await opened([1])
+  const { machine } = storage
+  expect(storage.rebuilds.tableCount).toBe(0)
+  expect(machine.level).toBe(7)
+  expect(machine.digests().applied).toEqual({ index: 104, digest: 'cd5420d6de3cb809' })
+  const members = [{ id: 1, peer: '127.0.0.1:42267', client: '127.0.0.1:38977' }]
+  const own = { name: 'broker-old', clusterId: 'format-3', members, state: 'active' }
+  const other = { name: 'broker-b', clusterId: 'format-b', members, state: 'draining' }
+  expect([...machine.brokerGroups.groups.values()]).toEqual([other, own])
+  expect(machine.brokerGroups.own).toEqual(own)
+  const placement = { epoch: 2, groups: ['broker-b', 'broker-old'], next: ['broker-old'] }
+  expect(machine.topic('carts')?.placement).toEqual(placement)
+  await closed(storage)
+})
+
 test('a file that names other members than the founders is refused as long as there was no change', async () => {
   await expect(opened([1, 2])).rejects.toThrow('belongs to members 1, not to members 1, 2')
 })
