@@ -46,12 +46,13 @@ export class MemberBrokerGroups {
 
   constructor(options: BrokerGroupsOptions) {
     const { broker, cluster, link, access } = options
-    const { group, id, raft } = options.config()
+    const { group, id, members, raft } = options.config()
     this.#options = options
     this.forwarded = new ForwardedCalls(group, access, options.runHere)
     this.links = new Links({
       ownGroup: group,
-      self: () => ({ id, peer: link.members.members.find((member) => member.id === id)?.peer ?? '' }),
+      // The file's address, because the log keeps the old one after a move until `member update` runs.
+      self: () => ({ id, peer: members.find((member) => member.id === id)?.peer ?? '' }),
       directory: () => broker.brokerGroups,
       transport: link.transport,
       own: { leaderPlace: () => cluster.leaderPlace(), leaderId: () => broker.ledger.role.leader },
