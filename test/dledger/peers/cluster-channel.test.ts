@@ -1,4 +1,8 @@
 /** Who is admitted on the `cluster` channel, over real sockets. Member A is of group g, and member B of group h. */
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
 import type { NodeId } from '../../../src/base/brand.ts'
 import {
@@ -11,23 +15,41 @@ import { createPki, memberOf } from '../../support/test-pki.ts'
 import { A, B, Net, until } from './harness.ts'
 
 type Mode = PeerTls['mode'] | 'off'
-type Kind = 'g' | 'h' | 'third' | 'otherCluster' | 'client' | 'listed'
+type Kind = 'g' | 'h' | 'third' | 'otherCluster' | 'client' | 'vm1' | 'vm2'
 
 let certificates: Record<Kind, PeerCredentials>
 
 beforeAll(async () => {
   const pki = await createPki()
+  const [vm1, vm2] = [selfSigned('vm1.example'), selfSigned('vm2.example')]
   certificates = {
     g: await pki.issue(memberOf('c', 'g')),
     h: await pki.issue(memberOf('c', 'h')),
     third: await pki.issue(memberOf('c', 'i')),
     otherCluster: await pki.issue(memberOf('d', 'g')),
     client: await pki.issue({ type: 'client', name: 'dledger://c/g/member' }),
-    listed: await pki.issue({ type: 'server', hosts: ['vm.example'] }),
+    vm1: { ...vm1, ca: vm1.cert + vm2.cert },
+    vm2: { ...vm2, ca: vm1.cert + vm2.cert },
   }
 }, 120_000)
 
+/** A certificate without a member URI, as an operator's own CA issues it. */
+function selfSigned(host: string): { cert: string; key: string } {
+  const folder = mkdtempSync(join(tmpdir(), 'dledger-certificate-'))
+  try {
+    const command = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key -out cert -subj /CN=${host} -addext subjectAltName=DNS:${host}`
+    execFileSync('openssl', command.split(' '), { cwd: folder, stdio: 'ignore' })
+    return {
+      cert: readFileSync(join(folder, 'cert'), 'utf8'),
+      key: readFileSync(join(folder, 'key'), 'utf8'),
+    }
+  } finally {
+    rmSync(folder, { recursive: true })
+  }
+}
+
 interface Side {
+  names?: string[]
   mode?: Mode
   kind?: Kind
   clusterId?: string
@@ -36,14 +58,16 @@ interface Side {
 async function start(net: Net, from: Side = {}, to: Side = {}) {
   const open = (id: NodeId, group: 'g' | 'h', side: Side) => {
     const credentials = certificates[side.kind ?? group]
+    const { names = [] } = side
     const tls = (): PeerTls | undefined =>
       side.mode === undefined || side.mode === 'off'
         ? undefined
         : {
             mode: side.mode,
             credentials,
-            names: [],
-            certificateFault: (one, of = group) => memberCertificateFault(one, { cluster: 'c', group: of }),
+            names,
+            certificateFault: (one, of = group) =>
+              memberCertificateFault(one, { cluster: 'c', group: of, names }),
           }
     const clusterId = side.clusterId ?? `id-${group}`
     return net.start(id, { group, clusterId, members: [], tls, silenceMs: 4_000, connectTimeoutMs: 10_000 })
@@ -87,7 +111,11 @@ test.each<[Side, Side, RegExp]>([
   [{ kind: 'third' }, {}, /refuses this member's certificate.*c\/i\/member/],
   [{ kind: 'otherCluster' }, {}, /refuses this member's certificate.*d\/g\/member/],
   [{ kind: 'client' }, {}, /refuses this member's certificate/],
-  [{ kind: 'listed' }, {}, /refuses this member's certificate/],
+  [
+    { kind: 'vm1', names: ['vm2.example'] },
+    { kind: 'vm2' },
+    /refuses this member's certificate.*peerTls\.names/,
+  ],
   [{}, { kind: 'third' }, /handshake failed.*c\/i\/member/],
   [{ clusterId: 'namesake' }, {}, /with cluster id .*id-g.*namesake/],
   [{}, { clusterId: 'namesake' }, /has cluster id .*namesake/],
@@ -150,4 +178,13 @@ test('one group holds a bounded number of connections', async () => {
   for (let count = 0; count <= GROUP_CONNECTIONS_MAX; count++) dial()
   await saw(/"down"/)
   expect(b.transport.cluster.inbound).toHaveLength(GROUP_CONNECTIONS_MAX)
+})
+
+test('groups with certificates of different CAs connect by their listed names', async () => {
+  await using net = await Net.of(A, B)
+  const common: Side = { mode: 'required', names: ['vm1.example', 'vm2.example'] }
+  const { dial, saw } = await start(net, { ...common, kind: 'vm1' }, { ...common, kind: 'vm2' })
+  const connection = dial()
+  await saw(/"up"/)
+  expect(String(await connection.call(5, [], { timeoutMs: 20_000 }))).toBe('g 5')
 })
