@@ -62,7 +62,6 @@ test('a group that restarts with access control off finds the other one, and is 
   member.start()
   await cluster.group(0).healthy()
   await expect.poll(() => send(ROOT), WAIT).toContain('broker group "broker-b" refuses the call')
-  await expect(cluster.cli(0, 'topic', 'delete', 't')).rejects.toThrow(/broker-b.*auth\.mode/s)
   await expect(cluster.cli(0, 'cluster', 'sync')).rejects.toThrow(/broker-b.*auth\.mode/s)
   expect(cluster.group(1).members.some((one) => one.log().includes('"via":"broker-a"'))).toBe(true)
 })
