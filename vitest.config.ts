@@ -37,6 +37,7 @@ const CONCURRENT = integration([
   'folders',
   'forward',
   'growth',
+  'group-links',
   'grpc-js-transport',
   'member-addresses',
   'message-options',
