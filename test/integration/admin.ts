@@ -28,7 +28,11 @@ export interface MemberStatus {
 
 export interface TopicDescription {
   readonly summary: { readonly messageCount: number }
-  readonly queues: readonly { readonly queueId: number; readonly nextOffset: number }[]
+  readonly queues: readonly {
+    readonly queueId: number
+    readonly nextOffset: number
+    readonly brokerGroup: string
+  }[]
 }
 
 export interface GroupDescription {
@@ -72,8 +76,8 @@ export class Admin {
     await this.call('CreateGroup', { name, attemptsMax })
   }
 
-  async describeTopic(name: string): Promise<TopicDescription> {
-    return (await this.call('DescribeTopic', { name })) as TopicDescription
+  async describeTopic(name: string, brokerGroups: readonly string[] = []): Promise<TopicDescription> {
+    return (await this.call('DescribeTopic', { name, brokerGroups })) as TopicDescription
   }
 
   async describeGroup(name: string): Promise<GroupDescription> {

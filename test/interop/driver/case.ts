@@ -34,6 +34,8 @@ export interface SettingOptions {
   readonly language: Language
   readonly member: Member
   readonly prefix: string
+  /** The broker groups that topics are created on; empty with one group. */
+  readonly topicGroups: readonly string[]
   /** `undefined` for a group without access control. */
   readonly users: Users | undefined
   /** Starts another agent of the same language with more environment variables. */
@@ -112,17 +114,28 @@ export class Setting {
     }
   }
 
-  async messageCount(topic: string): Promise<number> {
-    return (await this.#member.admin.describeTopic(topic)).summary.messageCount
+  /** Counts in all broker groups unless some are named. */
+  async messageCount(topic: string, brokerGroups: readonly string[] = []): Promise<number> {
+    return (await this.#member.admin.describeTopic(topic, brokerGroups)).summary.messageCount
   }
 
   has(feature: Feature): boolean {
     return lackOf(this.language.name, this.language.library, [feature]) === ''
   }
 
-  async topic(kind: TopicKind = 'normal'): Promise<string> {
+  async topic(kind: TopicKind = 'normal', brokerGroups = this.#options.topicGroups): Promise<string> {
     const name = this.name('t')
-    await this.#member.admin.call('CreateTopic', { name, messageType: TOPIC_TYPES[kind], queueCount: 4 })
+    await this.#member.admin.call('CreateTopic', {
+      name,
+      messageType: TOPIC_TYPES[kind],
+      queueCount: 4,
+      brokerGroups,
+    })
+    if (brokerGroups.length === 0) return name
+    // A topic on the wrong groups would pass every case without testing the layout.
+    const { queues } = await this.#member.admin.describeTopic(name)
+    const holders = [...new Set(queues.map(({ brokerGroup }) => brokerGroup))].sort().join()
+    must(holders === brokerGroups.join(), `${name} is on [${holders}] instead of [${brokerGroups.join()}]`)
     return name
   }
 

@@ -4,6 +4,7 @@ import { NO_PERMISSION, REVOCATION, ROTATION, TIME_ZONES, WRONG_SECRET } from '.
 import { CHANGE, DLQ, REDELIVERY, RETRY } from './cases/again.ts'
 import { NORMAL, PUSH, SIMPLE, SQL, TAG } from './cases/basic.ts'
 import { FIFO } from './cases/fifo.ts'
+import { CHECK_BACK, PROMPT, SPREAD } from './cases/groups.ts'
 import { LITE } from './cases/lite.ts'
 import { PRIORITY } from './cases/priority.ts'
 import { DELAY, RECALL } from './cases/timed.ts'
@@ -12,6 +13,9 @@ import { TRANSACTION } from './cases/transaction.ts'
 
 /** These need a group that enforces access control. */
 export const ACCESS_CASES: readonly Case[] = [TIME_ZONES, WRONG_SECRET, NO_PERMISSION, REVOCATION, ROTATION]
+
+/** These need two broker groups, and place their topics themselves. */
+export const GROUP_CASES: readonly Case[] = [SPREAD, PROMPT, CHECK_BACK]
 
 export const CASES: readonly Case[] = [
   NORMAL,
@@ -32,4 +36,5 @@ export const CASES: readonly Case[] = [
   DLQ,
   VERIFY,
   ...ACCESS_CASES,
+  ...GROUP_CASES,
 ]

@@ -1,54 +1,79 @@
-/** The group that everything runs against: three members on three addresses of this machine and one port. */
+/**
+ * What everything runs against. Clients connect to a group of three members on three addresses of this machine and one port,
+ * which may be joined with a second group.
+ */
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { stringify } from 'yaml'
 import { keptCertificate } from '../../../src/rpc/tls/certificate.ts'
-import { Group, type Member, freePort } from '../../integration/group.ts'
+import { type Group, type Member, freePort } from '../../integration/group.ts'
+import { groupName, JoinedGroups } from '../../integration/joined-groups.ts'
 import { GROUP_NAME, noHosts, withHosts } from './hosts.ts'
 import type { Language } from './languages.ts'
+import type { Layout } from './options.ts'
 import { newCredentials, Users } from './users.ts'
 
 export const HOSTS = ['127.0.0.1', '127.0.0.2', '127.0.0.3'] as const
 const PORT_TRIES = 20
 
 export class Cluster {
+  /** The group that clients connect to. */
   readonly group: Group
+  /** The broker groups that topics are created on; empty with one group. */
+  readonly topicGroups: readonly string[]
+  /** Follows the names of results, to tell the topic layouts apart. */
+  readonly suffix: string
   readonly port: number
   /** The authority that signed the members' certificate, as PEM. */
   readonly caPath: string
   /** `undefined` without access control. */
   readonly users: Users | undefined
   readonly #folder: string
+  readonly #groups: JoinedGroups
 
-  private constructor(group: Group, port: number, caPath: string, folder: string, users?: Users) {
+  private constructor(
+    groups: JoinedGroups,
+    layout: Layout | undefined,
+    port: number,
+    caPath: string,
+    folder: string,
+    users?: Users,
+  ) {
     this.users = users
-    this.group = group
+    this.#groups = groups
+    this.group = groups.group(0)
+    this.topicGroups = layout === undefined ? [] : (layout === 'both' ? [0, 1] : [1]).map(groupName)
+    this.suffix = layout === undefined ? '' : ` (${layout})`
     this.port = port
     this.caPath = caPath
     this.#folder = folder
   }
 
-  /** With `enforces`, every call needs credentials. */
-  static async start(enforces: boolean): Promise<Cluster> {
+  /** With `enforces`, every call needs credentials. With a `layout`, there are two groups. */
+  static async start(enforces: boolean, layout: Layout | undefined): Promise<Cluster> {
     const folder = mkdtempSync(join(tmpdir(), 'dledger-interop-'))
     const { caPath } = await keptCertificate(folder, [GROUP_NAME, ...HOSTS], Date.now())
     const port = await portOnAll()
     const user = enforces ? newCredentials('operator') : undefined
     const firstUserFile = join(folder, 'first-user.yaml')
     if (user !== undefined) writeFileSync(firstUserFile, stringify(user), { mode: 0o600 })
-    const group = await Group.start({
-      user,
-      clientAddress: (id) => `${HOSTS[id - 1]}:${port}`,
-      config: {
-        tls: { cert: join(folder, 'server.crt'), key: join(folder, 'server.key') },
-        ...(enforces && { auth: { mode: 'enforce', firstUserFile } }),
-      },
+    const groups = await JoinedGroups.start({
+      groups: layout === undefined ? 1 : 2,
+      group: (index) => ({
+        count: HOSTS.length,
+        user,
+        ...(index === 0 && { clientAddress: (id: number) => `${HOSTS[id - 1]}:${port}` }),
+        config: {
+          tls: { cert: join(folder, 'server.crt'), key: join(folder, 'server.key') },
+          ...(enforces && { auth: { mode: 'enforce', firstUserFile } }),
+        },
+      }),
     })
-    const users = user && new Users(group.member(1).endpoint, user)
+    const users = user && new Users(groups.member(0).endpoint, user)
     await users?.ready()
-    return new Cluster(group, port, caPath, folder, users)
+    return new Cluster(groups, layout, port, caPath, folder, users)
   }
 
   /** The addresses of all members as this language takes them, and what must stand before its command. */
@@ -62,15 +87,23 @@ export class Cluster {
     return { endpoints: `${GROUP_NAME}:${this.port}`, before }
   }
 
+  /** The leader of the last group: the second, if there are two. */
+  lastLeader(): Promise<Member> {
+    return this.#groups.group(this.#groups.groups.length - 1).leader()
+  }
+
   memberAt(host: string): Member | undefined {
     return this.group.members.find((member) => hostOf(member) === host)
   }
 
   /** Ends the members; what they logged is kept in `folder`. */
   async close(folder: string): Promise<void> {
-    for (const { id, logFile } of this.group.members) cpSync(logFile, join(folder, `member-${id}.log`))
+    for (const [index, { members }] of this.#groups.groups.entries()) {
+      const prefix = index === 0 ? '' : `${groupName(index)}-`
+      for (const { id, logFile } of members) cpSync(logFile, join(folder, `${prefix}member-${id}.log`))
+    }
     this.users?.close()
-    await this.group.close()
+    await this.#groups.close()
     rmSync(this.#folder, { recursive: true, force: true })
   }
 }

@@ -48,7 +48,12 @@ async function runExample({ cluster, results, programs }: Run, example: Example)
   const started = performance.now()
   const { admin, endpoint } = await cluster.group.leader()
   if (topic !== undefined && kind !== undefined) {
-    await admin.call('CreateTopic', { name: topic, messageType: TOPIC_TYPES[kind], queueCount: 4 })
+    await admin.call('CreateTopic', {
+      name: topic,
+      messageType: TOPIC_TYPES[kind],
+      queueCount: 4,
+      brokerGroups: cluster.topicGroups,
+    })
   }
   if (fifoGroup !== undefined) await admin.call('CreateGroup', { name: fifoGroup, fifo: true })
   // What runs the program of this language runs its examples, with another file as its last word.
@@ -57,7 +62,7 @@ async function runExample({ cluster, results, programs }: Run, example: Example)
   const lines = text.trim().split('\n')
   results.add({
     language: name,
-    name: `example ${file}`,
+    name: `example ${file}${cluster.suffix}`,
     outcome: code === 0 ? 'passed' : 'failed',
     text: code === 0 ? (lines.at(-1) ?? '') : `ended with ${code}: ${lines.slice(-5).join(' | ')}`,
     seconds: (performance.now() - started) / 1_000,

@@ -31,7 +31,7 @@ export async function runKills(run: Run): Promise<void> {
   }
 }
 
-/** Every client is connected to one node that stays; the leader is another one. */
+/** Every client is connected to one node that stays; the leader is another one, in the second group if there are two. */
 async function leaderKilled(run: Run, languages: readonly Language[]): Promise<void> {
   const { cluster, options } = run
   const leader = await cluster.group.healthy()
@@ -53,7 +53,7 @@ async function leaderKilled(run: Run, languages: readonly Language[]): Promise<v
     await Promise.all(one.steadies.map((steady) => steady.traffic(options.seconds, options.rate)))
   })
   await pause((options.seconds * 1_000) / 3)
-  await killAndStart(await cluster.group.leader())
+  await killAndStart(await cluster.lastLeader())
   await traffic
   await each(async (one) => {
     await Promise.all(one.steadies.map((steady) => steady.judge(0)))
@@ -85,7 +85,12 @@ async function nodeKilled(run: Run, language: Language): Promise<void> {
     fault = (error as Error).message
   }
   if (one === undefined) {
-    const result = { language: language.name, name: 'node-killed', outcome: 'failed', text: fault } as const
+    const result = {
+      language: language.name,
+      name: `node-killed${cluster.suffix}`,
+      outcome: 'failed',
+      text: fault,
+    } as const
     run.results.add({ ...result, seconds: 0 })
   } else await finish(run, one, 'node-killed', fault, started)
 }
@@ -119,6 +124,7 @@ function client(
       language,
       member,
       prefix: `${language.name}-${kill}`,
+      topicGroups: run.cluster.topicGroups,
       users: run.cluster.users,
       startAgent,
     }),
@@ -132,7 +138,7 @@ async function finish(run: Run, one: Client, kill: Kill, fault: string, started:
   const text = [fault, ...setting.notes].filter((part) => part !== '').join('; ')
   run.results.add({
     language: language.name,
-    name: kill,
+    name: kill + run.cluster.suffix,
     outcome,
     text,
     seconds: (performance.now() - started) / 1_000,

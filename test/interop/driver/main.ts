@@ -3,13 +3,13 @@ import { mkdirSync, mkdtempSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { Agent } from './agent.ts'
 import { type Case, Setting } from './case.ts'
-import { ACCESS_CASES, CASES } from './cases.ts'
+import { ACCESS_CASES, CASES, GROUP_CASES } from './cases.ts'
 import { Cluster } from './cluster.ts'
 import { runExamples } from './examples.ts'
 import { lackOf } from './features.ts'
 import { runKills } from './kills.ts'
 import { build, type Language, LANGUAGES, missingTools } from './languages.ts'
-import { EXAMPLES_CASE, optionsOf, type RunOptions, USAGE } from './options.ts'
+import { EXAMPLES_CASE, type Layout, optionsOf, type RunOptions, USAGE } from './options.ts'
 import { Results, tables } from './results.ts'
 import type { Run } from './run.ts'
 
@@ -34,10 +34,10 @@ async function main(options: RunOptions): Promise<number> {
   const programs = buildAll(options, results)
   mkdirSync('interop-runs', { recursive: true })
   const folder = resolve(mkdtempSync(join('interop-runs', 'run-')))
-  for (const pass of passesOf(options)) {
-    const logs = join(folder, pass.auth ? 'auth' : 'open')
+  for (const { layout, pass } of layoutsOf(options)) {
+    const logs = join(folder, `${pass.auth ? 'auth' : 'open'}${layout === undefined ? '' : `-${layout}`}`)
     mkdirSync(logs)
-    const cluster = await Cluster.start(pass.auth)
+    const cluster = await Cluster.start(pass.auth, layout)
     try {
       const run: Run = { options: pass, cluster, results, folder: logs, programs }
       await inTurn([...programs.keys()], LANGUAGES_AT_ONCE, (language) => runCases(run, language))
@@ -51,6 +51,15 @@ async function main(options: RunOptions): Promise<number> {
   console.log(`logs: ${folder}`)
   const missing = options.named ? results.count('no toolchain') : 0
   return results.count('failed') + missing === 0 ? 0 : 1
+}
+
+/** The passes of each topic layout. Cases that place their own topics run in the first layout only. */
+function layoutsOf(options: RunOptions): readonly { layout: Layout | undefined; pass: RunOptions }[] {
+  const layouts = options.groups === 1 ? [undefined] : options.layouts
+  return layouts.flatMap((layout, n) => {
+    const cases = options.cases.filter((name) => n === 0 || !GROUP_CASES.some((one) => one.name === name))
+    return passesOf({ ...options, cases }).map((pass) => ({ layout, pass }))
+  })
 }
 
 /** The options for each group that the run starts: one without access control, one with it, or both. */
@@ -96,7 +105,7 @@ function buildAll(options: RunOptions, results: Results): Map<Language, readonly
 async function runCases(run: Run, language: Language): Promise<void> {
   const { options, cluster, programs, results, folder } = run
   for (const tls of options.tls) {
-    const suffix = `${options.auth ? ' (auth)' : ''}${tls ? ' (TLS)' : ''}`
+    const suffix = `${cluster.suffix}${options.auth ? ' (auth)' : ''}${tls ? ' (TLS)' : ''}`
     const wanted = CASES.filter(
       ({ name }) => options.cases.includes(name) && !(tls && options.ci && !TLS_CASES_OF_CI.includes(name)),
     )
@@ -128,6 +137,7 @@ async function runCases(run: Run, language: Language): Promise<void> {
         language,
         member: leader,
         prefix,
+        topicGroups: cluster.topicGroups,
         users: cluster.users,
         startAgent,
       })

@@ -1,12 +1,16 @@
 /** The options of a run. */
 import { parseArgs } from 'node:util'
-import { CASES } from './cases.ts'
+import { CASES, GROUP_CASES } from './cases.ts'
 import { LANGUAGES } from './languages.ts'
 
 export const KILLS = ['leader-killed', 'node-killed'] as const
 export type Kill = (typeof KILLS)[number]
 /** The programs of `examples`, as one case. */
 export const EXAMPLES_CASE = 'examples'
+
+/** With two broker groups, where topics are created: on both, or only on the one that clients are not connected to. */
+export const LAYOUTS = ['both', 'remote'] as const
+export type Layout = (typeof LAYOUTS)[number]
 
 export const USAGE = `npm run interop -- [options]     the official clients of five languages against a group of three
   --language go,java   only these languages (node, java, go, python, rust)
@@ -18,6 +22,8 @@ export const USAGE = `npm run interop -- [options]     the official clients of f
   --seconds 60         length of the traffic in which a member is killed
   --rate 60            sends a second of each language in it
   --tls off|on|both    which connections the cases use (both)
+  --groups 2           two joined broker groups, with all clients connected to the first (1)
+  --topics both,remote with two groups, a pass with topics on both groups, and one with topics only on the second
   --list               the cases, and what each library lacks, as tables of Markdown
 
 The exit code is 0 if nothing failed, 1 if something did, 64 for wrong usage. A language whose tools are missing
@@ -33,6 +39,9 @@ export interface RunOptions {
   readonly seconds: number
   readonly rate: number
   readonly tls: readonly boolean[]
+  readonly groups: 1 | 2
+  /** Empty with one group. */
+  readonly layouts: readonly Layout[]
   readonly list: boolean
 }
 
@@ -49,20 +58,37 @@ export function optionsOf(args: readonly string[]): RunOptions | string {
         seconds: { type: 'string' },
         rate: { type: 'string' },
         tls: { type: 'string', default: 'both' },
+        groups: { type: 'string', default: '1' },
+        topics: { type: 'string' },
         list: { type: 'boolean', default: false },
       },
     })
     const languages = LANGUAGES.map((language) => language.name)
     const cases = [...CASES.map((one) => one.name), ...KILLS, EXAMPLES_CASE]
+    const groups =
+      values.groups === '1'
+        ? 1
+        : values.groups === '2'
+          ? 2
+          : wrong(`--groups is 1 or 2, not ${values.groups}`)
+    const layouts = chosen('topic layout', values.topics ?? 'all', LAYOUTS)
+    const wanted = chosen('case', values.case, cases)
+    const unavailable =
+      groups === 1 ? wanted.filter((name) => GROUP_CASES.some((one) => one.name === name)) : []
+    if (groups === 1 && values.topics !== undefined) wrong('--topics needs --groups 2')
+    if (values.case !== 'all' && unavailable.length > 0)
+      wrong(`--case ${unavailable.join(',')} needs --groups 2`)
     return {
       languages: chosen('language', values.language, languages),
       named: values.language !== 'all',
-      cases: chosen('case', values.case, cases),
+      cases: wanted.filter((name) => !unavailable.includes(name)),
       ci: values.ci,
       auth: values.auth,
       seconds: positive('seconds', values.seconds ?? (values.ci ? '20' : '60')),
       rate: positive('rate', values.rate ?? (values.ci ? '30' : '60')),
       tls: { off: [false], on: [true], both: [false, true] }[values.tls] ?? wrong(`--tls ${values.tls}`),
+      groups,
+      layouts: groups === 1 ? [] : LAYOUTS.filter((layout) => layouts.includes(layout)),
       list: values.list,
     }
   } catch (error) {

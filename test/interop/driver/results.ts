@@ -1,5 +1,6 @@
 /** What came of the cases, and how it is told. */
-import { ACCESS_CASES, CASES } from './cases.ts'
+import type { Case } from './case.ts'
+import { ACCESS_CASES, CASES, GROUP_CASES } from './cases.ts'
 import { LACKS } from './features.ts'
 import { LANGUAGES } from './languages.ts'
 
@@ -21,7 +22,7 @@ export class Results {
     this.#all.push(result)
     const { language, name, outcome, text, seconds } = result
     console.log(
-      `${language.padEnd(7)} ${name.padEnd(30)} ${outcome.padEnd(8)} ${seconds.toFixed(1).padStart(6)} s  ${text}`,
+      `${language.padEnd(7)} ${name.padEnd(38)} ${outcome.padEnd(8)} ${seconds.toFixed(1).padStart(6)} s  ${text}`,
     )
   }
 
@@ -34,13 +35,13 @@ export class Results {
     const languages = [...new Set(this.#all.map((result) => result.language))]
     const names = [...new Set(this.#all.map((result) => result.name))]
     const words = { passed: 'ok', failed: 'FAILED', lacking: 'lacks', 'no toolchain': 'no tools' }
-    console.log(`\n${'case'.padEnd(34)}${languages.map((language) => language.padEnd(10)).join('')}`)
+    console.log(`\n${'case'.padEnd(44)}${languages.map((language) => language.padEnd(10)).join('')}`)
     for (const name of names) {
       const cells = languages.map((language) => {
         const found = this.#all.find((result) => result.language === language && result.name === name)
         return (found === undefined ? '-' : words[found.outcome]).padEnd(10)
       })
-      console.log(`${name.padEnd(34)}${cells.join('')}`)
+      console.log(`${name.padEnd(44)}${cells.join('')}`)
     }
     const reasons = new Set(
       this.#all
@@ -57,8 +58,7 @@ export class Results {
 
 /** The tables of docs/internals/interop-tests.md. */
 export function tables(): string {
-  const table = (isAccess: boolean): string[] => {
-    const cases = CASES.filter((one) => ACCESS_CASES.includes(one) === isAccess)
+  const table = (cases: readonly Case[]): string[] => {
     return ['| Case | Checks |', '|---|---|', ...cases.map((one) => `| \`${one.name}\` | ${one.about} |`), '']
   }
   const lacks = LANGUAGES.map(({ name, library }) => {
@@ -66,8 +66,9 @@ export function tables(): string {
     return `| ${name} | ${library} | ${list.join('; ') || 'none'} |`
   })
   return [
-    ...table(false),
-    ...table(true),
+    ...table(CASES.filter((one) => !ACCESS_CASES.includes(one) && !GROUP_CASES.includes(one))),
+    ...table(ACCESS_CASES),
+    ...table(GROUP_CASES),
     '| Language | Library | Missing features |',
     '|---|---|---|',
     ...lacks,
