@@ -81,6 +81,18 @@ export class Admin {
     await this.call('CreateTopic', { name, messageType, queueCount }, TOPIC_MS_MAX)
   }
 
+  /** Creates a NORMAL topic on the named broker groups only. */
+  async createTopicOn(name: string, brokerGroups: readonly string[]): Promise<void> {
+    await this.call('CreateTopic', { name, brokerGroups }, TOPIC_MS_MAX)
+  }
+
+  /** How many messages the topic has ever stored, in all broker groups unless some are named. */
+  async storedMessages(name: string, brokerGroups: readonly string[] = []): Promise<number> {
+    const topic = await this.call('DescribeTopic', { name, brokerGroups }, TOPIC_MS_MAX)
+    const { queues } = topic as { readonly queues: readonly { readonly nextOffset: number }[] }
+    return queues.reduce((sum, { nextOffset }) => sum + nextOffset, 0)
+  }
+
   private call(method: string, request: object, msMax: number): Promise<unknown> {
     const definition = service[method]
     if (definition === undefined) throw new Error(`dledger.v1.Admin has no ${method}`)

@@ -24,6 +24,9 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
     'receive',
     'receive and acknowledge against send, together, and end to end latency (--seconds 30 --rounds 3)',
   ],
+  ['regression', 'one group against an earlier build (--baseline DIR [--commit REF] --seconds 3 --rounds 7)'],
+  ['groups', 'CPU of a send through another broker group against a follower (--seconds 3 --rounds 7)'],
+  ['capacity', 'CPU, disk and network per message, by body size (--seconds 3 --rounds 3)'],
   ['queues', 'the same load over 8 and over 10,048 queues (--seconds 5 --rounds 3)'],
   ['parked', 'CPU of 5,000 receivers that wait in an idle group (--seconds 40)'],
   [

@@ -17,6 +17,9 @@ export interface BenchOptions {
   readonly folder: string
   /** Where clients of three nodes connect: to the leader, or to all members in turn. */
   readonly through: 'leader' | 'all'
+  /** The directory of a build to compare with, and the commit to build there first. Empty if not given. */
+  readonly baseline: string
+  readonly commit: string
 }
 
 /**
@@ -34,6 +37,8 @@ export async function withOptions(
       warm: { type: 'string', default: '2' },
       megabytes: { type: 'string', default: '1024' },
       folder: { type: 'string' },
+      baseline: { type: 'string', default: '' },
+      commit: { type: 'string', default: '' },
       through: { type: 'string', default: 'leader' },
     },
   })
@@ -44,6 +49,8 @@ export async function withOptions(
     rounds: positive('rounds', values.rounds),
     megabytes: positive('megabytes', values.megabytes),
     folder,
+    baseline: values.baseline,
+    commit: values.commit,
     through: values.through === 'all' ? 'all' : 'leader',
   })
   if (values.folder === undefined) rmSync(folder, { recursive: true, force: true })

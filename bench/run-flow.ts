@@ -26,8 +26,8 @@ export interface MeasuredFlow {
   readonly cpuMicros: readonly number[]
 }
 
-/** Rejects when the generator ends without a result. */
-export async function runFlow(plan: FlowPlan, pids: readonly number[]): Promise<MeasuredFlow> {
+/** `measuring` is called when the warm-up is over. Rejects when the generator ends without a result. */
+export async function runFlow(plan: FlowPlan, pids: readonly number[], measuring: () => void = () => undefined): Promise<MeasuredFlow> {
   let before: number[] = []
   let spent: number[] = []
   let flow: FlowResult | undefined
@@ -36,6 +36,7 @@ export async function runFlow(plan: FlowPlan, pids: readonly number[]): Promise<
     const said = JSON.parse(line) as FlowResult | { readonly event: 'measuring' }
     if (said.event === 'measuring') {
       before = pids.map(cpuMicros)
+      measuring()
       return
     }
     flow = said

@@ -3,7 +3,7 @@ import { sleep } from '../../bench/children.ts'
 import type { Member } from '../../bench/cluster.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import { EXIT } from '../../src/cli/exit-codes.ts'
-import { runCli } from '../clients/cli.ts'
+import { runCli } from '../../bench/cli.ts'
 import { rotBothCopies } from '../cluster/bit-rot.ts'
 import {
   type Begun,

@@ -1,7 +1,7 @@
 /** Runs `dledger-cli` as an operator does. */
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
-import { projectFolder } from '../../bench/children.ts'
+import { projectFolder } from './children.ts'
 
 const CLI_MS_MAX = 60_000
 

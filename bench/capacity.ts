@@ -1,0 +1,83 @@
+/** CPU time, disk bytes and network bytes per message on the leader and on a follower of a saturated group of three. */
+import { adminOf } from './admin.ts'
+import { sleep } from './children.ts'
+import { type Cluster, type Member, startCluster } from './cluster.ts'
+import { cpuMicros } from './cpu.ts'
+import { tcpBytes, writtenBytes } from './io-counters.ts'
+import { type BenchOptions, withOptions } from './options.ts'
+import { median, printTable, short } from './report.ts'
+import { interleave } from './rounds.ts'
+import { runFlow } from './run-flow.ts'
+import { runLoad } from './run-load.ts'
+
+const MEMBERS = 3
+const BODY_BYTES = [128, 1_024, 8_192]
+/** The load outlasts the measurement, because the counters of a connection vanish when it closes. */
+const MARGIN_SECONDS = 0.5
+/** In the order of `Sample.counters`. */
+const COLUMNS = ['log B', 'leader CPU µs', 'written B', 'in B', 'out B', 'follower CPU µs', 'written B', 'in B', 'out B']
+
+interface Load {
+  readonly topic: string
+  readonly size: number
+  readonly isConsumed: boolean
+}
+
+interface Sample {
+  readonly atMs: number
+  readonly messages: number
+  readonly counters: readonly number[]
+}
+
+await withOptions({ seconds: 3, rounds: 3 }, async (options) => {
+  const cluster = await startCluster(MEMBERS, options.folder)
+  const loads = [false, true].flatMap((isConsumed) =>
+    BODY_BYTES.map((size): Load => ({ topic: `${isConsumed ? 'consumed' : 'sent'}-${size}`, size, isConsumed })),
+  )
+  for (const { topic } of loads) await cluster.createTopic(topic)
+  const runs = await interleave(loads, options.rounds, (load) => measure(cluster, load, options))
+  await cluster.close()
+  const head = ['messages/s', ...COLUMNS]
+  printTable(
+    ['per message', ...head],
+    loads.map(({ topic }, n) => [
+      topic,
+      ...head.map((_, column) => short(median((runs[n] ?? []).map((run) => run[column] ?? Number.NaN)))),
+    ]),
+  )
+})
+
+/** Returns the message rate, followed by the cost per message for each of `COLUMNS`. */
+async function measure(cluster: Cluster, { topic, size, isConsumed }: Load, options: BenchOptions): Promise<number[]> {
+  const leader = await cluster.healthy()
+  const follower = cluster.members.find((member) => member !== leader) ?? leader
+  const address = leader.clientAddress
+  const seconds = options.seconds + MARGIN_SECONDS
+  let onMeasuring = (): void => undefined
+  const observe = async (): Promise<readonly [Sample, Sample]> => {
+    await new Promise<void>((resolve) => (onMeasuring = resolve))
+    const first = await sample(leader, follower, topic)
+    await sleep(options.seconds * 1_000)
+    return [first, await sample(leader, follower, topic)]
+  }
+  const generate = async (): Promise<void> => {
+    const { failed, lastError } = isConsumed
+      ? (await runFlow({ address, topic, group: topic, size, seconds, warm: options.warm }, [], onMeasuring)).flow
+      : (await runLoad({ addresses: [address], topic, size, seconds, warmSeconds: options.warm }, [], onMeasuring)).load
+    if (failed > 0) console.log(`  ${topic}: ${failed} FAILED: ${lastError}`)
+  }
+  const [[first, last]] = await Promise.all([observe(), generate()])
+  const messages = last.messages - first.messages
+  const costs = last.counters.map((value, n) => (value - (first.counters[n] ?? 0)) / messages)
+  return [(messages * 1_000) / (last.atMs - first.atMs), ...costs]
+}
+
+async function sample(leader: Member, follower: Member, topic: string): Promise<Sample> {
+  const admin = adminOf(leader.clientAddress)
+  const [messages, status] = await Promise.all([admin.storedMessages(topic), admin.describeMember()])
+  const atMs = performance.now()
+  const pids = [leader, follower].map((member) => member.process.pid ?? 0)
+  const local = pids.map((pid) => [cpuMicros(pid), writtenBytes(pid)])
+  const members = tcpBytes(pids).flatMap(({ received, sent }, n) => [...(local[n] ?? []), received, sent])
+  return { atMs, messages, counters: [status?.logBytes ?? Number.NaN, ...members] }
+}
