@@ -15,7 +15,17 @@ const BODY_BYTES = [128, 1_024, 8_192]
 /** The load outlasts the measurement, because the counters of a connection vanish when it closes. */
 const MARGIN_SECONDS = 0.5
 /** In the order of `Sample.counters`. */
-const COLUMNS = ['log B', 'leader CPU µs', 'written B', 'in B', 'out B', 'follower CPU µs', 'written B', 'in B', 'out B']
+const COLUMNS = [
+  'log B',
+  'leader CPU µs',
+  'written B',
+  'in B',
+  'out B',
+  'follower CPU µs',
+  'written B',
+  'in B',
+  'out B',
+]
 
 interface Load {
   readonly topic: string
@@ -32,7 +42,9 @@ interface Sample {
 await withOptions({ seconds: 3, rounds: 3 }, async (options) => {
   const cluster = await startCluster(MEMBERS, options.folder)
   const loads = [false, true].flatMap((isConsumed) =>
-    BODY_BYTES.map((size): Load => ({ topic: `${isConsumed ? 'consumed' : 'sent'}-${size}`, size, isConsumed })),
+    BODY_BYTES.map(
+      (size): Load => ({ topic: `${isConsumed ? 'consumed' : 'sent'}-${size}`, size, isConsumed }),
+    ),
   )
   for (const { topic } of loads) await cluster.createTopic(topic)
   const runs = await interleave(loads, options.rounds, (load) => measure(cluster, load, options))
@@ -48,7 +60,11 @@ await withOptions({ seconds: 3, rounds: 3 }, async (options) => {
 })
 
 /** Returns the message rate, followed by the cost per message for each of `COLUMNS`. */
-async function measure(cluster: Cluster, { topic, size, isConsumed }: Load, options: BenchOptions): Promise<number[]> {
+async function measure(
+  cluster: Cluster,
+  { topic, size, isConsumed }: Load,
+  options: BenchOptions,
+): Promise<number[]> {
   const leader = await cluster.healthy()
   const follower = cluster.members.find((member) => member !== leader) ?? leader
   const address = leader.clientAddress
@@ -62,8 +78,15 @@ async function measure(cluster: Cluster, { topic, size, isConsumed }: Load, opti
   }
   const generate = async (): Promise<void> => {
     const { failed, lastError } = isConsumed
-      ? (await runFlow({ address, topic, group: topic, size, seconds, warm: options.warm }, [], onMeasuring)).flow
-      : (await runLoad({ addresses: [address], topic, size, seconds, warmSeconds: options.warm }, [], onMeasuring)).load
+      ? (await runFlow({ address, topic, group: topic, size, seconds, warm: options.warm }, [], onMeasuring))
+          .flow
+      : (
+          await runLoad(
+            { addresses: [address], topic, size, seconds, warmSeconds: options.warm },
+            [],
+            onMeasuring,
+          )
+        ).load
     if (failed > 0) console.log(`  ${topic}: ${failed} FAILED: ${lastError}`)
   }
   const [[first, last]] = await Promise.all([observe(), generate()])

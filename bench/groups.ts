@@ -27,7 +27,8 @@ await withOptions({ seconds: 3, rounds: 7 }, async ({ folder, rounds, seconds, w
   )
   await Promise.all([other.close(), owner.close()])
   const cpuOf = (n: number): number[] => (runs[n] ?? []).map((run) => sum(run.cpuMicrosPerMessage))
-  const medianOf = (n: number, value: (run: Measured) => number): string => short(median((runs[n] ?? []).map(value)))
+  const medianOf = (n: number, value: (run: Measured) => number): string =>
+    short(median((runs[n] ?? []).map(value)))
   printTable(
     ['1 KiB sends through', 'messages/s', 'p50 ms', 'CPU µs per message', 'relative to a follower'],
     paths.map(({ name }, n) => [
@@ -41,7 +42,12 @@ await withOptions({ seconds: 3, rounds: 7 }, async ({ folder, rounds, seconds, w
   const ratio = median(ratiosOf(cpuOf(2), cpuOf(1)))
   printAims([
     { what: 'CPU through another group, of a follower', value: ratio, rule: 'at most', bound: RATIO_MAX },
-    { what: 'failed sends', value: sum(runs.flat().map(({ load }) => load.failed)), rule: 'at most', bound: 0 },
+    {
+      what: 'failed sends',
+      value: sum(runs.flat().map(({ load }) => load.failed)),
+      rule: 'at most',
+      bound: 0,
+    },
   ])
 })
 

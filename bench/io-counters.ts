@@ -15,13 +15,16 @@ export function writtenBytes(pid: number): number {
 
 /** The totals of each process, in order. Needs `ss` from iproute2. */
 export function tcpBytes(pids: readonly number[]): TcpBytes[] {
-  const text = execFileSync('ss', ['--tcp', '--info', '--numeric', '--processes', '--oneline'], { encoding: 'utf8' })
+  const text = execFileSync('ss', ['--tcp', '--info', '--numeric', '--processes', '--oneline'], {
+    encoding: 'utf8',
+  })
   return pids.map((pid) => tcpBytesIn(text, pid))
 }
 
 /** Adds up the sockets of one process in the output of `ss`, which omits a counter that is 0. */
 export function tcpBytesIn(text: string, pid: number): TcpBytes {
   const sockets = text.split('\n').filter((line) => line.includes(`pid=${pid},`))
-  const total = (counter: RegExp): number => sockets.reduce((sum, line) => sum + Number(counter.exec(line)?.[1] ?? 0), 0)
+  const total = (counter: RegExp): number =>
+    sockets.reduce((sum, line) => sum + Number(counter.exec(line)?.[1] ?? 0), 0)
   return { sent: total(/\bbytes_sent:(\d+)/), received: total(/\bbytes_received:(\d+)/) }
 }

@@ -36,10 +36,15 @@ await withOptions({ seconds: 3, rounds: 7 }, async (options) => {
   const rows: string[][] = []
   for (const [name, measure] of LOADS) {
     for (const group of groups) await group.createTopic(measure.name)
-    const [before = [], now = []] = await interleave(groups, options.rounds, (group) => measure(group, options))
+    const [before = [], now = []] = await interleave(groups, options.rounds, (group) =>
+      measure(group, options),
+    )
     const cells = (field: 'perSecond' | 'cpuMicros'): string[] => {
       const [references, values] = [before.map((run) => run[field]), now.map((run) => run[field])]
-      return [`${short(median(references))}, ${short(median(values))}`, spreadOf(ratiosOf(values, references))]
+      return [
+        `${short(median(references))}, ${short(median(values))}`,
+        spreadOf(ratiosOf(values, references)),
+      ]
     }
     const failed = sum([...before, ...now].map((run) => run.failed))
     rows.push([name, ...cells('perSecond'), ...cells('cpuMicros'), String(failed)])
@@ -58,19 +63,31 @@ async function send(group: Cluster, { seconds, warm }: BenchOptions): Promise<Ru
 async function flow(group: Cluster, { seconds, warm }: BenchOptions): Promise<Run> {
   const address = (await group.healthy()).clientAddress
   const run = await runFlow({ address, topic: flow.name, seconds, warm }, group.pids())
-  return { perSecond: run.flow.ackedPerSecond, cpuMicros: sum(run.cpuMicrosPerMessage), failed: run.flow.failed }
+  return {
+    perSecond: run.flow.ackedPerSecond,
+    cpuMicros: sum(run.cpuMicrosPerMessage),
+    failed: run.flow.failed,
+  }
 }
 
 /** Compiles and bundles a commit as `npm run build` does, with the installed packages. */
 function build(commit: string, folder: string): void {
   mkdirSync(folder, { recursive: true })
-  if (readdirSync(folder).length > 0) throw new Error(`--commit needs an empty directory, and ${folder} is not`)
+  if (readdirSync(folder).length > 0)
+    throw new Error(`--commit needs an empty directory, and ${folder} is not`)
   const root = projectFolder()
   const run = (program: string, ...args: readonly string[]): void =>
     void execFileSync(program, args, { cwd: folder, stdio: 'inherit' })
   run('git', '-C', root, 'archive', '-o', join(folder, 'sources.tar'), commit)
   run('tar', '-xf', 'sources.tar')
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
-  run(process.execPath, join('node_modules', 'typescript', 'bin', 'tsc'), '-p', 'tsconfig.build.json', '--outDir', 'dist')
+  run(
+    process.execPath,
+    join('node_modules', 'typescript', 'bin', 'tsc'),
+    '-p',
+    'tsconfig.build.json',
+    '--outDir',
+    'dist',
+  )
   run(process.execPath, join('scripts', 'bundle.mjs'), 'dist')
 }

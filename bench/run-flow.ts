@@ -27,7 +27,11 @@ export interface MeasuredFlow {
 }
 
 /** `measuring` is called when the warm-up is over. Rejects when the generator ends without a result. */
-export async function runFlow(plan: FlowPlan, pids: readonly number[], measuring: () => void = () => undefined): Promise<MeasuredFlow> {
+export async function runFlow(
+  plan: FlowPlan,
+  pids: readonly number[],
+  measuring: () => void = () => undefined,
+): Promise<MeasuredFlow> {
   let before: number[] = []
   let spent: number[] = []
   let flow: FlowResult | undefined

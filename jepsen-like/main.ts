@@ -12,6 +12,8 @@ import { withOlder } from './builds/build.ts'
 import { campaign } from './campaign/campaign.ts'
 import { makeNamespaces, noNamespaces } from './cluster/namespaces.ts'
 import { markChildren } from './cluster/processes.ts'
+import { GROUP_FAULTS } from './groups/faults.ts'
+import { hostCountOf } from './groups/topology.ts'
 import { removeLeft, startCaretaker } from './left-behind.ts'
 import { FAULTS } from './nemesis/faults.ts'
 import { commandLine, commandLineOfMany, commandOf, type RunOptions, USAGE } from './options.ts'
@@ -38,6 +40,8 @@ else await supervise(command.type, command.options)
 function list(): void {
   console.log('faults (what they need)')
   for (const { name, needs } of FAULTS) console.log(`  ${name.padEnd(22)}${needs === 'nothing' ? '' : needs}`)
+  console.log('faults of a run on several groups')
+  for (const { name, about } of GROUP_FAULTS) console.log(`  ${name.padEnd(22)}${about}`)
   console.log('workloads')
   for (const { name, about } of WORKLOADS) console.log(`  ${name.padEnd(22)}${about}`)
 }
@@ -89,7 +93,8 @@ async function supervise(program: string, asked: RunOptions): Promise<void> {
   // Ctrl-C may reach the program below too; when it has ended, this process ends.
   let child: ChildProcess | undefined
   onEndSignal((signal) => (child === undefined ? process.exit(1) : child.kill(signal)))
-  const spaces = why === '' ? makeNamespaces(MEMBERS) : undefined
+  const spaces =
+    why === '' ? makeNamespaces(program === 'groups' ? hostCountOf(options.members) : MEMBERS) : undefined
   const nodesText = isElsewhere ? readFileSync(options.nodes, 'utf8') : spaces?.nodesText
   if (nodesText !== undefined) writeFileSync(nodesFile, nodesText)
   // What a run left there whose machine lost its power.

@@ -2,6 +2,7 @@
 import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { BOUNDARIES } from './cluster/aging.ts'
+import { GROUP_FAULTS } from './groups/faults.ts'
 import { FAULTS } from './nemesis/faults.ts'
 import { WORKLOADS } from './workloads/all.ts'
 
@@ -26,6 +27,9 @@ export const USAGE = `npm run jepsen -- [options]      one run: a group of three
 npm run jepsen -- --list         the kinds of faults and the workloads
 npm run jepsen -- silent-leader [--rounds 10]
                                  how long writes pause when the leader falls silent
+npm run jepsen -- groups [--members 3] [--time 60] [--nemesis all] [--once] [--seed 7] [--rate 300]
+                                 the workloads queue and fifo on several broker groups of 1 or 3 members:
+                                 each fault once, and more outages until the time is over
 npm run jepsen -- broken [--only NAME,NAME]
                                  breaks builds with a known bug each, every one of which must be caught
 npm run jepsen -- campaign [--seed 7] [--runs 25] [--sample N]
@@ -43,6 +47,8 @@ export interface RunOptions {
   readonly workloads: readonly string[]
   readonly rate: number
   readonly rounds: number
+  /** Of each broker group, in a run on several. */
+  readonly members: number
   readonly runs: number
   /** How many of a campaign's runs are executed; at least `runs` means all. */
   readonly sample: number
@@ -63,7 +69,7 @@ export interface RunOptions {
   readonly only: string
 }
 
-const PROGRAMS = ['run', 'silent-leader', 'broken', 'campaign'] as const
+const PROGRAMS = ['run', 'silent-leader', 'groups', 'broken', 'campaign'] as const
 
 export type Command =
   | { readonly type: (typeof PROGRAMS)[number]; readonly options: RunOptions }
@@ -80,7 +86,8 @@ export function commandOf(args: readonly string[]): Command | string {
         time: { type: 'string', default: '60' },
         seed: { type: 'string' },
         nemesis: { type: 'string', default: 'all' },
-        workload: { type: 'string', default: 'queue' },
+        workload: { type: 'string' },
+        members: { type: 'string' },
         rate: { type: 'string', default: '300' },
         rounds: { type: 'string', default: '10' },
         runs: { type: 'string', default: '25' },
@@ -105,17 +112,20 @@ export function commandOf(args: readonly string[]): Command | string {
     if (type === undefined) throw new Error(`there is no '${word}'`)
     if (values.secure && (values.nodes !== '' || (type !== 'run' && type !== 'campaign')))
       throw new Error('--secure is for a run or a campaign that starts its own members')
+    if (type === 'groups') checkGroupsOptions(values)
+    else if (values.members !== undefined) throw new Error('--members is for a run on several groups')
     const options: RunOptions = {
       seconds: positive('time', values.time),
       seed: values.seed === undefined ? newSeed() : positive('seed', values.seed),
       faults: chosen(
         'fault',
         values.nemesis,
-        FAULTS.map((fault) => fault.name),
+        (type === 'groups' ? GROUP_FAULTS : FAULTS).map((fault) => fault.name),
       ),
-      workloads: workloadsOf(values.workload, values.nodes),
+      workloads: workloadsOf(values.workload ?? (type === 'groups' ? 'queue,fifo' : 'queue'), values.nodes),
       rate: positive('rate', values.rate),
       rounds: positive('rounds', values.rounds),
+      members: Number(values.members ?? 3),
       runs: positive('runs', values.runs),
       sample: positive('sample', values.sample ?? values.runs),
       folder: values.folder,
@@ -150,6 +160,20 @@ export function commandLine(options: RunOptions): string {
   return [line, ...more].join(' ')
 }
 
+/** The command line that repeats a run on several broker groups. */
+export function commandLineOfGroups({
+  members,
+  seconds,
+  seed,
+  faults,
+  rate,
+  once,
+  build,
+}: RunOptions): string {
+  const line = `npm run jepsen -- groups --members ${members} --time ${seconds} --seed ${seed} --nemesis ${faults.join(',') || 'none'} --rate ${rate}`
+  return [line, ...(once ? ['--once'] : []), ...(build === '' ? [] : [`--build ${build}`])].join(' ')
+}
+
 /** The command line that repeats many runs. */
 export function commandLineOfMany(name: 'broken' | 'campaign', options: RunOptions): string {
   const { seed, rate, runs, sample, only, ci, upgradeFrom } = options
@@ -162,6 +186,18 @@ export function commandLineOfMany(name: 'broken' | 'campaign', options: RunOptio
     ...(ci ? ['--ci'] : []),
   ]
   return [`npm run jepsen -- ${name} --seed ${seed} --rate ${rate}`, ...more].join(' ')
+}
+
+function checkGroupsOptions(values: Readonly<Record<string, string | boolean | undefined>>): void {
+  const foreign = ['workload', 'nodes', 'upgrade-from', 'start-near'].find((name) => Boolean(values[name]))
+  if (foreign !== undefined) throw new Error(`--${foreign} is not for a run on several groups`)
+  const { members = '3', nemesis } = values
+  if (members !== '1' && members !== '3') throw new Error(`--members is 1 or 3, not ${members}`)
+  const faults = String(nemesis).split(',')
+  if (faults.some((name) => name.includes('+')))
+    throw new Error('faults of groups cannot be combined with a plus')
+  if (faults.includes('drain-group') && !faults.includes('add-group'))
+    throw new Error('drain-group needs add-group')
 }
 
 function chosen(what: string, text: string, known: readonly string[]): string[] {

@@ -2,17 +2,13 @@
  * One run, where its clients are: starts the group, lets workloads and faults at it, drains, judges, and writes
  * the report. The exit code is the verdict.
  */
-import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { sleep } from '../bench/children.ts'
-import { SlowStart } from '../bench/cluster.ts'
 import { Prng } from '../src/base/prng.ts'
 import { type Availability, checkAvailability } from './checkers/availability.ts'
 import { checkDigests } from './checkers/digests.ts'
 import { checkInjected } from './checkers/injected.ts'
 import { changesIn, checkKnown } from './checkers/known.ts'
-import { acknowledgedIn, History, type HistoryEvent } from './history.ts'
-import { HistoryFile } from './history-file.ts'
+import { acknowledgedIn, type HistoryEvent } from './history.ts'
 import { FAULTS } from './nemesis/faults.ts'
 import { unservedBy } from './name-server.ts'
 import { leftOut } from './nemesis/left-out.ts'
@@ -21,17 +17,14 @@ import { type Scene, SlowGroup } from './nemesis/scene.ts'
 import { eachOnce, kindOf, schedule } from './nemesis/schedule.ts'
 import { commandLine } from './options.ts'
 import { placeOf, type RunPlace } from './place.ts'
-import { htmlReport } from './report/html.ts'
-import { SUMMARY_FILE, summaryOf } from './report/summary.ts'
 import { withTales } from './report/tale.ts'
-import { type RunReport, textReport } from './report/text.ts'
+import type { RunReport } from './report/text.ts'
+import { conclude, machineOf, notBegun, startWorkloads } from './run-parts.ts'
 import { judgeSecurity } from './security.ts'
 import { Stage } from './stage.ts'
 import { Stalls } from './stalls.ts'
 import { readDigests } from './status.ts'
-import { type Judgement, type Machine, type Verdict, verdictOfSlow, worstVerdict } from './verdict.ts'
-import { WORKLOADS } from './workloads/all.ts'
-import type { OwnLog, RunningWorkload } from './workloads/workload.ts'
+import { type Judgement, type Machine, verdictOfSlow, worstVerdict } from './verdict.ts'
 
 const BACK_MS_MAX = 10_000
 /** Of all operations, at most this part may be of unknown outcome: the judges know less with each. */
@@ -41,38 +34,17 @@ const SETTLE_MS_MAX = 30_000
 const NAMES_MS_MAX = 40_000
 /** Clients go on writing after the last fault, to see that they can. */
 const AFTER_LAST_MS = 1_000
-/** A machine on which the harness stood still for more of the run than this is too busy to tell slow from stuck. */
-const BUSY_SHARE = 0.1
-const EXIT_CODES = new Map<Verdict, number>([
-  [true, 0],
-  [false, 1],
-  ['unknown', 2],
-])
-
-interface Running {
-  readonly history: History
-  readonly run: RunningWorkload
-}
 
 const place = placeOf(process.argv.slice(2))
 const { options, folder } = place
-const report = await run(place).catch(notBegun)
-const text = textReport(report)
-writeFileSync(join(folder, 'summary.txt'), text)
-writeFileSync(join(folder, SUMMARY_FILE), JSON.stringify(summaryOf(report), null, 2))
-writeFileSync(join(folder, 'report.html'), htmlReport(report, text))
-console.log(`\n${text}\nthe whole run: ${join(folder, 'report.html')}`)
-const countOf = (verdict: Verdict): number =>
-  report.judgements.filter((one) => one.verdict === verdict).length
-console.log(`${countOf(true)} passed, ${countOf(false)} failed, ${countOf('unknown')} unknown`)
-process.exit(options.ci && report.verdict === 'unknown' ? 0 : EXIT_CODES.get(report.verdict))
+conclude(await run(place).catch(notBegun), place)
 
 async function run(at: RunPlace): Promise<RunReport> {
   const stage = await Stage.set(at)
   const { scene } = stage
   const possible = FAULTS.filter((fault) => stage.allows(fault))
   const kinds = options.faults.flatMap((name) => kindOf(name, possible) ?? [])
-  const running = await startWorkloads(scene.cluster.addresses(), stage.log)
+  const running = await startWorkloads(at, { addresses: scene.cluster.addresses(), log: stage.log })
   const histories = running.map(({ history }) => history)
   // What the group was founded with stays: a power cut takes what came later.
   scene.disks?.sync()
@@ -89,7 +61,7 @@ async function run(at: RunPlace): Promise<RunReport> {
   if (!nemesis.gaveUp) await quiet
   const judgements: Judgement[] = nemesis.gaveUp
     ? []
-    : [await settledJudgement(scene, () => machineOf(stalls))]
+    : [await settledJudgement(scene, () => machineOf(stalls, options))]
   await Promise.all(running.map((one) => one.run.stopSending()))
   // A group that never became well hands out nothing: what is missing is not called lost then.
   if (!nemesis.gaveUp) await Promise.all(running.map((one) => one.run.drain()))
@@ -101,7 +73,7 @@ async function run(at: RunPlace): Promise<RunReport> {
     judgements[0] = { judge: 'group', verdict: false, stories }
   }
   const isUp = !nemesis.gaveUp && ended.length === 0
-  const [machine, stillness] = [machineOf(stalls), stalls.words()]
+  const [machine, stillness] = [machineOf(stalls, options), stalls.words()]
   // Of all histories only one at a time is in memory.
   const counts = running.map(({ run: one, history }) => {
     const { events } = history
@@ -130,35 +102,6 @@ async function run(at: RunPlace): Promise<RunReport> {
     again: commandLine(options),
     folder,
   }
-}
-
-/** A group that did not start in time says nothing, as on a machine that has no time for it. */
-function notBegun(error: unknown): never {
-  if (!(error instanceof SlowStart)) throw error
-  console.error(error.message)
-  process.exit(EXIT_CODES.get('unknown'))
-}
-
-/** Each with a history of its own, in the folder of the run. */
-async function startWorkloads(
-  addresses: readonly string[],
-  log: OwnLog | undefined,
-): Promise<readonly Running[]> {
-  const wanted = WORKLOADS.filter(({ name }) => options.workloads.includes(name))
-  const files = wanted.map(({ name }) => new HistoryFile(join(folder, `history-${name}.ndjson`)))
-  process.once('exit', () => {
-    for (const file of files) file.write()
-  })
-  return Promise.all(
-    wanted.map(async ({ start }, n) => {
-      const history = new History(() => performance.now(), files[n])
-      return { history, run: await start({ addresses, history, rate: options.rate, log }) }
-    }),
-  )
-}
-
-function machineOf(stalls: Stalls): Machine {
-  return { stoodStill: stalls.share() > BUSY_SHARE, isShared: options.ci }
 }
 
 function availabilityOf(history: readonly HistoryEvent[], stalls: Stalls, machine: Machine): Availability {

@@ -16,6 +16,8 @@ export interface ConsumerOptions {
   readonly batch: number
   /** What is not acknowledged, so that it comes again. */
   readonly leaves?: (message: SeenMessage) => boolean
+  /** While this holds, no receive begins. */
+  readonly isPaused?: (() => boolean) | undefined
 }
 
 export class Consumers {
@@ -28,7 +30,7 @@ export class Consumers {
     const ackers = clients.map(() => crew.process())
     crew.receives(options.count, async (n, process) => {
       const [client, acker] = [clients[n], ackers[n]]
-      if (client === undefined || acker === undefined) return false
+      if (client === undefined || acker === undefined || options.isPaused?.() === true) return false
       const answer = await crew.once(process, { f: 'receive' }, async () => {
         const seen = await client.receive(topic, group, batch, WAIT_MS, INVISIBLE_MS)
         return { seen }

@@ -12,7 +12,7 @@ import { Crew } from './crew.ts'
 import { judgeQueue, story } from './judges.ts'
 import type { RunningWorkload, Workload, WorkloadSetting } from './workload.ts'
 
-const TOPIC = ownName('fifo')
+export const FIFO_TOPIC = ownName('fifo')
 const GROUP = ownName('fifo-readers')
 const FIFO = 2
 const LANES = 12
@@ -33,7 +33,7 @@ export const FIFO_GROUPS: Workload = {
   about: 'messages of one message group come in order, each only after the one before is done',
   async start(setting: WorkloadSetting): Promise<RunningWorkload> {
     const address = setting.addresses[0] ?? ''
-    await createTopic(address, TOPIC, FIFO)
+    await createTopic(address, FIFO_TOPIC, FIFO)
     await createFifoGroup(address, GROUP)
     return new FifoRun(setting)
   },
@@ -48,11 +48,12 @@ class FifoRun implements RunningWorkload {
     this.#crew = new Crew(setting)
     const clients = Array.from({ length: LANES }, (_, n) => this.#crew.light(n))
     this.#consumers = new Consumers(this.#crew, {
-      topic: TOPIC,
+      topic: FIFO_TOPIC,
       group: GROUP,
       count: RECEIVERS,
       batch: BATCH,
       leaves: isLeft,
+      isPaused: setting.groups?.areFifoConsumersPaused,
     })
     const broken = new Set<number>()
     this.#crew.sends(LANES, setting.rate * SHARE, async (n, process, round) => {
@@ -61,7 +62,7 @@ class FifoRun implements RunningWorkload {
       const lane = `lane${n}`
       const message = { key: `${lane}:${round}`, messageId: newMessageId(), type: 'fifo', lane } as const
       const answer = await this.#crew.untilKnown(process, { f: 'send', key: message.key }, async () => {
-        await clients[n]?.send(TOPIC, message)
+        await clients[n]?.send(FIFO_TOPIC, message)
         return {}
       })
       if (answer instanceof BrokerError) broken.add(n)

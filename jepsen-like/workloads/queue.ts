@@ -10,7 +10,7 @@ import { Crew } from './crew.ts'
 import { judgeQueue } from './judges.ts'
 import type { RunningWorkload, Workload, WorkloadSetting } from './workload.ts'
 
-const TOPIC = ownName('queue')
+export const QUEUE_TOPIC = ownName('queue')
 const GROUP = ownName('readers')
 const QUEUES = 8
 const SENDERS = 12
@@ -21,10 +21,10 @@ const ACKNOWLEDGED_MIN = 100
 export const QUEUE: Workload = {
   name: 'queue',
   about: 'the light client sends with retry, receives and acknowledges',
-  topics: [{ name: TOPIC, messageType: 1, queueCount: QUEUES }],
+  topics: [{ name: QUEUE_TOPIC, messageType: 1, queueCount: QUEUES }],
   async start(setting: WorkloadSetting): Promise<RunningWorkload> {
     const address = setting.addresses[0] ?? ''
-    await createTopic(address, TOPIC, 1, QUEUES)
+    await createTopic(address, QUEUE_TOPIC, 1, QUEUES)
     // The queues of an aged group have lost their start, so by default a new consumer group would begin at their end
     // and skip the messages that were stored before its first receive.
     await createGroup(address, { name: GROUP, start: 'earliest' })
@@ -41,15 +41,17 @@ class QueueRun implements RunningWorkload {
     this.#crew = new Crew(setting)
     const clients = Array.from({ length: SENDERS }, (_, n) => this.#crew.light(n))
     this.#consumers = new Consumers(this.#crew, {
-      topic: TOPIC,
+      topic: QUEUE_TOPIC,
       group: GROUP,
       count: RECEIVERS,
       batch: BATCH,
     })
+    // With several groups, a client's retry may store a second copy in another group. Without retries, every copy is a fault.
+    const method = setting.groups === undefined ? 'untilKnown' : 'once'
     this.#crew.sends(SENDERS, setting.rate, async (n, process, round) => {
       const message = { key: `s${n}-${round}`, messageId: newMessageId() }
-      const answer = await this.#crew.untilKnown(process, { f: 'send', key: message.key }, async () => {
-        await clients[n]?.send(TOPIC, message)
+      const answer = await this.#crew[method](process, { f: 'send', key: message.key }, async () => {
+        await clients[n]?.send(QUEUE_TOPIC, message)
         return {}
       })
       if (!(answer instanceof BrokerError)) this.#consumers.expect(message.key)

@@ -10,6 +10,8 @@ export interface WorkloadSetting {
   readonly rate: number
   /** Omitted for a group that the run did not start. */
   readonly log?: OwnLog | undefined
+  /** Only in a run on several broker groups. */
+  readonly groups?: { readonly areFifoConsumersPaused: () => boolean }
 }
 
 /** The log of a group that the run started: its configured limits, and where the current members keep it. */

@@ -1,0 +1,143 @@
+/** What happens to a cluster of broker groups during a run: outages, and changes of its size. */
+import { adminOf } from '../../bench/admin.ts'
+import { sleep } from '../../bench/children.ts'
+import { openClient } from '../../src/rpc/client.ts'
+import type { ClusterCalls } from '../../src/rpc/generated/cluster-types.ts'
+import { FIFO_TOPIC } from '../workloads/fifo.ts'
+import { QUEUE_TOPIC } from '../workloads/queue.ts'
+import { ADDED_GROUP, FIRST_GROUPS, type Topology } from './topology.ts'
+
+const TOPICS = [QUEUE_TOPIC, FIFO_TOPIC]
+const OUTAGE_MS = 12_000
+/** The FIFO workload leaves some messages unacknowledged for two invisible times, and a fence has to outlast that. */
+const FENCE_MS = 45_000
+const CALL_MS_MAX = 2 * FENCE_MS
+const CHANGE_MS_MAX = 90_000
+const POLL_MS = 500
+/** Consumers stop this long before a change of placement and resume this long into it, so that every key has a backlog. */
+const BACKLOG_MS = 2_000
+
+export interface GroupScene {
+  readonly topology: Topology
+  /** One of the current groups, chosen by the seed. */
+  readonly victim: string
+  /** Stops or resumes the consumers of the FIFO workload. */
+  readonly pauseConsumers: (isPaused: boolean) => void
+}
+
+export interface GroupFault {
+  readonly name: string
+  readonly about: string
+  /** An outage of the victim, an outage of the name server, or a change of the cluster, which happens once. */
+  readonly type: 'group' | 'name server' | 'change'
+  readonly needsHosts: boolean
+  /** Returns when the fault has lasted its time. Rejects if the cluster does not do what the operator asks. */
+  readonly strike: (scene: GroupScene) => Promise<void>
+  readonly repair?: (scene: GroupScene) => Promise<void>
+}
+
+/** In the order of a run. */
+export const GROUP_FAULTS: readonly GroupFault[] = [
+  {
+    name: 'kill-group',
+    about: 'kills every member of a group',
+    type: 'group',
+    needsHosts: false,
+    async strike({ topology, victim }) {
+      await topology.group(victim).close()
+      await sleep(OUTAGE_MS)
+    },
+    async repair({ topology, victim }) {
+      const group = topology.group(victim)
+      for (const member of group.members) group.restart(member)
+      await group.healthy()
+    },
+  },
+  {
+    name: 'partition-groups',
+    about: 'separates a group from the other groups',
+    type: 'group',
+    needsHosts: true,
+    async strike({ topology, victim }) {
+      await topology.partitionGroup(victim)
+      await sleep(OUTAGE_MS)
+    },
+    repair: ({ topology }) => topology.heal(),
+  },
+  {
+    name: 'partition-name-server',
+    about: 'separates all groups from the name server, and restarts a leader meanwhile',
+    type: 'name server',
+    needsHosts: true,
+    async strike({ topology, victim }) {
+      await topology.partitionNameServer()
+      const group = topology.group(victim)
+      const leader = await group.healthy()
+      await group.kill(leader)
+      group.restart(leader)
+      await group.healthy()
+      await sleep(OUTAGE_MS)
+    },
+    repair: ({ topology }) => topology.heal(),
+  },
+  {
+    name: 'add-group',
+    about: 'joins a third group and extends both topics to it',
+    type: 'change',
+    needsHosts: false,
+    async strike(scene) {
+      const { topology } = scene
+      await topology.add([ADDED_GROUP])
+      await using cluster = clusterOf(topology)
+      const request = { topics: TOPICS, fenceMs: FENCE_MS }
+      await withBacklog(scene, () => cluster.call('ExtendTopics', request, { timeoutMs: CALL_MS_MAX }))
+      const admin = adminOf(topology.adminAddress)
+      for (const topic of TOPICS) {
+        for (const group of [...FIRST_GROUPS, ADDED_GROUP]) {
+          await until(
+            `${group} stores a message of ${topic}`,
+            async () => (await admin.storedMessages(topic, [group])) > 0,
+          )
+        }
+      }
+    },
+  },
+  {
+    name: 'drain-group',
+    about: 'drains the third group, removes it and kills it',
+    type: 'change',
+    needsHosts: false,
+    async strike(scene) {
+      const { topology } = scene
+      await using cluster = clusterOf(topology)
+      const options = { timeoutMs: CALL_MS_MAX }
+      const drain = async (): Promise<boolean> =>
+        (await cluster.call('Drain', { group: ADDED_GROUP, fenceMs: FENCE_MS }, options)).drained
+      await withBacklog(scene, drain)
+      await until(`${ADDED_GROUP} is drained`, drain)
+      await cluster.call('Remove', { group: ADDED_GROUP }, options)
+      // Whatever the group still held is now lost, and the checkers will report it.
+      const removed = topology.group(ADDED_GROUP)
+      topology.groups.delete(ADDED_GROUP)
+      await removed.close()
+    },
+  },
+]
+
+function clusterOf({ adminAddress }: Topology): ReturnType<typeof openClient<ClusterCalls>> {
+  return openClient<ClusterCalls>({ service: 'dledger.v1.Cluster', address: adminAddress })
+}
+
+async function withBacklog({ pauseConsumers }: GroupScene, change: () => Promise<unknown>): Promise<void> {
+  pauseConsumers(true)
+  await sleep(BACKLOG_MS)
+  await Promise.all([change(), sleep(BACKLOG_MS).then(() => pauseConsumers(false))])
+}
+
+async function until(what: string, holds: () => Promise<boolean>): Promise<void> {
+  const end = performance.now() + CHANGE_MS_MAX
+  while (!(await holds())) {
+    if (performance.now() > end) throw new Error(`timed out after ${CHANGE_MS_MAX} ms waiting until ${what}`)
+    await sleep(POLL_MS)
+  }
+}

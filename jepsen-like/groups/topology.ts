@@ -1,0 +1,123 @@
+/** The processes of a run on several broker groups: two joined groups, room for a third, and a name server. */
+import type { ChildProcess } from 'node:child_process'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { stringify } from 'yaml'
+import { projectFolder, startLogged } from '../../bench/children.ts'
+import { type Cluster, loopbackPlaces } from '../../bench/cluster.ts'
+import { joinGroups, startGroup } from '../../bench/joined-groups.ts'
+import type { MemberPlace } from '../../bench/member-config.ts'
+import { programOf } from '../cluster/programs.ts'
+import type { RunPlace } from '../place.ts'
+import { hostOf, runScript } from '../scripts.ts'
+
+/** The groups that clients connect to. They stay for the whole run. */
+export const FIRST_GROUPS = ['broker-a', 'broker-b'] as const
+export const ADDED_GROUP = 'broker-c'
+const NAMES: readonly string[] = [...FIRST_GROUPS, ADDED_GROUP]
+
+/** The hosts that a run needs: one for each member, and the last one for the name server. */
+export function hostCountOf(members: number): number {
+  return NAMES.length * members + 1
+}
+
+export class Topology {
+  /** The groups of the cluster, by name. */
+  readonly groups = new Map<string, Cluster>()
+  readonly #run: RunPlace
+  readonly #hosts: readonly MemberPlace[]
+  readonly #nameServerHost: MemberPlace
+  readonly #nameServer: ChildProcess
+
+  private constructor(run: RunPlace, hosts: readonly MemberPlace[]) {
+    const host = hosts.at(-1)
+    if (host === undefined) throw new Error('the run has no hosts')
+    this.#run = run
+    this.#hosts = hosts
+    this.#nameServerHost = host
+    const file = join(run.folder, 'namesrv.yaml')
+    writeFileSync(file, stringify({ listen: this.#nameServerAddress }))
+    this.#nameServer = startLogged(
+      [this.#program, 'namesrv', '-c', file],
+      join(run.folder, 'namesrv.log'),
+      host.prefix,
+    )
+  }
+
+  static async start(run: RunPlace): Promise<Topology> {
+    const topology = new Topology(
+      run,
+      run.members ?? (await loopbackPlaces(hostCountOf(run.options.members))),
+    )
+    await topology.add(FIRST_GROUPS)
+    return topology
+  }
+
+  /** The members of the first groups, alternating between the groups, so that a client's next address is in the other one. */
+  get clientAddresses(): string[] {
+    return Array.from({ length: this.#run.options.members }, (_, n) =>
+      FIRST_GROUPS.flatMap((name) => this.group(name).addresses()[n] ?? []),
+    ).flat()
+  }
+
+  /** The member that administrative calls go to. */
+  get adminAddress(): string {
+    return this.clientAddresses[0] ?? ''
+  }
+
+  group(name: string): Cluster {
+    const group = this.groups.get(name)
+    if (group === undefined) throw new Error(`${name} is not in the cluster`)
+    return group
+  }
+
+  /** Starts groups and joins them to the cluster. */
+  async add(names: readonly string[]): Promise<void> {
+    const { folder, options } = this.#run
+    const settings = { config: { nameServers: [this.#nameServerAddress] }, program: () => [this.#program] }
+    const start = (name: string): Promise<Cluster> => {
+      const first = NAMES.indexOf(name) * options.members
+      return startGroup(name, this.#hosts.slice(first, first + options.members), folder, settings)
+    }
+    const started = await Promise.all(names.map(async (name) => [name, await start(name)] as const))
+    for (const [name, group] of started) this.groups.set(name, group)
+    await joinGroups([...this.groups.values()])
+  }
+
+  /** Drops all packets between a group and the other groups. Clients and the name server reach both sides. */
+  async partitionGroup(name: string): Promise<void> {
+    // `split` separates the hosts that its file lists, so this file omits the name server.
+    const { nodesFile } = this.#run
+    const lines = readFileSync(nodesFile, 'utf8').split('\n')
+    const file = `${nodesFile}-members`
+    writeFileSync(file, lines.filter((line) => !line.startsWith(`${this.#nameServerAddress} `)).join('\n'))
+    await runScript(file, 'split', ...this.group(name).members.map(hostOf))
+  }
+
+  /** Drops all packets between the name server and every member. */
+  async partitionNameServer(): Promise<void> {
+    await runScript(this.#run.nodesFile, 'split', this.#nameServerHost.host)
+  }
+
+  async heal(): Promise<void> {
+    await runScript(this.#run.nodesFile, 'heal')
+  }
+
+  /** Waits until every group has a leader that all its members follow. Rejects if a member has exited. */
+  async healthy(): Promise<void> {
+    await Promise.all([...this.groups.values()].map((group) => group.healthy()))
+  }
+
+  async close(): Promise<void> {
+    this.#nameServer.kill('SIGKILL')
+    await Promise.all([...this.groups.values()].map((group) => group.close()))
+  }
+
+  get #nameServerAddress(): string {
+    return `${this.#nameServerHost.host}:${this.#nameServerHost.clientPort}`
+  }
+
+  get #program(): string {
+    return programOf(this.#run.options.build || projectFolder())
+  }
+}

@@ -1,0 +1,71 @@
+/** What runs on one broker group and on several share: starting the workloads, and writing the report. */
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { SlowStart } from '../bench/cluster.ts'
+import { History } from './history.ts'
+import { HistoryFile } from './history-file.ts'
+import type { RunOptions } from './options.ts'
+import type { RunPlace } from './place.ts'
+import { htmlReport } from './report/html.ts'
+import { SUMMARY_FILE, summaryOf } from './report/summary.ts'
+import { type RunReport, textReport } from './report/text.ts'
+import type { Stalls } from './stalls.ts'
+import type { Machine, Verdict } from './verdict.ts'
+import { WORKLOADS } from './workloads/all.ts'
+import type { RunningWorkload, WorkloadSetting } from './workloads/workload.ts'
+
+/** A machine on which the harness stood still for more of the run than this is too busy to tell slow from stuck. */
+const BUSY_SHARE = 0.1
+const EXIT_CODES = new Map<Verdict, number>([
+  [true, 0],
+  [false, 1],
+  ['unknown', 2],
+])
+
+export interface Running {
+  readonly name: string
+  readonly history: History
+  readonly run: RunningWorkload
+}
+
+/** Each with a history of its own, in the folder of the run. */
+export async function startWorkloads(
+  { options, folder }: RunPlace,
+  setting: Omit<WorkloadSetting, 'history' | 'rate'>,
+): Promise<readonly Running[]> {
+  const wanted = WORKLOADS.filter(({ name }) => options.workloads.includes(name))
+  const files = wanted.map(({ name }) => new HistoryFile(join(folder, `history-${name}.ndjson`)))
+  process.once('exit', () => {
+    for (const file of files) file.write()
+  })
+  return Promise.all(
+    wanted.map(async ({ name, start }, n) => {
+      const history = new History(() => performance.now(), files[n])
+      return { name, history, run: await start({ ...setting, history, rate: options.rate }) }
+    }),
+  )
+}
+
+export function machineOf(stalls: Stalls, { ci }: RunOptions): Machine {
+  return { stoodStill: stalls.share() > BUSY_SHARE, isShared: ci }
+}
+
+/** Writes and prints the report, and exits with the code of its verdict. */
+export function conclude(report: RunReport, { options, folder }: RunPlace): never {
+  const text = textReport(report)
+  writeFileSync(join(folder, 'summary.txt'), text)
+  writeFileSync(join(folder, SUMMARY_FILE), JSON.stringify(summaryOf(report), null, 2))
+  writeFileSync(join(folder, 'report.html'), htmlReport(report, text))
+  console.log(`\n${text}\nthe whole run: ${join(folder, 'report.html')}`)
+  const countOf = (verdict: Verdict): number =>
+    report.judgements.filter((one) => one.verdict === verdict).length
+  console.log(`${countOf(true)} passed, ${countOf(false)} failed, ${countOf('unknown')} unknown`)
+  process.exit(options.ci && report.verdict === 'unknown' ? 0 : EXIT_CODES.get(report.verdict))
+}
+
+/** A group that did not start in time says nothing, as on a machine that has no time for it. */
+export function notBegun(error: unknown): never {
+  if (!(error instanceof SlowStart)) throw error
+  console.error(error.message)
+  process.exit(EXIT_CODES.get('unknown'))
+}
