@@ -71,8 +71,13 @@ async function breakOne(folder: string, broken: Broken, options: RunOptions): Pr
     : { ...caught, isCaught: false, words: `the sound build shows it too: ${shown}` }
 }
 
-function argsOf({ workload, nemesis, startNear }: Broken, { seed, rate }: RunOptions): readonly string[] {
-  const what = ['--workload', workload, '--nemesis', nemesis, '--once', '--time', String(SECONDS_MIN)]
+/** The arguments of the run that exposes the bug. */
+export function argsOf(
+  { workload, nemesis, startNear }: Broken,
+  { seed, rate }: Pick<RunOptions, 'seed' | 'rate'>,
+): readonly string[] {
+  const run = workload === undefined ? ['groups', '--members', '1'] : ['--workload', workload]
+  const what = [...run, '--nemesis', nemesis, '--once', '--time', String(SECONDS_MIN)]
   const aged = startNear === undefined ? [] : ['--start-near', startNear]
   return [...what, ...aged, '--seed', String(seed), '--rate', String(rate)]
 }

@@ -9,8 +9,8 @@ export interface Broken {
   /** What the build does wrong, in a sentence. */
   readonly bug: string
   readonly mutants: readonly SourceEdit[]
-  /** Names as on the command line of a run. Each fault strikes as often as it is there. */
-  readonly workload: string
+  /** Names as on the command line of a run. Each fault strikes as often as it is there. No workload: a run on several groups. */
+  readonly workload?: string
   readonly nemesis: string
   readonly startNear?: string
   /** What one of the stories of the verdict must say. */
@@ -264,6 +264,17 @@ export const BROKEN: readonly Broken[] = [
     workload: 'over-budget',
     nemesis: 'kill-follower',
     shows: /lost to .*-delay-late: /,
+  },
+  {
+    name: 'keys-move-early',
+    bug: 'FIFO keys move to another broker group before consumers have finished them in the old one',
+    mutants: changes([
+      'admin/placement/change-placement.ts',
+      'if (reasons.length === 0) break',
+      'if (reasons.length >= 0) break',
+    ]),
+    nemesis: 'add-group,drain-group',
+    shows: /out of turn/,
   },
 ]
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { chosenOf } from '../../jepsen-like/broken/broken.ts'
+import { argsOf, chosenOf } from '../../jepsen-like/broken/broken.ts'
 import { BROKEN } from '../../jepsen-like/broken/list.ts'
 import { commandOf } from '../../jepsen-like/options.ts'
 import { mutated } from '../../jepsen-like/builds/sources.ts'
@@ -7,12 +7,13 @@ import { textOf } from '../support/tree.ts'
 
 test.each(BROKEN.map((broken) => [broken.name, broken] as const))(
   'the bug %s fits the sources, and its run can be asked for',
-  (_, { mutants, workload, nemesis }) => {
-    for (const mutant of mutants) {
+  (_, broken) => {
+    for (const mutant of broken.mutants) {
       const text = textOf(`src/${mutant.file}`)
       expect(mutated(text, mutant)).not.toBe(text)
     }
-    expect(commandOf(['--workload', workload, '--nemesis', nemesis])).toMatchObject({ type: 'run' })
+    const type = broken.workload === undefined ? 'groups' : 'run'
+    expect(commandOf(argsOf(broken, { seed: 1, rate: 1 }))).toMatchObject({ type })
   },
 )
 
