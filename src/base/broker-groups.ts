@@ -69,6 +69,10 @@ export interface ShardProgress {
   readonly placement: Placement | undefined
   /** During a change: what must be finished here before keys can leave, largest first, at most `BACKLOGS_LISTED_MAX`. */
   readonly blockers: readonly TopicBacklog[]
+  /** During a change: the consumer groups that read the topic here. */
+  readonly readers: readonly string[]
+  /** If FIFO keys are leaving: the retained messages, which block a consumer group that has not reached this group yet. */
+  readonly retained: number
 }
 
 /** Backlogs that one answer lists. */

@@ -29,7 +29,6 @@ import { DiskGuard } from './retention/disk-guard.ts'
 import { Forwarder } from './forward/forwarder.ts'
 import { ClusterChanges } from './groups/cluster-changes.ts'
 import { DirectoryWatch } from './groups/directory-watch.ts'
-import { type DrainProgress, drainProgress } from './groups/drain-progress.ts'
 import { PlacementProgress } from './groups/placement-progress.ts'
 import { GroupDiskSpace, type PeerSpaces } from './retention/group-disk-space.ts'
 import { NameResolver } from './catalog/name-resolver.ts'
@@ -312,12 +311,6 @@ export class Broker {
   /** The store timestamp of new messages. */
   storeTime(): Millis {
     return this.time.storeTime()
-  }
-
-  /** What would be lost with this broker group. Linearizable. Throws NOT_LEADER. */
-  async drainProgress(): Promise<DrainProgress> {
-    await readBarrier(this.ledger)
-    return drainProgress(this.machine)
   }
 
   async start(): Promise<void> {

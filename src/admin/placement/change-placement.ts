@@ -119,11 +119,9 @@ async function finish(
   try {
     await copyTo(port, holders, topic, placement)
     for (;;) {
-      const copies = await readCopies(port, topic, owners)
+      const copies = await readCopies(port, topic, holders)
       if (!owners.every((group) => isSamePlacement(copies.get(group)?.placement, placement))) return
-      const reasons = [...copies].flatMap(([group, { blockers }]) =>
-        blockers.map((one) => blockerText(group, one)),
-      )
+      const reasons = reasonsToWait(topic, copies)
       if (reasons.length === 0) break
       if (port.clock.mono() >= deadline)
         throw new BrokerError('ILLEGAL_OPERATION', refusalText(topic, reasons))
@@ -212,6 +210,18 @@ function targetFault({ topic, placement, holders }: Survey, target: readonly str
   }
   const missing = target.find((group) => !holders.includes(group) && !placement.groups.includes(group))
   return missing && `broker group ${missing} does not have topic "${topic}"`
+}
+
+/** A consumer group that reads the topic elsewhere has not read what a group holds that it never reached. */
+function reasonsToWait(topic: string, copies: ReadonlyMap<string, ShardProgress>): string[] {
+  const everywhere = [...new Set([...copies.values()].flatMap(({ readers }) => readers))]
+  return [...copies].flatMap(([group, { blockers, readers, retained }]) => {
+    const present = new Set(readers)
+    const absent = everywhere
+      .filter((name) => retained > 0 && !present.has(name))
+      .map((consumerGroup) => ({ topic, consumerGroup, messages: retained }))
+    return [...blockers, ...absent].map((backlog) => blockerText(group, backlog))
+  })
 }
 
 function blockerText(group: string, { topic, consumerGroup, forwardTo, messages }: TopicBacklog): string {

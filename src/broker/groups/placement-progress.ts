@@ -30,33 +30,34 @@ export class PlacementProgress {
   /** Linearizable. `undefined` if this group does not have the topic. Throws NOT_LEADER. */
   async read(name: string): Promise<ShardProgress | undefined> {
     await this.#barrier()
-    const topic = this.#view.topic(name)
-    return topic && { placement: topic.placement, blockers: largest(this.#blockers(topic)) }
-  }
-
-  #blockers(topic: TopicView): readonly TopicBacklog[] {
     const view = this.#view
+    const topic = view.topic(name)
+    if (topic === undefined) return undefined
     const { placement } = topic
+    const idle = { placement, blockers: [], readers: [], retained: 0 }
+    if (placement?.next === undefined) return idle
+    const byTopic = readersByTopic(view)
+    const readers = Array.from(byTopic.get(topic.id) ?? [], (group) => group.name)
     const own = view.brokerGroups.own?.name ?? ''
-    if (placement?.next === undefined || !placement.groups.includes(own)) return []
     const { groups, next } = placement
-    const losesKeys = !next.includes(own) || next.some((group) => !groups.includes(group))
-    if (!losesKeys) return []
-    const readers = readersByTopic(view)
+    const losesKeys =
+      groups.includes(own) && (!next.includes(own) || next.some((group) => !groups.includes(group)))
+    if (!losesKeys) return { ...idle, readers }
     if (topic.messageType === MESSAGE_TYPE_LITE) {
-      const leaving = [...view.liteTopics(topic.id)].filter(
-        ({ name }) => ownerOf(name, groups) === own && ownerOf(name, next) !== own,
-      )
-      return liteBacklogs(
-        view,
-        topic,
-        readers.get(topic.id) ?? [],
-        leaving.map(({ queue }) => queue),
-      )
+      const leaving = [...view.liteTopics(topic.id)]
+        .filter((lite) => ownerOf(lite.name, groups) === own && ownerOf(lite.name, next) !== own)
+        .map(({ queue }) => queue)
+      return {
+        ...idle,
+        readers,
+        blockers: largest(liteBacklogs(view, topic, byTopic.get(topic.id) ?? [], leaving)),
+      }
     }
     const marks = this.#marks.get(placement) ?? new Map<string, QueueEnds>()
     this.#marks.set(placement, marks)
-    return orderedBacklogs(view, readers, marks, topic)
+    const queues = topic.queues.flatMap((queue) => view.queue(queue) ?? [])
+    const retained = queues.reduce((sum, queue) => sum + queue.nextOffset - queue.minOffset, 0)
+    return { placement, readers, retained, blockers: largest(orderedBacklogs(view, byTopic, marks, topic)) }
   }
 }
 

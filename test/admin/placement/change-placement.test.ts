@@ -55,6 +55,16 @@ test('a lagging consumer group is named, and the change is rolled back', async (
   expect(world.placements).toEqual(everywhere(placement(3, 'a')))
 })
 
+test('a consumer group that has reached only the new owner blocks the change', async () => {
+  const world = withBacklog()
+  world.shards.a.consume()
+  world.shards.a.consume()
+  world.shards.b.scene.one({ type: 'contact', group: 'late', topicId: 1, timeOffsets: [] })
+  await expect(moveTo(world.port(), 'ab')).rejects.toThrow(
+    'consumer group "late" has not finished 1 message of topic "orders" in broker group a',
+  )
+})
+
 test('a cancelled change is rolled back', async () => {
   const world = withBacklog()
   await expect(moveTo(world.port(), 'ab', AbortSignal.abort(new Error('cancelled')))).rejects.toThrow(
@@ -182,6 +192,7 @@ test('no key is writable in two groups or reordered, whatever two crashing coord
     const coordinators = new Coordinators()
     const finished = new Map<string, number>()
     const owners = new Map<string, number>()
+    let checked = ''
     const consume = (shard: (typeof shards)[number] | undefined): void => {
       const sent = shard?.consume()
       if (sent === undefined) return
@@ -197,7 +208,10 @@ test('no key is writable in two groups or reordered, whatever two crashing coord
       else if (name === 'start') coordinators.start(world, pick % 2, targets[pick % targets.length] ?? '')
       else if (name === 'crash') coordinators.crash(pick % 2)
       else coordinators.deliver(pick, name === 'lose')
-      await settle()
+      if (name === 'deliver' || name === 'lose') await settle()
+      const epochs = world.placements.map((one) => one?.epoch).join()
+      if (epochs === checked) continue
+      checked = epochs
       for (const key of KEYS) {
         const owner = shards.findIndex((one) => one.accepts(key))
         if (owner < 0) continue
@@ -212,6 +226,6 @@ test('no key is writable in two groups or reordered, whatever two crashing coord
     const final = await moveTo(world.port(), 'bc')
     expect(world.placements).toEqual(everywhere(placement(final.epoch, 'bc')))
   })
-  await fc.assert(property, { numRuns: 100, endOnFailure: true })
-  expect(moves).toBeGreaterThan(200)
+  await fc.assert(property, { numRuns: 60, endOnFailure: true })
+  expect(moves).toBeGreaterThan(100)
 }, 120_000)

@@ -17,6 +17,15 @@ interface Sent {
   readonly id: number
 }
 
+const probes = new Map<string, DataView>()
+
+/** A message with this key that is never sent. */
+function probeOf(key: string): DataView {
+  const probe = probes.get(key) ?? viewOf(fifoMessage(0xffff_ffff, key))
+  probes.set(key, probe)
+  return probe
+}
+
 export class Shard {
   readonly scene = new Scene({ messageType: 2, dedupeIdsMax: 1 << 10, requestsMax: 1 << 10 })
   readonly stored: Sent[] = []
@@ -40,7 +49,7 @@ export class Shard {
   accepts(key: string): boolean {
     const { machine } = this.scene
     const topic = machine.topic('orders')
-    return topic !== undefined && machine.fenceOf(topic, viewOf(fifoMessage(-1 >>> 0, key))) === undefined
+    return topic !== undefined && machine.fenceOf(topic, probeOf(key)) === undefined
   }
 
   send(sent: Sent): void {

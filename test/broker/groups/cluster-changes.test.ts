@@ -2,6 +2,7 @@ import { afterEach, expect, test } from 'vitest'
 import { nodeId } from '../../../src/base/brand.ts'
 import { utf8 } from '../../../src/base/bytes.ts'
 import { hash64 } from '../../../src/base/hash64.ts'
+import { drainProgress } from '../../../src/broker/groups/drain-progress.ts'
 import { encodeCommand } from '../../../src/broker/machine/index.ts'
 import { message, SimBroker, type SimBrokerOptions, typed } from '../../support/sim-broker.ts'
 import { keyOf, knownGroup, placement } from '../machine/support/cluster.ts'
@@ -45,7 +46,7 @@ test('a send that passes the check of the leader while a drain is being committe
   const drained = clusterChanges.updateGroup(knownGroup('a'), { state: 'draining' })
   await expect(sim.finish(operations.send(message('t', 'overtaken')))).rejects.toMatchObject(FENCED)
   await drained
-  expect(await sim.finish(sim.broker.drainProgress())).toMatchObject({ isEmpty: true })
+  expect(drainProgress(machine)).toMatchObject({ isEmpty: true })
   // Once the drain is applied, retries cost no log space.
   const index = machine.appliedIndex
   await expect(operations.send(message('t', 'retried'))).rejects.toMatchObject(FENCED)
@@ -67,6 +68,8 @@ test('a send opens no lite topic that another group owns', async () => {
   expect(await sim.finish(placementProgress.read('t'))).toEqual({
     placement: placement(1, 'ab'),
     blockers: [],
+    readers: [],
+    retained: 0,
   })
   expect(await sim.finish(placementProgress.read('missing'))).toBeUndefined()
 })
