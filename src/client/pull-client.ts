@@ -20,6 +20,8 @@ const POLICIES = { beginning: 0, end: 1, time: 2 } as const
 export interface QueueName {
   readonly topic: string
   readonly queueId: number
+  /** In a cluster, the queue's broker group. The default is the group of the member that is asked. */
+  readonly brokerGroup?: string | undefined
 }
 
 /** What to pull. */
@@ -111,9 +113,10 @@ export class PullClient {
   }
 }
 
-function queueOf({ topic, queueId }: QueueName): {
+function queueOf({ topic, queueId, brokerGroup }: QueueName): {
+  readonly broker?: { readonly name: string }
   readonly topic: ReturnType<typeof resource>
   readonly id: number
 } {
-  return { topic: resource(topic), id: queueId }
+  return { topic: resource(topic), id: queueId, ...(brokerGroup ? { broker: { name: brokerGroup } } : {}) }
 }

@@ -13,6 +13,9 @@ import { assignmentRequests, assignmentResponses } from './codecs.ts'
 import type { LeaderContext, LeaderPart } from './leader-context.ts'
 import { checkGroup, checkTopic } from './names.ts'
 import { brokerOf, confirmedTopic } from './query-route.ts'
+import type { GroupCallHead } from '../routing/groups/api.ts'
+import type { RoutedCall } from '../routing/router.ts'
+import type { ClusterConsumers } from './receive/groups/cluster-consumers.ts'
 import { OK } from './status.ts'
 
 /** The id of the queue that stands for all. */
@@ -32,6 +35,33 @@ export function assignmentHere(context: LeaderContext, request: Uint8Array): Uin
   const wish = assignmentRequests.decode(request)
   const topic = context.view.topic(checkedTopic(wish))
   return topic === undefined ? undefined : assignmentReply(context, wish, topic)
+}
+
+/** In a cluster: the assignments of every broker group that has the topic open for receiving, also of one that is down. */
+export async function clusterAssignment(
+  cluster: ClusterConsumers,
+  context: LeaderContext,
+  call: RoutedCall<GroupCallHead>,
+): Promise<readonly Uint8Array[]> {
+  const wish = assignmentRequests.decode(call.request)
+  const [topic, group] = [checkedTopic(wish), wish.group?.name ?? '']
+  const shards = (await cluster.routing.routeOf(call, topic)).shards.filter(
+    ({ permission }) => permission === Permission.READ || permission === Permission.READ_WRITE,
+  )
+  if (shards.length === 0) throw new BrokerError('FORBIDDEN', `topic ${topic} is closed for receiving`)
+  cluster.routing.reads(call.head.clientId, topic)
+  const policy = context.view.group(group)?.policy ?? (await cluster.policyOf(group))
+  const assignments = shards.flatMap((shard) => {
+    const ids = policy?.fifo ? Array.from({ length: shard.queueCount }, (_, id) => id) : [ALL_QUEUES]
+    const common = {
+      topic: wish.topic,
+      permission: Permission.READ,
+      broker: brokerOf({ brokerName: shard.group, advertised: context.advertised }, wish.endpoints),
+      acceptMessageTypes: acceptedTypes(shard.messageType),
+    }
+    return ids.map((id) => ({ messageQueue: { ...common, id } }))
+  })
+  return [assignmentResponses.encode({ status: OK, assignments })]
 }
 
 function checkedTopic({ topic, group }: QueryAssignmentRequest): string {

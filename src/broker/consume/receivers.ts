@@ -35,6 +35,7 @@ import { receiverOf, type RoundPlan, roundPlanner } from './receive-round.ts'
 import { isExpired } from './time-to-live.ts'
 import { isReadable } from '../catalog/topic-rules.ts'
 import { attemptOf } from '../machine/consume/delivery-number.ts'
+import { Watchers } from './watchers.ts'
 
 /**
  * So long a room waits when its claims came back empty twice. The first time something has changed since they were
@@ -52,6 +53,8 @@ export interface ReceiversOptions {
 }
 
 export class Receivers {
+  /** Those that wait without claiming. */
+  readonly watchers: Watchers
   readonly #options: ReceiversOptions
   readonly #rooms = new LongPolls()
   readonly #liteTurns = new LiteTurns()
@@ -60,6 +63,7 @@ export class Receivers {
 
   constructor(options: ReceiversOptions) {
     this.#options = options
+    this.watchers = new Watchers(options)
   }
 
   /** Groups and topics that receivers wait for, or that claims are under way for. */
@@ -69,7 +73,7 @@ export class Receivers {
 
   /** Calls that wait now. */
   get parked(): number {
-    return this.#parked
+    return this.#parked + this.watchers.count
   }
 
   /** Messages that were not handed out because their time to live was over, since the start of this member. */
@@ -80,7 +84,8 @@ export class Receivers {
   /** The clients whose receives of a group are under way. */
   clientsOf(groupId: GroupId): string[] {
     const rooms = [...this.#rooms.all()].filter((room) => room.groupId === groupId)
-    return [...new Set(rooms.flatMap((room) => Array.from(room.waiting, ({ request }) => request.clientId)))]
+    const clients = rooms.flatMap((room) => Array.from(room.waiting, ({ request }) => request.clientId))
+    return [...new Set([...clients, ...this.watchers.clientsOf(groupId)])]
   }
 
   /** Hands out messages of the topic to a group; empty when none came until the polling time. */
@@ -141,6 +146,7 @@ export class Receivers {
       for (const room of this.#rooms.of(id)) this.#pump(room)
       if (isRetryTopic(this.#options.view.topicById(id)?.name ?? '')) this.#cameBack(id)
     }
+    this.watchers.arrived(topicIds)
   }
 
   /** Messages may be visible in what comes back to one group from one topic. */
@@ -159,15 +165,18 @@ export class Receivers {
       room.lite?.subscribed(client)
       this.#pump(room)
     }
+    this.watchers.subscribed(groupId, topicId, client)
   }
 
   /** A deadline has passed: looks at every room. */
   pumpAll(): void {
     for (const room of this.#rooms.all()) this.#pump(room)
+    this.watchers.checkAll()
   }
 
   /** This member leads no more: everyone who waits hears so and asks the new leader. */
   leadershipLost(): void {
+    this.watchers.leadershipLost()
     const error = new BrokerError('NOT_LEADER', 'this member does not lead')
     for (const room of this.#rooms.all()) {
       for (const waiting of room.waiting) {

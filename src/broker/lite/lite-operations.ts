@@ -1,4 +1,5 @@
 /** Lite topics on the leader: made when something is sent to them or somebody subscribes, and who reads which. */
+import { randomBytes } from 'node:crypto'
 import { millis, type Millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { LITE_SUBSCRIPTION_SLACK } from '../../base/limits.ts'
@@ -84,6 +85,21 @@ export class LiteOperations {
     const client = clientHash(request.clientId)
     await this.withOpen(topic.id, adds ? request.names : [], async () => {
       const queues = request.names.flatMap((name) => view.liteTopic(topic.id, name)?.queue ?? [])
+      const missed = request.action === 'replace' && request.start === null && topic.placement !== undefined
+      const unplaced = missed ? queues.filter((queue) => view.consumer(group.id, queue) === undefined) : []
+      // Clients add a lite topic before they resend their set, so this group missed the addition: it skips nothing.
+      if (unplaced.length > 0) {
+        const ids = { request: randomBytes(16), groupId: group.id, topicId: topic.id, client }
+        const { version } = request
+        await this.#propose({
+          type: 'syncLite',
+          ...ids,
+          action: 'replace',
+          version,
+          start: { from: 'min' },
+          queues: unplaced,
+        })
+      }
       const reply = await this.#propose({
         type: 'syncLite',
         request: request.requestKey,

@@ -1,7 +1,7 @@
 /** AckMessage at the leader. Each entry has its own status; a repeat is OK. */
 import { BATCH_MESSAGES_MAX } from '../../base/limits.ts'
 import type { Receipt } from '../../broker/machine/commands.ts'
-import { parseReceiptHandle } from '../../broker/machine/consume/receipt-handle.ts'
+import { readHandle } from './issued-handle.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import type { AckMessageRequest } from '../../rpc/generated/apache-service.ts'
 import { ackRequests, ackResponses, readable } from '../codecs.ts'
@@ -16,7 +16,8 @@ import { statusReply } from '../status-reply.ts'
 const INVALID = invalidHandle('expired')
 
 /** The leader part: one status for each entry, in order. Throws `Refusal` for what no ack may ask. */
-export const ackMessage: LeaderPart = async ({ operations, view }, head, request) => {
+export const ackMessage: LeaderPart = async (context, head, request) => {
+  const { operations, view } = context
   const wish = ackRequests.decode(request)
   const topic = checkTopic(wish.topic?.name)
   const group = checkGroup(wish.group?.name)
@@ -26,7 +27,7 @@ export const ackMessage: LeaderPart = async ({ operations, view }, head, request
   }
   const groupId = view.group(group)?.id
   const receipts = wish.entries.map(({ receiptHandle }): Receipt | undefined => {
-    const receipt = parseReceiptHandle(receiptHandle)
+    const receipt = readHandle(context, receiptHandle)
     if (receipt === undefined || receipt.groupId !== groupId) return undefined
     return isOfOtherTopic(view, head, receipt, topic) ? undefined : receipt
   })

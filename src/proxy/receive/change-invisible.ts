@@ -1,6 +1,6 @@
 /** ChangeInvisibleDuration at the leader: put a delivery off, or make it visible now. */
 import { INVISIBLE_MS_MAX } from '../../base/limits.ts'
-import { encodeReceiptHandle, parseReceiptHandle } from '../../broker/machine/consume/receipt-handle.ts'
+import { issueHandle, readHandle } from './issued-handle.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import { changeRequests, changeResponses, readable } from '../codecs.ts'
 import { durationMs } from '../../rpc/durations.ts'
@@ -14,14 +14,15 @@ import { OK, type ClientStatus } from '../status.ts'
 import { statusReply } from '../status-reply.ts'
 
 /** The leader part: answers with the handle to use from now on. Throws `Refusal` INVALID_RECEIPT_HANDLE and others. */
-export const changeInvisible: LeaderPart = async ({ operations, view }, head, request) => {
+export const changeInvisible: LeaderPart = async (context, head, request) => {
+  const { operations, view } = context
   const wish = changeRequests.decode(request)
   const topic = checkTopic(wish.topic?.name)
   const group = checkGroup(wish.group?.name)
   const invisibleMs = durationMs(wish.invisibleDuration) ?? 0
   if (invisibleMs < 0) refuse(Code.ILLEGAL_INVISIBLE_TIME, 'the invisibleTime is too small: at least 0 ms')
   if (invisibleMs > INVISIBLE_MS_MAX) refuse(Code.ILLEGAL_INVISIBLE_TIME, tooLarge(invisibleMs))
-  const receipt = parseReceiptHandle(wish.receiptHandle)
+  const receipt = readHandle(context, wish.receiptHandle)
   if (receipt === undefined) return refuseHandle('unreadable')
   if (receipt.groupId !== view.group(group)?.id) {
     // A member that was deposed may not know the group: then this throws.
@@ -37,7 +38,7 @@ export const changeInvisible: LeaderPart = async ({ operations, view }, head, re
   if (!changed.valid) {
     refuseHandle('expired')
   }
-  return [changeResponses.encode({ status: OK, receiptHandle: encodeReceiptHandle(changed.receipt) })]
+  return [changeResponses.encode({ status: OK, receiptHandle: issueHandle(context, changed.receipt) })]
 }
 
 /** The answer to what was refused: three official clients take the handle whatever the status says. */

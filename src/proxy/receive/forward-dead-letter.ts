@@ -2,7 +2,7 @@
  * ForwardMessageToDeadLetterQueue at the leader: a receiver gives a message up. Receivers ask
  * again until they hear that it is well, so a message that is over is well; one client sends no receipt handle.
  */
-import { parseReceiptHandle } from '../../broker/machine/consume/receipt-handle.ts'
+import { readHandle } from './issued-handle.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import { forwardRequests } from '../codecs.ts'
 import { refuseHandle } from './invalid-handle.ts'
@@ -16,12 +16,13 @@ import { statusReply } from '../status-reply.ts'
 const OK_REPLY = statusReply(OK)
 
 /** Throws `Refusal` INVALID_RECEIPT_HANDLE and others. */
-export const forwardDead: LeaderPart = async ({ operations, deadLetters, view }, head, request) => {
+export const forwardDead: LeaderPart = async (context, head, request) => {
+  const { operations, deadLetters, view } = context
   const wish = forwardRequests.decode(request)
   const topic = checkTopic(wish.topic?.name)
   const group = checkGroup(wish.group?.name)
   const { receiptHandle, messageId } = wish
-  const receipt = receiptHandle === '' ? undefined : parseReceiptHandle(receiptHandle)
+  const receipt = receiptHandle === '' ? undefined : readHandle(context, receiptHandle)
   if (receiptHandle !== '' && receipt === undefined) {
     refuseHandle('unreadable')
   }

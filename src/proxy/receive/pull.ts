@@ -25,7 +25,7 @@ const ANSWER_MS = 3_000
 /** What pulls work with. */
 export interface PullOptions {
   readonly access: CallerAccess
-  readonly router: Router
+  readonly router: Pick<Router, 'call'>
   readonly clock: Clock
   readonly admission: Admission
   readonly requestKeys: RequestKeys

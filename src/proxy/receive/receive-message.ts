@@ -1,7 +1,7 @@
 /** ReceiveMessage at the leader: what is asked, and the items of the answer. */
 import { INVISIBLE_MS_MAX, INVISIBLE_MS_MIN, RECEIVE_MESSAGES_MAX, RENEW_MS } from '../../base/limits.ts'
 import type { ReceivedMessage } from '../../broker/leader-port.ts'
-import { encodeReceiptHandle } from '../../broker/machine/consume/receipt-handle.ts'
+import { issueHandle } from './issued-handle.ts'
 import type { MessageFilter } from '../../broker/filter/message-filter.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import type { ReceiveMessageRequest } from '../../rpc/generated/apache-service.ts'
@@ -10,7 +10,7 @@ import { deliverMessage } from './deliver-message.ts'
 import { durationMs } from '../../rpc/durations.ts'
 import { filterOf } from './filter-expression.ts'
 import { requireGroup, wouldCreateGroup } from '../access/confinement.ts'
-import type { LeaderPart } from '../leader-context.ts'
+import type { LeaderContext, LeaderPart } from '../leader-context.ts'
 import { checkGroup, checkTopic } from '../names.ts'
 import { refuse } from '../refusal.ts'
 import { OK, type ClientStatus } from '../status.ts'
@@ -20,6 +20,7 @@ import { deliveryTimestampItem, statusReply } from '../status-reply.ts'
 export const NO_NEW_MESSAGE: ClientStatus = { code: Code.MESSAGE_NOT_FOUND, message: 'no new message' }
 
 const OK_ITEM = statusReply(OK)
+const EMPTY_ITEM = Buffer.from(statusReply(NO_NEW_MESSAGE))
 
 /** What a receive asks for, checked. */
 export interface ReceiveWish {
@@ -56,7 +57,7 @@ export const receiveMessage: LeaderPart = async (context, head, request, signal)
     return emptyItems(clock.wall())
   }
   if (messages.length === 0) return emptyItems(clock.wall())
-  return [OK_ITEM, ...messages.map((message) => itemOf(message, context.storeHost)), ...end(clock.wall())]
+  return [OK_ITEM, ...messages.map((message) => itemOf(message, context)), ...end(clock.wall())]
 }
 
 /** Throws `Refusal` for what no receive may ask. */
@@ -94,6 +95,11 @@ export function emptyItems(nowMs: number): readonly Uint8Array[] {
   return statusItems(NO_NEW_MESSAGE, nowMs)
 }
 
+/** Whether the items are those of `emptyItems`. */
+export function isEmpty(items: readonly Uint8Array[]): boolean {
+  return items[0] !== undefined && EMPTY_ITEM.equals(items[0])
+}
+
 /** The items of an answer that is only a status. */
 export function statusItems(status: ClientStatus, nowMs: number): readonly Uint8Array[] {
   return [statusReply(status), ...end(nowMs)]
@@ -103,14 +109,14 @@ function end(nowMs: number): readonly Uint8Array[] {
   return [deliveryTimestampItem(nowMs)]
 }
 
-function itemOf(message: ReceivedMessage, storeHost: string): Uint8Array {
+function itemOf(message: ReceivedMessage, context: LeaderContext): Uint8Array {
   return deliverMessage({
     stored: message.stored,
     queueId: message.queueId,
     offset: message.offset,
     attempt: message.attempt,
-    receiptHandle: encodeReceiptHandle(message.receipt),
-    storeHost,
+    receiptHandle: issueHandle(context, message.receipt),
+    storeHost: context.storeHost,
     deadLetterTopic: message.deadLetter ? message.topic : null,
   })
 }

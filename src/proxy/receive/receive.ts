@@ -17,11 +17,11 @@ import { refusalReply } from '../leader-calls.ts'
 import type { ParkedPolls } from './parked-polls.ts'
 import { Deadline } from '../../routing/deadline.ts'
 import { pollingMs } from './polling.ts'
-import { emptyItems, NO_NEW_MESSAGE, wishOf } from './receive-message.ts'
+import { emptyItems, isEmpty, wishOf } from './receive-message.ts'
 import type { RequestKeys } from '../../routing/request-keys.ts'
-import type { Router } from '../../routing/router.ts'
+import type { RoutedCall, Router } from '../../routing/router.ts'
 import { statusOf } from '../status.ts'
-import { statusReply } from '../status-reply.ts'
+import type { ClusterConsumers } from './groups/cluster-consumers.ts'
 import { isPassing } from '../../routing/retry.ts'
 
 /** The leader answers when the polling time is over; this much later the client's node does it itself. */
@@ -29,12 +29,15 @@ const BACKSTOP_MS = 30
 /** An empty answer that comes too early is held back, and after this time asked for again. */
 const AGAIN_MS = 20
 
-const EMPTY_ITEM = Buffer.from(statusReply(NO_NEW_MESSAGE))
+/** In a cluster, a claim that follows the end of a wait may take this long. */
+const CLUSTER_BACKSTOP_MS = 350
 
 /** What receives work with. */
 export interface ReceiveOptions {
   readonly access: CallerAccess
   readonly router: Router
+  /** `undefined` until the broker group joins a cluster. */
+  readonly cluster?: () => ClusterConsumers | undefined
   readonly clock: Clock
   readonly admission: Admission
   readonly requestKeys: RequestKeys
@@ -102,11 +105,13 @@ async function receive(
 ): Promise<readonly Uint8Array[]> {
   const { clock } = options
   const pollUntilMono = clock.mono() + pollMs
-  const patience = new Deadline(clock, pollUntilMono + BACKSTOP_MS, context.signal)
+  const cluster = options.cluster?.()
+  const backstopMs = cluster === undefined ? BACKSTOP_MS : CLUSTER_BACKSTOP_MS
+  const patience = new Deadline(clock, pollUntilMono + backstopMs, context.signal)
   options.parked.enter(patience)
   try {
     for (;;) {
-      const items = await attempt(options, head, request, patience)
+      const items = await attempt(options, head, request, patience, cluster, pollUntilMono)
       if (!isEmpty(items)) return items
       const leftMs = pollUntilMono - clock.mono()
       if (leftMs > 0) await clock.sleep(Math.min(leftMs, AGAIN_MS), context.signal)
@@ -129,13 +134,15 @@ function attempt(
   head: CallHead,
   request: Uint8Array,
   patience: Deadline,
+  cluster: ClusterConsumers | undefined,
+  pollUntilMono: number,
 ): Promise<readonly Uint8Array[]> {
   const { router, admission } = options
-  return router.call({
+  const call: RoutedCall = {
     head,
     request,
     patience,
-    reserveMs: BACKSTOP_MS,
+    reserveMs: cluster === undefined ? BACKSTOP_MS : CLUSTER_BACKSTOP_MS,
     admission,
     repeatable: true,
     abortable: true,
@@ -143,11 +150,11 @@ function attempt(
       if (items !== undefined) giveBack(options, head, items)
       else giveBackUnseen(options, head, request)
     },
-  })
-}
-
-function isEmpty(items: readonly Uint8Array[]): boolean {
-  return items[0] !== undefined && EMPTY_ITEM.equals(items[0])
+  }
+  if (cluster === undefined) return router.call(call)
+  const wish = receiveRequests.decode(request)
+  cluster.routing.reads(head.clientId, wish.messageQueue?.topic?.name ?? '')
+  return cluster.fanIn.receive(call, wish, pollUntilMono)
 }
 
 /** Messages that surely never left for the client are given back; the others wait for their invisible time. */

@@ -3,12 +3,12 @@
  * life, claims that never reached their client, and the end.
  */
 import type { Receipt } from '../../broker/machine/commands.ts'
-import { parseReceiptHandle } from '../../broker/machine/consume/receipt-handle.ts'
+import { readHandle } from '../receive/issued-handle.ts'
 import type { MachineView } from '../../broker/machine/view.ts'
 import type { AckMessageRequest } from '../../rpc/generated/apache-service.ts'
 import { ackRequests, heartbeatRequests, subscriptions, terminationRequests } from '../codecs.ts'
 import { requireGroup, wouldCreateGroup } from '../access/confinement.ts'
-import type { LeaderPart } from '../leader-context.ts'
+import type { LeaderContext, LeaderPart } from '../leader-context.ts'
 import { checkGroup } from '../names.ts'
 import { OK } from '../status.ts'
 import { statusReply } from '../status-reply.ts'
@@ -42,22 +42,24 @@ export const clientSeen: LeaderPart = () => Promise.resolve([])
  * `request` is an `AckMessageRequest` whose handles were never handed to their client. Without handles it names the group
  * of a receive with the key of this call, whose answer was lost.
  */
-export const release: LeaderPart = async ({ operations, view }, { requestKey }, request) => {
+export const release: LeaderPart = async (context, { requestKey }, request) => {
+  const { operations, view } = context
   const { entries, group } = ackRequests.decode(request)
-  const receipts = entries.length > 0 ? receiptsOf(entries) : heldUnder(view, requestKey, group?.name ?? '')
+  const receipts =
+    entries.length > 0 ? receiptsOf(context, entries) : heldUnder(view, requestKey, group?.name ?? '')
   if (receipts.length > 0) await operations.release(receipts)
   return []
 }
 
 /** `request` is an `AckMessageRequest` whose handles were handed to their clients. */
-export const handedOver: LeaderPart = async ({ operations }, _head, request) => {
-  await operations.handedOver(receiptsOf(ackRequests.decode(request).entries))
+export const handedOver: LeaderPart = async (context, _head, request) => {
+  await context.operations.handedOver(receiptsOf(context, ackRequests.decode(request).entries))
   return []
 }
 
-function receiptsOf(entries: AckMessageRequest['entries']): Receipt[] {
+function receiptsOf(context: LeaderContext, entries: AckMessageRequest['entries']): Receipt[] {
   return entries
-    .map(({ receiptHandle }) => parseReceiptHandle(receiptHandle))
+    .map(({ receiptHandle }) => readHandle(context, receiptHandle))
     .filter((receipt): receipt is Receipt => receipt !== undefined)
 }
 

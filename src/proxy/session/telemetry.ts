@@ -24,6 +24,7 @@ import { ClientSessions, type Session } from './client-sessions.ts'
 import { telemetryCommands } from '../codecs.ts'
 import { checkGroup, checkTopic } from '../names.ts'
 import { filterOf } from '../receive/filter-expression.ts'
+import type { ClusterConsumers } from '../receive/groups/cluster-consumers.ts'
 import { Refusal, refuse } from '../refusal.ts'
 import { mergeSettings } from './settings.ts'
 import { OK } from '../status.ts'
@@ -34,6 +35,8 @@ const SETTINGS_BYTES_MAX = 128 * 1024
 /** What the streams need of the rest of the facade. */
 export interface TelemetryOptions {
   group(name: string): GroupView | undefined
+  /** In a cluster: the policies of consumer groups that this broker group lacks. */
+  readonly remote?: () => Pick<ClusterConsumers, 'policyOf' | 'cachedPolicy'> | undefined
   /** Whether a group reads lite topics; `undefined` when it has read nothing yet, as far as this node knows. */
   readsLite(group: string): boolean | undefined
   /** A consumer announced itself. Must not throw, and nothing waits for it. */
@@ -81,6 +84,9 @@ export class Telemetry {
           this.commands.answered(caller.clientId, command)
           continue
         }
+        const remote = this.#options.remote?.()
+        const name = settings.subscription?.group?.name
+        if (remote && name !== undefined && !this.#options.group(name)) await remote.policyOf(name)
         const mono = this.#options.clock.mono()
         const { peer } = context
         session ??= {
@@ -136,7 +142,8 @@ export class Telemetry {
 
   #policy(settings: Settings): GroupPolicy | undefined {
     const name = settings.subscription?.group?.name
-    return name === undefined ? undefined : this.#options.group(name)?.policy
+    if (name === undefined) return undefined
+    return this.#options.group(name)?.policy ?? this.#options.remote?.()?.cachedPolicy(name)
   }
 }
 

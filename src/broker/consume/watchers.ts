@@ -1,0 +1,210 @@
+/**
+ * Callers on the leader that wait until a receive would find work, without claiming anything. A receive that spans broker
+ * groups watches all of them and then claims at one, so no other group hides a message or counts an attempt.
+ *
+ * An answer is a hint: another receiver can win the message. Watchers are planned like receivers, so one message wakes one
+ * watcher. If that one does not claim, the next one is woken shortly afterwards.
+ */
+import type { Millis } from '../../base/brand.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { RECEIVERS_PARKED_MAX } from '../../base/limits.ts'
+import type { Clock } from '../../base/ports.ts'
+import { isReadable } from '../catalog/topic-rules.ts'
+import type { MessageLookup } from '../filter/filter-reads.ts'
+import type { ReceiveRequest } from '../leader-port.ts'
+import { LiteLongPolls } from '../lite/lite-long-poll.ts'
+import { LiteTurns } from '../lite/lite-planner.ts'
+import type { ClientHash, GroupId, QueueNumber, TopicId } from '../machine/commands.ts'
+import { isRetryTopic } from '../machine/catalog/topics.ts'
+import { MESSAGE_TYPE_LITE } from '../machine/index.ts'
+import type { MachineView } from '../machine/view.ts'
+import type { MessageReader } from '../queue/message-reader.ts'
+import type { ReplicatedLog } from '../replicated-log.ts'
+import { type Receiver, receiverOf, roundPlanner } from './receive-round.ts'
+
+/** How long a woken watcher has for its claim before the same work wakes another one. */
+const CLAIM_GRACE_MS = 50
+/** Claims under way are ignored: on a loaded topic every queue has one most of the time. */
+const NO_QUEUES: ReadonlySet<QueueNumber> = new Set()
+
+/**
+ * `held`: an earlier receive with this request key holds messages here. `ready`: a receive has something to do, which can
+ * also be its first contact or a refusal. `idle`: nothing came until the polling time.
+ */
+export type Readiness = 'idle' | 'ready' | 'held'
+
+/** What watchers read. */
+export interface WatchersOptions {
+  readonly view: MachineView
+  readonly log: Pick<ReplicatedLog, 'leading'>
+  readonly reader: MessageReader
+  readonly clock: Clock
+  /** Log time now. */
+  readonly now: () => Millis
+}
+
+interface Watcher {
+  readonly clientId: string
+  readonly receiver: Receiver
+  end(result: Readiness | BrokerError): void
+}
+
+/** The watchers of one consumer group and topic. */
+interface WatchList {
+  readonly groupId: GroupId
+  readonly topicId: TopicId
+  readonly watchers: Set<Watcher>
+  readonly lite: LiteLongPolls<Watcher> | undefined
+  cancelRecheck: (() => void) | undefined
+}
+
+/** Owned by `Receivers`, which passes on every event that can make a message available. */
+export class Watchers {
+  readonly #options: WatchersOptions
+  readonly #lists = new Map<TopicId, Map<GroupId, WatchList>>()
+  #count = 0
+
+  constructor(options: WatchersOptions) {
+    this.#options = options
+  }
+
+  /** Calls that wait now. */
+  get count(): number {
+    return this.#count
+  }
+
+  /** The clients of a consumer group that wait now. */
+  clientsOf(groupId: GroupId): string[] {
+    const lists = [...this.#all()].filter((list) => list.groupId === groupId)
+    return lists.flatMap(({ watchers }) => Array.from(watchers, ({ clientId }) => clientId))
+  }
+
+  /** Writes nothing to the log. Throws BUSY and NOT_LEADER, both with outcome `none`. */
+  async watch(request: ReceiveRequest): Promise<Readiness> {
+    const { view, log, clock } = this.#options
+    if (!log.leading) throw notLeader()
+    if (this.#count >= RECEIVERS_PARKED_MAX) throw new BrokerError('BUSY', 'too many receivers are waiting')
+    const [group, topic] = [view.group(request.group), view.topic(request.topic)]
+    if (group === undefined || topic === undefined || !group.topics.includes(topic.id)) return 'ready'
+    if (view.claimsOfRequest(request.requestKey).length > 0) return 'held'
+    if (request.signal.aborted) return 'idle'
+    const list = this.#open(group.id, topic.id, topic.messageType === MESSAGE_TYPE_LITE)
+    return new Promise((resolve, reject) => {
+      const giveUp = (): void => watcher.end('idle')
+      const watcher: Watcher = {
+        clientId: request.clientId,
+        receiver: receiverOf(request),
+        end: (result) => {
+          if (!this.#remove(list, watcher)) return
+          cancelTimer()
+          request.signal.removeEventListener('abort', giveUp)
+          if (result instanceof BrokerError) reject(result)
+          else resolve(result)
+        },
+      }
+      const leftMs = request.pollUntilMono - clock.mono()
+      const cancelTimer = clock.timer(Math.max(0, leftMs), giveUp)
+      request.signal.addEventListener('abort', giveUp, { once: true })
+      list.watchers.add(watcher)
+      list.lite?.add(watcher)
+      this.#count++
+      this.#check(list, watcher)
+      if (leftMs <= 0) giveUp()
+    })
+  }
+
+  /** Messages arrived in these topics, or may have become visible in them. */
+  arrived(topicIds: ReadonlySet<TopicId>): void {
+    if (this.#count === 0) return
+    const { view } = this.#options
+    for (const id of topicIds) {
+      for (const list of this.#lists.get(id)?.values() ?? []) this.#check(list)
+      if (!isRetryTopic(view.topicById(id)?.name ?? '')) continue
+      for (const list of this.#all()) {
+        if (view.retryTopic(list.groupId, list.topicId)?.id !== id) continue
+        list.lite?.cameBack()
+        this.#check(list)
+      }
+    }
+  }
+
+  /** The client's lite subscription changed. */
+  subscribed(groupId: GroupId, topicId: TopicId, client: ClientHash): void {
+    const list = this.#lists.get(topicId)?.get(groupId)
+    list?.lite?.subscribed(client)
+    if (list !== undefined) this.#check(list)
+  }
+
+  /** A deadline has passed, or the catalog has changed. */
+  checkAll(): void {
+    for (const list of this.#all()) this.#check(list)
+  }
+
+  /** Fails every watcher, so that it asks the new leader. */
+  leadershipLost(): void {
+    for (const list of this.#all()) for (const watcher of list.watchers) watcher.end(notLeader())
+  }
+
+  /** Wakes as many watchers as there is work for; with `only`, at most that one. */
+  #check(list: WatchList, only?: Watcher): void {
+    const { view, reader, clock } = this.#options
+    const [group, topic] = [view.groupById(list.groupId), view.topicById(list.topicId)]
+    if (group === undefined || topic === undefined || !isReadable(topic)) {
+      for (const watcher of list.watchers) watcher.end('ready')
+      return
+    }
+    const stored: MessageLookup = (pointer) => reader.glance(pointer)
+    // These plans are discarded, so they must not use up the turns of lite topics.
+    const liteTurns = new LiteTurns()
+    const round = { view, group, topic, now: this.#options.now(), busy: NO_QUEUES, reader, stored, liteTurns }
+    const planFor = roundPlanner(round)
+    let isWoken = false
+    for (const watcher of only ? [only] : (list.lite?.due(round, list.watchers) ?? list.watchers)) {
+      const { queues, missing } = planFor(watcher.receiver, 0)
+      if (queues.length + missing.length > 0) {
+        watcher.end('ready')
+        isWoken = true
+      } else if (list.lite === undefined) break
+    }
+    if (!isWoken || list.watchers.size === 0) return
+    list.cancelRecheck ??= clock.timer(CLAIM_GRACE_MS, () => {
+      list.cancelRecheck = undefined
+      this.#check(list)
+    })
+  }
+
+  #open(groupId: GroupId, topicId: TopicId, isLite: boolean): WatchList {
+    const ofTopic = this.#lists.get(topicId) ?? new Map<GroupId, WatchList>()
+    this.#lists.set(topicId, ofTopic)
+    const list = ofTopic.get(groupId) ?? {
+      groupId,
+      topicId,
+      watchers: new Set<Watcher>(),
+      lite: isLite ? new LiteLongPolls<Watcher>() : undefined,
+      cancelRecheck: undefined,
+    }
+    ofTopic.set(groupId, list)
+    return list
+  }
+
+  /** False if the watcher has ended before. */
+  #remove(list: WatchList, watcher: Watcher): boolean {
+    if (!list.watchers.delete(watcher)) return false
+    list.lite?.remove(watcher)
+    this.#count--
+    if (list.watchers.size > 0) return true
+    list.cancelRecheck?.()
+    const ofTopic = this.#lists.get(list.topicId)
+    ofTopic?.delete(list.groupId)
+    if (ofTopic?.size === 0) this.#lists.delete(list.topicId)
+    return true
+  }
+
+  *#all(): Iterable<WatchList> {
+    for (const ofTopic of this.#lists.values()) yield* ofTopic.values()
+  }
+}
+
+function notLeader(): BrokerError {
+  return new BrokerError('NOT_LEADER', 'this member does not lead')
+}

@@ -1,0 +1,27 @@
+/** The leader's part of a wait without a claim. The request is a `ReceiveMessageRequest`; the reply is one byte. */
+import { BrokerError } from '../../base/errors.ts'
+import type { Readiness } from '../../broker/consume/watchers.ts'
+import { receiveRequests } from '../codecs.ts'
+import type { LeaderPart } from '../leader-context.ts'
+import { wishOf } from './receive-message.ts'
+
+/** By their numbers on the wire. */
+const READINESS: readonly Readiness[] = ['idle', 'ready', 'held']
+
+/** Answers when a receive with the same request would find work, or when the call's time is over. */
+export const awaitMessages: LeaderPart = async ({ watchers, clock }, head, request, signal) => {
+  if (watchers === undefined) throw new BrokerError('NOT_IMPLEMENTED', 'this member serves no cluster')
+  const readiness = await watchers.watch({
+    requestKey: head.requestKey,
+    clientId: head.clientId,
+    pollUntilMono: clock.mono() + head.remainingMs,
+    signal,
+    ...wishOf(receiveRequests.decode(request)),
+  })
+  return [Uint8Array.of(READINESS.indexOf(readiness))]
+}
+
+/** Reads the reply. A refusal counts as `ready`: the receive that follows is refused in the form that clients expect. */
+export function readinessOf([reply]: readonly Uint8Array[]): Readiness {
+  return (reply?.byteLength === 1 ? READINESS[reply[0] ?? 0] : undefined) ?? 'ready'
+}

@@ -1,0 +1,90 @@
+/**
+ * The call with which a member asks the other broker groups about a consumer group.
+ *
+ *   request  text16 consumer group, text16 topic (empty for none)
+ *   reply    empty if the group has no copy; otherwise u8 reads the topic, u64 age of its start in ms,
+ *            u8 version and body of the `createGroup` command that creates an equal copy
+ */
+import type { Millis } from '../../../base/brand.ts'
+import { BytesError, Reader, Writer } from '../../../base/bytes.ts'
+import { BrokerError } from '../../../base/errors.ts'
+import {
+  type ConsumerGroupCopy,
+  type ConsumerGroupPeers,
+  localCopy,
+  type PeerCopies,
+} from '../../../broker/consume/cluster-start.ts'
+import {
+  catalogVersionOf,
+  readCreateGroup,
+  writeCreateGroup,
+} from '../../../broker/machine/catalog/catalog-codec.ts'
+import type { MachineView } from '../../../broker/machine/view.ts'
+import type { GroupLinks, TopicRoutes } from '../../../routing/groups/api.ts'
+
+const CALL_KIND = 48
+const TIMEOUT_MS = 1_000
+
+/** Asks the other groups, and answers their questions from `view`. */
+export class ConsumerGroupCopies implements ConsumerGroupPeers {
+  readonly #links: GroupLinks
+  readonly #routes: TopicRoutes
+
+  /** `now` is log time. */
+  constructor(links: GroupLinks, routes: TopicRoutes, view: MachineView, now: () => Millis) {
+    this.#links = links
+    this.#routes = routes
+    links.answer(CALL_KIND, async (_from, request) => {
+      const reader = new Reader(request)
+      const copy = localCopy(view, reader.text16(), reader.text16(), now())
+      return copy === undefined ? [] : [encodeCopy(copy)]
+    })
+  }
+
+  get isJoined(): boolean {
+    return this.#links.directory.groups.size > 0
+  }
+
+  async copiesOf(group: string, topic: string | undefined): Promise<PeerCopies> {
+    const { directory, ownGroup } = this.#links
+    const request = new Writer(128)
+      .text16(group)
+      .text16(topic ?? '')
+      .done()
+    const others = [...directory.groups.keys()].filter((name) => name !== ownGroup).sort()
+    const answers = await Promise.all(others.map((name) => this.#ask(name, request)))
+    const shards = topic === undefined ? undefined : this.#routes.cached(topic)?.shards
+    const mayHoldTopic = (name: string): boolean => shards?.some((shard) => shard.group === name) ?? true
+    return {
+      copies: answers.flatMap((answer) => answer ?? []),
+      isComplete: others.every((name, i) => answers[i] !== undefined || !mayHoldTopic(name)),
+    }
+  }
+
+  /** No copy or one; `undefined` if the group did not answer. */
+  async #ask(name: string, request: Uint8Array): Promise<ConsumerGroupCopy[] | undefined> {
+    if (!this.#links.isAvailable(name)) return undefined
+    try {
+      const reply = await this.#links.call(name, CALL_KIND, [request], { timeoutMs: TIMEOUT_MS })
+      return reply.byteLength === 0 ? [] : [decodeCopy(reply)]
+    } catch (error) {
+      if (error instanceof BrokerError || error instanceof BytesError) return undefined
+      throw error
+    }
+  }
+}
+
+function encodeCopy({ definition, startAgeMs }: ConsumerGroupCopy): Uint8Array {
+  const writer = new Writer(128).uint8(startAgeMs === undefined ? 0 : 1).uint64(Math.ceil(startAgeMs ?? 0))
+  writeCreateGroup(writer.uint8(catalogVersionOf(definition) ?? 1), definition)
+  return writer.done()
+}
+
+function decodeCopy(bytes: Uint8Array): ConsumerGroupCopy {
+  const reader = new Reader(bytes)
+  const readsTopic = reader.uint8() === 1
+  const ageMs = reader.uint64()
+  const definition = readCreateGroup(reader.uint8(), reader)
+  reader.end()
+  return { definition, startAgeMs: readsTopic ? ageMs : undefined }
+}

@@ -1,0 +1,20 @@
+/** Receipt handles as clients see them: in a cluster they name the broker group that issued them. */
+import { groupOfHandle, withGroup, withoutGroup } from '../../base/group-handle.ts'
+import type { Receipt } from '../../broker/machine/commands.ts'
+import { encodeReceiptHandle, parseReceiptHandle } from '../../broker/machine/consume/receipt-handle.ts'
+import type { LeaderContext } from '../leader-context.ts'
+
+type Issuer = Pick<LeaderContext, 'view' | 'brokerName'>
+
+/** The handle of a delivery of this group. */
+export function issueHandle({ view, brokerName }: Issuer, receipt: Receipt): string {
+  const handle = encodeReceiptHandle(receipt)
+  return view.brokerGroups.groups.size === 0 ? handle : withGroup(handle, brokerName)
+}
+
+/** `undefined` for a handle that is unreadable or names another broker group. */
+export function readHandle({ brokerName }: Issuer, text: string): Receipt | undefined {
+  return (groupOfHandle(text) ?? brokerName) === brokerName
+    ? parseReceiptHandle(withoutGroup(text))
+    : undefined
+}
