@@ -28,6 +28,7 @@ const CONCURRENT = integration([
   'apache-admin',
   'broker-conf',
   'cli-input',
+  'cluster-receive',
   'cluster-send',
   'containers',
   'derived-data',

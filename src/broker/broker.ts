@@ -104,6 +104,7 @@ export class Broker {
   readonly diskGuard: DiskGuard
   readonly groupSpace: GroupDiskSpace
   readonly receivers: Receivers
+  readonly names: NameResolver
   readonly arrivals: Arrivals
   readonly queueReads: QueueReads
   readonly clocks: ClockMonitor
@@ -253,7 +254,9 @@ export class Broker {
     this.activation = new Activation({ view: machine, log, levels: options.peerLevels, clock, logger })
     const { firstUser = () => undefined } = options
     this.#userMaintenance = new UserMaintenance({ view: machine, log, firstUser, now, clock, logger })
-    const names = new NameResolver({ view: machine, log, reader, autoCreateGroups: options.autoCreateGroups })
+    const { autoCreateGroups } = options
+    const names = new NameResolver({ view: machine, log, reader, autoCreateGroups, now })
+    this.names = names
     this.arrivals = new Arrivals(clock)
     this.queueReads = new QueueReads({
       view: machine,

@@ -5,6 +5,7 @@ import type { Clock, Logger } from '../base/ports.ts'
 import type { Broker } from '../broker/broker.ts'
 import type { BrokerConfig } from '../config/config.ts'
 import type { NameServerClients } from '../namesrv/client.ts'
+import { ConsumerGroupCopies } from '../proxy/receive/groups/consumer-group-copies.ts'
 import type { GroupCluster } from '../routing/group-cluster.ts'
 import { DirectoryRefresh, type DirectoryRefreshOptions } from '../routing/groups/directory-refresh.ts'
 import type { GroupReport } from '../routing/groups/link-codec.ts'
@@ -71,6 +72,7 @@ export class MemberBrokerGroups {
       barrier: options.barrier,
       clock: options.clock,
     })
+    broker.names.peers = new ConsumerGroupCopies(this.links, this.routes, broker.machine, () => broker.now())
     broker.brokerGroups.onChange(() => this.links.followDirectory())
   }
 

@@ -26,6 +26,7 @@ const PREFIX = '/apache.rocketmq.v2.MessagingService/'
 const CLIENT_METHODS: Readonly<Record<LeaderMethod, string | null>> = {
   sendMessage: 'SendMessage',
   receiveMessage: 'ReceiveMessage',
+  awaitMessages: 'ReceiveMessage',
   ackMessage: 'AckMessage',
   changeInvisible: 'ChangeInvisibleDuration',
   queryRoute: 'QueryRoute',

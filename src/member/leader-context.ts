@@ -26,6 +26,7 @@ export function leaderContextOf(options: LeaderContextOptions): LeaderContext {
     offsets: broker.queueReads,
     deadLetters: broker.deadLetters,
     lite: broker.lite,
+    watchers: broker.receivers.watchers,
     view: broker.machine,
     budget: options.budget,
     clock: broker.clientClock,

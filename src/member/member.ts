@@ -226,6 +226,7 @@ class Member implements RunningMember {
     })
     this.#proxy = new Proxy({
       groups: this.#groups,
+      consumerGroupPeers: this.#broker.names.peers,
       access: this.#access.control,
       cluster: this.#cluster,
       context: this.#context,

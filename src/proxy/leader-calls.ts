@@ -1,5 +1,6 @@
 /** The leader parts of all calls, and the one way to run them: here, or for another node that forwards. */
 import { ackMessage, ackRefusal } from './receive/ack-message.ts'
+import { awaitMessages } from './receive/await-messages.ts'
 import type { CallHead, LeaderMethod } from '../routing/call-head.ts'
 import { changeInvisible, changeRefusal } from './receive/change-invisible.ts'
 import {
@@ -29,6 +30,7 @@ import { isMomentary, isPassing } from '../routing/retry.ts'
 const PARTS: Readonly<Record<LeaderMethod, LeaderPart>> = {
   sendMessage,
   receiveMessage,
+  awaitMessages,
   ackMessage,
   changeInvisible,
   queryRoute,

@@ -6,6 +6,7 @@ import type { DeadLetters } from '../broker/consume/dead-letter-operations.ts'
 import type { LeaderOperations } from '../broker/leader-port.ts'
 import type { LiteOperations } from '../broker/lite/lite-operations.ts'
 import type { OffsetOperations } from '../broker/consume/offset-operations.ts'
+import type { Watchers } from '../broker/consume/watchers.ts'
 import type { MachineView } from '../broker/machine/view.ts'
 import type { Endpoints } from '../rpc/generated/apache-definition.ts'
 import type { ByteBudget } from '../rpc/limits/byte-budget.ts'
@@ -17,6 +18,8 @@ export interface LeaderContext {
   readonly offsets: OffsetOperations
   readonly deadLetters: Pick<DeadLetters, 'forward'>
   readonly lite: Pick<LiteOperations, 'sync'>
+  /** Needed only in a cluster. */
+  readonly watchers?: Pick<Watchers, 'watch'>
   readonly view: MachineView
   readonly clock: Clock
   /** Messages are charged to it before they are read from the log. Without one, reads are not limited. */

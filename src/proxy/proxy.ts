@@ -26,12 +26,14 @@ import { metricsExportMethod } from './session/metrics-export.ts'
 import { ParkedPolls } from './receive/parked-polls.ts'
 import { Deadline, dueMonoOf } from '../routing/deadline.ts'
 import { pullMethod } from './receive/pull.ts'
-import { assignmentHere } from './query-assignment.ts'
+import type { ConsumerGroupPeers } from '../broker/consume/cluster-start.ts'
+import { ClusterConsumers } from './receive/groups/cluster-consumers.ts'
+import { assignmentHere, clusterAssignment } from './query-assignment.ts'
 import { routeHere } from './query-route.ts'
 import { receiveMethod } from './receive/receive.ts'
 import { RequestKeys } from '../routing/request-keys.ts'
 import { type ClusterAccess, GroupRouters } from '../routing/groups/group-routers.ts'
-import { Router } from '../routing/router.ts'
+import { type RoutedCall, Router } from '../routing/router.ts'
 import { messageGroupsOf } from './send/send-order.ts'
 import { Heartbeats } from './session/heartbeats.ts'
 import { notTaken, OK, statusOf } from './status.ts'
@@ -60,6 +62,7 @@ export interface ProxyOptions {
   readonly access?: AccessControl
   /** The other broker groups. Without it the proxy serves only its own. */
   readonly groups?: ClusterAccess
+  readonly consumerGroupPeers?: ConsumerGroupPeers | undefined
   readonly requestsMax?: number
   readonly requestBytesMax?: number
   readonly receiversMax?: number
@@ -76,6 +79,7 @@ export class Proxy {
   readonly #access: CallerAccess
   readonly #router: Router
   readonly #groups: GroupRouters | undefined
+  readonly #consumers: ClusterConsumers | undefined
   readonly #telemetry: Telemetry
   readonly #life: Heartbeats
   readonly #tasks: Tasks
@@ -107,6 +111,8 @@ export class Proxy {
       runHere: (head, request, signal) => runLeaderCall(context, head, request, signal),
     })
     this.#groups = options.groups && new GroupRouters(options.groups, this.#router, context.clock)
+    this.#consumers =
+      this.#groups && new ClusterConsumers(this.#groups, context.clock, options.consumerGroupPeers)
     this.#life = new Heartbeats(context.clock, (caller) => {
       this.#tell(headOf(caller, 'clientSeen', this.#requestKeys.next()), NOTHING, true)
     })
@@ -120,6 +126,7 @@ export class Proxy {
       clock: context.clock,
       storeHost: context.storeHost,
       group: (name) => context.view.group(name),
+      remote: () => this.#cluster(),
       readsLite: (name) => readsLite(context.view, name),
       seen: (caller) => this.#life.seen(caller),
       announced: (caller, subscription) => {
@@ -211,6 +218,7 @@ export class Proxy {
 
   #receive(): ServerStreamMethod {
     return receiveMethod({
+      cluster: () => this.#cluster(),
       access: this.#access,
       router: this.#router,
       clock: this.#options.context.clock,
@@ -226,7 +234,7 @@ export class Proxy {
   #pull(): ServerStreamMethod {
     return pullMethod({
       access: this.#access,
-      router: this.#router,
+      router: { call: (call) => this.#route(call) },
       clock: this.#options.context.clock,
       admission: this.#receives,
       requestKeys: this.#requestKeys,
@@ -281,7 +289,7 @@ export class Proxy {
     return async (context, request) => {
       try {
         const caller = this.#access.identify(context)
-        const reply = answer(this.#options.context, request)
+        const reply = this.joined ? undefined : answer(this.#options.context, request)
         if (reply === undefined) return await this.#ask(context, caller, method, request)
         this.#life.seen(caller)
         return reply
@@ -304,8 +312,7 @@ export class Proxy {
       const how = { admission: this.#calls, reserveMs: 0, repeatable: true, abortable: false }
       const ask = async (asked: Uint8Array): Promise<Uint8Array> => {
         const call = { head, request: asked, patience, ...how }
-        const { joined } = this
-        return firstOf(await (joined ? routeProducerCall(joined, call) : this.#router.call(call)))
+        return firstOf(await this.#route(call))
       }
       const groups = method === 'sendMessage' ? messageGroupsOf(request, caller.clientId) : []
       return groups.length === 0 ? await ask(request) : await this.#inOrder(groups, request, patience, ask)
@@ -339,6 +346,19 @@ export class Proxy {
     }
   }
 
+  #cluster(): ClusterConsumers | undefined {
+    return this.joined && this.#consumers
+  }
+
+  /** Brings a call to the leader of each broker group that it concerns. */
+  #route(call: RoutedCall): Promise<readonly Uint8Array[]> {
+    const { joined } = this
+    const cluster = this.#consumers
+    if (joined === undefined || cluster === undefined) return this.#router.call(call)
+    if (call.head.method === 'queryAssignment') return clusterAssignment(cluster, this.#options.context, call)
+    return cluster.routing.route(call) ?? routeProducerCall(joined, call)
+  }
+
   #heard({ clientId }: Caller): void {
     this.#telemetry.sessions.heard(clientId, this.#options.context.clock.mono())
   }
@@ -355,7 +375,7 @@ export class Proxy {
     this.#untold.add(patience)
     const admission = this.#background
     const call = { head, request, patience, admission, reserveMs: 0, repeatable, abortable: false }
-    const told = this.#router.call(call).finally(() => {
+    const told = this.#route(call).finally(() => {
       patience.close()
       this.#untold.delete(patience)
     })

@@ -34,6 +34,7 @@ export const LEADER_METHODS = {
   queryOffset: 43,
   forwardDead: 44,
   syncLite: 45,
+  awaitMessages: 46,
   contact: 64,
   release: 65,
   clientSeen: 66,

@@ -2,8 +2,9 @@
  * Topics and groups by their names, on the leader: what is known is answered from its own state, what is not is
  * denied only when it is sure, and a group's first contact with a topic goes through the log.
  */
-import type { QueueOffset } from '../../base/brand.ts'
+import type { Millis, QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { type ConsumerGroupPeers, clusterStart } from '../consume/cluster-start.ts'
 import type { Command, Reply } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
 import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
@@ -17,9 +18,13 @@ export interface NameResolverOptions {
   readonly reader: MessageReader
   /** A group that is not known is made at its first contact. */
   readonly autoCreateGroups: boolean
+  /** Log time now. */
+  readonly now: () => Millis
 }
 
 export class NameResolver {
+  /** Set by the member's wiring once the links to other broker groups exist. */
+  peers: ConsumerGroupPeers | undefined
   readonly #options: NameResolverOptions
 
   constructor(options: NameResolverOptions) {
@@ -61,12 +66,10 @@ export class NameResolver {
     const known = view.group(name)
     if (known !== undefined && (topic === null || known.topics.includes(topic.id))) return known
     if (known === undefined && !this.#options.autoCreateGroups) await this.group(name)
-    const reply = await this.#propose({
-      type: 'contact',
-      group: name,
-      topicId: topic?.id ?? null,
-      timeOffsets: topic === null ? [] : await this.#timeOffsets(known, topic),
-    })
+    const start = this.peers?.isJoined
+      ? await this.#startInCluster(this.peers, name, topic)
+      : { timeOffsets: await this.#timeOffsets(topic, startTimeOf(known)) }
+    const reply = await this.#propose({ type: 'contact', group: name, topicId: topic?.id ?? null, ...start })
     expectReply(reply, 'group')
     const group = view.group(name)
     if (group === undefined) throw new BrokerError('GROUP_NOT_FOUND', groupMissing(name))
@@ -77,16 +80,40 @@ export class NameResolver {
     return (await this.#options.log.propose(encodeCommand(command))).reply
   }
 
+  /** Copies a missing consumer group from another broker group, and finds the start that skips nothing. */
+  async #startInCluster(
+    peers: ConsumerGroupPeers,
+    name: string,
+    topic: TopicView | null,
+  ): Promise<{ readonly timeOffsets: QueueOffset[]; readonly startedAt?: Millis }> {
+    const { view, now } = this.#options
+    const askedAt = now()
+    const found = await peers.copiesOf(name, topic?.name)
+    const definition = found.copies[0]?.definition
+    if (definition !== undefined && view.group(name) === undefined) {
+      const reply = await this.#propose({ ...definition, name })
+      if (view.group(name) === undefined) expectReply(reply, 'group')
+    }
+    if (topic === null) return { timeOffsets: [] }
+    const group = view.group(name)
+    const { startedAt, readFrom } = clusterStart(group, found, askedAt)
+    return { timeOffsets: await this.#timeOffsets(topic, startTimeOf(group) ?? readFrom), startedAt }
+  }
+
   /** The start of each queue when the group starts at a time. */
-  async #timeOffsets(group: GroupView | undefined, topic: TopicView): Promise<QueueOffset[]> {
-    if (group === undefined || group.start.from !== 'time') return []
+  async #timeOffsets(topic: TopicView | null, time: Millis | undefined): Promise<QueueOffset[]> {
+    if (topic === null || time === undefined) return []
     const offsets: QueueOffset[] = []
     for (const number of topic.queues) {
       const queue = this.#options.view.queue(number)
-      if (queue !== undefined) offsets.push(await offsetByTime(this.#options.reader, queue, group.start.time))
+      if (queue !== undefined) offsets.push(await offsetByTime(this.#options.reader, queue, time))
     }
     return offsets
   }
+}
+
+function startTimeOf(group: GroupView | undefined): Millis | undefined {
+  return group?.start.from === 'time' ? group.start.time : undefined
 }
 
 /** What a person should do about a topic that is not there. */

@@ -81,6 +81,11 @@ export interface Contact {
   /** `null`: only the group is made. */
   readonly topicId: TopicId | null
   readonly timeOffsets: readonly QueueOffset[]
+  /**
+   * In a cluster: when the consumer group started to read the topic in any broker group. With it, `timeOffsets` can
+   * accompany any policy, and no queue starts later than they say.
+   */
+  readonly startedAt?: Millis
 }
 
 /**

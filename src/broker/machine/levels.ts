@@ -56,6 +56,7 @@ export const CLUSTER_LEVEL = 7
 export const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   1: 2,
   3: 4,
+  5: 2,
   9: 2,
   10: 3,
   19: NEWEST_LEVEL,
@@ -68,6 +69,8 @@ const LEVELS: Readonly<Record<number, readonly number[]>> = {
   // createTopic, createGroup, changeInvisible, release, updateTopic and updateGroup: their numbers are in a file that needs this one.
   1: [1, 4],
   3: [1, 1, 2, 4],
+  // contact.
+  5: [1, CLUSTER_LEVEL],
   9: [1, 2],
   10: [1, 1, BULK_LEVEL],
   20: [1, 4],

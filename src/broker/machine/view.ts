@@ -56,6 +56,8 @@ export interface GroupView {
   readonly createdAt: Millis
   /** Topics that the group has read or announced to read. */
   readonly topics: readonly TopicId[]
+  /** When it started in the cluster, for the topics that it first read after the broker group joined. */
+  readonly startTimes: ReadonlyMap<TopicId, Millis>
 }
 
 export interface QueueView {

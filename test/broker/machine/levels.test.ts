@@ -21,7 +21,7 @@ const LATER: Readonly<Record<number, readonly string[]>> = {
   4: ['1.2', '3.4', '20.2', '21.3'],
   5: ['10.3', '55.1', '58.1'],
   6: ['59.1', '60.1', '61.1', '62.1', '63.1'],
-  7: ['71.1', '72.1', '73.1', '74.1'],
+  7: ['5.2', '71.1', '72.1', '73.1', '74.1'],
 }
 
 /** The meta row with another level, and the checksum that belongs to it. */

@@ -225,14 +225,19 @@ function readTopic({ level, topics }: MachineState, group: Group): Topic | undef
 
 function startReading(state: MachineState, group: Group, topic: Topic, command: Contact): void {
   group.topics = [...group.topics, topic.id]
+  const { startedAt } = command
+  if (startedAt !== undefined && startedAt > 0) group.startTimes.set(topic.id, startedAt)
   // Each lite topic is read in order, whatever was said of the group.
   if (topic.messageType === MESSAGE_TYPE_LITE) group.policy = { ...group.policy, fifo: true }
   state.rows.touch(group)
   const isRecreated = state.deletedTopics.take(group.id, topic.name) && group.start.from !== 'time'
   for (const queue of topic.queueList) {
+    const atTime = command.timeOffsets[queue.queueId]
+    const byPolicy = startOffset(group.start, queue, atTime)
+    const latest = startedAt === undefined ? byPolicy : Math.max(atTime ?? byPolicy, queue.minOffset)
     const consumer = isRecreated
       ? new Consumer(group, queue, queue.minOffset, { resets: 0, missed: queue.minOffset })
-      : new Consumer(group, queue, startOffset(group.start, queue, command.timeOffsets[queue.queueId]))
+      : new Consumer(group, queue, Math.min(byPolicy, latest) as QueueOffset)
     group.consumers.set(queue.queue, consumer)
     state.rows.touch(consumer)
   }

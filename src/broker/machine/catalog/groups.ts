@@ -1,9 +1,9 @@
 /**
  * The consumer groups: settings, the topics that each one reads, and its place in each of their queues.
  *
- * Group row: u8 version, u8 start, u16 0, u32 attempts max, u64 start time, u64 created at, name,
+ * Group row: u8 version, u8 start, u16 has start times, u32 attempts max, u64 start time, u64 created at, name,
  * u32 count of topics, u32 topic id each; in version 2 then order and back-off (`group-policy.ts`), in version 3 also
- * attributes (`group-attributes.ts`).
+ * attributes (`group-attributes.ts`). Start times come last: a u64 for each topic, 0 for one without.
  */
 import type { Millis } from '../../../base/brand.ts'
 import type { Writer } from '../../../base/bytes.ts'
@@ -32,6 +32,8 @@ export class Group extends Row implements GroupView {
   policy: GroupPolicy
   readonly createdAt: Millis
   topics: TopicId[] = []
+  /** Rule: only of `topics`, and above 0. */
+  readonly startTimes = new Map<TopicId, Millis>()
   /** Messages in flight in all queues. Derived. */
   inFlight = 0
   /** The group's place in each queue of its topics. */
@@ -78,7 +80,7 @@ export class Group extends Row implements GroupView {
   override sizeHint(): number {
     const { backoff } = this.policy
     const delays = backoff.kind === 'list' ? backoff.delaysMs.length : 0
-    return 65 + this.name.length + 4 * this.topics.length + 8 * delays
+    return 65 + this.name.length + (this.startTimes.size > 0 ? 12 : 4) * this.topics.length + 8 * delays
   }
 
   override writeKey(into: Writer): void {
@@ -89,11 +91,16 @@ export class Group extends Row implements GroupView {
     const plain = isPlainPolicy(this.policy)
     const version = hasAttributes(this.policy) ? GROUP_ATTRIBUTES_VERSION : GROUP_POLICY_VERSION
     into.uint8(plain ? ROW_VERSION : version)
-    into.uint8(START_KINDS.indexOf(this.start.from)).uint16(0).uint32(this.attemptsMax)
+    const hasStartTimes = this.startTimes.size > 0
+    into
+      .uint8(START_KINDS.indexOf(this.start.from))
+      .uint16(hasStartTimes ? 1 : 0)
+      .uint32(this.attemptsMax)
     into.uint64(this.start.from === 'time' ? this.start.time : 0)
     into.uint64(this.createdAt).text16(this.name).uint32(this.topics.length)
     for (const topic of this.topics) into.uint32(topic)
     if (!plain) writeOrder(into, this.policy)
+    if (hasStartTimes) for (const topic of this.topics) into.uint64(this.startTimes.get(topic) ?? 0)
   }
 }
 

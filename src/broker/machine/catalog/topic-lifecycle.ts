@@ -69,6 +69,7 @@ export function forgetTopic(state: MachineState, group: Group, topic: Topic): vo
   for (const queue of topic.queues) forgetPullOffset(state, group, queue)
   if (!group.topics.includes(topic.id)) return
   group.topics = group.topics.filter((id) => id !== topic.id)
+  group.startTimes.delete(topic.id)
   state.rows.touch(group)
   if (topic.messageType === MESSAGE_TYPE_LITE) endLitePlaces(state, group, topic)
   for (const queue of topic.queues) {

@@ -54,7 +54,7 @@ function readCommand(kind: number, version: number, body: Reader): Command {
     case COMMAND_KINDS.leaveTopic:
       return { type: 'leaveTopic', group: body.text16(), topic: body.text16() }
     case COMMAND_KINDS.contact:
-      return readContact(body)
+      return readContact(version, body)
     case COMMAND_KINDS.send:
       return {
         type: 'send',
@@ -143,12 +143,13 @@ function unknownKind(kind: number): never {
   throw new UnknownVersionError(`command kind ${kind} is not known`)
 }
 
-function readContact(body: Reader): Contact {
+function readContact(version: number, body: Reader): Contact {
   return {
     type: 'contact',
     group: body.text16(),
     topicId: readOptional(body),
     timeOffsets: readList(body, 8, readOffset),
+    ...(version > 1 && { startedAt: body.uint64() as Millis }),
   }
 }
 

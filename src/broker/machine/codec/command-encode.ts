@@ -8,7 +8,7 @@
  *                      version 2, for a group that says so, also order and back-off (`group-policy.ts`);
  *                      in version 4 then attributes (`group-attributes.ts`)
  *   4 deleteGroup      name
- *   5 contact          name, u8 has topic, u32 topic id, list of u64 offsets
+ *   5 contact          name, u8 has topic, u32 topic id, list of u64 offsets; in version 2 then u64 started at
  *   6 send             u32 topic id, u32 count, stored messages (`stored-message.ts`)
  *   7 claim            16 request, 8 client, u32 group id, u64 invisible ms, u8 auto renew,
  *                      list of parts: u32 queue, u64 start, u64 end, u32 offsets, u32 again, u64 ... each
@@ -158,6 +158,7 @@ export function isKnownVersion(kind: number, version: number): boolean {
 /** The oldest version that can say what the command says, so that older programs go on as long as they can. */
 function versionOf(command: Command): number {
   if (command.type === 'activate') return command.level
+  if (command.type === 'contact') return command.startedAt === undefined ? COMMAND_VERSION : 2
   if (command.type === 'changeInvisible') return command.suspend === true ? 2 : COMMAND_VERSION
   if (command.type === 'release' && command.counts === true) return 3
   if (command.type === 'release') return hasDeadlines(command) ? 2 : COMMAND_VERSION
@@ -368,6 +369,7 @@ function writeContact(into: Writer, command: Contact): void {
   into.uint8(command.topicId === null ? 0 : 1).uint32(command.topicId ?? 0)
   into.uint32(command.timeOffsets.length)
   for (const offset of command.timeOffsets) into.uint64(offset)
+  if (command.startedAt !== undefined) into.uint64(command.startedAt)
 }
 
 function writeClaim(into: Writer, command: Claim): void {

@@ -101,7 +101,7 @@ export function readGroup({ state }: RowSink, row: FoundRow): void {
   const version = value.uint8()
   const id = key.uint32()
   const from = START_KINDS[value.uint8()]
-  value.skip(2)
+  const hasStartTimes = value.uint16() === 1
   const attemptsMax = value.uint32()
   const time = value.uint64() as Millis
   const createdAt = value.uint64() as Millis
@@ -110,12 +110,14 @@ export function readGroup({ state }: RowSink, row: FoundRow): void {
   for (let left = value.uint32(); left > 0; left--) topics.push(value.uint32())
   const order = version === ROW_VERSION ? plainPolicy(attemptsMax) : readOrder(value, attemptsMax)
   const policy = { ...order, ...(version >= GROUP_ATTRIBUTES_VERSION && readAttributes(value)) }
+  const startTimes = hasStartTimes ? topics.map((topic) => [topic, value.uint64() as Millis] as const) : []
   check(key, value, attemptsMax > 0, 'a group has no attempts')
   if (from === undefined) throw new BytesError('a start policy is not known')
   if (topics.some((topic) => !state.topics.byId.has(topic))) throw new BytesError('a group lacks a topic')
   const start: StartPolicy = from === 'time' ? { from, time } : { from }
   const group = new Group(id, name, start, policy, createdAt)
   group.topics = topics
+  for (const [topic, startedAt] of startTimes) if (startedAt > 0) group.startTimes.set(topic, startedAt)
   state.groups.add(group)
   state.rows.restore(group, row.key, row.value)
 }
