@@ -9,10 +9,11 @@ import { topicMissing } from '../../../broker/catalog/name-resolver.ts'
 import type { Readiness } from '../../../broker/consume/watchers.ts'
 import { Admission } from '../../../routing/admission.ts'
 import { Deadline } from '../../../routing/deadline.ts'
-import type { GroupCallHead } from '../../../routing/groups/api.ts'
+import type { GroupCallHead, TopicRoute } from '../../../routing/groups/api.ts'
 import type { GroupRouters } from '../../../routing/groups/group-routers.ts'
 import { isPassing } from '../../../routing/retry.ts'
 import type { RoutedCall } from '../../../routing/router.ts'
+import { Permission } from '../../../rpc/generated/apache-enums.ts'
 import type { ReceiveMessageRequest } from '../../../rpc/generated/apache-service.ts'
 import { readinessOf } from '../await-messages.ts'
 import { emptyItems, isEmpty } from '../receive-message.ts'
@@ -46,7 +47,7 @@ export class FanIn {
     const topic = wish.messageQueue?.topic?.name ?? ''
     const route = this.#groups.routes.cached(topic) ?? (await this.#groups.lookUpFor(topic, call))
     if (route === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(topic))
-    const shards = route.shards.map(({ group }) => group)
+    const shards = readableGroups(route)
     const named = wish.messageQueue?.broker?.name ?? ''
     // Only push consumers ask for renewal, and they poll the assignments of all groups at once.
     if (wish.autoRenew && shards.includes(named)) return this.#groups.routerOf(named).call(call)
@@ -67,7 +68,8 @@ export class FanIn {
     while (call.patience.over === undefined) {
       const group = ready.shift()
       if (group === undefined) {
-        shards = this.#groups.routes.cached(topic)?.shards.map((shard) => shard.group) ?? shards
+        const route = this.#groups.routes.cached(topic)
+        if (route !== undefined) shards = readableGroups(route)
         const open = shards.filter((name) => !excluded.has(name) && this.#groups.has(name))
         if (open.length === 0 || this.#clock.mono() >= untilMono) break
         ready = await this.#watch(call, topic, open, untilMono)
@@ -121,6 +123,8 @@ export class FanIn {
     }
     try {
       await Promise.all(open.map(watchOne))
+      // Every group refused to wait, for example because it has removed this member.
+      if (!stop.aborted) await this.#clock.sleep(Math.min(waitMs, CLAIM_WAIT_MS.max), signal)
       return ready
     } finally {
       signal.removeEventListener('abort', end)
@@ -161,6 +165,14 @@ export class FanIn {
       patience.close()
     }
   }
+}
+
+/** If the topic is closed for receiving everywhere: all its groups, which refuse. */
+function readableGroups({ shards }: TopicRoute): string[] {
+  const open = shards.filter(
+    ({ permission }) => permission === Permission.READ || permission === Permission.READ_WRITE,
+  )
+  return (open.length > 0 ? open : shards).map(({ group }) => group)
 }
 
 function ignore(): void {}

@@ -1,0 +1,66 @@
+import { expect, test } from 'vitest'
+import type { GroupLinks, TopicRoutes } from '../../../../src/routing/groups/api.ts'
+import { ConsumerGroupCopies } from '../../../../src/proxy/receive/groups/consumer-group-copies.ts'
+import { bodyText, groupWish, message, SimBroker } from '../../../support/sim-broker.ts'
+
+type Handler = Parameters<GroupLinks['answer']>[1]
+
+/** Two brokers with the topic `t`, over an in-memory link. */
+async function linked(): Promise<{ a: SimBroker; b: SimBroker; down: Set<string> }> {
+  const sims = { a: await SimBroker.start(), b: await SimBroker.start() }
+  const handlers = new Map<string, Handler>()
+  const down = new Set<string>()
+  for (const [ownGroup, sim] of Object.entries(sims)) {
+    const links = {
+      ownGroup,
+      directory: { groups: new Map(Object.entries(sims)), version: 1 },
+      isAvailable: (group: string) => !down.has(group),
+      answer: (_kind: number, handler: Handler) => handlers.set(ownGroup, handler),
+      call: async (group: string, _kind: number, request: Uint8Array[]) => {
+        const reply = await handlers.get(group)?.(
+          ownGroup,
+          Buffer.concat(request),
+          new AbortController().signal,
+        )
+        return Buffer.concat(reply ?? [])
+      },
+    } as unknown as GroupLinks
+    const routes = { cached: () => undefined } as unknown as TopicRoutes
+    const { broker } = sim
+    broker.names.peers = new ConsumerGroupCopies(links, routes, broker.machine, () => broker.now())
+    await sim.finish(sim.admin.createTopic('t', 1, 1))
+  }
+  return { ...sims, down }
+}
+
+test('a later broker group copies the policy and starts where the cluster did, also after a restart', async () => {
+  const { a, b } = await linked()
+  await a.finish(a.admin.createGroup(groupWish('g', 'latest', 0, 3)))
+  await a.finish(a.broker.operations.contact('g', ['t'], 'client'))
+  await a.run(2_000)
+  await send(b, 'old')
+  await b.run(5_000)
+  await send(b, 'new')
+  expect((await b.finish(b.receive())).map(bodyText)).toEqual(['new'])
+  const group = b.broker.machine.group('g')
+  expect(group).toMatchObject({ attemptsMax: 3, start: { from: 'latest' } })
+  expect(group?.startTimes.size).toBe(1)
+  await b.finish(b.broker.close())
+  const again = await SimBroker.start({ after: b })
+  expect(again.broker.machine.group('g')?.startTimes).toEqual(group?.startTimes)
+})
+
+test('while the group that knows the start is down, a consumer group starts at its own creation', async () => {
+  const { b, down } = await linked()
+  down.add('a')
+  await send(b, 'old')
+  await b.run(1_000)
+  await b.finish(b.admin.createGroup(groupWish('g', 'latest', 0, 3)))
+  await b.run(1_000)
+  await send(b, 'new')
+  expect((await b.finish(b.receive())).map(bodyText)).toEqual(['new'])
+})
+
+function send(sim: SimBroker, body: string): Promise<unknown> {
+  return sim.finish(sim.broker.operations.send(message('t', body, '', sim.broker.storeTime())))
+}
