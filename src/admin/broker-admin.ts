@@ -16,6 +16,7 @@ import type {
   ResetOffsetsRequest,
   ResetOffsetsResponse,
   StopForwardRequest,
+  TopicDescription,
   UpdateGroupRequest,
   UpdateTopicRequest,
 } from '../rpc/generated/admin-types.ts'
@@ -74,8 +75,20 @@ export class BrokerAdmin {
     return this.#read(() => this.catalog.listTopics())
   }
 
-  describeTopic(name: string): Promise<ReturnType<CatalogAdmin['describeTopic']>> {
-    return this.#read(() => this.catalog.describeTopic(name))
+  describeTopic(
+    name: string,
+  ): Promise<ReturnType<CatalogAdmin['describeTopic']> & Pick<TopicDescription, 'placement'>> {
+    return this.#read(() => {
+      const description = this.catalog.describeTopic(name)
+      const stored = this.#options.broker.machine.topic(name)?.placement
+      if (stored === undefined) return description
+      const placement = {
+        epoch: stored.epoch,
+        brokerGroups: stored.groups,
+        nextBrokerGroups: stored.next ?? [],
+      }
+      return { ...description, placement }
+    })
   }
 
   async startForward(request: ForwardWish): Promise<void> {
@@ -159,8 +172,13 @@ export class BrokerAdmin {
         if (!broker.ledger.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
         return broker.ledger.requests.readIndex()
       case 'createTopic': {
-        const { name, messageType, queueCount, liteExpirationMs } = call.request as CreateTopicRequest
-        return catalog.createTopic(name, messageType, queueCount, liteExpirationMs)
+        const { name, messageType, queueCount, liteExpirationMs, placement } =
+          call.request as CreateTopicRequest
+        const index = await catalog.createTopic(name, messageType, queueCount, liteExpirationMs)
+        if (placement === undefined || broker.machine.topic(name)?.placement !== undefined) return index
+        const { epoch, brokerGroups: groups } = placement
+        await broker.clusterChanges.setPlacement(name, 0, { epoch, groups, next: undefined })
+        return broker.machine.appliedIndex
       }
       case 'updateTopic':
         return catalog.updateTopic(call.request as UpdateTopicRequest)

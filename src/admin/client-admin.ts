@@ -34,7 +34,7 @@ interface TakenHere {
 }
 
 /** All clients. */
-export const EVERYBODY: ListClientsRequest = { group: '', topic: '', liteTopic: '' }
+export const EVERYBODY: ListClientsRequest = { group: '', topic: '', liteTopic: '', brokerGroups: [] }
 
 /** A message that a client is to try, on its way: bytes as base64. */
 interface ShownHere extends Pick<VerifyMessageRequest, 'clientId' | 'queueId' | 'offset'> {
@@ -226,10 +226,11 @@ export class ClientAdmin {
   /** Has a client try a message. Throws as `stack`, and ILLEGAL_OFFSET. */
   async verify(request: VerifyMessageRequest): Promise<VerifyMessageResponse> {
     const { clientId, topic, queueId, offset } = request
-    const stored = await messageAt(this.#options.broker, topic, queueId, offset)
+    const stored = request.stored ?? (await messageAt(this.#options.broker, topic, queueId, offset))
     if (stored === undefined) {
       throw new BrokerError('ILLEGAL_OFFSET', `topic "${topic}" has no message ${offset} in queue ${queueId}`)
     }
+    if (request.readOnly === true) return { code: 0, message: '', stored }
     const shown: ShownHere = { clientId, queueId, offset, stored: Buffer.from(stored).toString('base64') }
     return (await this.#ask({ method: `${PREFIX}verify`, request: shown })) as VerifyMessageResponse
   }

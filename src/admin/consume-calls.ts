@@ -20,7 +20,7 @@ interface ResetCall extends ResetOffsetsRequest {
 const CALLS: ReadonlySet<string> = new Set(['resetOffsets', 'planRedrive', 'redrive'])
 
 /** Dead letters that one call gives back at most: what more there is takes another call. */
-const REDRIVEN_MAX = 1_000
+export const REDRIVEN_MAX = 1_000
 
 export async function resetOffsets(
   atLeader: AdminRouter,
@@ -41,6 +41,11 @@ export async function redriveDeadLetters(
   const until = (await atLeader.call(plan)) as RedriveWish['until']
   const redriven = await atLeader.call({ method: 'redrive', request: { group, to, until } })
   return redriven as RedriveDeadLettersResponse
+}
+
+/** Whether a redrive failed only because the consumer group has never had a dead letter. */
+export function isWithoutDeadLetters({ code, message }: BrokerError): boolean {
+  return code === 'BAD_REQUEST' && message.endsWith('has no dead letters')
 }
 
 /** Whether a call is one of these. */

@@ -32,7 +32,7 @@ import { storedMessage } from './message-details.ts'
 /** A query waits so long for the leader, for this member and for its index; and so long a scan of the log takes. */
 const WAIT_MS_MAX = 10_000
 const TRACE_MS_MAX = 5_000
-const MESSAGES_DEFAULT = 32
+export const MESSAGES_DEFAULT = 32
 
 export interface QueryAdminOptions {
   readonly queries: Queries

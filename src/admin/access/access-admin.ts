@@ -81,7 +81,7 @@ export class AccessAdmin {
   }
 
   /** One page of policies. Throws USER_NOT_FOUND. */
-  async listPolicies({ user, after }: ListPoliciesRequest): Promise<PolicyList> {
+  async listPolicies({ user, after }: Omit<ListPoliciesRequest, 'brokerGroups'>): Promise<PolicyList> {
     await this.#options.caughtUp()
     const users = user === '' ? this.#options.view.users.list() : [this.#user(user)]
     const policies: UserPolicy[] = []

@@ -20,11 +20,11 @@ const REQUEST_ID_LENGTH_MAX = 128
 
 /** A change as a client requests it. It survives JSON, so a follower can forward it. */
 export type ChangeRequest =
-  | ({ readonly change: 'createUser' } & CreateUserRequest)
-  | ({ readonly change: 'updateUser' } & UpdateUserRequest)
-  | ({ readonly change: 'deleteUser' } & DeleteUserRequest)
-  | ({ readonly change: 'setPolicy' } & SetPolicyRequest)
-  | ({ readonly change: 'deletePolicy' } & DeletePolicyRequest)
+  | ({ readonly change: 'createUser' } & Omit<CreateUserRequest, 'brokerGroups'>)
+  | ({ readonly change: 'updateUser' } & Omit<UpdateUserRequest, 'brokerGroups'>)
+  | ({ readonly change: 'deleteUser' } & Omit<DeleteUserRequest, 'brokerGroups'>)
+  | ({ readonly change: 'setPolicy' } & Omit<SetPolicyRequest, 'brokerGroups'>)
+  | ({ readonly change: 'deletePolicy' } & Omit<DeletePolicyRequest, 'brokerGroups'>)
 
 /** The valid command for a change. Equal requests have equal request keys. Throws BAD_REQUEST. */
 export function commandOf(change: ChangeRequest): AccessCommand {
@@ -32,7 +32,10 @@ export function commandOf(change: ChangeRequest): AccessCommand {
     throw new BrokerError('BAD_REQUEST', `a request id has at most ${REQUEST_ID_LENGTH_MAX} characters`)
   }
   // The contents are part of the key, so that a reused id cannot suppress a different change.
-  const request = createHash('sha256').update(JSON.stringify(change)).digest().subarray(0, REQUEST_KEY_BYTES)
+  const request = createHash('sha256')
+    .update(JSON.stringify({ ...change, brokerGroups: undefined }))
+    .digest()
+    .subarray(0, REQUEST_KEY_BYTES)
   const command = translate(change, request)
   const fault = accessCommandFault(command)
   if (fault !== undefined) throw new BrokerError('BAD_REQUEST', fault)
@@ -87,7 +90,11 @@ function translate(change: ChangeRequest, request: Uint8Array): AccessCommand {
   }
 }
 
-function secretChangeOf({ secretKey, graceMs, retirePreviousSecret }: UpdateUserRequest): SecretChange {
+function secretChangeOf({
+  secretKey,
+  graceMs,
+  retirePreviousSecret,
+}: Omit<UpdateUserRequest, 'brokerGroups'>): SecretChange {
   if (secretKey === undefined) {
     if (graceMs !== undefined) throw new BrokerError('BAD_REQUEST', 'a grace period needs a new secret key')
     return { type: retirePreviousSecret ? 'retire' : 'keep' }

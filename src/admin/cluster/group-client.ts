@@ -11,7 +11,10 @@ import type { TransactionsCalls } from '../../rpc/generated/transactions-types.t
 export type { CallerIdentity }
 
 /** What administration needs of the links between groups. */
-export type AdminLinks = Pick<GroupLinks, 'ownGroup' | 'directory' | 'isAvailable' | 'callMethod'>
+export type AdminLinks = Pick<
+  GroupLinks,
+  'ownGroup' | 'directory' | 'isAvailable' | 'callMethod' | 'call' | 'answer'
+>
 
 /** The calls of one service by name. Throws `BrokerError`. */
 export type ServiceCaller<Calls extends Record<string, { request: object; response: object }>> = <
@@ -41,4 +44,6 @@ export interface GroupClients {
   readonly directory: GroupDirectory
   /** The client of a group, the own one included. */
   on(group: string): GroupClient
+  /** DescribeTopic and DescribeGroup with this member's authority, to plan an operation. */
+  asMember(group: string): GroupClient
 }

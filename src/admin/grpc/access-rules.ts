@@ -11,6 +11,7 @@ import type { ClientsCalls } from '../../rpc/generated/clients-types.ts'
 import type { MembersCalls } from '../../rpc/generated/members-types.ts'
 import type { QueryCalls } from '../../rpc/generated/query-types.ts'
 import type { TransactionsCalls } from '../../rpc/generated/transactions-types.ts'
+import { groupOfHandle } from '../../base/group-handle.ts'
 
 /** The rules of Admin, Members, Clients, Query, Transactions, Snapshots and Access. */
 export function administrationRules(view: Pick<MachineView, 'topicById'>): AccessRules {
@@ -38,7 +39,10 @@ function adminRules(): AccessRules {
     DeleteTopic: { requires: ({ name }) => [onTopic(name, 'Delete')], change: topic },
     ListTopics: {
       requires: () => [onSome('Topic', 'List', 'Get')],
-      filter: ({ topics }, caller) => ({ topics: topics.filter(({ name }) => seesTopic(caller, name)) }),
+      filter: ({ topics, coverage }, caller) => ({
+        topics: topics.filter(({ name }) => seesTopic(caller, name)),
+        ...(coverage && { coverage }),
+      }),
     },
     DescribeTopic: {
       requires: ({ name }) => [onTopic(name, 'Get')],
@@ -54,7 +58,8 @@ function adminRules(): AccessRules {
     StopForward: { requires: ({ from }) => [onTopic(from, 'Update')], change: forward },
     ListForwards: {
       requires: () => [onSome('Topic', 'List', 'Get')],
-      filter: ({ forwards }, caller) => ({
+      filter: ({ forwards, coverage }, caller) => ({
+        ...(coverage && { coverage }),
         forwards: forwards.filter(({ from, to }) => seesTopic(caller, from) && seesTopic(caller, to)),
       }),
     },
@@ -63,7 +68,10 @@ function adminRules(): AccessRules {
     DeleteGroup: { requires: ({ name }) => [onGroup(name, 'Delete')], change: group },
     ListGroups: {
       requires: () => [onSome('Group', 'List', 'Get')],
-      filter: ({ groups }, caller) => ({ groups: groups.filter(({ name }) => seesGroup(caller, name)) }),
+      filter: ({ groups, coverage }, caller) => ({
+        groups: groups.filter(({ name }) => seesGroup(caller, name)),
+        ...(coverage && { coverage }),
+      }),
     },
     DescribeGroup: { requires: ({ name }) => [onGroup(name, 'Get')] },
     ResetOffsets: {
@@ -132,6 +140,8 @@ function queryRules(): AccessRules {
 function transactionsRules(view: Pick<MachineView, 'topicById'>): AccessRules {
   // The id contains the id of its topic, which is never reused, and the leader checks that the two belong together.
   const onItsTopic = (transactionId: string, ...actions: Permission['actions']): Permission => {
+    // The group that owns the transaction checks its topic, when it gets the id without the group's name.
+    if (groupOfHandle(transactionId) !== undefined) return onSome('Topic', ...actions)
     const id = parseTransactionId(transactionId)
     const topic = id && view.topicById(id.topicId)?.name
     return topic === undefined ? onEvery('Topic', ...actions) : onTopic(topic, ...actions)

@@ -6,7 +6,14 @@ import { callsOf } from '../../rpc/protos.ts'
 import { GrpcFailure } from '../../rpc/service.ts'
 import { brokerErrorOf } from '../../rpc/status.ts'
 import type { CallTypes } from '../../rpc/typed-service.ts'
-import type { AdminLinks, CallerIdentity, GroupClients, ServiceCaller } from '../cluster/group-client.ts'
+import type {
+  AdminLinks,
+  CallerIdentity,
+  GroupClient,
+  GroupClients,
+  ServiceCaller,
+} from '../cluster/group-client.ts'
+import { lookUpMethod } from './member-look-ups.ts'
 
 /** A change can wait 10 s for a leader and 3 s for the other members. */
 const CALL_MS_MAX = 14_000
@@ -15,7 +22,7 @@ const UNAVAILABLE_CALL_MS_MAX = 1_500
 
 export interface GroupClientsOptions {
   readonly links: AdminLinks
-  /** `undefined` for the member's own calls. */
+  /** `undefined` for an anonymous caller. */
   readonly identity: CallerIdentity | undefined
   readonly signal: Signal
   /** The time that is left for calls. Each call also has a limit of its own. */
@@ -28,19 +35,26 @@ export function groupClients(options: GroupClientsOptions): GroupClients {
   return {
     ownGroup,
     directory,
-    on(group) {
-      const service = <Calls extends CallTypes>(name: string): ServiceCaller<Calls> =>
-        serviceCaller(options, group, name)
-      return {
-        group,
-        admin: service('dledger.v1.Admin'),
-        access: service('dledger.v1.Access'),
-        query: service('dledger.v1.Query'),
-        clients: service('dledger.v1.Clients'),
-        transactions: service('dledger.v1.Transactions'),
-        service,
-      }
-    },
+    on: (group) => groupClient(options, group, (...call) => options.links.callMethod(...call)),
+    asMember: (group) => groupClient(options, group, lookUpMethod(options.links)),
+  }
+}
+
+function groupClient(
+  options: GroupClientsOptions,
+  group: string,
+  send: AdminLinks['callMethod'],
+): GroupClient {
+  const service = <Calls extends CallTypes>(name: string): ServiceCaller<Calls> =>
+    serviceCaller(options, group, name, send)
+  return {
+    group,
+    admin: service('dledger.v1.Admin'),
+    access: service('dledger.v1.Access'),
+    query: service('dledger.v1.Query'),
+    clients: service('dledger.v1.Clients'),
+    transactions: service('dledger.v1.Transactions'),
+    service,
   }
 }
 
@@ -48,10 +62,13 @@ function serviceCaller<Calls extends CallTypes>(
   options: GroupClientsOptions,
   group: string,
   service: string,
+  send: AdminLinks['callMethod'],
 ): ServiceCaller<Calls> {
   return async (name, request) => {
     const call = callsOf(service)[name] ?? broken('a service has the call', { service, name })
-    return call.response.decode(await callWithin(options, group, call.path, call.request.encode(request)))
+    return call.response.decode(
+      await callWithin(options, group, call.path, call.request.encode(request), send),
+    )
   }
 }
 
@@ -60,6 +77,7 @@ async function callWithin(
   group: string,
   path: string,
   request: Uint8Array,
+  send: AdminLinks['callMethod'],
 ): Promise<Uint8Array> {
   const isUp = group === links.ownGroup || links.isAvailable(group)
   const limitMs = Math.min(isUp ? CALL_MS_MAX : UNAVAILABLE_CALL_MS_MAX, remainingMs?.() ?? Infinity)
@@ -75,7 +93,7 @@ async function callWithin(
   const timer = setTimeout(() => end('TIMEOUT', `no answer within ${Math.round(limitMs)} ms`), limitMs)
   signal.addEventListener('abort', cancel)
   try {
-    return await Promise.race([ended, links.callMethod(group, path, request, identity, call)])
+    return await Promise.race([ended, send(group, path, request, identity, call)])
   } catch (error) {
     if (!(error instanceof GrpcFailure)) throw error
     throw brokerErrorOf(error.code, error.message, (key) => error.metadata[key], error)

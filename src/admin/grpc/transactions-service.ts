@@ -10,6 +10,7 @@ import type { Method } from '../../rpc/service.ts'
 import type { TransactionDetail, TransactionsCalls } from '../../rpc/generated/transactions-types.ts'
 import { typedService } from '../../rpc/typed-service.ts'
 import type { TransactionOperations } from '../transaction-operations.ts'
+import { groupOfHandle } from '../../base/group-handle.ts'
 
 const messages = codecOf<Message>('apache.rocketmq.v2.Message')
 
@@ -17,12 +18,21 @@ const messages = codecOf<Message>('apache.rocketmq.v2.Message')
 export function transactionsMethods(transactions: TransactionOperations): readonly Method[] {
   return typedService<TransactionsCalls>('dledger.v1.Transactions', {
     List: (_context, request) => transactions.list(request),
-    Show: async (_context, request) => detail(await transactions.show(request)),
+    Show: async (_context, request) => detail(await transactions.show(ownId(request))),
     End: async (_context, request) => {
-      await transactions.end(request)
+      await transactions.end(ownId(request))
       return {}
     },
   })
+}
+
+/** The access rule has not checked the topic of an id that names a group, so such an id must not be served here. */
+function ownId<Request extends { readonly transactionId: string }>(request: Request): Request {
+  if (groupOfHandle(request.transactionId) === undefined) return request
+  throw new BrokerError(
+    'INVALID_TRANSACTION_ID',
+    'the transaction id names a broker group, and this group is in no cluster',
+  )
 }
 
 function detail({ transaction, stored }: HalfMessage): Draft<TransactionDetail> {

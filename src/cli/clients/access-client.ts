@@ -6,6 +6,7 @@ import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
 import { listText } from '../output/format.ts'
 import { note } from '../output/terminal.ts'
 import { openFailoverClient } from './connections.ts'
+import { reportCoverage, scopeOf } from './cluster-scope.ts'
 
 /** For each member. A change can wait 10 s for a leader and 3 s for the other members. */
 const CALL_MS = 15_000
@@ -20,7 +21,9 @@ export async function callAccess<Name extends keyof AccessCalls>(
 ): Promise<AccessCalls[Name]['response']> {
   const client = openFailoverClient<AccessCalls>(endpointsOf(options).addresses, 'dledger.v1.Access')
   try {
-    return await client.call(name, request, { timeoutMs: CALL_MS })
+    return reportCoverage(
+      await client.call(name, { ...scopeOf(options), ...request }, { timeoutMs: CALL_MS }),
+    )
   } finally {
     client.close()
   }

@@ -7,6 +7,7 @@ import type { Draft } from '../../rpc/draft.ts'
 import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
 import { nearest } from '../../base/suggest.ts'
 import { cliCommand } from '../program-path.ts'
+import { reportCoverage, scopeOf } from './cluster-scope.ts'
 
 /** For each member that is tried. Longer than an election. */
 const CALL_MS = 5_000
@@ -15,7 +16,11 @@ const CALL_MS = 5_000
 export class AdminClient {
   readonly #client: FailoverClient<AdminCalls>
 
-  constructor(addresses: readonly string[]) {
+  readonly #scope: object
+
+  /** `scope` is added to every request. */
+  constructor(addresses: readonly string[], scope: object = {}) {
+    this.#scope = scope
     this.#client = openFailoverClient<AdminCalls>(addresses, 'dledger.v1.Admin')
   }
 
@@ -23,7 +28,9 @@ export class AdminClient {
     name: Name,
     request: Draft<AdminCalls[Name]['request']>,
   ): Promise<AdminCalls[Name]['response']> {
-    return this.#client.call(name, request, { timeoutMs: CALL_MS })
+    return this.#client
+      .call(name, { ...this.#scope, ...request }, { timeoutMs: CALL_MS })
+      .then(reportCoverage)
   }
 
   async topicNames(): Promise<string[]> {
@@ -44,7 +51,7 @@ export async function withAdmin<T>(
   options: CommonOptions,
   use: (client: AdminClient) => Promise<T>,
 ): Promise<T> {
-  const client = new AdminClient(endpointsOf(options).addresses)
+  const client = new AdminClient(endpointsOf(options).addresses, scopeOf(options))
   try {
     return await use(client)
   } finally {

@@ -11,6 +11,7 @@ import type {
 import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
 import { countText, durationText } from '../output/format.ts'
 import { cliCommand } from '../program-path.ts'
+import { reportCoverage, scopeOf } from './cluster-scope.ts'
 
 /** For each member that is tried. Longer than a member waits for its index. */
 const CALL_MS = 15_000
@@ -23,7 +24,9 @@ export async function query<Name extends keyof QueryCalls>(
 ): Promise<QueryCalls[Name]['response']> {
   const client = openFailoverClient<QueryCalls>(endpointsOf(options).addresses, 'dledger.v1.Query')
   try {
-    return await client.call(name, request, { timeoutMs: CALL_MS })
+    return reportCoverage(
+      await client.call(name, { ...scopeOf(options), ...request }, { timeoutMs: CALL_MS }),
+    )
   } finally {
     client.close()
   }
@@ -68,8 +71,8 @@ export function bodyLine({ body, bodyBytes }: StoredMessage): string {
 }
 
 /** Where a message stands. */
-export function placeText({ topic, queueId, queueOffset }: StoredMessage): string {
-  return `${topic}[${queueId}]@${queueOffset}`
+export function placeText({ topic, queueId, queueOffset, brokerGroup }: StoredMessage): string {
+  return `${topic}[${brokerGroup === undefined ? '' : `${brokerGroup}/`}${queueId}]@${queueOffset}`
 }
 
 export function timeText(ms: number): string {

@@ -15,6 +15,7 @@ import { whole } from '../options/whole-option.ts'
 import { nearest } from '../../base/suggest.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
+import { brokerGroupColumn, reportCoverage, scopeOf } from '../clients/cluster-scope.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- client list                             list connected clients and their members
@@ -70,7 +71,9 @@ export function addClientCommand(program: Command): void {
 async function withClients<T>(options: CommonOptions, use: (call: Call) => Promise<T>): Promise<T> {
   const client = openFailoverClient<ClientsCalls>(endpointsOf(options).addresses, 'dledger.v1.Clients')
   try {
-    return await use((name, request) => client.call(name, request, { timeoutMs: CALL_MS }))
+    return await use((name, request) =>
+      client.call(name, { ...scopeOf(options), ...request }, { timeoutMs: CALL_MS }).then(reportCoverage),
+    )
   } finally {
     client.close()
   }
@@ -95,6 +98,7 @@ function clientTable(clients: readonly ConnectedClient[]): string {
       { head: 'TOPICS', worth: 6, cell: (one) => topicsText(one) },
       { head: 'LANGUAGE', worth: 5, cell: (one) => `${one.language} ${one.version}`.trim() },
       { head: 'ADDRESS', worth: 4, cell: (one) => one.address },
+      ...brokerGroupColumn(clients),
       { head: 'MEMBER', worth: 3, right: true, cell: (one) => String(one.memberId) },
       { head: 'CONNECTED', worth: 2, right: true, cell: (one) => durationText(one.connectedMs) },
     ],

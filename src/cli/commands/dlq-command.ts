@@ -10,6 +10,14 @@ import { whole } from '../options/whole-option.ts'
 import { say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
 import { openMessaging } from '../clients/connections.ts'
+import { brokerGroupColumn } from '../clients/cluster-scope.ts'
+import { query } from '../clients/query-client.ts'
+import type { Draft } from '../../rpc/draft.ts'
+import type {
+  BrowseMessagesRequest,
+  MessagesResponse,
+  StoredMessage,
+} from '../../rpc/generated/query-types.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- dlq list                           list groups that have dead letters
@@ -72,6 +80,8 @@ async function list(group: string | undefined, options: CommonOptions): Promise<
 }
 
 async function show(group: string, options: MaxOption): Promise<void> {
+  const stored = await oldestInCluster(group, options)
+  if (stored !== undefined) return showStored(group, stored, options)
   const pulls = new PullClient(endpointsOf(options).addresses, openMessaging)
   try {
     const messages = await oldest(pulls, group, options.max ?? 20)
@@ -81,6 +91,52 @@ async function show(group: string, options: MaxOption): Promise<void> {
   } finally {
     pulls.close()
   }
+}
+
+/** By broker group, which is the order of a redrive. `undefined` outside a cluster. */
+async function oldestInCluster(group: string, options: MaxOption): Promise<StoredMessage[] | undefined> {
+  const { max = 20 } = options
+  const topic = `${PREFIX}${group}`
+  const browse = (request: Draft<BrowseMessagesRequest>): Promise<MessagesResponse | undefined> =>
+    query(options, 'BrowseMessages', { topic, ...request }).catch((error: unknown) => {
+      if (error instanceof BrokerError && ['TOPIC_NOT_FOUND', 'FORBIDDEN'].includes(error.code))
+        return undefined
+      throw error
+    })
+  const coverage = (await browse({ messagesMax: 1 }))?.coverage
+  if (coverage === undefined) return undefined
+  const messages: StoredMessage[] = []
+  for (const name of coverage.brokerGroups) {
+    let next: MessagesResponse['next'] = []
+    while (messages.length < max) {
+      const page = await browse({
+        brokerGroups: [name],
+        next,
+        messagesMax: max - messages.length,
+        withBody: true,
+      })
+      messages.push(...(page?.messages ?? []))
+      next = page?.next ?? []
+      if (next.length === 0) break
+    }
+  }
+  return messages
+}
+
+function showStored(group: string, stored: readonly StoredMessage[], options: MaxOption): void {
+  const messages = stored.map((one) => ({ ...one, offset: one.queueOffset, tag: one.tag ?? '' }))
+  if (options.json === true) {
+    say(
+      JSON.stringify({
+        group,
+        messages: messages.map((one) => ({ ...plain(one), brokerGroup: one.brokerGroup })),
+      }),
+    )
+  } else say(messages.length === 0 ? `Group ${group} has no dead letters.` : messageTable(messages))
+}
+
+type DeadLetter = Pick<Delivery, 'messageId' | 'queueId' | 'offset' | 'tag' | 'keys' | 'bornMs' | 'body'> & {
+  readonly brokerGroup?: string
 }
 
 async function oldest(pulls: PullClient, group: string, max: number): Promise<readonly Delivery[]> {
@@ -102,13 +158,14 @@ async function oldest(pulls: PullClient, group: string, max: number): Promise<re
   return messages
 }
 
-function plain({ messageId, queueId, offset, tag, keys, bornMs, body }: Delivery): object {
+function plain({ messageId, queueId, offset, tag, keys, bornMs, body }: DeadLetter): object {
   return { messageId, queueId, offset, tag, keys, bornMs, body: Buffer.from(body).toString() }
 }
 
-function messageTable(messages: readonly Delivery[]): string {
+function messageTable(messages: readonly DeadLetter[]): string {
   return tableText(
     [
+      ...brokerGroupColumn(messages),
       { head: 'OFFSET', worth: 7, right: true, cell: (message) => String(message.offset) },
       { head: 'MESSAGE', worth: 9, cell: (message) => message.messageId },
       { head: 'TAG', worth: 5, cell: (message) => message.tag },

@@ -15,6 +15,7 @@ import { addGroupReset } from './group-reset.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
 import { lossLines } from '../output/retention-text.ts'
 import { tableText } from '../output/text-table.ts'
+import { brokerGroupColumn } from '../clients/cluster-scope.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- group create billing
@@ -190,6 +191,7 @@ function groupText(name: string, { summary, queues, losses }: GroupDescription):
         worth: 9,
         cell: ({ topic, liteTopic }) => (liteTopic === undefined ? topic : `${topic} / ${liteTopic}`),
       },
+      ...brokerGroupColumn(queues),
       { head: 'QUEUE', worth: 9, right: true, cell: (queue) => String(queue.queueId) },
       { head: 'DONE', worth: 7, right: true, cell: (queue) => String(queue.committed) },
       { head: 'HANDED OUT', worth: 6, right: true, cell: (queue) => String(queue.cursor) },

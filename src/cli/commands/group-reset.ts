@@ -9,6 +9,7 @@ import { say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
 import { UsageError } from '../exit-codes.ts'
 import { previewReset } from './reset-preview.ts'
+import { brokerGroupColumn } from '../clients/cluster-scope.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- group reset billing --topic orders --latest     skip the backlog
@@ -90,6 +91,7 @@ function placeOf({ latest, earliest, toTime, toOffset }: ResetOptions): {
 function resetTable(queues: readonly QueueOffset[]): string {
   return tableText(
     [
+      ...brokerGroupColumn(queues),
       { head: 'QUEUE', worth: 9, right: true, cell: (queue) => String(queue.queueId) },
       { head: 'NEXT MESSAGE', worth: 9, right: true, cell: (queue) => String(queue.offset) },
     ],

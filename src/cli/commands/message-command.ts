@@ -128,9 +128,10 @@ async function browse(topic: string, options: BrowseOptions): Promise<void> {
 }
 
 function show(options: CommonOptions, found: MessagesResponse, nothing: string): void {
-  const { messages, next, waiting } = found
+  const { messages, next, waiting, coverage } = found
   const late = waiting?.message && { waiting: { ...waiting, message: messageJson(waiting.message) } }
-  if (options.json === true) say(JSON.stringify({ messages: messages.map(messageJson), next, ...late }))
+  if (options.json === true)
+    say(JSON.stringify({ messages: messages.map(messageJson), next, ...late, coverage }))
   else if (messages.length === 0) say(nothing)
   else say(messageTable(messages))
 }

@@ -5,6 +5,7 @@ import { withAdmin, withGroupHint } from '../clients/admin-client.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
+import { brokerGroupColumn } from '../clients/cluster-scope.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- offset show billing
@@ -38,6 +39,7 @@ function offsetTable(queues: readonly GroupQueueStatus[]): string {
   return tableText(
     [
       { head: 'TOPIC', worth: 9, cell: (queue) => queue.topic },
+      ...brokerGroupColumn(queues),
       { head: 'QUEUE', worth: 9, right: true, cell: (queue) => String(queue.queueId) },
       { head: 'FIRST', worth: 4, right: true, cell: (queue) => String(queue.minOffset) },
       { head: 'DONE', worth: 8, right: true, cell: (queue) => String(queue.committed) },

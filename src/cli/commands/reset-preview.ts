@@ -5,6 +5,7 @@ import type { QueueOffset, QueueStatus, ResetOffsetsRequest } from '../../rpc/ge
 import type { AdminClient } from '../clients/admin-client.ts'
 import { note } from '../output/terminal.ts'
 import { openMessaging } from '../clients/connections.ts'
+import { query } from '../clients/query-client.ts'
 
 type Request = Pick<ResetOffsetsRequest, 'group' | 'topic' | 'to' | 'value'> & { readonly queueId?: number }
 
@@ -17,14 +18,23 @@ export async function previewReset(
   const { topic, to, value } = request
   const queues = await queuesOf(admin, request)
   const pulls = new PullClient(addresses, openMessaging)
-  const offsetIn = ({ queueId, minOffset, nextOffset }: QueueStatus): Promise<number> | number => {
+  const offsetIn = async ({ queueId, minOffset, nextOffset, brokerGroup }: QueueStatus): Promise<number> => {
+    if (to === 'time' && brokerGroup !== undefined) {
+      const first = { topic, queueId, beginMs: value, messagesMax: 1, brokerGroups: [brokerGroup] }
+      return (await query({ addresses }, 'BrowseMessages', first)).messages[0]?.queueOffset ?? nextOffset
+    }
     if (to === 'time') return pulls.queryOffset({ topic, queueId }, { timeMs: value })
     if (to === 'offset') return Math.min(Math.max(value, minOffset), nextOffset)
     return to === 'earliest' ? minOffset : nextOffset
   }
   try {
     const offsets: QueueOffset[] = []
-    for (const queue of queues) offsets.push({ queueId: queue.queueId, offset: await offsetIn(queue) })
+    for (const queue of queues)
+      offsets.push({
+        queueId: queue.queueId,
+        offset: await offsetIn(queue),
+        ...(queue.brokerGroup !== undefined && { brokerGroup: queue.brokerGroup }),
+      })
     return offsets
   } finally {
     pulls.close()
@@ -33,16 +43,24 @@ export async function previewReset(
 
 async function queuesOf(
   admin: AdminClient,
-  { group, topic, queueId }: Request,
+  { group, topic, queueId, to }: Request,
 ): Promise<readonly QueueStatus[]> {
   const { queues, liteTopics, liteTopicCount } = await admin.call('DescribeTopic', { name: topic })
   const described = await admin.call('DescribeGroup', { name: group })
+  if ((queueId !== undefined || to === 'offset') && new Set(queues.map((one) => one.brokerGroup)).size > 1) {
+    throw new BrokerError(
+      'BAD_REQUEST',
+      'each broker group has its own queues and offsets: name one with --broker-groups',
+    )
+  }
   if (queueId === undefined) {
     if (liteTopicCount > liteTopics.length)
       note(`Only ${liteTopics.length} of ${liteTopicCount} lite topics are shown.`)
     // A reset passes over the lite topics that the group does not read.
-    const read = new Set(described.queues.filter((one) => one.topic === topic).map((one) => one.queueId))
-    return [...queues, ...liteTopics.filter((one) => read.has(one.queueId))]
+    const read = new Set(
+      described.queues.filter((one) => one.topic === topic).map((one) => `${one.brokerGroup}/${one.queueId}`),
+    )
+    return [...queues, ...liteTopics.filter((one) => read.has(`${one.brokerGroup}/${one.queueId}`))]
   }
   const queue = [...queues, ...liteTopics].find((one) => one.queueId === queueId)
   if (queue === undefined) {

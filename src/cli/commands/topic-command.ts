@@ -5,7 +5,7 @@ import { messageTypeName, TOPIC_TYPE_MIXED } from '../../broker/machine/index.ts
 import type { TopicSummary } from '../../rpc/generated/admin-types.ts'
 import { MessageType } from '../../rpc/generated/apache-enums.ts'
 import { withAdmin, withTopicHint } from '../clients/admin-client.ts'
-import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
+import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { durationMs } from '../options/duration-option.ts'
 import { listText } from '../output/format.ts'
 import { addExtendCommand } from '../cluster/extend-command.ts'
@@ -14,6 +14,7 @@ import { note, say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
 import { PERMISSIONS, readyText, topicText } from '../output/topic-text.ts'
 import { cliCommand } from '../program-path.ts'
+import { unjoinedWarning } from './unjoined-groups.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- topic create orders                              create a topic with ${QUEUES_PER_TOPIC_DEFAULT} queues
@@ -96,11 +97,15 @@ async function create(name: string, options: CreateOptions): Promise<void> {
   const { queues = options.type === 'LITE' ? 1 : QUEUES_PER_TOPIC_DEFAULT } = options
   const request = { name, messageType, queueCount: queues, liteExpirationMs: options.liteExpiration ?? 0 }
   const made = await withAdmin(options, (client) => client.call('CreateTopic', request))
+  const warning =
+    made.coverage === undefined ? await unjoinedWarning(name, endpointsOf(options).addresses) : undefined
+  if (warning !== undefined) note(`warning: ${warning}`)
   if (options.json === true) {
-    say(JSON.stringify({ name, type: options.type, queues, ...made }))
+    say(JSON.stringify({ name, type: options.type, queues, ...made, warning }))
     return
   }
-  say(readyText(name, options.type, queues))
+  if (warning === undefined) say(readyText(name, options.type, queues))
+  if (made.coverage !== undefined) say(`Broker groups: ${made.coverage.brokerGroups.join(', ')}.`)
   if (made.unreachable.length > 0) {
     note(
       `Members ${listText(made.unreachable.map(String))} did not answer; they learn of it when they are back.`,

@@ -13,6 +13,7 @@ import { bytesText, durationText } from '../output/format.ts'
 import { whole } from '../options/whole-option.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
+import { reportCoverage, scopeOf } from '../clients/cluster-scope.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- transaction list            list open transactions, oldest first
@@ -61,7 +62,9 @@ async function withTransactions<T>(options: CommonOptions, use: (call: Call) => 
   const { addresses } = endpointsOf(options)
   const client = openFailoverClient<TransactionsCalls>(addresses, 'dledger.v1.Transactions')
   try {
-    return await use((name, request) => client.call(name, request, { timeoutMs: CALL_MS }))
+    return await use((name, request) =>
+      client.call(name, { ...scopeOf(options), ...request }, { timeoutMs: CALL_MS }).then(reportCoverage),
+    )
   } finally {
     client.close()
   }

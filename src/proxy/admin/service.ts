@@ -115,7 +115,12 @@ export class ApacheAdmin {
       ResetGroupOffset: (_context, request) => answered(() => this.#reset(request)),
       ListConsumerConnection: (_context, { group, topic, liteTopic = '' }) =>
         answered(async () => {
-          const wish = { group: checkGroup(group?.name), topic: topic?.name ?? '', liteTopic }
+          const wish = {
+            group: checkGroup(group?.name),
+            topic: topic?.name ?? '',
+            liteTopic,
+            brokerGroups: [],
+          }
           return { clientInfo: (await clients.list(wish)).clients.map(clientInfo) }
         }),
       GetConsumerRunningInfo: (_context, { group, clientId }) =>
@@ -174,7 +179,7 @@ export class ApacheAdmin {
     const value = durationMs(resetTimestamp)
     if (value === undefined) throw new BrokerError('BAD_REQUEST', 'the time to go back to is missing')
     const wish = { group: checkGroup(group?.name), topic: checkTopic(topic?.name), to: 'time', value }
-    await this.#options.brokerAdmin.resetOffsets(wish)
+    await this.#options.brokerAdmin.resetOffsets({ ...wish, brokerGroups: [] })
     return {}
   }
 
@@ -190,7 +195,7 @@ export class ApacheAdmin {
       throw new Refusal(Code.MESSAGE_NOT_FOUND, `topic "${name}" has no message with id "${messageId}"`)
     }
     const { queueId, offset } = found
-    return { status: await clients.verify({ clientId, topic: name, queueId, offset }) }
+    return { status: await clients.verify({ clientId, topic: name, queueId, offset, brokerGroups: [] }) }
   }
 
   async #send(context: CallContext, request: AdminSendMessageRequest): Promise<Draft<object>> {

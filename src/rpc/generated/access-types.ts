@@ -2,6 +2,10 @@
  * @generated from proto/dledger/v1/access.proto by scripts/proto-types.mjs. Do not edit; run `npm run generate`.
  */
 
+import type {
+  Coverage,
+} from './admin-types.ts'
+
 /**
  * Users and their policies, on the client port of every member. Only super users may call it. Secrets are write-only: no
  * response contains one. A change returns when every reachable member has applied it; reads are linearizable.
@@ -11,6 +15,8 @@
  *
  * Every change takes an optional `request_id` of at most 128 characters. A repeat of a successful request with the same id
  * and contents within the deduplication window succeeds and changes nothing.
+ *
+ * On a member of a joined cluster, calls act on all broker groups or on `broker_groups`, as in dledger.v1.Admin.
  */
 export type AccessCalls = {
   /** The first user must be an enabled super user. Creating a user that exists with the same settings and secret succeeds. */
@@ -33,6 +39,8 @@ export interface AccessChange {
   readonly serving: readonly number[]
   /** The members that did not confirm it in time. They apply it when they catch up. */
   readonly unreachable: readonly number[]
+  /** Only from a group that has joined a cluster. */
+  readonly coverage?: Coverage
 }
 
 export interface CreateUserRequest {
@@ -43,6 +51,8 @@ export interface CreateUserRequest {
   readonly type: string
   readonly disabled: boolean
   readonly requestId: string
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
 }
 
 export interface UpdateUserRequest {
@@ -60,18 +70,27 @@ export interface UpdateUserRequest {
   /** Ends the previous secret. Cannot be combined with `secret_key`. */
   readonly retirePreviousSecret: boolean
   readonly requestId: string
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
 }
 
 export interface DeleteUserRequest {
   readonly name: string
   readonly requestId: string
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
 }
 
 export interface GetUserRequest {
   readonly name: string
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
 }
 
-export type ListUsersRequest = Readonly<Record<string, never>>
+export interface ListUsersRequest {
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
+}
 
 export interface UserSummary {
   readonly name: string
@@ -92,11 +111,15 @@ export interface UserDetail {
   readonly entries: readonly AclEntry[]
   /** The cluster name against which this member matches `Cluster:NAME`. */
   readonly cluster: string
+  /** Only from a group that has joined a cluster. */
+  readonly coverage?: Coverage
 }
 
 export interface UserList {
   /** Ordered by name. */
   readonly users: readonly UserSummary[]
+  /** Only from a group that has joined a cluster. */
+  readonly coverage?: Coverage
 }
 
 /** A policy entry in RocketMQ's notation. */
@@ -115,6 +138,8 @@ export interface SetPolicyRequest {
   readonly user: string
   readonly entries: readonly AclEntry[]
   readonly requestId: string
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
 }
 
 export interface DeletePolicyRequest {
@@ -123,6 +148,8 @@ export interface DeletePolicyRequest {
   /** Allow or Deny. Empty means both. */
   readonly decision: string
   readonly requestId: string
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
 }
 
 export interface ListPoliciesRequest {
@@ -130,6 +157,8 @@ export interface ListPoliciesRequest {
   readonly user: string
   /** Only users whose name sorts after this one, to continue a list. */
   readonly after: string
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
 }
 
 export interface UserPolicy {
@@ -142,4 +171,6 @@ export interface PolicyList {
   readonly policies: readonly UserPolicy[]
   /** The list continues after its last user. */
   readonly more: boolean
+  /** Only from a group that has joined a cluster. */
+  readonly coverage?: Coverage
 }

@@ -6,6 +6,10 @@
  * Administration of a broker group, on the client port of every member. A call that changes something is
  * forwarded to the leader. Errors are gRPC statuses; the metadata key "dledger-code" names the error and
  * "dledger-outcome" is "none" or "unknown".
+ *
+ * On a member of a joined cluster, every call but DescribeMember acts on all broker groups, or on `broker_groups`. A change
+ * that reaches only some of them fails with INCOMPLETE, and repeating it finishes it. A read returns what the reachable
+ * groups know, and names the others in `coverage`. Member ids in a response are those of the group that was called.
  */
 export type AdminCalls = {
   /** This member's own state, answered without asking anyone. */
@@ -176,12 +180,18 @@ export interface CreateTopicRequest {
   readonly queueCount: number
   /** lite.topic.expiration: after what time idle lite topics end, whole minutes up to 30 days; 0: after the usual times. */
   readonly liteExpirationMs: number
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
+  /** Between broker groups only: the placement to store if the topic has none. */
+  readonly placement?: TopicPlacement
 }
 
 export interface CreateTopicResponse {
   /** Members that serve the topic now, and those that could not be reached. */
   readonly serving: readonly number[]
   readonly unreachable: readonly number[]
+  /** Only from a group that has joined a cluster. */
+  readonly coverage?: Coverage
 }
 
 export interface UpdateTopicRequest {
@@ -197,15 +207,22 @@ export interface UpdateTopicRequest {
    * Left out: as it is.
    */
   readonly liteExpirationMs?: number
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
 }
 
 export interface DeleteTopicRequest {
   readonly name: string
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
 }
 
 export type DeleteTopicResponse = Readonly<Record<string, never>>
 
-export type ListTopicsRequest = Readonly<Record<string, never>>
+export interface ListTopicsRequest {
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
+}
 
 export interface TopicSummary {
   readonly name: string
@@ -219,20 +236,28 @@ export interface TopicSummary {
   readonly retentionMs: number
   /** lite.topic.expiration: after what time idle lite topics end, whole minutes up to 30 days; 0: after the usual times. */
   readonly liteExpirationMs: number
+  /** In a cluster: the broker groups that hold the topic. `queue_count` is the largest count of one of them. */
+  readonly heldBy?: BrokerGroupNames
 }
 
 export interface ListTopicsResponse {
   readonly topics: readonly TopicSummary[]
+  /** Only from a group that has joined a cluster. */
+  readonly coverage?: Coverage
 }
 
 export interface DescribeTopicRequest {
   readonly name: string
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
 }
 
 export interface QueueStatus {
   readonly queueId: number
   readonly minOffset: number
   readonly nextOffset: number
+  /** Only from a group that has joined a cluster. */
+  readonly brokerGroup?: string
 }
 
 /** A light topic inside a topic of type LITE. */
@@ -244,6 +269,8 @@ export interface LiteTopicStatus {
   /** Clients that subscribe to it. */
   readonly subscribers: number
   readonly createdMs: number
+  /** Only from a group that has joined a cluster. */
+  readonly brokerGroup?: string
 }
 
 export interface TopicDescription {
@@ -253,6 +280,10 @@ export interface TopicDescription {
   /** Those with the most messages, at most 1,000, and how many there are. */
   readonly liteTopics: readonly LiteTopicStatus[]
   readonly liteTopicCount: number
+  /** Only from a group that has joined a cluster. */
+  readonly coverage?: Coverage
+  /** In a cluster: the broker groups that take the ordered messages. */
+  readonly placement?: TopicPlacement
 }
 
 export interface StartForwardRequest {
@@ -260,16 +291,23 @@ export interface StartForwardRequest {
   readonly to: string
   /** earliest, with all that the topic holds, which is the default, or latest. */
   readonly start: string
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
 }
 
 export interface StopForwardRequest {
   readonly from: string
   readonly to: string
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
 }
 
 export type ForwardResponse = Readonly<Record<string, never>>
 
-export type ListForwardsRequest = Readonly<Record<string, never>>
+export interface ListForwardsRequest {
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
+}
 
 export interface ForwardStatus {
   readonly from: string
@@ -286,6 +324,8 @@ export interface ForwardStatus {
 
 export interface ListForwardsResponse {
   readonly forwards: readonly ForwardStatus[]
+  /** Only from a group that has joined a cluster. */
+  readonly coverage?: Coverage
 }
 
 export interface CreateGroupRequest {
@@ -308,6 +348,8 @@ export interface CreateGroupRequest {
   readonly priorityFactor?: number
   /** lite.sub.client.quota: lite topics that one client may subscribe to, at most 10,000. 0 is the default, 2,000. */
   readonly liteSubscriptionQuota: number
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
 }
 
 export type CreateGroupResponse = Readonly<Record<string, never>>
@@ -327,10 +369,14 @@ export interface UpdateGroupRequest {
   readonly priorityFactor?: number
   /** lite.sub.client.quota: lite topics that one client may subscribe to, at most 10,000. 0 is the default, 2,000. */
   readonly liteSubscriptionQuota: number
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
 }
 
 export interface DeleteGroupRequest {
   readonly name: string
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
 }
 
 export interface DeleteGroupResponse {
@@ -338,7 +384,10 @@ export interface DeleteGroupResponse {
   readonly warnings: readonly string[]
 }
 
-export type ListGroupsRequest = Readonly<Record<string, never>>
+export interface ListGroupsRequest {
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
+}
 
 export interface GroupSummary {
   readonly name: string
@@ -362,10 +411,14 @@ export interface GroupSummary {
 
 export interface ListGroupsResponse {
   readonly groups: readonly GroupSummary[]
+  /** Only from a group that has joined a cluster. */
+  readonly coverage?: Coverage
 }
 
 export interface DescribeGroupRequest {
   readonly name: string
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
 }
 
 export interface GroupQueueStatus {
@@ -384,6 +437,8 @@ export interface GroupQueueStatus {
   readonly storedAtMs?: number
   /** The queue is that of a lite topic. Of these the ones with the most to do are listed, at most 1,000. */
   readonly liteTopic?: string
+  /** Only from a group that has joined a cluster. */
+  readonly brokerGroup?: string
 }
 
 export interface GroupDescription {
@@ -391,6 +446,8 @@ export interface GroupDescription {
   readonly queues: readonly GroupQueueStatus[]
   /** Absent from a member of an older version. */
   readonly losses: RetentionLosses | null
+  /** Only from a group that has joined a cluster. */
+  readonly coverage?: Coverage
 }
 
 export interface ResetOffsetsRequest {
@@ -402,15 +459,21 @@ export interface ResetOffsetsRequest {
   readonly value: number
   /** All queues when left out. */
   readonly queueId?: number
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
 }
 
 export interface ResetOffsetsResponse {
   readonly queues: readonly QueueOffset[]
+  /** Only from a group that has joined a cluster. */
+  readonly coverage?: Coverage
 }
 
 export interface QueueOffset {
   readonly queueId: number
   readonly offset: number
+  /** Only from a group that has joined a cluster. */
+  readonly brokerGroup?: string
 }
 
 export interface RedriveDeadLettersRequest {
@@ -418,10 +481,39 @@ export interface RedriveDeadLettersRequest {
   /** The topic through which the group gets them; empty: the one they were sent to. */
   readonly to: string
   readonly max: number
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
 }
 
 export interface RedriveDeadLettersResponse {
   readonly moved: number
   /** Why it ended before all were moved; empty when they were. */
   readonly reason: string
+}
+
+/** The broker groups that an answer covers. */
+export interface Coverage {
+  /** The groups that answered. For a change, those that it applied to. */
+  readonly brokerGroups: readonly string[]
+  /** The groups that a read could not cover. The answer lacks their part. */
+  readonly missing: readonly MissingBrokerGroup[]
+  /** Sentences about settings that differ between the groups, and about members that have yet to apply a change. */
+  readonly warnings: readonly string[]
+}
+
+export interface MissingBrokerGroup {
+  readonly brokerGroup: string
+  readonly error: string
+}
+
+export interface BrokerGroupNames {
+  readonly brokerGroups: readonly string[]
+}
+
+/** The broker groups among which a topic's message groups and lite topics are divided. */
+export interface TopicPlacement {
+  readonly epoch: number
+  readonly brokerGroups: readonly string[]
+  /** During a change, the groups after it. */
+  readonly nextBrokerGroups: readonly string[]
 }

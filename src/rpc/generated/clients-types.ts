@@ -2,10 +2,16 @@
  * @generated from proto/dledger/v1/clients.proto by scripts/proto-types.mjs. Do not edit; run `npm run generate`.
  */
 
+import type {
+  Coverage,
+} from './admin-types.ts'
+
 /**
  * The programs that are connected to a broker group, on the client port of every member: every member answers for all
  * clients, wherever their telemetry streams are. Errors as in dledger.v1.Admin: CLIENT_NOT_FOUND says that no member
  * that can be reached has the client, TIMEOUT that it did not answer.
+ *
+ * On a member of a joined cluster, calls act on all broker groups or on `broker_groups`, as in dledger.v1.Admin.
  */
 export type ClientsCalls = {
   readonly List: { readonly request: ListClientsRequest; readonly response: ClientList }
@@ -23,6 +29,8 @@ export interface ListClientsRequest {
   readonly topic: string
   /** Only consumers that subscribe to this lite topic of the topic. */
   readonly liteTopic: string
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
 }
 
 export interface ClientSubscription {
@@ -55,6 +63,8 @@ export interface ConnectedClient {
   /** Of a consumer of lite topics: those that it subscribes to, the first 100 of them, and how many they are. */
   readonly liteTopics: readonly string[]
   readonly liteTopicCount: number
+  /** Only from a group that has joined a cluster. */
+  readonly brokerGroup?: string
 }
 
 export interface ClientList {
@@ -63,10 +73,14 @@ export interface ClientList {
   readonly warnings: readonly string[]
   /** Members that did not answer: their clients are missing here. */
   readonly unreachable: readonly number[]
+  /** Only from a group that has joined a cluster. */
+  readonly coverage?: Coverage
 }
 
 export interface ClientRequest {
   readonly clientId: string
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
 }
 
 export interface ClientStack {
@@ -79,12 +93,20 @@ export interface VerifyMessageRequest {
   readonly topic: string
   readonly queueId: number
   readonly offset: number
+  /** The broker group that holds the message; can be empty if only one holds the topic. */
+  readonly brokerGroups: readonly string[]
+  /** Between broker groups only: return the stored message instead of verifying it. */
+  readonly readOnly?: boolean
+  /** Between broker groups only: the message, as another group stores it. */
+  readonly stored?: Uint8Array
 }
 
 export interface VerifyMessageResponse {
   /** As in apache.rocketmq.v2.Code: 20000 it was consumed, 60000 it would come again. */
   readonly code: number
   readonly message: string
+  /** The answer to `read_only`. */
+  readonly stored?: Uint8Array
 }
 
 export type ReconnectResponse = Readonly<Record<string, never>>

@@ -2,10 +2,16 @@
  * @generated from proto/dledger/v1/query.proto by scripts/proto-types.mjs. Do not edit; run `npm run generate`.
  */
 
+import type {
+  Coverage,
+} from './admin-types.ts'
+
 /**
  * Finds messages for people, on the client port of every member. Each call first asks the leader how far a read has
  * to see, so an answer holds everything that was acknowledged before the call. Errors are gRPC statuses; the metadata
  * key "dledger-code" names the error.
+ *
+ * On a member of a joined cluster, calls act on all broker groups or on `broker_groups`, as in dledger.v1.Admin.
  */
 export type QueryCalls = {
   /** By message id, in all topics unless one is named. A dead letter has the id of its message. */
@@ -37,11 +43,15 @@ export interface StoredMessage {
   /** As it was sent; empty unless it was asked for. encoding is that of apache.rocketmq.v2. */
   readonly body: Uint8Array
   readonly bodyEncoding: number
+  /** Only from a group that has joined a cluster. */
+  readonly brokerGroup?: string
 }
 
 export interface QueuePlace {
   readonly queueId: number
   readonly offset: number
+  /** Only from a group that has joined a cluster. */
+  readonly brokerGroup?: string
 }
 
 /** A message that stands in no queue yet, so that nobody can get it. */
@@ -63,6 +73,8 @@ export interface MessagesResponse {
   readonly waiting: WaitingMessage | null
   /** Of GetMessage: so many messages wait that were not looked at for it. */
   readonly waitingUnseen: number
+  /** Only from a group that has joined a cluster. */
+  readonly coverage?: Coverage
 }
 
 export interface GetMessageRequest {
@@ -70,6 +82,8 @@ export interface GetMessageRequest {
   /** Empty: all topics. */
   readonly topic: string
   readonly withBody: boolean
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
 }
 
 export interface QueryMessagesRequest {
@@ -81,6 +95,8 @@ export interface QueryMessagesRequest {
   /** At most 64; 0 is 32. */
   readonly messagesMax: number
   readonly withBody: boolean
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
 }
 
 export interface BrowseMessagesRequest {
@@ -99,6 +115,8 @@ export interface BrowseMessagesRequest {
   /** At most 64; 0 is 32. */
   readonly messagesMax: number
   readonly withBody: boolean
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
 }
 
 export interface TraceMessageRequest {
@@ -107,6 +125,8 @@ export interface TraceMessageRequest {
   readonly topic: string
   readonly queueId?: number
   readonly queueOffset: number
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
 }
 
 export interface TraceGroup {
@@ -141,4 +161,6 @@ export interface TraceMessageResponse {
   /** False: the scan of the log ended at its limit, and later events are missing. */
   readonly eventsComplete: boolean
   readonly logBytesRead: number
+  /** Only from a group that has joined a cluster. */
+  readonly coverage?: Coverage
 }

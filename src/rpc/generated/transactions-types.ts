@@ -2,9 +2,15 @@
  * @generated from proto/dledger/v1/transactions.proto by scripts/proto-types.mjs. Do not edit; run `npm run generate`.
  */
 
+import type {
+  Coverage,
+} from './admin-types.ts'
+
 /**
  * Transactions that nobody has ended yet, on the client port of every member; the leader answers. Errors as in
  * dledger.v1.Admin: INVALID_TRANSACTION_ID says that a transaction is not open, or that it ended otherwise.
+ *
+ * On a member of a joined cluster, calls act on all broker groups or on `broker_groups`, as in dledger.v1.Admin.
  */
 export type TransactionsCalls = {
   readonly List: { readonly request: ListTransactionsRequest; readonly response: TransactionList }
@@ -23,6 +29,8 @@ export interface ListTransactionsRequest {
   readonly limit: number
   /** Only younger ones than this one, to go on where a list ended. */
   readonly after: string
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
 }
 
 export interface OpenTransaction {
@@ -35,6 +43,8 @@ export interface OpenTransaction {
   readonly parked: boolean
   /** When it is checked next, or since when it is parked. */
   readonly dueMs: number
+  /** Only from a group that has joined a cluster. */
+  readonly brokerGroup?: string
 }
 
 export interface TransactionList {
@@ -44,10 +54,14 @@ export interface TransactionList {
   readonly parked: number
   /** There are more of those that were asked for. */
   readonly more: boolean
+  /** Only from a group that has joined a cluster. */
+  readonly coverage?: Coverage
 }
 
 export interface TransactionRequest {
   readonly transactionId: string
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
 }
 
 export interface TransactionDetail {
@@ -65,6 +79,8 @@ export interface EndOpenTransactionRequest {
   readonly transactionId: string
   /** Otherwise it is rolled back. */
   readonly commit: boolean
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
 }
 
 export type EndOpenTransactionResponse = Readonly<Record<string, never>>

@@ -1,0 +1,182 @@
+/** Consumer groups across broker groups: their settings, lag, offsets and dead letters. */
+import { BrokerError } from '../../base/errors.ts'
+import type {
+  CreateGroupRequest,
+  DeleteGroupRequest,
+  DeleteGroupResponse,
+  DescribeGroupRequest,
+  GroupDescription,
+  GroupSummary,
+  ListGroupsRequest,
+  ListGroupsResponse,
+  RedriveDeadLettersRequest,
+  RedriveDeadLettersResponse,
+  ResetOffsetsRequest,
+  ResetOffsetsResponse,
+  UpdateGroupRequest,
+} from '../../rpc/generated/admin-types.ts'
+import { isWithoutDeadLetters, REDRIVEN_MAX } from '../consume-calls.ts'
+import {
+  answersOf,
+  changeGroups,
+  completed,
+  coverageOf,
+  gather,
+  joinResults,
+  readGroups,
+  reasonsOf,
+  type Results,
+  selectGroups,
+} from './fan-out.ts'
+import type { GroupClients } from './group-client.ts'
+import { type Copies, copiesBy, differences, maxOf, minOf, sumOf, tagged } from './merge.ts'
+import { findTopic, onlyHolder } from './topics.ts'
+
+const ABSENT = ['GROUP_NOT_FOUND'] as const
+
+/** Also in a draining broker group, which still delivers. */
+export async function createGroup(cluster: GroupClients, request: CreateGroupRequest): Promise<object> {
+  const { name } = request
+  const targets = selectGroups(cluster, request.brokerGroups)
+  const create = (group: string): Promise<object> =>
+    cluster.on(group).admin('CreateGroup', { ...request, brokerGroups: [] })
+  // The broker groups that have it go first: if they refuse the settings, no other one gets them.
+  const found = await gather(
+    targets,
+    (group) => cluster.asMember(group).admin('DescribeGroup', { name }),
+    ABSENT,
+  )
+  const holders = found.parts.map(({ group }) => group)
+  const repeated = await gather(holders, create)
+  const refusal = repeated.failed.find(({ error }) => error.code === 'GROUP_EXISTS')
+  if (refusal !== undefined) throw refusal.error
+  completed(
+    joinResults(
+      repeated,
+      await gather(
+        targets.filter((group) => !holders.includes(group)),
+        create,
+      ),
+    ),
+  )
+  return {}
+}
+
+export async function updateGroup(cluster: GroupClients, request: UpdateGroupRequest): Promise<object> {
+  await changeGroups(
+    cluster,
+    request,
+    (on) => on.admin('UpdateGroup', { ...request, brokerGroups: [] }),
+    ABSENT,
+  )
+  return {}
+}
+
+export async function deleteGroup(
+  cluster: GroupClients,
+  request: DeleteGroupRequest,
+): Promise<DeleteGroupResponse> {
+  const { name } = request
+  const { parts } = await changeGroups(cluster, request, (on) => on.admin('DeleteGroup', { name }), ABSENT)
+  return { warnings: [...new Set(parts.flatMap(({ value }) => value.warnings))] }
+}
+
+export async function listGroups(
+  cluster: GroupClients,
+  request: ListGroupsRequest,
+): Promise<ListGroupsResponse> {
+  const answers = await readGroups(cluster, request, (on) => on.admin('ListGroups', {}))
+  const groups = copiesBy(
+    answers.parts,
+    (value) => value.groups,
+    ({ name }) => name,
+  )
+  return {
+    groups: groups.map(mergeSummaries),
+    coverage: coverageOf(answers, groups.flatMap(groupDifferences)),
+  }
+}
+
+export async function describeGroup(
+  cluster: GroupClients,
+  request: DescribeGroupRequest,
+): Promise<GroupDescription> {
+  const { name } = request
+  const answers = await readGroups(cluster, request, (on) => on.admin('DescribeGroup', { name }), ABSENT)
+  const { parts } = answers
+  const [copies] = copiesBy(
+    parts,
+    ({ summary }) => (summary === null ? [] : [summary]),
+    () => name,
+  )
+  return {
+    summary: copies === undefined ? null : mergeSummaries(copies),
+    queues: tagged(parts, (value) => value.queues),
+    losses: {
+      undelivered: sumOf(parts, ({ losses }) => losses?.undelivered ?? 0),
+      unacknowledged: sumOf(parts, ({ losses }) => losses?.unacknowledged ?? 0),
+      deadLetters: sumOf(parts, ({ losses }) => losses?.deadLetters ?? 0),
+      lastAtMs: maxOf(parts, ({ losses }) => losses?.lastAtMs ?? 0),
+    },
+    coverage: coverageOf(answers, copies && groupDifferences(copies)),
+  }
+}
+
+/** In every broker group that holds the topic. A queue id or an offset needs a single one. */
+export async function resetOffsets(
+  cluster: GroupClients,
+  request: ResetOffsetsRequest,
+): Promise<ResetOffsetsResponse> {
+  const { topic, to, queueId } = request
+  const isOfOneGroup = to === 'offset' || queueId !== undefined
+  const named = isOfOneGroup ? [await onlyHolder(cluster, topic, request)] : request.brokerGroups
+  const holders = answersOf(await findTopic(cluster, topic, selectGroups(cluster, named)))
+  const reset = await gather(
+    holders.parts.map(({ group }) => group),
+    (group) => cluster.on(group).admin('ResetOffsets', { ...request, brokerGroups: [] }),
+  )
+  const answers = completed({ ...reset, failed: [...reset.failed, ...holders.failed] })
+  return { queues: tagged(answers.parts, (value) => value.queues), coverage: coverageOf(answers) }
+}
+
+/** One broker group after the other, by name, until `max` are moved. One that fails does not hold up the others. */
+export async function redriveDeadLetters(
+  cluster: GroupClients,
+  request: RedriveDeadLettersRequest,
+): Promise<RedriveDeadLettersResponse> {
+  const max = Math.min(Math.max(request.max, 1), REDRIVEN_MAX)
+  const isAbsent = (error: BrokerError): boolean =>
+    error.code === 'GROUP_NOT_FOUND' || isWithoutDeadLetters(error)
+  let results: Results<RedriveDeadLettersResponse> = { parts: [], absent: [], failed: [] }
+  let moved = 0
+  for (const group of selectGroups(cluster, request.brokerGroups)) {
+    const local = { ...request, brokerGroups: [], max: max - moved }
+    const result = await gather([group], () => cluster.on(group).admin('RedriveDeadLetters', local), isAbsent)
+    results = joinResults(results, result)
+    moved = sumOf(results.parts, (value) => value.moved)
+    if (moved >= max) return { moved, reason: '' }
+  }
+  if (results.parts.length === 0) completed(results)
+  const stopped = results.parts
+    .filter(({ value }) => value.reason !== '')
+    .map(({ group, value }) => ({ group, error: new BrokerError('BAD_REQUEST', value.reason) }))
+  const failed = [...stopped, ...results.failed]
+  if (failed.length === 0) return { moved, reason: '' }
+  const reason = `the redrive is not done in ${reasonsOf(failed)}; to finish it, repeat the same command when the cause is resolved`
+  return { moved, reason }
+}
+
+function mergeSummaries(copies: Copies<GroupSummary>): GroupSummary {
+  return {
+    ...copies[0].value,
+    createdMs: minOf(copies, (value) => value.createdMs),
+    lag: sumOf(copies, (value) => value.lag),
+    inFlight: sumOf(copies, (value) => value.inFlight),
+  }
+}
+
+/** The start is no setting to compare: a broker group that the consumer group meets later can start it earlier. */
+function groupDifferences(copies: Copies<GroupSummary>): string[] {
+  const what = `consumer group "${copies[0].value.name}"`
+  return differences(what, copies, (group) => ({ ...group, start: '', createdMs: 0, lag: 0, inFlight: 0 }))
+}

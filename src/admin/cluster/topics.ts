@@ -1,0 +1,165 @@
+/** Topics across broker groups, apart from their creation. */
+import { BrokerError } from '../../base/errors.ts'
+import type {
+  CreateTopicResponse,
+  DeleteTopicRequest,
+  DescribeTopicRequest,
+  ListTopicsRequest,
+  ListTopicsResponse,
+  TopicDescription,
+  TopicPlacement,
+  TopicSummary,
+  UpdateTopicRequest,
+} from '../../rpc/generated/admin-types.ts'
+import {
+  type Answers,
+  answersOf,
+  changeGroups,
+  coverageOf,
+  gather,
+  namesOf,
+  type Part,
+  readGroups,
+  reasonsOf,
+  type Results,
+  type Scoped,
+  selectGroups,
+} from './fan-out.ts'
+import type { GroupClients } from './group-client.ts'
+import { type Copies, copiesBy, differences, maxOf, mergeServing, minOf, sumOf, tagged } from './merge.ts'
+
+const ABSENT = ['TOPIC_NOT_FOUND'] as const
+/** As in the description of one group. */
+const LITE_TOPICS_LISTED_MAX = 1_000
+
+export async function updateTopic(
+  cluster: GroupClients,
+  request: UpdateTopicRequest,
+): Promise<CreateTopicResponse> {
+  const local = { ...request, brokerGroups: [] }
+  const { parts } = await changeGroups(cluster, request, (on) => on.admin('UpdateTopic', local), ABSENT)
+  return mergeServing(cluster.ownGroup, parts)
+}
+
+/** Refuses to delete a part of a topic if that would leave ordered messages without their broker group. */
+export async function deleteTopic(cluster: GroupClients, request: DeleteTopicRequest): Promise<object> {
+  const { name } = request
+  const targets = selectGroups(cluster, request.brokerGroups)
+  if (targets.length < cluster.directory.groups.size) {
+    checkPartialDeletion(name, targets, await findTopic(cluster, name))
+  }
+  await changeGroups(cluster, request, (on) => on.admin('DeleteTopic', { name }), ABSENT)
+  return {}
+}
+
+export async function listTopics(
+  cluster: GroupClients,
+  request: ListTopicsRequest,
+): Promise<ListTopicsResponse> {
+  const answers = await readGroups(cluster, request, (on) => on.admin('ListTopics', {}))
+  const topics = copiesBy(
+    answers.parts,
+    (value) => value.topics,
+    ({ name }) => name,
+  )
+  return {
+    topics: topics.map(mergeSummaries),
+    coverage: coverageOf(answers, topics.flatMap(topicDifferences)),
+  }
+}
+
+export async function describeTopic(
+  cluster: GroupClients,
+  request: DescribeTopicRequest,
+): Promise<TopicDescription> {
+  const { name } = request
+  return mergeDescriptions(
+    await readGroups(cluster, request, (on) => on.admin('DescribeTopic', { name }), ABSENT),
+  )
+}
+
+/** Where a topic is, whatever the caller may read. */
+export function findTopic(
+  cluster: GroupClients,
+  name: string,
+  groups: readonly string[] = selectGroups(cluster, []),
+): Promise<Results<TopicDescription>> {
+  return gather(groups, (group) => cluster.asMember(group).admin('DescribeTopic', { name }), ABSENT)
+}
+
+/** The one group that a queue id or an offset refers to. Throws BAD_REQUEST if the request leaves a choice. */
+export async function onlyHolder(
+  cluster: GroupClients,
+  topic: string,
+  { brokerGroups }: Scoped,
+): Promise<string> {
+  const groups = selectGroups(cluster, brokerGroups)
+  if (groups[0] !== undefined && groups.length === 1) return groups[0]
+  const { parts, failed } = answersOf(await findTopic(cluster, topic, groups))
+  if (parts.length === 1 && failed.length === 0) return parts[0].group
+  const message = `each broker group has its own queues and offsets, and topic "${topic}" can be in ${namesOf([...parts, ...failed])}: name one with --broker-groups`
+  throw new BrokerError('BAD_REQUEST', message)
+}
+
+/** The stored copy with the highest epoch. */
+export function latestPlacement(parts: readonly Part<TopicDescription>[]): TopicPlacement | undefined {
+  return parts.flatMap(({ value }) => value.placement ?? []).sort((one, other) => other.epoch - one.epoch)[0]
+}
+
+function checkPartialDeletion(
+  name: string,
+  targets: readonly string[],
+  { parts, failed }: Results<TopicDescription>,
+): void {
+  const placement = latestPlacement(parts)
+  if (placement === undefined) return
+  const owners = [...placement.brokerGroups, ...placement.nextBrokerGroups]
+  const owner = targets.find((group) => owners.includes(group))
+  const kept = parts.filter(({ group }) => !targets.includes(group))
+  const unknown = failed.filter(({ group }) => !targets.includes(group))
+  if (owner === undefined || kept.length + unknown.length === 0) return
+  const rest = kept.length > 0 ? `stays in ${namesOf(kept)}` : `may stay in ${reasonsOf(unknown)}`
+  const message = `broker group ${owner} takes ordered messages of topic "${name}", which ${rest}; delete the topic in all groups, or drain the group`
+  throw new BrokerError('ILLEGAL_OPERATION', message)
+}
+
+function mergeDescriptions(answers: Answers<TopicDescription>): TopicDescription {
+  const { parts } = answers
+  const [copies] = copiesBy(
+    parts,
+    ({ summary }) => (summary === null ? [] : [summary]),
+    ({ name }) => name,
+  )
+  const placement = latestPlacement(parts)
+  const liteTopics = tagged(parts, (value) => value.liteTopics)
+    .sort((one, other) => other.nextOffset - other.minOffset - (one.nextOffset - one.minOffset))
+    .slice(0, LITE_TOPICS_LISTED_MAX)
+  return {
+    summary: copies === undefined ? null : mergeSummaries(copies),
+    queues: tagged(parts, (value) => value.queues),
+    groups: [...new Set(parts.flatMap(({ value }) => value.groups))],
+    liteTopics,
+    liteTopicCount: sumOf(parts, (value) => value.liteTopicCount),
+    coverage: coverageOf(answers, copies && topicDifferences(copies)),
+    ...(placement !== undefined && { placement }),
+  }
+}
+
+function mergeSummaries(copies: Copies<TopicSummary>): TopicSummary {
+  return {
+    ...copies[0].value,
+    queueCount: maxOf(copies, (value) => value.queueCount),
+    messageCount: sumOf(copies, (value) => value.messageCount),
+    createdMs: minOf(copies, (value) => value.createdMs),
+    heldBy: { brokerGroups: copies.map(({ group }) => group) },
+  }
+}
+
+function topicDifferences(copies: Copies<TopicSummary>): string[] {
+  return differences(`topic "${copies[0].value.name}"`, copies, (topic) => [
+    topic.messageType,
+    topic.permission,
+    topic.retentionMs,
+    topic.liteExpirationMs,
+  ])
+}
