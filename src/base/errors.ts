@@ -25,6 +25,7 @@ export type ErrorCode =
   | 'USER_EXISTS'
   | 'ILLEGAL_LEDGER'
   | 'CONDITION_FAILED'
+  | 'INCOMPLETE'
   | 'INDEX_OUT_OF_RANGE'
   | 'ILLEGAL_TOPIC'
   | 'ILLEGAL_GROUP'

@@ -20,6 +20,7 @@ import { resolveSecurity, type SecurityFlags, securityOptions } from './options/
 import { accessRemedy } from './output/access-remedy.ts'
 import { note } from './output/terminal.ts'
 import { allCommands, runProgram } from './run-program.ts'
+import { addScopeOptions } from './clients/cluster-scope.ts'
 
 /** The longest delay of a Node.js timer is just under 25 days. */
 const TIMEOUT_MS_MAX = 24 * 86_400_000
@@ -45,6 +46,7 @@ interface Options extends LocateOptions {
 
 /** Runs the command line and ends the process when all output is written. */
 export async function runCli(program: Command): Promise<never> {
+  addScopeOptions(program)
   for (const command of allCommands(program)) {
     const flags = command.options.map((option) => option.long)
     const takesTimeout = command === program || command.commands.length === 0
@@ -142,7 +144,8 @@ function timeoutOption(): Option {
 
 /** The transport reports a refused connection like a lost one, but no request has left through it. */
 function isOutcomeUnknown(error: unknown): boolean {
-  if (!(error instanceof BrokerError) || error.outcome !== 'unknown') return false
+  if (!(error instanceof BrokerError) || error.outcome !== 'unknown' || error.code === 'INCOMPLETE')
+    return false
   return !/connection refused|host name is unknown/.test(error.message)
 }
 

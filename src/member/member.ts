@@ -57,6 +57,9 @@ import { Administration } from '../admin/administration.ts'
 import { localClients } from '../proxy/session/local-clients.ts'
 import { ClusterCheckRelay } from '../routing/groups/check-back.ts'
 import { ProducerRelay } from '../routing/producer-relay.ts'
+import { clusterOf, clusterWide } from '../admin/grpc/cluster-wide.ts'
+import { clusterWideApache } from '../proxy/admin/cluster-calls.ts'
+import { answerLookUps } from '../admin/grpc/member-look-ups.ts'
 
 /** What is in the log of a leader that stops gets this long to be answered before another one is to lead. */
 const HAND_OVER_MS = 1_000
@@ -253,6 +256,7 @@ class Member implements RunningMember {
       local: new ProducerRelay({ ownId: this.#ownId, members, commands: this.#proxy.commands, calls }),
       isEnforcing: () => this.#access.control.mode === 'enforce',
     })
+    answerLookUps(this.#groups.links, this.#admin.broker)
     this.#scrub = openScrub(config, storage, clock, logger.child({ part: 'log' }))
     this.#ledgers = openLedgers({
       view: storage.ledgers,
@@ -337,6 +341,7 @@ class Member implements RunningMember {
   /** Opens the client port. */
   async #serve(queries: MemberQueries): Promise<RpcServer> {
     await this.#tls.start()
+    const scope = { links: this.#groups.links, access: this.#access.control }
     const server = await startRpcServer({
       ...addressOf(this.#config.listen.client),
       transport: await loadTransport(this.#config.transport),
@@ -352,15 +357,20 @@ class Member implements RunningMember {
         serveForwarded: (methods) => this.#groups.forwarded.serve(methods),
         served: [
           ...this.#proxy.methods,
-          ...adminMethods(this.#admin.broker, () => describeMember(this.#facts())),
+          ...clusterWide(
+            [
+              ...adminMethods(this.#admin.broker, () => describeMember(this.#facts())),
+              ...clientsMethods(this.#admin.clients),
+              ...transactionsMethods(this.#admin.transactions),
+              ...accessMethods(this.#admin.access),
+              ...queryMethods(queries.admin),
+            ],
+            scope,
+          ),
           ...membersMethods(this.#admin.members),
-          ...clientsMethods(this.#admin.clients),
-          ...transactionsMethods(this.#admin.transactions),
-          ...accessMethods(this.#admin.access),
           ...this.#growth.methods,
           ...this.#ledgers.service.methods(),
-          ...queryMethods(queries.admin),
-          ...this.#apacheAdmin(queries).methods(),
+          ...clusterWideApache(this.#apacheAdmin(queries).methods(), (context) => clusterOf(scope, context)),
           ...snapshotMethods({
             freeze: () => this.#broker.ledger.states.freeze(),
             log: this.#storage.log,

@@ -7,8 +7,8 @@ import type { MachineView, TransactionView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import { readBarrier, type ReplicatedLog } from '../replicated-log.ts'
 
-const LIST_DEFAULT = 100
-const LIST_MAX = 1_000
+export const LIST_DEFAULT = 100
+export const LIST_MAX = 1_000
 
 /** What is asked of a list. */
 export interface TransactionFilter {

@@ -53,6 +53,16 @@ export async function withNewSecret<Result>(
       process.off('exit', showInDoubt)
       if (save !== undefined) rmSync(save, { force: true })
     }
+    if (
+      error instanceof BrokerError &&
+      error.code === 'INCOMPLETE' &&
+      error.outcome === 'unknown' &&
+      secretFile === undefined
+    ) {
+      note(
+        'To finish, pass the same secret key with --secret-file: a repeat without it generates another one.',
+      )
+    }
     throw error
   }
 }

@@ -10,6 +10,7 @@ import type { QueueStatus, TopicDescription, TopicSummary } from '../../rpc/gene
 import { countText, durationText, listText } from './format.ts'
 import { terminalWidth } from './terminal.ts'
 import { tableText } from './text-table.ts'
+import { brokerGroupColumn } from '../clients/cluster-scope.ts'
 
 /** Lite topics that `describe` prints; with --json there are more. */
 const LITE_TOPICS_SHOWN_MAX = 50
@@ -53,12 +54,14 @@ export function topicText(name: string, description: TopicDescription): string {
 }
 
 function queueTable(queues: TopicDescription['queues'], byPriority: boolean): string {
+  const last = Math.max(...queues.map(({ queueId }) => queueId))
   const priority = ({ queueId }: QueueStatus): string =>
-    queueId === queues.length - 1 ? `${queueId} and above` : String(queueId)
+    queueId === last ? `${queueId} and above` : String(queueId)
   const count = ({ minOffset, nextOffset }: QueueStatus): string => String(nextOffset - minOffset)
   const priorityColumn = { head: 'PRIORITY', worth: 9, right: true, cell: priority }
   return tableText(
     [
+      ...brokerGroupColumn(queues),
       { head: 'QUEUE', worth: 9, right: true, cell: (queue) => String(queue.queueId) },
       ...(byPriority ? [priorityColumn] : []),
       { head: 'FIRST', worth: 8, right: true, cell: (queue) => String(queue.minOffset) },

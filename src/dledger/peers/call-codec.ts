@@ -36,6 +36,7 @@ const CODES: Readonly<Record<ErrorCode, true>> = {
   USER_EXISTS: true,
   ILLEGAL_LEDGER: true,
   CONDITION_FAILED: true,
+  INCOMPLETE: true,
   INDEX_OUT_OF_RANGE: true,
   ILLEGAL_TOPIC: true,
   ILLEGAL_GROUP: true,
