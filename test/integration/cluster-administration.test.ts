@@ -58,7 +58,7 @@ test('administration covers both groups, and reports one that is down', async ()
     (await apache('DescribeGroupAccumulation', { group: { name: 'billing' } })).accumulation?.accumulation,
   ).toBe(20)
 
-  await cluster.group(1).member(1).stop('SIGKILL')
+  await cluster.group(1).member(1).signal('SIGKILL')
   expect((await admin('ListTopics', {})).coverage?.missing).toMatchObject([{ brokerGroup: 'broker-b' }])
   await expect(admin('CreateTopic', { name: 'late' })).rejects.toThrow(
     /done in broker group broker-a, but not in broker group broker-b/,
