@@ -9,6 +9,7 @@ import { parseDurationMs } from '../base/human-input.ts'
 import { type AccessFailure, accessFailureOf } from '../client/access-failure.ts'
 import { exposedFileWarning } from '../config/credentials-file.ts'
 import { configureConnections } from './clients/connections.ts'
+import { locateInCluster } from './cluster/cluster-discovery.ts'
 import { EXIT } from './exit-codes.ts'
 import {
   addNameServerOptions,
@@ -35,6 +36,8 @@ const READ_ONLY_VERBS: ReadonlySet<string> = new Set(
     ' ',
   ),
 )
+/** Commands whose result depends on the group that is contacted, so `-n` never chooses one for them. */
+const ONE_GROUP_COMMANDS: ReadonlySet<string> = new Set(['doctor', 'member', 'snapshot', 'status', 'sync'])
 const OUTCOME_UNKNOWN =
   'The outcome is unknown: the change may have been applied, or may still be. Check before you repeat it.'
 
@@ -127,7 +130,8 @@ async function addressesFor(command: Command, isStatus: boolean): Promise<readon
   // `doctor -c` contacts only the addresses in its file, whatever NAMESRV_ADDR says.
   const isFileOnly = command.getOptionValue('config') !== undefined && options.namesrv === undefined
   if (command.name() === 'doctor' && (nameServers === undefined || isFileOnly)) return undefined
-  return locateMembers(options)
+  const isForOneGroup = [command, command.parent].some((one) => ONE_GROUP_COMMANDS.has(one?.name() ?? ''))
+  return isForOneGroup ? locateMembers(options) : locateInCluster(options)
 }
 
 function timeoutOption(): Option {
