@@ -3,6 +3,8 @@
  * the brokers themselves. Times are given, nothing is kept elsewhere: a new name server is complete after one
  * round of registrations (RocketMQ: RouteInfoManager).
  *
+ * A route query costs only the groups that hold the topic, and a registration only its own size.
+ *
  * Pure.
  */
 import { BrokerError } from '../base/errors.ts'
@@ -24,6 +26,7 @@ export const TOPICS_PER_GROUP_MAX = 65_536
 /** Of all registrations together, counted as the length of each text plus `ITEM_BYTES`. */
 export const TABLE_BYTES_MAX = 128 * 1024 * 1024
 const ITEM_BYTES = 64
+const NO_TOPICS: readonly TopicEntry[] = []
 
 interface Entry {
   readonly request: RegisterRequest
@@ -35,8 +38,26 @@ interface Entry {
 /** The entries of one group by member id. Rule: never empty. */
 type GroupEntries = Map<number, Entry>
 
+interface Group {
+  readonly name: string
+  readonly clusterId: string
+  /** The order in which the groups first registered. */
+  readonly sequence: number
+  readonly entries: GroupEntries
+  /** What the topic index holds for this group. */
+  topics: readonly TopicEntry[]
+}
+
 export class RouteTable {
-  readonly #groups = new Map<string, GroupEntries>()
+  readonly #groups = new Set<Group>()
+  /** By name, then by cluster id. Rule: no inner map is empty. */
+  readonly #byName = new Map<string, Map<string, Group>>()
+  /** The groups that hold each topic. Rule: no inner map is empty. */
+  readonly #byTopic = new Map<string, Map<Group, TopicEntry>>()
+  #bytes = 0
+  #sequence = 0
+  /** Rule: no entry is older. */
+  #oldestMs = Number.POSITIVE_INFINITY
 
   /** Takes one member's word. Throws `BrokerError` BAD_REQUEST or LIMIT_REACHED. */
   register(request: RegisterRequest, nowMs: number): void {
@@ -45,22 +66,25 @@ export class RouteTable {
     }
     const bytes = checkedBytes(request)
     this.#expire(nowMs)
-    const key = JSON.stringify([request.clusterId, request.group])
-    const entries: GroupEntries = this.#groups.get(key) ?? new Map<number, Entry>()
+    const known = this.#byName.get(request.group)?.get(request.clusterId)
+    const entries: GroupEntries = known?.entries ?? new Map<number, Entry>()
     if (entries.size === 0 && this.#groups.size >= GROUPS_MAX) {
       throw new BrokerError('LIMIT_REACHED', `a name server knows at most ${GROUPS_MAX} broker groups`)
     }
     if (!entries.has(request.memberId) && entries.size >= MEMBERS_PER_GROUP_MAX) {
       throw new BrokerError('LIMIT_REACHED', `a broker group has at most ${MEMBERS_PER_GROUP_MAX} members`)
     }
-    if (this.#bytes() - (entries.get(request.memberId)?.bytes ?? 0) + bytes > TABLE_BYTES_MAX) {
+    const tableBytes = this.#bytes - (entries.get(request.memberId)?.bytes ?? 0) + bytes
+    if (tableBytes > TABLE_BYTES_MAX) {
       throw new BrokerError(
         'LIMIT_REACHED',
         `a name server keeps at most ${TABLE_BYTES_MAX} bytes of registrations`,
       )
     }
     entries.set(request.memberId, { request, seenMs: nowMs, bytes })
-    this.#groups.set(key, entries)
+    this.#bytes = tableBytes
+    this.#oldestMs = Math.min(this.#oldestMs, nowMs)
+    this.#index(known ?? this.#add(request, entries))
   }
 
   /**
@@ -69,9 +93,8 @@ export class RouteTable {
    */
   groups(nowMs: number, name = '', cluster = ''): BrokerGroup[] {
     this.#expire(nowMs)
-    return [...this.#groups.values()]
-      .map((entries) => groupOf(entries, nowMs))
-      .filter((group) => name === '' || group.group === name)
+    return [...(name === '' ? this.#groups : (this.#byName.get(name)?.values() ?? []))]
+      .map((group) => groupOf(group, nowMs))
       .filter((group) => cluster === '' || group.cluster === cluster)
       .sort((a, b) => compare(a.group, b.group) || compare(a.clusterId, b.clusterId))
   }
@@ -79,33 +102,80 @@ export class RouteTable {
   /** The groups that hold a topic. Several groups that hold it say the same about its type. */
   topicRoute(topic: string, nowMs: number): DescribeTopicRouteResponse {
     this.#expire(nowMs)
-    const groups: BrokerGroup[] = []
-    let found: TopicEntry | null = null
-    for (const entries of this.#groups.values()) {
-      const entry = topicsOf(entries).find(({ name }) => name === topic)
-      if (entry === undefined) continue
-      found ??= entry
-      groups.push(groupOf(entries, nowMs))
+    const holders = [...(this.#byTopic.get(topic) ?? [])].sort(([a], [b]) => a.sequence - b.sequence)
+    return {
+      groups: holders.map(([group]) => groupOf(group, nowMs)).sort((a, b) => compare(a.group, b.group)),
+      topic: holders[0]?.[1] ?? null,
     }
-    return { groups: groups.sort((a, b) => compare(a.group, b.group)), topic: found }
   }
 
-  #bytes(): number {
-    let total = 0
-    for (const entries of this.#groups.values()) for (const { bytes } of entries.values()) total += bytes
-    return total
+  #add({ group: name, clusterId }: RegisterRequest, entries: GroupEntries): Group {
+    const group: Group = { name, clusterId, sequence: this.#sequence++, entries, topics: NO_TOPICS }
+    this.#groups.add(group)
+    innerMap(this.#byName, name).set(clusterId, group)
+    return group
   }
 
+  /** Updates the topic index after a change of the group's entries. */
+  #index(group: Group): void {
+    const topics = topicsOf(group.entries)
+    if (isSameList(topics, group.topics)) return
+    for (const { name } of group.topics) deleteInner(this.#byTopic, name, group)
+    for (const topic of topics) {
+      const holders = innerMap(this.#byTopic, topic.name)
+      if (!holders.has(group)) holders.set(group, topic)
+    }
+    group.topics = topics
+  }
+
+  /** Scans the table only when an entry may have expired. */
   #expire(nowMs: number): void {
-    for (const [key, entries] of this.#groups) {
-      for (const [id, entry] of entries) if (nowMs - entry.seenMs > ENTRY_MS_MAX) entries.delete(id)
-      if (entries.size === 0) this.#groups.delete(key)
+    if (nowMs - this.#oldestMs <= ENTRY_MS_MAX) return
+    this.#oldestMs = Number.POSITIVE_INFINITY
+    for (const group of this.#groups) {
+      const sizeBefore = group.entries.size
+      for (const [id, { seenMs, bytes }] of group.entries) {
+        if (nowMs - seenMs <= ENTRY_MS_MAX) {
+          this.#oldestMs = Math.min(this.#oldestMs, seenMs)
+          continue
+        }
+        group.entries.delete(id)
+        this.#bytes -= bytes
+      }
+      if (group.entries.size < sizeBefore) this.#index(group)
+      if (group.entries.size > 0) continue
+      this.#groups.delete(group)
+      deleteInner(this.#byName, group.name, group.clusterId)
     }
   }
 }
 
+function innerMap<Key, Value>(outer: Map<string, Map<Key, Value>>, name: string): Map<Key, Value> {
+  const inner = outer.get(name) ?? new Map<Key, Value>()
+  outer.set(name, inner)
+  return inner
+}
+
+function deleteInner<Key, Value>(outer: Map<string, Map<Key, Value>>, name: string, key: Key): void {
+  const inner = outer.get(name)
+  inner?.delete(key)
+  if (inner?.size === 0) outer.delete(name)
+}
+
+function isSameList(a: readonly TopicEntry[], b: readonly TopicEntry[]): boolean {
+  if (a === b) return true
+  return (
+    a.length === b.length &&
+    a.every(({ name, messageType, queueCount }, at) => {
+      const other = b[at]
+      return name === other?.name && messageType === other.messageType && queueCount === other.queueCount
+    })
+  )
+}
+
 /** What a registration counts towards `TABLE_BYTES_MAX`. Throws BAD_REQUEST when a part of it exceeds its limit. */
-function checkedBytes({ clusterId, group, cluster, version, members, topics }: RegisterRequest): number {
+function checkedBytes(request: RegisterRequest): number {
+  const { clusterId, group, cluster, version, members, topics, directoryDigest } = request
   const check = (what: string, size: number, sizeMax = TEXT_LENGTH_MAX): number => {
     if (size <= sizeMax) return size + ITEM_BYTES
     throw new BrokerError(
@@ -117,6 +187,7 @@ function checkedBytes({ clusterId, group, cluster, version, members, topics }: R
   check('topics', topics.length, TOPICS_PER_GROUP_MAX)
   let bytes = check('cluster_id', clusterId.length) + check('group', group.length)
   bytes += check('cluster', cluster.length) + check('version', version.length)
+  if (directoryDigest !== undefined) bytes += check('directory_digest', directoryDigest.length)
   for (const { clientEndpoint, peerEndpoint } of members) {
     bytes += check('an endpoint', clientEndpoint.length) + check('an endpoint', peerEndpoint.length)
   }
@@ -124,7 +195,7 @@ function checkedBytes({ clusterId, group, cluster, version, members, topics }: R
   return bytes
 }
 
-function groupOf(entries: GroupEntries, nowMs: number): BrokerGroup {
+function groupOf({ entries, topics }: Group, nowMs: number): BrokerGroup {
   const newest = newestOf(entries)
   const led = newest.find(({ request }) => request.leaderId !== 0)?.request
   const first = newest[0]?.request
@@ -139,8 +210,9 @@ function groupOf(entries: GroupEntries, nowMs: number): BrokerGroup {
     leaderId: led?.term === first?.term ? (led?.leaderId ?? 0) : 0,
     term: first?.term ?? 0,
     liveness: [...ids].sort((a, b) => a - b).map((id) => livenessOf(id, entries.get(id), nowMs)),
-    topicCount: topicsOf(entries).length,
+    topicCount: topics.length,
     cluster: first?.cluster ?? '',
+    ...(first?.directoryDigest === undefined ? {} : { directoryDigest: first.directoryDigest }),
   }
 }
 
@@ -152,7 +224,7 @@ function livenessOf(memberId: number, entry: Entry | undefined, nowMs: number): 
 /** The word of the leader of the highest term; a member that led before may still list older topics. */
 function topicsOf(entries: GroupEntries): readonly TopicEntry[] {
   const leader = newestOf(entries).find(({ request }) => request.leaderId === request.memberId)
-  return leader?.request.topics ?? []
+  return leader?.request.topics ?? NO_TOPICS
 }
 
 /** Entries by term, the highest first, then by time. */

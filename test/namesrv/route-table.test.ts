@@ -116,3 +116,19 @@ describe('a topic', () => {
     expect(new RouteTable().topicRoute('hello', 0)).toEqual({ groups: [], topic: null })
   })
 })
+
+test('the topic index follows a changed list, a new leader and expiry', () => {
+  const table = new RouteTable()
+  const topics = (...names: string[]) => names.map((name) => ({ name, messageType: 1, queueCount: 4 }))
+  const holders = (topic: string, nowMs: number): string[] =>
+    table.topicRoute(topic, nowMs).groups.map(({ group }) => group)
+  table.register(registration(1, { topics: topics('a', 'b') }), 0)
+  table.register(registration(1, { group: 'broker-1', topics: topics('a') }), 0)
+  expect(holders('a', 0)).toEqual(['broker-0', 'broker-1'])
+  table.register(registration(1, { topics: topics('b') }), 1)
+  expect(holders('a', 1)).toEqual(['broker-1'])
+  table.register(registration(2, { leaderId: 2, term: 3, topics: topics('c') }), 1_000)
+  expect([holders('b', 1_000), holders('c', 1_000)]).toEqual([[], ['broker-0']])
+  expect([holders('a', ENTRY_MS_MAX + 2), holders('c', ENTRY_MS_MAX + 2)]).toEqual([[], ['broker-0']])
+  expect(holders('c', ENTRY_MS_MAX + 1_001)).toEqual([])
+})

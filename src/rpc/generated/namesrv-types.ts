@@ -35,6 +35,8 @@ export interface RegisterRequest {
   readonly topics: readonly TopicEntry[]
   /** The name that people give the whole installation. */
   readonly cluster: string
+  /** Equal for all groups that record the same broker groups. Absent unless the group has joined a cluster. */
+  readonly directoryDigest?: string
 }
 
 export interface TopicEntry {
@@ -66,6 +68,8 @@ export interface BrokerGroup {
   readonly topicCount: number
   /** The name of the installation that the group belongs to. */
   readonly cluster: string
+  /** As in RegisterRequest. */
+  readonly directoryDigest?: string
 }
 
 export interface MemberLiveness {
