@@ -13,6 +13,7 @@ export function ledgerRules(): AccessRules {
     SERVICE,
     {
       Read: { requires: (request) => [onLedger(request.ledger, 'Sub')] },
+      ReadPage: { requires: (request) => [onLedger(request.ledger, 'Sub')] },
       Status: { requires: (request) => [onLedger(request.ledger, 'Pub', 'Sub', 'Get')] },
       CreateLedger: { requires: ({ name }) => [onLedger(name, 'Create')], change: ledger },
       DeleteLedger: { requires: ({ name }) => [onLedger(name, 'Delete')], change: ledger },

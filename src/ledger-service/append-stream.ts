@@ -5,7 +5,7 @@
  * Promise: entries stand in the ledger in the order of their requests. So what failed is sent again only when nothing
  * that was sent after it may have happened without it: what surely did not happen, when all behind it surely did
  * not; what has a key and an unknown outcome, also when what is unknown behind it was asked of the same leader in
- * the same term.
+ * the same term. Requests for a ledger of another broker group are sent one command at a time.
  */
 import { bufferPool } from '../base/buffer-pool.ts'
 import { BrokerError } from '../base/errors.ts'
@@ -26,12 +26,21 @@ const LEADER_WAIT_MS = 200
 /** What a request ends with. */
 export type AppendOutcome = LedgerAnswer | BrokerError
 
+/** Appends of one stream to ledgers that may be in other broker groups. */
+export interface RemoteAppends {
+  covers(ledger: string): boolean
+  /** Appends the requests, all of one ledger, as one command. It retries by itself: a `BrokerError` is final. */
+  append(cuts: readonly CutAppend[], dueMono: number): Promise<LedgerAnswer>
+}
+
 export interface AppendStreamOptions {
   /**
    * Asks the leader of a term once, in the order of the calls. Throws `BrokerError`; outcome `none` only if nothing
    * happened.
    */
   readonly askOnce: (request: LedgerRequest, remainingMs: number, term: number) => Promise<LedgerAnswer>
+  /** The way to ledgers that this member does not hold. */
+  readonly remote?: RemoteAppends | undefined
   /** The newest term that is known. */
   readonly term: () => number
   /** Resolves at the next change of leadership, or after so many milliseconds. */
@@ -73,7 +82,7 @@ export class AppendStream {
   #openBytes = 0
   #turnScheduled = false
   /** `holding`: something has to be sent again, so nothing new is sent until all that was sent has ended. */
-  #state: 'open' | 'holding' | 'recovering' = 'open'
+  #state: 'open' | 'holding' | 'recovering' | 'remote' = 'open'
   /** Groups that may be sent again, and what they failed with. */
   readonly #kept = new Map<Group, BrokerError>()
   #wakeReader: () => void = () => undefined
@@ -138,7 +147,38 @@ export class AppendStream {
     this.#report()
     if (this.#state === 'holding' && this.#sent.every((group) => group.settled)) void this.#recover()
     if (this.#state !== 'open') return
-    for (let group = this.#nextGroup(); group !== undefined; group = this.#nextGroup()) this.#send(group)
+    const { remote } = this.#options
+    for (;;) {
+      const isRemote = remote?.covers(this.#waiting[0]?.cut?.ledger ?? '') === true
+      if (isRemote && this.#sent.length > 0) return
+      const group = this.#nextGroup()
+      if (group === undefined) return
+      if (isRemote) return void this.#sendRemote(remote, group)
+      this.#send(group)
+    }
+  }
+
+  async #sendRemote(remote: RemoteAppends, group: Group): Promise<void> {
+    this.#state = 'remote'
+    await this.#askRemote(remote, group)
+    this.#state = 'open'
+    this.#later()
+  }
+
+  async #askRemote(remote: RemoteAppends, group: Group): Promise<void> {
+    const { requests } = group
+    try {
+      const cuts = requests.flatMap(({ cut }) => cut ?? [])
+      this.#answered(group, await remote.append(cuts, requests[0]?.dueMono ?? 0))
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error
+      // Some of the requests may fit although all of them together do not.
+      const isSplit = requests.length > 1 && error.code === 'LIMIT_REACHED' && error.outcome === 'none'
+      for (const request of requests) {
+        if (isSplit) await this.#askRemote(remote, { ...group, requests: [request] })
+        else request.outcome = error
+      }
+    }
   }
 
   #report(): void {

@@ -24,6 +24,7 @@ import type {
   AppendStreamResponse,
   LedgerCalls,
   LedgerStatus,
+  ReadPageResponse,
   ReadRequest,
   ReadResponse,
   RetentionMessage,
@@ -33,7 +34,7 @@ import { callsOf, codecOf } from '../rpc/protos.ts'
 import type { BidiStream, CallContext, Flow, Method } from '../rpc/service.ts'
 import { failureOf } from '../rpc/status.ts'
 import { type TypedHandlers, unaryMethod } from '../rpc/typed-service.ts'
-import { type AppendOutcome, AppendStream } from './append-stream.ts'
+import { type AppendOutcome, AppendStream, type RemoteAppends } from './append-stream.ts'
 import { bodyOf, cutAppend } from './cut-append.ts'
 import { EntryReader } from './entry-reader.ts'
 import type { LedgerAnswer, LedgerHead, LedgerRequest } from './leader-calls.ts'
@@ -46,6 +47,8 @@ import { TailWatch } from './tail-watch.ts'
 
 const SERVICE = 'dledger.v1.Ledger'
 const READ_WAIT_MS_MAX = 10_000
+/** How long `ReadPage` waits for an append. */
+const PAGE_WAIT_MS = 3_000
 
 const requests = codecOf<ReadRequest>('dledger.v1.ReadRequest')
 const reads = codecOf<ReadResponse>('dledger.v1.ReadResponse')
@@ -71,6 +74,7 @@ export interface LedgerServiceOptions {
   readonly schedule?: (run: () => void) => void
 }
 
+type Caller = Pick<CallContext, 'deadlineMono' | 'signal'>
 type UnaryCalls = Omit<LedgerCalls, 'Append' | 'AppendStream' | 'Read'>
 
 export class LedgerService {
@@ -97,8 +101,14 @@ export class LedgerService {
     this.#watch.changed(ids)
   }
 
-  /** The methods for the client port. */
-  methods(): readonly Method[] {
+  /** Whether this group has the ledger, as of all acknowledged changes. */
+  async holds(context: Caller, name: string): Promise<boolean> {
+    await this.#catchUp(context)
+    return this.#options.view.ledger(name) !== undefined
+  }
+
+  /** The methods for this group's ledgers. `remoteOf` gives an append stream its way to other groups. */
+  methods(remoteOf?: (context: CallContext) => RemoteAppends): readonly Method[] {
     const handlers = this.#handlers()
     return Object.entries(callsOf(SERVICE)).map(([name, call]): Method => {
       const { path } = call
@@ -106,7 +116,11 @@ export class LedgerService {
         case 'Append':
           return { type: 'unary', path, handle: (context, bytes) => told(this.#append(context, bytes)) }
         case 'AppendStream':
-          return { type: 'bidi', path, handle: (_context, stream) => this.#appendStream(stream) }
+          return {
+            type: 'bidi',
+            path,
+            handle: (context, stream) => this.#appendStream(stream, remoteOf?.(context)),
+          }
         case 'Read':
           return {
             type: 'flow',
@@ -130,6 +144,7 @@ export class LedgerService {
         else throw new BrokerError('BAD_REQUEST', 'say which member is to come or to go')
         return members.List(context, {})
       },
+      ReadPage: (context, request) => this.#readPage(context, request),
       Status: async (context, { ledger, stale }) => {
         if (!stale) await this.#catchUp(context)
         return this.#status(view.ledger(ledger) ?? ledgerMissing(ledger))
@@ -162,9 +177,10 @@ export class LedgerService {
     return appends.encode(appendResponse(await this.#ask(context, request, cut.key !== null)))
   }
 
-  #appendStream(stream: BidiStream): Promise<void> {
+  #appendStream(stream: BidiStream, remote: RemoteAppends | undefined): Promise<void> {
     const { clock, cluster, schedule, budget } = this.#options
     const streaming = new AppendStream(stream, {
+      remote,
       askOnce: (request, remainingMs, term) => this.#askOnce(request, remainingMs, term),
       term: () => this.#options.leadership().term,
       leaderChange: async (ms) => {
@@ -217,13 +233,37 @@ export class LedgerService {
     }
   }
 
+  async #readPage(context: CallContext, request: ReadRequest): Promise<ReadPageResponse> {
+    const { view, budget, clock } = this.#options
+    const done = new AbortController()
+    let entries: ReadResponse['entries'] = []
+    const send = (bytes: Uint8Array): Promise<boolean> => {
+      entries = reads.decode(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)).entries
+      return Promise.resolve(false)
+    }
+    this.#reads.enter(0)
+    let cancelTimer: (() => void) | undefined
+    try {
+      if (!request.stale) await this.#catchUp(context)
+      const ledger = view.ledger(request.ledger) ?? ledgerMissing(request.ledger)
+      const memory = budget?.replyMemory(context.signal)
+      if (request.follow) cancelTimer = clock.timer(PAGE_WAIT_MS, () => done.abort())
+      const options = { view, reader: this.#reader, watch: this.#watch, codec: reads, memory }
+      await readStream(options, request, { over: done.signal, send })
+      return { entries, lastIndex: ledger.nextIndex - 1, ledgerId: ledger.id }
+    } finally {
+      cancelTimer?.()
+      this.#reads.leave(0)
+    }
+  }
+
   /** After it this member knows everything that was acknowledged before. */
-  async #catchUp(context: CallContext): Promise<void> {
+  async #catchUp(context: Caller): Promise<void> {
     const { index } = await this.#ask(context, { type: 'confirm', byteLength: 0 }, true)
     await this.#waitApplied(context, index)
   }
 
-  async #waitApplied(context: CallContext, index: LogIndex): Promise<void> {
+  async #waitApplied(context: Caller, index: LogIndex): Promise<void> {
     const { clock, log } = this.#options
     const patience = new Deadline(clock, clock.mono() + READ_WAIT_MS_MAX, context.signal)
     try {
@@ -240,7 +280,7 @@ export class LedgerService {
   }
 
   /** Asks the leader, and again as long as nothing happened, or if that does no harm. */
-  async #ask(context: CallContext, request: LedgerRequest, repeatable: boolean): Promise<LedgerAnswer> {
+  async #ask(context: Caller, request: LedgerRequest, repeatable: boolean): Promise<LedgerAnswer> {
     const { clock } = this.#options
     const patience = new Deadline(clock, dueMonoOf(context.deadlineMono, clock.mono()))
     try {
@@ -274,7 +314,7 @@ export class LedgerService {
 const NEVER_ABORTED = new AbortController().signal
 
 /** A failure of the promise as the end of its call. */
-async function told<T>(promise: Promise<T>): Promise<T> {
+export async function told<T>(promise: Promise<T>): Promise<T> {
   try {
     return await promise
   } catch (error) {

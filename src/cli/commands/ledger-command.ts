@@ -26,7 +26,11 @@ const EXAMPLES = `Examples:
 const CALL_MS = 15_000
 const BYTE_UNITS = { KiB: 1024, MiB: 1024 ** 2, GiB: 1024 ** 3, TiB: 1024 ** 4 } as const
 
-interface CreateOptions extends CommonOptions {
+interface GroupOptions extends CommonOptions {
+  readonly brokerGroup?: string
+}
+
+interface CreateOptions extends GroupOptions {
   readonly entries: number
   readonly bytes: number
   readonly age: number
@@ -87,11 +91,19 @@ async function create(name: string, options: CreateOptions): Promise<void> {
   const whenFull = options.dropOldest === true ? WhenFull.WHEN_FULL_DROP_OLDEST : WhenFull.WHEN_FULL_REFUSE
   const retention = { entriesMax: options.entries, bytesMax: options.bytes, ageMsMax: options.age, whenFull }
   const made = await withLedgers(options, async (client) => {
-    await client.call('CreateLedger', { name, retention }, { timeoutMs: CALL_MS })
+    await client.call('CreateLedger', { name, retention, ...groupOf(options) }, { timeoutMs: CALL_MS })
     return client.call('Status', { ledger: name }, { timeoutMs: CALL_MS })
   })
   if (options.json === true) say(JSON.stringify(made))
-  else say(`Made ledger ${name}: it keeps ${retentionText(made)}.`)
+  else say(`Made ledger ${name}${placeText(made)}: it keeps ${retentionText(made)}.`)
+}
+
+function groupOf({ brokerGroup }: GroupOptions): { brokerGroup?: string } {
+  return brokerGroup === undefined ? {} : { brokerGroup }
+}
+
+function placeText({ brokerGroup }: LedgerStatus): string {
+  return brokerGroup === undefined ? '' : ` in broker group ${brokerGroup}`
 }
 
 function retentionText({ retention }: LedgerStatus): string {
@@ -110,9 +122,9 @@ function sizeText(size: number): string {
   return `${size} bytes`
 }
 
-async function list(options: CommonOptions): Promise<void> {
+async function list(options: GroupOptions): Promise<void> {
   const { ledgers } = await withLedgers(options, (client) =>
-    client.call('ListLedgers', {}, { timeoutMs: CALL_MS }),
+    client.call('ListLedgers', groupOf(options), { timeoutMs: CALL_MS }),
   )
   if (options.json === true) say(JSON.stringify({ ledgers }))
   else if (ledgers.length === 0)
@@ -121,9 +133,11 @@ async function list(options: CommonOptions): Promise<void> {
 }
 
 function ledgerTable(ledgers: readonly LedgerStatus[]): string {
+  const group = { head: 'BROKER GROUP', worth: 8, cell: (ledger: LedgerStatus) => ledger.brokerGroup ?? '' }
   return tableText(
     [
       { head: 'LEDGER', worth: 9, cell: (ledger) => ledger.name },
+      ...(ledgers.some(({ brokerGroup }) => brokerGroup !== undefined) ? [group] : []),
       { head: 'FIRST', worth: 7, right: true, cell: (ledger) => String(ledger.firstIndex) },
       { head: 'LAST', worth: 8, right: true, cell: (ledger) => String(ledger.lastIndex) },
       { head: 'ENTRIES', worth: 6, right: true, cell: (ledger) => String(ledger.entries) },
@@ -145,7 +159,7 @@ async function status(name: string, options: CommonOptions): Promise<void> {
   }
   const { firstIndex, lastIndex, entries, bytes: size, leaderId, term } = ledger
   const range = entries === 0 ? `none, the next is ${lastIndex + 1}` : `${firstIndex} to ${lastIndex}`
-  say(`Ledger ${name}: ${entries} entries (${range}), ${size} bytes.`)
+  say(`Ledger ${name}${placeText(ledger)}: ${entries} entries (${range}), ${size} bytes.`)
   say(`It keeps ${retentionText(ledger)}. Member ${leaderId} leads in term ${term}.`)
 }
 
