@@ -19,6 +19,7 @@ import type {
   RetentionStatus,
 } from '../../rpc/generated/admin-types.ts'
 import type { Draft } from '../../rpc/draft.ts'
+import { catalogSummary, type LinkState, recordedGroups } from './describe-cluster.ts'
 import { fallbackNotes } from './peer-notes.ts'
 import type { Overload } from './overload.ts'
 import type { LogStore } from '../../dledger/log/log-store.ts'
@@ -37,6 +38,7 @@ export interface MemberFacts {
   readonly indexBehind: number
   readonly jobs: readonly JobHealth[]
   readonly members: KnownMembers
+  readonly links: LinkState
   readonly overload: Overload
   readonly connected: (peer: NodeId) => boolean
   /** Why a peer is refused or refuses this member; empty if neither. */
@@ -65,6 +67,7 @@ export function describeMember(facts: MemberFacts): Draft<MemberStatus> {
   const { descriptorLimit } = facts.overload.connections
   const { freeBytes, totalBytes } = broker.diskGuard.space
   const peers = peerStates(facts)
+  const brokerGroups = recordedGroups(facts.links)
   return {
     clusterId: storage.identity.identity.clusterId,
     group: config.group,
@@ -110,6 +113,8 @@ export function describeMember(facts: MemberFacts): Draft<MemberStatus> {
     nameServerFailures: facts.nameServerFailures,
     securityNotes: [...facts.securityNotes, ...fallbackNotes(facts.securityModes.peerTlsMode, peers)],
     ...facts.securityModes,
+    brokerGroups,
+    ...(brokerGroups.length > 0 && broker.ledger.leading ? { catalog: catalogSummary(broker.machine) } : {}),
   }
 }
 

@@ -3,6 +3,7 @@ import { logIndex } from '../../base/brand.ts'
 import { groupLags } from '../../broker/consume/group-lags.ts'
 import { ALL_GROUPS, NO_LOSSES } from '../../broker/machine/retention/losses.ts'
 import type { Family } from '../../observe/prometheus.ts'
+import { clusterFamilies } from './describe-cluster.ts'
 import type { MemberFacts } from './describe-member.ts'
 
 const ROLES: Readonly<Record<string, number>> = { preCandidate: 1, candidate: 1, follower: 2, leader: 3 }
@@ -12,6 +13,7 @@ export function memberMetrics(facts: MemberFacts): readonly Family[] {
   return [
     ...raftGauges(facts),
     ...peerGauges(facts),
+    ...clusterFamilies(facts.links),
     ...logFamilies(facts),
     ...queueGauges(facts),
     ...conditionFamilies(facts),

@@ -1,6 +1,7 @@
 /** What a member tells the name servers. */
 import { PROGRAM_VERSION } from '../../observe/version.ts'
 import type { RegisterRequest } from '../../rpc/generated/namesrv-types.ts'
+import { directoryDigest } from './describe-cluster.ts'
 import type { MemberFacts } from './describe-member.ts'
 
 /** The group as this member knows it, and the topics if it leads. */
@@ -9,6 +10,7 @@ export function registration({ config, members, storage, broker }: MemberFacts):
   const { leader, term } = broker.ledger.role
   // Also before it serves: name servers take the newest leader's word, and each topic it still applies pokes.
   const topics = leader === id ? [...broker.machine.topics()] : []
+  const directory = broker.machine.brokerGroups
   return {
     clusterId: storage.identity.identity.clusterId,
     group,
@@ -27,5 +29,6 @@ export function registration({ config, members, storage, broker }: MemberFacts):
       queueCount: queues.length,
     })),
     cluster,
+    ...(directory.groups.size === 0 ? {} : { directoryDigest: directoryDigest(directory) }),
   }
 }

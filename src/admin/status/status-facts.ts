@@ -58,6 +58,8 @@ export type Verdict = (typeof VERDICTS)[number]
 export interface GroupVerdict {
   readonly group: string
   readonly clusterId: string
+  /** `active` or `draining`. Absent unless the group belongs to a cluster. */
+  readonly state?: string
   readonly verdict: Verdict
   /** One line: how many members, how many may fail, who leads. */
   readonly summary: string

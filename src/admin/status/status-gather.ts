@@ -29,7 +29,7 @@ interface Place {
 interface Listing {
   readonly group: string
   readonly clusterId: string
-  /** `undefined` for the list of a name server. */
+  /** `undefined` for the list of a name server or of another group. */
   readonly source: MemberStatus | undefined
   readonly places: readonly Place[]
 }
@@ -43,7 +43,7 @@ interface Answer {
   readonly denied?: Denial | undefined
 }
 
-/** All groups that the entry points know, or one nameless group of the entry points if nobody answers. */
+/** All groups that the entry points know or their cluster records, or one nameless group of the entry points if nobody answers. */
 export async function gather(entries: readonly string[], ask: Ask): Promise<readonly GroupFacts[]> {
   const answers = await Promise.all(entries.map((address) => askEntry(address, ask)))
   const named = answers.flatMap(listingsIn)
@@ -52,14 +52,18 @@ export async function gather(entries: readonly string[], ask: Ask): Promise<read
     named.some(
       (one) => one.group === group && (one.clusterId === clusterId || supersedes(clusterId, one.clusterId)),
     )
-  const wanted = (): Listing[] => answers.flatMap(listingsIn).filter(isWanted)
-  for (let round = 0; round < ROUNDS_MAX; round++) {
-    const missing = wanted().flatMap((listing) =>
-      listing.places
-        .filter((place) => answerOf(answers, listing, place) === undefined)
-        .map(({ endpoint }) => endpoint),
-    )
-    answers.push(...(await Promise.all([...new Set(missing)].map((address) => askMember(address, ask)))))
+  const recorded: Listing[] = []
+  const wanted = (): Listing[] => [...recorded, ...answers.flatMap(listingsIn).filter(isWanted)]
+  // A group's directory is read only after its members have answered, because one that lags may list a removed group.
+  for (let hop = 0; hop < ROUNDS_MAX; hop++) {
+    await askListed(wanted, answers, ask)
+    const countBefore = recorded.length
+    for (const listing of currentListings(wanted(), answers).flatMap(recordedIn)) {
+      if (isWanted(listing)) continue
+      named.push(listing)
+      recorded.push(listing)
+    }
+    if (recorded.length === countBefore) break
   }
   const listings = currentListings(wanted(), answers)
   if (listings.length === 0) {
@@ -90,6 +94,30 @@ export async function gather(entries: readonly string[], ask: Ask): Promise<read
         : [],
     ),
     failedEndpoints,
+  }))
+}
+
+/** Adds the answers of all listed members that have not been asked. */
+async function askListed(listings: () => readonly Listing[], answers: Answer[], ask: Ask): Promise<void> {
+  for (let round = 0; round < ROUNDS_MAX; round++) {
+    const missing = listings().flatMap((listing) =>
+      listing.places
+        .filter((place) => answerOf(answers, listing, place) === undefined)
+        .map(({ endpoint }) => endpoint),
+    )
+    answers.push(...(await Promise.all([...new Set(missing)].map((address) => askMember(address, ask)))))
+  }
+}
+
+/** The groups in the directory of a listing's source. */
+function recordedIn({ source }: Listing): Listing[] {
+  return (source?.brokerGroups ?? []).map(({ name, clusterId, members }) => ({
+    group: name,
+    clusterId,
+    source: undefined,
+    places: members
+      .map(({ id, clientEndpoint }) => ({ id, endpoint: clientEndpoint }))
+      .sort((a, b) => a.id - b.id),
   }))
 }
 

@@ -8,7 +8,7 @@ import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/c
 import { openStatusClient } from './status-client.ts'
 import { gather } from '../../admin/status/status-gather.ts'
 import { type GroupVerdict, VERDICTS, worstOf } from '../../admin/status/status-facts.ts'
-import { judgeGroup } from '../../admin/status/status-verdict.ts'
+import { judgeCluster } from '../../admin/status/cluster-verdict.ts'
 import { statusJson, statusText } from './status-render.ts'
 import { CLEAR_SCREEN, dim, note, paintVerdict, say, terminalWidth } from '../output/terminal.ts'
 
@@ -26,6 +26,7 @@ With --wait: 0 when the verdict is reached, otherwise the code of the last verdi
 `
 
 interface StatusOptions extends CommonOptions {
+  readonly brokerGroup?: string
   readonly watch?: number | true
   readonly wait?: 'healthy' | 'degraded'
 }
@@ -51,11 +52,16 @@ async function status(options: StatusOptions): Promise<number> {
   const commands = { cli: cliCommand(), ...(given ? {} : { dev: devCommand() }) }
   const seconds = options.watch === true ? 1 : (options.watch ?? 0)
   const ask = openStatusClient()
-  const check = async (): Promise<GroupVerdict[]> =>
-    (await gather(addresses, ask)).map((facts) =>
-      // The default endpoints are guesses, so it is no problem if some of them do not answer.
-      judgeGroup(given ? facts : { ...facts, failedEndpoints: [] }, commands),
+  const check = async (): Promise<GroupVerdict[]> => {
+    const found = await gather(addresses, ask)
+    // The default endpoints are guesses, so it is no problem if some of them do not answer.
+    const all = judgeCluster(
+      given ? found : found.map((facts) => ({ ...facts, failedEndpoints: [] })),
+      commands,
     )
+    const named = all.filter(({ group }) => group === options.brokerGroup)
+    return named.length > 0 ? named : all
+  }
   try {
     if (options.wait !== undefined) {
       const timeoutMs = options.timeout ?? WAIT_MS_DEFAULT

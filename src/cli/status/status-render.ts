@@ -19,7 +19,21 @@ export type Paint = (verdict: Verdict, text: string) => string
 
 /** The whole answer as text, without a line break at its end. */
 export function statusText(groups: readonly GroupVerdict[], paint: Paint, width?: number): string {
-  return groups.map((group) => groupText(group, paint, width)).join('\n\n')
+  return [...clusterLines(groups, paint), ...groups.map((group) => groupText(group, paint, width))].join(
+    '\n\n',
+  )
+}
+
+/** A headline if several groups have joined, so that a group in trouble is not overlooked among the others. */
+function clusterLines(groups: readonly GroupVerdict[], paint: Paint): string[] {
+  const joined = groups.filter(({ state }) => state !== undefined)
+  if (joined.length < 2) return []
+  const healthy = joined.filter(({ verdict }) => verdict === 'healthy').length
+  const remarks = joined.flatMap(({ group, verdict, state }) => [
+    ...(verdict === 'healthy' ? [] : [`; ${group}: ${paint(verdict, verdict.toUpperCase())}`]),
+    ...(state === 'draining' ? [`; ${group}: draining`] : []),
+  ])
+  return [`Cluster: ${healthy} of ${joined.length} broker groups healthy${remarks.join('')}.`]
 }
 
 function groupText(group: GroupVerdict, paint: Paint, width: number | undefined): string {
@@ -144,7 +158,7 @@ export function statusJson(groups: readonly GroupVerdict[]): object {
 function memberJson(member: MemberFacts, committed: number): object {
   const { id, endpoint, status, error, denied } = member
   if (status === undefined) return { id, endpoint, role: 'unreachable', error, denied }
-  const { members, digests, ...facts } = status
+  const { members, digests, catalog: _catalog, ...facts } = status
   return {
     ...facts,
     id,

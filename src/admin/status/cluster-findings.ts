@@ -1,0 +1,204 @@
+/** Compares the joined broker groups with each other: missing groups, broken links between groups, and drift. Pure. */
+import type { CatalogSummary, MemberStatus, TopicPlacementSummary } from '../../rpc/generated/admin-types.ts'
+import { type Finding, type GroupVerdict, runbook } from './status-facts.ts'
+
+/** Findings of one kind beyond this number are only counted. */
+const NAMED_MAX = 5
+
+/** What the comparison adds to one group's verdict. */
+export interface ClusterFindings {
+  /** They make a healthy group degraded. */
+  readonly faults: readonly Finding[]
+  readonly warnings: readonly Finding[]
+}
+
+/** The state of the leader, or else that of the member that has applied most. */
+export function newestState({ members, leaderId }: GroupVerdict): MemberStatus | undefined {
+  const states = members.flatMap(({ status }) => status ?? [])
+  return (
+    states.find(({ id }) => id === leaderId) ?? states.toSorted((a, b) => b.appliedIndex - a.appliedIndex)[0]
+  )
+}
+
+/** The groups that answer and have `group` in their directory, which may include itself. */
+export function recordersOf(group: GroupVerdict, all: readonly GroupVerdict[]): GroupVerdict[] {
+  const isIt = (clusterId: string): boolean => group.clusterId === '' || group.clusterId === clusterId
+  return all.filter((other) =>
+    newestState(other)?.brokerGroups.some(({ name, clusterId }) => name === group.group && isIt(clusterId)),
+  )
+}
+
+/** The findings about `group`; none if it has not joined and nobody records it. `cli` starts the CLI. */
+export function clusterFindings(
+  group: GroupVerdict,
+  all: readonly GroupVerdict[],
+  cli: string,
+): ClusterFindings {
+  const others = recordersOf(group, all).filter((other) => other !== group)
+  const state = newestState(group)
+  if (state === undefined)
+    return { faults: others.length === 0 ? [] : downFindings(group, cli), warnings: [] }
+  const catalogs = others.flatMap((other) => {
+    const catalog = newestState(other)?.catalog
+    return catalog == null ? [] : [{ name: other.group, catalog }]
+  })
+  const { catalog } = state
+  const isDraining = state.brokerGroups.some(
+    ({ name, state }) => name === group.group && state === 'draining',
+  )
+  const draining = {
+    reason: 'the group is draining: it takes no new messages',
+    advice: `follow the progress with "${cli} cluster drain ${group.group}", then remove the group (${runbook('draining-group')})`,
+  }
+  return {
+    faults: [
+      ...linkFindings(group, all),
+      ...limited(directoryFindings(group, state, all, cli)),
+      ...(catalog == null ? [] : limited(topicFindings(catalog, catalogs))),
+    ],
+    warnings: [
+      ...(isDraining ? [draining] : []),
+      ...(catalog == null ? [] : settingFindings(catalog, catalogs, cli)),
+    ],
+  }
+}
+
+function downFindings({ group, members }: GroupVerdict, cli: string): Finding[] {
+  if (members.some(({ denied }) => denied !== undefined)) return []
+  return [
+    {
+      reason:
+        'the cluster records this group: its messages, ordered keys and ledgers are unavailable until it returns',
+      advice: `if the group is lost for good, remove it: ${cli} cluster remove ${group} --force --accept-data-loss (${runbook('broker-group-down')})`,
+    },
+  ]
+}
+
+/** A group without a leader is unavailable to everybody, which its own verdict explains. */
+function linkFindings({ group, members }: GroupVerdict, all: readonly GroupVerdict[]): Finding[] {
+  return all.flatMap((other) => {
+    if (other.group === group || other.leaderId === 0) return []
+    const ids = members
+      .filter(({ status }) =>
+        status?.brokerGroups.some(
+          ({ name, clusterId, available }) =>
+            name === other.group && clusterId === other.clusterId && !available,
+        ),
+      )
+      .map(({ id }) => id)
+    if (ids.length === 0) return []
+    return {
+      reason: `member${ids.length === 1 ? '' : 's'} ${ids.join(', ')} cannot reach group ${other.group}, which has a leader`,
+      advice: `check the network and peerTls between the peer ports of ${group} and ${other.group} (${runbook('groups-cut-off-from-each-other')})`,
+    }
+  })
+}
+
+function directoryFindings(
+  group: GroupVerdict,
+  state: MemberStatus,
+  all: readonly GroupVerdict[],
+  cli: string,
+): Finding[] {
+  const advice = `repeat the "${cli} cluster" command that was interrupted: join, drain or remove (${runbook('drift-between-groups')})`
+  const own = new Map(state.brokerGroups.map((one) => [one.name, one]))
+  const recorders = recordersOf(group, all)
+  return all.flatMap((other): Finding[] => {
+    const theirs = newestState(other)?.brokerGroups
+    if (other === group || theirs === undefined) return []
+    const record = own.get(other.group)
+    if (!recorders.includes(other)) {
+      if (record?.clusterId !== other.clusterId) return []
+      return [{ reason: `this group records group ${other.group}, which does not record it`, advice }]
+    }
+    return theirs.flatMap(({ name, clusterId, state: theirState }) => {
+      const ours = own.get(name)
+      if (ours === undefined)
+        return { reason: `group ${other.group} records group ${name}, and this group does not`, advice }
+      if (ours.clusterId !== clusterId) {
+        return {
+          reason: `group ${name} has the cluster id "${ours.clusterId}" here and "${clusterId}" in group ${other.group}`,
+          advice,
+        }
+      }
+      if (ours.state === theirState) return []
+      return {
+        reason: `group ${name} is ${ours.state} here and ${theirState} in group ${other.group}`,
+        advice,
+      }
+    })
+  })
+}
+
+interface NamedCatalog {
+  readonly name: string
+  readonly catalog: CatalogSummary
+}
+
+function topicFindings(own: CatalogSummary, others: readonly NamedCatalog[]): Finding[] {
+  const see = runbook('drift-between-groups')
+  const repeat = `unless a change is still running, repeat the topic or cluster command that was interrupted (${see})`
+  const findings: Finding[] = own.topics
+    .filter(({ nextPlacement }) => nextPlacement.length > 0)
+    .map(({ name, placement, nextPlacement }) => ({
+      reason: `the placement of topic "${name}" is changing from ${placement.join(', ')} to ${nextPlacement.join(', ')}: sends of the keys that move are refused`,
+      advice: repeat,
+    }))
+  for (const { name: other, catalog } of others) {
+    const theirs = new Map(catalog.topics.map((topic) => [topic.name, topic]))
+    for (const topic of own.topics) {
+      const copy = theirs.get(topic.name)
+      const subject = `topic "${topic.name}"`
+      if (copy === undefined) {
+        if (!topic.placement.includes(other)) continue
+        findings.push({
+          reason: `${subject} is placed on group ${other}, which does not have it`,
+          advice: repeat,
+        })
+      } else if (copy.messageType !== topic.messageType) {
+        const advice = `delete the topic in the groups where its type is wrong, and create it again (${see})`
+        findings.push({ reason: `${subject} has another message type in group ${other}`, advice })
+      } else if (placementText(copy) !== placementText(topic)) {
+        const reason = `${subject} has ${placementText(topic)} here and ${placementText(copy)} in group ${other}`
+        findings.push({ reason, advice: repeat })
+      }
+    }
+  }
+  return findings
+}
+
+function placementText({ placement, placementEpoch }: TopicPlacementSummary): string {
+  return placement.length === 0
+    ? 'no placement'
+    : `the placement ${placement.join(', ')} (epoch ${placementEpoch})`
+}
+
+/** These are warnings, because an operator may give named groups their own consumer groups and users. */
+function settingFindings(own: CatalogSummary, others: readonly NamedCatalog[], cli: string): Finding[] {
+  const advice = (noun: string): string =>
+    `unless that is intended, repeat the "${cli} ${noun}" command for all groups (${runbook('drift-between-groups')})`
+  const digests = new Map(own.consumerGroups.map(({ name, digest }) => [name, digest]))
+  const consumers = others.flatMap(({ name: other, catalog }) =>
+    catalog.consumerGroups
+      .filter(({ name, digest }) => (digests.get(name) ?? digest) !== digest)
+      .map(({ name }) => ({
+        reason: `consumer group "${name}" has other settings in group ${other}`,
+        advice: advice('group'),
+      })),
+  )
+  const users = others
+    .filter(({ catalog }) => catalog.usersDigest !== own.usersDigest)
+    .map(({ name }) => ({
+      reason: `users or policies differ from those of group ${name}`,
+      advice: advice('user" or "acl'),
+    }))
+  return [...limited(consumers), ...limited(users)]
+}
+
+function limited(findings: readonly Finding[]): readonly Finding[] {
+  if (findings.length <= NAMED_MAX) return findings
+  return [
+    ...findings.slice(0, NAMED_MAX),
+    { reason: `and ${findings.length - NAMED_MAX} more differences of this kind` },
+  ]
+}

@@ -1,0 +1,79 @@
+/** What a member of a joined group reports about the cluster: its directory, its links and its part of the catalog. */
+import { createHash } from 'node:crypto'
+import type { MachineView } from '../../broker/machine/view.ts'
+import type { Family } from '../../observe/prometheus.ts'
+import type { GroupLinks } from '../../routing/groups/api.ts'
+import type { CatalogSummary, RecordedGroup } from '../../rpc/generated/admin-types.ts'
+
+const DIGEST_DIGITS = 16
+
+export type LinkState = Pick<GroupLinks, 'directory' | 'isAvailable'>
+
+/** The directory by name, with the state of this member's link to each group. Empty unless the group has joined. */
+export function recordedGroups(links: LinkState): RecordedGroup[] {
+  return [...links.directory.groups.values()]
+    .sort((a, b) => (a.name < b.name ? -1 : 1))
+    .map(({ name, clusterId, state, members }) => ({
+      name,
+      clusterId,
+      state,
+      members: members.map(({ id, client }) => ({ id, clientEndpoint: client })),
+      available: links.isAvailable(name),
+    }))
+}
+
+/** What must agree between groups. Secrets are left out, because a digest would allow offline guessing. */
+export function catalogSummary(view: Pick<MachineView, 'topics' | 'groups' | 'users'>): CatalogSummary {
+  const users = view.users
+    .list()
+    .toSorted((a, b) => (a.name < b.name ? -1 : 1))
+    .map(({ name, type, isEnabled, entries }) => [name, type, isEnabled, entries.map(digestOf).sort()])
+  return {
+    topics: [...view.topics()].map(({ name, messageType, placement }) => ({
+      name,
+      messageType,
+      placementEpoch: placement?.epoch ?? 0,
+      placement: placement?.groups ?? [],
+      nextPlacement: placement?.next ?? [],
+    })),
+    consumerGroups: [...view.groups()].map(({ name, policy }) => ({ name, digest: digestOf(policy) })),
+    usersDigest: digestOf(users),
+  }
+}
+
+/** Identifies the set of recorded groups, so that name servers show which groups form one cluster. */
+export function directoryDigest({ groups }: LinkState['directory']): string {
+  return digestOf([...groups.keys()].sort().map((name) => [name, groups.get(name)?.clusterId]))
+}
+
+/** Independent of the order of keys, which can differ between an applied row and a restored one. */
+function digestOf(value: unknown): string {
+  const sorted = (_key: string, one: unknown): unknown =>
+    typeof one === 'object' && one !== null && !Array.isArray(one)
+      ? Object.fromEntries(
+          Object.entries(one)
+            .filter(([, field]) => field !== false)
+            .sort(([a], [b]) => (a < b ? -1 : 1)),
+        )
+      : one
+  return createHash('sha256').update(JSON.stringify(value, sorted)).digest('hex').slice(0, DIGEST_DIGITS)
+}
+
+/** One sample for each recorded group. */
+export function clusterFamilies(links: LinkState): Family[] {
+  const groups = recordedGroups(links)
+  const gauge = (name: string, help: string, holds: (group: RecordedGroup) => boolean): Family => ({
+    type: 'gauge',
+    name: `rocketmq_dledger_broker_group_${name}`,
+    help,
+    samples: groups.map((group) => ({ labels: { broker_group: group.name }, value: Number(holds(group)) })),
+  })
+  return [
+    gauge(
+      'available',
+      'Whether this member reaches the leader of a broker group.',
+      ({ available }) => available,
+    ),
+    gauge('draining', 'Whether a broker group is draining.', ({ state }) => state === 'draining'),
+  ]
+}
