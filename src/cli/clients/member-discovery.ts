@@ -2,7 +2,9 @@
 import { BrokerError } from '../../base/errors.ts'
 import { describeError } from '../../client/error-description.ts'
 import { openCliClient } from './connections.ts'
+import type { AdminCalls, MemberStatus } from '../../rpc/generated/admin-types.ts'
 import type { BrokerGroup, NameServerCalls } from '../../rpc/generated/namesrv-types.ts'
+import { REGISTER_EVERY_MS } from '../../namesrv/client.ts'
 import { UsageError } from '../exit-codes.ts'
 
 const NAME_SERVER_MS_MAX = 5_000
@@ -74,16 +76,60 @@ export async function probeMember(address: string, signal: AbortSignal): Promise
   }
 }
 
-/** The client addresses of a broker group, from the first name server that knows it. Throws `BrokerError`. */
+/** The client addresses of the named group, from the first of these members that knows it. Throws `BrokerError`. */
+export async function membersThrough(
+  addresses: readonly string[],
+  groupName: string,
+): Promise<readonly string[]> {
+  let failure: unknown
+  for (const address of addresses) {
+    await using client = openCliClient<AdminCalls>({ service: 'dledger.v1.Admin', address })
+    try {
+      return recordedMembers(
+        await client.call('DescribeMember', {}, { timeoutMs: PROBES_MS_MAX }),
+        address,
+        groupName,
+      )
+    } catch (error) {
+      if (!(failure instanceof UsageError)) failure = error
+    }
+  }
+  throw failure
+}
+
+/** The client addresses of a group, as the member at `address` knows them. Throws `UsageError`. */
+export function recordedMembers(status: MemberStatus, address: string, groupName: string): readonly string[] {
+  if (status.group === groupName) {
+    return [address, ...status.members.filter(({ id }) => id !== status.id).map((one) => one.clientEndpoint)]
+  }
+  const group = status.brokerGroups.find(({ name }) => name === groupName)
+  if (group !== undefined) return group.members.map(({ clientEndpoint }) => clientEndpoint)
+  const names = status.brokerGroups.map(({ name }) => name).join(', ')
+  throw new UsageError(
+    names === ''
+      ? `${address} belongs to broker group ${status.group}, which has joined no cluster: to find "${groupName}", give --namesrv`
+      : `the cluster has no broker group "${groupName}", only ${names}`,
+  )
+}
+
+/**
+ * The client addresses of a broker group, from the first name server that knows it. If `anyGroup` will do and none is
+ * named, those of all groups of a cluster. Throws `BrokerError`.
+ */
 export async function discoverMembers(
   nameServers: readonly string[],
   groupName: string | undefined,
+  anyGroup = false,
 ): Promise<readonly string[]> {
   const done = new AbortController()
   const ask = async (address: string): Promise<readonly string[]> => {
     await using client = openCliClient<NameServerCalls>({ service: 'dledger.v1.NameServer', address })
     const options = { timeoutMs: NAME_SERVER_MS_MAX, signal: done.signal }
-    return membersOf((await client.call('DescribeCluster', {}, options)).groups, groupName)
+    const { groups } = await client.call('DescribeCluster', {}, options)
+    return (
+      (anyGroup && groupName === undefined ? clusterMembers(groups) : undefined) ??
+      membersOf(groups, groupName)
+    )
   }
   try {
     return await Promise.any(nameServers.map(ask))
@@ -126,6 +172,29 @@ export function membersOf(groups: readonly BrokerGroup[], groupName: string | un
   return chosen.members
     .toSorted((a, b) => Number(b.id === chosen.leaderId) - Number(a.id === chosen.leaderId))
     .map(({ clientEndpoint }) => clientEndpoint)
+}
+
+/**
+ * The client addresses of all groups if they form one cluster, otherwise `undefined`. The first member of every group
+ * comes before any second one, so that a group that is down delays a command by one probe.
+ */
+export function clusterMembers(groups: readonly BrokerGroup[]): readonly string[] | undefined {
+  const freshest = groups.toSorted((a, b) => silentMsOf(a) - silentMsOf(b))
+  const digest = freshest[0]?.directoryDigest
+  // A joined group that has stopped registering may have missed a change of the directory, such as its own removal.
+  const current = freshest.filter(
+    (group, at) =>
+      freshest.findIndex((one) => one.group === group.group) === at &&
+      (group.directoryDigest === undefined ||
+        group.directoryDigest === digest ||
+        silentMsOf(group) <= REGISTER_EVERY_MS),
+  )
+  if (digest === undefined || current.some(({ directoryDigest }) => directoryDigest !== digest))
+    return undefined
+  return current
+    .flatMap((group) => membersOf([group], undefined).map((address, rank) => ({ address, rank })))
+    .sort((a, b) => a.rank - b.rank)
+    .map(({ address }) => address)
 }
 
 function silentMsOf({ liveness }: BrokerGroup): number {

@@ -9,7 +9,8 @@ import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
 import { RealClock } from '../../store/real-clock.ts'
 import type { AdminClient } from '../clients/admin-client.ts'
 import { type ChildPlan, DevChildren, RESTART_MS } from './dev-children.ts'
-import type { DevDirectory } from './dev-directory.ts'
+import { type DevDirectory, foundedGroups } from './dev-directory.ts'
+import { runUntilDone } from './dev-join.ts'
 import { clientEndpoints, type DevShape, processesOf, TLS_FOLDER, USER_FILE } from './dev-plan.ts'
 import { endText, killLine, welcomeText } from './dev-texts.ts'
 import { awaitUser, writeUser } from './dev-user.ts'
@@ -29,7 +30,9 @@ export class DevCluster {
   readonly #children: DevChildren
   readonly #waiting = new Set<string>()
   readonly #lastRole = new Map<string, string>()
-  #leader = { id: 0, term: 0 }
+  /** By the index of the broker group. */
+  readonly #leaders = new Map<number, { readonly id: number; readonly term: number }>()
+  readonly #groupOf = new Map<string, number>()
   #welcomed = false
   #changed: () => void = () => {}
   #failed: (error: BrokerError) => void = () => {}
@@ -57,8 +60,11 @@ export class DevCluster {
   /** Starts all processes and says what runs. Rejects with `BrokerError` when one of them cannot start. */
   async start(): Promise<void> {
     const tls = await keptCertificate(join(this.#folder.path, TLS_FOLDER), [], Date.now())
-    const { founded = false, hasUsers = false } = this.#folder.load() ?? {}
-    const planned = this.#folder.prepare(this.#shape, (bootstrap) => processesOf(this.#shape, bootstrap))
+    const note = this.#folder.load()
+    const { founded = false, hasUsers = false } = note ?? {}
+    const { groups = 1 } = this.#shape
+    const planned = this.#folder.prepare(this.#shape, (...founding) => processesOf(this.#shape, ...founding))
+    for (const { name, group } of planned) if (group !== undefined) this.#groupOf.set(name, group)
     // Credentials that may be refused do not replace those that worked.
     if (this.#user !== undefined && !(hasUsers && existsSync(join(this.#folder.path, USER_FILE))))
       writeUser(this.#folder.path, this.#user)
@@ -69,10 +75,11 @@ export class DevCluster {
       () => `${[...this.#waiting].join(', ')} to open`,
     )
     await this.#until(
-      () => this.#leader.id !== 0,
+      () => this.#leaders.size === groups,
       () => 'the members to elect a leader',
     )
     if (this.#user !== undefined) await this.#logIn(this.#user, hasUsers)
+    if (groups > Math.max(1, foundedGroups(note))) await this.#join(groups)
     if (!founded) await this.#makeTopic()
     this.#folder.founded(this.#shape)
     this.#welcomed = true
@@ -83,7 +90,7 @@ export class DevCluster {
         folder: this.#folder.path,
         caPath: tls.caPath,
         topic: DEV_TOPIC,
-        leaderId: this.#leader.id,
+        leaderId: this.#leaders.get(0)?.id ?? 0,
         processes: [...this.#children.pids()].map(([name, pid]) => ({ name, pid })),
         ms: performance.now(),
         windows: WINDOWS,
@@ -119,12 +126,13 @@ export class DevCluster {
   }
 
   #roleChanged(name: string, pid: number, message: Extract<ChildMessage, { type: 'role' }>): void {
-    const { role, term, leaderId } = message
-    if (leaderId !== 0 && term >= this.#leader.term) this.#leader = { id: leaderId, term }
+    const { term, leaderId } = message
+    const group = this.#groupOf.get(name) ?? 0
+    if (leaderId !== 0 && term >= (this.#leaders.get(group)?.term ?? 0))
+      this.#leaders.set(group, { id: leaderId, term })
     const words = roleText(name, pid, message)
     if (this.#welcomed && this.#lastRole.get(name) !== words) tell(words)
     this.#lastRole.set(name, words)
-    if (role === 'leader' && term > this.#leader.term) this.#leader = { id: leaderId, term }
   }
 
   #ended(name: string, pid: number, code: number | null, signal: string | null): void {
@@ -179,6 +187,20 @@ export class DevCluster {
       done.abort()
     }
     writeUser(this.#folder.path, user)
+  }
+
+  async #join(groups: number): Promise<void> {
+    const endpoints = Array.from(
+      { length: groups },
+      (_, group) => clientEndpoints(this.#shape, group)[0],
+    ).join(',')
+    const done = new AbortController()
+    const joined = runUntilDone(['cluster', 'join', '-e', endpoints], this.#user, done.signal)
+    try {
+      await this.#told(Promise.race([joined, this.#failure]), () => 'the broker groups to join')
+    } finally {
+      done.abort()
+    }
   }
 
   async #makeTopic(): Promise<void> {

@@ -4,7 +4,7 @@ import { BrokerError } from '../../base/errors.ts'
 import { DEV_SHAPE, DevCluster } from './dev-cluster.ts'
 import { createPrivateFiles } from '../../store/private-files.ts'
 import { DevDirectory } from './dev-directory.ts'
-import { type DevShape, METRICS_PORT, portsOf } from './dev-plan.ts'
+import { DEV_GROUPS_MAX, type DevShape, METRICS_PORT, portsOf } from './dev-plan.ts'
 import { DEV_FOLDER } from '../options/endpoints.ts'
 import { mayReset } from './dev-reset.ts'
 import { chooseUser } from './dev-user.ts'
@@ -19,6 +19,7 @@ import { whole } from '../options/whole-option.ts'
 const EXAMPLES = `Examples:
   dledger dev                run a name server and three members, with data in ${DEV_FOLDER}
   dledger dev --nodes 1      run a single member
+  dledger dev --groups 2     run two joined broker groups, on the client ports 8081 to 8086
   dledger dev --port 18081   use the client ports 18081, 18082 and 18083
   dledger dev --auth         require credentials, starting with DLEDGER_ACCESS_KEY and DLEDGER_SECRET_KEY
   dledger dev --reset        delete the data and start a new cluster
@@ -30,6 +31,7 @@ const PARENT_WATCH_MS = 500
 
 interface DevOptions {
   readonly nodes?: number
+  readonly groups?: number
   readonly port: number
   readonly namesrvPort: number
   readonly peerPort: number
@@ -47,6 +49,11 @@ export function addDevCommand(program: Command): void {
     .command('dev')
     .description('run a development cluster on this machine')
     .option('--nodes <N>', 'number of members, 1 or 3 (default: 3)', nodeCount)
+    .option(
+      '--groups <N>',
+      `number of joined broker groups of that size, up to ${DEV_GROUPS_MAX} (default: 1)`,
+      whole(1, DEV_GROUPS_MAX),
+    )
     .option('--port <PORT>', 'client port of the first member', port, DEV_SHAPE.port)
     .option('--namesrv-port <PORT>', 'port of the name server', port, DEV_SHAPE.namesrvPort)
     .option('--peer-port <PORT>', 'peer port of the first member', port, DEV_SHAPE.peerPort)
@@ -138,9 +145,16 @@ function shapeOf(options: DevOptions, folder: DevDirectory): DevShape {
     const words = `${folder.path} holds a group of ${held.nodes}: use --nodes ${held.nodes}, --reset or another --data`
     throw new BrokerError('FOLDER_REFUSED', words)
   }
+  const heldGroups = held?.groups ?? 1
+  const groups = options.groups ?? heldGroups
+  if (groups < heldGroups) {
+    const words = `${folder.path} holds ${heldGroups} broker groups: use --groups ${heldGroups} or more, --reset or another --data`
+    throw new BrokerError('FOLDER_REFUSED', words)
+  }
   const { port, namesrvPort, peerPort, metricsPort } = options
   return {
     nodes,
+    ...(groups === 1 ? {} : { groups }),
     port,
     namesrvPort,
     peerPort,

@@ -14,12 +14,21 @@ const noteSchema = z.object({
   nodes: z.int(),
   /** All members have once been there; from then on an empty member folder is refused. */
   founded: z.boolean(),
+  /** The number of broker groups. Absent: one. */
+  groups: z.int().optional(),
+  /** How many of them a completed start has founded and joined, if `founded`. Absent: one. */
+  foundedGroups: z.int().optional(),
   /** A start with `--auth` has stored the first user. */
   hasUsers: z.boolean().optional(),
 })
 
 /** What the note says. The addresses beside it are for `dledger-cli`. */
 export type DevNote = z.infer<typeof noteSchema>
+
+/** How many broker groups must not be founded again. */
+export function foundedGroups(note: DevNote | undefined): number {
+  return note?.founded === true ? (note.foundedGroups ?? 1) : 0
+}
 
 export class DevDirectory {
   /** Absolute. */
@@ -64,11 +73,12 @@ export class DevDirectory {
   /** Writes the note and the configuration of each process. Returns the id of the cluster. */
   prepare(
     shape: DevShape,
-    processes: (bootstrap: string | undefined) => readonly DevProcess[],
+    processes: (bootstrap: string | undefined, founded: number) => readonly DevProcess[],
   ): readonly DevProcess[] {
     const note = this.#note ?? { clusterId: `dev-${randomUUID()}`, nodes: shape.nodes, founded: false }
-    this.#write(note, shape)
-    const planned = processes(note.founded ? undefined : note.clusterId)
+    this.#write({ ...note, ...(shape.groups === undefined ? {} : { groups: shape.groups }) }, shape)
+    const founded = foundedGroups(note)
+    const planned = processes(founded < (shape.groups ?? 1) ? note.clusterId : undefined, founded)
     for (const one of planned) writeFileSync(this.configFile(one), stringify(one.config))
     return planned
   }
@@ -76,8 +86,9 @@ export class DevDirectory {
   /** Records that all members have their directories, and with `--auth` the first user. */
   founded(shape: DevShape): void {
     const note = this.#note
-    if (note === undefined || (note.founded && (note.hasUsers === true || !shape.hasAuth))) return
-    this.#write({ ...note, founded: true, ...(shape.hasAuth ? { hasUsers: true } : {}) }, shape)
+    if (note === undefined) return
+    const groups = shape.groups === undefined ? {} : { foundedGroups: shape.groups }
+    this.#write({ ...note, ...groups, founded: true, ...(shape.hasAuth ? { hasUsers: true } : {}) }, shape)
   }
 
   configFile(one: DevProcess): string {
@@ -94,7 +105,8 @@ export class DevDirectory {
 
   #write(note: DevNote, shape: DevShape): void {
     this.#note = note
-    const addresses = { clients: clientEndpoints(shape), nameServers: [namesrvEndpoint(shape)] }
+    // One group only, so that `member` and `snapshot` commands always act on the same one.
+    const addresses = { clients: clientEndpoints(shape, 0), nameServers: [namesrvEndpoint(shape)] }
     writeFileSync(join(this.path, DEV_FILE), `${JSON.stringify({ ...note, ...addresses }, undefined, 2)}\n`)
   }
 }

@@ -8,12 +8,18 @@ export const TLS_FOLDER = 'tls'
 /** The credentials of the super user of `--auth`, in the directory of the cluster. */
 export const USER_FILE = 'admin.yaml'
 
+/** Each member is a process on this machine. */
+export const DEV_GROUPS_MAX = 16
+
 /** RocketMQ's port for Prometheus. */
 export const METRICS_PORT = 5557
 
 /** The options of `dev` that decide what runs. */
 export interface DevShape {
+  /** Members in each broker group. */
   readonly nodes: number
+  /** Absent: one. */
+  readonly groups?: number
   readonly port: number
   readonly namesrvPort: number
   readonly peerPort: number
@@ -30,6 +36,8 @@ export interface DevProcess {
   /** For files: `member-1`, `namesrv`. */
   readonly file: string
   readonly command: 'broker' | 'namesrv'
+  /** The index of a member's broker group. */
+  readonly group?: number
   /** Its configuration, to be written as YAML. */
   readonly config: Readonly<Record<string, unknown>>
 }
@@ -41,28 +49,31 @@ export interface NeededPort {
   readonly what: string
 }
 
-/** Where clients connect, in the order of the members' ids. */
-export function clientEndpoints(shape: DevShape): string[] {
-  return memberIds(shape).map((id) => `${HOST}:${shape.port + id - 1}`)
+/** Where clients connect, by group and member id; with `group`, only in the group of that index. */
+export function clientEndpoints(shape: DevShape, group?: number): string[] {
+  return slotsOf(shape, group).map(({ offset }) => `${HOST}:${shape.port + offset}`)
 }
 
-/** Where `/metrics`, `/livez` and `/readyz` are served, in the order of the members' ids; empty if nowhere. */
+/** Where `/metrics`, `/livez` and `/readyz` are served, by group and member id; empty if nowhere. */
 export function metricsEndpoints(shape: DevShape): string[] {
   const { metricsPort } = shape
-  return metricsPort === undefined ? [] : memberIds(shape).map((id) => `${HOST}:${metricsPort + id - 1}`)
+  return metricsPort === undefined
+    ? []
+    : slotsOf(shape).map(({ offset }) => `${HOST}:${metricsPort + offset}`)
 }
 
 export function namesrvEndpoint(shape: DevShape): string {
   return `${HOST}:${shape.namesrvPort}`
 }
 
-/** The processes to start, the name server first. `bootstrap` is set at the first start only. */
-export function processesOf(shape: DevShape, bootstrap: string | undefined): DevProcess[] {
-  const members = memberIds(shape).map((id) => ({
-    id,
-    client: `${HOST}:${shape.port + id - 1}`,
-    peer: `${HOST}:${shape.peerPort + id - 1}`,
-  }))
+/** The processes to start, the name server first. The groups from index `founded` on are founded with `bootstrap`. */
+export function processesOf(shape: DevShape, bootstrap: string | undefined, founded = 0): DevProcess[] {
+  const membersOf = (group: number): object[] =>
+    slotsOf(shape, group).map(({ id, offset }) => ({
+      id,
+      client: `${HOST}:${shape.port + offset}`,
+      peer: `${HOST}:${shape.peerPort + offset}`,
+    }))
   const tls = { cert: `${TLS_FOLDER}/server.crt`, key: `${TLS_FOLDER}/server.key` }
   const namesrv: DevProcess = {
     name: 'name server',
@@ -71,22 +82,25 @@ export function processesOf(shape: DevShape, bootstrap: string | undefined): Dev
     config: { listen: namesrvEndpoint(shape), ...(shape.hasAuth ? { tls } : {}) },
   }
   const metrics = metricsEndpoints(shape)
-  const brokers = members.map(
-    ({ id }): DevProcess => ({
-      name: `member ${id}`,
-      file: `member-${id}`,
+  const brokers = slotsOf(shape).map(
+    ({ id, group, offset, name, file }): DevProcess => ({
+      name,
+      file,
+      group,
       command: 'broker',
       config: {
         cluster: 'dev',
-        group: 'broker-0',
+        group: groupName(group),
         id,
-        data: `member-${id}`,
-        members,
-        ...(metrics.length === 0 ? {} : { listen: { metrics: metrics[id - 1] } }),
+        data: file,
+        members: membersOf(group),
+        ...(metrics.length === 0 ? {} : { listen: { metrics: metrics[offset] } }),
         nameServers: [namesrvEndpoint(shape)],
         tls,
         ...(shape.hasAuth ? { auth: { mode: 'enforce', firstUserFile: USER_FILE } } : {}),
-        ...(bootstrap === undefined ? {} : { bootstrap }),
+        ...(bootstrap === undefined || group < founded
+          ? {}
+          : { bootstrap: group === 0 ? bootstrap : `${bootstrap}-${group}` }),
       },
     }),
   )
@@ -95,22 +109,26 @@ export function processesOf(shape: DevShape, bootstrap: string | undefined): Dev
 
 /** All ports, each with its flag. Throws `BrokerError` BAD_REQUEST when they overlap or are no ports. */
 export function portsOf(shape: DevShape): NeededPort[] {
-  const ids = memberIds(shape)
+  const slots = slotsOf(shape)
   const { metricsPort } = shape
   const ports = [
     { port: shape.namesrvPort, flag: '--namesrv-port', what: 'the name server' },
-    ...ids.map((id) => ({ port: shape.port + id - 1, flag: '--port', what: `clients of member ${id}` })),
-    ...ids.map((id) => ({
-      port: shape.peerPort + id - 1,
+    ...slots.map(({ offset, name }) => ({
+      port: shape.port + offset,
+      flag: '--port',
+      what: `clients of ${name}`,
+    })),
+    ...slots.map(({ offset, name }) => ({
+      port: shape.peerPort + offset,
       flag: '--peer-port',
-      what: `peers of member ${id}`,
+      what: `peers of ${name}`,
     })),
     ...(metricsPort === undefined
       ? []
-      : ids.map((id) => ({
-          port: metricsPort + id - 1,
+      : slots.map(({ offset, name }) => ({
+          port: metricsPort + offset,
           flag: '--metrics-port',
-          what: `metrics of member ${id}`,
+          what: `metrics of ${name}`,
         }))),
   ]
   for (const [at, { port, flag, what }] of ports.entries()) {
@@ -124,6 +142,30 @@ export function portsOf(shape: DevShape): NeededPort[] {
   return ports
 }
 
-function memberIds(shape: DevShape): number[] {
-  return Array.from({ length: shape.nodes }, (_, n) => n + 1)
+/** The name of the broker group of an index. */
+export function groupName(group: number): string {
+  return `broker-${group}`
+}
+
+/** How a member is called on the terminal. */
+export function memberName({ groups = 1 }: DevShape, group: number, id: number): string {
+  return groups === 1 ? `member ${id}` : `${groupName(group)} member ${id}`
+}
+
+interface Slot extends Pick<DevProcess, 'name' | 'file'> {
+  readonly group: number
+  readonly id: number
+  /** Added to the first port of each kind. */
+  readonly offset: number
+}
+
+/** The members of all groups, or of one. Adding groups changes neither the ports nor the files of existing ones. */
+function slotsOf(shape: DevShape, only?: number): Slot[] {
+  const { nodes, groups = 1 } = shape
+  return Array.from({ length: nodes * groups }, (_, offset) => {
+    const group = Math.floor(offset / nodes)
+    const id = (offset % nodes) + 1
+    const file = group === 0 ? `member-${id}` : `${groupName(group)}-member-${id}`
+    return { group, id, offset, file, name: memberName(shape, group, id) }
+  }).filter(({ group }) => only === undefined || group === only)
 }

@@ -1,5 +1,13 @@
 /** What the development cluster says on the terminal. Pure: facts in, lines out. */
-import { clientEndpoints, type DevShape, metricsEndpoints, namesrvEndpoint, USER_FILE } from './dev-plan.ts'
+import {
+  clientEndpoints,
+  type DevShape,
+  groupName,
+  memberName,
+  metricsEndpoints,
+  namesrvEndpoint,
+  USER_FILE,
+} from './dev-plan.ts'
 import { cliCommand, devCommand } from '../program-path.ts'
 
 /** A process that runs. */
@@ -27,11 +35,16 @@ export interface Welcome {
 export function welcomeText(welcome: Welcome): string {
   const { shape, folder, topic, processes } = welcome
   const members = shape.nodes === 1 ? '1 member' : `${shape.nodes} members`
-  const leader = processes.find(({ name }) => name === `member ${welcome.leaderId}`)
+  const leader = processes.find(({ name }) => name === memberName(shape, 0, welcome.leaderId))
+  const { groups = 1 } = shape
   return [
-    `dledger ${welcome.version}: a name server and a broker group of ${members}, ready in ${(welcome.ms / 1_000).toFixed(1)} s.`,
+    `dledger ${welcome.version}: a name server and ${groups === 1 ? 'a broker group' : `${groups} joined broker groups`} of ${members}, ready in ${(welcome.ms / 1_000).toFixed(1)} s.`,
     '',
     `  clients      ${clientEndpoints(shape).join('  ')}`,
+    ...Array.from(
+      { length: groups === 1 ? 0 : groups },
+      (_, group) => `  ${groupName(group).padEnd(13)}${clientEndpoints(shape, group).join('  ')}`,
+    ),
     `  name server  ${namesrvEndpoint(shape)}`,
     `  metrics      ${metricsText(shape)}`,
     `  topic        ${topic}`,

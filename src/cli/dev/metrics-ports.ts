@@ -15,7 +15,7 @@ export interface MetricsChoice {
  */
 export async function withDefaultMetrics(shape: DevShape, first = METRICS_PORT): Promise<MetricsChoice> {
   const unchanged = { shape, release: (): void => undefined }
-  const wanted = Array.from({ length: shape.nodes }, (_, n) => first + n)
+  const wanted = Array.from({ length: shape.nodes * (shape.groups ?? 1) }, (_, n) => first + n)
   if (shape.metricsPort !== undefined || portsOf(shape).some(({ port }) => wanted.includes(port)))
     return unchanged
   const reservation = createSocket('udp4').unref()

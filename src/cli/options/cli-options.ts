@@ -3,12 +3,12 @@ import { type Command, Option } from 'commander'
 import { CONFIG_DEFAULTS } from '../../config/config.ts'
 import {
   discoverMembers,
+  membersThrough,
   PROBES_MS_MAX,
   type Probe,
   probeMember,
   responsiveFirst,
 } from '../clients/member-discovery.ts'
-import { UsageError } from '../exit-codes.ts'
 import { type Endpoints, resolveEndpoints, resolveNameServers } from './endpoints.ts'
 
 export interface CommonOptions {
@@ -46,7 +46,10 @@ export function addNameServerOptions(command: Command): void {
     const option = new Option(flags, 'find the members through these name servers (default: NAMESRV_ADDR)')
     command.addOption(option.conflicts(['endpoints', 'endpoint']))
   }
-  command.option('--broker-group <NAME>', 'broker group to use if the name servers list several')
+  command.option(
+    '--broker-group <NAME>',
+    'broker group to contact, found through the name servers or any member of its cluster',
+  )
 }
 
 /** The addresses that the options, the environment or the development cluster name. */
@@ -61,18 +64,21 @@ export function nameServersOf(options: LocateOptions): readonly string[] | undef
   return resolveNameServers(options, process.env, process.cwd())
 }
 
-/** The members to contact, with one that answers first. Uses a third of `--timeout` at most for probes. */
-export async function locateMembers(options: LocateOptions): Promise<readonly string[]> {
+/**
+ * The members to contact, with one that answers first. `anyGroup`: every group of a cluster can serve the command. Uses
+ * a third of `--timeout` at most for each round of probes.
+ */
+export async function locateMembers(options: LocateOptions, anyGroup = false): Promise<readonly string[]> {
   const nameServers = nameServersOf(options)
-  if (nameServers === undefined && options.brokerGroup !== undefined) {
-    throw new UsageError('--broker-group needs name servers: give --namesrv')
-  }
   const addresses =
     nameServers === undefined
       ? endpointsOf(options).addresses
-      : await discoverMembers(nameServers, options.brokerGroup)
+      : await discoverMembers(nameServers, options.brokerGroup, anyGroup)
   const budgetMs = Math.min(PROBES_MS_MAX, (options.timeout ?? Number.POSITIVE_INFINITY) / 3)
-  return responsiveFirst(addresses, budgetMs, options.stale === true ? probeForStaleRead : probeMember)
+  const probe = options.stale === true ? probeForStaleRead : probeMember
+  const ordered = await responsiveFirst(addresses, budgetMs, probe)
+  if (nameServers !== undefined || options.brokerGroup === undefined) return ordered
+  return responsiveFirst(await membersThrough(ordered, options.brokerGroup), budgetMs, probe)
 }
 
 /** A stale read needs no leader. */
