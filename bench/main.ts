@@ -48,6 +48,7 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
     'redelivery',
     'how late messages come again after their invisible time, as receivers see it (--seconds 10)',
   ],
+  ['name-server', 'route queries and registrations with 100 groups and 10,000 topics, relative to one group'],
   ['cut', 'cutting a request and joining a delivery'],
   ['filter', 'tag and SQL filters: what one message costs'],
   ['objects', 'ways to make a small object: why the hot paths spread last and fields are set, not defined'],

@@ -316,6 +316,7 @@ class Member implements RunningMember {
     })
     this.#rpc = await this.#serve(this.#queries)
     this.#groups.start()
+    this.#broker.brokerGroups.onChange(() => this.#registrar.poke())
     // Last, so that clients reach who is to lead, and wait while it applies what is left of the log.
     await this.#broker.start()
     this.#access.start()
@@ -557,6 +558,7 @@ class Member implements RunningMember {
       ],
       connected: (peer) => this.#link.transport.connected(peer, 'raft'),
       members: this.#link.members,
+      links: this.#groups.links,
       overload: this.#overload,
       refusalOf: (peer, isConnected) => this.#connections.refusalOf(peer, isConnected),
       foundingProblems: this.#founding.problems(),

@@ -33,7 +33,20 @@ function adminRules(): AccessRules {
   const forward = ({ from, to }: { readonly from: string; readonly to: string }): string =>
     `Topic:${from} to Topic:${to}`
   return typedRules<AdminCalls>('dledger.v1.Admin', {
-    DescribeMember: { requires: () => [onCluster('Get')], isStatus: true },
+    DescribeMember: {
+      requires: () => [onCluster('Get')],
+      isStatus: true,
+      filter: ({ catalog, ...status }, caller) => ({
+        ...status,
+        catalog: catalog && {
+          ...catalog,
+          topics: catalog.topics.filter(({ name }) => caller.may(onTopic(name, 'List', 'Get'))),
+          consumerGroups: catalog.consumerGroups.filter(({ name }) =>
+            caller.may(onGroup(name, 'List', 'Get')),
+          ),
+        },
+      }),
+    },
     CreateTopic: { requires: ({ name }) => [onTopic(name, 'Create')], change: topic },
     UpdateTopic: { requires: ({ name }) => [onTopic(name, 'Update')], change: topic },
     DeleteTopic: { requires: ({ name }) => [onTopic(name, 'Delete')], change: topic },

@@ -128,6 +128,48 @@ export interface MemberStatus {
   readonly peerTlsMode?: string
   readonly clientTlsMode?: string
   readonly authMode?: string
+  /** The broker groups of the cluster, this one included. Empty unless the group has joined a cluster. */
+  readonly brokerGroups: readonly RecordedGroup[]
+  /** Only from the leader of a group that has joined. */
+  readonly catalog: CatalogSummary | null
+}
+
+export interface RecordedGroup {
+  readonly name: string
+  readonly clusterId: string
+  /** active or draining. */
+  readonly state: string
+  readonly members: readonly RecordedMember[]
+  /** Whether the reporting member reaches the leader of this group. */
+  readonly available: boolean
+}
+
+/** What `status` compares between broker groups. A caller sees only the names that it may list. */
+export interface CatalogSummary {
+  readonly topics: readonly TopicPlacementSummary[]
+  readonly consumerGroups: readonly ConsumerGroupSummary[]
+  /** Of the users and their policies, without secrets. */
+  readonly usersDigest: string
+}
+
+export interface TopicPlacementSummary {
+  readonly name: string
+  readonly messageType: number
+  readonly placementEpoch: number
+  /** The broker groups that take ordered messages, and those that will once a change is complete. */
+  readonly placement: readonly string[]
+  readonly nextPlacement: readonly string[]
+}
+
+export interface ConsumerGroupSummary {
+  readonly name: string
+  /** Of its settings. */
+  readonly digest: string
+}
+
+export interface RecordedMember {
+  readonly id: number
+  readonly clientEndpoint: string
 }
 
 /** A name server with which a member cannot register. */

@@ -38,6 +38,8 @@ export type LedgerCalls = {
   readonly AppendStream: { readonly request: AppendRequest; readonly response: AppendStreamResponse }
   /** Entries in their order. Sees everything that was acknowledged before the call. */
   readonly Read: { readonly request: ReadRequest; readonly response: ReadResponse }
+  /** The first response of `Read` as a unary call. Members use it to read a ledger of another broker group. */
+  readonly ReadPage: { readonly request: ReadRequest; readonly response: ReadPageResponse }
   readonly Status: { readonly request: LedgerStatusRequest; readonly response: LedgerStatus }
   /** Making a ledger that is there, with the same retention, goes well and changes nothing. */
   readonly CreateLedger: { readonly request: CreateLedgerRequest; readonly response: CreateLedgerResponse }
@@ -112,6 +114,15 @@ export interface ReadRequest {
   readonly stale: boolean
 }
 
+export interface ReadPageResponse {
+  /** Empty if there is nothing to read, or if nothing was appended for some seconds with `follow`. */
+  readonly entries: readonly LedgerEntry[]
+  /** The newest index of the ledger. */
+  readonly lastIndex: number
+  /** Differs between a deleted ledger and a later one of the same name in its broker group. */
+  readonly ledgerId: number
+}
+
 export interface ReadResponse {
   readonly entries: readonly LedgerEntry[]
 }
@@ -144,6 +155,8 @@ export interface CreateLedgerRequest {
   /** 1 to 127 letters, digits, _, -, % or |. */
   readonly name: string
   readonly retention: RetentionMessage | null
+  /** In a cluster, the broker group that is to hold the ledger. Empty: that of the member, unless it is draining. */
+  readonly brokerGroup?: string
 }
 
 export type CreateLedgerResponse = Readonly<Record<string, never>>
@@ -157,6 +170,8 @@ export type DeleteLedgerResponse = Readonly<Record<string, never>>
 export interface ListLedgersRequest {
   /** As in ReadRequest. */
   readonly stale: boolean
+  /** In a cluster, the broker group to list. Absent: all. */
+  readonly brokerGroup?: string
 }
 
 export interface ListLedgersResponse {
@@ -184,6 +199,8 @@ export interface LedgerStatus {
   /** Who leads the group, as the asked member knows it; 0 for nobody. */
   readonly leaderId: number
   readonly term: number
+  /** In a cluster, the broker group that holds the ledger. */
+  readonly brokerGroup?: string
 }
 
 export interface ChangeMembersRequest {
