@@ -128,7 +128,7 @@ export class RemoteLedgers {
         } catch (error) {
           if (!(error instanceof BrokerError)) throw error
           isUnknown ||= error.outcome === 'unknown' || error === deadline.over
-          const mayRetry = (isPassing(error) || error.code === 'BUSY') && (isRepeatable || !isUnknown)
+          const mayRetry = (error.code === 'BUSY' || isPassing(error)) && (isRepeatable || !isUnknown)
           if (!mayRetry || deadline.over !== undefined || deadline.remainingMs() <= 2 * RETRY_MS) {
             throw new BrokerError(error.code, error.message, {
               outcome: isUnknown ? 'unknown' : 'none',
