@@ -62,6 +62,11 @@ export class Setting {
     this.#options = options
   }
 
+  /** The broker groups that topics are created on by default; empty with one group. */
+  get topicGroups(): readonly string[] {
+    return this.#options.topicGroups
+  }
+
   get users(): Users {
     if (this.#options.users === undefined) throw new Error('the group has no access control')
     return this.#options.users

@@ -10,7 +10,9 @@ export const PRIORITY: Case = {
   about: 'Among waiting messages, those with a higher priority arrive first.',
   needs: ['priority'],
   async run(setting) {
-    const [topic, group] = [await setting.topic('priority'), await setting.group()]
+    // Priorities apply within a broker group (docs/using/consuming.md), so the topic is on one.
+    const topic = await setting.topic('priority', setting.topicGroups.slice(-1))
+    const group = await setting.group()
     const producer = await setting.producer(topic)
     const bodies = PRIORITIES.flatMap((priority) => [0, 1, 2].map((n) => `${priority}-${n}`))
     for (const body of bodies) {
