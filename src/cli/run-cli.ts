@@ -9,7 +9,6 @@ import { parseDurationMs } from '../base/human-input.ts'
 import { type AccessFailure, accessFailureOf } from '../client/access-failure.ts'
 import { exposedFileWarning } from '../config/credentials-file.ts'
 import { configureConnections } from './clients/connections.ts'
-import { locateInCluster } from './cluster/cluster-discovery.ts'
 import { EXIT } from './exit-codes.ts'
 import {
   addNameServerOptions,
@@ -124,14 +123,15 @@ function secureConnections(flags: SecurityFlags, isWaiting: boolean): Remedy {
 async function addressesFor(command: Command, isStatus: boolean): Promise<readonly string[] | undefined> {
   const options = command.opts<Options>()
   const nameServers = nameServersOf(options)
-  if (isStatus && options.brokerGroup === undefined) return nameServers
+  if (isStatus) return nameServers
   // `cluster join` contacts several groups, and finds them itself.
   if (command.name() === 'join') return undefined
   // `doctor -c` contacts only the addresses in its file, whatever NAMESRV_ADDR says.
   const isFileOnly = command.getOptionValue('config') !== undefined && options.namesrv === undefined
-  if (command.name() === 'doctor' && (nameServers === undefined || isFileOnly)) return undefined
+  const isDirect = nameServers === undefined && options.brokerGroup === undefined
+  if (command.name() === 'doctor' && (isDirect || isFileOnly)) return undefined
   const isForOneGroup = [command, command.parent].some((one) => ONE_GROUP_COMMANDS.has(one?.name() ?? ''))
-  return isForOneGroup ? locateMembers(options) : locateInCluster(options)
+  return locateMembers(options, !isForOneGroup)
 }
 
 function timeoutOption(): Option {

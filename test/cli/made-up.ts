@@ -48,6 +48,8 @@ export function state(id: number, changes: Partial<MemberStatus> = {}): MemberSt
     retention: null,
     nameServerFailures: [],
     securityNotes: [],
+    brokerGroups: [],
+    catalog: null,
     logCondition: {
       inDoubt: false,
       damagedRecords: 0,

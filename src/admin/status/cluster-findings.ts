@@ -190,7 +190,7 @@ function settingFindings(own: CatalogSummary, others: readonly NamedCatalog[], c
     .filter(({ catalog }) => catalog.usersDigest !== own.usersDigest)
     .map(({ name }) => ({
       reason: `users or policies differ from those of group ${name}`,
-      advice: advice('user" or "acl'),
+      advice: advice(`user" or "${cli} acl`),
     }))
   return [...limited(consumers), ...limited(users)]
 }

@@ -1,19 +1,32 @@
 /** Judges every broker group by itself and, where groups have joined, against the others. Pure. */
 import { clusterFindings, newestState, recordersOf } from './cluster-findings.ts'
-import type { GroupFacts, GroupVerdict } from './status-facts.ts'
+import { removedAmong } from './removed-groups.ts'
+import { type GroupFacts, type GroupVerdict, runbook } from './status-facts.ts'
 import { type Commands, judgeGroup } from './status-verdict.ts'
 
-/** The verdicts over what `gather` has found. A group that has not joined gets the verdict of `judgeGroup`. */
+/**
+ * The verdicts over what `gather` has found. A group that has not joined gets the verdict of `judgeGroup`,
+ * and one that was removed gets none.
+ */
 export function judgeCluster(
   facts: readonly GroupFacts[],
   commands: Commands = { cli: 'dledger-cli' },
 ): GroupVerdict[] {
-  const all = facts.map((one) => judgeGroup(one, commands))
+  const found = facts.map((one) => judgeGroup(one, commands))
+  const removed = removedAmong(found.flatMap((group) => newestState(group) ?? []))
+  const all = found.filter((group) => !removed.some((state) => state === newestState(group)))
   return all.map((group) => {
     const recorders = recordersOf(group, all)
     const recorder = recorders.includes(group) ? group : recorders[0]
     if (recorder === undefined) return group
-    const { faults, warnings } = clusterFindings(group, all, commands.cli)
+    const { faults, warnings: own } = clusterFindings(group, all, commands.cli)
+    const leftovers = removed
+      .filter(({ brokerGroups }) => brokerGroups.some(({ name }) => name === group.group))
+      .map(({ group: name }) => ({
+        reason: `group ${name} was removed from the cluster and still runs`,
+        advice: `take ${name} out of all endpoint lists and stop its members (${runbook('draining-group')})`,
+      }))
+    const warnings = [...own, ...leftovers]
     return {
       ...group,
       state: newestState(recorder)?.brokerGroups.find(({ name }) => name === group.group)?.state ?? 'active',

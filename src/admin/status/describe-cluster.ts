@@ -43,7 +43,13 @@ export function catalogSummary(view: Pick<MachineView, 'topics' | 'groups' | 'us
 
 /** Identifies the set of recorded groups, so that name servers show which groups form one cluster. */
 export function directoryDigest({ groups }: LinkState['directory']): string {
-  return digestOf([...groups.keys()].sort().map((name) => [name, groups.get(name)?.clusterId]))
+  return digestOfGroups([...groups.values()])
+}
+
+/** The digest of a directory that records exactly these groups. */
+export function digestOfGroups(groups: readonly Pick<RecordedGroup, 'name' | 'clusterId'>[]): string {
+  const sorted = groups.toSorted((a, b) => (a.name < b.name ? -1 : 1))
+  return digestOf(sorted.map(({ name, clusterId }) => [name, clusterId]))
 }
 
 /** Independent of the order of keys, which can differ between an applied row and a restored one. */

@@ -7,6 +7,7 @@ import { describeError } from '../../client/error-description.ts'
 import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import type { BrokerGroup } from '../../rpc/generated/namesrv-types.ts'
+import { withoutRemoved } from './removed-groups.ts'
 import type { Denial, GroupFacts, MemberFacts } from './status-facts.ts'
 import { denialOf } from './status-security.ts'
 
@@ -129,7 +130,7 @@ async function askEntry(address: string, ask: Ask): Promise<Answer> {
     if (error.code !== 'NOT_IMPLEMENTED') return failure(address, error)
   }
   try {
-    return { address, groups: await ask.describeCluster(address) }
+    return { address, groups: withoutRemoved(await ask.describeCluster(address)) }
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error
     return { address, error: `neither a member nor a name server: ${whyNot(error)}` }

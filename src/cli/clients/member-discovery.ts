@@ -1,4 +1,5 @@
 /** Finds the members that a command should contact, and which of them to contact first. */
+import { withoutRemoved } from '../../admin/status/removed-groups.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { describeError } from '../../client/error-description.ts'
 import { openCliClient } from './connections.ts'
@@ -179,7 +180,7 @@ export function membersOf(groups: readonly BrokerGroup[], groupName: string | un
  * comes before any second one, so that a group that is down delays a command by one probe.
  */
 export function clusterMembers(groups: readonly BrokerGroup[]): readonly string[] | undefined {
-  const freshest = groups.toSorted((a, b) => silentMsOf(a) - silentMsOf(b))
+  const freshest = withoutRemoved(groups).toSorted((a, b) => silentMsOf(a) - silentMsOf(b))
   const digest = freshest[0]?.directoryDigest
   // A joined group that has stopped registering may have missed a change of the directory, such as its own removal.
   const current = freshest.filter(

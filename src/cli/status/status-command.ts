@@ -3,7 +3,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { RealClock } from '../../store/real-clock.ts'
 import { hasReached, waitForVerdict } from './status-wait.ts'
 import { cliCommand, devCommand } from '../program-path.ts'
-import { EXIT } from '../exit-codes.ts'
+import { EXIT, UsageError } from '../exit-codes.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { openStatusClient } from './status-client.ts'
 import { gather } from '../../admin/status/status-gather.ts'
@@ -59,8 +59,7 @@ async function status(options: StatusOptions): Promise<number> {
       given ? found : found.map((facts) => ({ ...facts, failedEndpoints: [] })),
       commands,
     )
-    const named = all.filter(({ group }) => group === options.brokerGroup)
-    return named.length > 0 ? named : all
+    return options.brokerGroup === undefined ? all : only(options.brokerGroup, all)
   }
   try {
     if (options.wait !== undefined) {
@@ -80,6 +79,15 @@ async function status(options: StatusOptions): Promise<number> {
   } finally {
     ask.close()
   }
+}
+
+/** If nobody answers, the one nameless group stands for the named one. Throws `UsageError`. */
+function only(name: string, all: readonly GroupVerdict[]): GroupVerdict[] {
+  const named = all.filter(({ group }) => group === name || group === '')
+  if (named.length > 0) return named
+  throw new UsageError(
+    `no broker group "${name}" is registered, only ${all.map(({ group }) => group).join(', ')}`,
+  )
 }
 
 function show(groups: readonly GroupVerdict[], options: StatusOptions): void {
