@@ -32,6 +32,7 @@ const CONCURRENT = integration([
   'cluster-send',
   'containers',
   'derived-data',
+  'dev-groups',
   'doctor',
   'every-call',
   'fifo',
