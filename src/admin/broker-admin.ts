@@ -22,6 +22,7 @@ import type {
 } from '../rpc/generated/admin-types.ts'
 import type { AdminRouter } from '../routing/admin-router.ts'
 import { isConsumeCall, redriveDeadLetters, resetOffsets, runConsumeCall } from './consume-calls.ts'
+import { createPlacedTopic } from './placed-topic.ts'
 import type { AdminCall, InternalCalls } from '../routing/internal-calls.ts'
 
 /** A change waits this long for the other members to serve it. */
@@ -174,11 +175,9 @@ export class BrokerAdmin {
       case 'createTopic': {
         const { name, messageType, queueCount, liteExpirationMs, placement } =
           call.request as CreateTopicRequest
-        const index = await catalog.createTopic(name, messageType, queueCount, liteExpirationMs)
-        if (placement === undefined || broker.machine.topic(name)?.placement !== undefined) return index
-        const { epoch, brokerGroups: groups } = placement
-        await broker.clusterChanges.setPlacement(name, 0, { epoch, groups, next: undefined })
-        return broker.machine.appliedIndex
+        const create = (): Promise<LogIndex> =>
+          catalog.createTopic(name, messageType, queueCount, liteExpirationMs)
+        return placement === undefined ? create() : createPlacedTopic(broker, name, placement, create)
       }
       case 'updateTopic':
         return catalog.updateTopic(call.request as UpdateTopicRequest)

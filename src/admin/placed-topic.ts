@@ -1,0 +1,23 @@
+/** Creates a topic together with its placement, on the leader. */
+import type { LogIndex } from '../base/brand.ts'
+import type { Broker } from '../broker/broker.ts'
+import type { TopicPlacement } from '../rpc/generated/admin-types.ts'
+
+/**
+ * `create` must propose the topic before it first waits. The placement of a new topic is proposed in the same turn, so it
+ * precedes every send in the log: a send needs the id that applying the topic assigns. Returns an index that covers both.
+ */
+export async function createPlacedTopic(
+  { machine, clusterChanges }: Pick<Broker, 'machine' | 'clusterChanges'>,
+  name: string,
+  { epoch, brokerGroups: groups }: TopicPlacement,
+  create: () => Promise<LogIndex>,
+): Promise<LogIndex> {
+  const place = (): Promise<void> => clusterChanges.setPlacement(name, 0, { epoch, groups, next: undefined })
+  // An existing topic gets no placement from a request whose settings it refuses.
+  const isNew = machine.topic(name) === undefined
+  const [created] = await Promise.allSettled([create(), isNew && place()])
+  if (created.status === 'rejected') throw created.reason
+  if (machine.topic(name)?.placement === undefined) await place()
+  return machine.appliedIndex
+}
