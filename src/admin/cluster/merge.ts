@@ -55,6 +55,18 @@ export function differences<Value>(
   return [`${what} has other settings in ${namesOf(others)} than in ${first.group}, whose settings are shown`]
 }
 
+/**
+ * Keeps the warnings of `differences` whose object the caller may see. Each group filters its own answer, but the policy
+ * of the member that merges them can be stricter.
+ */
+export function visibleCoverage(coverage: Coverage, sees: (name: string) => boolean): Coverage {
+  const warnings = coverage.warnings.filter((warning) => {
+    const name = /"([^"]+)"/.exec(warning)?.[1]
+    return name === undefined || sees(name)
+  })
+  return { ...coverage, warnings }
+}
+
 /** The response to a change. Member ids are unique only within a group, so those of other groups become warnings. */
 export function mergeServing(
   ownGroup: string,

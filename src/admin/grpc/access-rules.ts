@@ -12,6 +12,7 @@ import type { MembersCalls } from '../../rpc/generated/members-types.ts'
 import type { QueryCalls } from '../../rpc/generated/query-types.ts'
 import type { TransactionsCalls } from '../../rpc/generated/transactions-types.ts'
 import { groupOfHandle } from '../../base/group-handle.ts'
+import { visibleCoverage } from '../cluster/merge.ts'
 
 /** The rules of Admin, Members, Clients, Query, Transactions, Snapshots and Access. */
 export function administrationRules(view: Pick<MachineView, 'topicById'>): AccessRules {
@@ -54,7 +55,7 @@ function adminRules(): AccessRules {
       requires: () => [onSome('Topic', 'List', 'Get')],
       filter: ({ topics, coverage }, caller) => ({
         topics: topics.filter(({ name }) => seesTopic(caller, name)),
-        ...(coverage && { coverage }),
+        ...(coverage && { coverage: visibleCoverage(coverage, (name) => seesTopic(caller, name)) }),
       }),
     },
     DescribeTopic: {
@@ -83,7 +84,7 @@ function adminRules(): AccessRules {
       requires: () => [onSome('Group', 'List', 'Get')],
       filter: ({ groups, coverage }, caller) => ({
         groups: groups.filter(({ name }) => seesGroup(caller, name)),
-        ...(coverage && { coverage }),
+        ...(coverage && { coverage: visibleCoverage(coverage, (name) => seesGroup(caller, name)) }),
       }),
     },
     DescribeGroup: { requires: ({ name }) => [onGroup(name, 'Get')] },

@@ -99,11 +99,13 @@ async function oldestInCluster(group: string, options: MaxOption): Promise<Store
   const topic = `${PREFIX}${group}`
   const browse = (request: Draft<BrowseMessagesRequest>): Promise<MessagesResponse | undefined> =>
     query(options, 'BrowseMessages', { topic, ...request }).catch((error: unknown) => {
-      if (error instanceof BrokerError && ['TOPIC_NOT_FOUND', 'FORBIDDEN'].includes(error.code))
-        return undefined
+      // The first dead letter creates the topic.
+      if (error instanceof BrokerError && error.code === 'TOPIC_NOT_FOUND') return undefined
       throw error
     })
-  const coverage = (await browse({ messagesMax: 1 }))?.coverage
+  const first = await browse({ messagesMax: 1 })
+  if (first === undefined) return []
+  const { coverage } = first
   if (coverage === undefined) return undefined
   const messages: StoredMessage[] = []
   for (const name of coverage.brokerGroups) {

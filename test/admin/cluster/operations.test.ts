@@ -1,0 +1,203 @@
+/** The cluster-wide operations over scripted broker groups `a` and `b`. */
+import { expect, test } from 'vitest'
+import { clientStack, listClients } from '../../../src/admin/cluster/clients.ts'
+import {
+  createGroup,
+  listGroups,
+  redriveDeadLetters,
+  resetOffsets,
+} from '../../../src/admin/cluster/consumer-groups.ts'
+import { listForwards, startForward } from '../../../src/admin/cluster/forwards.ts'
+import type { AdminLinks, GroupClients } from '../../../src/admin/cluster/group-client.ts'
+import { visibleCoverage } from '../../../src/admin/cluster/merge.ts'
+import { browseMessages, queryMessages } from '../../../src/admin/cluster/messages.ts'
+import { createTopic } from '../../../src/admin/cluster/topic-creation.ts'
+import { deleteTopic, listTopics } from '../../../src/admin/cluster/topics.ts'
+import { endTransaction, listTransactions } from '../../../src/admin/cluster/transactions.ts'
+import { createUser, deletePolicy, listPolicies } from '../../../src/admin/cluster/users.ts'
+import { groupClients } from '../../../src/admin/grpc/group-clients.ts'
+import { BrokerError, type ErrorCode } from '../../../src/base/errors.ts'
+import { withGroup } from '../../../src/base/group-handle.ts'
+import { Aborter } from '../../../src/base/signal.ts'
+import { callsOf, codecOf } from '../../../src/rpc/protos.ts'
+import { knownGroup } from '../../broker/machine/support/cluster.ts'
+
+/** A group's reply to each method, by name. Any other call fails as it does in a group that is down. */
+type Script = Record<string, object | ErrorCode>
+
+interface World {
+  readonly cluster: GroupClients
+  /** The calls that are no look-ups, in order. */
+  readonly calls: { readonly to: string; readonly request: object }[]
+}
+
+function world(a: Script, b: Script): World {
+  const calls: World['calls'] = []
+  const reply = (group: string, path: string, request?: Uint8Array): Uint8Array => {
+    const [, service = '', name = ''] = path.split('/')
+    const call = callsOf(service)[name]
+    if (call === undefined) throw new Error(`there is no method ${path}`)
+    if (request !== undefined) calls.push({ to: `${group} ${name}`, request: call.request.decode(request) })
+    const answer = (group === 'a' ? a : b)[name] ?? 'NO_LEADER'
+    if (typeof answer === 'string') throw new BrokerError(answer, answer)
+    return call.response.encode(answer)
+  }
+  const links: AdminLinks = {
+    ownGroup: 'a',
+    directory: {
+      groups: new Map(['a', 'b'].map((name) => [name, knownGroup(name)])),
+      version: 1,
+    },
+    isAvailable: () => true,
+    callMethod: async (group, path, request) => reply(group, path, request),
+    call: async (group, kind) => reply(group, `/dledger.v1.Admin/Describe${kind === 64 ? 'Topic' : 'Group'}`),
+    answer: () => {},
+  }
+  return { cluster: groupClients({ links, identity: undefined, signal: new Aborter() }), calls }
+}
+
+/** A request with the defaults of its type. */
+// oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- The operation that takes the request determines the type.
+function asked<Request extends object>(type: string, fields: object = {}): Request {
+  const codec = codecOf<Request>(`dledger.v1.${type}Request`)
+  return codec.decode(codecOf<object>(`dledger.v1.${type}Request`).encode(fields))
+}
+
+const FIFO = { name: 't', messageType: 2 }
+const NO_TOPIC = { DescribeTopic: 'TOPIC_NOT_FOUND' } as const
+const placedOn = (...brokerGroups: string[]): Script => ({
+  DescribeTopic: { summary: FIFO, placement: { epoch: 1, brokerGroups } },
+})
+
+test('a new ordered topic gets the same placement in every group, and none while a group is down', async () => {
+  const empty = { ...NO_TOPIC, CreateTopic: {} }
+  const up = world(empty, empty)
+  await createTopic(up.cluster, asked('CreateTopic', FIFO))
+  const request = { placement: { epoch: 1, brokerGroups: ['a', 'b'] } }
+  expect(up.calls).toMatchObject([{ request }, { request }])
+  const down = world(empty, {})
+  await expect(createTopic(down.cluster, asked('CreateTopic', FIFO))).rejects.toThrow(/nothing was changed/)
+  expect(down.calls).toEqual([])
+})
+
+test('an owner of ordered messages keeps its part of a topic', async () => {
+  const { cluster, calls } = world(placedOn('a', 'b'), placedOn('a', 'b'))
+  await expect(
+    deleteTopic(cluster, asked('DeleteTopic', { name: 't', brokerGroups: ['b'] })),
+  ).rejects.toThrow(/b takes ordered messages/)
+  expect(calls).toEqual([])
+})
+
+test('a list adds up the groups, and warns only about what the caller may see', async () => {
+  const holding = (retentionMs: number): Script => ({
+    ListTopics: { topics: ['open', 'secret'].map((name) => ({ name, retentionMs, messageCount: 2 })) },
+    ListGroups: { groups: [{ name: 'g', lag: retentionMs }] },
+  })
+  const { cluster } = world(holding(1), holding(2))
+  const { topics, coverage } = await listTopics(cluster, asked('ListTopics'))
+  expect(topics).toMatchObject([{ messageCount: 4 }, { messageCount: 4 }])
+  expect(coverage?.warnings).toHaveLength(2)
+  expect(coverage && visibleCoverage(coverage, (name) => name === 'open').warnings).toEqual([
+    expect.stringContaining('"open"'),
+  ])
+  expect(await listGroups(cluster, asked('ListGroups'))).toMatchObject({
+    groups: [{ lag: 3 }],
+    coverage: { warnings: [] },
+  })
+})
+
+test('a name that exists with other settings spreads to no further group', async () => {
+  const { cluster, calls } = world(
+    { DescribeGroup: 'GROUP_NOT_FOUND', GetUser: 'USER_NOT_FOUND' },
+    { DescribeGroup: {}, CreateGroup: 'GROUP_EXISTS', GetUser: {}, CreateUser: 'USER_EXISTS' },
+  )
+  await expect(createGroup(cluster, asked('CreateGroup'))).rejects.toThrow('GROUP_EXISTS')
+  await expect(createUser(cluster, asked('CreateUser'))).rejects.toThrow('USER_EXISTS')
+  expect(calls.map(({ to }) => to)).toEqual(['b CreateGroup', 'a GetUser', 'b GetUser', 'b CreateUser'])
+})
+
+test('a reset to an offset needs one group, and a reset with a group down is incomplete', async () => {
+  const holder = { ...placedOn('a'), ResetOffsets: {} }
+  await expect(
+    resetOffsets(world(holder, holder).cluster, asked('ResetOffsets', { to: 'offset' })),
+  ).rejects.toThrow(/name one/)
+  await expect(
+    resetOffsets(world(holder, {}).cluster, asked('ResetOffsets', { to: 'latest' })),
+  ).rejects.toThrow(/done in broker group a, but not in broker group b/)
+})
+
+test('a redrive passes the rest of its limit on, and reports a group that is down', async () => {
+  const { cluster, calls } = world({ RedriveDeadLetters: { moved: 2 } }, {})
+  expect(await redriveDeadLetters(cluster, asked('RedriveDeadLetters', { max: 5 }))).toEqual({
+    moved: 2,
+    reason: expect.stringContaining('not done in broker group b'),
+  })
+  expect(calls).toMatchObject([{ request: { max: 5 } }, { request: { max: 3 } }])
+})
+
+test('a forward starts where its source is, and its progress is added up', async () => {
+  const forwarding = {
+    ...placedOn('a'),
+    StartForward: {},
+    ListForwards: { forwards: [{ from: 't', to: 'u', forwarded: 2 }] },
+  }
+  const { cluster, calls } = world(forwarding, { ...forwarding, ...NO_TOPIC })
+  await startForward(cluster, asked('StartForward', { from: 't', to: 'u' }))
+  expect(calls.map(({ to }) => to)).toEqual(['a StartForward'])
+  expect((await listForwards(cluster, asked('ListForwards'))).forwards).toMatchObject([{ forwarded: 4 }])
+})
+
+test('messages are merged by time, and browsing continues at the first one left out', async () => {
+  const storedAt = (...times: number[]): Script => {
+    const messages = times.map((storedMs, queueOffset) => ({ storedMs, queueOffset }))
+    return { BrowseMessages: { messages }, QueryMessages: { messages } }
+  }
+  const { cluster } = world(storedAt(1, 4), storedAt(2, 3))
+  expect(await browseMessages(cluster, asked('BrowseMessages', { messagesMax: 3 }))).toMatchObject({
+    messages: [{ storedMs: 1 }, { storedMs: 2 }, { storedMs: 3 }],
+    next: [{ brokerGroup: 'a', offset: 1 }],
+  })
+  expect((await queryMessages(cluster, asked('QueryMessages', { messagesMax: 2 }))).messages).toMatchObject([
+    { storedMs: 4, brokerGroup: 'a' },
+    { storedMs: 3, brokerGroup: 'b' },
+  ])
+})
+
+test('a listed transaction id leads to its group', async () => {
+  const open = { List: { transactions: [{ transactionId: '01' }], open: 1 }, End: {} }
+  const { cluster, calls } = world(open, open)
+  const transactionId = withGroup('01', 'b')
+  expect(await listTransactions(cluster, asked('ListTransactions'))).toMatchObject({
+    open: 2,
+    transactions: [{ brokerGroup: 'a' }, { transactionId }],
+  })
+  await endTransaction(cluster, asked('EndOpenTransaction', { transactionId, commit: true }))
+  expect(calls.at(-1)).toMatchObject({ to: 'b End', request: { transactionId: '01', commit: true } })
+})
+
+test('a repeated revocation succeeds, and a page of policies skips no user', async () => {
+  const { cluster } = world(
+    { DeletePolicy: 'ILLEGAL_OPERATION', ListPolicies: { policies: [{ user: 'ann' }], more: true } },
+    { DeletePolicy: {}, ListPolicies: { policies: [{ user: 'ann' }, { user: 'zoe' }] } },
+  )
+  expect(
+    (await deletePolicy(cluster, asked('DeletePolicy', { resources: ['Topic:t'] }))).coverage?.brokerGroups,
+  ).toEqual(['b'])
+  expect(await listPolicies(cluster, asked('ListPolicies'))).toMatchObject({
+    policies: [{ user: 'ann' }],
+    more: true,
+  })
+})
+
+test('a client is found in any group, and gets a command once', async () => {
+  const connected = { List: { clients: [{ clientId: 'c' }] }, Stack: {} }
+  const remote = world({ List: {}, Stack: 'CLIENT_NOT_FOUND' }, connected)
+  expect((await listClients(remote.cluster, asked('ListClients'))).clients).toMatchObject([
+    { brokerGroup: 'b' },
+  ])
+  await clientStack(remote.cluster, asked('Client', { clientId: 'c' }))
+  expect(remote.calls.at(-1)?.to).toBe('b Stack')
+  const both = world(connected, connected)
+  await clientStack(both.cluster, asked('Client', { clientId: 'c' }))
+  expect(both.calls).toHaveLength(1)
+})
