@@ -87,10 +87,7 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
   ['cli/', 'test/integration starts the programs as a user does'],
   ['member/', 'test/integration starts whole members'],
   ...[
-    'admin/cluster/',
     'admin/grpc/cluster-wide.ts',
-    'admin/grpc/group-clients.ts',
-    'admin/grpc/member-look-ups.ts',
     'proxy/admin/cluster-calls.ts',
     'admin/grpc/snapshot-service.ts',
     'admin/status/member-metrics.ts',
