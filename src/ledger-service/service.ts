@@ -246,11 +246,13 @@ export class LedgerService {
     try {
       if (!request.stale) await this.#catchUp(context)
       const ledger = view.ledger(request.ledger) ?? ledgerMissing(request.ledger)
+      // Taken before the read, so that an empty page never hides an entry up to this index.
+      const lastIndex = ledger.nextIndex - 1
       const memory = budget?.replyMemory(context.signal)
       if (request.follow) cancelTimer = clock.timer(PAGE_WAIT_MS, () => done.abort())
       const options = { view, reader: this.#reader, watch: this.#watch, codec: reads, memory }
       await readStream(options, request, { over: done.signal, send })
-      return { entries, lastIndex: ledger.nextIndex - 1, ledgerId: ledger.id }
+      return { entries, lastIndex, ledgerId: ledger.id }
     } finally {
       cancelTimer?.()
       this.#reads.leave(0)
@@ -322,7 +324,8 @@ export async function told<T>(promise: Promise<T>): Promise<T> {
   }
 }
 
-function retentionOf(message: RetentionMessage | null): Retention {
+/** The retention that a request asks for, with the defaults filled in. */
+export function retentionOf(message: RetentionMessage | null): Retention {
   const { entriesMax, bytesMax, ageMsMax, whenFull } = message ?? {
     entriesMax: 0,
     bytesMax: 0,

@@ -1,12 +1,19 @@
 /** The ledgers of one member: their service, what of it the leader does, and the way to the leader. */
+import type { AccessControl } from '../auth/access-control.ts'
+import { authenticateCall } from '../auth/grpc-caller.ts'
+import { AccessRefusal } from '../auth/refusal.ts'
+import { hostOf } from '../auth/source-address.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { Broker } from '../broker/broker.ts'
+import { ClusterLedgers } from '../ledger-service/cluster/cluster-ledgers.ts'
 import { EntryMover } from '../ledger-service/entry-mover.ts'
 import { LedgerLeader } from '../ledger-service/ledger-leader.ts'
 import type { LedgersView } from '../ledger-service/machine/view.ts'
 import { LedgerService } from '../ledger-service/service.ts'
 import { Sweeper } from '../ledger-service/sweeper.ts'
 import type { ByteBudget } from '../rpc/limits/byte-budget.ts'
+import type { CallContext, Method } from '../rpc/service.ts'
+import type { CallerIdentity, GroupLinks } from '../routing/groups/api.ts'
 import type { GroupCluster } from '../routing/group-cluster.ts'
 import type { MemberAdmin } from '../admin/member-admin.ts'
 import type { InternalCalls } from '../routing/internal-calls.ts'
@@ -19,6 +26,8 @@ export interface MemberLedgersOptions {
   readonly cluster: GroupCluster
   readonly calls: InternalCalls
   readonly members: MemberAdmin
+  readonly links: GroupLinks
+  readonly access: AccessControl
   readonly budget: ByteBudget
   readonly clock: Clock
   readonly logger: Logger
@@ -27,6 +36,8 @@ export interface MemberLedgersOptions {
 export interface MemberLedgers {
   readonly leaderPart: LedgerLeader
   readonly service: LedgerService
+  /** For the client port. They reach the ledgers of all broker groups. */
+  readonly methods: readonly Method[]
   /** Started and stopped by the member. */
   readonly sweeper: Sweeper
 }
@@ -49,9 +60,24 @@ export function openLedgers(options: MemberLedgersOptions): MemberLedgers {
     cluster: ledgerCluster(options.cluster, () => broker.ledger.role.leader, options.calls),
     leadership: () => broker.ledger.role,
   })
+  const clusterLedgers = new ClusterLedgers({
+    local: service,
+    view,
+    links: options.links,
+    identityOf: (context) => identityOf(options.access, context),
+    isForwarded: (context) => context.forwarded !== undefined,
+    clock,
+  })
   return {
     leaderPart,
     service,
+    methods: clusterLedgers.methods(),
     sweeper: new Sweeper({ ...shared, logger, now: () => broker.grace.expiryTime() }),
   }
+}
+
+/** A caller without valid credentials is the empty user, because a call without an identity has a member's privileges. */
+function identityOf(access: AccessControl, context: CallContext): CallerIdentity {
+  const caller = authenticateCall(access, context)
+  return caller instanceof AccessRefusal ? { user: '', address: hostOf(context.peer) } : caller.identity
 }

@@ -264,6 +264,8 @@ class Member implements RunningMember {
       cluster: this.#cluster,
       calls,
       members: this.#admin.members,
+      links: this.#groups.links,
+      access: this.#access.control,
       budget: this.#overload.budget,
       clock,
       logger: logger.child({ part: 'ledger' }),
@@ -370,7 +372,7 @@ class Member implements RunningMember {
           ),
           ...membersMethods(this.#admin.members),
           ...this.#growth.methods,
-          ...this.#ledgers.service.methods(),
+          ...this.#ledgers.methods,
           ...clusterWideApache(this.#apacheAdmin(queries).methods(), (context) => clusterOf(scope, context)),
           ...snapshotMethods({
             freeze: () => this.#broker.ledger.states.freeze(),

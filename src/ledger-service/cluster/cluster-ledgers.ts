@@ -2,6 +2,7 @@
  * `dledger.v1.Ledger` in a cluster: a call for a ledger that this member does not hold runs on the broker group that
  * does, which authorizes the caller again. `Transfer` and `ChangeMembers` always concern the member's own group.
  */
+import { isDeepStrictEqual } from 'node:util'
 import { BrokerError } from '../../base/errors.ts'
 import { LEDGER_READS_MAX, REQUEST_BYTES_WAITING_MAX, REQUESTS_WAITING_MAX } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'
@@ -21,11 +22,12 @@ import { type CallContext, type Flow, GrpcFailure, type Method, type UnaryMethod
 import { brokerErrorOf } from '../../rpc/status.ts'
 import { cutAppend } from '../cut-append.ts'
 import type { LedgersView } from '../machine/view.ts'
-import { type LedgerService, told } from '../service.ts'
+import { type LedgerService, retentionOf, told } from '../service.ts'
 import { type LedgerLinks, LedgerLocator } from './ledger-locator.ts'
 import { type CallGroup, RemoteLedgers } from './remote-ledgers.ts'
 
 const PREFIX = '/dledger.v1.Ledger/'
+const EMPTY_RESPONSE = new Uint8Array(0)
 
 const creations = codecOf<CreateLedgerRequest>('dledger.v1.CreateLedgerRequest')
 /** Every request about one ledger has the name as its first field. */
@@ -35,11 +37,13 @@ const lists = codecOf<ListLedgersResponse>('dledger.v1.ListLedgersResponse')
 const reads = codecOf<ReadRequest>('dledger.v1.ReadRequest')
 const statuses = codecOf<LedgerStatus>('dledger.v1.LedgerStatus')
 
+type ReadMethod = Extract<Method, { type: 'flow' }>['handle']
+
 export interface ClusterLedgersOptions {
   readonly local: Pick<LedgerService, 'methods' | 'holds'>
   readonly view: Pick<LedgersView, 'ledger'>
   readonly links: LedgerLinks
-  readonly identityOf: (context: CallContext) => CallerIdentity | undefined
+  readonly identityOf: (context: CallContext) => CallerIdentity
   /** Whether another group has forwarded the call, which is then for this group alone. */
   readonly isForwarded: (context: CallContext) => boolean
   readonly clock: Clock
@@ -70,13 +74,14 @@ export class ClusterLedgers {
     return this.#local.map((method): Method => {
       if (method.type === 'flow') {
         const handle: typeof method.handle = (context, bytes, flow) =>
-          this.#isJoined && !this.#isHere(context, names.decode(bytes).name)
-            ? told(this.#read(context, bytes, flow))
+          this.#isJoined
+            ? told(this.#read(method.handle, context, bytes, flow))
             : method.handle(context, bytes, flow)
         return { ...method, handle }
       }
       if (method.type !== 'unary') return method
       const name = method.path.slice(PREFIX.length)
+      if (name === 'Transfer' || name === 'ChangeMembers') return method
       const handle: UnaryMethod = (context, bytes) =>
         this.#isJoined ? told(this.#unary(name, context, bytes)) : method.handle(context, bytes)
       return { ...method, handle }
@@ -92,7 +97,6 @@ export class ClusterLedgers {
   }
 
   async #unary(method: string, context: CallContext, bytes: Buffer): Promise<Uint8Array> {
-    if (method === 'Transfer' || method === 'ChangeMembers') return this.#runHere(method, context, bytes)
     if (method === 'CreateLedger') return this.#create(context, bytes)
     if (method === 'ListLedgers') return this.#list(context, bytes)
     const append = method === 'Append' ? cutAppend(bytes) : undefined
@@ -114,22 +118,35 @@ export class ClusterLedgers {
     }
   }
 
-  async #read(context: CallContext, bytes: Buffer, flow: Flow): Promise<void> {
+  async #read(readHere: ReadMethod, context: CallContext, bytes: Buffer, flow: Flow): Promise<void> {
+    const request = reads.decode(bytes)
+    if (this.#isHere(context, request.ledger)) return readHere(context, bytes, flow)
     this.#reads.enter(bytes.byteLength)
     try {
-      await this.#remote(context).read(reads.decode(bytes), flow)
+      await this.#remote(context).read(request, flow)
     } finally {
       this.#reads.leave(bytes.byteLength)
     }
   }
 
   async #create(context: CallContext, bytes: Buffer): Promise<Uint8Array> {
-    const { links, isForwarded } = this.#options
-    const { name, brokerGroup = '' } = creations.decode(bytes)
+    const { links, local, view, isForwarded } = this.#options
+    const { name, retention, brokerGroup = '' } = creations.decode(bytes)
+    const named = brokerGroup === '' ? undefined : this.#groups(brokerGroup)[0]
+    if ((named ?? links.ownGroup) === links.ownGroup && (await local.holds(context, name))) {
+      // A repeated creation changes nothing, so it needs no other group and works in a draining one.
+      if (isDeepStrictEqual(view.ledger(name)?.retention, retentionOf(retention))) return EMPTY_RESPONSE
+      if (view.ledger(name) !== undefined) {
+        throw new BrokerError('LEDGER_EXISTS', `ledger "${name}" exists with a different retention`)
+      }
+    }
     const isActive = (group: string): boolean => links.directory.groups.get(group)?.state === 'active'
-    const chosen =
-      brokerGroup === '' ? [links.ownGroup, ...this.#groups('')].find(isActive) : this.#groups(brokerGroup)[0]
-    const home = isForwarded(context) ? links.ownGroup : (chosen ?? links.ownGroup)
+    const home = isForwarded(context)
+      ? links.ownGroup
+      : (named ??
+        (await this.#locator.holderOf(name, context.signal)) ??
+        [links.ownGroup, ...this.#groups('')].find(isActive) ??
+        links.ownGroup)
     if (home !== links.ownGroup) return this.#once(context, home, 'CreateLedger', bytes)
     if (!isActive(home)) {
       throw new BrokerError('ILLEGAL_OPERATION', `broker group ${home} is draining and takes no new ledger`)
@@ -182,11 +199,13 @@ export class ClusterLedgers {
 
   #callAs(context: CallContext): CallGroup {
     const { links, identityOf } = this.#options
+    // Authenticated once, when the call starts: a stream outlives the signature in its headers.
+    const identity = identityOf(context)
     return async (group, method, request, signal) =>
       bufferOf(
         group === links.ownGroup
           ? await this.#runHere(method, context, request)
-          : await links.callMethod(group, PREFIX + method, request, identityOf(context), signal),
+          : await links.callMethod(group, PREFIX + method, request, identity, signal),
       )
   }
 

@@ -77,6 +77,12 @@ export class LedgerLocator {
     return use(group)
   }
 
+  /** A group that has the ledger now, among those that answer. */
+  async holderOf(name: string, signal: Signal): Promise<string | undefined> {
+    checkLength(name)
+    return (await this.#askAll(name, signal)).holders[0]
+  }
+
   /** Runs `create` unless another group has the name or is creating it. Every group must answer. */
   async whileUnique<T>(name: string, signal: Signal, create: () => Promise<T>): Promise<T> {
     checkLength(name)

@@ -20,6 +20,8 @@ import { ledgerMissing } from '../ledger-leader.ts'
 import type { LedgerLocator } from './ledger-locator.ts'
 
 const RETRY_MS = 200
+/** A unary call is retried for this long after its first failure: enough for an election, not for an outage. */
+const RETRYING_MS_MAX = 5_000
 /** A read ends with an error if it gets no page, not even an empty one, for this long. */
 const PAGE_MS_MAX = 15_000
 
@@ -54,7 +56,7 @@ export class RemoteLedgers {
     dueMono: number,
     isRepeatable: boolean,
   ): Promise<Buffer> {
-    return this.#retried(dueMono, isRepeatable, undefined, (signal) =>
+    return this.#retried(dueMono, RETRYING_MS_MAX, isRepeatable, undefined, (signal) =>
       this.#locator.withGroup(ledger, signal, (group) => this.#call(group, method, request, signal)),
     )
   }
@@ -81,7 +83,7 @@ export class RemoteLedgers {
 
   /** Serves `Read` page by page. It continues through a change of the other group's leader. */
   async read(asked: ReadRequest, flow: Flow): Promise<void> {
-    const { ledger, follow, stale } = asked
+    const { ledger, follow } = asked
     let request = asked
     let source: { readonly group: string; readonly ledgerId: number } | undefined
     const pageOf = async (group: string, signal: Signal): Promise<ReadPageResponse> => {
@@ -97,6 +99,7 @@ export class RemoteLedgers {
     while (!flow.over.aborted) {
       const { entries, lastIndex } = await this.#retried(
         this.#clock.mono() + PAGE_MS_MAX,
+        PAGE_MS_MAX,
         true,
         flow.over,
         next,
@@ -108,12 +111,14 @@ export class RemoteLedgers {
         continue
       }
       if (!(await flow.send(readResponses.encode({ entries }))) || newest >= last) return
-      request = { ledger, follow, stale, fromIndex: newest + 1, toIndex: last }
+      // A stale page from a member that lags would end the read early.
+      request = { ledger, follow, stale: false, fromIndex: newest + 1, toIndex: last }
     }
   }
 
   async #retried<T>(
     dueMono: number,
+    retryingMs: number,
     isRepeatable: boolean,
     client: Signal | undefined,
     attempt: (signal: Signal) => Promise<T>,
@@ -121,6 +126,7 @@ export class RemoteLedgers {
     if (dueMono <= this.#clock.mono()) throw new BrokerError('TIMEOUT', 'the call was not sent in time')
     const deadline = new Deadline(this.#clock, dueMono, client)
     let isUnknown = false
+    let lastTryMono = dueMono - 2 * RETRY_MS
     try {
       for (;;) {
         try {
@@ -129,7 +135,9 @@ export class RemoteLedgers {
           if (!(error instanceof BrokerError)) throw error
           isUnknown ||= error.outcome === 'unknown' || error === deadline.over
           const mayRetry = (error.code === 'BUSY' || isPassing(error)) && (isRepeatable || !isUnknown)
-          if (!mayRetry || deadline.over !== undefined || deadline.remainingMs() <= 2 * RETRY_MS) {
+          const nowMono = this.#clock.mono()
+          lastTryMono = Math.min(lastTryMono, nowMono + retryingMs)
+          if (!mayRetry || deadline.over !== undefined || nowMono >= lastTryMono) {
             throw new BrokerError(error.code, error.message, {
               outcome: isUnknown ? 'unknown' : 'none',
               cause: error,
