@@ -28,6 +28,7 @@ const CONCURRENT = integration([
   'apache-admin',
   'broker-conf',
   'cli-input',
+  'cluster-ledgers',
   'cluster-receive',
   'cluster-send',
   'containers',

@@ -11,6 +11,8 @@ import type { ReplicatedLog } from '../replicated-log.ts'
 
 export class ClusterChanges {
   readonly #log: Pick<ReplicatedLog, 'propose'>
+  /** Removals that are proposed and not yet applied. */
+  #removals = 0
 
   constructor(log: Pick<ReplicatedLog, 'propose'>) {
     this.#log = log
@@ -19,6 +21,15 @@ export class ClusterChanges {
   /** Adds a group or replaces the one with its name. `ownGroup` is this member's configured group. Throws LIMIT_REACHED. */
   setGroup(group: KnownGroup, ownGroup: string): Promise<void> {
     return this.#propose({ type: 'setBrokerGroup', group, isOwn: group.name === ownGroup })
+  }
+
+  /**
+   * As `setGroup`, for a group that the caller has just found in the directory. Throws BUSY while a removal is in the log,
+   * because this command would follow it and add the group again.
+   */
+  async replaceGroup(group: KnownGroup, ownGroup: string): Promise<void> {
+    if (this.#removals > 0) throw new BrokerError('BUSY', 'a broker group is being removed')
+    await this.setGroup(group, ownGroup)
   }
 
   /**
@@ -34,8 +45,13 @@ export class ClusterChanges {
   }
 
   /** Removes a group. Removing the own group leaves the cluster, which also removes all other groups and all placements. */
-  forgetGroup(name: string): Promise<void> {
-    return this.#propose({ type: 'forgetBrokerGroup', name })
+  async forgetGroup(name: string): Promise<void> {
+    this.#removals++
+    try {
+      await this.#propose({ type: 'forgetBrokerGroup', name })
+    } finally {
+      this.#removals--
+    }
   }
 
   /**

@@ -17,7 +17,7 @@ export const LOOKUP_PERIOD_MS = 5_000
 export interface DirectoryRefreshOptions {
   readonly links: Pick<Links, 'ownGroup' | 'directory' | 'isAvailable' | 'leaderReport' | 'hint'>
   readonly ownReport: () => GroupReport
-  readonly changes: Pick<ClusterChanges, 'setGroup' | 'updateGroup'>
+  readonly changes: Pick<ClusterChanges, 'replaceGroup' | 'updateGroup'>
   /** The members of each group as the name servers know them. Throws `BrokerError`. */
   readonly lookUp: () => Promise<
     readonly { readonly name: string; readonly members: readonly MemberAddress[] }[]
@@ -66,6 +66,8 @@ export class DirectoryRefresh {
     this.#outdated = outdated
     if (links.directory.groups.size === 0 || !this.#options.ownReport().isLeading) return
     for (const known of links.directory.groups.values()) {
+      // The directory may have changed during the previous write.
+      if (links.directory.groups.get(known.name) !== known || !this.#options.ownReport().isLeading) continue
       const report =
         known.name === links.ownGroup ? this.#options.ownReport() : links.leaderReport(known.name)
       if (report === undefined) continue
@@ -75,7 +77,8 @@ export class DirectoryRefresh {
       if (!isSuccessor && (clusterId !== known.clusterId || (!hasMoved && state === known.state))) continue
       outdated.add(known)
       if (!previous.has(known)) continue
-      if (isSuccessor) await changes.setGroup({ name: known.name, clusterId, members, state }, links.ownGroup)
+      if (isSuccessor)
+        await changes.replaceGroup({ name: known.name, clusterId, members, state }, links.ownGroup)
       else
         await changes.updateGroup(known, {
           ...(hasMoved && { members }),

@@ -21,7 +21,7 @@ async function start() {
     links: a.links,
     ownReport: () => a.report,
     changes: {
-      setGroup: put,
+      replaceGroup: put,
       updateGroup: ({ name }, change) =>
         put({ ...groupOf(name, 1), ...a.directory.groups.get(name), ...change }),
     },
