@@ -191,7 +191,7 @@ export class ConsumerRouting {
     return []
   }
 
-  /** A heartbeat or termination goes to the groups of the client's topics; if none is known, to the own group. */
+  /** A heartbeat or termination goes to the groups of the client's topics; if none is known, every group hears of it. */
   #toReaders(call: Call, wish: { readonly group?: unknown }): Promise<Items> {
     const { clientId, method } = call.head
     const topics = wish.group === undefined ? [] : [...(this.#topics.get(clientId) ?? [])]
@@ -207,7 +207,12 @@ export class ConsumerRouting {
       )
     // The consumer may have received through another member.
     if (isEnd && wish.group !== undefined) return this.#toAll(call, [...directory.groups.keys()], new Set())
-    return this.#at(ownGroup, call)
+    if (wish.group === undefined) return this.#at(ownGroup, call)
+    // Any group may be renewing its claims. Unlike a heartbeat, this sign of life creates no consumer group.
+    const seen: Call = { ...call, head: { ...call.head, method: 'clientSeen' } }
+    const others = this.#available(directory.groups.keys()).filter((group) => group !== ownGroup)
+    const told = others.map((group) => this.#leg(group, seen))
+    return Promise.all([this.#at(ownGroup, call), ...told]).then(([reply]) => reply)
   }
 
   /** The first refusal, or else the first answer. A group that is not reached fails the call only if it is required. */

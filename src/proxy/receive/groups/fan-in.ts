@@ -80,7 +80,8 @@ export class FanIn {
       const result = await this.#claim(call, group, waitMs)
       if (result instanceof BrokerError) {
         // A claim with an unknown outcome is being released under this key, so the key is not used there again.
-        excluded.add(group)
+        // A claim that did nothing, as during an election, leaves the group under watch.
+        if (result.outcome === 'unknown' || !isPassing(result)) excluded.add(group)
         if (!isPassing(result)) refusal = result
       } else if (result.length > 2) return result
       else if (isEmpty(result)) waitMs = Math.min(2 * waitMs, CLAIM_WAIT_MS.max)
