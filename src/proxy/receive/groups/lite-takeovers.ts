@@ -1,0 +1,68 @@
+/**
+ * Passes the takeovers of lite topics to the other broker groups, because the previous subscriber can have its telemetry
+ * stream on any of them. Delivery is best effort, and each group that holds the subscription reports the takeover.
+ *
+ *   request  u32 count, then for each takeover 8 bytes client hash, text16 lite topic
+ *   reply    empty
+ */
+import { rethrowInvariant } from '../../../base/assert.ts'
+import { Reader, Writer } from '../../../base/bytes.ts'
+import { messageOf } from '../../../base/errors.ts'
+import type { Logger } from '../../../base/ports.ts'
+import type { LiteTaken } from '../../../broker/machine/view.ts'
+import type { GroupLinks } from '../../../routing/groups/api.ts'
+
+const CALL_KIND = 49
+const TIMEOUT_MS = 2_000
+const CLIENT_HASH_BYTES = 8
+
+/** Notifies the clients on all members of the own broker group. */
+type Notify = (taken: readonly LiteTaken[]) => void
+
+/** One for each member. */
+export class LiteTakeovers {
+  readonly #links: GroupLinks
+  readonly #notify: Notify
+  readonly #logger: Logger
+
+  constructor(links: GroupLinks, notify: Notify, logger: Logger) {
+    this.#links = links
+    this.#notify = notify
+    this.#logger = logger
+    links.answer(CALL_KIND, async (_from, request) => {
+      notify(decode(request))
+      return []
+    })
+  }
+
+  /** Notifies the clients of the whole cluster. Nothing waits for it. */
+  announce(taken: readonly LiteTaken[]): void {
+    this.#notify(taken)
+    const { directory, ownGroup } = this.#links
+    for (const group of directory.groups.keys()) {
+      if (group === ownGroup) continue
+      this.#links
+        .call(group, CALL_KIND, [encode(taken)], { timeoutMs: TIMEOUT_MS })
+        .catch((error: unknown) => {
+          rethrowInvariant(error)
+          this.#logger.debug({ brokerGroup: group, error: messageOf(error) }, 'lite takeover not delivered')
+        })
+    }
+  }
+}
+
+function encode(taken: readonly LiteTaken[]): Uint8Array {
+  const writer = new Writer(128).uint32(taken.length)
+  for (const { client, liteTopic } of taken) writer.raw(client).text16(liteTopic)
+  return writer.done()
+}
+
+function decode(bytes: Uint8Array): LiteTaken[] {
+  const reader = new Reader(bytes)
+  const taken: LiteTaken[] = []
+  for (let left = reader.uint32(); left > 0; left--) {
+    taken.push({ client: reader.take(CLIENT_HASH_BYTES), liteTopic: reader.text16() })
+  }
+  reader.end()
+  return taken
+}
