@@ -28,6 +28,7 @@ const CONCURRENT = integration([
   'apache-admin',
   'broker-conf',
   'cli-input',
+  'cluster-consumer-calls',
   'cluster-ledgers',
   'cluster-receive',
   'cluster-send',

@@ -54,6 +54,7 @@ import { membersMethods } from '../admin/grpc/members-service.ts'
 import { queryMethods } from '../admin/grpc/query-service.ts'
 import { transactionsMethods } from '../admin/grpc/transactions-service.ts'
 import { Administration } from '../admin/administration.ts'
+import { LiteTakeovers } from '../proxy/receive/groups/lite-takeovers.ts'
 import { localClients } from '../proxy/session/local-clients.ts'
 import { ClusterCheckRelay } from '../routing/groups/check-back.ts'
 import { ProducerRelay } from '../routing/producer-relay.ts'
@@ -135,6 +136,7 @@ class Member implements RunningMember {
   readonly #changes: MemberChanges
   readonly #context: LeaderContext
   readonly #groups: MemberBrokerGroups
+  readonly #takeovers: LiteTakeovers
   readonly #proxy: Proxy
   readonly #sharedNames: SharedNames
   readonly #relay: ClusterCheckRelay
@@ -256,6 +258,7 @@ class Member implements RunningMember {
       local: new ProducerRelay({ ownId: this.#ownId, members, commands: this.#proxy.commands, calls }),
       isEnforcing: () => this.#access.control.mode === 'enforce',
     })
+    this.#takeovers = new LiteTakeovers(this.#groups.links, (t) => this.#admin.clients.liteTaken(t), logger)
     answerLookUps(this.#groups.links, this.#admin.broker)
     this.#scrub = openScrub(config, storage, clock, logger.child({ part: 'log' }))
     this.#ledgers = openLedgers({
@@ -471,7 +474,7 @@ class Member implements RunningMember {
           this.#link.appliedTo(this.#storage.machine.appliedIndex)
           this.#ledgers.service.changed(this.#storage.ledgers.takeChanged())
         },
-        liteTaken: (taken) => this.#admin.clients.liteTaken(taken),
+        liteTaken: (taken) => this.#takeovers.announce(taken),
         stateTaken: () => this.#events.stateTaken(),
         failed: (error) => this.#events.failed(error),
       },

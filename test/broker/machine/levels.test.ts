@@ -1,8 +1,13 @@
 import { describe, expect, test } from 'vitest'
+import { millis } from '../../../src/base/brand.ts'
 import { crc32 } from '../../../src/base/crc32.ts'
 import type { KvWrite } from '../../../src/base/ports.ts'
 import { UnknownVersionError } from '../../../src/base/state-machine.ts'
-import { COMMAND_KINDS, isKnownVersion } from '../../../src/broker/machine/codec/command-encode.ts'
+import {
+  COMMAND_KINDS,
+  encodeCommand,
+  isKnownVersion,
+} from '../../../src/broker/machine/codec/command-encode.ts'
 import { FIRST_LEVEL, levelOf, NEWEST_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { TABLE_META } from '../../../src/broker/machine/rows/tables.ts'
 import { LEDGER_KINDS } from '../../../src/ledger-service/machine/command-codec.ts'
@@ -50,6 +55,12 @@ describe('levels of formats', () => {
     ]
     expect(levels).toEqual(new Map(expected))
     expect(Math.max(...Object.keys(LATER).map(Number))).toBe(NEWEST_LEVEL)
+  })
+
+  test('only a contact with a start time in the cluster needs level 7', () => {
+    const contact = { type: 'contact', group: 'g', topicId: 1, timeOffsets: [] } as const
+    expect(levelOf(encodeCommand(contact))).toBe(FIRST_LEVEL)
+    expect(levelOf(encodeCommand({ ...contact, startedAt: millis(1) }))).toBe(7)
   })
 
   test('a group begins at the first level, goes up by a command and never down', () => {

@@ -80,6 +80,7 @@ export const SAMPLES: readonly Command[] = [
   { type: 'deleteGroup', name: 'g' },
   { type: 'contact', group: 'g', topicId: null, timeOffsets: [] },
   { type: 'contact', group: 'g', topicId: 5, timeOffsets: [offset(1), offset(2)] },
+  { type: 'contact', group: 'g', topicId: 5, timeOffsets: [offset(1)], startedAt: FAR as Millis },
   { type: 'send', topicId: 5, count: 1, messages: Buffer.from('anything') },
   {
     type: 'claimInOrder',
