@@ -25,7 +25,11 @@ export interface ScopeOptions extends CommonOptions {
   readonly brokerGroup?: string
 }
 
+/** The decoder adds these to mark optional fields as present; `--json` is not to show them. */
+const MARKERS = ['_coverage', '_brokerGroup', '_heldBy', '_placement']
+
 const reported = new Set<string>()
+let isPartial = false
 
 /** Adds the option to every administration command that lacks it. */
 export function addScopeOptions(program: Command): void {
@@ -54,8 +58,7 @@ export function scopeOf({ brokerGroups, brokerGroup }: ScopeOptions): {
 export function reportCoverage<Response extends object>(response: Response): Response {
   const { coverage }: { readonly coverage?: Coverage } = response
   if (coverage === undefined) return response
-  // The decoder marks optional fields; `--json` is not to show that.
-  Reflect.deleteProperty(response, '_coverage')
+  removeMarkers(response)
   const lines = [
     ...coverage.warnings.map((warning) => `warning: ${warning}`),
     ...coverage.missing.map(
@@ -67,8 +70,16 @@ export function reportCoverage<Response extends object>(response: Response): Res
     reported.add(line)
     note(line)
   }
-  if (coverage.missing.length > 0) process.exitCode = EXIT.failed
+  if (coverage.missing.length > 0) {
+    isPartial = true
+    process.exitCode = EXIT.failed
+  }
   return response
+}
+
+/** The text for an empty result. It claims absence only if every broker group has answered. */
+export function emptyText(complete: string): string {
+  return isPartial ? 'Nothing was found in the broker groups that answered.' : complete
 }
 
 /** The broker group column for rows from a cluster; no column otherwise. */
@@ -77,6 +88,15 @@ export function brokerGroupColumn<Row extends { readonly brokerGroup?: string }>
 ): Column<Row>[] {
   if (rows.every((row) => row.brokerGroup === undefined)) return []
   return [{ head: 'BROKER GROUP', worth: 9, cell: (row) => row.brokerGroup ?? '' }]
+}
+
+function removeMarkers(value: unknown): void {
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return
+  // A user property can have the name of a marker.
+  for (const [key, field] of Object.entries(value)) {
+    if (MARKERS.includes(key)) Reflect.deleteProperty(value, key)
+    else if (key !== 'properties') removeMarkers(field)
+  }
 }
 
 function groupNames(text: string): string[] {

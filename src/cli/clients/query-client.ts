@@ -11,7 +11,7 @@ import type {
 import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
 import { countText, durationText } from '../output/format.ts'
 import { cliCommand } from '../program-path.ts'
-import { reportCoverage, scopeOf } from './cluster-scope.ts'
+import { emptyText, reportCoverage, scopeOf } from './cluster-scope.ts'
 
 /** For each member that is tried. Longer than a member waits for its index. */
 const CALL_MS = 15_000
@@ -48,7 +48,7 @@ export function missingText(
   nowMs: number,
 ): string {
   if (waiting !== null) return waitingText(waiting, nowMs)
-  if (waitingUnseen === 0) return `There is no message with id ${id}.`
+  if (waitingUnseen === 0) return emptyText(`There is no message with id ${id}.`)
   const unseen = countText(waitingUnseen, 'message')
   return `No queue has a message with id ${id}. Too many wait to look at all: ${unseen} of them may still be it.`
 }

@@ -15,7 +15,7 @@ import { whole } from '../options/whole-option.ts'
 import { nearest } from '../../base/suggest.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
-import { brokerGroupColumn, reportCoverage, scopeOf } from '../clients/cluster-scope.ts'
+import { emptyText, brokerGroupColumn, reportCoverage, scopeOf } from '../clients/cluster-scope.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- client list                             list connected clients and their members
@@ -83,7 +83,7 @@ async function list(options: ListOptions): Promise<void> {
   const { group = '', topic = '' } = options
   const found = await withClients(options, (call) => call('List', { group, topic }))
   if (options.json === true) return say(JSON.stringify(found))
-  say(found.clients.length === 0 ? 'No client is connected.' : clientTable(found.clients))
+  say(found.clients.length === 0 ? emptyText('No client is connected.') : clientTable(found.clients))
   for (const warning of found.warnings) note(`Warning: ${warning}`)
   for (const member of found.unreachable)
     note(`Member ${member} did not answer: its clients are missing here.`)

@@ -10,7 +10,7 @@ import { whole } from '../options/whole-option.ts'
 import { say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
 import { openMessaging } from '../clients/connections.ts'
-import { brokerGroupColumn } from '../clients/cluster-scope.ts'
+import { emptyText, brokerGroupColumn } from '../clients/cluster-scope.ts'
 import { query } from '../clients/query-client.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import type {
@@ -64,7 +64,7 @@ async function list(group: string | undefined, options: CommonOptions): Promise<
     .map(({ name, messageCount }) => ({ group: name.slice(PREFIX.length), messages: messageCount }))
     .filter((one) => group === undefined || one.group === group)
   if (options.json === true) say(JSON.stringify({ groups }))
-  else if (groups.length === 0) say('There are no dead letters.')
+  else if (groups.length === 0) say(emptyText('There are no dead letters.'))
   else {
     const columns = [
       { head: 'GROUP', worth: 9, cell: (one: (typeof groups)[number]) => one.group },
@@ -134,7 +134,8 @@ function showStored(group: string, stored: readonly StoredMessage[], options: Ma
         messages: messages.map((one) => ({ ...plain(one), brokerGroup: one.brokerGroup })),
       }),
     )
-  } else say(messages.length === 0 ? `Group ${group} has no dead letters.` : messageTable(messages))
+  } else
+    say(messages.length === 0 ? emptyText(`Group ${group} has no dead letters.`) : messageTable(messages))
 }
 
 type DeadLetter = Pick<Delivery, 'messageId' | 'queueId' | 'offset' | 'tag' | 'keys' | 'bornMs' | 'body'> & {

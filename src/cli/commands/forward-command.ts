@@ -6,6 +6,7 @@ import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts
 import { say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
 import { cliCommand } from '../program-path.ts'
+import { emptyText } from '../clients/cluster-scope.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- topic forward orders orders2                copy existing and new messages
@@ -58,7 +59,7 @@ async function list(options: CommonOptions): Promise<void> {
   const { forwards } = await withAdmin(options, (client) => client.call('ListForwards', {}))
   if (options.json === true) say(JSON.stringify({ forwards }))
   else if (forwards.length === 0)
-    say(`No topic is forwarded. To begin: ${cliCommand()} topic forward FROM TO`)
+    say(emptyText(`No topic is forwarded. To begin: ${cliCommand()} topic forward FROM TO`))
   else say(forwardTable(forwards))
 }
 

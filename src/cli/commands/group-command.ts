@@ -15,7 +15,7 @@ import { addGroupReset } from './group-reset.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
 import { lossLines } from '../output/retention-text.ts'
 import { tableText } from '../output/text-table.ts'
-import { brokerGroupColumn } from '../clients/cluster-scope.ts'
+import { emptyText, brokerGroupColumn } from '../clients/cluster-scope.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- group create billing
@@ -146,7 +146,7 @@ async function list(options: CommonOptions): Promise<void> {
   const { groups } = await withAdmin(options, (client) => client.call('ListGroups', {}))
   if (options.json === true) say(jsonOf({ groups }))
   else if (groups.length === 0)
-    say('There is no consumer group yet. One is made when a consumer first connects.')
+    say(emptyText('There is no consumer group yet. One is made when a consumer first connects.'))
   else say(groupTable([...groups].sort((a, b) => (a.name < b.name ? -1 : 1))))
 }
 

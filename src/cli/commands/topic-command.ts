@@ -15,6 +15,7 @@ import { tableText } from '../output/text-table.ts'
 import { PERMISSIONS, readyText, topicText } from '../output/topic-text.ts'
 import { cliCommand } from '../program-path.ts'
 import { unjoinedWarning } from './unjoined-groups.ts'
+import { emptyText } from '../clients/cluster-scope.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- topic create orders                              create a topic with ${QUEUES_PER_TOPIC_DEFAULT} queues
@@ -143,7 +144,8 @@ async function update(name: string, options: UpdateOptions): Promise<void> {
 async function list(options: CommonOptions): Promise<void> {
   const { topics } = await withAdmin(options, (client) => client.call('ListTopics', {}))
   if (options.json === true) say(JSON.stringify({ topics }))
-  else if (topics.length === 0) say(`There is no topic yet. To make one: ${cliCommand()} topic create NAME`)
+  else if (topics.length === 0)
+    say(emptyText(`There is no topic yet. To make one: ${cliCommand()} topic create NAME`))
   else say(topicTable([...topics].sort((a, b) => (a.name < b.name ? -1 : 1))))
 }
 
