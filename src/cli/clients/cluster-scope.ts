@@ -29,7 +29,6 @@ export interface ScopeOptions extends CommonOptions {
 const MARKERS = ['_coverage', '_brokerGroup', '_heldBy', '_placement']
 
 const reported = new Set<string>()
-let isPartial = false
 
 /** Adds the option to every administration command that lacks it. */
 export function addScopeOptions(program: Command): void {
@@ -70,15 +69,13 @@ export function reportCoverage<Response extends object>(response: Response): Res
     reported.add(line)
     note(line)
   }
-  if (coverage.missing.length > 0) {
-    isPartial = true
-    process.exitCode = EXIT.failed
-  }
+  if (coverage.missing.length > 0) process.exitCode = EXIT.failed
   return response
 }
 
-/** The text for an empty result. It claims absence only if every broker group has answered. */
+/** The text for an empty result. It claims no absence after `reportCoverage` has failed the command. */
 export function emptyText(complete: string): string {
+  const isPartial = process.exitCode === EXIT.failed
   return isPartial ? 'Nothing was found in the broker groups that answered.' : complete
 }
 

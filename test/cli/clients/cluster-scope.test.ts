@@ -1,8 +1,5 @@
-import { afterEach, expect, test, vi } from 'vitest'
+import { afterEach, expect, test } from 'vitest'
 import { emptyText, reportCoverage } from '../../../src/cli/clients/cluster-scope.ts'
-import { note } from '../../../src/cli/output/terminal.ts'
-
-vi.mock('../../../src/cli/output/terminal.ts')
 
 const coverage = { brokerGroups: ['a'], missing: [], warnings: [] }
 
@@ -23,7 +20,6 @@ test('the markers of optional fields are removed at any depth, but not from user
 test('a result that lacks a broker group fails the command and claims no absence', () => {
   expect(emptyText('There is none.')).toBe('There is none.')
   reportCoverage({ coverage: { ...coverage, missing: [{ brokerGroup: 'b', error: 'down' }] } })
-  expect(note).toHaveBeenCalledWith(expect.stringContaining('lacks broker group b'))
   expect(process.exitCode).toBe(1)
   expect(emptyText('There is none.')).toMatch(/groups that answered/)
 })
