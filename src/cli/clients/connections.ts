@@ -46,12 +46,17 @@ export function openCliClient<Calls extends CallTypes>(target: {
   })
 }
 
-/** A client for one service at the first of `addresses` that answers. */
+/** A client for one service at the first of `addresses` that answers. `override` replaces the command's security. */
 export function openFailoverClient<Calls extends CallTypes>(
   addresses: readonly string[],
   service: string,
+  override?: ClientSecurity,
 ): FailoverClient<Calls> {
-  return new FailoverClient<Calls>(addresses, service, (address) => openCliClient({ service, address }))
+  return new FailoverClient<Calls>(addresses, service, (address) =>
+    override === undefined
+      ? openCliClient({ service, address })
+      : openClient({ service, address, tls: override.tls, credentials: override.credentials }),
+  )
 }
 
 /** The `open` argument of `MessagingClient` and `PullClient`. */

@@ -1,6 +1,4 @@
 /** Calls of dledger.v1.Cluster for the `cluster` commands and `topic extend`. */
-import { FailoverClient } from '../../client/failover-client.ts'
-import { openClient } from '../../rpc/client.ts'
 import type { ClientSecurity } from '../../rpc/client-security.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import type { ClusterCalls } from '../../rpc/generated/cluster-types.ts'
@@ -25,12 +23,7 @@ export async function callCluster<Name extends keyof ClusterCalls>(
   name: Name,
   request: Draft<ClusterCalls[Name]['request']>,
 ): Promise<ClusterCalls[Name]['response']> {
-  const client =
-    security === undefined
-      ? openFailoverClient<ClusterCalls>(addresses, SERVICE)
-      : new FailoverClient<ClusterCalls>(addresses, SERVICE, (address) =>
-          openClient({ service: SERVICE, address, tls: security.tls, credentials: security.credentials }),
-        )
+  const client = openFailoverClient<ClusterCalls>(addresses, SERVICE, security)
   try {
     return await client.call(name, request, { timeoutMs: LONG_CALLS.has(name) ? LONG_CALL_MS : CALL_MS })
   } finally {
