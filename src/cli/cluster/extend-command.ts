@@ -46,7 +46,8 @@ export function groupList(text: string): string[] {
 
 async function extend(topics: readonly string[], options: ExtendOptions): Promise<void> {
   const { all = false, brokerGroups = [], fence: fenceMs = 0, dryRun = false } = options
-  if (all === topics.length > 0) throw new UsageError('name the topics or give --all, not both')
+  if (!all && topics.length === 0) throw new UsageError('name the topics to extend, or give --all')
+  if (all && topics.length > 0) throw new UsageError('name the topics or give --all, not both')
   const result = await callCluster(endpointsOf(options), 'ExtendTopics', {
     topics,
     all,
