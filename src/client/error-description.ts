@@ -5,6 +5,8 @@ import { describeTlsFailure } from './access-failure.ts'
 /** `waitedMs` is how long the caller was ready to wait. */
 export function describeError(error: BrokerError, waitedMs: number): string {
   if (error.code === 'TIMEOUT') return `no answer within ${waitedMs / 1_000} s`
+  // The member answered. A network error in its text is about its connection to the other group.
+  if (/broker group "[^"]+" is unavailable/.test(error.message)) return error.message
   if (/ECONNREFUSED/.test(error.message)) return 'connection refused, nothing listens there'
   if (/ENOTFOUND|EAI_AGAIN|Name resolution failed/.test(error.message)) return 'the host name is unknown'
   // A server that is stopping or overloaded does the same, so this is no certain failure of TLS.

@@ -16,3 +16,8 @@ test.each<[ErrorCode, string, string]>([
 ])('%s: %s', (code, message, words) => {
   expect(describeError(new BrokerError(code, message), 1_500)).toBe(words)
 })
+
+test('the outage of another broker group is not described as that of the contacted member', () => {
+  const message = 'broker group "b" is unavailable: connect ECONNREFUSED b:1'
+  expect(describeError(new BrokerError('NO_LEADER', message), 1_500)).toBe(message)
+})
