@@ -21,6 +21,7 @@ import {
 } from './environment.ts'
 import { expandPath, expandValue } from './expansion.ts'
 import { isProperties } from './properties.ts'
+import { resolveRemoting } from './remoting-schema.ts'
 
 const YAML_FAULTS = new Map([
   ['BAD_INDENT', 'wrong indentation or an unclosed bracket'],
@@ -84,7 +85,7 @@ export function resolveBrokerConfig(
   const translation = isBrokerConf
     ? translateBrokerConf(text, file, env)
     : { overrides: [], warnings: () => [] }
-  const input = isBrokerConf ? {} : parseYaml(text, file)
+  const input = isBrokerConf ? {} : withEmptyRemoting(parseYaml(text, file))
   const path = ['nameServers']
   // As in RocketMQ, NAMESRV_ADDR is only a default.
   const fallback = valueAt(input, path) === undefined ? env['NAMESRV_ADDR'] : undefined
@@ -97,12 +98,19 @@ export function resolveBrokerConfig(
     ...(nameServers === undefined ? [] : [{ path, value: nameServers, origin: 'option -n' }]),
   ]
   const { values, warnings } = validate(brokerSchema, input, overrides, file, env)
-  const { data, listen, flushDiskType: _flush, brokerRole: _role, ...found } = values
+  const { data, listen, remoting: classic, flushDiskType: _flush, brokerRole: _role, ...found } = values
   const own = found.members.find((one) => one.id === found.id)
+  const client = listen.client ?? own?.client ?? ''
+  const remoting = resolveRemoting(classic, {
+    listen: client,
+    advertise: own?.client ?? '',
+    autoCreateTopics: found.topics.autoCreate,
+  })
   const config = {
     ...found,
+    ...(remoting === undefined ? {} : { remoting }),
     listen: {
-      client: listen.client ?? own?.client ?? '',
+      client,
       peer: listen.peer ?? own?.peer ?? '',
       metrics: listen.metrics,
     },
@@ -115,7 +123,7 @@ export function resolveBrokerConfig(
   }
   return {
     config,
-    values: { ...found, listen, data },
+    values: { ...found, listen, data, ...(classic === undefined ? {} : { remoting: classic }) },
     warnings: [...translation.warnings(config), ...warnings, ...unknownVariableWarnings(env, text)],
     isBrokerConf,
   }
@@ -145,6 +153,11 @@ export function brokerConfigText(config: BrokerConfig): string {
 /** The effective configuration as YAML that `loadNamesrvConfig` reads again. */
 export function namesrvConfigText(config: NamesrvConfig): string {
   return stringify(config, { lineWidth: 0 })
+}
+
+/** A line `remoting:` without keys is null in YAML. It enables the protocol with its defaults. */
+function withEmptyRemoting(input: unknown): unknown {
+  return valueAt(input, ['remoting']) === null ? withValueAt(input, ['remoting'], {}) : input
 }
 
 /** The parser's own messages quote the file, which may be a file of secrets given by mistake. Only positions are kept. */

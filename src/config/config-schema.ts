@@ -5,6 +5,7 @@
 import { z } from 'zod'
 import { CLIENT_MEMORY_BYTES_MIN, DELAY_MS_MAX } from '../base/limits.ts'
 import { CONFIG_DEFAULTS as DEFAULTS, TRANSPORTS } from './config.ts'
+import { checkRemotingKeys, remoting } from './remoting-schema.ts'
 import {
   auth,
   checkTlsKeys,
@@ -168,6 +169,7 @@ export const brokerSchema = section({
   transport: choice(TRANSPORTS, TRANSPORTS.join(' or '))
     .default(DEFAULTS.transport)
     .describe('The gRPC server on the client port.'),
+  remoting: remoting.optional(),
   flushDiskType: ignored(['SYNC_FLUSH', 'ASYNC_FLUSH']),
   brokerRole: ignored(['SYNC_MASTER', 'ASYNC_MASTER', 'SLAVE']),
   topics: section({
@@ -197,6 +199,7 @@ export const brokerSchema = section({
     context.addIssue({ code: 'custom', path: at, message: expected })
   }
   checkTlsKeys(config, context)
+  checkRemotingKeys(config.remoting, fault)
   if (config.join !== undefined && config.bootstrap !== undefined) {
     fault(['join'], 'nothing beside "bootstrap": a member founds a cluster or joins one')
   }

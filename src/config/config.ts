@@ -135,6 +135,36 @@ export interface RaftConfig {
   readonly priorities: Readonly<Record<string, number>>
 }
 
+/** The listeners and settings for classic clients, which speak RocketMQ's Remoting protocol. */
+export interface RemotingConfig {
+  /** The bind address. If it has the port of `listen.client`, that port serves both protocols. */
+  readonly listen: string
+  /** The address of this member in routes. Port 0 stands for the port that was bound. */
+  readonly advertise: string
+  /** Whether each listener also binds its port minus 2, the VIP channel. A VIP port that is taken is only a warning. */
+  readonly vip: boolean
+  /** The address of a load balancer or floating IP address, published as broker id 0. Rule: not with `aliasPort`. */
+  readonly stableAddress?: string | undefined
+  /** The port of the write-only alias, on the hosts of `listen` and `advertise`. `undefined`: no alias. */
+  readonly aliasPort?: number | undefined
+  /** Whether a classic producer's first send creates its topic. */
+  readonly autoCreateTopics: boolean
+  /** The delay of level 1, 2 and so on, in milliseconds. Rule: not empty. */
+  readonly delayLevels: readonly number[]
+  /** How long a stopping member keeps forwarding after it left the routes, while classic clients are connected. */
+  readonly drainMs: number
+}
+
+/** What holds where the `remoting` section says nothing. */
+export const REMOTING_DEFAULTS = {
+  port: 10911,
+  /** The VIP channel of a port is this much lower. */
+  vipPortOffset: 2,
+  delayLevels: '1s 5s 10s 30s 1m 2m 3m 4m 5m 6m 7m 8m 9m 10m 20m 30m 1h 2h',
+  /** Stock clients refresh their routes every 30 s. */
+  drainMs: 35_000,
+} as const
+
 /** How much a program writes to its log file. */
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error'
 
@@ -190,6 +220,8 @@ export interface BrokerConfig {
   /** `isolate`: each client namespace has its own topics and consumer groups. */
   readonly namespaces: { readonly isolate: boolean }
   readonly transport: TransportName
+  /** `undefined`: the member does not serve the Remoting protocol. */
+  readonly remoting?: RemotingConfig | undefined
   readonly topics: { readonly autoCreate: boolean }
   readonly groups: { readonly autoCreate: boolean }
   /** `memoryBytes` bounds the bytes held for all client calls, inbound and outbound. */
@@ -272,4 +304,9 @@ export function splitEndpoint(
   const host = match?.[1] ?? match?.[2]
   const port = Number(match?.[3])
   return host === undefined || port > 65_535 ? undefined : { host, port }
+}
+
+/** The inverse of `splitEndpoint`. */
+export function joinEndpoint(host: string, port: number): string {
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }

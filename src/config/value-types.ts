@@ -41,7 +41,7 @@ export const flag = fromText(
 ).meta({ type: 'boolean' })
 
 /** An address that others connect to. */
-export const endpoint = hostAndPort(ENDPOINT_EXPECTED)
+export const endpoint = hostAndPort(ENDPOINT_EXPECTED).meta({ type: 'address' })
 
 /** An address to bind. A port without a host binds all IPv4 interfaces. */
 export const listenAddress = z
