@@ -23,7 +23,7 @@ const FOUNDATIONS = ['base', 'config', 'store', 'observe', 'rpc']
 const BROKER = ['broker', 'broker/machine']
 
 /** Each decodes one protocol and calls the layers below. None imports another. */
-const FRONT_ENDS = ['proxy', 'ledger-service', 'admin/grpc', 'http']
+const FRONT_ENDS = ['proxy', 'remoting', 'ledger-service', 'admin/grpc', 'http']
 
 /** What each layer may import beside itself. Imports go down only, so a layer names only layers listed before it. */
 const LAYERS: Layers = {
@@ -50,6 +50,7 @@ const LAYERS: Layers = {
   admin: [...FOUNDATIONS, 'raft', 'dledger', ...BROKER, 'client', 'routing'],
 
   proxy: ['base', 'config', 'observe', 'rpc', 'auth', ...BROKER, 'routing', 'admin'],
+  remoting: [...FOUNDATIONS, 'auth', 'raft', 'dledger', ...BROKER, 'namesrv', 'routing', 'admin'],
   'ledger-service': ['base', 'rpc', 'auth', 'dledger', ...BROKER, 'ledger-service/machine', 'routing'],
   'admin/grpc': ['base', 'rpc', 'auth', ...BROKER, 'admin'],
   http: ['base'],
@@ -66,7 +67,18 @@ const LAYERS: Layers = {
     'admin',
     ...FRONT_ENDS,
   ],
-  cli: [...FOUNDATIONS, 'auth', 'raft', 'dledger', ...BROKER, 'namesrv', 'client', 'admin', 'member'],
+  cli: [
+    ...FOUNDATIONS,
+    'auth',
+    'raft',
+    'dledger',
+    ...BROKER,
+    'namesrv',
+    'client',
+    'admin',
+    'remoting',
+    'member',
+  ],
 }
 
 /** What administration may use of `rpc`: the plain types of dledger.v1, and the limits that it reports. */
