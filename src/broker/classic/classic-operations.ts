@@ -1,0 +1,134 @@
+/**
+ * What a leader does for clients of the classic Remoting protocol: `broker.classic`. Nothing here knows the wire format.
+ * Minimum, maximum and by-time offsets are `broker.queueReads.queryOffset`, and a reset is `broker.offsetReset.reset`.
+ */
+import type { PullRequest, PulledMessage, QueueName } from '../consume/offset-operations.ts'
+import type { RecallRequest, SendRequest, SendResult } from '../leader-port.ts'
+import type { ClassicMember, ClassicSubscription } from '../machine/classic/classic-commands.ts'
+import type { Resolution } from '../machine/transaction/transaction-commands.ts'
+
+export type { ClassicMember, ClassicSubscription }
+
+export interface ClassicSendRequest extends SendRequest {
+  /** All messages go to this queue, also when they are delayed or committed later. Negative: the broker chooses. */
+  readonly queueId: number
+}
+
+export interface ClassicSendResult extends SendResult {
+  /** The i64 of the offset message id (`message-token.ts`). */
+  readonly token: bigint
+}
+
+export interface ClassicPullRequest extends PullRequest {
+  /** A broadcasting consumer or a tool: it has no offsets here, so the group is not created, checked or taken over. */
+  readonly isDetached?: boolean
+}
+
+export interface ClassicMessage extends PulledMessage {
+  /** The i64 that the record carries as its physical offset (`message-token.ts`). */
+  readonly token: bigint
+}
+
+export interface ClassicPullResult {
+  /** `moved` is response code 21: the offset is past the end, or the group was reset. Otherwise `messages` may be empty. */
+  readonly status: 'read' | 'moved'
+  readonly messages: readonly ClassicMessage[]
+  readonly nextOffset: number
+  readonly minOffset: number
+  /** The offset that the next message gets. */
+  readonly maxOffset: number
+}
+
+export interface CommitRequest extends QueueName {
+  /** 16 bytes, the same when the request is forwarded again. */
+  readonly requestKey: Uint8Array
+  readonly group: string
+  readonly offset: number
+}
+
+export interface SendBackRequest {
+  /** 16 bytes, the same when the request is forwarded again. */
+  readonly requestKey: Uint8Array
+  readonly group: string
+  readonly token: bigint
+  /** Below 0: dead letter. 0: the group's back-off, by default level 3 plus the reconsume times. */
+  readonly delayLevel: number
+  /** The delay of level 1, 2 and so on. */
+  readonly delayLevelsMs: readonly number[]
+  /** `undefined` or negative: the group's setting. */
+  readonly maxReconsumeTimes: number | undefined
+}
+
+/** A plain send to `%RETRY%group`. */
+export interface SendRetryRequest {
+  readonly requestKey: Uint8Array
+  readonly group: string
+  /** One stored message whose topic is the first topic (the property RETRY_TOPIC). */
+  readonly stored: Uint8Array
+  /** Of the new message. Above the maximum it becomes a dead letter. */
+  readonly reconsumeTimes: number
+  /** `undefined` or negative: the group's setting. */
+  readonly maxReconsumeTimes: number | undefined
+  readonly delayMs: number
+}
+
+export interface LockRequest {
+  readonly group: string
+  readonly clientId: string
+  readonly queues: readonly QueueName[]
+}
+
+/** What the log holds of a classic consumer group. */
+export interface ClassicConsumers {
+  /** Sorted by client id. */
+  readonly members: readonly ClassicMember[]
+  /** For each topic the one with the highest version. They stay when the last member leaves. */
+  readonly subscriptions: readonly ClassicSubscription[]
+}
+
+/**
+ * Runs on the leader only. Every method may throw `BrokerError` as those of `LeaderOperations`, and NOT_IMPLEMENTED until all
+ * members are upgraded. `pull`, `commitOffset` and `lock` throw FORBIDDEN while gRPC consumers receive for the group.
+ */
+export interface ClassicOperations {
+  /**
+   * Stores the messages, all or none, in a topic of any type but LITE. Repeats are recognised by the identity in the
+   * stored headers. Throws WRONG_BROKER_GROUP while this broker group drains.
+   */
+  send(request: ClassicSendRequest): Promise<readonly ClassicSendResult[]>
+  /** As `LeaderOperations.recall`, in a topic of any type. */
+  recall(request: RecallRequest): Promise<void>
+  /** Ends the transaction of a half message's token. Throws INVALID_TRANSACTION_ID unless it is open. */
+  endTransaction(token: bigint, resolution: Resolution): Promise<void>
+  /** The topic that a token leads to, for the permission check; `undefined` if none. Reads this member's state, on any member. */
+  topicOfToken(token: bigint): string | undefined
+  /** The message of a token, in a queue or half; `undefined` if there is none. */
+  message(token: bigint): Promise<ClassicMessage | undefined>
+  /**
+   * Messages from an offset on; below the minimum it continues at the minimum. A message in `%RETRY%group` or `%DLQ%group`
+   * names its first topic, and `reconsumeTimesOf` (`retry-message.ts`) gives its count.
+   */
+  pull(request: ClassicPullRequest): Promise<ClassicPullResult>
+  /** Where the group continues, whichever protocol it used before; `undefined` if it has no offset or does not exist. */
+  getOffset(group: string, queue: QueueName): Promise<number | undefined>
+  /** Writes nothing if the offset is unchanged, or if the group was reset and its client has not pulled from there yet. */
+  commitOffset(request: CommitRequest): Promise<void>
+  /** Schedules a retry in `%RETRY%group` or stores a dead letter. Throws OFFSET_NOT_FOUND if the message is gone. */
+  sendBack(request: SendBackRequest): Promise<'retry' | 'dead'>
+  /** As `sendBack`. It is also a dead letter if the group holds a queue lock, because an orderly consumer gave up. */
+  sendRetry(request: SendRetryRequest): Promise<'retry' | 'dead'>
+  /** Takes or renews locks for 60 s and returns the granted part of `queues`. A new leader grants every holder a full lease. */
+  lock(request: LockRequest): Promise<readonly QueueName[]>
+  unlock(request: LockRequest): Promise<void>
+  /**
+   * A consumer's heartbeat. Creates the group and `%RETRY%group`, and writes only what changed. A member that is silent
+   * for 120 s under one leader is removed.
+   */
+  register(group: string, member: ClassicMember, subscriptions: readonly ClassicSubscription[]): Promise<void>
+  /** Removes a member. Its locks stay until they are released or expire. */
+  unregister(group: string, clientId: string): Promise<void>
+  /** Reads this member's applied state, on any member. `undefined` for a group that never had a classic client. */
+  consumers(group: string): ClassicConsumers | undefined
+  /** Calls `listener` on every member when a group's members or subscriptions change. Returns the function that ends this. */
+  watchConsumers(listener: (group: string) => void): () => void
+}

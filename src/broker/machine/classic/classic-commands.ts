@@ -1,0 +1,111 @@
+/** The commands for classic consumer groups and producers. */
+import type { Millis, QueueOffset } from '../../../base/brand.ts'
+import type { GroupId, QueueNumber, RequestKey, TopicId } from '../primitives.ts'
+import type { TransactionNumber } from '../transaction/transaction-commands.ts'
+
+/** A classic consumer, as its heartbeat describes it. */
+export interface ClassicMember {
+  readonly clientId: string
+  /** `host:port` of its connection. */
+  readonly address: string
+  readonly language: string
+  readonly version: number
+  /** CONSUME_PASSIVELY or CONSUME_ACTIVELY. */
+  readonly consumeType: string
+  readonly consumeFromWhere: string
+  readonly isBroadcasting: boolean
+}
+
+/** RocketMQ: SubscriptionData. */
+export interface ClassicSubscription {
+  readonly topic: string
+  /** TAG or SQL92. */
+  readonly expressionType: string
+  readonly expression: string
+  /** RocketMQ: subVersion. From 0 to 2^53 - 1. */
+  readonly version: number
+}
+
+/** As `Send`, to one queue. Delayed and half messages enter that queue later. */
+export interface SendToQueue {
+  readonly type: 'sendToQueue'
+  readonly topicId: TopicId
+  readonly count: number
+  readonly queueId: number
+  readonly messages: Uint8Array
+}
+
+/** Adds or updates a member, and the subscriptions that are newer than the stored ones. */
+export interface JoinGroup {
+  readonly type: 'joinGroup'
+  readonly groupId: GroupId
+  readonly member: ClassicMember
+  readonly subscriptions: readonly ClassicSubscription[]
+}
+
+export interface LeaveGroup {
+  readonly type: 'leaveGroup'
+  readonly groupId: GroupId
+  readonly clientId: string
+}
+
+/** Gives queues to a client. The leader has checked the leases. */
+export interface SetLocks {
+  readonly type: 'setLocks'
+  readonly groupId: GroupId
+  /** Empty: the queues are unlocked. */
+  readonly clientId: string
+  readonly queues: readonly QueueNumber[]
+}
+
+/** Hands a group's positions to classic consumers, or back to gRPC consumers. */
+export interface SetProtocol {
+  readonly type: 'setProtocol'
+  readonly groupId: GroupId
+  readonly isClassic: boolean
+}
+
+/** Stores the offset of a classic group. After a reset it is ignored until one confirms the reset. */
+export interface CommitOffset {
+  readonly type: 'commitOffset'
+  readonly request: RequestKey
+  readonly groupId: GroupId
+  readonly queue: QueueNumber
+  readonly offset: QueueOffset
+  /** A client has learnt this offset. The command only ends the pending reset to it. */
+  readonly confirmsReset: boolean
+}
+
+/**
+ * What a requeued copy replaces, which also makes the command idempotent. `request`: nothing, a client sent it back.
+ * `claim`: a message in flight. `next`: the next message of a retry queue.
+ */
+export type RequeueSource =
+  | { readonly kind: 'request'; readonly request: RequestKey }
+  | { readonly kind: 'claim' | 'next'; readonly queue: QueueNumber; readonly offset: QueueOffset }
+
+/** Stores a copy of a message for one group. */
+export interface Requeue {
+  readonly type: 'requeue'
+  readonly groupId: GroupId
+  readonly source: RequeueSource
+  /** `%RETRY%group`, `%DLQ%group`, or the retry topic through which gRPC consumers of `topicId` get it. */
+  readonly target: 'retry' | 'dead' | 'topicRetry'
+  /** 0 unless the target is `topicRetry`. */
+  readonly topicId: TopicId
+  /** In log time. Until then a retry is a timer. */
+  readonly dueMs: Millis
+  readonly stored: Uint8Array
+}
+
+/** Postpones checks that reached no producer, without counting them. */
+export interface DeferChecks {
+  readonly type: 'deferChecks'
+  readonly nextAt: Millis
+  readonly transactions: readonly TransactionNumber[]
+}
+
+/** The commands that change one consumer group. */
+export type ClassicGroupCommand = JoinGroup | LeaveGroup | SetLocks | SetProtocol | CommitOffset | Requeue
+
+export type ClassicCommand = SendToQueue | ClassicGroupCommand | DeferChecks
