@@ -1,0 +1,130 @@
+/** Reads the JSON bodies of consumers' requests: heartbeats, filter checks and queue locks. Pure. */
+import { z } from 'zod'
+import { BrokerError } from '../../base/errors.ts'
+import type { Command } from '../api.ts'
+import { decodeFastjson } from '../codec/fastjson.ts'
+import {
+  BODY_BYTES_MAX,
+  EXPRESSION_LENGTH_MAX,
+  GROUPS_PER_CONNECTION_MAX,
+  NAME_LENGTH_MAX,
+  SUBSCRIPTIONS_MAX,
+} from './limits.ts'
+
+/** `SubscriptionData`, without the fields that are derived from `subString`. */
+export interface Subscription {
+  readonly topic: string
+  readonly subString: string
+  /** `TAG` or `SQL92`; others are refused where the filter is parsed. */
+  readonly expressionType: string
+  /** When the client subscribed: milliseconds in Java, nanoseconds in Go. Only its order matters. */
+  readonly subVersion: number
+}
+
+/** `ConsumerData`. */
+export interface ConsumerData {
+  readonly groupName: string
+  /** `CONSUME_PASSIVELY` (push) or `CONSUME_ACTIVELY` (pull and lite pull). */
+  readonly consumeType: string
+  /** `CLUSTERING` or `BROADCASTING`. */
+  readonly messageModel: string
+  readonly consumeFromWhere: string
+  readonly subscriptionDataSet: readonly Subscription[]
+}
+
+/** `HeartbeatData`. */
+export interface Heartbeat {
+  readonly clientID: string
+  readonly producerDataSet: readonly { readonly groupName: string }[]
+  readonly consumerDataSet: readonly ConsumerData[]
+}
+
+const name = z.string().min(1).max(NAME_LENGTH_MAX)
+
+function listOf<Item extends z.ZodType>(item: Item, lengthMax: number): z.ZodType<z.output<Item>[]> {
+  return z
+    .array(item)
+    .max(lengthMax)
+    .nullish()
+    .transform((items) => items ?? [])
+}
+
+/** A Java enum. The C++ client sends its ordinal, and the Go client can send an empty name. */
+function constantOf(names: readonly [string, ...string[]]): z.ZodType<string> {
+  return z
+    .union([z.string().max(NAME_LENGTH_MAX), z.number()])
+    .nullish()
+    .transform((value) => (typeof value === 'number' ? names[value] : value) || names[0])
+}
+
+const subscription = z.object({
+  topic: name,
+  subString: z
+    .string()
+    .max(EXPRESSION_LENGTH_MAX)
+    .nullish()
+    .transform((text) => text ?? '*'),
+  expressionType: constantOf(['TAG']),
+  subVersion: z
+    .union([z.number(), z.bigint(), z.string().regex(/^\d{1,19}$/)])
+    .nullish()
+    .transform((version) => Math.max(0, Number(version ?? 0))),
+})
+
+const heartbeat = z.object({
+  clientID: name,
+  producerDataSet: listOf(
+    z.object({ groupName: z.string().max(NAME_LENGTH_MAX) }),
+    GROUPS_PER_CONNECTION_MAX,
+  ),
+  consumerDataSet: listOf(
+    z.object({
+      groupName: name,
+      consumeType: constantOf(['CONSUME_ACTIVELY', 'CONSUME_PASSIVELY']),
+      messageModel: constantOf(['BROADCASTING', 'CLUSTERING']).transform((model) => model.toUpperCase()),
+      consumeFromWhere: constantOf([
+        'CONSUME_FROM_LAST_OFFSET',
+        'CONSUME_FROM_LAST_OFFSET_AND_FROM_MIN_WHEN_BOOT_FIRST',
+        'CONSUME_FROM_MIN_OFFSET',
+        'CONSUME_FROM_MAX_OFFSET',
+        'CONSUME_FROM_FIRST_OFFSET',
+        'CONSUME_FROM_TIMESTAMP',
+      ]),
+      subscriptionDataSet: listOf(subscription, SUBSCRIPTIONS_MAX),
+    }),
+    GROUPS_PER_CONNECTION_MAX,
+  ),
+})
+
+const filterCheck = z.object({ group: name, subscriptionData: subscription })
+
+const lockRequest = z.object({
+  consumerGroup: name,
+  clientId: name,
+  mqSet: z.array(z.object({ topic: name, brokerName: name, queueId: z.number().int().min(0) })),
+})
+
+/** The body of HEART_BEAT. Throws BAD_REQUEST, as the other readers do. */
+export function heartbeatOf(command: Command): Heartbeat {
+  return read(heartbeat, command)
+}
+
+/** The body of CHECK_CLIENT_CONFIG. */
+export function filterCheckOf(command: Command): z.output<typeof filterCheck> {
+  return read(filterCheck, command)
+}
+
+/** The body of LOCK_BATCH_MQ and UNLOCK_BATCH_MQ. */
+export function lockRequestOf(command: Command): z.output<typeof lockRequest> {
+  return read(lockRequest, command)
+}
+
+function read<Schema extends z.ZodType>(schema: Schema, { body }: Command): z.output<Schema> {
+  if (body.byteLength > BODY_BYTES_MAX) {
+    throw new BrokerError('BAD_REQUEST', `the body exceeds the limit of ${BODY_BYTES_MAX} bytes`)
+  }
+  const result = schema.safeParse(decodeFastjson(body))
+  if (result.success) return result.data
+  const [issue] = result.error.issues
+  throw new BrokerError('BAD_REQUEST', `the body is invalid at "${issue?.path.join('.')}": ${issue?.message}`)
+}
