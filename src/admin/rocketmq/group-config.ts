@@ -1,0 +1,116 @@
+/** Translates between RocketMQ's `SubscriptionGroupConfig` and the policy of a consumer group, for mqadmin and for `import`. */
+import { z } from 'zod'
+import { BrokerError } from '../../base/errors.ts'
+import { LITE_SUBSCRIPTION_QUOTA, PRIORITY_FACTOR_MAX } from '../../base/limits.ts'
+import { groupPolicy, type PolicyUpdate, policyUpdateOf } from '../../broker/catalog/policy-update.ts'
+import { policyFault } from '../../broker/machine/catalog/catalog-commands.ts'
+import { parseShape } from './parse-shape.ts'
+
+const positive = z.int().min(1)
+
+/** The defaults are RocketMQ's. */
+const GROUP_CONFIG = z.object({
+  consumeEnable: z.boolean().default(true),
+  consumeBroadcastEnable: z.boolean().default(true),
+  consumeMessageOrderly: z.boolean().default(false),
+  notifyConsumerIdsChangedEnable: z.boolean().default(true),
+  retryMaxTimes: z.int().min(0).default(16),
+  retryQueueNums: z.int().default(1),
+  groupSysFlag: z.int().default(0),
+  groupRetryPolicy: z
+    .object({
+      type: z.enum(['CUSTOMIZED', 'EXPONENTIAL']).default('CUSTOMIZED'),
+      customizedRetryPolicy: z.object({ next: z.array(positive).optional() }).nullish(),
+      exponentialRetryPolicy: z
+        .object({ initial: positive.optional(), max: positive.optional(), multiplier: z.number().optional() })
+        .nullish(),
+    })
+    .nullish(),
+  attributes: z.record(z.string(), z.string()).nullish(),
+})
+
+export interface GroupSettings {
+  /** Valid, and in the form in which the catalog reports it. */
+  readonly policy: PolicyUpdate
+  /** One sentence for each setting that has no equivalent. */
+  readonly unsupported: readonly string[]
+  /** Every group may broadcast. Apart from `unsupported`, because mqadmin turns it off unless told otherwise. */
+  readonly forbidsBroadcast: boolean
+}
+
+/** Attribute names may have the `+` of a change request. Throws BAD_REQUEST. */
+export function parseGroupConfig(value: unknown): GroupSettings {
+  const config = parseShape(GROUP_CONFIG, value, 'the consumer group configuration')
+  const attributes = Object.entries(config.attributes ?? {}).map(
+    ([key, text]) => [key.replace(/^\+/, ''), text] as const,
+  )
+  const {
+    'priority.factor': factor,
+    'lite.sub.client.quota': quota,
+    'lite.sub.model': model,
+    ...others
+  } = Object.fromEntries(attributes)
+  const { type, customizedRetryPolicy: list, exponentialRetryPolicy: curve } = config.groupRetryPolicy ?? {}
+  const isExponential = type === 'EXPONENTIAL'
+  const policy = groupPolicy({
+    attemptsMax: config.retryMaxTimes + 1,
+    fifo: config.consumeMessageOrderly,
+    backoffDelaysMs: isExponential ? [] : (list?.next ?? []),
+    backoffInitialMs: isExponential ? (curve?.initial ?? 5_000) : 0,
+    backoffMaxMs: isExponential ? (curve?.max ?? 7_200_000) : 0,
+    backoffMultiplier: isExponential ? (curve?.multiplier ?? 2) : 0,
+    liteExclusive: model === 'Exclusive',
+    ...(factor !== undefined && { priorityFactor: wholeNumber('priority.factor', factor) }),
+    ...(quota !== undefined &&
+      quota !== '-1' && { liteSubscriptionQuota: wholeNumber('lite.sub.client.quota', quota) }),
+  })
+  const fault = policyFault(policy)
+  if (fault !== undefined) throw new BrokerError('BAD_REQUEST', fault)
+  const unsupported = [
+    !config.consumeEnable &&
+      'consumeEnable=false is not supported: a policy can deny Sub on the group instead',
+    config.retryQueueNums <= 0 && 'retryQueueNums=0 is not supported: failed messages are always kept',
+    !config.notifyConsumerIdsChangedEnable && 'notifyConsumerIdsChangedEnable=false is not supported',
+    config.groupSysFlag !== 0 && 'groupSysFlag is not supported',
+    ...Object.entries(others).map(([key, text]) => `the attribute ${key}=${text} is not supported`),
+  ].filter((sentence) => sentence !== false)
+  return { policy: policyUpdateOf(policy), unsupported, forbidsBroadcast: !config.consumeBroadcastEnable }
+}
+
+/** The `SubscriptionGroupConfig` of a consumer group. */
+export function groupConfigOf(name: string, policy: PolicyUpdate) {
+  const { priorityFactor = PRIORITY_FACTOR_MAX, liteSubscriptionQuota = LITE_SUBSCRIPTION_QUOTA } = policy
+  return {
+    groupName: name,
+    consumeEnable: true,
+    consumeBroadcastEnable: true,
+    consumeMessageOrderly: policy.fifo,
+    notifyConsumerIdsChangedEnable: true,
+    retryMaxTimes: policy.attemptsMax - 1,
+    retryQueueNums: 1,
+    groupRetryPolicy: retryPolicyOf(policy),
+    attributes: {
+      ...(priorityFactor !== PRIORITY_FACTOR_MAX && { 'priority.factor': String(priorityFactor) }),
+      ...(liteSubscriptionQuota !== LITE_SUBSCRIPTION_QUOTA && {
+        'lite.sub.client.quota': String(liteSubscriptionQuota),
+      }),
+      ...(policy.liteExclusive === true && { 'lite.sub.model': 'Exclusive' }),
+    },
+  }
+}
+
+function retryPolicyOf(policy: PolicyUpdate) {
+  const {
+    backoffDelaysMs: next,
+    backoffInitialMs: initial,
+    backoffMaxMs: max,
+    backoffMultiplier: multiplier,
+  } = policy
+  if (initial > 0) return { type: 'EXPONENTIAL', exponentialRetryPolicy: { initial, max, multiplier } }
+  return { type: 'CUSTOMIZED', ...(next.length > 0 && { customizedRetryPolicy: { next } }) }
+}
+
+function wholeNumber(name: string, text: string): number {
+  if (/^\d{1,9}$/.test(text)) return Number(text)
+  throw new BrokerError('BAD_REQUEST', `${name} must be a whole number`)
+}

@@ -1,0 +1,113 @@
+/** Translates between RocketMQ's `TopicConfig` and the settings of a topic, for mqadmin and for `import`. */
+import { z } from 'zod'
+import { BrokerError } from '../../base/errors.ts'
+import {
+  MESSAGE_TYPE_LITE,
+  messageTypeName,
+  PERMISSION_NONE,
+  PERMISSION_READ,
+  PERMISSION_READ_WRITE,
+  PERMISSION_WRITE,
+  TOPIC_TYPE_MIXED,
+} from '../../broker/machine/catalog/topics.ts'
+import { parseShape } from './parse-shape.ts'
+
+const MINUTE_MS = 60_000
+const READ_BIT = 4
+const WRITE_BIT = 2
+const TOPIC_TYPES = [1, 2, 3, 4, 5, 6, TOPIC_TYPE_MIXED]
+/** Attribute values that describe what every topic does. */
+const IMPLIED_ATTRIBUTES = ['queue.type=SimpleCQ', 'cleanup.policy=DELETE', 'reserve.time=-1']
+
+const TOPIC_CONFIG = z.object({
+  readQueueNums: z.int().min(0),
+  writeQueueNums: z.int().min(0),
+  perm: z.int().min(0).max(15).default(6),
+  topicSysFlag: z.int().default(0),
+  attributes: z.record(z.string(), z.string()).nullish(),
+})
+
+export interface TopicSettings {
+  /** The larger of the read and write counts, at least 1. It can exceed the limit of a topic. */
+  readonly queueCount: number
+  readonly permission: number
+  /** `undefined` if the configuration does not declare it. */
+  readonly messageType: number | undefined
+  readonly liteExpirationMs: number | undefined
+  /** One sentence for each setting that has no equivalent. */
+  readonly unsupported: readonly string[]
+}
+
+/** Throws BAD_REQUEST. */
+export function parseTopicConfig(value: unknown): TopicSettings {
+  const config = parseShape(TOPIC_CONFIG, value, 'the topic configuration')
+  const { readQueueNums: read, writeQueueNums: write } = config
+  const { 'message.type': type, 'lite.topic.expiration': expiration, ...others } = config.attributes ?? {}
+  const unsupported = Object.entries(others)
+    .map(([key, text]) => `${key}=${text}`)
+    .filter((attribute) => !IMPLIED_ATTRIBUTES.includes(attribute))
+    .map((attribute) => `the attribute ${attribute} is not supported`)
+  if (read !== write)
+    unsupported.push(`a topic has one queue count, not ${read} to read and ${write} to write`)
+  if (config.topicSysFlag !== 0) unsupported.push('unit topics (topicSysFlag) are not supported')
+  return {
+    queueCount: Math.max(read, write, 1),
+    permission: permissionOf(
+      read > 0 && (config.perm & READ_BIT) > 0,
+      write > 0 && (config.perm & WRITE_BIT) > 0,
+    ),
+    messageType: type === undefined || type === 'UNSPECIFIED' ? undefined : topicTypeOf(type),
+    liteExpirationMs: expiration === undefined ? undefined : expirationMsOf(expiration),
+    unsupported,
+  }
+}
+
+/** The `TopicConfig` of a topic. */
+export function topicConfigOf(topic: {
+  readonly name: string
+  readonly queueCount: number
+  readonly permission: number
+  readonly messageType: number
+  readonly liteExpirationMs: number
+}) {
+  const { messageType, liteExpirationMs } = topic
+  const expires = messageType === MESSAGE_TYPE_LITE && liteExpirationMs > 0
+  return {
+    topicName: topic.name,
+    readQueueNums: topic.queueCount,
+    writeQueueNums: topic.queueCount,
+    perm: permissionBits(topic.permission),
+    order: false,
+    topicFilterType: 'SINGLE_TAG',
+    topicSysFlag: 0,
+    attributes: {
+      'message.type': messageTypeName(messageType),
+      ...(expires && { 'lite.topic.expiration': String(liteExpirationMs / MINUTE_MS) }),
+    },
+  }
+}
+
+/** RocketMQ's `perm` for the permission of a topic. */
+export function permissionBits(permission: number): number {
+  if (permission === PERMISSION_READ_WRITE) return READ_BIT | WRITE_BIT
+  if (permission === PERMISSION_READ) return READ_BIT
+  return permission === PERMISSION_WRITE ? WRITE_BIT : 0
+}
+
+function permissionOf(isReadable: boolean, isWritable: boolean): number {
+  if (isReadable) return isWritable ? PERMISSION_READ_WRITE : PERMISSION_READ
+  return isWritable ? PERMISSION_WRITE : PERMISSION_NONE
+}
+
+function topicTypeOf(name: string): number {
+  const type = TOPIC_TYPES.find((one) => messageTypeName(one) === name)
+  if (type !== undefined) return type
+  const names = TOPIC_TYPES.map(messageTypeName).join(', ')
+  throw new BrokerError('BAD_REQUEST', `message.type must be one of ${names}`)
+}
+
+function expirationMsOf(minutes: string): number {
+  if (minutes === '-1') return 0
+  if (/^\d{1,9}$/.test(minutes)) return Number(minutes) * MINUTE_MS
+  throw new BrokerError('BAD_REQUEST', 'lite.topic.expiration must be a number of minutes')
+}

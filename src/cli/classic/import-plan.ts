@@ -1,0 +1,180 @@
+/** Compares exported RocketMQ metadata with the catalog, and lists the calls that make the catalog match. */
+import { isDeepStrictEqual } from 'node:util'
+import { parseGroupConfig } from '../../admin/rocketmq/group-config.ts'
+import { parseTopicConfig } from '../../admin/rocketmq/topic-config.ts'
+import { BrokerError } from '../../base/errors.ts'
+import {
+  GROUP_NAME_LENGTH_MAX,
+  NAME_CHARACTERS,
+  QUEUES_PER_TOPIC_MAX,
+  TOPIC_NAME_LENGTH_MAX,
+} from '../../base/limits.ts'
+import { isSystemGroup, isSystemTopic } from '../../base/system-names.ts'
+import { groupPolicy, policyUpdateOf } from '../../broker/catalog/policy-update.ts'
+import {
+  expirationFault,
+  holdsOldMessages,
+  messageTypeName,
+  PERMISSION_READ_WRITE,
+  TOPIC_TYPE_MIXED,
+} from '../../broker/machine/catalog/topics.ts'
+import type { Draft } from '../../rpc/draft.ts'
+import type { AdminCalls, GroupSummary, TopicSummary } from '../../rpc/generated/admin-types.ts'
+import { PERMISSIONS } from '../output/topic-text.ts'
+import type { Metadata } from './metadata-file.ts'
+
+type CallName = 'CreateTopic' | 'UpdateTopic' | 'CreateGroup' | 'UpdateGroup'
+export type ImportCall = {
+  [Name in CallName]: { readonly name: Name; readonly request: Draft<AdminCalls[Name]['request']> }
+}[CallName]
+
+export interface ImportStep {
+  readonly kind: 'topic' | 'group'
+  readonly name: string
+  readonly action: 'create' | 'update' | 'unchanged' | 'skip' | 'fail'
+  /** The resulting settings, or the reason for `skip` and `fail`. */
+  readonly detail: string
+  /** What is not carried over. */
+  readonly notes: readonly string[]
+  /** Each is idempotent, and the plan after an interruption at any point completes the step. */
+  readonly calls: readonly ImportCall[]
+}
+
+export interface Catalog {
+  readonly topics: readonly TopicSummary[]
+  readonly groups: readonly GroupSummary[]
+  /** The broker groups that get the topics; empty for a group that has not joined a cluster. */
+  readonly brokerGroups: readonly string[]
+}
+
+type Planned = Omit<ImportStep, 'kind' | 'name'>
+
+/** One step for each topic and consumer group, in the order of their names. Nothing is ever deleted. */
+export function planImport(files: readonly Metadata[], catalog: Catalog): ImportStep[] {
+  const topics = new Map(catalog.topics.map((topic) => [topic.name, topic]))
+  const groups = new Map(catalog.groups.map((group) => [group.name, group]))
+  return [
+    ...stepsOf('topic', files, (name, config, file) =>
+      planTopic(name, config, file.hasTotals, topics.get(name), catalog.brokerGroups),
+    ),
+    ...stepsOf('group', files, (name, config) =>
+      planGroup(name, config, groups.get(name), catalog.brokerGroups),
+    ),
+  ]
+}
+
+function stepsOf(
+  kind: ImportStep['kind'],
+  files: readonly Metadata[],
+  plan: (name: string, config: unknown, file: Metadata) => Planned,
+): ImportStep[] {
+  const steps = new Map<string, { readonly source: string; readonly planned: Planned }>()
+  for (const file of files) {
+    for (const [name, config] of kind === 'topic' ? file.topics : file.groups) {
+      const planned = failSoftly(() => plan(name, config, file))
+      const earlier = steps.get(name)
+      if (earlier === undefined) steps.set(name, { source: file.source, planned })
+      else if (!isDeepStrictEqual(earlier.planned, planned)) {
+        const conflict = inert('fail', `${earlier.source} and ${file.source} define it differently`)
+        steps.set(name, { ...earlier, planned: conflict })
+      }
+    }
+  }
+  return [...steps]
+    .sort(([one], [other]) => (one < other ? -1 : 1))
+    .map(([name, { planned }]) => ({ kind, name, ...planned }))
+}
+
+function planTopic(
+  name: string,
+  config: unknown,
+  isTotal: boolean,
+  existing: TopicSummary | undefined,
+  brokerGroups: readonly string[],
+): Planned {
+  if (isSystemTopic(name)) return inert('skip', 'a system topic')
+  if (holdsOldMessages(name)) return inert('skip', 'created on demand for its consumer group')
+  checkName(name, TOPIC_NAME_LENGTH_MAX)
+  const settings = parseTopicConfig(config)
+  const { permission, messageType = TOPIC_TYPE_MIXED, liteExpirationMs = 0 } = settings
+  const fault = expirationFault(messageType, liteExpirationMs)
+  if (fault !== undefined) return inert('fail', fault)
+  const shares = isTotal ? Math.max(brokerGroups.length, 1) : 1
+  const queueCount = Math.min(Math.ceil(settings.queueCount / shares), QUEUES_PER_TOPIC_MAX)
+  const notes = [...settings.unsupported]
+  if (queueCount * shares !== settings.queueCount) {
+    const counts = `it gets ${queueCount * shares} queues instead of ${settings.queueCount}`
+    notes.push(`${counts}, so queue selectors map keys to other queues`)
+  }
+  const each = brokerGroups.length > 1 ? ' per broker group' : ''
+  const detail = `${messageTypeName(messageType)}, queues${each}: ${queueCount}, ${PERMISSIONS[permission - 1]}`
+  const create: ImportCall = {
+    name: 'CreateTopic',
+    request: { name, messageType, queueCount, liteExpirationMs },
+  }
+  const update: ImportCall = {
+    name: 'UpdateTopic',
+    request: { name, queueCount, permission, liteExpirationMs },
+  }
+  const restrict = permission === PERMISSION_READ_WRITE ? [] : [update]
+  if (existing === undefined) return { action: 'create', detail, notes, calls: [create, ...restrict] }
+  if (existing.messageType !== messageType) {
+    return inert(
+      'fail',
+      `it exists with the type ${messageTypeName(existing.messageType)}, not ${messageTypeName(messageType)}`,
+    )
+  }
+  if (existing.queueCount > queueCount) {
+    return inert('fail', `it exists with ${existing.queueCount} queues, and cannot shrink to ${queueCount}`)
+  }
+  const isEverywhere = brokerGroups.every((group) => existing.heldBy?.brokerGroups.includes(group))
+  const isEqual =
+    existing.queueCount === queueCount &&
+    existing.permission === permission &&
+    existing.liteExpirationMs === liteExpirationMs
+  // A summary hides a broker group that an interrupted run has missed, so a cluster gets the calls again.
+  const calls = brokerGroups.length > 1 ? [update, create, ...restrict] : isEqual ? [] : [update]
+  return { action: isEqual && isEverywhere ? 'unchanged' : 'update', detail, notes, calls }
+}
+
+function planGroup(
+  name: string,
+  config: unknown,
+  existing: GroupSummary | undefined,
+  brokerGroups: readonly string[],
+): Planned {
+  if (isSystemGroup(name)) return inert('skip', 'a system group')
+  checkName(name, GROUP_NAME_LENGTH_MAX)
+  const { policy, unsupported, forbidsBroadcast } = parseGroupConfig(config)
+  const notes = [
+    ...unsupported,
+    ...(forbidsBroadcast ? ['consumeBroadcastEnable=false is not enforced'] : []),
+  ]
+  const detail = `attempts: ${policy.attemptsMax}${policy.fifo ? ', FIFO' : ''}`
+  const create: ImportCall = { name: 'CreateGroup', request: { name, ...policy } }
+  const update: ImportCall = { name: 'UpdateGroup', request: { name, ...policy } }
+  if (existing === undefined) return { action: 'create', detail, notes, calls: [create] }
+  const isEqual = isDeepStrictEqual(policyUpdateOf(groupPolicy(existing)), policy)
+  // An import creates groups with the default start only, so no other one can be left over from an interrupted run.
+  const mayBePartial = brokerGroups.length > 1 && existing.start === 'default'
+  const calls = mayBePartial ? [update, create] : isEqual ? [] : [update]
+  return { action: isEqual ? 'unchanged' : 'update', detail, notes, calls }
+}
+
+function checkName(name: string, lengthMax: number): void {
+  if (NAME_CHARACTERS.test(name) && name.length <= lengthMax) return
+  throw new BrokerError('BAD_REQUEST', `a name has 1 to ${lengthMax} letters, digits, _, -, % or |`)
+}
+
+function failSoftly(plan: () => Planned): Planned {
+  try {
+    return plan()
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error
+    return inert('fail', error.message)
+  }
+}
+
+function inert(action: 'skip' | 'fail', detail: string): Planned {
+  return { action, detail, notes: [], calls: [] }
+}

@@ -1,0 +1,166 @@
+/** The five most common commands of RocketMQ's mqadmin, under their names and flags. They use gRPC, like all others. */
+import type { Command } from 'commander'
+import { permissionBits } from '../../admin/rocketmq/topic-config.ts'
+import type { GroupFacts, MemberFacts } from '../../admin/status/status-facts.ts'
+import { BrokerError } from '../../base/errors.ts'
+import type { TopicDescription } from '../../rpc/generated/admin-types.ts'
+import { EXIT } from '../exit-codes.ts'
+import { withCommonOptions } from '../options/cli-options.ts'
+import { note, say } from '../output/terminal.ts'
+import { type Column, tableText } from '../output/text-table.ts'
+import { findBrokers, readEach, remotingAddressOf, type SelectionOptions } from './broker-selection.ts'
+
+/** They only read, and cover every broker group that the name servers list. */
+export const MQADMIN_COMMANDS: readonly string[] = [
+  'clusterList',
+  'brokerStatus',
+  'topicList',
+  'topicStatus',
+  'topicRoute',
+]
+
+interface TopicOptions extends SelectionOptions {
+  readonly topic: string
+}
+
+/** Adds the commands. */
+export function addMqadminCommands(program: Command): void {
+  const add = (name: string, description: string): Command =>
+    withCommonOptions(program.command(name))
+      .description(`${description}, as in mqadmin`)
+      .option('-b, --brokerAddr <BROKER>', 'only this broker: the address of a member, or a broker group')
+  const topic = ['-t, --topic <NAME>', 'the topic'] as const
+  add('clusterList', 'list the members of all broker groups').action(clusterList)
+  add('brokerStatus', 'show the runtime values of members').action(brokerStatus)
+  add('topicList', 'list the names of topics').action(topicList)
+  add('topicStatus', 'show the offsets of the queues of a topic')
+    .requiredOption(...topic)
+    .action(topicStatus)
+  add('topicRoute', 'show the broker groups that hold a topic')
+    .requiredOption(...topic)
+    .action(topicRoute)
+}
+
+async function clusterList(options: SelectionOptions): Promise<void> {
+  const groups = await findBrokers(options)
+  const brokers = groups.flatMap(({ group, members }) =>
+    members.map(({ id, endpoint, status }) => ({
+      brokerName: group,
+      memberId: id,
+      role: status?.role ?? 'unknown',
+      address: remotingAddressOf(status),
+      grpcAddress: endpoint,
+      version: status?.version ?? '',
+    })),
+  )
+  const heads = ['#Broker Name', '#Member', '#Role', '#Addr', '#gRPC Addr', '#Version']
+  say(options.json === true ? JSON.stringify({ brokers }) : table(heads, brokers))
+  reportSilent(groups)
+}
+
+async function brokerStatus(options: SelectionOptions): Promise<void> {
+  const groups = await findBrokers(options)
+  const brokers = groups.flatMap(({ members }) => members.flatMap(runtimeValues))
+  if (options.json === true) say(JSON.stringify({ brokers }))
+  else {
+    const lines = (values: object): string[] =>
+      Object.entries(values).map(([key, value]) => `${key.padEnd(32)}: ${value}`)
+    say(brokers.map((values) => lines(values).join('\n')).join('\n\n'))
+  }
+  reportSilent(groups)
+}
+
+function runtimeValues({ endpoint, status }: MemberFacts): object[] {
+  if (status === undefined) return []
+  const { role, term, leaderId, commitIndex, appliedIndex, formatLevel, uptimeMs } = status
+  const { logBytes, diskFreeBytes, diskTotalBytes, memoryBytes, version } = status
+  return [
+    {
+      brokerName: status.group,
+      memberId: status.id,
+      address: remotingAddressOf(status),
+      grpcAddress: endpoint,
+      ...{ version, role, term, leaderId, commitIndex, appliedIndex, formatLevel, uptimeMs },
+      ...{ logBytes, diskFreeBytes, diskTotalBytes, memoryBytes },
+      problems: status.problems.join('; '),
+    },
+  ]
+}
+
+async function topicList(options: SelectionOptions): Promise<void> {
+  const answers = await readEach(await findBrokers(options), (client) => client.topicNames())
+  const topicList = [...new Set(answers.flatMap(({ value }) => value))].sort()
+  if (options.json === true) say(JSON.stringify({ topicList }))
+  else if (topicList.length > 0) say(topicList.join('\n'))
+}
+
+async function topicStatus(options: TopicOptions): Promise<void> {
+  const queues = (await describeTopic(options)).flatMap(({ facts, value }) =>
+    value.queues.map(({ queueId, minOffset, nextOffset }) => ({
+      brokerName: facts.group,
+      queueId,
+      minOffset,
+      maxOffset: nextOffset,
+    })),
+  )
+  const heads = ['#Broker Name', '#QID', '#Min Offset', '#Max Offset']
+  say(options.json === true ? JSON.stringify({ queues }) : table(heads, queues))
+}
+
+async function topicRoute(options: TopicOptions): Promise<void> {
+  const shards = await describeTopic(options)
+  const brokerDatas = shards.map(({ facts }) => ({
+    brokerName: facts.group,
+    brokerAddrs: brokerAddrs(facts),
+  }))
+  const queueDatas = shards.map(({ facts, value: { summary, queues } }) => ({
+    brokerName: facts.group,
+    perm: permissionBits(summary?.permission ?? 0),
+    readQueueNums: queues.length,
+    writeQueueNums: queues.length,
+  }))
+  say(JSON.stringify({ brokerDatas, queueDatas }, undefined, options.json === true ? undefined : 2))
+}
+
+/** The members that answer, by RocketMQ's broker id: 0 is the leader. */
+function brokerAddrs({ members }: GroupFacts): Record<number, string> {
+  const live = members.filter(({ status }) => status !== undefined)
+  const leader = live.find(({ status }) => status?.role === 'leader')
+  const address = ({ status, endpoint }: MemberFacts): string => remotingAddressOf(status) || endpoint
+  return Object.fromEntries([
+    ...(leader === undefined ? [] : [[0, address(leader)]]),
+    ...live.filter((member) => member !== leader).map((member, at) => [at + 1, address(member)]),
+  ])
+}
+
+async function describeTopic(
+  options: TopicOptions,
+): Promise<{ facts: GroupFacts; value: TopicDescription }[]> {
+  const name = options.topic
+  const shards = await readEach(await findBrokers(options), (client) =>
+    client.call('DescribeTopic', { name }),
+  )
+  if (shards.length > 0) return shards
+  const isPartial = process.exitCode === EXIT.failed
+  const text = isPartial ? 'is in no broker group that answered' : 'does not exist'
+  throw new BrokerError('TOPIC_NOT_FOUND', `topic "${name}" ${text}`)
+}
+
+function reportSilent(groups: readonly GroupFacts[]): void {
+  for (const { group, members } of groups) {
+    for (const { id, endpoint, error } of members.filter(({ status }) => status === undefined)) {
+      note(`error: member ${id} of ${group} at ${endpoint} reported nothing: ${error}`)
+      process.exitCode = EXIT.failed
+    }
+  }
+}
+
+/** The fields of a row are in the order of `heads`. An empty cell shows `-`, so that `awk` counts columns correctly. */
+function table(heads: readonly string[], rows: readonly object[]): string {
+  const column = (head: string, at: number): Column<object> => ({
+    head,
+    worth: 9,
+    cell: (row) => String(Object.values(row)[at]) || '-',
+  })
+  return tableText(heads.map(column), rows)
+}
