@@ -3,6 +3,8 @@ import { Command } from 'commander'
 import { addAclCommand } from './commands/acl-command.ts'
 import { addClientCommand } from './commands/client-command.ts'
 import { addClusterCommand } from './cluster/cluster-command.ts'
+import { addImportCommand } from './classic/import-command.ts'
+import { addMqadminCommands } from './classic/mqadmin-commands.ts'
 import { addConsumeCommand } from './commands/consume-command.ts'
 import { addDlqCommand } from './commands/dlq-command.ts'
 import { addGroupCommand } from './commands/group-command.ts'
@@ -57,5 +59,7 @@ addTransactionCommand(program)
 addUserCommand(program)
 addAclCommand(program)
 addClientCommand(program)
+addImportCommand(program)
+addMqadminCommands(program)
 
 await runCli(program)

@@ -8,6 +8,7 @@ import { BrokerError } from '../base/errors.ts'
 import { parseDurationMs } from '../base/human-input.ts'
 import { type AccessFailure, accessFailureOf } from '../client/access-failure.ts'
 import { exposedFileWarning } from '../config/credentials-file.ts'
+import { MQADMIN_COMMANDS } from './classic/mqadmin-commands.ts'
 import { configureConnections } from './clients/connections.ts'
 import { EXIT } from './exit-codes.ts'
 import {
@@ -80,7 +81,8 @@ export async function runCli(program: Command): Promise<never> {
       const addresses = await addressesFor(command, isStatus)
       if (addresses !== undefined) command.setOptionValue('addresses', addresses)
     }
-    mayHaveChanged = !READ_ONLY_VERBS.has(command.name()) && options.dryRun !== true
+    const isReadOnly = READ_ONLY_VERBS.has(command.name()) || MQADMIN_COMMANDS.includes(command.name())
+    mayHaveChanged = !isReadOnly && options.dryRun !== true
   })
   const error = await runProgram(program)
   clearTimeout(timer)
@@ -123,7 +125,7 @@ function secureConnections(flags: SecurityFlags, isWaiting: boolean): Remedy {
 async function addressesFor(command: Command, isStatus: boolean): Promise<readonly string[] | undefined> {
   const options = command.opts<Options>()
   const nameServers = nameServersOf(options)
-  if (isStatus) return nameServers
+  if (isStatus || MQADMIN_COMMANDS.includes(command.name())) return nameServers
   // `cluster join` contacts several groups, and finds them itself.
   if (command.name() === 'join') return undefined
   // `doctor -c` contacts only the addresses in its file, whatever NAMESRV_ADDR says.

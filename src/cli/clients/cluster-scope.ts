@@ -18,6 +18,7 @@ const COMMANDS = [
   'trace',
   'transaction',
   'client',
+  'import',
 ]
 
 export interface ScopeOptions extends CommonOptions {
