@@ -6,16 +6,23 @@ import { join } from 'node:path'
 
 export type LanguageName = 'node' | 'java' | 'go' | 'python' | 'rust'
 
-export interface Language {
-  readonly name: LanguageName
-  /** The library and its version, as the table says it. */
-  readonly library: string
+/** An agent, and how it is built. */
+export interface Program {
+  readonly name: string
+  /** Its directories in `test/interop` and `.interop`. Default: its name. */
+  readonly paths?: { readonly source: string; readonly build: string }
   /** Programs that must be there to build and run it. */
   readonly tools: readonly string[]
   /** Builds below `folder`, where the sources have been copied to; each step is a command line. */
   readonly steps: (folder: string) => readonly (readonly string[])[]
   /** What runs the built program. */
   readonly command: (folder: string) => readonly string[]
+}
+
+export interface Language extends Program {
+  readonly name: LanguageName
+  /** The library and its version, as the table says it. */
+  readonly library: string
   /** Whether several addresses are given as a list or as one host name with several addresses. */
   readonly several: 'list' | 'name'
   /** More of the environment: where logs go, whom to trust. */
@@ -89,15 +96,15 @@ export const LANGUAGES: readonly Language[] = [
 ]
 
 /** Tools of a language that are not on this machine. */
-export function missingTools({ tools }: Language): string[] {
+export function missingTools({ tools }: Program): string[] {
   const folders = (process.env['PATH'] ?? '').split(':')
   return tools.filter((tool) => !folders.some((folder) => existsSync(join(folder, tool))))
 }
 
 /** Builds what has changed since the last time and returns the command that runs the program. Throws what the tool said. */
-export function build(language: Language): readonly string[] {
-  const source = join(SOURCES, language.name)
-  const folder = join(BUILDS, language.name)
+export function build(language: Program): readonly string[] {
+  const source = join(SOURCES, language.paths?.source ?? language.name)
+  const folder = join(BUILDS, language.paths?.build ?? language.name)
   const mark = join(folder, '.built')
   const wanted = hashOf(source)
   if (!existsSync(mark) || readFileSync(mark, 'utf8') !== wanted) {

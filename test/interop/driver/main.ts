@@ -8,10 +8,11 @@ import { Cluster } from './cluster.ts'
 import { runExamples } from './examples.ts'
 import { lackOf } from './features.ts'
 import { runKills } from './kills.ts'
-import { build, type Language, LANGUAGES, missingTools } from './languages.ts'
+import { type Language, LANGUAGES } from './languages.ts'
 import { EXAMPLES_CASE, type Layout, optionsOf, type RunOptions, USAGE } from './options.ts'
 import { Results, tables } from './results.ts'
 import type { Run } from './run.ts'
+import { buildAll, inTurn } from './steps.ts'
 
 /** Cases of a language that run beside each other: they mostly wait. */
 const CASES_AT_ONCE = 5
@@ -31,7 +32,10 @@ else process.exitCode = await main(options)
 
 async function main(options: RunOptions): Promise<number> {
   const results = new Results()
-  const programs = buildAll(options, results)
+  const programs = buildAll(
+    LANGUAGES.filter(({ name }) => options.languages.includes(name)),
+    results,
+  )
   mkdirSync('interop-runs', { recursive: true })
   const folder = resolve(mkdtempSync(join('interop-runs', 'run-')))
   for (const { layout, pass } of layoutsOf(options)) {
@@ -76,29 +80,6 @@ function passesOf(options: RunOptions): readonly RunOptions[] {
         { ...only((name) => AUTH_SAMPLE.includes(name)), auth: true, tls: options.tls.slice(0, 1) },
       ]
   return passes.filter(({ cases }) => cases.length > 0)
-}
-
-function buildAll(options: RunOptions, results: Results): Map<Language, readonly string[]> {
-  const programs = new Map<Language, readonly string[]>()
-  for (const language of LANGUAGES.filter(({ name }) => options.languages.includes(name))) {
-    const started = performance.now()
-    const add = (outcome: 'passed' | 'failed' | 'no toolchain', text: string): void => {
-      const seconds = (performance.now() - started) / 1_000
-      results.add({ language: language.name, name: 'build', outcome, text, seconds })
-    }
-    const missing = missingTools(language)
-    if (missing.length > 0) {
-      add('no toolchain', `${missing.join(', ')} is not on this machine`)
-      continue
-    }
-    try {
-      programs.set(language, build(language))
-      add('passed', language.library)
-    } catch (error) {
-      add('failed', (error as Error).message.slice(-2_000))
-    }
-  }
-  return programs
 }
 
 /** Every case of one language, without TLS and with it, each kind of connection in one process. */
@@ -165,13 +146,4 @@ async function runOne(
   const text = fault === '' ? setting.notes.join('; ') : fault
   results.add({ language, name, outcome: fault === '' ? 'passed' : 'failed', text, seconds })
   await setting.close()
-}
-
-/** Does the work for each of the list, `most` at once. */
-async function inTurn<T>(list: readonly T[], most: number, work: (one: T) => Promise<void>): Promise<void> {
-  const queue = [...list]
-  const next = async (): Promise<void> => {
-    for (let one = queue.shift(); one !== undefined; one = queue.shift()) await work(one)
-  }
-  await Promise.all(Array.from({ length: most }, next))
 }

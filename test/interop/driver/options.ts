@@ -24,6 +24,7 @@ export const USAGE = `npm run interop -- [options]     the official clients of f
   --tls off|on|both    which connections the cases use (both)
   --groups 2           two joined broker groups, with all clients connected to the first (1)
   --topics both,remote with two groups, a pass with topics on both groups, and one with topics only on the second
+  --classic            the classic Remoting clients instead, with options of their own (--classic --help)
   --list               the cases, and what each library lacks, as tables of Markdown
 
 The exit code is 0 if nothing failed, 1 if something did, 64 for wrong usage. A language whose tools are missing
@@ -96,7 +97,7 @@ export function optionsOf(args: readonly string[]): RunOptions | string {
   }
 }
 
-function chosen(what: string, text: string, known: readonly string[]): string[] {
+export function chosen(what: string, text: string, known: readonly string[]): string[] {
   if (text === 'all') return [...known]
   const names = text.split(',')
   const strange = names.find((name) => !known.includes(name))

@@ -1,0 +1,86 @@
+/** What classic clients connect to: a name server and one or two joined broker groups of three members, all real processes. */
+import { type ChildProcess, spawn } from 'node:child_process'
+import { closeSync, cpSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { stringify } from 'yaml'
+import { TOPIC_TYPE_MIXED } from '../../../../src/broker/machine/catalog/topics.ts'
+import { keptCertificate } from '../../../../src/rpc/tls/certificate.ts'
+import { Caller } from '../../../integration/calls/caller.ts'
+import { freePort, PROGRAM } from '../../../integration/group.ts'
+import { groupName, JoinedGroups } from '../../../integration/joined-groups.ts'
+import { newCredentials, Users } from '../../driver/users.ts'
+import { eventually, mustEqual } from './checks.ts'
+
+export interface Cluster {
+  readonly nameServer: string
+  readonly groups: JoinedGroups
+  /** `undefined` without access control. */
+  readonly users: Users | undefined
+  /** Creates a topic for every message type on all broker groups, and waits until the name server has its route. */
+  createTopic(name: string, queueCount: number): Promise<void>
+  /** Stops all processes. Their logs are kept. */
+  close(): Promise<void>
+}
+
+/** With `auth`, every request to a member needs credentials. Logs are written to the directory `logs`. */
+export async function startCluster(groupCount: number, auth: boolean, logs: string): Promise<Cluster> {
+  const directory = mkdtempSync(join(tmpdir(), 'dledger-classic-'))
+  await keptCertificate(directory, ['127.0.0.1'], Date.now())
+  const tls = { cert: join(directory, 'server.crt'), key: join(directory, 'server.key') }
+  const nameServer = `127.0.0.1:${await freePort()}`
+  const nameServerFile = join(directory, 'namesrv.yaml')
+  writeFileSync(nameServerFile, stringify({ listen: nameServer, tls }))
+  const nameServerProcess = startNameServer(nameServerFile, join(logs, 'namesrv.log'))
+  const user = auth ? newCredentials('operator') : undefined
+  const firstUserFile = join(directory, 'first-user.yaml')
+  if (user !== undefined) writeFileSync(firstUserFile, stringify(user), { mode: 0o600 })
+  const config = {
+    tls,
+    nameServers: [nameServer],
+    remoting: { listen: '127.0.0.1:0', vip: false, autoCreateTopics: true },
+    transactions: { checkAfterMs: 3_000, checkIntervalMs: 3_000 },
+    ...(auth && { auth: { mode: 'enforce', firstUserFile } }),
+  }
+  const groups = await JoinedGroups.start({ groups: groupCount, group: () => ({ count: 3, user, config }) })
+  const users = user && new Users(groups.member(0).endpoint, user)
+  await users?.ready()
+  const routing = new Caller(nameServer, 'operator')
+  return {
+    nameServer,
+    groups,
+    users,
+    async createTopic(name, queueCount) {
+      const brokerGroups = groupCount === 1 ? [] : groups.groups.map((_, index) => groupName(index))
+      await groups
+        .member(0)
+        .admin.call('CreateTopic', { name, queueCount, messageType: TOPIC_TYPE_MIXED, brokerGroups })
+      await eventually(async () => {
+        const { groups: holders } = await routing.ask('dledger.v1.NameServer/DescribeTopicRoute', {
+          topic: name,
+        })
+        mustEqual(holders.length, groupCount, `broker groups in the route of ${name}`)
+      })
+    },
+    async close() {
+      routing.close()
+      for (const [index, { members }] of groups.groups.entries()) {
+        for (const { id, logFile } of members) cpSync(logFile, join(logs, `${groupName(index)}-${id}.log`))
+      }
+      users?.close()
+      nameServerProcess.kill('SIGKILL')
+      await groups.close()
+      rmSync(directory, { recursive: true, force: true })
+    },
+  }
+}
+
+function startNameServer(configFile: string, logFile: string): ChildProcess {
+  const log = openSync(logFile, 'a')
+  const child = spawn(process.execPath, [PROGRAM, 'namesrv', '-c', configFile], {
+    stdio: ['ignore', log, log],
+  })
+  closeSync(log)
+  process.once('exit', () => child.kill('SIGKILL'))
+  return child
+}

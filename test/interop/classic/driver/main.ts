@@ -1,0 +1,126 @@
+/** `npm run interop -- --classic`: the published classic clients against real broker groups. */
+import { mkdirSync, mkdtempSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { parseArgs } from 'node:util'
+import { chosen } from '../../driver/options.ts'
+import { Results } from '../../driver/results.ts'
+import { buildAll, inTurn } from '../../driver/steps.ts'
+import { CASES } from './cases.ts'
+import { CLIENTS } from './clients.ts'
+import { startCluster } from './cluster.ts'
+import { runClient } from './runner.ts'
+
+const CLIENTS_AT_ONCE = 3
+const WRONG_USAGE = 64
+/** The cases that never wait for a periodic task of the client. */
+const CI_CASES = 'send,fields,batch,lz4,resend,delay,transaction,push,orderly,filters,to-grpc,from-grpc'
+
+const USAGE = `npm run interop -- --classic [options]     the classic Remoting clients against groups of three
+  --client java4,go    only these clients (${CLIENTS.map(({ name }) => name).join(', ')})
+  --case send,orderly  only these cases
+  --ci                 the cases that CI runs
+  --groups 2           two joined broker groups, with every topic on both (1)
+  --auth               access control enforced, with a least-privilege user for each client
+  --tls off|on|both    which connections the cases use (off)
+  --list               print the cases as a Markdown table
+
+The exit code is 0 if nothing failed, 1 if something did, 64 for wrong usage. A client whose tools are missing
+is named and left out; it fails the run when it was asked for by name.`
+
+type Options = ReturnType<typeof parseOptions>
+
+process.exitCode = await main(process.argv.slice(2))
+
+async function main(args: string[]): Promise<number> {
+  let options: Options
+  try {
+    options = parseOptions(args)
+  } catch (error) {
+    console.error(`${(error as Error).message}\n\n${USAGE}`)
+    return WRONG_USAGE
+  }
+  if (options.help) console.log(USAGE)
+  else if (options.list)
+    console.log(
+      [
+        '| Case | Checks |',
+        '|---|---|',
+        ...CASES.map(({ name, about }) => `| \`${name}\` | ${about} |`),
+      ].join('\n'),
+    )
+  else return run(options)
+  return 0
+}
+
+function parseOptions(args: string[]) {
+  const flag = { type: 'boolean', default: false } as const
+  const { values } = parseArgs({
+    args,
+    options: {
+      classic: flag,
+      ci: flag,
+      auth: flag,
+      list: flag,
+      help: flag,
+      client: { type: 'string', default: 'all' },
+      case: { type: 'string' },
+      groups: { type: 'string', default: '1' },
+      tls: { type: 'string', default: 'off' },
+    },
+  })
+  const clients = chosen(
+    'client',
+    values.client,
+    CLIENTS.map(({ name }) => name),
+  )
+  const names = chosen(
+    'case',
+    values.case ?? (values.ci ? CI_CASES : 'all'),
+    CASES.map(({ name }) => name),
+  )
+  const tls = { off: [false], on: [true], both: [false, true] }[values.tls]
+  if (tls === undefined) throw new Error(`--tls is off, on or both, not ${values.tls}`)
+  if (values.groups !== '1' && values.groups !== '2')
+    throw new Error(`--groups is 1 or 2, not ${values.groups}`)
+  const excluded = values.auth ? 'open' : 'auth'
+  const cases = CASES.filter(({ name, when }) => names.includes(name) && when !== excluded)
+  if (cases.length === 0) throw new Error(`these cases run only ${values.auth ? 'without' : 'with'} --auth`)
+  return {
+    ...values,
+    clients: CLIENTS.filter(({ name }) => clients.includes(name)),
+    cases,
+    tls,
+    groups: Number(values.groups),
+  }
+}
+
+async function run(options: Options): Promise<number> {
+  const results = new Results()
+  const programs = [...buildAll(options.clients, results)]
+  mkdirSync('interop-runs', { recursive: true })
+  const logs = resolve(mkdtempSync(join('interop-runs', 'classic-')))
+  const cluster = await startCluster(options.groups, options.auth, logs)
+  try {
+    for (const tls of options.tls) {
+      const pass = {
+        cluster,
+        results,
+        logs,
+        tls,
+        suffix: `${options.auth ? ' (auth)' : ''}${tls ? ' (TLS)' : ''}`,
+      }
+      for (const alone of [false, true]) {
+        const cases = options.cases.filter(({ when }) => (when === 'alone') === alone)
+        await inTurn(programs, alone ? 1 : CLIENTS_AT_ONCE, ([client, command]) =>
+          runClient(pass, client, command, cases),
+        )
+      }
+    }
+  } finally {
+    await cluster.close()
+  }
+  results.tell()
+  console.log(`logs: ${logs}`)
+  const missing = options.client === 'all' ? 0 : results.count('no toolchain')
+  return results.count('failed') + missing === 0 ? 0 : 1
+}

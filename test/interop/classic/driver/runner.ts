@@ -1,0 +1,72 @@
+/** Runs the cases of one client, in one agent process. */
+import { join } from 'node:path'
+import { Agent } from '../../driver/agent.ts'
+import { LANGUAGES } from '../../driver/languages.ts'
+import type { Results } from '../../driver/results.ts'
+import { inTurn } from '../../driver/steps.ts'
+import { type Client, environment } from './clients.ts'
+import type { Cluster } from './cluster.ts'
+import { type Case, Scenario } from './scenario.ts'
+
+/** Cases mostly wait. */
+const CASES_AT_ONCE = 8
+
+export interface Pass {
+  readonly cluster: Cluster
+  readonly results: Results
+  readonly logs: string
+  readonly tls: boolean
+  /** Follows the name of each result. */
+  readonly suffix: string
+}
+
+export async function runClient(
+  pass: Pass,
+  client: Client,
+  command: readonly string[],
+  cases: readonly Case[],
+): Promise<void> {
+  const { cluster, results, tls } = pass
+  const supported = cases.filter(({ needs }) => needs.every((feature) => client.features.includes(feature)))
+  if (supported.length === 0 || (tls && !client.features.includes('tls'))) return
+  const label = `${client.name}${tls ? '-tls' : ''}`
+  const folder = join(pass.logs, label)
+  const agent = new Agent({
+    language: client.name,
+    command,
+    endpoints: cluster.nameServer,
+    tls,
+    env: environment(folder),
+    folder,
+  })
+  const grpc: { agent?: Agent } = {}
+  const grpcAgent = (): Agent => (grpc.agent ??= startGrpcAgent(cluster, join(folder, 'grpc')))
+  // mqadmin runs one command at a time.
+  await inTurn(supported, client.features.includes('admin') ? 1 : CASES_AT_ONCE, async (one) => {
+    const scenario = new Scenario({ client, agent, cluster, prefix: `${label}-${one.name}`, grpcAgent })
+    const started = performance.now()
+    const text = await one.run(scenario).then(() => '', String)
+    const seconds = (performance.now() - started) / 1_000
+    results.add({
+      language: client.name,
+      name: one.name + pass.suffix,
+      outcome: text === '' ? 'passed' : 'failed',
+      text,
+      seconds,
+    })
+    await scenario.close()
+  })
+  await Promise.all([agent.end(), grpc.agent?.end()])
+}
+
+function startGrpcAgent(cluster: Cluster, folder: string): Agent {
+  const command = LANGUAGES.find(({ name }) => name === 'node')?.command(folder) ?? []
+  return new Agent({
+    language: 'node',
+    command,
+    endpoints: cluster.groups.member(0).endpoint,
+    tls: false,
+    env: {},
+    folder,
+  })
+}
