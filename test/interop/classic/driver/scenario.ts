@@ -85,14 +85,14 @@ export interface Producer {
   send(message: string | Outgoing | readonly Outgoing[], options?: SendOptions): Promise<Receipt>
   /** Sends one after the other. */
   sendAll(messages: readonly (string | Outgoing)[], options?: SendOptions): Promise<Receipt[]>
-  stop(): Promise<void>
+  readonly stop: () => Promise<void>
 }
 
 export interface Consumer {
   readonly name: string
   readonly group: string
   readonly received: readonly Delivery[]
-  stop(): Promise<void>
+  readonly stop: () => Promise<void>
 }
 
 export interface ScenarioOptions {
