@@ -236,7 +236,7 @@ func send(r request) fields {
 		check(p.SendOneWay(ctx, messages...))
 		return fields{}
 	case "request":
-		return fields{"reply": string(must(p.Request(ctx, 2*timeout, messages[0])).Body)}
+		return fields{"reply": string(must(p.Request(ctx, timeout, messages[0])).Body)}
 	case "selector":
 		messages[0].WithShardingKey(r.Key)
 	case "twice":

@@ -118,7 +118,7 @@ public final class ClientAgent {
       case "transaction":
         return Messages.receipt(producer.sendMessageInTransaction(message, request.end));
       case "request":
-        return Map.of("reply", new String(producer.request(message, 2 * TIMEOUT_MS).getBody(), StandardCharsets.UTF_8));
+        return Map.of("reply", new String(producer.request(message, TIMEOUT_MS).getBody(), StandardCharsets.UTF_8));
       case "twice":
         producer.send(message);
         return Messages.receipt(producer.send(message));

@@ -36,7 +36,7 @@ final class Protocol {
     String kind, strategy, from = "first", expression = "*";
     boolean sql, broadcast, reply, trace;
     int maxRetries = -1, retryLevel;
-    long timestamp, offset;
+    long timestamp;
     List<String> args;
   }
 
@@ -53,10 +53,14 @@ final class Protocol {
   /** Handles requests concurrently until standard input ends. */
   static void serve(Operations operations) throws IOException {
     ExecutorService pool = Executors.newCachedThreadPool();
+    Map<String, ExecutorService> senders = new HashMap<>();
     BufferedReader in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
     for (String line; (line = in.readLine()) != null; ) {
       Request request = GSON.fromJson(line, Request.class);
-      pool.execute(() -> answer(operations, request));
+      // Producers keep their round-robin position in a thread-local variable.
+      ExecutorService executor =
+          request.op.equals("send") ? senders.computeIfAbsent(request.name, name -> Executors.newSingleThreadExecutor()) : pool;
+      executor.execute(() -> answer(operations, request));
     }
     Runtime.getRuntime().halt(0);
   }

@@ -155,7 +155,7 @@ public final class SpringAgent {
       case "transaction":
         return Messages.receipt(template.sendMessageInTransaction(destination, message, request.end));
       case "request":
-        return Map.of("reply", template.<String>sendAndReceive(destination, message, String.class, 2 * TIMEOUT_MS));
+        return Map.of("reply", template.<String>sendAndReceive(destination, message, String.class, TIMEOUT_MS));
       default:
         return Messages.receipt(template.syncSend(destination, message));
     }

@@ -24,8 +24,9 @@ export const CONSUMING: readonly Case[] = [
       needs: [feature],
       async run(s) {
         const topic = await s.topic()
-        const [producer, first] = await Promise.all([s.producer(topic), s.consumer(topic, { kind })])
+        const producer = await s.producer(topic)
         await producer.sendAll(numbered('early', 24))
+        const first = await s.consumer(topic, { kind })
         await mustReceive(first, numbered('early', 24), 'the first consumer')
         // Only these libraries are sure to store their offsets when they stop.
         if (!s.client.name.startsWith('java') || kind === 'lite') await pause(OFFSETS_STORED_MS)

@@ -18,7 +18,7 @@ export const PRODUCING: readonly Case[] = [
     needs: ['messaging'],
     async run(s) {
       const topic = await s.topic()
-      const [producer, consumer] = await Promise.all([s.producer(topic), s.consumer(topic)])
+      const producer = await s.producer(topic)
       const bodies: string[] = []
       for (const mode of ['sync', 'async', 'oneway'] as const) {
         bodies.push(...numbered(mode, 10))
@@ -27,6 +27,7 @@ export const PRODUCING: readonly Case[] = [
           { mode },
         )
       }
+      const consumer = await s.consumer(topic)
       await mustReceive(consumer, bodies)
       for (const { properties } of consumer.received) {
         mustEqual([properties['region'], properties['quoted']], Object.values(PROPERTIES), 'properties')
@@ -80,11 +81,8 @@ export const PRODUCING: readonly Case[] = [
       needs: [compression === undefined ? 'messaging' : 'codecs'],
       async run(s) {
         const topic = await s.topic()
-        const [producer, consumer] = await Promise.all([
-          s.producer(topic, compression && { compression }),
-          s.consumer(topic),
-        ])
-        await producer.send(LARGE_BODY)
+        await (await s.producer(topic, compression && { compression })).send(LARGE_BODY)
+        const consumer = await s.consumer(topic)
         await until(WAIT_MS_MAX, () => consumer.received.length > 0)
         mustEqual(
           consumer.received.map(({ body }) => body),
@@ -174,6 +172,8 @@ export const PRODUCING: readonly Case[] = [
       const topic = await s.topic()
       const grants = publish('DefaultCluster_REPLY_TOPIC')
       const [producer] = await Promise.all([s.producer(topic), s.consumer(topic, { reply: true, grants })])
+      // A broker can reply only after the producer's first heartbeat, which some libraries send up to 30 s late.
+      await eventually(() => producer.send('ready?', { mode: 'request' }))
       for (const body of numbered('question', 8)) {
         mustEqual((await producer.send(body, { mode: 'request' })).reply, `re: ${body}`, 'reply')
       }
