@@ -9,7 +9,14 @@ import org.apache.rocketmq.acl.common.SessionCredentials;
 import org.apache.rocketmq.tools.command.MQAdminStartup;
 
 /** Runs mqadmin commands in one JVM, one at a time, and returns what each prints. */
-public final class AdminAgent extends MQAdminStartup {
+public final class AdminAgent {
+  private static final class Commands extends MQAdminStartup {
+    /** A command object can run only once, and main0 registers new ones. */
+    static void forget() {
+      SUB_COMMANDS.clear();
+    }
+  }
+
   public static void main(String[] args) throws Exception {
     System.setProperty("tls.enable", String.valueOf(args[1].equals("on")));
     Protocol.serve(request -> run(args[0], request));
@@ -22,9 +29,8 @@ public final class AdminAgent extends MQAdminStartup {
     PrintStream capture = new PrintStream(output, true, StandardCharsets.UTF_8);
     System.setOut(capture);
     System.setErr(capture);
-    // A command object can run only once, and main0 registers new ones.
-    SUB_COMMANDS.clear();
-    main0(args.toArray(String[]::new),
+    Commands.forget();
+    MQAdminStartup.main0(args.toArray(String[]::new),
         request.accessKey == null ? null : new AclClientRPCHook(new SessionCredentials(request.accessKey, request.secretKey)));
     return Map.of("output", output.toString(StandardCharsets.UTF_8));
   }
