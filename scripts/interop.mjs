@@ -3,6 +3,8 @@ import { join } from 'node:path'
 import { compileTool, ROOT, runNode, setUp } from './setup.mjs'
 
 setUp()
-compileTool(['test/interop/driver'], ['src', 'test/integration', 'test/interop/driver'], 'dist-interop')
+const drivers = ['test/interop/driver', 'test/interop/classic/driver']
+compileTool(drivers, ['src', 'test/integration', ...drivers], 'dist-interop')
+const driver = drivers[process.argv.includes('--classic') ? 1 : 0]
 const env = { DLEDGER_PROGRAM: join(ROOT, 'bin', 'dledger.cjs') }
-process.exitCode = runNode(['dist-interop/test/interop/driver/main.js', ...process.argv.slice(2)], env)
+process.exitCode = runNode([`dist-interop/${driver}/main.js`, ...process.argv.slice(2)], env)
