@@ -17,7 +17,7 @@ export interface Subscription {
   readonly subString: string
   /** `TAG` or `SQL92`; others are refused where the filter is parsed. */
   readonly expressionType: string
-  /** When the client subscribed: milliseconds in Java, nanoseconds in Go. Only its order matters. */
+  /** When the client subscribed, as `subscriptionVersion` gives it. */
   readonly subVersion: number
 }
 
@@ -68,7 +68,7 @@ const subscription = z.object({
   subVersion: z
     .union([z.number(), z.bigint(), z.string().regex(/^\d{1,19}$/)])
     .nullish()
-    .transform((version) => Math.max(0, Number(version ?? 0))),
+    .transform((version) => subscriptionVersion(Number(version ?? 0))),
 })
 
 const heartbeat = z.object({
@@ -103,6 +103,12 @@ const lockRequest = z.object({
   clientId: name,
   mqSet: z.array(z.object({ topic: name, brokerName: name, queueId: z.number().int().min(0) })),
 })
+
+/** A `subVersion` in milliseconds. Java sends milliseconds and Go nanoseconds, which are not safe integers. */
+export function subscriptionVersion(sent: number): number {
+  const ms = sent > Number.MAX_SAFE_INTEGER ? sent / 1e6 : sent
+  return Math.max(0, Math.min(Math.floor(ms), Number.MAX_SAFE_INTEGER))
+}
 
 /** The body of HEART_BEAT. Throws BAD_REQUEST, as the other readers do. */
 export function heartbeatOf(command: Command): Heartbeat {

@@ -32,7 +32,8 @@ export class ClientRelay {
       {
         code: SessionCode.LIST_CLIENTS,
         at: 'member',
-        handle: (_, command) => withJson(ResponseCode.SUCCESS, this.#local.list(jsonOf(command))),
+        handle: (_, command) =>
+          withJson(ResponseCode.SUCCESS, this.#local.list(jsonOf(command) as ClientQuery)),
       },
       { code: SessionCode.RELAY, at: 'member', handle: (_, command) => this.#deliver(command) },
     ]
@@ -66,7 +67,7 @@ export class ClientRelay {
     const replies = await this.#members.toMembers(withJson(SessionCode.LIST_CLIENTS, query), MEMBER_MS)
     return [...replies]
       .filter(([, { code }]) => code === ResponseCode.SUCCESS)
-      .flatMap(([member, reply]) => jsonOf<ClassicClient[]>(reply).map((client) => ({ member, client })))
+      .flatMap(([member, reply]) => (jsonOf(reply) as ClassicClient[]).map((client) => ({ member, client })))
       .sort((one, other) => one.client.silentMs - other.client.silentMs)
   }
 

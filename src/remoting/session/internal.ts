@@ -7,9 +7,7 @@ export const SessionCode = {
   LIST_CLIENTS: 31_400,
   RELAY: 31_401,
   LIST_CONSUMER_IDS: 31_402,
-  JOIN: 31_403,
-  LEAVE: 31_404,
-  DISCONNECTED: 31_405,
+  DISCONNECTED: 31_403,
 } as const
 
 /** A request or reply with `value` as its body. */
@@ -18,6 +16,6 @@ export function withJson(code: number, value: unknown): Request {
 }
 
 /** The value that another member passed to `withJson`. */
-export function jsonOf<Value>(message: Pick<Reply, 'body'>): Value {
-  return JSON.parse(bodyOf(message).toString()) as Value
+export function jsonOf(message: Pick<Reply, 'body'>): unknown {
+  return JSON.parse(bodyOf(message).toString())
 }

@@ -3,7 +3,7 @@ import type { Permission } from '../../auth/permission.ts'
 import type { Principal } from '../../auth/principal.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
-import type { Command, Connection, EntryCall } from '../api.ts'
+import type { Command, Connection, EntryCall, PeerAddress } from '../api.ts'
 import type { ConsumerData, Heartbeat } from './bodies.ts'
 import {
   GROUPS_PER_CONNECTION_MAX,
@@ -124,11 +124,6 @@ export class Registrations {
     return Array.from(this.#byConsumerGroup, ([group, sessions]) => [group, Array.from(sessions, idOf)])
   }
 
-  /** What a connection last declared about a consumer group. */
-  consumerOf(connection: Connection, group: string): ConsumerData | undefined {
-    return this.#sessions.get(connection)?.consumers.get(group)?.data
-  }
-
   /** The matching connections, the most recently heard first. */
   connections(query: ClientQuery): Connection[] {
     return this.#select(query)
@@ -140,7 +135,7 @@ export class Registrations {
     const { memberId, clock } = this.#options
     return this.#select(query).map((session) => ({
       clientId: idOf(session),
-      address: addressOf(session.connection),
+      address: addressText(session.connection.peer),
       ...session.library,
       memberId,
       connectedMs: Math.round(clock.mono() - session.connectedMono),
@@ -251,9 +246,10 @@ function limitReached(): BrokerError {
 }
 
 function idOf({ clientId, connection }: Session): string {
-  return clientId ?? addressOf(connection)
+  return clientId ?? addressText(connection.peer)
 }
 
-function addressOf({ peer: { host, port } }: Connection): string {
+/** `host:port`, with brackets around an IPv6 address. */
+export function addressText({ host, port }: PeerAddress): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }

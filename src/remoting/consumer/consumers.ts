@@ -1,0 +1,32 @@
+/** The Remoting requests of classic consumers: membership, pulls, offsets, queue locks and retries. */
+import type { Handler } from '../api.ts'
+import type { ConsumerContext } from './context.ts'
+import { filterCheckHandler } from './filters.ts'
+import { lockHandlers } from './locks.ts'
+import { Membership } from './membership.ts'
+import { offsetHandlers } from './offsets.ts'
+import { pullHandlers } from './pull.ts'
+import { sendBackHandler } from './send-back.ts'
+
+export interface ConsumerFeature {
+  readonly handlers: readonly Handler[]
+  start(): void
+  /** Call it before the member closes its connections: their clients have not left their groups. */
+  stop(): void
+}
+
+export function consumerFeature(context: ConsumerContext): ConsumerFeature {
+  const membership = new Membership(context)
+  return {
+    handlers: [
+      ...membership.handlers(),
+      ...pullHandlers(context),
+      ...offsetHandlers(context),
+      ...lockHandlers(context),
+      sendBackHandler(context),
+      filterCheckHandler(),
+    ],
+    start: () => membership.start(),
+    stop: () => membership.stop(),
+  }
+}

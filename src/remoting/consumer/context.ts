@@ -1,0 +1,51 @@
+/** What the handlers of classic consumers work with, and the checks that they share. */
+import { onGroup, onTopic, type Permission } from '../../auth/permission.ts'
+import { BrokerError } from '../../base/errors.ts'
+import type { ReplyMemory } from '../../base/memory-port.ts'
+import type { Clock, Logger } from '../../base/ports.ts'
+import type { Signal } from '../../base/signal.ts'
+import type { Broker } from '../../broker/broker.ts'
+import { groupMissing } from '../../broker/catalog/name-resolver.ts'
+import type { QueueName } from '../../broker/consume/offset-operations.ts'
+import type { QueueView } from '../../broker/machine/view.ts'
+import type { Call, Command, Members } from '../api.ts'
+import { integerField, textField } from '../codec/fields.ts'
+import type { ClassicClients } from '../session/classic-clients.ts'
+
+export interface ConsumerContext {
+  readonly broker: Broker
+  readonly clients: ClassicClients
+  readonly members: Members
+  /** The server's byte budget. */
+  readonly budget: { replyMemory(signal: Signal): ReplyMemory } | undefined
+  readonly cluster: string
+  /** The store host of records, from `addressBytes`. */
+  readonly storeAddress: () => Uint8Array
+  readonly delayLevelsMs: readonly number[]
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+/** The queue that the header names. */
+export function queueNameOf(command: Command): QueueName {
+  return { topic: textField(command, 'topic'), queueId: integerField(command, 'queueId') }
+}
+
+/** The queue in this member's applied state. */
+export function queueViewOf({ machine }: Broker, { topic, queueId }: QueueName): QueueView | undefined {
+  const number = machine.topic(topic)?.queues[queueId]
+  return number === undefined ? undefined : machine.queue(number)
+}
+
+/** Sub on the topic and on the consumer group that the header names. */
+export function consumes(command: Command): Permission[] {
+  return [onTopic(textField(command, 'topic'), 'Sub'), onGroup(textField(command, 'consumerGroup'), 'Sub')]
+}
+
+/** Throws GROUP_NOT_FOUND if the call would create the group although its user lacks Create. */
+export async function requireMayUseGroup(broker: Broker, call: Call, group: string): Promise<void> {
+  if (!call.isConfined || broker.machine.group(group) !== undefined) return
+  await broker.names.confirm()
+  if (broker.machine.group(group) !== undefined) return
+  throw new BrokerError('GROUP_NOT_FOUND', `this user has no Create permission: ${groupMissing(group)}`)
+}

@@ -1,0 +1,46 @@
+/** LOCK_BATCH_MQ and UNLOCK_BATCH_MQ: the queue locks of orderly consumers. */
+import { onGroup, onTopic, type Permission } from '../../auth/permission.ts'
+import type { Broker } from '../../broker/broker.ts'
+import type { Call, Command, Handler, Reply } from '../api.ts'
+import { encodeFastjson } from '../codec/fastjson.ts'
+import { RequestCode, ResponseCode } from '../codes.ts'
+import { lockRequestOf } from '../session/bodies.ts'
+import { type ConsumerContext, requireMayUseGroup } from './context.ts'
+
+export function lockHandlers({ broker }: ConsumerContext): Handler[] {
+  return [
+    {
+      code: RequestCode.LOCK_BATCH_MQ,
+      at: 'leader',
+      permissions,
+      handle: (call, command) => lock(broker, call, command),
+    },
+    {
+      code: RequestCode.UNLOCK_BATCH_MQ,
+      at: 'leader',
+      permissions,
+      handle: (_, command) => unlock(broker, command),
+    },
+  ]
+}
+
+async function lock(broker: Broker, call: Call, command: Command): Promise<Reply> {
+  const { consumerGroup: group, clientId, mqSet } = lockRequestOf(command)
+  await requireMayUseGroup(broker, call, group)
+  const granted = await broker.classic.lock({ group, clientId, queues: mqSet })
+  const keys = new Set(granted.map(({ topic, queueId }) => `${queueId}/${topic}`))
+  const lockOKMQSet = mqSet.filter(({ topic, queueId }) => keys.has(`${queueId}/${topic}`))
+  return { code: ResponseCode.SUCCESS, body: encodeFastjson({ lockOKMQSet }) }
+}
+
+async function unlock(broker: Broker, command: Command): Promise<Reply> {
+  const { consumerGroup: group, clientId, mqSet } = lockRequestOf(command)
+  await broker.classic.unlock({ group, clientId, queues: mqSet })
+  return { code: ResponseCode.SUCCESS }
+}
+
+function permissions(command: Command): Permission[] {
+  const { consumerGroup, mqSet } = lockRequestOf(command)
+  const topics = new Set(mqSet.map(({ topic }) => topic))
+  return [onGroup(consumerGroup, 'Sub'), ...Array.from(topics, (topic) => onTopic(topic, 'Sub'))]
+}
