@@ -15,7 +15,13 @@ import type {
   VerifyMessageRequest,
   VerifyMessageResponse,
 } from '../rpc/generated/clients-types.ts'
-import { isListed, subscriptionWarnings, withLiteTopics, deletionWarnings } from './client-list.ts'
+import {
+  distinctClients,
+  isListed,
+  subscriptionWarnings,
+  withLiteTopics,
+  deletionWarnings,
+} from './client-list.ts'
 import type { AdminCall, InternalCalls } from '../routing/internal-calls.ts'
 import type { Broker } from '../broker/broker.ts'
 import { queueOf } from '../broker/catalog/topic-queues.ts'
@@ -39,6 +45,16 @@ export const EVERYBODY: ListClientsRequest = { group: '', topic: '', liteTopic: 
 /** A message that a client is to try, on its way: bytes as base64. */
 interface ShownHere extends Pick<VerifyMessageRequest, 'clientId' | 'queueId' | 'offset'> {
   readonly stored: string
+  /** Absent from a member that knows no classic clients. */
+  readonly topic?: string
+}
+
+/** A stored message and its place. */
+interface MessageToVerify {
+  readonly stored: Uint8Array
+  readonly topic?: string | undefined
+  readonly queueId: number
+  readonly offset: number
 }
 
 /** The clients that are connected to this member. A front end implements it. */
@@ -48,15 +64,15 @@ export interface LocalClients {
   /** The thread dump of a client. Throws CLIENT_NOT_FOUND when it is not connected here, and TIMEOUT. */
   stack(clientId: string): Promise<string>
   /** Asks a client to consume a stored message as a test. Throws as `stack`. */
-  verify(
-    clientId: string,
-    message: { readonly stored: Uint8Array; readonly queueId: number; readonly offset: number },
-  ): Promise<VerifyMessageResponse>
+  verify(clientId: string, message: MessageToVerify): Promise<VerifyMessageResponse>
   /** Asks a client to reconnect. Throws CLIENT_NOT_FOUND when it is not connected here. */
   reconnect(clientId: string): void
   /** Notifies a client that it no longer subscribes to a lite topic. */
   unsubscribeLite(clientId: string, liteTopic: string): void
 }
+
+/** The clients of a front end without lite topics. */
+export type ClientSource = Pick<LocalClients, 'list' | 'stack' | 'verify' | 'reconnect'>
 
 export interface ClientAdminOptions {
   readonly ownId: NodeId
@@ -69,6 +85,8 @@ export interface ClientAdminOptions {
 }
 
 export class ClientAdmin {
+  /** Set by the member's wiring if it serves the Remoting protocol. */
+  classic: ClientSource | undefined
   readonly #options: ClientAdminOptions
   #warnings: readonly string[] = []
   #cancelTimer: () => void = () => undefined
@@ -107,43 +125,52 @@ export class ClientAdmin {
     const { clientId } = request as { readonly clientId: string }
     switch (method) {
       case `${PREFIX}list`:
-        return local.list()
+        return [...local.list(), ...(this.classic?.list() ?? [])]
       case `${PREFIX}receivers`: {
         const known = broker.machine.group((request as { readonly group: string }).group)
-        return known === undefined ? [] : broker.receivers.clientsOf(known.id)
+        if (known === undefined) return []
+        const classic = broker.classic.consumers(known.name)?.members ?? []
+        return [...broker.receivers.clientsOf(known.id), ...classic.map((member) => member.clientId)]
       }
       case `${PREFIX}stack`:
-        return { text: await local.stack(clientId) }
+        return { text: await this.#sourceOf(clientId).stack(clientId) }
       case `${PREFIX}verify`: {
-        const { stored, queueId, offset } = request as ShownHere
-        return local.verify(clientId, { stored: Buffer.from(stored, 'base64'), queueId, offset })
+        const { stored, topic, queueId, offset } = request as ShownHere
+        const message = { stored: Buffer.from(stored, 'base64'), topic, queueId, offset }
+        return this.#sourceOf(clientId).verify(clientId, message)
       }
       case `${PREFIX}liteTaken`:
         return this.#tellTaken((request as { readonly taken: readonly TakenHere[] }).taken)
       case `${PREFIX}reconnect`:
-        local.reconnect(clientId)
+        this.#sourceOf(clientId).reconnect(clientId)
         return {}
       default:
         throw new BrokerError('NOT_IMPLEMENTED', `there is no call ${method}`)
     }
   }
 
+  #sourceOf(clientId: string): ClientSource {
+    const { local } = this.#options
+    return this.classic === undefined || local.ids().includes(clientId) ? local : this.classic
+  }
+
   /** The clients of all members that can be reached. */
   async list(wish: ListClientsRequest): Promise<ClientList> {
     const { members, broker } = this.#options
     const call = { method: `${PREFIX}list`, request: {} }
-    const clients: ConnectedClient[] = []
+    const reported: ConnectedClient[] = []
     const unreachable: number[] = []
     await Promise.all(
       members().map(async (member) => {
         try {
-          clients.push(...((await this.#runAt(member, call, LIST_MS_MAX)) as readonly ConnectedClient[]))
+          reported.push(...((await this.#runAt(member, call, LIST_MS_MAX)) as readonly ConnectedClient[]))
         } catch (error) {
           if (!(error instanceof BrokerError)) throw error
           unreachable.push(member)
         }
       }),
     )
+    const clients = distinctClients(reported)
     const listed = clients
       .filter((client) => isListed(client, wish))
       .flatMap((client) => {
@@ -231,7 +258,13 @@ export class ClientAdmin {
       throw new BrokerError('ILLEGAL_OFFSET', `topic "${topic}" has no message ${offset} in queue ${queueId}`)
     }
     if (request.readOnly === true) return { code: 0, message: '', stored }
-    const shown: ShownHere = { clientId, queueId, offset, stored: Buffer.from(stored).toString('base64') }
+    const shown: ShownHere = {
+      clientId,
+      topic,
+      queueId,
+      offset,
+      stored: Buffer.from(stored).toString('base64'),
+    }
     return (await this.#ask({ method: `${PREFIX}verify`, request: shown })) as VerifyMessageResponse
   }
 

@@ -9,6 +9,26 @@ export function withLiteTopics(client: ConnectedClient, names: readonly string[]
   return { ...client, liteTopics: names.slice(0, LITE_TOPICS_TOLD_MAX), liteTopicCount: names.length }
 }
 
+/**
+ * A classic client has a connection to several members, and is listed by the one that heard from it last. Clients that
+ * name no protocol use gRPC.
+ */
+export function distinctClients(reported: readonly ConnectedClient[]): ConnectedClient[] {
+  const grpc: ConnectedClient[] = []
+  const classic = new Map<string, ConnectedClient>()
+  for (const client of reported) {
+    if (client.protocol !== 'remoting') {
+      grpc.push({ ...client, protocol: 'grpc' })
+      continue
+    }
+    const key = JSON.stringify([client.clientId, client.group])
+    const known = classic.get(key) ?? client
+    const topics = [...new Set([...known.topics, ...client.topics])]
+    classic.set(key, { ...(client.silentMs < known.silentMs ? client : known), topics })
+  }
+  return [...grpc, ...classic.values()]
+}
+
 /** Whether a list that is asked for has the client. */
 export function isListed(
   client: ConnectedClient,

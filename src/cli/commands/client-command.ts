@@ -14,7 +14,7 @@ import { durationText } from '../output/format.ts'
 import { whole } from '../options/whole-option.ts'
 import { nearest } from '../../base/suggest.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
-import { tableText } from '../output/text-table.ts'
+import { type Column, tableText } from '../output/text-table.ts'
 import { emptyText, brokerGroupColumn, reportCoverage, scopeOf } from '../clients/cluster-scope.ts'
 
 const EXAMPLES = `Examples:
@@ -49,7 +49,7 @@ export function addClientCommand(program: Command): void {
   const client = program.command('client').description('inspect connected producers and consumers')
   client.addHelpText('before', EXAMPLES)
   withCommonOptions(client.command('list'))
-    .description('list the clients that have an open stream to any member')
+    .description('list the clients that are connected to any member')
     .option('-g, --group <GROUP>', 'list only consumers of this group')
     .option('-t, --topic <TOPIC>', 'list only clients that publish to or consume this topic')
     .action(list)
@@ -97,6 +97,7 @@ function clientTable(clients: readonly ConnectedClient[]): string {
       { head: 'GROUP', worth: 7, cell: (one) => one.group || '-' },
       { head: 'TOPICS', worth: 6, cell: (one) => topicsText(one) },
       { head: 'LANGUAGE', worth: 5, cell: (one) => `${one.language} ${one.version}`.trim() },
+      ...protocolColumn(clients),
       { head: 'ADDRESS', worth: 4, cell: (one) => one.address },
       ...brokerGroupColumn(clients),
       { head: 'MEMBER', worth: 3, right: true, cell: (one) => String(one.memberId) },
@@ -105,6 +106,12 @@ function clientTable(clients: readonly ConnectedClient[]): string {
     clients,
     terminalWidth(),
   )
+}
+
+/** Only if a client uses the Remoting protocol. */
+function protocolColumn(clients: readonly ConnectedClient[]): Column<ConnectedClient>[] {
+  if (!clients.some(({ protocol }) => protocol === 'remoting')) return []
+  return [{ head: 'PROTOCOL', worth: 5, cell: (one) => one.protocol ?? 'grpc' }]
 }
 
 function topicsText({ topics, subscriptions }: ConnectedClient): string {
@@ -135,6 +142,7 @@ export function clientText(client: ConnectedClient): string {
     `Member       ${memberId}`,
     `Connected    ${durationText(client.connectedMs)}, heard of ${durationText(client.silentMs)} ago`,
   ]
+  if (client.protocol === 'remoting') lines.push('Protocol     remoting')
   if (group !== '') lines.push(`Group        ${group}`)
   for (const topic of topics) lines.push(`Publishes    ${topic}`)
   if (client.liteTopicCount > 0) {

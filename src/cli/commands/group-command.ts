@@ -14,7 +14,7 @@ import {
 import { addGroupReset } from './group-reset.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
 import { lossLines } from '../output/retention-text.ts'
-import { tableText } from '../output/text-table.ts'
+import { type Column, tableText } from '../output/text-table.ts'
 import { emptyText, brokerGroupColumn } from '../clients/cluster-scope.ts'
 
 const EXAMPLES = `Examples:
@@ -161,6 +161,7 @@ function groupTable(groups: readonly GroupSummary[]): string {
       { head: 'GROUP', worth: 9, cell: (group) => group.name },
       { head: 'LAG', worth: 8, right: true, cell: (group) => String(group.lag) },
       { head: 'IN FLIGHT', worth: 7, right: true, cell: (group) => String(group.inFlight) },
+      ...protocolColumn(groups),
       { head: 'STARTS AT', worth: 5, cell: (group) => group.start },
       { head: 'ORDER', worth: 4, cell: (group) => (group.fifo ? 'FIFO' : '') },
       { head: 'ATTEMPTS', worth: 3, right: true, cell: (group) => String(group.attemptsMax) },
@@ -169,6 +170,12 @@ function groupTable(groups: readonly GroupSummary[]): string {
     groups,
     terminalWidth(),
   )
+}
+
+/** Only if a group uses the Remoting protocol. */
+function protocolColumn(groups: readonly GroupSummary[]): Column<GroupSummary>[] {
+  if (!groups.some(({ protocol }) => protocol === 'remoting')) return []
+  return [{ head: 'PROTOCOL', worth: 6, cell: (group) => group.protocol || 'grpc' }]
 }
 
 async function describe(name: string, options: CommonOptions): Promise<void> {
@@ -180,7 +187,8 @@ async function describe(name: string, options: CommonOptions): Promise<void> {
 
 function groupText(name: string, { summary, queues, losses }: GroupDescription): string {
   const order = summary?.fifo === true ? 'in order, ' : ''
-  const rules = `It is delivered to ${order}${summary?.attemptsMax ?? 0} times at most.${attributeText(summary)}`
+  const protocol = summary?.protocol === 'remoting' ? ' Its consumers use the Remoting protocol.' : ''
+  const rules = `It is delivered to ${order}${summary?.attemptsMax ?? 0} times at most.${attributeText(summary)}${protocol}`
   const head = `Consumer group ${name}: ${summary?.lag ?? 0} messages to go, ${summary?.inFlight ?? 0} in flight. ${rules}`
   const lost = lossLines(losses)
   if (queues.length === 0) return [`${head} It has not read any topic yet.`, ...lost].join('\n')

@@ -1,0 +1,147 @@
+import { expect, test } from 'vitest'
+import { BrokerError } from '../../../src/base/errors.ts'
+import type { Command, Request } from '../../../src/remoting/api.ts'
+import { commandOf } from '../../../src/remoting/codec/command.ts'
+import { encodeFastjson } from '../../../src/remoting/codec/fastjson.ts'
+import { RequestCode } from '../../../src/remoting/codes.ts'
+import { groupWish, message } from '../../support/sim-broker.ts'
+import { ConsumerHarness, FakeConnection } from './harness.ts'
+
+const QUEUE = { consumerGroup: 'g', topic: 't', queueId: 0 }
+const GET_OFFSET = { code: RequestCode.QUERY_CONSUMER_OFFSET, fields: QUEUE }
+
+function pull(fields: Request['fields'] = {}): Request {
+  const defaults = { ...QUEUE, queueOffset: 0, maxMsgNums: 32, sysFlag: 0, subVersion: 1 }
+  return { code: RequestCode.PULL_MESSAGE, fields: { ...defaults, ...fields } }
+}
+
+function recordsOf({ body }: Command): { offset: number; token: bigint; reconsumeTimes: number }[] {
+  const records = []
+  for (let at = 0; at < body.length; at += body.readInt32BE(at)) {
+    const offset = Number(body.readBigInt64BE(at + 20))
+    records.push({ offset, token: body.readBigInt64BE(at + 28), reconsumeTimes: body.readInt32BE(at + 72) })
+  }
+  return records
+}
+
+/** Offsets 0 and 2 have the tag A, and 1 has B. */
+async function withMessages(subString = '*', consumer: object = {}): Promise<ConsumerHarness> {
+  const group = await ConsumerHarness.start()
+  for (const [index, tag] of ['A', 'B', 'A'].entries()) await group.sim.send('t', [`m${index}`], tag)
+  await group.heartbeat(new FakeConnection(2), 'a', consumer, { subString })
+  return group
+}
+
+test('the filter of a heartbeat outlives the member that received it', async () => {
+  const group = await withMessages('A')
+  group.kill(2)
+  const reply = await group.ask(pull())
+  expect(recordsOf(reply).map(({ offset }) => offset)).toEqual([0, 2])
+  expect(reply.fields).toEqual({
+    nextBeginOffset: '3',
+    minOffset: '0',
+    maxOffset: '3',
+    suggestWhichBrokerId: '0',
+  })
+})
+
+test('a pull is refused rather than served with a missing, older or invalid filter', async () => {
+  const group = await withMessages()
+  expect((await group.ask(pull({ topic: 'other' }))).code).toBe(24)
+  expect((await group.ask(pull({ subVersion: 2 }))).code).toBe(25)
+  expect((await group.ask(pull({ sysFlag: 4, expressionType: 'SQL92', subscription: 'a >' }))).code).toBe(23)
+})
+
+test('a pull waits for the heartbeat that announces its subscription version', async () => {
+  const group = await withMessages()
+  const subVersion = 1_700_000_000_000_000_123n
+  const pulling = group.begin(pull({ subVersion }))
+  await group.heartbeat(new FakeConnection(), 'a', {}, { subString: 'B', subVersion })
+  expect(recordsOf(await group.sim.finish(pulling))).toMatchObject([{ offset: 1 }])
+})
+
+test('a waiting pull skips nothing when the filter changes', async () => {
+  const group = await withMessages('A')
+  const pulling = group.begin(pull({ queueOffset: 3, sysFlag: 2, suspendTimeoutMillis: 1_000 }))
+  await group.heartbeat(new FakeConnection(), 'a', {}, { subString: 'B', subVersion: 2 })
+  await group.sim.send('t', ['late'], 'B')
+  expect(await group.sim.finish(pulling)).toMatchObject({ code: 20, fields: { nextBeginOffset: '3' } })
+})
+
+test('empty answers tell the end of the queue, no match and an offset past the end apart', async () => {
+  const group = await withMessages('none')
+  const fields = { nextBeginOffset: '3' }
+  expect(await group.ask(pull({ queueOffset: 3 }))).toMatchObject({ code: 19, fields })
+  expect(await group.ask(pull())).toMatchObject({ code: 20, fields })
+  expect(await group.ask(pull({ queueOffset: 9 }))).toMatchObject({ code: 21, fields })
+})
+
+test('a reply that is cut by bytes holds one message and continues after it', async () => {
+  const reply = await (await withMessages()).ask(pull({ maxMsgBytes: 1 }))
+  expect(recordsOf(reply)).toHaveLength(1)
+  expect(reply.fields['nextBeginOffset']).toBe('1')
+})
+
+test('the commit of a pull only moves forward, and an explicit one may move back', async () => {
+  const group = await withMessages()
+  for (const commitOffset of [2, 1]) {
+    await group.ask(pull({ sysFlag: 1, commitOffset }))
+    await group.sim.run(50)
+  }
+  expect((await group.ask(GET_OFFSET)).fields['offset']).toBe('2')
+  await group.ask({ code: RequestCode.UPDATE_CONSUMER_OFFSET, fields: { ...QUEUE, commitOffset: 1 } })
+  expect((await group.ask(GET_OFFSET)).fields['offset']).toBe('1')
+})
+
+test.each([
+  ['CONSUME_FROM_LAST_OFFSET', 0],
+  ['CONSUME_FROM_FIRST_OFFSET', 22],
+  ['CONSUME_FROM_TIMESTAMP', 22],
+])(
+  'a new group with %s gets code %i in a queue that has its first message',
+  async (consumeFromWhere, code) => {
+    const reply = await (await withMessages('*', { consumeFromWhere })).ask(GET_OFFSET)
+    expect([reply.code, reply.fields['offset']]).toEqual([code, code === 0 ? '0' : undefined])
+  },
+)
+
+test('a group that was created to start at the latest message gets what was stored after that', async () => {
+  const group = await withMessages()
+  const { sim } = group
+  await sim.finish(sim.admin.createGroup(groupWish('late', 'latest', 0, 3)))
+  await sim.finish(sim.broker.operations.send(message('t', 'new', '', sim.broker.now() + 1)))
+  const reply = await group.ask({ ...GET_OFFSET, fields: { ...QUEUE, consumerGroup: 'late' } })
+  expect(reply.fields['offset']).toBe('3')
+})
+
+test('a request for an offset is never answered with a passing error', async () => {
+  const { handlers } = (await ConsumerHarness.start()).member(1)
+  const handler = handlers.find(({ code }) => code === GET_OFFSET.code)
+  const refusal = handler?.at === 'leader' ? handler.refusal : undefined
+  for (const code of ['BUSY', 'NO_LEADER', 'TIMEOUT', 'CLOSED', 'NOT_IMPLEMENTED'] as const) {
+    expect(refusal?.(new BrokerError(code, ''), commandOf(GET_OFFSET))).toBe('close')
+  }
+})
+
+test('a message that is sent back returns through the retry topic, and then becomes a dead letter', async () => {
+  const group = await withMessages()
+  const next = async (token: bigint | undefined, topic: string): Promise<ReturnType<typeof recordsOf>> => {
+    const fields = { group: 'g', offset: token, delayLevel: 0, maxReconsumeTimes: 1 }
+    expect((await group.ask({ code: RequestCode.CONSUMER_SEND_MSG_BACK, fields })).code).toBe(0)
+    return recordsOf(await group.ask(pull({ topic, sysFlag: 6, suspendTimeoutMillis: 15_000 })))
+  }
+  const retries = await next(recordsOf(await group.ask(pull()))[0]?.token, '%RETRY%g')
+  expect(retries).toMatchObject([{ reconsumeTimes: 1 }])
+  expect(await next(retries[0]?.token, '%DLQ%g')).toMatchObject([{ reconsumeTimes: 2 }])
+})
+
+test('a queue is locked for one client until that client unlocks it', async () => {
+  const group = await withMessages()
+  const mqSet = [{ topic: 't', brokerName: 'b', queueId: 0 }]
+  const ask = async (code: number, clientId: string): Promise<string> =>
+    (await group.ask({ code, body: encodeFastjson({ consumerGroup: 'g', clientId, mqSet }) })).body.toString()
+  expect(JSON.parse(await ask(RequestCode.LOCK_BATCH_MQ, 'a'))).toEqual({ lockOKMQSet: mqSet })
+  expect(JSON.parse(await ask(RequestCode.LOCK_BATCH_MQ, 'b'))).toEqual({ lockOKMQSet: [] })
+  await ask(RequestCode.UNLOCK_BATCH_MQ, 'a')
+  expect(JSON.parse(await ask(RequestCode.LOCK_BATCH_MQ, 'b'))).toEqual({ lockOKMQSet: mqSet })
+})
