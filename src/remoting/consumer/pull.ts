@@ -74,6 +74,7 @@ class Pulls {
         offset,
         filter,
         messagesMax,
+        bytesMax: bytesMaxOf(command),
         pollUntilMono,
         signal,
         memory,
@@ -107,8 +108,7 @@ class Pulls {
     }
     const { cluster } = this.#context
     const storeAddress = this.#context.storeAddress()
-    const asked = integerField(command, 'maxMsgBytes', 0)
-    const bytesMax = asked > 0 ? Math.min(asked, RECEIVE_BYTES_MAX) : RECEIVE_BYTES_MAX
+    const bytesMax = bytesMaxOf(command)
     const body: Uint8Array[] = []
     let bytes = 0
     for (const { stored, topic, queueId, offset: queueOffset, token: commitLogOffset } of messages) {
@@ -183,6 +183,11 @@ class Pulls {
 function waitMsOf(command: Command): number {
   if (!(integerField(command, 'sysFlag') & MAY_WAIT)) return 0
   return Math.max(0, Math.min(integerField(command, 'suspendTimeoutMillis', 0), POLLING_MS_MAX))
+}
+
+function bytesMaxOf(command: Command): number {
+  const asked = integerField(command, 'maxMsgBytes', 0)
+  return asked > 0 ? Math.min(asked, RECEIVE_BYTES_MAX) : RECEIVE_BYTES_MAX
 }
 
 function includedFilter(command: Command): MessageFilter {

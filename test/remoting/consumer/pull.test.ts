@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
+import { localCopy } from '../../../src/broker/consume/cluster-start.ts'
 import type { Command, Request } from '../../../src/remoting/api.ts'
 import { commandOf } from '../../../src/remoting/codec/command.ts'
 import { encodeFastjson } from '../../../src/remoting/codec/fastjson.ts'
@@ -111,6 +112,23 @@ test('a group that was created to start at the latest message gets what was stor
   await sim.finish(sim.admin.createGroup(groupWish('late', 'latest', 0, 3)))
   await sim.finish(sim.broker.operations.send(message('t', 'new', '', sim.broker.now() + 1)))
   const reply = await group.ask({ ...GET_OFFSET, fields: { ...QUEUE, consumerGroup: 'late' } })
+  expect(reply.fields['offset']).toBe('3')
+})
+
+test('a broker group that is added later starts a group at the time of its start elsewhere', async () => {
+  const [first, added] = [await withMessages(), await withMessages()]
+  const copy = (): ReturnType<typeof localCopy> =>
+    localCopy(first.sim.broker.machine, 'g', 't', first.sim.broker.now())
+  expect(copy()?.startAgeMs).toBeUndefined()
+  await first.ask({ code: RequestCode.UPDATE_CONSUMER_OFFSET, fields: { ...QUEUE, commitOffset: 1 } })
+  await first.sim.run(5_000, 500)
+  const { sim } = added
+  await sim.finish(sim.broker.operations.send(message('t', 'early', '', sim.broker.now())))
+  await sim.run(1_000, 100)
+  await sim.finish(sim.admin.createGroup(groupWish('late', 'latest', 0, 3)))
+  const copies = [copy()].filter((one) => one !== undefined)
+  sim.broker.names.peers = { isJoined: true, copiesOf: () => Promise.resolve({ copies, isComplete: true }) }
+  const reply = await added.ask({ ...GET_OFFSET, fields: { ...QUEUE, consumerGroup: 'late' } })
   expect(reply.fields['offset']).toBe('3')
 })
 
