@@ -72,6 +72,8 @@ export interface GroupSummary extends PolicyUpdate {
   readonly createdMs: number
   readonly lag: number
   readonly inFlight: number
+  /** `remoting` while classic consumers are in the group or hold its positions. */
+  readonly protocol?: string
 }
 
 export interface GroupQueueStatus {
@@ -287,8 +289,10 @@ export class CatalogAdmin {
       lag += queue.lag
       inFlight += queue.inFlight
     }
-    const { name, policy, createdAt } = group
-    return { name, start: group.start.from, ...policyUpdateOf(policy), createdMs: createdAt, lag, inFlight }
+    const { name, policy, createdAt: createdMs, classic } = group
+    const isClassic = classic !== undefined && (classic.isClassic || classic.members.length > 0)
+    const summary = { name, start: group.start.from, ...policyUpdateOf(policy), createdMs, lag, inFlight }
+    return isClassic ? { ...summary, protocol: 'remoting' } : summary
   }
 }
 

@@ -43,8 +43,12 @@ export function localCopy(
   if (group === undefined) return undefined
   const definition: CreateGroup = { type: 'createGroup', name, start: group.start, ...group.policy }
   const topicId = view.topic(topic)?.id
-  if (topicId === undefined || !group.topics.includes(topicId)) return { definition, startAgeMs: undefined }
-  // A start from before the join has no recorded time.
+  if (topicId === undefined) return { definition, startAgeMs: undefined }
+  const hasOffsets = view
+    .topicById(topicId)
+    ?.queues.some((queue) => view.pullOffset(group.id, queue) !== undefined)
+  if (!hasOffsets && !group.topics.includes(topicId)) return { definition, startAgeMs: undefined }
+  // A start from before the join, or of a group that pulls, has no recorded time.
   return { definition, startAgeMs: Math.max(0, now - (group.startTimes.get(topicId) ?? group.createdAt)) }
 }
 

@@ -37,6 +37,8 @@ export interface PullRequest extends QueueName {
   readonly offset: number
   readonly filter: MessageFilter
   readonly messagesMax: number
+  /** Lowers the limit on the stored bytes of a reply. The first message is returned whatever its size. */
+  readonly bytesMax?: number
   /** Monotonic time at which an empty answer is due. */
   readonly pollUntilMono: number
   /** Aborts when the client is gone. */
@@ -221,6 +223,7 @@ export class QueueReads implements OffsetOperations {
       const pointer = reader.cachedPointer(queue, offset) ?? (await reader.pointer(queue, offset))
       const wanted = pointer !== undefined && request.filter.mayMatch(pointer.tagHash)
       if (wanted && !fitsReply(bytes, pointer.size)) return
+      if (wanted && bytes > 0 && bytes + pointer.size > (request.bytesMax ?? RECEIVE_BYTES_MAX)) return
       const stored = wanted ? await reader.read(queue, offset, pointer) : undefined
       into.next = queueOffset(offset + 1)
       if (stored === undefined || !request.filter.matches(stored)) continue

@@ -449,6 +449,8 @@ export interface GroupSummary {
   readonly priorityFactor?: number
   /** lite.sub.client.quota: lite topics that one client may subscribe to, at most 10,000. 0 is the default, 2,000. */
   readonly liteSubscriptionQuota: number
+  /** remoting while classic consumers are in the group or hold its positions. Left out otherwise. */
+  readonly protocol?: string
 }
 
 export interface ListGroupsResponse {

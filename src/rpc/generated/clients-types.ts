@@ -65,6 +65,8 @@ export interface ConnectedClient {
   readonly liteTopicCount: number
   /** Only from a group that has joined a cluster. */
   readonly brokerGroup?: string
+  /** grpc or remoting. A classic client is listed once as a producer and once for each of its consumer groups. */
+  readonly protocol?: string
 }
 
 export interface ClientList {
