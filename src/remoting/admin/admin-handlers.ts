@@ -1,0 +1,15 @@
+/** The requests of mqadmin and other tools to a broker. */
+import type { Handler } from '../api.ts'
+import { accessHandlers } from './access.ts'
+import { catalogHandlers } from './catalog.ts'
+import { connectionHandlers } from './connections.ts'
+import type { AdminContext } from './context.ts'
+import { messageHandlers } from './messages.ts'
+import { progressHandlers } from './progress.ts'
+import { runtimeHandlers } from './runtime.ts'
+
+/** The owner starts and stops `context.rates`. */
+export function adminHandlers(context: AdminContext): Handler[] {
+  const parts = [catalogHandlers, progressHandlers, connectionHandlers, messageHandlers, accessHandlers, runtimeHandlers]
+  return parts.flatMap((handlersOf) => handlersOf(context))
+}
