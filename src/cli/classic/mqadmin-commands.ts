@@ -80,8 +80,8 @@ function runtimeValues({ endpoint, status }: MemberFacts): object[] {
       memberId: status.id,
       address: remotingAddressOf(status),
       grpcAddress: endpoint,
-      ...{ version, role, term, leaderId, commitIndex, appliedIndex, formatLevel, uptimeMs },
-      ...{ logBytes, diskFreeBytes, diskTotalBytes, memoryBytes },
+      version, role, term, leaderId, commitIndex, appliedIndex, formatLevel, uptimeMs,
+      logBytes, diskFreeBytes, diskTotalBytes, memoryBytes,
       problems: status.problems.join('; '),
     },
   ]

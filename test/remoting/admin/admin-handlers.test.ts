@@ -1,0 +1,112 @@
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { AccessAdmin } from '../../../src/admin/access/access-admin.ts'
+import { BrokerAdmin, type BrokerAdminOptions } from '../../../src/admin/broker-admin.ts'
+import type { Permission } from '../../../src/auth/permission.ts'
+import { adminHandlers } from '../../../src/remoting/admin/admin-handlers.ts'
+import type { AdminContext } from '../../../src/remoting/admin/context.ts'
+import { Rates } from '../../../src/remoting/admin/rates.ts'
+import type { EntryCall, EntryHandler, Request } from '../../../src/remoting/api.ts'
+import { bodyOf, commandOf } from '../../../src/remoting/codec/command.ts'
+import { decodeFastjson } from '../../../src/remoting/codec/fastjson.ts'
+import type { AdminCall } from '../../../src/routing/internal-calls.ts'
+import { SimBroker } from '../../support/sim-broker.ts'
+
+let sim: SimBroker
+let rates: Rates
+let handlers: EntryHandler[]
+
+beforeEach(async () => {
+  sim = await SimBroker.start()
+  await sim.run(2_000)
+  const { broker, clock } = sim
+  const atLeader = { call: (call: AdminCall): Promise<unknown> => (access.knows(call) ? access : admin).run(call) }
+  const options = { ownId: 1, members: () => [1], broker, catalog: sim.admin, atLeader }
+  const admin = new BrokerAdmin(options as unknown as BrokerAdminOptions)
+  const access: AccessAdmin = new AccessAdmin({
+    view: broker.machine,
+    log: broker.ledger,
+    atLeader,
+    caughtUp: async () => undefined,
+    serving: (index) => admin.serving(index),
+    clusterName: () => 'test',
+    clock,
+  })
+  rates = new Rates(broker.machine, clock)
+  const context = { brokerName: 'a', broker, admin: { broker: admin, access }, rates, clock, cluster: () => undefined }
+  handlers = adminHandlers(context as unknown as AdminContext) as EntryHandler[]
+})
+
+afterEach(() => {
+  rates.stop()
+  return sim.finish(sim.broker.close())
+})
+
+async function ask(code: number, fields: Request['fields'], json?: object, caller: Partial<EntryCall> = {}): Promise<unknown> {
+  const call = { listener: 'main', may: () => true, require: () => undefined, ...caller } as EntryCall
+  const command = commandOf({ code, fields, body: json && Buffer.from(JSON.stringify(json)) })
+  const handler = handlers.find((one) => one.code === code)
+  const body = bodyOf((await sim.finish(Promise.resolve(handler?.handle(call, command)))) ?? {})
+  return body.length === 0 ? undefined : decodeFastjson(body)
+}
+
+function updateTopic(topic: string, fields: object = {}): Promise<unknown> {
+  return ask(17, { topic, readQueueNums: 1, writeQueueNums: 1, perm: 6, ...fields })
+}
+
+test('a topic is created and updated, and a setting without an equivalent changes nothing', async () => {
+  await updateTopic('orders')
+  await updateTopic('orders', { readQueueNums: 2, writeQueueNums: 2, perm: 4 })
+  await expect(updateTopic('orders', { readQueueNums: 8 })).rejects.toThrow('one queue count')
+  await expect(updateTopic('orders', { attributes: '+message.type=FIFO' })).rejects.toThrow('cannot change')
+  const config = { readQueueNums: 2, perm: 4, attributes: { 'message.type': 'MIXED' } }
+  expect(await ask(351, { topic: 'orders' })).toMatchObject(config)
+})
+
+test('lists show only what the caller may see', async () => {
+  await updateTopic('open')
+  await updateTopic('hidden')
+  const may = ({ resource }: Permission): boolean => resource.name === 'open'
+  const listed = JSON.stringify(await ask(21, {}, undefined, { may }))
+  expect(listed).toContain('open')
+  expect(listed).not.toContain('hidden')
+})
+
+test('a reset shows in the progress of a group, and the alias reports no queues', async () => {
+  await updateTopic('orders')
+  await ask(200, {}, { groupName: 'billing' })
+  await sim.send('orders', ['a', 'b', 'c'])
+  await ask(222, { topic: 'orders', group: 'billing', queueId: 0, offset: 1 })
+  const { offsetTable } = (await ask(208, { consumerGroup: 'billing' })) as { offsetTable: Map<object, object> }
+  expect([...offsetTable]).toMatchObject([[{ brokerName: 'a', topic: 'orders' }, { brokerOffset: 3, consumerOffset: 1 }]])
+  expect(await ask(202, { topic: 'orders' }, undefined, { listener: 'alias' })).toEqual({ offsetTable: {} })
+  await expect(ask(222, { topic: 'orders', group: 'typo' })).rejects.toThrow('does not exist')
+})
+
+test('rates count the messages since sampling began, and forget them after their window', async () => {
+  await updateTopic('orders')
+  await sim.send('orders', ['earlier'])
+  rates.start(async () => undefined)
+  await sim.run(100)
+  await sim.send('orders', ['a', 'b'])
+  await sim.run(10_000)
+  const fields = { statsName: 'TOPIC_PUT_NUMS', statsKey: 'orders' }
+  expect(await ask(315, fields)).toMatchObject({ statsMinute: { sum: 2, tps: expect.closeTo(0.2) } })
+  await sim.run(70_000)
+  expect(await ask(315, fields)).toMatchObject({ statsMinute: { sum: 0 }, statsHour: { sum: 2 } })
+})
+
+test('changes to users and ACLs can be repeated, a decision replaces its opposite, and no secret is returned', async () => {
+  const subject = { subject: 'User:root' }
+  const acl = (decision: string) => ({ policies: [{ entries: [{ resource: 'Topic:t', actions: ['Pub'], decision }] }] })
+  for (const decision of ['Deny', 'Allow']) {
+    await ask(3001, { username: 'root' }, { password: 'secret', userType: 'Super' })
+    await ask(3007, subject, acl(decision))
+  }
+  expect(await ask(3005, {})).toEqual([{ username: 'root', userType: 'Super', userStatus: 'enable' }])
+  expect(await ask(3009, subject)).toMatchObject(acl('Allow'))
+  await ask(3008, subject)
+  await ask(3008, subject)
+  expect(await ask(3010, {})).toEqual([])
+  const required = handlers.filter(({ code }) => code > 3000).map((one) => one.permissions(commandOf(one)))
+  expect(required).toEqual(Array.from({ length: 10 }, () => 'superUser'))
+})
