@@ -55,7 +55,7 @@ export function selectBrokers(groups: readonly GroupFacts[], wanted: string | un
 
 /** Where the member serves classic clients; empty if it does not, or did not answer. */
 export function remotingAddressOf(status: MemberStatus | undefined): string {
-  return ''
+  return status?.remotingEndpoint ?? ''
 }
 
 /** Reads from each group alone, joined or not. A group that fails is reported and makes the command exit with 1. */

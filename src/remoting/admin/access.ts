@@ -18,7 +18,11 @@ import { type AdminContext, adminHandler, jsonReply, SUCCESS, unless } from './c
 const USER = z.object({
   password: z.string().nullish(),
   userType: z.string().nullish(),
-  userStatus: z.string().toLowerCase().pipe(z.enum(['enable', 'disable'])).nullish(),
+  userStatus: z
+    .string()
+    .toLowerCase()
+    .pipe(z.enum(['enable', 'disable']))
+    .nullish(),
 })
 const ENTRY = z.object({
   resource: z.string(),
@@ -26,7 +30,13 @@ const ENTRY = z.object({
   sourceIps: z.array(z.string()).nullish(),
   decision: z.string(),
 })
-const POLICY = z.object({ policyType: z.string().regex(/^custom$/i).nullish(), entries: z.array(ENTRY) })
+const POLICY = z.object({
+  policyType: z
+    .string()
+    .regex(/^custom$/i)
+    .nullish(),
+  entries: z.array(ENTRY),
+})
 const ACL = z.object({ policies: z.array(POLICY) })
 
 const nameOf = (command: Command): string => textField(command, 'username')
@@ -34,11 +44,19 @@ const userOf = (command: Command) => parseShape(USER, decodeFastjson(command.bod
 
 export function accessHandlers({ admin: { access } }: AdminContext): Handler[] {
   const read = (code: number, run: (command: Command) => Promise<unknown>): Handler =>
-    adminHandler(code, () => 'superUser', async (_call, command) => {
-      const value = await run(command)
-      return value === undefined ? SUCCESS : jsonReply(value)
-    })
-  const change = (code: number, user: typeof nameOf, run: (name: string, command: Command) => Promise<unknown>): Handler =>
+    adminHandler(
+      code,
+      () => 'superUser',
+      async (_call, command) => {
+        const value = await run(command)
+        return value === undefined ? SUCCESS : jsonReply(value)
+      },
+    )
+  const change = (
+    code: number,
+    user: typeof nameOf,
+    run: (name: string, command: Command) => Promise<unknown>,
+  ): Handler =>
     adminHandler(
       code,
       () => 'superUser',
@@ -50,7 +68,12 @@ export function accessHandlers({ admin: { access } }: AdminContext): Handler[] {
   return [
     change(RequestCode.AUTH_CREATE_USER, nameOf, (name, command) => {
       const { password, userType, userStatus } = userOf(command)
-      const user = { name, type: userType ?? '', secretKey: password ?? '', disabled: userStatus === 'disable' }
+      const user = {
+        name,
+        type: userType ?? '',
+        secretKey: password ?? '',
+        disabled: userStatus === 'disable',
+      }
       return access.change({ change: 'createUser', requestId: '', ...user })
     }),
     change(RequestCode.AUTH_UPDATE_USER, nameOf, (name, command) => {
@@ -73,7 +96,9 @@ export function accessHandlers({ admin: { access } }: AdminContext): Handler[] {
       return user ? userInfo(user) : undefined
     }),
     read(RequestCode.AUTH_LIST_USER, async (command) =>
-      (await access.listUsers()).filter(({ name }) => name.includes(textField(command, 'filter', ''))).map(userInfo),
+      (await access.listUsers())
+        .filter(({ name }) => name.includes(textField(command, 'filter', '')))
+        .map(userInfo),
     ),
     change(RequestCode.AUTH_CREATE_ACL, subjectOf, (user, command) => setPolicy(access, user, command)),
     change(RequestCode.AUTH_UPDATE_ACL, subjectOf, (user, command) => setPolicy(access, user, command)),
@@ -82,7 +107,8 @@ export function accessHandlers({ admin: { access } }: AdminContext): Handler[] {
       if (textField(command, 'policyType', '').toLowerCase() === 'default') return
       const resource = textField(command, 'resource', '')
       const all = (await find(user))?.entries.map((entry) => entry.resource) ?? []
-      if (all.length > 0) await removeEntries(access, user, resource === '' ? [...new Set(all)] : [resource], '')
+      if (all.length > 0)
+        await removeEntries(access, user, resource === '' ? [...new Set(all)] : [resource], '')
     }),
     read(RequestCode.AUTH_GET_ACL, async (command) => {
       const entries = (await find(subjectOf(command)))?.entries ?? []
@@ -103,7 +129,8 @@ async function setPolicy(access: AccessAdmin, user: string, command: Command): P
   for (const entry of entries) {
     const decision = parseEntry(entry).decision === 'Allow' ? 'Deny' : 'Allow'
     const opposite = keyOf({ ...entry, decision })
-    if (held.has(opposite) && !given.has(opposite)) await removeEntries(access, user, [entry.resource], decision)
+    if (held.has(opposite) && !given.has(opposite))
+      await removeEntries(access, user, [entry.resource], decision)
   }
 }
 
@@ -112,12 +139,23 @@ function keyOf(entry: AclEntry): string {
   return `${decision} ${resource.type} ${resource.pattern} ${resource.name}`
 }
 
-function removeEntries(access: AccessAdmin, user: string, resources: readonly string[], decision: string): Promise<unknown> {
-  return unless(['ILLEGAL_OPERATION'], access.change({ change: 'deletePolicy', requestId: '', user, resources, decision }))
+function removeEntries(
+  access: AccessAdmin,
+  user: string,
+  resources: readonly string[],
+  decision: string,
+): Promise<unknown> {
+  return unless(
+    ['ILLEGAL_OPERATION'],
+    access.change({ change: 'deletePolicy', requestId: '', user, resources, decision }),
+  )
 }
 
 async function listAcls(access: AccessAdmin, command: Command): Promise<object[]> {
-  const [subject, resource] = [textField(command, 'subjectFilter', ''), textField(command, 'resourceFilter', '')]
+  const [subject, resource] = [
+    textField(command, 'subjectFilter', ''),
+    textField(command, 'resourceFilter', ''),
+  ]
   const acls: object[] = []
   for (let after: string | undefined = ''; after !== undefined; ) {
     const { policies, more } = await access.listPolicies({ user: '', after })

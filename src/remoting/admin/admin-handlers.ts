@@ -10,6 +10,13 @@ import { runtimeHandlers } from './runtime.ts'
 
 /** The owner starts and stops `context.rates`. */
 export function adminHandlers(context: AdminContext): Handler[] {
-  const parts = [catalogHandlers, progressHandlers, connectionHandlers, messageHandlers, accessHandlers, runtimeHandlers]
+  const parts = [
+    catalogHandlers,
+    progressHandlers,
+    connectionHandlers,
+    messageHandlers,
+    accessHandlers,
+    runtimeHandlers,
+  ]
   return parts.flatMap((handlersOf) => handlersOf(context))
 }

@@ -144,7 +144,7 @@ async function upsertTopic(context: AdminContext, call: Call, command: Command):
   call.require(onTopic(name, existingType === undefined ? 'Create' : 'Update'))
   if (existingType === undefined) {
     const type = messageType ?? TOPIC_TYPE_MIXED
-    const cluster = ORDERED_TYPES.includes(type) ? context.cluster() : undefined
+    const cluster = ORDERED_TYPES.includes(type) ? context.cluster(call.signal) : undefined
     const placement = cluster && placementFor(name, [brokerName], await findTopic(cluster, name))
     const request = { name, messageType: type, queueCount, liteExpirationMs: liteExpirationMs ?? 0 }
     await admin.broker.createTopic({ ...request, brokerGroups: [], ...(placement && { placement }) })
@@ -171,7 +171,8 @@ async function upsertGroup(context: AdminContext, call: Call, command: Command):
   })
   refuse(unsupported)
   const request = { name, liteExclusive: false, liteSubscriptionQuota: 0, ...policy, brokerGroups: [] }
-  if (existing === undefined) await context.admin.broker.createGroup({ ...request, start: '', startTimeMs: 0 })
+  if (existing === undefined)
+    await context.admin.broker.createGroup({ ...request, start: '', startTimeMs: 0 })
   else await context.admin.broker.updateGroup(request)
   return SUCCESS
 }

@@ -37,7 +37,10 @@ export function connectionHandlers(context: AdminContext): Handler[] {
     // A stack needs what `client stack` needs.
     adminHandler(
       RequestCode.GET_CONSUMER_RUNNING_INFO,
-      (command) => [onGroup(groupOf(command), 'Get'), ...(booleanField(command, 'jstackEnable') ? [onCluster('Update')] : [])],
+      (command) => [
+        onGroup(groupOf(command), 'Get'),
+        ...(booleanField(command, 'jstackEnable') ? [onCluster('Update')] : []),
+      ],
       (_call, command) => {
         const fields = { ...targetOf(command), jstackEnable: booleanField(command, 'jstackEnable') }
         return relay(context, targetOf(command), { code: command.code, fields })
@@ -59,9 +62,13 @@ export function connectionHandlers(context: AdminContext): Handler[] {
 
 async function consumerConnections({ clients }: AdminContext, consumerGroup: string): Promise<Reply> {
   const found = await clients.list({ consumerGroup })
-  const consumers = found.flatMap((client) => client.consumers).filter((one) => one.groupName === consumerGroup)
+  const consumers = found
+    .flatMap((client) => client.consumers)
+    .filter((one) => one.groupName === consumerGroup)
   const { consumeType, messageModel, consumeFromWhere } = consumers[0] ?? notOnline()
-  const oldestFirst = consumers.flatMap((one) => one.subscriptionDataSet).sort((a, b) => a.subVersion - b.subVersion)
+  const oldestFirst = consumers
+    .flatMap((one) => one.subscriptionDataSet)
+    .sort((a, b) => a.subVersion - b.subVersion)
   const subscriptionTable = new Map(oldestFirst.map((one) => [one.topic, subscriptionData(one)]))
   const connectionSet = found.map(connectionOf)
   return jsonReply({ connectionSet, subscriptionTable, consumeType, messageModel, consumeFromWhere })
@@ -82,7 +89,12 @@ async function consumeDirectly(context: AdminContext, call: Call, command: Comma
   const digits = OFFSET_MESSAGE_ID.exec(msgId)?.[1]
   if (digits === undefined) throw new BrokerError('BAD_REQUEST', 'msgId is not an offset message id')
   const body = await recordOfToken(context, call, BigInt(`0x${digits}`))
-  const fields = { ...targetOf(command), msgId, brokerName: context.brokerName, topic: command.fields['topic'] }
+  const fields = {
+    ...targetOf(command),
+    msgId,
+    brokerName: context.brokerName,
+    topic: command.fields['topic'],
+  }
   return relay(context, targetOf(command), { code: command.code, fields, body })
 }
 
@@ -90,7 +102,10 @@ async function consumeDirectly(context: AdminContext, call: Call, command: Comma
 async function consumerStatus(context: AdminContext, command: Command): Promise<Reply> {
   const fields = { topic: textField(command, 'topic'), group: textField(command, 'group') }
   const consumerGroup = fields.group
-  const found = await context.clients.list({ consumerGroup, clientId: command.fields['clientAddr'] || undefined })
+  const found = await context.clients.list({
+    consumerGroup,
+    clientId: command.fields['clientAddr'] || undefined,
+  })
   if (found.length === 0) notOnline()
   if (found.length > STATUS_CLIENTS_MAX) {
     throw new BrokerError('BAD_REQUEST', `the group has more than ${STATUS_CLIENTS_MAX} clients: name one`)
@@ -100,14 +115,19 @@ async function consumerStatus(context: AdminContext, command: Command): Promise<
     found.map(async ({ clientId }) => {
       const asked = context.clients.request({ clientId, consumerGroup }, request, CLIENT_MS)
       const reply = await unless(['CLIENT_NOT_FOUND', 'CLOSED', 'TIMEOUT'], asked)
-      const body = reply?.code === ResponseCode.SUCCESS && reply.body.length > 0 ? decodeFastjson(reply.body) : {}
+      const body =
+        reply?.code === ResponseCode.SUCCESS && reply.body.length > 0 ? decodeFastjson(reply.body) : {}
       return [clientId, Reflect.get(Object(body), 'messageQueueTable')] as const
     }),
   )
   return jsonReply({ consumerTable: new Map(tables) })
 }
 
-async function relay({ clients }: AdminContext, target: ReturnType<typeof targetOf>, request: Request): Promise<Reply> {
+async function relay(
+  { clients }: AdminContext,
+  target: ReturnType<typeof targetOf>,
+  request: Request,
+): Promise<Reply> {
   const response = await unless(['CLIENT_NOT_FOUND'], clients.request(target, request, CLIENT_MS))
   const { code, remark, body } = response ?? notOnline()
   return { code, remark, body }

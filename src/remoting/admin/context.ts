@@ -5,6 +5,7 @@ import type { QueryAdmin } from '../../admin/query-admin.ts'
 import type { MemberFacts } from '../../admin/status/describe-member.ts'
 import { BrokerError, type ErrorCode } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
+import type { Signal } from '../../base/signal.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { Queries } from '../../broker/query/queries.ts'
 import type { EntryHandler, Permissions, Reply } from '../api.ts'
@@ -29,7 +30,7 @@ export interface AdminContext {
   readonly clock: Clock
   readonly facts: () => Pick<MemberFacts, 'config' | 'storage' | 'startedMono' | 'securityModes'>
   /** The other broker groups, for look-ups; `undefined` unless this one has joined a cluster. */
-  readonly cluster: () => GroupClients | undefined
+  readonly cluster: (signal: Signal) => GroupClients | undefined
   /** The store host of records, from `addressBytes`. */
   readonly storeAddress: () => Uint8Array
 }

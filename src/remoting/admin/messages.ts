@@ -58,7 +58,10 @@ function search(context: AdminContext, command: Command): Promise<Buffer[]> {
   const { queries } = context
   const [topic, key] = [textField(command, 'topic'), textField(command, 'key')]
   const messagesMax = integerField(command, 'maxNum')
-  const range = { beginMs: integerField(command, 'beginTimestamp'), endMs: integerField(command, 'endTimestamp') }
+  const range = {
+    beginMs: integerField(command, 'beginTimestamp'),
+    endMs: integerField(command, 'endTimestamp'),
+  }
   return context.queryAdmin.read(async (signal) => {
     // A client guesses the time range of a unique key from the key, and the guess is wrong for the ids of gRPC clients.
     const places = booleanField(command, '_UNIQUE_KEY_QUERY')

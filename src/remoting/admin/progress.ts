@@ -18,15 +18,22 @@ export function progressHandlers(context: AdminContext): Handler[] {
   const view = context.broker.machine
   const describes = (command: Command) => [onTopic(topicOf(command), 'Get')]
   return [
-    adminHandler(RequestCode.GET_TOPIC_STATS_INFO, describes, (call, command) => topicStats(context, call, topicOf(command))),
+    adminHandler(RequestCode.GET_TOPIC_STATS_INFO, describes, (call, command) =>
+      topicStats(context, call, topicOf(command)),
+    ),
     adminHandler(RequestCode.QUERY_TOPIC_CONSUME_BY_WHO, describes, async (call, command) => {
       await caughtUp(context)
       const topic = topicOf(command)
-      const stored = [...view.groups()].filter((group) => topicsOf(view, group).some(({ name }) => name === topic))
+      const stored = [...view.groups()].filter((group) =>
+        topicsOf(view, group).some(({ name }) => name === topic),
+      )
       const connected = (await context.clients.list())
         .flatMap(({ consumers }) => consumers)
         .filter(({ subscriptionDataSet }) => subscriptionDataSet.some((one) => one.topic === topic))
-      const names = new Set([...stored.map(({ name }) => name), ...connected.map(({ groupName }) => groupName)])
+      const names = new Set([
+        ...stored.map(({ name }) => name),
+        ...connected.map(({ groupName }) => groupName),
+      ])
       return jsonReply({ groupList: [...names].filter((name) => call.may(onGroup(name, 'List', 'Get'))) })
     }),
     adminHandler(
@@ -41,7 +48,11 @@ export function progressHandlers(context: AdminContext): Handler[] {
         return jsonReply(await consumeStats(context, group, topics))
       },
     ),
-    adminHandler(RequestCode.GET_BROKER_CONSUME_STATS, () => [onSome('Group', 'Get')], (call) => allConsumeStats(context, call)),
+    adminHandler(
+      RequestCode.GET_BROKER_CONSUME_STATS,
+      () => [onSome('Group', 'Get')],
+      (call) => allConsumeStats(context, call),
+    ),
     adminHandler(
       RequestCode.INVOKE_BROKER_TO_RESET_OFFSET,
       (command) => [onGroup(textField(command, 'group'), 'Update'), onTopic(topicOf(command), 'Sub', 'Get')],
@@ -63,7 +74,8 @@ export function progressHandlers(context: AdminContext): Handler[] {
 async function topicStats(context: AdminContext, call: Call, topic: string): Promise<Reply> {
   await caughtUp(context)
   const { broker, brokerName, admin, rates } = context
-  if (call.listener === 'alias' || isUnusedRetryTopic(broker.machine, topic)) return jsonReply({ offsetTable: {} })
+  if (call.listener === 'alias' || isUnusedRetryTopic(broker.machine, topic))
+    return jsonReply({ offsetTable: {} })
   const numbers = broker.machine.topic(topic)?.queues ?? []
   const offsetTable = new Map<object, object>()
   for (const { queueId, minOffset, nextOffset } of admin.broker.catalog.describeTopic(topic).queues) {
@@ -76,7 +88,10 @@ async function topicStats(context: AdminContext, call: Call, topic: string): Pro
 async function consumeStats(context: AdminContext, group: GroupView, topics: readonly TopicView[]) {
   const { broker, brokerName, rates } = context
   const view = broker.machine
-  const offsetTable = new Map<object, Record<'brokerOffset' | 'consumerOffset' | 'pullOffset' | 'lastTimestamp', number>>()
+  const offsetTable = new Map<
+    object,
+    Record<'brokerOffset' | 'consumerOffset' | 'pullOffset' | 'lastTimestamp', number>
+  >()
   let consumeTps = 0
   for (const { name: topic, queues } of topics) {
     consumeTps += rates.over('minute', `${topic}@${group.name}`).tps
@@ -85,7 +100,10 @@ async function consumeStats(context: AdminContext, group: GroupView, topics: rea
       const consumerOffset = consumedOffset(view, group, number) ?? minOffset
       const pullOffset = view.consumer(group.id, number)?.cursor ?? consumerOffset
       const lastTimestamp = await storeTime(context, number, consumerOffset - 1)
-      offsetTable.set({ brokerName, queueId, topic }, { brokerOffset, consumerOffset, pullOffset, lastTimestamp })
+      offsetTable.set(
+        { brokerName, queueId, topic },
+        { brokerOffset, consumerOffset, pullOffset, lastTimestamp },
+      )
     }
   }
   return { consumeTps, offsetTable }
@@ -118,11 +136,16 @@ async function reset(context: AdminContext, call: Call, command: Command): Promi
   const time = integerField(command, 'timestamp', -1)
   // A mistyped group must not be created.
   await context.admin.broker.describeGroup(group)
-  const target = offset >= 0 ? { to: 'offset', value: offset } : { to: time < 0 ? 'latest' : 'time', value: Math.max(time, 0) }
+  const target =
+    offset >= 0
+      ? { to: 'offset', value: offset }
+      : { to: time < 0 ? 'latest' : 'time', value: Math.max(time, 0) }
   const request = { group, topic, ...target, ...(queueId >= 0 && { queueId }), brokerGroups: [] }
   const { queues } = await context.admin.broker.resetOffsets(request)
   const { brokerName } = context
-  return jsonReply({ offsetTable: new Map(queues.map((one) => [{ brokerName, queueId: one.queueId, topic }, one.offset])) })
+  return jsonReply({
+    offsetTable: new Map(queues.map((one) => [{ brokerName, queueId: one.queueId, topic }, one.offset])),
+  })
 }
 
 function statsData({ rates }: AdminContext, call: Call, command: Command): Reply {
@@ -143,7 +166,11 @@ function topicsOf(view: MachineView, group: GroupView): TopicView[] {
 }
 
 /** 0 if there is no such message. */
-async function storeTime({ broker }: AdminContext, number: QueueNumber | undefined, offset: number): Promise<number> {
+async function storeTime(
+  { broker }: AdminContext,
+  number: QueueNumber | undefined,
+  offset: number,
+): Promise<number> {
   const queue = number === undefined ? undefined : broker.machine.queue(number)
   if (queue === undefined || offset < queue.minOffset || offset >= queue.nextOffset) return 0
   const stored = await broker.reader.read(queue.queue, queueOffset(offset))

@@ -29,7 +29,11 @@ export class Rates {
   /** The offsets at the latest sample, by queue and by group and queue. */
   #offsets: ReadonlyMap<number | string, number> | undefined
   #counts: Counts = new Map()
-  #midnights: { day: string; today: Counts; yesterday: Counts } = { day: '', today: new Map(), yesterday: new Map() }
+  #midnights: { day: string; today: Counts; yesterday: Counts } = {
+    day: '',
+    today: new Map(),
+    yesterday: new Map(),
+  }
   #cancel: (() => void) | undefined
   #isStopped = false
 
@@ -72,12 +76,14 @@ export class Rates {
   #tick(): void {
     if (this.#isStopped) return
     const day = new Date(this.#clock.wall()).toDateString()
-    if (day !== this.#midnights.day) this.#midnights = { day, today: this.#counts, yesterday: this.#midnights.today }
+    if (day !== this.#midnights.day)
+      this.#midnights = { day, today: this.#counts, yesterday: this.#midnights.today }
     this.#count()
     const sample = { mono: this.#clock.mono(), counts: this.#counts }
     for (const name of WINDOW_NAMES) {
       const samples = this.#history[name]
-      const isDue = name === 'minute' || sample.mono - (samples.at(-1)?.mono ?? -Infinity) >= WINDOWS[name].stepMs
+      const isDue =
+        name === 'minute' || sample.mono - (samples.at(-1)?.mono ?? -Infinity) >= WINDOWS[name].stepMs
       if (isDue && samples.push(sample) > WINDOWS[name].steps + 1) samples.shift()
     }
     this.#cancel = this.#clock.timer(SAMPLE_MS, () => this.#tick())
@@ -88,7 +94,10 @@ export class Rates {
     const offsets = new Map<number | string, number>()
     const counts = new Map<string, number>()
     const add = (keys: readonly string[], place: number | string, offset: number, initial: number): void => {
-      const advance = Math.max(0, offset - (this.#offsets === undefined ? offset : (this.#offsets.get(place) ?? initial)))
+      const advance = Math.max(
+        0,
+        offset - (this.#offsets === undefined ? offset : (this.#offsets.get(place) ?? initial)),
+      )
       offsets.set(place, offset)
       for (const key of keys) counts.set(key, (counts.get(key) ?? this.#counts.get(key) ?? 0) + advance)
     }
@@ -101,7 +110,8 @@ export class Rates {
         const topic = view.topicById(view.queue(queue)?.topicId ?? 0)
         const offset = consumedOffset(view, group, queue)
         // A group can start anywhere, so its first offset counts as nothing.
-        if (topic && offset !== undefined) add([`${topic.name}@${group.name}`, ALL_GETS], `${group.id}:${queue}`, offset, offset)
+        if (topic && offset !== undefined)
+          add([`${topic.name}@${group.name}`, ALL_GETS], `${group.id}:${queue}`, offset, offset)
       }
     }
     this.#offsets = offsets
@@ -111,7 +121,10 @@ export class Rates {
 
 /** The queues in which a group has a position, through either protocol. */
 export function queuesOfGroup(view: MachineView, group: GroupView): ReadonlySet<QueueNumber> {
-  return new Set([...group.topics.flatMap((id) => view.topicById(id)?.queues ?? []), ...view.pullQueues(group.id)])
+  return new Set([
+    ...group.topics.flatMap((id) => view.topicById(id)?.queues ?? []),
+    ...view.pullQueues(group.id),
+  ])
 }
 
 /** RocketMQ's consumer offset: everything before it is consumed. */

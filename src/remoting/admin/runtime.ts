@@ -30,14 +30,20 @@ export function runtimeHandlers(context: AdminContext): Handler[] {
       const lines = Object.entries(configuration(context)).map(([key, value]) => `${key}=${value}\n`)
       return { code: ResponseCode.SUCCESS, body: Buffer.from(lines.join('')) }
     }),
-    adminHandler(RequestCode.UPDATE_BROKER_CONFIG, () => [], () => ({
-      code: ResponseCode.REQUEST_CODE_NOT_SUPPORTED,
-      remark: "the configuration cannot be changed remotely: edit the member's file",
-    })),
+    adminHandler(
+      RequestCode.UPDATE_BROKER_CONFIG,
+      () => [],
+      () => ({
+        code: ResponseCode.REQUEST_CODE_NOT_SUPPORTED,
+        remark: "the configuration cannot be changed remotely: edit the member's file",
+      }),
+    ),
   ]
 }
 
-async function runtimeValues(context: AdminContext): Promise<Record<string, string | number | boolean | undefined>> {
+async function runtimeValues(
+  context: AdminContext,
+): Promise<Record<string, string | number | boolean | undefined>> {
   const { broker, rates, clock } = context
   const { storage, startedMono } = context.facts()
   const { role, term, commitIndex } = broker.ledger.status

@@ -129,7 +129,14 @@ test('an invalid or conflicting entry fails alone', async () => {
     plain: {},
   }
   expect(await run(plan([fileOf({ topicConfigTable, subscriptionGroupTable })]))).toEqual({
-    typed: 'fail', large: 'fail', 'a b': 'fail', text: 'fail', constructor: 'create', negative: 'fail', huge: 'fail', plain: 'create',
+    typed: 'fail',
+    large: 'fail',
+    'a b': 'fail',
+    text: 'fail',
+    constructor: 'create',
+    negative: 'fail',
+    huge: 'fail',
+    plain: 'create',
   })
 })
 

@@ -19,7 +19,9 @@ beforeEach(async () => {
   sim = await SimBroker.start()
   await sim.run(2_000)
   const { broker, clock } = sim
-  const atLeader = { call: (call: AdminCall): Promise<unknown> => (access.knows(call) ? access : admin).run(call) }
+  const atLeader = {
+    call: (call: AdminCall): Promise<unknown> => (access.knows(call) ? access : admin).run(call),
+  }
   const options = { ownId: 1, members: () => [1], broker, catalog: sim.admin, atLeader }
   const admin = new BrokerAdmin(options as unknown as BrokerAdminOptions)
   const access: AccessAdmin = new AccessAdmin({
@@ -32,7 +34,14 @@ beforeEach(async () => {
     clock,
   })
   rates = new Rates(broker.machine, clock)
-  const context = { brokerName: 'a', broker, admin: { broker: admin, access }, rates, clock, cluster: () => undefined }
+  const context = {
+    brokerName: 'a',
+    broker,
+    admin: { broker: admin, access },
+    rates,
+    clock,
+    cluster: () => undefined,
+  }
   handlers = adminHandlers(context as unknown as AdminContext) as EntryHandler[]
 })
 
@@ -41,7 +50,12 @@ afterEach(() => {
   return sim.finish(sim.broker.close())
 })
 
-async function ask(code: number, fields: Request['fields'], json?: object, caller: Partial<EntryCall> = {}): Promise<unknown> {
+async function ask(
+  code: number,
+  fields: Request['fields'],
+  json?: object,
+  caller: Partial<EntryCall> = {},
+): Promise<unknown> {
   const call = { listener: 'main', may: () => true, require: () => undefined, ...caller } as EntryCall
   const command = commandOf({ code, fields, body: json && Buffer.from(JSON.stringify(json)) })
   const handler = handlers.find((one) => one.code === code)
@@ -76,8 +90,15 @@ test('a reset shows in the progress of a group, and the alias reports no queues'
   await ask(200, {}, { groupName: 'billing' })
   await sim.send('orders', ['a', 'b', 'c'])
   await ask(222, { topic: 'orders', group: 'billing', queueId: 0, offset: 1 })
-  const { offsetTable } = (await ask(208, { consumerGroup: 'billing' })) as { offsetTable: Map<object, object> }
-  expect([...offsetTable]).toMatchObject([[{ brokerName: 'a', topic: 'orders' }, { brokerOffset: 3, consumerOffset: 1 }]])
+  const { offsetTable } = (await ask(208, { consumerGroup: 'billing' })) as {
+    offsetTable: Map<object, object>
+  }
+  expect([...offsetTable]).toMatchObject([
+    [
+      { brokerName: 'a', topic: 'orders' },
+      { brokerOffset: 3, consumerOffset: 1 },
+    ],
+  ])
   expect(await ask(202, { topic: 'orders' }, undefined, { listener: 'alias' })).toEqual({ offsetTable: {} })
   await expect(ask(222, { topic: 'orders', group: 'typo' })).rejects.toThrow('does not exist')
 })
@@ -97,7 +118,9 @@ test('rates count the messages since sampling began, and forget them after their
 
 test('changes to users and ACLs can be repeated, a decision replaces its opposite, and no secret is returned', async () => {
   const subject = { subject: 'User:root' }
-  const acl = (decision: string) => ({ policies: [{ entries: [{ resource: 'Topic:t', actions: ['Pub'], decision }] }] })
+  const acl = (decision: string) => ({
+    policies: [{ entries: [{ resource: 'Topic:t', actions: ['Pub'], decision }] }],
+  })
   for (const decision of ['Deny', 'Allow']) {
     await ask(3001, { username: 'root' }, { password: 'secret', userType: 'Super' })
     await ask(3007, subject, acl(decision))
