@@ -15,6 +15,8 @@ const ABSENT_QUEUES = [
   'sendThreadPoolQueueHeadWaitTimeMills',
   'pullThreadPoolQueueSize',
   'pullThreadPoolQueueHeadWaitTimeMills',
+  'ackThreadPoolQueueSize',
+  'ackThreadPoolQueueHeadWaitTimeMills',
   'pageCacheLockTimeMills',
 ]
 
