@@ -5,7 +5,7 @@ import {
   encodeTransactionId,
   parseTransactionId,
 } from '../../../src/broker/machine/transaction/transaction-id.ts'
-import { encodeRecallHandle, parseRecallHandle } from '../../../src/proxy/send/recall-handle.ts'
+import { encodeRecallHandle, parseRecallHandle } from '../../../src/broker/message/recall-handle.ts'
 import { Code, TransactionResolution } from '../../../src/rpc/generated/apache-enums.ts'
 import { AccessWorld, receiveRequest, sendRequest } from '../support/access-world.ts'
 

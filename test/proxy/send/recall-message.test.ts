@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { millis } from '../../../src/base/brand.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
-import { encodeRecallHandle } from '../../../src/proxy/send/recall-handle.ts'
+import { encodeRecallHandle } from '../../../src/broker/message/recall-handle.ts'
 import { recallMessage } from '../../../src/proxy/send/recall-message.ts'
 import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import type {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { millis } from '../../../src/base/brand.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
-import { parseRecallHandle } from '../../../src/proxy/send/recall-handle.ts'
+import { parseRecallHandle } from '../../../src/broker/message/recall-handle.ts'
 import { sendMessage } from '../../../src/proxy/send/send-message.ts'
 import type { SendMessageResponse } from '../../../src/rpc/generated/apache-service.ts'
 import { Code } from '../../../src/rpc/generated/apache-enums.ts'

@@ -1,7 +1,8 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { utf8 } from '../../../src/base/bytes.ts'
-import { hasControl, hasPipe, isBlank, isReservedKey } from '../../../src/proxy/send/text-rules.ts'
+import { hasControl, hasPipe, isBlank } from '../../../src/proxy/send/text-rules.ts'
+import { isReservedKey } from '../../../src/broker/message/reserved-keys.ts'
 
 const texts = fc.string({ unit: fc.oneof(fc.constantFrom(' ', '\t', '|', '\u0085', '\u00a0'), fc.string()) })
 

@@ -18,7 +18,7 @@ import type { Millis } from '../../base/brand.ts'
 import { getUint64, setUint64, utf8, viewOf } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
 import { MESSAGE_ID_BYTES_MAX } from '../../base/limits.ts'
-import type { TimerName, TopicId } from '../../broker/machine/commands.ts'
+import type { TimerName, TopicId } from '../machine/commands.ts'
 
 const VERSION = 1
 const CRC_AT = 24

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { millis } from '../../../src/base/brand.ts'
-import { encodeRecallHandle, parseRecallHandle } from '../../../src/proxy/send/recall-handle.ts'
+import { encodeRecallHandle, parseRecallHandle } from '../../../src/broker/message/recall-handle.ts'
 
 const name = {
   topicId: 7,

@@ -1,0 +1,31 @@
+/** Socket addresses as records and offset message ids hold them: 4 or 16 address bytes, then an i32 port. */
+import { isIPv4, isIPv6 } from 'node:net'
+
+export const IPV4_ADDRESS_BYTES = 8
+export const IPV6_ADDRESS_BYTES = 20
+
+const IPV4_MAPPED = /^::ffff:(?=\d+\.)/i
+
+/** The bytes of an IP address and a port. A host name becomes 0.0.0.0, because the format has no room for one. */
+export function addressBytes(host: string, port: number): Uint8Array {
+  const ip = plainHost(host)
+  const bytes = Buffer.alloc(isIPv6(ip) ? IPV6_ADDRESS_BYTES : IPV4_ADDRESS_BYTES)
+  if (isIPv4(ip)) bytes.set(ip.split('.').map(Number))
+  else if (isIPv6(ip)) for (const [i, word] of ipv6Words(ip).entries()) bytes.writeUInt16BE(word, 2 * i)
+  bytes.writeInt32BE(port, bytes.byteLength - 4)
+  return bytes
+}
+
+/** A host without brackets, zone or the prefix of an IPv4-mapped address. */
+export function plainHost(host: string): string {
+  return host.replace(/^\[|\]$|%.*$/g, '').replace(IPV4_MAPPED, '')
+}
+
+function ipv6Words(ip: string): number[] {
+  // The URL parser rewrites a dotted tail in hexadecimal.
+  const [head = [], tail = []] = new URL(`http://[${ip}]`).hostname
+    .slice(1, -1)
+    .split('::')
+    .map((half) => (half === '' ? [] : half.split(':').map((word) => Number.parseInt(word, 16))))
+  return [...head, ...Array.from({ length: 8 - head.length - tail.length }, () => 0), ...tail]
+}

@@ -1,0 +1,118 @@
+/**
+ * Converts a stored message, of either protocol, to the record that classic clients read: version 1 of RocketMQ's
+ * CommitLog record. The offsets are those for IPv4; an IPv6 address takes 12 more bytes.
+ *
+ *   0 i32 size     4 i32 magic      8 i32 body CRC    12 i32 queue id    16 i32 flag    20 i64 queue offset
+ *  28 i64 commit log offset        36 i32 sysFlag     40 i64 born time   48 born address
+ *  56 i64 store time               64 store address   72 i32 reconsumeTimes             76 i64 prepared offset
+ *  84 i32 length and body, u8 length and topic, i16 length and properties
+ */
+import { putUint32, putUint64, utf8Text } from '../../base/bytes.ts'
+import { crc32 } from '../../base/crc32.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { reconsumeTimesOf } from '../../broker/classic/retry-message.ts'
+import { MESSAGE_TYPE_TRANSACTION } from '../../broker/machine/index.ts'
+import { readStoredHeader } from '../../broker/machine/queue/stored-message.ts'
+import { gunzipBody } from '../../broker/message/compression.ts'
+import { addressBytes, IPV4_ADDRESS_BYTES, IPV6_ADDRESS_BYTES } from './address.ts'
+import { SYS_FLAG_BORN_IPV6, SYS_FLAG_COMMIT, SYS_FLAG_PREPARED, SYS_FLAG_STORE_IPV6 } from './format.ts'
+import { RecordProperties } from './record-properties.ts'
+
+/** One message for one classic client. */
+export interface RecordSource {
+  /** The stored message. It is only read during the call. */
+  readonly stored: Uint8Array
+  /** The topic that the client reads. If the message was sent to another, a `%RETRY%` or `%DLQ%` record names that in `RETRY_TOPIC`. */
+  readonly topic: string
+  readonly queueId: number
+  readonly queueOffset: number
+  /** The token that the client echoes in requests 33, 36 and 37. */
+  readonly commitLogOffset: bigint
+  /** From `addressBytes`. */
+  readonly storeAddress: Uint8Array
+  /** The value of `CLUSTER`, from which a responder derives the reply topic. */
+  readonly cluster: string
+  /** Absent: the count of a stored retry or dead letter, or else what the producer sent. */
+  readonly reconsumeTimes?: number | undefined
+  /** The message of an open transaction. */
+  readonly isHalf?: boolean | undefined
+}
+
+const MAGIC = 0xdaa3_20a7
+const FIXED_BYTES = 75
+const TOPIC_BYTES_MAX = 255
+const NO_ADDRESS = new Uint8Array(IPV4_ADDRESS_BYTES)
+
+// Reused for each record: writing is synchronous and the result is copied out.
+const properties = new RecordProperties()
+let lastBorn = { host: '', address: NO_ADDRESS as Uint8Array }
+
+/**
+ * The record, in bytes of its own. A gzip body of a gRPC producer is decompressed, so the record can be larger than
+ * the stored message: up to `DECODED_BODY_BYTES_MAX` and 33 KiB. Throws DATA_DAMAGED if `stored` is not a message.
+ */
+export function encodeRecord(source: RecordSource): Buffer {
+  const { stored, storeAddress } = source
+  const header = readStoredHeader(stored)
+  if (header === undefined)
+    throw new BrokerError('DATA_DAMAGED', 'the log holds bytes that are not a message')
+  properties.read(stored, header, source)
+  const bodyStart = header.headerBytes + header.bodyStart
+  const sent = stored.subarray(bodyStart, bodyStart + header.bodyLength)
+  const decoded = properties.isGzip ? gunzipBody(sent) : sent
+  if (decoded === undefined) properties.markEncoded('gzip')
+  const body = decoded ?? sent
+  const { part } = properties
+  const bornAddress = part?.bornAddress ?? bornAddressOf(properties.bornHost)
+  let sysFlag = part?.sysFlag ?? 0
+  if (header.messageType === MESSAGE_TYPE_TRANSACTION) {
+    sysFlag |= source.isHalf === true ? SYS_FLAG_PREPARED : SYS_FLAG_COMMIT
+  }
+  if (bornAddress.length === IPV6_ADDRESS_BYTES) sysFlag |= SYS_FLAG_BORN_IPV6
+  if (storeAddress.length === IPV6_ADDRESS_BYTES) sysFlag |= SYS_FLAG_STORE_IPV6
+
+  // Topic names are ASCII.
+  const topicBytes = Math.min(source.topic.length, TOPIC_BYTES_MAX)
+  const text = properties.view()
+  const size = FIXED_BYTES + bornAddress.length + storeAddress.length + body.length + topicBytes + text.length
+  const record = Buffer.allocUnsafe(size)
+  putUint32(record, 0, size)
+  putUint32(record, 4, MAGIC)
+  putUint32(record, 8, (body === sent ? header.bodyCrc : crc32(body)) & 0x7fff_ffff)
+  putUint32(record, 12, source.queueId)
+  putUint32(record, 16, (part?.flag ?? 0) >>> 0)
+  putUint64(record, 20, source.queueOffset)
+  record.writeBigInt64BE(source.commitLogOffset, 28)
+  putUint32(record, 36, sysFlag)
+  putUint64(record, 40, properties.bornMs)
+  let at = put(record, 48, bornAddress)
+  putUint64(record, at, header.storedAtMs)
+  at = put(record, at + 8, storeAddress)
+  putUint32(record, at, source.reconsumeTimes ?? (reconsumeTimesOf(stored) || (part?.reconsumeTimes ?? 0)))
+  putUint64(record, at + 4, 0)
+  putUint32(record, at + 12, body.length)
+  at = put(record, at + 16, body)
+  record[at] = topicBytes
+  record.write(source.topic, at + 1, topicBytes, 'latin1')
+  put(record, record.writeUInt16BE(text.length, at + 1 + topicBytes), text)
+  return record
+}
+
+/** RocketMQ's `offsetMsgId`: the store address and the commit log offset in hexadecimal. */
+export function offsetMessageId(storeAddress: Uint8Array, commitLogOffset: bigint): string {
+  const id = Buffer.allocUnsafe(storeAddress.length + 8)
+  id.writeBigInt64BE(commitLogOffset, put(id, 0, storeAddress))
+  return id.toString('hex').toUpperCase()
+}
+
+/** A gRPC producer names its host as text. Consecutive messages mostly share it. */
+function bornAddressOf(text: Uint8Array): Uint8Array {
+  const host = utf8Text(text)
+  if (host !== lastBorn.host) lastBorn = { host, address: addressBytes(host, 0) }
+  return lastBorn.address
+}
+
+function put(into: Uint8Array, at: number, bytes: Uint8Array): number {
+  into.set(bytes, at)
+  return at + bytes.length
+}
