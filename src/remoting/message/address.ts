@@ -16,6 +16,14 @@ export function addressBytes(host: string, port: number): Uint8Array {
   return bytes
 }
 
+/** `ip:port` as the Java client parses it: an IPv6 address has no brackets. */
+export function addressText(address: Uint8Array): string {
+  const bytes = Buffer.from(address)
+  const ip = bytes.subarray(0, -4)
+  const host = ip.length === 4 ? ip.join('.') : ip.toString('hex').replace(/(.{4})(?!$)/g, '$1:')
+  return `${host}:${bytes.readInt32BE(ip.length)}`
+}
+
 /** A host without brackets, zone or the prefix of an IPv4-mapped address. */
 export function plainHost(host: string): string {
   return host.replace(/^\[|\]$|%.*$/g, '').replace(IPV4_MAPPED, '')

@@ -1,0 +1,30 @@
+/** What the producer feature needs of its member. */
+import type { Clock } from '../../base/ports.ts'
+import type { NameResolver } from '../../broker/catalog/name-resolver.ts'
+import type { ClassicOperations } from '../../broker/classic/classic-operations.ts'
+import type { MachineView } from '../../broker/machine/view.ts'
+import type { ReplicatedLog } from '../../broker/replicated-log.ts'
+import type { GroupLinks } from '../../routing/groups/api.ts'
+import type { ClassicClients } from '../session/classic-clients.ts'
+
+export interface ProducerOptions {
+  /** A `Broker` has all of these. */
+  readonly broker: {
+    readonly classic: ClassicOperations
+    readonly machine: MachineView
+    readonly ledger: Pick<ReplicatedLog, 'propose'>
+    readonly names: Pick<NameResolver, 'topic' | 'group'>
+    storeTime(): number
+  }
+  readonly clients: Pick<ClassicClients, 'noteSend' | 'send' | 'request'>
+  readonly links: Pick<GroupLinks, 'directory' | 'isAvailable' | 'call' | 'answer'>
+  readonly clock: Pick<Clock, 'wall'>
+  readonly cluster: string
+  readonly brokerName: string
+  /** The address that message ids name, from `addressBytes`. */
+  readonly storeAddress: () => Uint8Array
+  readonly autoCreateTopics: boolean
+  readonly delayLevelsMs: readonly number[]
+  readonly delayMsMax: number
+  readonly checkAfterMs: number
+}

@@ -1,0 +1,126 @@
+/**
+ * Request-reply: a responder's reply (324, 325) is pushed to the requester (326), on any member of any broker group of the
+ * cluster. Replies are not stored, because nobody can use one after its request has timed out.
+ *
+ * The call between groups:
+ *   request   u32 length and JSON of `Push`, the body
+ *   response  u8 1 if the requester took the reply, 0 if it is not connected there
+ */
+import { onTopic } from '../../auth/permission.ts'
+import { Reader, utf8Text, Writer } from '../../base/bytes.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { MESSAGE_BODY_BYTES_MAX } from '../../base/limits.ts'
+import { timerToken } from '../../broker/classic/message-token.ts'
+import type { Command, EntryCall, Handler, Reply } from '../api.ts'
+import { textField } from '../codec/fields.ts'
+import { RequestCode, ResponseCode } from '../codes.ts'
+import { addressText, plainHost } from '../message/address.ts'
+import { REGION, SENT_PROPERTIES_BYTES_MAX } from '../message/format.ts'
+import { PropertyScan } from '../message/property-scan.ts'
+import { offsetMessageId } from '../message/record.ts'
+import type { ProducerOptions } from './options.ts'
+import { fieldNames, sendHeaderOf } from './send-header.ts'
+
+/** The kind of `GroupLinks.call`. */
+const PUSH_REPLY_CALL = 56
+/** A responder waits 3 s by default. */
+const PUSH_MS = 2_000
+const REPLY_SUFFIX = '_REPLY_TOPIC'
+
+interface Push {
+  readonly clientId: string
+  readonly fields: NonNullable<Reply['fields']>
+}
+
+/** Also answers the calls of the other broker groups. */
+export function replyHandlers(options: ProducerOptions): Handler[] {
+  options.links.answer(PUSH_REPLY_CALL, async (_group, request) => {
+    const reader = new Reader(request)
+    const push = JSON.parse(utf8Text(reader.take(reader.uint32()))) as Push
+    return [Uint8Array.of((await pushHere(options, push, reader.take(reader.left))) ? 1 : 0)]
+  })
+  return [RequestCode.SEND_REPLY_MESSAGE, RequestCode.SEND_REPLY_MESSAGE_V2].map((code) => ({
+    code,
+    at: 'entry',
+    permissions: (command: Command) => [onTopic(textField(command, fieldNames(command).topic), 'Pub')],
+    handle: (call: EntryCall, command: Command) => reply(options, call, command),
+  }))
+}
+
+async function reply(options: ProducerOptions, { peer }: EntryCall, command: Command): Promise<Reply> {
+  const header = sendHeaderOf(command)
+  const { body } = command
+  const properties = Buffer.from(header.properties)
+  // The permission was checked on this name, so it must not be that of an ordinary topic.
+  if (!header.topic.endsWith(REPLY_SUFFIX)) return illegal(`the topic of a reply must end in ${REPLY_SUFFIX}`)
+  if (body.length > MESSAGE_BODY_BYTES_MAX || properties.length > SENT_PROPERTIES_BYTES_MAX) {
+    return illegal(
+      `a reply has at most ${MESSAGE_BODY_BYTES_MAX} bytes of body and ${SENT_PROPERTIES_BYTES_MAX} of properties`,
+    )
+  }
+  const clientId = new PropertyScan(properties).text('REPLY_TO_CLIENT')
+  if (clientId === undefined) return illegal('the reply lacks the property REPLY_TO_CLIENT')
+  const storeAddress = options.storeAddress()
+  const fields = {
+    ...header,
+    unitMode: false,
+    bornHost: `${plainHost(peer.host)}:${peer.port}`,
+    storeHost: addressText(storeAddress),
+    storeTimestamp: Math.floor(options.clock.wall()),
+  }
+  const push = { clientId, fields }
+  if (!(await pushHere(options, push, body)) && !(await pushElsewhere(options, push, body))) {
+    return { code: ResponseCode.SYSTEM_ERROR, remark: `the requester ${clientId} is not connected` }
+  }
+  const msgId = offsetMessageId(storeAddress, timerToken(0))
+  return {
+    code: ResponseCode.SUCCESS,
+    fields: {
+      msgId,
+      queueId: Math.max(0, header.queueId),
+      queueOffset: 0,
+      MSG_REGION: REGION,
+      TRACE_ON: 'true',
+    },
+  }
+}
+
+/** False if the requester has no connection to this broker group. */
+async function pushHere(
+  { clients }: ProducerOptions,
+  { clientId, fields }: Push,
+  body: Uint8Array,
+): Promise<boolean> {
+  try {
+    const request = { code: RequestCode.PUSH_REPLY_MESSAGE_TO_CLIENT, fields, body }
+    const { code, remark } = await clients.request({ clientId }, request, PUSH_MS)
+    if (code === ResponseCode.SUCCESS) return true
+    throw new BrokerError('BAD_REQUEST', `the requester refused the reply with code ${code}: ${remark}`)
+  } catch (error) {
+    if (error instanceof BrokerError && error.code === 'CLIENT_NOT_FOUND') return false
+    throw error
+  }
+}
+
+/** Asks one group after the other, so that a requester that is connected to several gets one copy. */
+async function pushElsewhere(
+  { links, brokerName }: ProducerOptions,
+  push: Push,
+  body: Uint8Array,
+): Promise<boolean> {
+  const json = Buffer.from(JSON.stringify(push))
+  const request = [new Writer(4).uint32(json.length).done(), json, body]
+  for (const group of links.directory.groups.keys()) {
+    if (group === brokerName || !links.isAvailable(group)) continue
+    try {
+      if ((await links.call(group, PUSH_REPLY_CALL, request, { timeoutMs: PUSH_MS }))[0] === 1) return true
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error
+    }
+  }
+  return false
+}
+
+function illegal(remark: string): Reply {
+  return { code: ResponseCode.MESSAGE_ILLEGAL, remark }
+}

@@ -1,0 +1,211 @@
+/** Sends (10, 310, 320): single and batch, to a topic or to the retry topic of a consumer group. */
+import { onGroup, onTopic, type Permission } from '../../auth/permission.ts'
+import { utf8Text } from '../../base/bytes.ts'
+import type { BrokerError } from '../../base/errors.ts'
+import type { ClassicSendResult } from '../../broker/classic/classic-operations.ts'
+import { timerToken } from '../../broker/classic/message-token.ts'
+import { RETRY_PREFIX } from '../../broker/machine/catalog/topics.ts'
+import {
+  MESSAGE_TYPE_DELAY,
+  MESSAGE_TYPE_NORMAL,
+  MESSAGE_TYPE_TRANSACTION,
+} from '../../broker/machine/index.ts'
+import { readStoredHeader } from '../../broker/machine/queue/stored-message.ts'
+import type { TopicView } from '../../broker/machine/view.ts'
+import { NAME_CHARACTERS, TOPIC_NAME_LENGTH_MAX } from '../../base/limits.ts'
+import type { Call, Command, Handler, Reply } from '../api.ts'
+import { textField } from '../codec/fields.ts'
+import { RequestCode, ResponseCode } from '../codes.ts'
+import { addressBytes, plainHost } from '../message/address.ts'
+import { REGION } from '../message/format.ts'
+import { IllegalMessage } from '../message/illegal-message.ts'
+import { PropertyScan } from '../message/property-scan.ts'
+import { offsetMessageId } from '../message/record.ts'
+import { type StoredSend, storeMessages } from '../message/store-message.ts'
+import { NAME_LENGTH_MAX } from '../session/limits.ts'
+import type { ProducerOptions } from './options.ts'
+import { classicRecallHandle } from './recall.ts'
+import { fieldNames, type SendHeader, sendHeaderOf } from './send-header.ts'
+import { TopicCreation } from './topic-creation.ts'
+
+const SEND_CODES = [RequestCode.SEND_MESSAGE, RequestCode.SEND_MESSAGE_V2, RequestCode.SEND_BATCH_MESSAGE]
+
+/** The entry member learns the producer group, for check-back, and the leader stores. */
+export function sendHandlers(options: ProducerOptions): Handler[] {
+  const sends = new Sends(options)
+  return SEND_CODES.flatMap((code): Handler[] => [
+    {
+      code,
+      at: 'entry',
+      permissions: sendPermissions,
+      refusal: sendRefusal,
+      handle(call, command) {
+        const names = fieldNames(command)
+        options.clients.noteSend(
+          call,
+          command,
+          textField(command, names.producerGroup),
+          textField(command, names.topic),
+        )
+        return call.toLeader(command)
+      },
+    },
+    {
+      code,
+      at: 'leader',
+      permissions: 'internal',
+      refusal: sendRefusal,
+      orderKey(command) {
+        const names = fieldNames(command)
+        return `${command.fields[names.queueId]} ${command.fields[names.topic]}`
+      },
+      handle: (call, command) => sends.send(call, command),
+    },
+  ])
+}
+
+function sendPermissions(command: Command): Permission[] {
+  const topic = textField(command, fieldNames(command).topic)
+  return [
+    topic.startsWith(RETRY_PREFIX) ? onGroup(topic.slice(RETRY_PREFIX.length), 'Sub') : onTopic(topic, 'Pub'),
+  ]
+}
+
+/**
+ * Clients try another broker group after every code here but MESSAGE_ILLEGAL. Version 4.9 does not after SYSTEM_BUSY, and
+ * the codes 10 to 12 would report an unknown outcome as stored.
+ */
+export function sendRefusal({ code, message: remark }: BrokerError): Reply {
+  if (code === 'WRONG_MESSAGE_TYPE') return { code: ResponseCode.MESSAGE_ILLEGAL, remark }
+  if (code === 'TOPIC_NOT_FOUND') return { code: ResponseCode.TOPIC_NOT_EXIST, remark }
+  if (code === 'GROUP_NOT_FOUND') return { code: ResponseCode.SYSTEM_ERROR, remark }
+  if (code === 'FORBIDDEN') return { code: ResponseCode.NO_PERMISSION, remark }
+  // Such as a queue id that only this broker group lacks.
+  if (code === 'BAD_REQUEST') return { code: ResponseCode.SYSTEM_ERROR, remark }
+  return { code: ResponseCode.SERVICE_NOT_AVAILABLE, remark }
+}
+
+class Sends {
+  readonly #options: ProducerOptions
+  readonly #topics: TopicCreation
+  /** Consecutive sends mostly come from one connection. */
+  #born = { peerHost: '', port: 0, host: '', address: addressBytes('', 0) }
+
+  constructor(options: ProducerOptions) {
+    this.#options = options
+    this.#topics = new TopicCreation(options)
+  }
+
+  /** Proposes before its first `await` if the topic is known. */
+  async send(call: Call, command: Command): Promise<Reply> {
+    try {
+      const header = sendHeaderOf(command)
+      if (header.producerGroup.length > NAME_LENGTH_MAX) {
+        throw new IllegalMessage(`a producer group name has at most ${NAME_LENGTH_MAX} characters`)
+      }
+      if (header.topic.startsWith(RETRY_PREFIX)) return await this.#sendRetry(call, header, command.body)
+      const found = this.#topics.resolve(header, call.isConfined)
+      const topic = found instanceof Promise ? await found : found
+      const stored = this.#convert(call, header, command.body, topic.name, topic.messageType)
+      if (header.batch) requirePlainBatch(stored)
+      const results = await this.#options.broker.classic.send({ ...stored, queueId: header.queueId })
+      return this.#reply(topic, stored, results)
+    } catch (error) {
+      if (!(error instanceof IllegalMessage)) throw error
+      return { code: ResponseCode.MESSAGE_ILLEGAL, remark: error.message }
+    }
+  }
+
+  /** A consumer does this when request 36 has failed, and when an orderly consumer gives up. */
+  async #sendRetry(call: Call, header: SendHeader, body: Uint8Array): Promise<Reply> {
+    if (header.batch) throw new IllegalMessage('a batch cannot be sent to a retry topic')
+    const { broker } = this.#options
+    const group = header.topic.slice(RETRY_PREFIX.length)
+    if (call.isConfined) await broker.names.group(group)
+    const firstTopic = new PropertyScan(Buffer.from(header.properties)).text('RETRY_TOPIC') ?? ''
+    const isName = firstTopic.length <= TOPIC_NAME_LENGTH_MAX && NAME_CHARACTERS.test(firstTopic)
+    const converted = this.#convert(
+      call,
+      header,
+      body,
+      isName ? firstTopic : header.topic,
+      MESSAGE_TYPE_NORMAL,
+    )
+    const stored = Buffer.concat(converted.messages)
+    const typed = readStoredHeader(stored)
+    await broker.classic.sendRetry({
+      requestKey: call.requestKey,
+      group,
+      stored,
+      reconsumeTimes: header.reconsumeTimes,
+      maxReconsumeTimes: header.maxReconsumeTimes,
+      delayMs: typed?.messageType === MESSAGE_TYPE_DELAY ? Math.max(0, typed.value - typed.storedAtMs) : 0,
+    })
+    // A waiting retry has no place in a queue yet.
+    return this.#reply(undefined, converted, [
+      { queueId: 0, offset: 0, repeated: false, token: timerToken(0) },
+    ])
+  }
+
+  #convert(call: Call, header: SendHeader, body: Uint8Array, topic: string, topicType: number): StoredSend {
+    const { broker, delayLevelsMs, delayMsMax, checkAfterMs } = this.#options
+    const { host, port } = call.peer
+    if (host !== this.#born.peerHost || port !== this.#born.port) {
+      this.#born = { peerHost: host, port, host: plainHost(host), address: addressBytes(host, port) }
+    }
+    return storeMessages({
+      requestKey: call.requestKey,
+      topic,
+      topicType,
+      queueId: header.queueId,
+      producerGroup: header.producerGroup,
+      sysFlag: header.sysFlag,
+      flag: header.flag,
+      reconsumeTimes: header.reconsumeTimes,
+      bornMs: header.bornTimestamp,
+      bornHost: this.#born.host,
+      bornAddress: this.#born.address,
+      properties: Buffer.from(header.properties),
+      isBatch: header.batch,
+      body,
+      nowMs: broker.storeTime(),
+      delayLevelsMs,
+      delayMsMax,
+      checkAfterMs,
+    })
+  }
+
+  #reply(
+    topic: TopicView | undefined,
+    { messageIds }: StoredSend,
+    results: readonly ClassicSendResult[],
+  ): Reply {
+    const { brokerName, storeAddress } = this.#options
+    const address = storeAddress()
+    const [first] = results
+    const [messageId] = messageIds
+    const timer = first?.timer
+    return {
+      code: ResponseCode.SUCCESS,
+      fields: {
+        msgId: results.map(({ token }) => offsetMessageId(address, token)).join(','),
+        queueId: first?.queueId,
+        queueOffset: first?.offset,
+        transactionId: first?.transactionId === undefined ? undefined : messageId && utf8Text(messageId),
+        recallHandle:
+          timer &&
+          topic &&
+          messageId &&
+          classicRecallHandle(brokerName, topic.name, { topicId: topic.id, timer, messageId }),
+        MSG_REGION: REGION,
+        TRACE_ON: 'true',
+      },
+    }
+  }
+}
+
+function requirePlainBatch({ messageTypes }: StoredSend): void {
+  if (messageTypes.has(MESSAGE_TYPE_DELAY) || messageTypes.has(MESSAGE_TYPE_TRANSACTION)) {
+    throw new IllegalMessage('a batch cannot contain delayed or transactional messages')
+  }
+}
