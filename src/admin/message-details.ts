@@ -1,6 +1,8 @@
 /** Decodes a stored message for display. The log stores every message in the encoding of `apache.rocketmq.v2.Message`. */
 import { BrokerError } from '../base/errors.ts'
 import { readStoredHeader } from '../broker/machine/queue/stored-message.ts'
+import { ENCODED_BODY_PROPERTY } from '../broker/message/compression.ts'
+import { classicCompressionOf } from '../broker/message/plain-message.ts'
 import type { Draft } from '../rpc/draft.ts'
 import { durationMs } from '../rpc/durations.ts'
 import type { Message } from '../rpc/generated/apache-definition.ts'
@@ -26,6 +28,7 @@ export function storedMessage(found: Shown, withBody: boolean): Draft<StoredMess
   const message = messages.decode(stored.subarray(headerBytes, headerBytes + rawLength))
   const system = message.systemProperties
   const { tag, messageGroup } = system ?? {}
+  const compression = classicCompressionOf(stored)
   return {
     topic,
     queueId,
@@ -41,7 +44,7 @@ export function storedMessage(found: Shown, withBody: boolean): Draft<StoredMess
     bornMs: Math.max(0, durationMs(system?.bornTimestamp) ?? 0),
     bornHost: system?.bornHost ?? '',
     storedMs: storedAtMs,
-    properties: message.userProperties,
+    properties: { ...message.userProperties, ...(compression && { [ENCODED_BODY_PROPERTY]: compression }) },
     bodyBytes: message.body.byteLength,
     body: withBody ? message.body : Buffer.alloc(0),
     bodyEncoding: system?.bodyEncoding ?? 0,

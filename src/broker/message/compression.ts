@@ -11,6 +11,20 @@ export const DECODED_BODY_BYTES_MAX = MESSAGE_BODY_BYTES_MAX
 /** The property that names the algorithm of a body that is delivered compressed. */
 export const ENCODED_BODY_PROPERTY = 'DLEDGER_BODY_ENCODING'
 
+export type Compression = 'zlib' | 'lz4' | 'zstd'
+
+const LZ4_MAGIC = 0x184d_2204
+/** A frame states only the largest size of its blocks, and the last block can be nearly empty. */
+const LZ4_BOUND_BYTES_MAX = 2 * DECODED_BODY_BYTES_MAX
+
+/** The algorithm that a classic message's `sysFlag` names; `undefined` for a plain body. */
+export function compressionOf(sysFlag: number): Compression | undefined {
+  if ((sysFlag & 1) === 0) return undefined
+  const compressor = (sysFlag >> 8) & 7
+  if (compressor === 1) return 'lz4'
+  return compressor === 2 ? 'zstd' : 'zlib'
+}
+
 /** Takes gzip and zlib, since gRPC clients label both GZIP. `undefined` if the body is corrupt or too large. */
 export function gunzipBody(body: Uint8Array): Uint8Array | undefined {
   try {
@@ -18,4 +32,53 @@ export function gunzipBody(body: Uint8Array): Uint8Array | undefined {
   } catch {
     return undefined
   }
+}
+
+/** `undefined` if the body is corrupt or too large, or the library does not load here. Libraries load on first use. */
+export async function decompressBody(
+  body: Uint8Array,
+  compression: Compression,
+): Promise<Uint8Array | undefined> {
+  if (compression === 'zlib') return gunzipBody(body)
+  try {
+    const plain = compression === 'lz4' ? await decodeLz4(body) : await decodeZstd(body)
+    return plain !== undefined && plain.length <= DECODED_BODY_BYTES_MAX ? plain : undefined
+  } catch {
+    return undefined
+  }
+}
+
+async function decodeLz4(body: Uint8Array): Promise<Uint8Array | undefined> {
+  const frame = Buffer.from(body.buffer, body.byteOffset, body.byteLength)
+  if (lz4BoundBytes(frame) > LZ4_BOUND_BYTES_MAX) return undefined
+  const { decompressFrameSync } = await import('lz4-napi')
+  return decompressFrameSync(frame)
+}
+
+/**
+ * The most that a single LZ4 frame can decode to, from its block headers: the library has no output limit. Infinite for
+ * anything else, and throws `RangeError` for a truncated frame. Source: the LZ4 frame format description.
+ */
+function lz4BoundBytes(frame: Buffer): number {
+  if (frame.readUInt32LE(0) !== LZ4_MAGIC) return Number.POSITIVE_INFINITY
+  const flags = frame.readUInt8(4)
+  const blockBytesMax = 1 << (8 + 2 * ((frame.readUInt8(5) >> 4) & 7))
+  const blockChecksumBytes = flags & 0x10 ? 4 : 0
+  let at = 7 + (flags & 0x08 ? 8 : 0) + (flags & 0x01 ? 4 : 0)
+  let bound = 0
+  for (let size = frame.readUInt32LE(at); size !== 0; size = frame.readUInt32LE(at)) {
+    const length = size & 0x7fff_ffff
+    // The highest bit marks a block that is not compressed.
+    bound += size === length ? blockBytesMax : length
+    at += 4 + length + blockChecksumBytes
+  }
+  return at + 4 + (flags & 0x04 ? 4 : 0) === frame.length ? bound : Number.POSITIVE_INFINITY
+}
+
+async function decodeZstd(body: Uint8Array): Promise<Uint8Array | undefined> {
+  const decoder = new (await import('zstddec')).ZSTDDecoder()
+  await decoder.init()
+  // The second argument is the capacity of the output. The library reports an error as an empty result.
+  const plain = decoder.decode(body, DECODED_BODY_BYTES_MAX)
+  return plain.length === 0 ? undefined : plain
 }

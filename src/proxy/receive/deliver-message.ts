@@ -8,6 +8,9 @@ import { broken } from '../../base/assert.ts'
 import { utf8Text } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { readStoredHeader, type StoredHeader } from '../../broker/machine/queue/stored-message.ts'
+import { CLASSIC_PART_FIELD, RESERVED_PROPERTY_FIELD } from '../../broker/message/classic-part.ts'
+import { ENCODED_BODY_PROPERTY } from '../../broker/message/compression.ts'
+import { classicCompressionOf } from '../../broker/message/plain-message.ts'
 import { DigestType, Encoding } from '../../rpc/generated/apache-enums.ts'
 import { WIRE_BYTES, WIRE_VARINT, WireReader } from '../../base/wire.ts'
 import { varintBytes, WireWriter, writeMillis } from '../../base/wire-writer.ts'
@@ -71,7 +74,17 @@ export function deliverMessage(delivery: Delivery): Uint8Array {
   const messageId = writeSystemProperties(raw, header, delivery)
   const topic =
     delivery.deadLetterTopic === null ? null : deadLetter(raw, messageId, delivery.deadLetterTopic)
-  return join(raw, topic)
+  return join(raw, topic, header.isClassic === true ? classicAddition(stored) : null)
+}
+
+const NOTHING = new Uint8Array(0)
+
+/** The user property that marks a classic body that is still compressed, as a field of `Message`. */
+function classicAddition(stored: Uint8Array): Uint8Array {
+  const compression = classicCompressionOf(stored)
+  if (compression === undefined) return NOTHING
+  const entry = nested.clear().text(1, ENCODED_BODY_PROPERTY).text(2, compression).view()
+  return new WireWriter(64).bytes(2, entry).view()
 }
 
 /** The bytes of the `Message` alone, for a telemetry command. Throws as `deliverMessage`. */
@@ -136,13 +149,15 @@ function topicOf(raw: Uint8Array): string {
   return ''
 }
 
-/** `message = 2 {` the raw fields, field 3 from `system`, and field 1 from `topic` if given `}`. */
-function join(raw: Uint8Array, topic: Uint8Array | null): Uint8Array {
+/** `message = 2 {` the raw fields, field 3 from `system`, and field 1 from `topic` if given `}`. `classic`, if given, replaces the classic part. */
+function join(raw: Uint8Array, topic: Uint8Array | null, classic: Uint8Array | null): Uint8Array {
   const kept: number[] = []
-  let keptBytes = 0
+  let keptBytes = classic?.byteLength ?? 0
   const reader = new WireReader(raw)
   while (reader.next()) {
     if (reader.field === 3 || (reader.field === 1 && topic !== null)) continue
+    if (classic !== null && (reader.field === CLASSIC_PART_FIELD || reader.field === RESERVED_PROPERTY_FIELD))
+      continue
     keptBytes += reader.valueEnd - reader.fieldStart
     // Neighbours become one range.
     if (kept[kept.length - 1] === reader.fieldStart) kept[kept.length - 1] = reader.valueEnd
@@ -156,6 +171,7 @@ function join(raw: Uint8Array, topic: Uint8Array | null): Uint8Array {
   if (topic !== null) at = write(item, writeTag(item, at, 1, topic.byteLength), topic)
   at = write(item, writeTag(item, at, 3, properties.byteLength), properties)
   for (let i = 0; i < kept.length; i += 2) at = write(item, at, raw.subarray(kept[i], kept[i + 1]))
+  if (classic !== null) write(item, at, classic)
   return item
 }
 

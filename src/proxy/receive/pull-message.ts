@@ -13,6 +13,7 @@ import type { LeaderPart } from '../leader-context.ts'
 import { checkGroup } from '../names.ts'
 import { checkOffset, checkQueue } from './offset-calls.ts'
 import { NO_NEW_MESSAGE } from './receive-message.ts'
+import { hasCompressedBody, withPlainBodies } from './plain-bodies.ts'
 import { OK } from '../status.ts'
 import { statusReply } from '../status-reply.ts'
 
@@ -29,7 +30,11 @@ export const pullMessage: LeaderPart = async (context, head, request, signal) =>
   const pollUntilMono = clock.mono() + head.remainingMs
   const memory = budget?.replyMemory(signal)
   const pulling = offsets.pull({ ...wish, pollUntilMono, signal, memory })
-  const { messages, nextOffset } = await pulling.finally(() => memory?.release())
+  const pulled = await pulling.finally(() => memory?.release())
+  const messages = hasCompressedBody(pulled.messages)
+    ? await withPlainBodies(pulled.messages)
+    : pulled.messages
+  const nextOffset = pulled.messages[messages.length]?.offset ?? pulled.nextOffset
   const next = pullResponses.encode({ nextOffset })
   if (messages.length === 0) return [statusReply(NO_NEW_MESSAGE), next]
   return [OK_ITEM, ...messages.map((message) => itemOf(message, storeHost)), next]

@@ -12,6 +12,7 @@ import { filterOf } from './filter-expression.ts'
 import { requireGroup, wouldCreateGroup } from '../access/confinement.ts'
 import type { LeaderContext, LeaderPart } from '../leader-context.ts'
 import { checkGroup, checkTopic } from '../names.ts'
+import { hasCompressedBody, withPlainBodies } from './plain-bodies.ts'
 import { refuse } from '../refusal.ts'
 import { OK, type ClientStatus } from '../status.ts'
 import { deliveryTimestampItem, statusReply } from '../status-reply.ts'
@@ -51,6 +52,12 @@ export const receiveMessage: LeaderPart = async (context, head, request, signal)
   } finally {
     // The transport charges the reply before the event loop turns.
     memory?.release()
+  }
+  if (hasCompressedBody(messages)) {
+    const fitting = await withPlainBodies(messages)
+    const surplus = messages.slice(fitting.length).map(({ receipt }) => receipt)
+    if (surplus.length > 0) await operations.release(surplus)
+    messages = fitting
   }
   if (signal.aborted && messages.length > 0) {
     await operations.release(messages.map(({ receipt }) => receipt))

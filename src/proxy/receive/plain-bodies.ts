@@ -1,0 +1,30 @@
+/** Decompresses the bodies of classic producers for a gRPC consumer, within the size of one reply. */
+import { endsReply, fitsReply } from '../../broker/consume/reply-size.ts'
+import { classicCompressionOf, plainMessage } from '../../broker/message/plain-message.ts'
+
+interface WithStored {
+  readonly stored: Uint8Array
+}
+
+/** Whether `withPlainBodies` has anything to do. */
+export function hasCompressedBody(messages: readonly WithStored[]): boolean {
+  return messages.some(({ stored }) => classicCompressionOf(stored) !== undefined)
+}
+
+/** The first messages, at least one, that still fit a reply once decompressed. The caller gives the others back. */
+export async function withPlainBodies<Message extends WithStored>(
+  messages: readonly Message[],
+): Promise<Message[]> {
+  // Copies: the log's memory may be reused while a library loads.
+  const copies = messages.map((message) => ({ ...message, stored: new Uint8Array(message.stored) }))
+  const fitting: Message[] = []
+  let replyBytes = 0
+  for (const message of copies) {
+    const stored = await plainMessage(message.stored)
+    if (!fitsReply(replyBytes, stored.length)) break
+    fitting.push({ ...message, stored })
+    replyBytes += stored.length
+    if (endsReply(stored.length)) break
+  }
+  return fitting
+}

@@ -1,0 +1,205 @@
+import { randomBytes } from 'node:crypto'
+import { expect, test } from 'vitest'
+import { BrokerError } from '../../../src/base/errors.ts'
+import { encodeTransactionId, TOPIC_TYPE_MIXED } from '../../../src/broker/machine/index.ts'
+import { parseToken } from '../../../src/broker/classic/message-token.ts'
+import { messageIdOf } from '../../../src/broker/queue/stored-field.ts'
+import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
+import type { Command, EntryCall, Handler, Reply, Request } from '../../../src/remoting/api.ts'
+import { commandOf } from '../../../src/remoting/codec/command.ts'
+import { addressBytes } from '../../../src/remoting/message/address.ts'
+import { producerHandlers } from '../../../src/remoting/producer/handlers.ts'
+import type { ProducerOptions } from '../../../src/remoting/producer/options.ts'
+import { sendRefusal } from '../../../src/remoting/producer/send.ts'
+import { classicCheckRelay } from '../../../src/remoting/producer/transactions.ts'
+import { SimBroker } from '../../support/sim-broker.ts'
+import { batchBody, decodeRecord, type Properties, propertiesText } from '../message/classic-messages.ts'
+
+type LinkHandler = Parameters<ProducerOptions['links']['answer']>[1]
+
+const signal = new AbortController().signal
+
+/** One broker group on a simulated broker. `links` connects the groups of a test. */
+class Group {
+  readonly pushed: Command[] = []
+  readonly clientIds = new Set<string>()
+  readonly sim: SimBroker
+  readonly options: ProducerOptions
+  readonly #handlers: Handler[]
+
+  constructor(
+    sim: SimBroker,
+    brokerName: string,
+    links: Map<string, LinkHandler>,
+    autoCreateTopics: boolean,
+  ) {
+    this.sim = sim
+    this.options = {
+      broker: sim.broker,
+      clients: {
+        noteSend: () => undefined,
+        send: async (_query, request) => this.pushed.push(commandOf(request)) > 0,
+        request: async ({ clientId = '' }, request) => {
+          if (!this.clientIds.has(clientId)) throw new BrokerError('CLIENT_NOT_FOUND', clientId)
+          this.pushed.push(commandOf(request))
+          return commandOf({ code: 0 })
+        },
+      },
+      links: {
+        directory: { groups: links } as unknown as ProducerOptions['links']['directory'],
+        isAvailable: () => true,
+        answer: (_kind, handler) => links.set(brokerName, handler),
+        call: async (group, _kind, request) =>
+          Buffer.concat((await links.get(group)?.(brokerName, Buffer.concat(request), signal)) ?? []),
+      },
+      clock: { wall: () => 1000 },
+      cluster: 'east',
+      brokerName,
+      storeAddress: () => addressBytes('192.0.2.1', 10_911),
+      autoCreateTopics,
+      delayLevelsMs: [1000, 5000],
+      delayMsMax: 3600_000,
+      checkAfterMs: 6000,
+    }
+    this.#handlers = producerHandlers(this.options)
+  }
+
+  static async start(name = 'a', links = new Map<string, LinkHandler>(), autoCreate = true): Promise<Group> {
+    return new Group(await SimBroker.start({}), name, links, autoCreate)
+  }
+
+  async handle(request: Request, isConfined = false): Promise<Reply> {
+    const run = async (call: EntryCall, at: string, command: Command): Promise<Reply> => {
+      const ofCode = this.#handlers.filter(({ code }) => code === command.code)
+      const handler = ofCode.find((one) => one.at === at) ?? ofCode[0]
+      if (handler === undefined || handler.at === 'member') throw new Error('no handler')
+      return handler.handle(call, command)
+    }
+    const call = {
+      peer: { host: '10.1.2.3', port: 40_000 },
+      requestKey: randomBytes(16),
+      isConfined,
+      require: () => undefined,
+      toLeader: (forwarded: Request) => run(call, 'leader', commandOf(forwarded)),
+    } as unknown as EntryCall
+    return run(call, 'entry', commandOf(request))
+  }
+
+  async ask(request: Request, isConfined = false): Promise<Command> {
+    return commandOf(await this.sim.finish(this.handle(request, isConfined)))
+  }
+
+  /** The ids of the messages in a queue. */
+  async ids(topic = 'orders', queueId = 2): Promise<(string | undefined)[]> {
+    const pull = { group: 'reader', isDetached: true, topic, queueId, offset: 0, messagesMax: 32 }
+    const pulling = this.sim.broker.classic.pull({ ...pull, filter: ALL_MESSAGES, pollUntilMono: 0, signal })
+    return (await this.sim.finish(pulling)).messages.map(({ stored }) => messageIdOf(stored))
+  }
+}
+
+function send(properties: Properties, fields: Request['fields'] = {}, code = 310): Request {
+  const header = { a: 'shop', b: 'orders', c: 'TBW102', d: 4, e: 2, f: 0, g: 5, h: 0 }
+  return { code, fields: { ...header, i: propertiesText(properties), ...fields }, body: Buffer.from('body') }
+}
+
+function tokenOf({ fields }: Command): bigint {
+  return BigInt(`0x${fields['msgId']?.slice(16)}`)
+}
+
+test('pipelined sends create their topic once, keep their order, and store a repeated UNIQ_KEY twice', async () => {
+  const group = await Group.start()
+  const sends = ['A', 'B', 'A'].map((UNIQ_KEY) => group.handle(send({ UNIQ_KEY })))
+  const replies = await group.sim.finish(Promise.all(sends))
+  expect(replies.map(({ fields }) => fields?.['queueOffset'])).toEqual([0, 1, 2])
+  expect(await group.ids()).toEqual(['A', 'B', 'A'])
+  const topic = group.sim.broker.machine.topic('orders')
+  expect([topic?.messageType, topic?.queues.length]).toEqual([TOPIC_TYPE_MIXED, 4])
+})
+
+test('only the trace topic is created without auto-creation, and none for a confined caller', async () => {
+  const group = await Group.start('a', new Map(), false)
+  await expect(group.ask(send({}))).rejects.toMatchObject({ code: 'TOPIC_NOT_FOUND' })
+  expect((await group.ask(send({}, { b: 'RMQ_SYS_TRACE_TOPIC', e: 0 }))).code).toBe(0)
+  expect((await group.ask(send({}, { b: 'SCHEDULE_TOPIC_XXXX' }))).code).toBe(13)
+  await expect((await Group.start()).ask(send({}), true)).rejects.toMatchObject({ code: 'TOPIC_NOT_FOUND' })
+})
+
+test('a batch and a send with long field names go to the chosen queue', async () => {
+  const group = await Group.start()
+  const items = ['A', 'B'].map((UNIQ_KEY) => ({ flag: 0, body: Buffer.from('x'), properties: { UNIQ_KEY } }))
+  const batch = await group.ask({ ...send({}, {}, 320), body: batchBody(items) })
+  expect(batch.fields['msgId']).toMatch(/^C000020100002A9F[0-9A-F]{16},C000020100002A9F[0-9A-F]{16}$/)
+  const fields = { producerGroup: 'go', topic: 'orders', queueId: 2, properties: 'UNIQ_KEY\u0001C' }
+  await group.ask({ code: 10, fields, body: Buffer.from('x') })
+  expect(await group.ids()).toEqual(['A', 'B', 'C'])
+})
+
+test('a delayed message arrives in its queue when it is due, unless it was recalled', async () => {
+  const group = await Group.start()
+  await group.ask(send({ UNIQ_KEY: 'A', DELAY: '2' }))
+  const { recallHandle = '' } = (await group.ask(send({ UNIQ_KEY: 'B', TIMER_DELAY_SEC: '5' }))).fields
+  expect(Buffer.from(recallHandle, 'base64url').toString()).toMatch(/^v1 orders a \d+ \S+$/)
+  expect((await group.ask({ code: 370, fields: { topic: 'orders', recallHandle } })).fields).toEqual({
+    msgId: 'B',
+  })
+  expect(await group.ids()).toEqual([])
+  await group.sim.run(6000, 100)
+  expect(await group.ids()).toEqual(['A'])
+})
+
+test('a transaction is checked with, and ended by, its own producer group only', async () => {
+  const group = await Group.start()
+  const half = (UNIQ_KEY: string): Request => send({ UNIQ_KEY, TRAN_MSG: 'true', PGROUP: 'shop' }, { f: 4 })
+  const [kept, dropped] = [tokenOf(await group.ask(half('A'))), tokenOf(await group.ask(half('B')))]
+  const end = (commitLogOffset: bigint, commitOrRollback: number, producerGroup = 'shop'): Promise<Command> =>
+    group.ask({ code: 37, fields: { producerGroup, commitLogOffset, commitOrRollback } })
+  await expect(end(kept, 8, 'other')).rejects.toMatchObject({ code: 'INVALID_TRANSACTION_ID' })
+
+  const { classic, machine } = group.sim.broker
+  const [parsed, topic, found] = [
+    parseToken(kept),
+    machine.topic('orders'),
+    await group.sim.finish(classic.message(kept)),
+  ]
+  if (parsed?.kind !== 'half' || topic === undefined || found === undefined)
+    throw new Error('no half message')
+  const id = encodeTransactionId({ topicId: topic.id, transaction: parsed.transaction as never })
+  const relay = classicCheckRelay(group.options, { check: async () => false })
+  expect(await relay.check('orders', id, found.stored)).toBe(true)
+  expect(group.pushed).toMatchObject([{ code: 39, fields: { commitLogOffset: String(kept), msgId: 'A' } }])
+  expect(group.pushed.map(({ body }) => decodeRecord(body).properties['PGROUP'])).toEqual(['shop'])
+
+  await end(kept, 0)
+  await end(dropped, 12)
+  expect(await group.ids()).toEqual([])
+  await end(kept, 8)
+  expect(await group.ids()).toEqual(['A'])
+})
+
+test('a send to a retry topic is retried, or is a dead letter above its maximum', async () => {
+  const group = await Group.start()
+  const retry = (UNIQ_KEY: string, j: number): Request =>
+    send({ UNIQ_KEY, RETRY_TOPIC: 'orders', DELAY: '1' }, { b: '%RETRY%billing', e: 0, j, l: 2 })
+  await group.ask(retry('A', 2))
+  await group.ask(retry('B', 3))
+  await group.sim.run(2000, 100)
+  expect([await group.ids('%RETRY%billing', 0), await group.ids('%DLQ%billing', 0)]).toEqual([['A'], ['B']])
+})
+
+test('a reply reaches a requester that is connected to another broker group', async () => {
+  const links = new Map<string, LinkHandler>()
+  const [a, b] = [await Group.start('a', links), await Group.start('b', links)]
+  const reply = send({ REPLY_TO_CLIENT: 'client@1' }, { b: 'east_REPLY_TOPIC', e: 0 }, 325)
+  expect(await a.ask(reply)).toMatchObject({ code: 1, remark: 'the requester client@1 is not connected' })
+  b.clientIds.add('client@1')
+  expect((await a.ask(reply)).code).toBe(0)
+  const fields = { topic: 'east_REPLY_TOPIC', bornHost: '10.1.2.3:40000', storeHost: '192.0.2.1:10911' }
+  expect(b.pushed).toMatchObject([{ code: 326, fields, body: Buffer.from('body') }])
+})
+
+test.each(['BUSY', 'NO_LEADER', 'TIMEOUT', 'DISK_FULL', 'WRONG_BROKER_GROUP', 'NOT_IMPLEMENTED'] as const)(
+  'after %s every client tries another broker group',
+  (code) => {
+    expect(sendRefusal(new BrokerError(code, 'why'))).toEqual({ code: 14, remark: 'why' })
+  },
+)
