@@ -22,7 +22,7 @@ import type { ProducerOptions } from './options.ts'
 import { fieldNames, sendHeaderOf } from './send-header.ts'
 
 /** The kind of `GroupLinks.call`. */
-const PUSH_REPLY_CALL = 56
+const PUSH_REPLY_CALL = 44
 /** A responder waits 3 s by default. */
 const PUSH_MS = 2_000
 const REPLY_SUFFIX = '_REPLY_TOPIC'
