@@ -27,6 +27,7 @@ import type {
   TraceMessageResponse,
 } from '../rpc/generated/query-types.ts'
 import { parseFilter } from '../broker/filter/parse-filter.ts'
+import { plainMessage } from '../broker/message/plain-message.ts'
 import { storedMessage } from './message-details.ts'
 
 /** A query waits so long for the leader, for this member and for its index; and so long a scan of the log takes. */
@@ -223,8 +224,11 @@ async function answer(
   const shown: Draft<StoredMessage>[] = []
   let bytes = 0
   for await (const one of found) {
-    bytes += one.stored.byteLength
-    shown.push(storedMessage(one, withBody && (shown.length === 0 || bytes <= QUERY_BYTES_MAX)))
+    const stored = withBody && bytes <= QUERY_BYTES_MAX ? await plainMessage(one.stored) : one.stored
+    bytes += stored.byteLength
+    shown.push(
+      storedMessage({ ...one, stored }, withBody && (shown.length === 0 || bytes <= QUERY_BYTES_MAX)),
+    )
   }
   return { messages: shown, next: [] }
 }

@@ -5,6 +5,7 @@
 import { utf8, utf8Text } from '../../../base/bytes.ts'
 import { WIRE_BYTES, WIRE_VARINT, WireError, WireReader } from '../../../base/wire.ts'
 import { readStoredHeader } from '../../machine/queue/stored-message.ts'
+import { RESERVED_PROPERTY_FIELD } from '../../message/classic-part.ts'
 
 // Fields of `Message` and of a map entry.
 const USER_PROPERTIES = 2
@@ -53,7 +54,7 @@ export class MessageProperties {
     if (header === undefined) return undefined
     const start = header.headerBytes
     try {
-      this.#readUser(stored, start, start + header.rawLength)
+      this.#readUser(stored, start, start + header.rawLength, header.isClassic === true)
       const system = start + header.systemStart
       if (this.#system.size > 0) this.#readSystem(stored, system, system + header.systemLength)
     } catch (error) {
@@ -63,11 +64,13 @@ export class MessageProperties {
     return this.#texts
   }
 
-  #readUser(bytes: Uint8Array, start: number, end: number): void {
+  #readUser(bytes: Uint8Array, start: number, end: number, isClassic: boolean): void {
     const outer = new WireReader(bytes, start, end)
     const entry = new WireReader(bytes)
     while (outer.next()) {
-      if (outer.field !== USER_PROPERTIES || outer.wireType !== WIRE_BYTES) continue
+      const isProperty =
+        outer.field === USER_PROPERTIES || (isClassic && outer.field === RESERVED_PROPERTY_FIELD)
+      if (!isProperty || outer.wireType !== WIRE_BYTES) continue
       let slot = -1
       let valueStart = 0
       let valueEnd = 0

@@ -4,7 +4,7 @@
  *
  *   0  u8   version: 1, or 2 for a type whose header has two more fields
  *   1  u8   message type (apache.rocketmq.v2: 1 NORMAL)
- *   2  u16  flags: 1 it has a time to live (a user property, `time-to-live.ts`)
+ *   2  u16  flags: 1 it has a time to live (a user property, `time-to-live.ts`); 2 it has a classic part (`classic-part.ts`)
  *   4  u32  identity A  \ two independent hashes of client id, topic and message id:
  *   8  u32  identity B  / a repeat has both equal, and size and CRC of the body too
  *  12  u32  body CRC-32
@@ -25,6 +25,7 @@ import { assert } from '../../../base/assert.ts'
 
 export const STORED_HEADER_BYTES = 48
 const FLAG_TIME_TO_LIVE = 1
+const FLAG_CLASSIC = 2
 export const STORED_VERSION = 1
 /** The header of messages that are not NORMAL. */
 export const TYPED_HEADER_BYTES = 64
@@ -53,6 +54,8 @@ export interface NewStoredHeader {
   readonly storedAtMs: number
   /** Left out: it has none. */
   readonly hasTimeToLive?: boolean
+  /** Sent through the Remoting protocol. Absent means false. */
+  readonly isClassic?: boolean
   readonly value?: number
   readonly hash?: bigint
 }
@@ -74,7 +77,8 @@ export function writeStoredHeader(into: Uint8Array, header: NewStoredHeader): vo
   const view = viewOf(into)
   view.setUint8(0, typed ? TYPED_VERSION : STORED_VERSION)
   view.setUint8(1, header.messageType)
-  view.setUint16(2, header.hasTimeToLive === true ? FLAG_TIME_TO_LIVE : 0)
+  const timeToLive = header.hasTimeToLive === true ? FLAG_TIME_TO_LIVE : 0
+  view.setUint16(2, timeToLive | (header.isClassic === true ? FLAG_CLASSIC : 0))
   view.setUint32(4, header.identityA)
   view.setUint32(8, header.identityB)
   view.setUint32(12, header.bodyCrc)
@@ -114,6 +118,7 @@ export function readStoredHeader(bytes: Uint8Array, at = 0): StoredHeader | unde
     bodyLength: uint32At(bytes, at + 36),
     storedAtMs: uint64At(bytes, at + 40),
     hasTimeToLive: ((bytes[at + 3] as number) & FLAG_TIME_TO_LIVE) !== 0,
+    isClassic: ((bytes[at + 3] as number) & FLAG_CLASSIC) !== 0,
     headerBytes,
     value: typed ? uint64At(bytes, at + 48) : 0,
     hash: typed ? viewOf(bytes).getBigUint64(at + 56) : 0n,
