@@ -53,7 +53,8 @@ export function startRead(
   return track(child)
 }
 
-function track(child: ChildProcess): ChildProcess {
+/** Has the process killed when the bench ends. */
+export function track(child: ChildProcess): ChildProcess {
   alive.add(child)
   child.once('exit', () => alive.delete(child))
   return child

@@ -26,6 +26,14 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
   ],
   ['regression', 'one group against an earlier build (--baseline DIR [--commit REF] --seconds 3 --rounds 7)'],
   ['groups', 'CPU of a send through another broker group against a follower (--seconds 3 --rounds 7)'],
+  [
+    'classic',
+    'a Java send load against Apache RocketMQ (--jars DIR --send async|sync --apache dledger,sync-flush|none --profile FILE)',
+  ],
+  [
+    'classic-failover',
+    'failed sends and pauses of Java clients (--jars DIR --subjects default,alias,stable,apache --faults transfer,restart,kill)',
+  ],
   ['capacity', 'CPU, disk and network per message, by body size (--seconds 3 --rounds 3)'],
   ['queues', 'the same load over 8 and over 10,048 queues (--seconds 5 --rounds 3)'],
   ['parked', 'CPU of 5,000 receivers that wait in an idle group (--seconds 40)'],
@@ -58,7 +66,7 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
 const [name = '', ...args] = process.argv.slice(2)
 if (!BENCHES.some(([known]) => known === name) || !existsSync(benchProgram(name))) {
   console.error('npm run bench -- NAME [--seconds N] [--rounds N] [--warm N] [--folder PATH]')
-  for (const [known, what] of BENCHES) console.error(`  ${known.padEnd(12)}${what}`)
+  for (const [known, what] of BENCHES) console.error(`  ${known.padEnd(18)}${what}`)
   process.exit(2)
 }
 const { status } = spawnSync(process.execPath, [benchProgram(name), ...args], { stdio: 'inherit' })

@@ -57,7 +57,8 @@ export async function withOptions(
   else console.log(`data and logs: ${folder}`)
 }
 
-function positive(name: string, text: string): number {
+/** The value of `--name` as a number. Throws unless it is above 0. */
+export function positive(name: string, text: string): number {
   const value = Number(text)
   if (!(value > 0)) throw new Error(`--${name} is a number above 0, not ${text}`)
   return value

@@ -1,0 +1,108 @@
+/**
+ * What stock Java clients see when the leader is transferred, restarted or killed. Clients refresh their routes every
+ * 30 s, so the result depends on when a fault falls in that period. Each fault begins shortly after a refresh, which is
+ * close to the worst case.
+ */
+import { join } from 'node:path'
+import { parseArgs } from 'node:util'
+import { killHard, sleep } from './children.ts'
+import { startApache } from './classic/apache.ts'
+import { startDledger } from './classic/dledger.ts'
+import { SMALL_JVM, startJava } from './classic/java.ts'
+import { chosen, COMMON_OPTIONS, withJava } from './classic/options.ts'
+import { eventually, type Subject, terminate } from './classic/subject.ts'
+import { CLIENTS, Tally } from './classic/tally.ts'
+import { positive } from './options.ts'
+import { printTable, short } from './report.ts'
+
+const SUBJECTS = ['default', 'alias', 'stable', 'apache'] as const
+const FAULTS = ['transfer', 'restart', 'kill'] as const
+const REFRESH_MS = 30_000
+const AFTER_REFRESH_MS = 2_000
+/** Sends go on for one refresh period and this much more. */
+const MARGIN_MS = 10_000
+const DRAIN_MS_MAX = 90_000
+const POLL_MS = 250
+
+type Fault = (typeof FAULTS)[number]
+
+const { values } = parseArgs({
+  options: {
+    ...COMMON_OPTIONS,
+    subjects: { type: 'string', default: SUBJECTS.join(',') },
+    faults: { type: 'string', default: FAULTS.join(',') },
+    rate: { type: 'string', default: '50' },
+  },
+})
+const subjects = chosen('subjects', values.subjects, SUBJECTS)
+const faults = chosen('faults', values.faults, FAULTS)
+const rate = Math.ceil(positive('rate', values.rate))
+
+await withJava(values, ['Probe', 'Transfer'], async (classPath, root) => {
+  // The load is light and a run mostly waits, so the subjects run at the same time.
+  const rows = await Promise.all(
+    subjects.map(async (name) => {
+      const folder = join(root, name)
+      const subject = await (name === 'apache'
+        ? startApache('dledger', { classPath, folder, jvm: SMALL_JVM })
+        : startDledger(name, folder))
+      const own = await runFaults(subject, classPath, folder)
+      await subject.close()
+      return own
+    }),
+  )
+  console.log(`${rate} plain and ${rate} selector sends a second; pauses are the longest, in seconds`)
+  const pauses = CLIENTS.map((client) => `${client} pause`)
+  printTable(['subject', 'fault', 'plain failed', 'selector failed', ...pauses, 'missing'], rows.flat())
+})
+
+/** One set of clients lives through all faults. Returns a table row for each. */
+async function runFaults(subject: Subject, classPath: string, folder: string): Promise<string[][]> {
+  const topic = 'failover'
+  await subject.createTopic(topic)
+  const tally = new Tally()
+  let startedMs = 0
+  const args = [...SMALL_JVM, 'Probe', subject.nameServer, topic, String(rate)]
+  const probe = startJava(classPath, join(folder, 'clients'), args, (line) => {
+    if (line === 'started') startedMs = performance.now()
+    else tally.add(line, performance.now())
+  })
+  await eventually(async () => {
+    if (CLIENTS.some((client) => tally.succeeded(client) < 2 * rate)) {
+      throw new Error(`${subject.name}: the clients made no progress: see ${folder}. ${tally.firstError}`)
+    }
+  })
+  const rows: string[][] = []
+  for (const [n, fault] of faults.entries()) {
+    const node = await subject.leader()
+    await sleep(REFRESH_MS - ((performance.now() - startedMs - AFTER_REFRESH_MS) % REFRESH_MS))
+    tally.reset(performance.now())
+    await Promise.all([inject(subject, fault, node), sleep(REFRESH_MS + MARGIN_MS)])
+    const missing = await drain(tally)
+    const pauses = CLIENTS.map((client) => short(tally.pauseMsMax(client, performance.now()) / 1000))
+    const failed = [tally.failed('plain'), tally.failed('selector')].map(String)
+    rows.push([subject.name, fault, ...failed, ...pauses, String(missing)])
+    console.log(`${rows.at(-1)?.join(' | ')}\n  ${tally.firstError.slice(0, 200) || 'no error'}`)
+    if (fault === 'kill' && n + 1 < faults.length) subject.restart(node)
+  }
+  await killHard(probe)
+  return rows
+}
+
+async function inject(subject: Subject, fault: Fault, node: number): Promise<void> {
+  const child = subject.processes()[node]
+  if (child === undefined) throw new Error(`${subject.name} has no node ${node}`)
+  if (fault === 'transfer') return subject.transferLeadership()
+  if (fault === 'kill') return killHard(child)
+  await terminate(child)
+  subject.restart(node)
+  await subject.leader()
+}
+
+/** Waits until both consumers have what was acknowledged so far. Returns how many messages they still lack. */
+async function drain(tally: Tally): Promise<number> {
+  const acknowledged = tally.acknowledged()
+  const end = performance.now() + DRAIN_MS_MAX
+  while (tally.missing(acknowledged) > 0 && performance.now() < end) await sleep(POLL_MS)
+  return tally.missing(acknowledged)
+}

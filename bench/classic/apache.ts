@@ -1,0 +1,94 @@
+/** Apache RocketMQ on loopback: a name server with a DLedger group of three, or with one broker that syncs each send. */
+import type { ChildProcess } from 'node:child_process'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { killHard } from '../children.ts'
+import { runTool, SMALL_JVM, startJava } from './java.ts'
+import { serverPort, serverPorts } from './ports.ts'
+import { createTopicAt, eventually, registeredBrokers, type Subject } from './subject.ts'
+
+const GROUP = 'broker-a'
+/** The store maps and unmaps its files through JDK internals. */
+const OPENS = ['java.nio', 'java.lang', 'sun.nio.ch', 'jdk.internal.ref'].map(
+  (name) => `--add-opens=java.base/${name}=ALL-UNNAMED`,
+)
+
+/** `jvm`: the options of each broker's JVM. */
+export interface ApacheSetting {
+  readonly classPath: string
+  readonly folder: string
+  readonly jvm: readonly string[]
+}
+
+type Properties = Readonly<Record<string, string | number | boolean>>
+
+/** Starts the servers, and waits until all brokers are registered. */
+export async function startApache(mode: 'dledger' | 'sync-flush', setting: ApacheSetting): Promise<Subject> {
+  const { classPath, folder, jvm } = setting
+  const namePort = await serverPort()
+  const nameServer = `127.0.0.1:${namePort}`
+  const ports = await serverPorts(mode === 'dledger' ? 3 : 1)
+  const addresses = ports.map((port) => `127.0.0.1:${port}`)
+  const peers = (await serverPorts(ports.length)).map((port, node) => `n${node}-127.0.0.1:${port}`).join(';')
+  const storeOf = (node: number): string => join(folder, `broker-${node}`, 'store')
+
+  const launch = (name: string, options: readonly string[], main: string, keys: Properties): ChildProcess => {
+    const file = join(folder, `${name}.conf`)
+    const lines = Object.entries({ bindAddress: '127.0.0.1', ...keys }).map(
+      ([key, value]) => `${key}=${value}\n`,
+    )
+    mkdirSync(folder, { recursive: true })
+    writeFileSync(file, lines.join(''))
+    return startJava(classPath, join(folder, name), [...options, ...OPENS, main, '-c', file])
+  }
+  const startBroker = (node: number): ChildProcess =>
+    launch(`broker-${node}`, jvm, 'org.apache.rocketmq.broker.BrokerStartup', {
+      brokerName: GROUP,
+      brokerIP1: '127.0.0.1',
+      listenPort: ports[node] ?? 0,
+      haListenPort: (ports[node] ?? 0) + 1,
+      namesrvAddr: nameServer,
+      storePathRootDir: storeOf(node),
+      storePathCommitLog: join(storeOf(node), 'commitlog'),
+      // As in the DLedger configuration that Apache ships. The default is at most 4.
+      sendMessageThreadPoolNums: 16,
+      ...(mode === 'dledger'
+        ? { enableDLegerCommitLog: true, dLegerGroup: GROUP, dLegerPeers: peers, dLegerSelfId: `n${node}` }
+        : { flushDiskType: 'SYNC_FLUSH' }),
+    })
+  const names = launch('namesrv', SMALL_JVM, 'org.apache.rocketmq.namesrv.NamesrvStartup', {
+    listenPort: namePort,
+  })
+  await eventually(() => registeredBrokers(nameServer))
+  const brokers = ports.map((_, node) => startBroker(node))
+
+  const leader = (): Promise<number> =>
+    eventually(async () => {
+      const registered = await registeredBrokers(nameServer)
+      const node = addresses.indexOf(registered.get(0) ?? '')
+      if (node >= 0 && new Set(registered.values()).size === addresses.length) return node
+      throw new Error(`not all Apache brokers have registered: see the logs in ${folder}`)
+    })
+  await leader()
+  return {
+    name: mode === 'dledger' ? 'Apache DLedger, 3 nodes' : 'Apache, 1 broker, SYNC_FLUSH',
+    nameServer,
+    processes: () => brokers,
+    leader,
+    createTopic: async (topic) =>
+      createTopicAt(addresses[await leader()] ?? '', addresses, nameServer, topic),
+    async transferLeadership(): Promise<void> {
+      const from = await leader()
+      const state = readFileSync(join(storeOf(from), `dledger-n${from}`, 'currterm'), 'utf8')
+      const term = /currTerm=(\d+)/.exec(state)?.[1] ?? ''
+      const args = [GROUP, peers, `n${from}`, `n${(from + 1) % ports.length}`, term]
+      await runTool('java', [...SMALL_JVM, `-Duser.home=${folder}`, '-cp', classPath, 'Transfer', ...args])
+    },
+    restart(node): void {
+      brokers[node] = startBroker(node)
+    },
+    async close(): Promise<void> {
+      await Promise.all([names, ...brokers].map(killHard))
+    },
+  }
+}

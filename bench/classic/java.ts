@@ -1,0 +1,84 @@
+/** Apache RocketMQ's jars, and the Java programs of benchmarks and chaos runs that are compiled against them. */
+import { type ChildProcess, execFile, spawn } from 'node:child_process'
+import { closeSync, existsSync, mkdirSync, openSync, readdirSync, renameSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { createInterface } from 'node:readline'
+import { promisify } from 'node:util'
+import { projectFolder, track } from '../children.ts'
+
+/** Options for a JVM under light load, which should use little CPU time and memory. */
+export const SMALL_JVM: readonly string[] = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xmx512m']
+
+/** Where the benchmarks' Java sources and the Maven project are. */
+export const JAVA_SOURCES: string = join(projectFolder(), 'bench', 'classic', 'java')
+
+/** Returns `given` after checking it. If it is empty, returns a directory that Maven fills on first use. */
+export async function apacheJars(given: string): Promise<string> {
+  if (given !== '') {
+    if (!existsSync(given) || !readdirSync(given).some((name) => name.startsWith('rocketmq-client-'))) {
+      throw new Error(
+        `${given} is not a directory with Apache RocketMQ's jars: it has no rocketmq-client jar`,
+      )
+    }
+    return resolve(given)
+  }
+  const directory = join(projectFolder(), '.apache', 'lib')
+  if (existsSync(directory)) return directory
+  console.log(`fetching Apache RocketMQ with Maven into ${directory}`)
+  const partial = `${directory}-${process.pid}`
+  const goal = ['dependency:copy-dependencies', '-DincludeScope=runtime', `-DoutputDirectory=${partial}`]
+  await runTool('mvn', ['-q', '-B', '-ntp', '-f', join(JAVA_SOURCES, 'pom.xml'), ...goal])
+  if (!existsSync(directory)) renameSync(partial, directory)
+  return directory
+}
+
+/** Compiles `sources` into `folder`, and returns the class path that runs them. */
+export async function compileJava(jars: string, sources: readonly string[], folder: string): Promise<string> {
+  const classes = join(folder, 'classes')
+  mkdirSync(classes, { recursive: true })
+  const classPath = `${classes}:${join(jars, '*')}`
+  await runTool('javac', [
+    '-J-XX:TieredStopAtLevel=1',
+    '-proc:none',
+    '-cp',
+    classPath,
+    '-d',
+    classes,
+    ...sources,
+  ])
+  return classPath
+}
+
+/** Runs a program to its end. Rejects with its output if it fails, and with its name if it is not installed. */
+export async function runTool(program: string, args: readonly string[]): Promise<void> {
+  try {
+    await promisify(execFile)(program, args)
+  } catch (error) {
+    const { code, stdout = '', stderr = '' } = error as { code?: unknown; stdout?: string; stderr?: string }
+    const reason = code === 'ENOENT' ? 'is required, and is not on the PATH' : `failed:\n${stdout}${stderr}`
+    throw new Error(`${program} ${reason}`, { cause: error })
+  }
+}
+
+/**
+ * Starts a JVM with `home` as its home directory. Its error output goes to `java.log` there, and so does its standard
+ * output unless `onLine` takes it.
+ */
+export function startJava(
+  classPath: string,
+  home: string,
+  args: readonly string[],
+  onLine?: (line: string) => void,
+): ChildProcess {
+  mkdirSync(home, { recursive: true })
+  const log = openSync(join(home, 'java.log'), 'a')
+  const child = spawn('java', [`-Duser.home=${home}`, '-cp', classPath, ...args], {
+    stdio: ['pipe', onLine === undefined ? log : 'pipe', log],
+    env: { ...process.env, ROCKETMQ_HOME: home },
+  })
+  closeSync(log)
+  // A JVM that has exited is reported by whoever waits for its output.
+  child.stdin?.on('error', () => undefined)
+  if (onLine !== undefined && child.stdout !== null) createInterface(child.stdout).on('line', onLine)
+  return track(child)
+}
