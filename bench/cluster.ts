@@ -117,8 +117,8 @@ function agrees(
 export interface ClusterOptions {
   /** More keys of the members' configuration. */
   readonly config?: Readonly<Record<string, unknown>>
-  /** Keys that differ between members, by id. */
-  readonly configOf?: (id: number) => Readonly<Record<string, unknown>>
+  /** Keys that differ between members. */
+  readonly configOf?: (place: MemberPlace) => Readonly<Record<string, unknown>>
   /** The folder that holds each member's data, by id; one below the cluster's folder if not given. */
   readonly dataFolder?: (id: number) => string
   /** What Node runs for a member, by id; the program of this project if not given. */
@@ -184,7 +184,7 @@ class MemberStarter implements Starter {
     const { config, dataFolder = (id: number) => join(this.#folder, `data-${id}`) } = this.#options
     const text = memberConfig(place, all, dataFolder(place.id), {
       ...config,
-      ...this.#options.configOf?.(place.id),
+      ...this.#options.configOf?.(place),
       ...more,
     })
     writeFileSync(this.configFileOf(place.id), text)

@@ -2,6 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { stringify } from 'yaml'
+import { TOPIC_TYPE_MIXED } from '../../src/broker/machine/index.ts'
 import { adminOf } from '../admin.ts'
 import { killHard, projectFolder, startLogged } from '../children.ts'
 import { runCli } from '../cli.ts'
@@ -11,7 +12,6 @@ import { serverPort, serverPorts } from './ports.ts'
 import { eventually, registeredBrokers, routed, type Subject } from './subject.ts'
 
 const MEMBERS = 3
-const MIXED = 0
 const QUEUES = 8
 const NAMES = {
   default: 'dledger, 3 members',
@@ -46,7 +46,7 @@ export async function startDledger(
   )
   const cluster = await startMembers(places, folder, {
     config: { nameServers: [nameServer] },
-    configOf: (id) => ({
+    configOf: ({ id }) => ({
       remoting: { listen: addresses[id - 1], aliasPort: aliasPorts[id - 1], stableAddress },
     }),
     program: () => [...nodeOptions, program],
@@ -68,7 +68,7 @@ export async function startDledger(
     async createTopic(topic): Promise<void> {
       const { clientAddress } = await cluster.healthy()
       // A new group refuses a MIXED topic until it has raised its format level.
-      await eventually(() => adminOf(clientAddress).createTopic(topic, MIXED, QUEUES))
+      await eventually(() => adminOf(clientAddress).createTopic(topic, TOPIC_TYPE_MIXED, QUEUES))
       await routed(nameServer, topic)
     },
     async transferLeadership(): Promise<void> {
