@@ -7,6 +7,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { projectFolder } from '../bench/children.ts'
+import { apacheJars } from '../bench/classic/java.ts'
 import { breakAll } from './broken/broken.ts'
 import { withOlder } from './builds/build.ts'
 import { campaign } from './campaign/campaign.ts'
@@ -21,7 +22,7 @@ import { endRuns } from './many/child-run.ts'
 import type { RunPlace } from './place.ts'
 import { healNow } from './scripts.ts'
 import { generateSecurity } from './security.ts'
-import { WORKLOADS } from './workloads/all.ts'
+import { isClassic, WORKLOADS } from './workloads/all.ts'
 
 const MEMBERS = 3
 const WRONG_USAGE = 64
@@ -72,6 +73,8 @@ async function many(
 async function supervise(program: string, asked: RunOptions): Promise<void> {
   // The last release may predate the security settings, so a secure run upgrades only from a build that it is given.
   const options = program === 'run' && !asked.secure ? withOlder(asked, projectFolder()) : asked
+  // The clients' namespace cannot reach a Maven repository.
+  if (options.workloads.some(isClassic)) await apacheJars('')
   const isElsewhere = options.nodes !== ''
   const why = isElsewhere ? 'the group runs elsewhere' : noNamespaces()
   if (why !== '' && !isElsewhere)

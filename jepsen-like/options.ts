@@ -4,7 +4,7 @@ import { parseArgs } from 'node:util'
 import { BOUNDARIES } from './cluster/aging.ts'
 import { GROUP_FAULTS } from './groups/faults.ts'
 import { FAULTS } from './nemesis/faults.ts'
-import { WORKLOADS } from './workloads/all.ts'
+import { isClassic, WORKLOADS } from './workloads/all.ts'
 
 export const USAGE = `npm run jepsen -- [options]      one run: a group of three, clients, faults, a verdict
   --time 60          seconds of load and faults
@@ -12,7 +12,7 @@ export const USAGE = `npm run jepsen -- [options]      one run: a group of three
   --nemesis all      kinds of faults, with commas; none for a quiet run. With a plus between them they are
                      always at work together: kill-leader+isolate-follower
   --once             each of the kinds strikes once, soon after the other, however long that takes
-  --workload queue   workloads, with commas, each with a history of its own; all leaves out those that fill the log
+  --workload queue   workloads, with commas, each with a history of its own; all leaves out those that fill the log or need Java
   --rate 300         sends a second of each workload
   --start-near 2^31  log index, log position, term, queue offsets and ids start just below 2^31, or 2^32
   --secure           authentication, TLS on every port and namespace isolation; also for all runs of a campaign
@@ -122,7 +122,7 @@ export function commandOf(args: readonly string[]): Command | string {
         values.nemesis,
         (type === 'groups' ? GROUP_FAULTS : FAULTS).map((fault) => fault.name),
       ),
-      workloads: workloadsOf(values.workload ?? (type === 'groups' ? 'queue,fifo' : 'queue'), values.nodes),
+      workloads: workloadsOf(values.workload ?? (type === 'groups' ? 'queue,fifo' : 'queue'), values),
       rate: positive('rate', values.rate),
       rounds: positive('rounds', values.rounds),
       members: Number(values.members ?? 3),
@@ -209,20 +209,27 @@ function chosen(what: string, text: string, known: readonly string[]): string[] 
   return names
 }
 
-function workloadsOf(text: string, nodes: string): string[] {
+function workloadsOf(
+  text: string,
+  { nodes, secure }: { readonly nodes: string; readonly secure: boolean },
+): string[] {
   const filling = WORKLOADS.filter(({ fillsLog }) => fillsLog).map(({ name }) => name)
   const names = chosen(
     'workload',
     text,
     WORKLOADS.map(({ name }) => name),
   )
-  if (text === 'all') return names.filter((name) => !filling.includes(name))
+  if (text === 'all') return names.filter((name) => !filling.includes(name) && !isClassic(name))
   const [first, second] = names.filter((name) => filling.includes(name))
   if (second !== undefined)
     throw new Error(`the workloads ${first} and ${second} both fill the log: choose one`)
   if (first !== undefined && nodes !== '')
     throw new Error(`the workload ${first} reads the members' files, so it cannot run with --nodes`)
-  return names
+  const classic = names.find(isClassic)
+  if (classic === undefined) return names
+  if (nodes !== '' || secure) throw new Error(`the workload ${classic} cannot run with --nodes or --secure`)
+  // The write pause is measured on the first history. A classic client's pause depends on its route refresh.
+  return [...new Set(['queue', ...names])]
 }
 
 function boundaryOf(text: string, nodes: string): string {

@@ -44,7 +44,8 @@ async function run(at: RunPlace): Promise<RunReport> {
   const { scene } = stage
   const possible = FAULTS.filter((fault) => stage.allows(fault))
   const kinds = options.faults.flatMap((name) => kindOf(name, possible) ?? [])
-  const running = await startWorkloads(at, { addresses: scene.cluster.addresses(), log: stage.log })
+  const classic = scene.nameServer && { nameServer: scene.nameServer.address, folder }
+  const running = await startWorkloads(at, { addresses: scene.cluster.addresses(), log: stage.log, classic })
   const histories = running.map(({ history }) => history)
   // What the group was founded with stays: a power cut takes what came later.
   scene.disks?.sync()

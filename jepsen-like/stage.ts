@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { stringify } from 'yaml'
 import { projectFolder, startLogged } from '../bench/children.ts'
 import { loopbackPlaces, startMembers } from '../bench/cluster.ts'
+import { serverPort, serverPorts } from '../bench/classic/ports.ts'
 import type { ConfigKeys } from '../bench/secure-group.ts'
 import { RETENTION_HOURS_DEFAULT } from '../src/base/limits.ts'
 import { buildCommit } from './builds/build.ts'
@@ -22,11 +23,13 @@ import type { RunPlace } from './place.ts'
 import { haveNetem, remoteCluster } from './remote.ts'
 import { secureWorkloads, storedName } from './security.ts'
 import type { Judgement } from './verdict.ts'
-import { WORKLOADS } from './workloads/all.ts'
+import { isClassic, WORKLOADS } from './workloads/all.ts'
 import type { OwnLog } from './workloads/workload.ts'
 
 const MEMBERS = 3
 const NAME_SERVER_PORT = 9876
+/** The classic clients of a run refresh their routes every second. */
+const CLASSIC_DRAIN_MS = 2_000
 const MIB = 1024 * 1024
 const SEGMENT_BYTES = 64 * MIB
 const RETENTION_BYTES = 128 * MIB
@@ -68,13 +71,27 @@ export class Stage {
     const programs = new Programs(folder, options.build, older)
     const throttle = new Throttle(process.ppid)
     const disks = spaces ? new ImageDisks(join(folder, 'disks'), imagesFolder(process.ppid)) : undefined
-    const names = `${clientHost}:${NAME_SERVER_PORT}`
-    const nameServer = spaces ? startNameServer(folder, names, secureConfig?.nameServer) : undefined
+    const classicPorts = options.workloads.some(isClassic) ? await serverPorts(MEMBERS) : undefined
+    const hasNames = spaces || classicPorts !== undefined
+    const names = `${clientHost}:${spaces ? NAME_SERVER_PORT : await serverPort()}`
+    const nameServer = hasNames ? startNameServer(folder, names, secureConfig?.nameServer) : undefined
     const lineSwitch = spaces ? startSwitch(folder, clientHost, `${nodesFile}.shapes`) : undefined
     const dataFolder = (id: number): string =>
       disks === undefined ? join(folder, 'cluster', `data-${id}`) : join(disks.folder(id), 'data')
-    const cluster = await startMembers(members ?? (await loopbackPlaces(MEMBERS)), join(folder, 'cluster'), {
-      config: { ...configOf(options), ...secureConfig?.member, ...(spaces ? { nameServers: [names] } : {}) },
+    const places = members ?? (await loopbackPlaces(MEMBERS))
+    const cluster = await startMembers(places, join(folder, 'cluster'), {
+      config: {
+        ...configOf(options),
+        ...secureConfig?.member,
+        ...(hasNames ? { nameServers: [names] } : {}),
+      },
+      configOf: ({ host, clientPort }) => {
+        const port =
+          classicPorts?.[places.findIndex((one) => one.host === host && one.clientPort === clientPort)]
+        return port === undefined
+          ? {}
+          : { remoting: { listen: `${host}:${port}`, drainMs: CLASSIC_DRAIN_MS } }
+      },
       program: (id) => programs.argsOf(id),
       dataFolder: (id) => {
         disks?.make(id)

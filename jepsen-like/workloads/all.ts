@@ -1,4 +1,5 @@
 /** The workloads by name. */
+import { CLASSIC_ORDERLY } from './classic/orderly.ts'
 import { CONSERVATION_WORKLOADS } from './conservation.ts'
 import { DEDUPE } from './dedupe.ts'
 import { DELAYED } from './delay.ts'
@@ -24,4 +25,10 @@ export const WORKLOADS: readonly Workload[] = [
   SHOP,
   ...OFFICIAL_WORKLOADS,
   ...CONSERVATION_WORKLOADS,
+  CLASSIC_ORDERLY,
 ]
+
+/** Whether the named workload uses the Remoting protocol. */
+export function isClassic(name: string): boolean {
+  return WORKLOADS.some((workload) => workload.name === name && workload.isClassic === true)
+}

@@ -10,6 +10,8 @@ export interface WorkloadSetting {
   readonly rate: number
   /** Omitted for a group that the run did not start. */
   readonly log?: OwnLog | undefined
+  /** Only if the run started a name server. `folder` is the run's directory. */
+  readonly classic?: { readonly nameServer: string; readonly folder: string } | undefined
   /** Only in a run on several broker groups. */
   readonly groups?: { readonly areFifoConsumersPaused: () => boolean }
 }
@@ -48,6 +50,8 @@ export interface Workload {
   readonly about: string
   /** It makes retention delete what other workloads still expect to read, so `--workload all` leaves it out. */
   readonly fillsLog?: true
+  /** It needs Java and the Remoting protocol, so `--workload all` and campaigns leave it out. */
+  readonly isClassic?: true
   /** Topics whose queue offsets start near the boundary of `--start-near`. */
   readonly topics?: readonly TopicSpec[]
   readonly start: (setting: WorkloadSetting) => Promise<RunningWorkload>

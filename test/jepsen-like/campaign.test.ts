@@ -71,7 +71,9 @@ test('what a run of unknown verdict did does not count', () => {
 test('every run has the first workload and another one, and all workloads have their turn', () => {
   const workloads = dealt(new Prng(3), FAULTS, RUNS).map((scenario) => scenario.workloads)
   expect(workloads.every(([first]) => first === 'queue')).toBe(true)
-  expect(new Set(workloads.flat())).toEqual(new Set(WORKLOADS.map(({ name }) => name)))
+  expect(new Set(workloads.flat())).toEqual(
+    new Set(WORKLOADS.filter(({ isClassic }) => isClassic !== true).map(({ name }) => name)),
+  )
 })
 
 test('every storage fault meets an old group under retention pressure, and every fault is dealt in a short campaign too', () => {
