@@ -39,18 +39,18 @@ const faults = chosen('faults', values.faults, FAULTS)
 const rate = Math.ceil(positive('rate', values.rate))
 
 await withJava(values, ['Probe', 'Transfer'], async (classPath, root) => {
-  // The load is light and a run mostly waits, so the subjects run at the same time.
-  const rows = await Promise.all(
-    subjects.map(async (name) => {
-      const folder = join(root, name)
-      const subject = await (name === 'apache'
-        ? startApache('dledger', { classPath, folder, jvm: SMALL_JVM })
-        : startDledger(name, folder))
-      const own = await runFaults(subject, classPath, folder)
-      await subject.close()
-      return own
-    }),
-  )
+  const run = async (name: (typeof SUBJECTS)[number]): Promise<string[][]> => {
+    const folder = join(root, name)
+    const subject = await (name === 'apache'
+      ? startApache('dledger', { classPath, folder, jvm: SMALL_JVM })
+      : startDledger(name, folder))
+    const own = await runFaults(subject, classPath, folder)
+    await subject.close()
+    return own
+  }
+  // A run mostly waits, so the routes run at the same time. Apache's group uses a whole core even under light load.
+  const rows = await Promise.all(subjects.filter((name) => name !== 'apache').map(run))
+  if (subjects.includes('apache')) rows.push(await run('apache'))
   console.log(`${rate} plain and ${rate} selector sends a second; pauses are the longest, in seconds`)
   const pauses = CLIENTS.map((client) => `${client} pause`)
   printTable(['subject', 'fault', 'plain failed', 'selector failed', ...pauses, 'missing'], rows.flat())
