@@ -38,7 +38,7 @@ const subjects = chosen('subjects', values.subjects, SUBJECTS)
 const faults = chosen('faults', values.faults, FAULTS)
 const rate = Math.ceil(positive('rate', values.rate))
 
-await withJava(values, ['Probe', 'Transfer'], async (classPath, root) => {
+await withJava(values, ['Probe'], async (classPath, root) => {
   const run = async (name: (typeof SUBJECTS)[number]): Promise<string[][]> => {
     const folder = join(root, name)
     const subject = await (name === 'apache'

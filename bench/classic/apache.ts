@@ -3,11 +3,13 @@ import type { ChildProcess } from 'node:child_process'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { killHard } from '../children.ts'
-import { runTool, SMALL_JVM, startJava } from './java.ts'
+import { SMALL_JVM, startJava } from './java.ts'
 import { serverPort, serverPorts } from './ports.ts'
-import { createTopicAt, eventually, registeredBrokers, type Subject } from './subject.ts'
+import { call, createTopicAt, eventually, registeredBrokers, type Subject } from './subject.ts'
 
 const GROUP = 'broker-a'
+/** `DLedgerRequestCode`. DLedger's own port speaks Remoting too. */
+const LEADERSHIP_TRANSFER = 51_005
 /** The store maps and unmaps its files through JDK internals. */
 const OPENS = ['java.nio', 'java.lang', 'sun.nio.ch', 'jdk.internal.ref'].map(
   (name) => `--add-opens=java.base/${name}=ALL-UNNAMED`,
@@ -29,7 +31,8 @@ export async function startApache(mode: 'dledger' | 'sync-flush', setting: Apach
   const nameServer = `127.0.0.1:${namePort}`
   const ports = await serverPorts(mode === 'dledger' ? 3 : 1)
   const addresses = ports.map((port) => `127.0.0.1:${port}`)
-  const peers = (await serverPorts(ports.length)).map((port, node) => `n${node}-127.0.0.1:${port}`).join(';')
+  const peerPorts = await serverPorts(ports.length)
+  const peers = peerPorts.map((port, node) => `n${node}-127.0.0.1:${port}`).join(';')
   const storeOf = (node: number): string => join(folder, `broker-${node}`, 'store')
 
   const launch = (name: string, options: readonly string[], main: string, keys: Properties): ChildProcess => {
@@ -80,9 +83,18 @@ export async function startApache(mode: 'dledger' | 'sync-flush', setting: Apach
     async transferLeadership(): Promise<void> {
       const from = await leader()
       const state = readFileSync(join(storeOf(from), `dledger-n${from}`, 'currterm'), 'utf8')
-      const term = /currTerm=(\d+)/.exec(state)?.[1] ?? ''
-      const args = [GROUP, peers, `n${from}`, `n${(from + 1) % ports.length}`, term]
-      await runTool('java', [...SMALL_JVM, `-Duser.home=${folder}`, '-cp', classPath, 'Transfer', ...args])
+      const term = Number(/currTerm=(\d+)/.exec(state)?.[1])
+      const ids = {
+        remoteId: `n${from}`,
+        transferId: `n${from}`,
+        transfereeId: `n${(from + 1) % ports.length}`,
+      }
+      const body = Buffer.from(JSON.stringify({ group: GROUP, term, ...ids }))
+      // The old leader may report a timeout although the transfer takes place, so the routes decide.
+      await call(`127.0.0.1:${peerPorts[from]}`, { code: LEADERSHIP_TRANSFER, body })
+      await eventually(async () => {
+        if ((await leader()) === from) throw new Error(`n${from} still leads: see the logs in ${folder}`)
+      })
     },
     restart(node): void {
       brokers[node] = startBroker(node)

@@ -62,7 +62,7 @@ export async function runTool(program: string, args: readonly string[]): Promise
 
 /**
  * Starts a JVM with `home` as its home directory. Its error output goes to `java.log` there, and so does its standard
- * output unless `onLine` takes it.
+ * output unless it is a client, whose lines `onLine` takes.
  */
 export function startJava(
   classPath: string,
@@ -72,7 +72,9 @@ export function startJava(
 ): ChildProcess {
   mkdirSync(home, { recursive: true })
   const log = openSync(join(home, 'java.log'), 'a')
-  const child = spawn('java', [`-Duser.home=${home}`, '-cp', classPath, ...args], {
+  // A client would otherwise load the broker's logging configuration, which is on the same class path.
+  const logging = onLine === undefined ? [] : ['-Drmq.logback.configurationFile=rmq.client.logback.xml']
+  const child = spawn('java', [`-Duser.home=${home}`, ...logging, '-cp', classPath, ...args], {
     stdio: ['pipe', onLine === undefined ? log : 'pipe', log],
     env: { ...process.env, ROCKETMQ_HOME: home },
   })
