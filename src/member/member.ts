@@ -42,6 +42,7 @@ import type { MemberTls } from './own-certificate.ts'
 import { addressOf, PeerLink } from '../routing/peer-link.ts'
 import type { Rebuilds } from '../dledger/tables/rebuilds.ts'
 import { registration } from '../admin/status/registration.ts'
+import { MemberRemoting } from './remoting.ts'
 import { MemberQueries } from './queries.ts'
 import { drainClients } from '../routing/drain.ts'
 import { snapshotMethods } from '../admin/grpc/snapshot-service.ts'
@@ -138,6 +139,7 @@ class Member implements RunningMember {
   readonly #groups: MemberBrokerGroups
   readonly #takeovers: LiteTakeovers
   readonly #proxy: Proxy
+  readonly #remoting: MemberRemoting
   readonly #sharedNames: SharedNames
   readonly #relay: ClusterCheckRelay
   readonly #ledgers: MemberLedgers
@@ -237,6 +239,18 @@ class Member implements RunningMember {
       context: this.#context,
       logger: logger.child({ part: 'proxy' }),
     })
+    this.#remoting = new MemberRemoting({
+      config,
+      broker: this.#broker,
+      admin: () => this.#admin,
+      cluster: this.#cluster,
+      link,
+      links: this.#groups.links,
+      access: this.#access.control,
+      overload: this.#overload,
+      clock,
+      logger: logger.child({ part: 'remoting' }),
+    })
     this.#sharedNames = new SharedNames(clock, logger.child({ part: 'namespaces' }))
     const members = (): NodeId[] => link.members.members.map(({ id }) => id)
     this.#admin = new Administration({
@@ -319,7 +333,14 @@ class Member implements RunningMember {
       clock: this.#clock,
       logger: this.#logger.child({ part: 'index' }),
     })
-    this.#rpc = await this.#serve(this.#queries)
+    this.#remoting.open(this.#queries)
+    const rpc = await this.#serve(this.#queries)
+    this.#rpc = rpc
+    await this.#remoting.listen(this.#tls.clientPort)
+    this.#tls.follow((tls) => {
+      rpc.setTls(tls)
+      this.#remoting.setTls(tls)
+    })
     this.#groups.start()
     this.#broker.brokerGroups.onChange(() => this.#registrar.poke())
     // Last, so that clients reach who is to lead, and wait while it applies what is left of the log.
@@ -348,13 +369,14 @@ class Member implements RunningMember {
   async #serve(queries: MemberQueries): Promise<RpcServer> {
     await this.#tls.start()
     const scope = { links: this.#groups.links, access: this.#access.control }
-    const server = await startRpcServer({
+    return startRpcServer({
       ...addressOf(this.#config.listen.client),
       transport: await loadTransport(this.#config.transport),
       tls: this.#tls.clientPort,
       budget: this.#overload.budget,
       connectionLimit: this.#overload.connections,
       statusPaths: STATUS_PATHS,
+      otherProtocol: this.#remoting.clientPortProtocol,
       ...clientPort({
         access: this.#access.control,
         view: this.#broker.machine,
@@ -389,8 +411,6 @@ class Member implements RunningMember {
       clock: this.#clock,
       logger: this.#logger.child({ part: 'rpc' }),
     })
-    this.#tls.follow((tls) => server.setTls(tls))
-    return server
   }
 
   async close(): Promise<void> {
@@ -403,6 +423,7 @@ class Member implements RunningMember {
     // Clients hear first that they are to go elsewhere, and then ask there for messages.
     const closed = this.#rpc?.close(CLOSE_GRACE_MS)
     this.#proxy.endPolls()
+    await this.#remoting.close(CLOSE_GRACE_MS)
     await closed
     this.#access.stop()
     await this.#proxy.close()
@@ -495,6 +516,10 @@ class Member implements RunningMember {
       stateCall: (from, request) => this.#broker.ledger.states.answer(from, request),
       check: async (topic, id, stored) => this.#proxy.commands.check(topic, id, stored),
       ledgerCall: (request) => answerLedgerCall(this.#ledgers.leaderPart, budget, request),
+      remotingAsLeader: (request, aborted) =>
+        budget.during(request.byteLength, () => this.#remoting.group.answerAsLeader(request, aborted)),
+      remotingAsMember: (from, request, aborted) =>
+        this.#remoting.group.answerAsMember(from, request, aborted),
     }
   }
 
@@ -538,7 +563,12 @@ class Member implements RunningMember {
     const { cluster, group, id } = this.#config
     const common = { cluster, group, peer_id: String(id) }
     return exposition(
-      [...memberMetrics(this.#facts()), ...this.#tls.metrics(), ...this.#access.metrics()],
+      [
+        ...memberMetrics(this.#facts()),
+        ...this.#tls.metrics(),
+        ...this.#access.metrics(),
+        ...this.#remoting.metrics(),
+      ],
       common,
     )
   }

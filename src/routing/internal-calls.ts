@@ -15,6 +15,7 @@
  *  29 space        answer: u64 free bytes of the disk under the member's data folder, u64 bytes that it keeps free
  *  35, 36           `GroupLinks.call` within the own group (routing/groups/link-codec.ts)
  *  16 ledger call   as in `ledger-service/leader-calls.ts`
+ *  17, 18           Remoting requests for the leader (remoting/server/forward-codec.ts), and one frame for a member
  */
 import { type LogIndex, logIndex, type Millis, type NodeId } from '../base/brand.ts'
 import { BytesError, Reader, utf8, utf8Text, Writer } from '../base/bytes.ts'
@@ -53,6 +54,8 @@ const FETCH_LOG_MS_MAX = 3_000
 const STATE_MS_MAX = 5_000
 const CHECK_CALL = 12
 const LEDGER_CALL = 16
+const REMOTING_LEADER_CALL = 17
+const REMOTING_MEMBER_CALL = 18
 
 const CHECK_MS_MAX = 2_000
 
@@ -80,6 +83,9 @@ export interface InternalHandlers {
   stateCall(from: NodeId, request: Uint8Array): Promise<Uint8Array>
   /** The ledger service owns the format of the request and of the answer. */
   ledgerCall(request: Uint8Array): Promise<Uint8Array>
+  /** The Remoting front end owns the formats. */
+  remotingAsLeader(request: Uint8Array, signal: Signal): Promise<readonly Uint8Array[]>
+  remotingAsMember(from: NodeId, request: Uint8Array, signal: Signal): Promise<readonly Uint8Array[]>
   /** Asks a producer with a stream on this member about a transaction. False when there is none. */
   check(topic: string, transactionId: string, stored: Uint8Array): Promise<boolean>
 }
@@ -127,6 +133,10 @@ export async function answerCall(
       }
       case LEDGER_CALL:
         return [await handlers.ledgerCall(body)]
+      case REMOTING_LEADER_CALL:
+        return await handlers.remotingAsLeader(body, signal)
+      case REMOTING_MEMBER_CALL:
+        return await handlers.remotingAsMember(from, body, signal)
       default:
         throw new BrokerError('NOT_IMPLEMENTED', `this member does not know the call of kind ${kind}`)
     }
@@ -162,7 +172,8 @@ export class InternalCalls {
   /** Gives up what was forwarded for clients and waits for `to`: it ends with `NO_LEADER`, the outcome unknown. */
   abandonClientCalls(to: NodeId): void {
     const reason = `member ${to} no longer leads`
-    for (const kind of [CLIENT_CALL, LEDGER_CALL]) this.#transport.abandonCalls(to, kind, reason)
+    for (const kind of [CLIENT_CALL, LEDGER_CALL, REMOTING_LEADER_CALL])
+      this.#transport.abandonCalls(to, kind, reason)
   }
 
   async adminCall(to: NodeId, call: AdminCall, timeoutMs: number): Promise<unknown> {
@@ -178,6 +189,16 @@ export class InternalCalls {
     signal: Signal,
   ): Promise<Uint8Array> {
     return this.#transport.call(to, LEDGER_CALL, request, { timeoutMs, signal })
+  }
+
+  /** Forwards a batch of Remoting requests and returns their encoded results. */
+  remotingToLeader(to: NodeId, batch: readonly Uint8Array[], signal: Signal): Promise<Uint8Array> {
+    return this.#transport.call(to, REMOTING_LEADER_CALL, batch, { timeoutMs: CLIENT_CALL_MS_MAX, signal })
+  }
+
+  /** Relays one Remoting request and returns its encoded result. */
+  remotingToMember(to: NodeId, frame: readonly Uint8Array[], timeoutMs: number): Promise<Uint8Array> {
+    return this.#transport.call(to, REMOTING_MEMBER_CALL, frame, { timeoutMs })
   }
 
   /** Tells the other member who belongs to the group. */

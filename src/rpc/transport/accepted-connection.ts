@@ -21,12 +21,16 @@ export interface AdmissionPolicy {
   readonly unauthenticated: UnauthenticatedConnections
 }
 
+/** What the policy needs of the protocol that a connection speaks. */
+export type Session = Pick<TransportConnection, 'drain' | 'destroy'> & { readonly ends: TlsEnds }
+type TlsEnds = Pick<Ends, 'isTls'> & { readonly clientCertificate?: unknown }
+
 export class AcceptedConnection implements BudgetedConnection, CallGate {
   readonly host: string | undefined
   readonly #socket: Socket
   readonly #policy: AdmissionPolicy
   readonly #onDestroy: () => void
-  #session: TransportConnection | undefined
+  #session: Session | undefined
   #budget: ConnectionBudget | undefined
   #tlsRefusal: GrpcFailure | undefined
   #isAuthenticated = false
@@ -45,8 +49,8 @@ export class AcceptedConnection implements BudgetedConnection, CallGate {
     return this.#socket.bytesRead
   }
 
-  /** The connection speaks HTTP/2 from now on. */
-  serve(session: TransportConnection): void {
+  /** The connection speaks its protocol from now on. */
+  serve(session: Session): void {
     this.#session = session
     this.#tlsRefusal = tlsRefusalOf(this.#policy.tlsMode(), session.ends)
     this.review()
@@ -72,6 +76,20 @@ export class AcceptedConnection implements BudgetedConnection, CallGate {
     if (admission === 'authenticated') this.#isAuthenticated = true
     if (this.#budget !== undefined) this.review()
     return this.#budget && restrict(this.#budget)
+  }
+
+  /** As `admit`, for a protocol other than gRPC. Returns the reason for a refusal. An open request needs no credentials. */
+  admitRequest(isOpen: boolean): string | undefined {
+    if (this.#budget?.countCall() === false) return 'too many requests without authentication'
+    if (this.#tlsRefusal !== undefined) return this.#tlsRefusal.message
+    if (isOpen && this.#budget?.beginOpenCall() === true) this.#budget.endOpenCall()
+    return undefined
+  }
+
+  /** A request of a protocol other than gRPC had valid credentials. */
+  authenticated(): void {
+    this.#isAuthenticated = true
+    this.review()
   }
 
   received(): void {
@@ -104,7 +122,7 @@ function tooManyCalls(): GrpcFailure {
   return new RequestRefused('busy', `an unauthenticated connection may have ${OPEN_CALLS_MAX} calls at once`)
 }
 
-function tlsRefusalOf(mode: TlsMode, { isTls, clientCertificate }: Ends): GrpcFailure | undefined {
+function tlsRefusalOf(mode: TlsMode, { isTls, clientCertificate }: TlsEnds): GrpcFailure | undefined {
   if (mode === 'optional' || (mode === 'required' ? isTls === true : clientCertificate !== undefined)) {
     return undefined
   }

@@ -79,9 +79,14 @@ export class TlsGate {
   readonly #server: TlsServer
 
   /**
-   * Calls `secured` for each client that has agreed on HTTP/2 within `handshakeMsMax`; others are closed.
+   * Calls `secured` for each client that has agreed on HTTP/2 within `handshakeMsMax`; others go to `other`, or are closed.
    */
-  constructor(tls: ServerTls, handshakeMsMax: number, secured: (socket: TLSSocket) => void) {
+  constructor(
+    tls: ServerTls,
+    handshakeMsMax: number,
+    secured: (socket: TLSSocket) => void,
+    other?: (socket: TLSSocket) => void,
+  ) {
     const { key, cert, ca, mode } = tls
     assert(mode !== 'mutual' || ca !== undefined, 'mutual TLS has a CA')
     this.mode = mode
@@ -96,6 +101,7 @@ export class TlsGate {
     this.#server = createServer({ ...options, key, cert, ca }, (socket) => {
       socket.on('error', () => socket.destroy())
       if (socket.alpnProtocol === 'h2') secured(socket)
+      else if (other !== undefined) other(socket)
       else socket.destroy()
     })
     this.#server.on('tlsClientError', (_error, socket) => socket.destroy())

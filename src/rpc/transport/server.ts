@@ -3,6 +3,7 @@
  * connection limit and shutdown; a `Transport` speaks HTTP/2 on each connection (docs/decisions/0012). It knows no messages: methods take and give bytes.
  */
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net'
+import { TLSSocket } from 'node:tls'
 import { once } from 'node:events'
 import { assert } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -32,6 +33,16 @@ const PREFACE_MS_MAX = 10_000
 /** Connections are asked for a sign of life so often; one that gave none since the last time is closed. */
 const PING_EVERY_MS = 30_000
 
+/** Serves a connection that is not HTTP. It must ask `gate` about each request. */
+export type OtherProtocol = (socket: Socket, gate: AcceptedConnection) => OtherConnection
+
+/** A connection of `OtherProtocol`. */
+export interface OtherConnection {
+  /** Closes it once its requests are answered. */
+  drain(): void
+  close(): void
+}
+
 /** How to serve. */
 export interface RpcServerOptions {
   /** The address to listen on, for example `0.0.0.0`, `::` or `127.0.0.1`. */
@@ -39,6 +50,10 @@ export interface RpcServerOptions {
   /** 0 takes any free port. */
   readonly port: number
   readonly methods: readonly Method[]
+  /** Gets the connections that begin with neither HTTP nor TLS, and TLS connections that do not negotiate HTTP/2. */
+  readonly otherProtocol?: OtherProtocol | undefined
+  /** Another server starts and stops `connectionLimit`. Default false. */
+  readonly sharesLimit?: boolean
   /** Default: the built-in HTTP/2. */
   readonly transport?: TransportFactory
   readonly clock: Clock
@@ -111,6 +126,7 @@ class PortServer implements RpcServer {
   /** Sockets that have not said yet what they speak. */
   readonly #silent = new Set<Socket>()
   readonly #sessions = new Set<TransportConnection>()
+  readonly #others = new Set<OtherConnection>()
   /** By `endsOf`: TLS wraps a socket in another one. */
   readonly #accepted = new Map<string, AcceptedConnection>()
   readonly #policy: AdmissionPolicy
@@ -165,7 +181,14 @@ class PortServer implements RpcServer {
   }
 
   setTls(tls: ServerTls | undefined): void {
-    this.#tls = tls && new TlsGate(tls, this.prefaceMsMax, (socket) => this.#serve(socket))
+    this.#tls =
+      tls &&
+      new TlsGate(
+        tls,
+        this.prefaceMsMax,
+        (socket) => this.#serve(socket),
+        (socket) => this.#serveOther(socket),
+      )
     for (const connection of this.#accepted.values()) connection.review()
   }
 
@@ -179,12 +202,12 @@ class PortServer implements RpcServer {
 
   async listen(): Promise<void> {
     const { host, port } = this.#options
-    await this.#limit.start()
+    if (this.#options.sharesLimit !== true) await this.#limit.start()
     try {
       this.#listener.listen({ host, port, backlog: 1024 })
       await once(this.#listener, 'listening')
     } catch (cause) {
-      this.#limit.stop()
+      if (this.#options.sharesLimit !== true) this.#limit.stop()
       throw new BrokerError('CONFIG_INVALID', `cannot listen on ${host}:${port}`, { cause })
     }
     this.#listener.on('error', (error) => this.logger.warn({ error: error.message }, 'accepting failed'))
@@ -199,13 +222,15 @@ class PortServer implements RpcServer {
     if (!this.#closing) {
       this.#closing = true
       this.#stopPings()
-      this.#limit.stop()
+      if (this.#options.sharesLimit !== true) this.#limit.stop()
       this.#listener.close()
     }
     const closed = Promise.all([...this.#sockets].map((socket) => whenClosed(socket)))
     for (const socket of this.#silent) socket.destroy()
     this.sendAway()
+    for (const other of this.#others) other.drain()
     const cut = (): void => {
+      for (const other of this.#others) other.close()
       for (const session of this.#sessions) session.destroy()
       for (const socket of this.#sockets) socket.destroy()
     }
@@ -270,7 +295,32 @@ class PortServer implements RpcServer {
     if (speech === 'tls' && this.#tls !== undefined) this.#tls.take(socket)
     else if (speech === 'http2') this.#serve(socket)
     else if (speech === 'http1') refuseHttp1(socket)
+    else if (speech === 'unknown') this.#serveOther(socket)
     else socket.destroy()
+  }
+
+  #serveOther(socket: Socket): void {
+    const accepted = this.#accepted.get(endsOf(socket))
+    const serve = this.#options.otherProtocol
+    if (
+      serve === undefined ||
+      accepted === undefined ||
+      this.#closing ||
+      this.#overflow.has(endsOf(socket))
+    ) {
+      socket.destroy()
+      return
+    }
+    const connection = serve(socket, accepted)
+    this.#others.add(connection)
+    socket.once('close', () => this.#others.delete(connection))
+    const isTls = socket instanceof TLSSocket
+    const clientCertificate = isTls && socket.authorized ? socket.getPeerX509Certificate() : undefined
+    // A connection that the TLS mode forbids from the start stays for its first request, whose response says why.
+    let isNew = true
+    const drain = (): void => (isNew ? undefined : connection.drain())
+    accepted.serve({ ends: { isTls, clientCertificate }, drain, destroy: () => connection.close() })
+    isNew = false
   }
 
   #serve(socket: Socket): void {

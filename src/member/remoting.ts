@@ -1,0 +1,152 @@
+/** Wires the Remoting front end of a member: its server, its features and its listeners. */
+import type { Administration } from '../admin/administration.ts'
+import type { Overload } from '../admin/status/overload.ts'
+import type { AccessControl } from '../auth/access-control.ts'
+import { nodeId } from '../base/brand.ts'
+import { BrokerError } from '../base/errors.ts'
+import type { Clock, Logger } from '../base/ports.ts'
+import type { Broker } from '../broker/broker.ts'
+import { type BrokerConfig, REMOTING_DEFAULTS } from '../config/config.ts'
+import type { Family } from '../observe/prometheus.ts'
+import type { Handler, ListenerName } from '../remoting/api.ts'
+import { GroupRequests } from '../remoting/server/group-requests.ts'
+import { HandlerTable } from '../remoting/server/handler-table.ts'
+import { RemotingServer } from '../remoting/server/server.ts'
+import { ClassicClients } from '../remoting/session/classic-clients.ts'
+import type { GroupCluster } from '../routing/group-cluster.ts'
+import type { GroupLinks } from '../routing/groups/links.ts'
+import { addressOf, type PeerLink } from '../routing/peer-link.ts'
+import type { ServerTls } from '../rpc/transport/port-gate.ts'
+import { type OtherProtocol, type RpcServer, startRpcServer } from '../rpc/transport/server.ts'
+import type { MemberQueries } from './queries.ts'
+
+/** The parts of the member that the features work with. */
+export interface MemberRemotingOptions {
+  readonly config: BrokerConfig
+  readonly broker: Broker
+  /** Available once the member is constructed. */
+  readonly admin: () => Administration
+  readonly cluster: GroupCluster
+  readonly link: PeerLink
+  readonly links: GroupLinks
+  readonly access: AccessControl
+  readonly overload: Overload
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+/** Every member has one, with or without listeners, because any member can lead and get forwarded requests. */
+export class MemberRemoting {
+  readonly group: GroupRequests
+  readonly server: RemotingServer
+  readonly clients: ClassicClients
+  readonly #options: MemberRemotingOptions
+  readonly #handlers = new HandlerTable()
+  readonly #listeners: RpcServer[] = []
+  readonly #ports = new Map<ListenerName, number>()
+
+  constructor(options: MemberRemotingOptions) {
+    const { config, broker, cluster, link, access, overload, clock, logger } = options
+    const handlers = this.#handlers
+    this.#options = options
+    this.group = new GroupRequests({
+      ownId: nodeId(config.id),
+      members: () => link.members.members.map(({ id }) => id),
+      leader: () => broker.ledger.role.leader,
+      cluster,
+      calls: link.calls,
+      handlers,
+      access,
+      clock,
+    })
+    this.server = new RemotingServer({
+      handlers,
+      group: this.group,
+      access,
+      budget: overload.budget,
+      clock,
+      logger,
+    })
+    this.clients = new ClassicClients({
+      members: this.group,
+      isEnforcing: () => access.mode === 'enforce',
+      clock,
+    })
+  }
+
+  /** For the client port, if it serves this protocol too. */
+  get clientPortProtocol(): OtherProtocol | undefined {
+    const { remoting, listen } = this.#options.config
+    const port = remoting && addressOf(remoting.listen).port
+    return port !== 0 && port === addressOf(listen.client).port ? this.server.protocol('main') : undefined
+  }
+
+  /** The port that a listener has bound. */
+  portOf(listener: ListenerName): number | undefined {
+    return this.#ports.get(listener)
+  }
+
+  /** Adds the handlers. Call it before a port opens. */
+  open(queries: MemberQueries): void {
+    this.#handlers.add(this.#features(queries))
+  }
+
+  /** Opens the listeners. Rejects with CONFIG_INVALID if a port other than a VIP port cannot be bound. */
+  async listen(tls: ServerTls): Promise<void> {
+    const { remoting } = this.#options.config
+    if (remoting === undefined) return
+    const { host, port } = addressOf(remoting.listen)
+    const isShared = this.clientPortProtocol !== undefined
+    this.#ports.set('main', isShared ? port : await this.#bind('main', host, port, tls))
+    if (remoting.aliasPort !== undefined)
+      this.#ports.set('alias', await this.#bind('alias', host, remoting.aliasPort, tls))
+    if (!remoting.vip) return
+    for (const [listener, bound] of this.#ports) {
+      const vipPort = bound - REMOTING_DEFAULTS.vipPortOffset
+      try {
+        await this.#bind(listener, host, vipPort, tls)
+      } catch (error) {
+        if (!(error instanceof BrokerError)) throw error
+        this.#options.logger.warn({ host, port: vipPort }, 'the VIP port cannot be bound')
+      }
+    }
+  }
+
+  setTls(tls: ServerTls): void {
+    for (const listener of this.#listeners) listener.setTls(tls)
+  }
+
+  metrics(): Family[] {
+    return this.#options.config.remoting === undefined ? [] : this.server.metrics()
+  }
+
+  /** Answers waiting pulls, gives other requests `graceMs`, and closes every connection. */
+  async close(graceMs: number): Promise<void> {
+    this.server.stop()
+    await Promise.all(this.#listeners.map((listener) => listener.close(graceMs)))
+    this.group.close()
+  }
+
+  #features(_queries: MemberQueries): Handler[] {
+    return [...this.clients.handlers()]
+  }
+
+  async #bind(name: ListenerName, host: string, port: number, tls: ServerTls): Promise<number> {
+    const { access, overload, clock, logger } = this.#options
+    const listener = await startRpcServer({
+      host,
+      port,
+      methods: [],
+      otherProtocol: this.server.protocol(name),
+      tls,
+      isEnforcing: () => access.mode === 'enforce',
+      budget: overload.budget,
+      connectionLimit: overload.connections,
+      sharesLimit: true,
+      clock,
+      logger,
+    })
+    this.#listeners.push(listener)
+    return listener.port
+  }
+}

@@ -1,0 +1,327 @@
+/**
+ * Serves the Remoting protocol on sockets that a port has accepted: it admits, authorizes and dispatches each request, and
+ * answers it exactly once. Listening, TLS and the connection limit belong to the port (rpc/transport/server.ts).
+ */
+import type { AccessControl } from '../../auth/access-control.ts'
+import { AccessRefusal } from '../../auth/refusal.ts'
+import { BrokerError } from '../../base/errors.ts'
+import {
+  CLIENT_MEMORY_BYTES_DEFAULT,
+  RECEIVERS_PARKED_MAX,
+  REQUEST_BYTES_MAX,
+  REQUESTS_WAITING_MAX,
+} from '../../base/limits.ts'
+import type { Clock, Logger } from '../../base/ports.ts'
+import type { Family } from '../../observe/prometheus.ts'
+import { Admission } from '../../routing/admission.ts'
+import { RequestKeys } from '../../routing/request-keys.ts'
+import { BUDGET_EXHAUSTED, ByteBudget } from '../../rpc/limits/byte-budget.ts'
+import type { OtherProtocol } from '../../rpc/transport/server.ts'
+import type { Command, EntryCall, EntryHandler, LeaderHandler, ListenerName, Reply, Request } from '../api.ts'
+import { commandOf, RemotingError } from '../codec/command.ts'
+import { requestName, ResponseCode } from '../codes.ts'
+import { Caller } from './access.ts'
+import { type CallFacts, REQUEST_MS, RunningCall } from './call.ts'
+import { CLOSE_REASONS, type CloseReason, type ConnectionHost, RemotingConnection } from './connection.ts'
+import type { GroupRequests } from './group-requests.ts'
+import { type HandlerTable, unsupported } from './handler-table.ts'
+import { outcomeOf, refusalOf } from './status.ts'
+
+/** Idle connections and revoked credentials are looked for at this interval. */
+const SWEEP_MS = 1_000
+/** A request with more time than this is a long poll, and does not count towards its connection's backpressure. */
+const LONG_REQUEST_MS = 12_000
+/** Java clients after 5.3.1 repeat a request on a new connection after GO_AWAY. */
+const GO_AWAY_VERSION_FIRST = 476
+
+export interface RemotingServerOptions {
+  readonly handlers: HandlerTable
+  readonly clock: Clock
+  readonly logger: Logger
+  /** Absent on a name server, which has only `entry` handlers. */
+  readonly group?: GroupRequests
+  /** Absent: no request is checked. */
+  readonly access?: AccessControl
+  /** Default: one of its own, of the default size. */
+  readonly budget?: ByteBudget
+}
+
+type ClientHandler = EntryHandler | LeaderHandler
+
+export class RemotingServer implements ConnectionHost {
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly budget: ByteBudget
+  readonly #options: RemotingServerOptions
+  readonly #keys = new RequestKeys()
+  readonly #connections = new Set<RemotingConnection>()
+  readonly #requests = new Admission(REQUESTS_WAITING_MAX, Number.POSITIVE_INFINITY)
+  readonly #polls = new Admission(RECEIVERS_PARKED_MAX, Number.POSITIVE_INFINITY)
+  /** Cancels each call whose signal is in use. */
+  readonly #waiting = new Set<() => void>()
+  readonly #requestCounts = new Map<number, number>()
+  readonly #responseCounts = new Map<number, number>()
+  readonly #closeCounts = new Map<CloseReason, number>()
+  #cancelSweep: (() => void) | undefined
+  #isStopping = false
+
+  constructor(options: RemotingServerOptions) {
+    this.#options = options
+    this.clock = options.clock
+    this.logger = options.logger
+    this.budget = options.budget ?? new ByteBudget(CLIENT_MEMORY_BYTES_DEFAULT, options.clock, options.logger)
+  }
+
+  get connectionCount(): number {
+    return this.#connections.size
+  }
+
+  /** For `RpcServerOptions.otherProtocol`. */
+  protocol(listener: ListenerName = 'main'): OtherProtocol {
+    return (socket, gate) => {
+      const connection = new RemotingConnection(socket, gate, listener, this)
+      this.#connections.add(connection)
+      this.#cancelSweep ??= this.clock.timer(SWEEP_MS, () => this.#sweep())
+      connection.onClose(() => {
+        this.#connections.delete(connection)
+        if (this.#connections.size > 0) return
+        this.#cancelSweep?.()
+        this.#cancelSweep = undefined
+      })
+      return connection
+    }
+  }
+
+  /** Answers the waiting polls, and refuses new requests. Other running requests finish. */
+  stop(): void {
+    this.#isStopping = true
+    for (const cancel of this.#waiting) cancel()
+  }
+
+  received(connection: RemotingConnection, command: Command, frameBytes: number): void {
+    void this.#serve(connection, command, frameBytes)
+  }
+
+  closing(reason: CloseReason): void {
+    count(this.#closeCounts, reason)
+  }
+
+  metrics(): Family[] {
+    const prefix = 'rocketmq_dledger_remoting_'
+    return [
+      {
+        type: 'gauge',
+        name: `${prefix}connections`,
+        help: 'Open connections of classic clients.',
+        samples: [{ value: this.#connections.size }],
+      },
+      {
+        type: 'counter',
+        name: `${prefix}requests_total`,
+        help: 'Requests of classic clients.',
+        samples: [...this.#requestCounts].map(([code, value]) => ({
+          labels: { request: code < 0 ? 'unsupported' : requestName(code) },
+          value,
+        })),
+      },
+      {
+        type: 'counter',
+        name: `${prefix}responses_total`,
+        help: 'Results of the requests of classic clients, by response code.',
+        samples: [...this.#responseCounts].map(([code, value]) => ({
+          labels: { code: String(code) },
+          value,
+        })),
+      },
+      {
+        type: 'counter',
+        name: `${prefix}closed_connections_total`,
+        help: 'Connections of classic clients that this member closed.',
+        samples: CLOSE_REASONS.map((reason) => ({
+          labels: { reason },
+          value: this.#closeCounts.get(reason) ?? 0,
+        })),
+      },
+    ]
+  }
+
+  async #serve(connection: RemotingConnection, command: Command, frameBytes: number): Promise<void> {
+    const handler = this.#handlerOf(command.code)
+    count(this.#requestCounts, handler === undefined ? -1 : command.code)
+    let reply: Reply | 'close'
+    try {
+      const refusal = connection.gate.admitRequest(this.#options.access === undefined)
+      if (refusal !== undefined) throw new BrokerError('FORBIDDEN', refusal)
+      if (handler === undefined) throw unsupported(command.code)
+      if (this.#isStopping) throw stopping(command)
+      reply = await this.#run(connection, handler, command, frameBytes)
+    } catch (error) {
+      const outcome = outcomeOf(error)
+      reply = outcome instanceof BrokerError ? this.#refusal(handler, outcome, command) : outcome
+    }
+    if (reply === 'close') return connection.closeFor('unavailable')
+    count(this.#responseCounts, reply.code)
+    connection.answer(command, reply)
+  }
+
+  #handlerOf(code: number): ClientHandler | undefined {
+    const { entry, leader } = this.#options.handlers
+    const handler = entry.get(code) ?? leader.get(code)
+    return handler?.permissions === 'internal' ? undefined : handler
+  }
+
+  /** Rule: nothing is awaited before the handler starts, so requests start in the order of their arrival. */
+  async #run(
+    connection: RemotingConnection,
+    handler: ClientHandler,
+    command: Command,
+    frameBytes: number,
+  ): Promise<Reply> {
+    const caller = this.#authenticate(connection, command)
+    if (frameBytes > REQUEST_BYTES_MAX) {
+      throw new RemotingError(
+        ResponseCode.MESSAGE_ILLEGAL,
+        `a request has at most ${REQUEST_BYTES_MAX} bytes`,
+      )
+    }
+    const timeoutMs = handler.timeoutMs?.(command) ?? REQUEST_MS
+    const dueMono = this.clock.mono() + timeoutMs
+    const isPoll = timeoutMs > LONG_REQUEST_MS || (handler.at === 'leader' && handler.emptyPoll !== undefined)
+    const admission = isPoll ? this.#polls : this.#requests
+    admission.enter(0)
+    if (!this.budget.acquire(frameBytes)) {
+      admission.leave(0)
+      throw new BrokerError('BUSY', BUDGET_EXHAUSTED)
+    }
+    if (!isPoll) connection.enter(frameBytes)
+    let call: ClientCall | undefined
+    let result = 'error'
+    try {
+      if (caller !== undefined) {
+        const current = this.#untilCurrent(connection, caller, handler, dueMono)
+        if (current !== undefined) {
+          await current
+          caller.review()
+        }
+        if (handler.permissions !== 'internal')
+          caller.authorize(handler.permissions, command, handler.isStatus === true)
+      }
+      const { peer, listener } = connection
+      const facts = {
+        peer,
+        listener,
+        requestKey: this.#keys.next(),
+        caller,
+        isConfined: caller?.isConfined ?? false,
+        dueMono,
+      }
+      call = new ClientCall(facts, this.clock, connection, this.#options.group, this.#waiting)
+      const reply = await (handler.at === 'entry' ? handler.handle(call, command) : call.toLeader(command))
+      result = reply.code === ResponseCode.SUCCESS ? 'ok' : `response code ${reply.code}`
+      if (isPoll) caller?.review()
+      return reply
+    } catch (error) {
+      if (error instanceof BrokerError) result = error.code
+      throw error
+    } finally {
+      if (call !== undefined && handler.change !== undefined)
+        caller?.auditChange(handler.change, command, result)
+      call?.finish()
+      admission.leave(0)
+      this.budget.release(frameBytes)
+      if (!isPoll) connection.leave(frameBytes)
+    }
+  }
+
+  #authenticate(connection: RemotingConnection, command: Command): Caller | undefined {
+    const { access } = this.#options
+    if (access === undefined || access.mode === 'off') return undefined
+    const caller = Caller.of(access, command, connection.peer.host, connection.principal)
+    if (caller.principal !== undefined) connection.authenticated(caller.principal)
+    return caller
+  }
+
+  /** Waits while this member's users may be outdated, as during an election. Requests resume in order. */
+  #untilCurrent(
+    connection: RemotingConnection,
+    caller: Caller,
+    handler: ClientHandler,
+    dueMono: number,
+  ): Promise<void> | undefined {
+    const { access } = this.#options
+    if (access?.isBehind !== true || caller.principal === undefined || handler.isStatus === true)
+      return undefined
+    const { peer, listener } = connection
+    const facts = { peer, listener, requestKey: this.#keys.next(), caller, isConfined: false, dueMono }
+    const wait = new ClientCall(facts, this.clock, connection, undefined, this.#waiting)
+    return access.untilCurrent(dueMono, wait.signal).finally(() => wait.finish())
+  }
+
+  #refusal(handler: ClientHandler | undefined, error: BrokerError, command: Command): Reply | 'close' {
+    const isOver = error.code === 'CANCELLED' || error.code === 'TIMEOUT' || error.code === 'NO_LEADER'
+    try {
+      const empty = isOver && handler?.at === 'leader' ? handler.emptyPoll?.(command) : undefined
+      return handler?.refusal?.(error, command) ?? empty ?? refusalOf(error, command.code)
+    } catch (malformed) {
+      outcomeOf(malformed)
+      return refusalOf(error, command.code)
+    }
+  }
+
+  #sweep(): void {
+    this.#cancelSweep = this.clock.timer(SWEEP_MS, () => this.#sweep())
+    const { access } = this.#options
+    for (const connection of this.#connections) {
+      connection.closeIfIdle()
+      if (access?.mode !== 'enforce' || connection.principal === undefined) continue
+      const current = access.refresh(connection.principal)
+      if (current instanceof AccessRefusal) connection.closeFor('revoked')
+      else connection.principal = current
+    }
+  }
+}
+
+class ClientCall extends RunningCall implements EntryCall {
+  readonly connection: RemotingConnection
+  readonly #group: GroupRequests | undefined
+  readonly #waiting: Set<() => void>
+
+  constructor(
+    facts: CallFacts,
+    clock: Clock,
+    connection: RemotingConnection,
+    group: GroupRequests | undefined,
+    waiting: Set<() => void>,
+  ) {
+    super(facts, clock)
+    this.connection = connection
+    this.#group = group
+    this.#waiting = waiting
+  }
+
+  toLeader(request: Request): Promise<Reply> {
+    return (
+      this.#group?.route(this, commandOf(request), this.connection) ??
+      Promise.reject(unsupported(request.code))
+    )
+  }
+
+  protected override follow(cancel: () => void): () => void {
+    this.#waiting.add(cancel)
+    this.connection.onClose(cancel)
+    return () => {
+      this.#waiting.delete(cancel)
+      this.connection.offClose(cancel)
+    }
+  }
+}
+
+function stopping({ version, language }: Command): Error {
+  const message = 'this member is stopping'
+  const repeats = language === 'JAVA' && version >= GO_AWAY_VERSION_FIRST
+  return repeats ? new RemotingError(ResponseCode.GO_AWAY, message) : new BrokerError('CLOSED', message)
+}
+
+function count<Key>(counts: Map<Key, number>, key: Key): void {
+  counts.set(key, (counts.get(key) ?? 0) + 1)
+}
