@@ -371,6 +371,8 @@ function recovering(serve: Serve | undefined, clock: Clock): InternalHandlers {
     space: notYet,
     stateCall: notYet,
     ledgerCall: notYet,
+    remotingAsLeader: notYet,
+    remotingAsMember: notYet,
     check: notYet,
   }
 }
