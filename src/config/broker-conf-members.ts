@@ -6,7 +6,7 @@ import { readdirSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { BrokerError } from '../base/errors.ts'
 import { parseList } from '../base/human-input.ts'
-import { splitEndpoint } from './config.ts'
+import { REMOTING_DEFAULTS, splitEndpoint } from './config.ts'
 import { readConfigText } from './config-text.ts'
 import type { Override } from './environment.ts'
 import { parseProperties } from './properties.ts'
@@ -25,7 +25,7 @@ export const BROKER_CONF_MEMBER_KEYS: ReadonlyMap<string, string> = new Map([
   ['dLegerSelfId', 'Required. Sets `id`.'],
   [
     'listenPort',
-    `The client port, which serves gRPC and not the Remoting protocol. Default: ${LISTEN_PORT_DEFAULT}.`,
+    `The client port, which serves both gRPC and the Remoting protocol. Default: ${LISTEN_PORT_DEFAULT}. With any other port, the VIP channel needs \`remoting.vip=true\`.`,
   ],
   [
     'brokerIP1',
@@ -50,7 +50,7 @@ interface Peer {
   readonly host: string
 }
 
-/** Sets `id`, `members`, `listen.client` and `raft.priorities`. Throws `BrokerError` CONFIG_INVALID. */
+/** Sets `id`, `members`, `listen.client`, `remoting.vip` and `raft.priorities`. Throws `BrokerError` CONFIG_INVALID. */
 export function translateMembers(
   get: Properties,
   file: string,
@@ -88,6 +88,12 @@ export function translateMembers(
     set('id', self.id, 'dLegerSelfId'),
     set('members', members, 'dLegerPeers, listenPort, brokerIP1, clientAddresses'),
   ]
+  // Two below another port there may be a member, of this group or another, that starts later.
+  const vipSuffix = `:${REMOTING_DEFAULTS.port - REMOTING_DEFAULTS.vipPortOffset}`
+  const isVipFree = !members.some(
+    ({ client, peer }) => client?.endsWith(vipSuffix) || peer.endsWith(vipSuffix),
+  )
+  overrides.push(set('remoting.vip', port === LISTEN_PORT_DEFAULT && isVipFree, 'listenPort'))
   // An address that differs from the peer host may belong to a NAT gateway, and then cannot be bound.
   const isDirect =
     clients.get(self.name) ===

@@ -9,6 +9,7 @@ import { brokerSchema } from './config-schema.ts'
 import type { Environment, Override } from './environment.ts'
 import { expandValue } from './expansion.ts'
 import { parseProperties } from './properties.ts'
+import { delayLevels } from './remoting-schema.ts'
 
 /** A RocketMQ key that sets one key of a member. */
 export interface DirectKey {
@@ -31,6 +32,7 @@ export const BROKER_CONF_DIRECT_KEYS: readonly DirectKey[] = [
   { property: 'mappedFileSizeCommitLog', key: 'log.segmentBytes' },
   { property: 'autoCreateTopicEnable', key: 'topics.autoCreate', fallback: 'true' },
   { property: 'autoCreateSubscriptionGroup', key: 'groups.autoCreate' },
+  { property: 'messageDelayLevel', key: 'remoting.delayLevels' },
   { property: 'timerMaxDelaySec', key: 'messages.delayMsMax', unit: 's' },
   { property: 'transactionTimeOut', key: 'transactions.checkAfterMs' },
   { property: 'transactionCheckInterval', key: 'transactions.checkIntervalMs' },
@@ -57,6 +59,7 @@ export function translateBrokerConf(text: string, file: string, env: Environment
       throw new BrokerError('CONFIG_INVALID', `${file}: ${property} ${faults.join('; ')}`)
     return String(value)
   }
+  const levelWarnings = dropInvalidDelayLevels(properties)
   const members = translateMembers(expanded, file)
   const set = (key: string, value: string, property: string): Override => ({
     path: key.split('.'),
@@ -91,8 +94,18 @@ export function translateBrokerConf(text: string, file: string, env: Environment
         ...unusedKeyWarnings(properties, used),
         ...securityPropertyWarnings(properties, config),
         ...members.warnings,
+        ...levelWarnings,
       ].map((warning) => `${file}: ${warning}`),
   }
+}
+
+/** RocketMQ also starts with invalid levels, so a file that has them is not refused. */
+function dropInvalidDelayLevels(properties: Map<string, string>): string[] {
+  const levels = properties.get('messageDelayLevel')
+  const [issue] = levels === undefined ? [] : (delayLevels.safeParse(levels).error?.issues ?? [])
+  if (issue === undefined) return []
+  properties.delete('messageDelayLevel')
+  return [`messageDelayLevel is ignored and the default levels apply; expected ${issue.message}`]
 }
 
 function unusedKeyWarnings(properties: ReadonlyMap<string, string>, used: readonly string[]): string[] {

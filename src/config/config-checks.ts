@@ -5,10 +5,10 @@ import { type AuthConfig, type BrokerConfig, splitEndpoint, type TlsFiles } from
 import { exposedFileWarning } from './credentials-file.ts'
 
 /** A sentence for each setting that is probably wrong, although the member starts with it. */
-export function configWarnings({ members, raft }: BrokerConfig): string[] {
+export function configWarnings({ members, raft, remoting }: BrokerConfig): string[] {
   const wildcards = members.flatMap((member, index) =>
     (['client', 'peer'] as const)
-      .filter((key) => /^(?:0\.0\.0\.0|[0:]+)$/.test(splitEndpoint(member[key])?.host ?? ''))
+      .filter((key) => isWildcard(member[key]))
       .map(
         (key) =>
           `key "members[${index}].${key}" advertises ${member[key]}, which other machines cannot connect to; write a reachable address there, and put the wildcard address in "listen.${key}"`,
@@ -21,7 +21,17 @@ export function configWarnings({ members, raft }: BrokerConfig): string[] {
       (id) =>
         `key "raft.priorities" names member ${id}, which is not in "members" (${ids.join(', ')}); it has no effect unless that member was added later`,
     )
-  return [...wildcards, ...strangers]
+  const classic = (['advertise', 'stableAddress'] as const)
+    .filter((key) => isWildcard(remoting?.[key] ?? ''))
+    .map(
+      (key) =>
+        `key "remoting.${key}" is ${remoting?.[key]}, which classic clients cannot connect to; write a reachable address there`,
+    )
+  return [...wildcards, ...strangers, ...classic]
+}
+
+function isWildcard(endpoint: string): boolean {
+  return /^(?:0\.0\.0\.0|[0:]+)$/.test(splitEndpoint(endpoint)?.host ?? '')
 }
 
 /** A sentence for each configured certificate file that cannot be read. The member cannot start with any of them. */

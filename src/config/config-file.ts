@@ -105,6 +105,7 @@ export function resolveBrokerConfig(
     listen: client,
     advertise: own?.client ?? '',
     autoCreateTopics: found.topics.autoCreate,
+    isShared: isBrokerConf,
   })
   const config = {
     ...found,

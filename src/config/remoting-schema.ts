@@ -95,24 +95,31 @@ export function checkRemotingKeys(
   }
 }
 
-/** Completes the section from the member's client addresses and `topics.autoCreate`. `undefined`: Remoting is off. */
+/** What the defaults of the section follow from. */
+export interface ClientPort extends Pick<RemotingConfig, 'listen' | 'advertise' | 'autoCreateTopics'> {
+  /** Whether the client port serves both protocols unless the section names another address. */
+  readonly isShared: boolean
+}
+
+/** Completes the section. `undefined`: Remoting is off. */
 export function resolveRemoting(
   written: Written | undefined,
-  client: Pick<RemotingConfig, 'listen' | 'advertise' | 'autoCreateTopics'>,
+  client: ClientPort,
 ): RemotingConfig | undefined {
   if (written === undefined || written.enabled === false) return undefined
   const { enabled: _enabled, ...keys } = written
-  const onHostOf = (address: string): string =>
-    joinEndpoint(splitEndpoint(address)?.host ?? '', listenPort(written))
+  const clientPort = splitEndpoint(client.listen)?.port
+  const port = listenPort(written, client.isShared ? clientPort : undefined)
+  const onHostOf = (address: string): string => joinEndpoint(splitEndpoint(address)?.host ?? '', port)
   return {
     ...keys,
     listen: written.listen ?? onHostOf(client.listen),
-    advertise: written.advertise ?? onHostOf(client.advertise),
+    advertise: written.advertise ?? (port === clientPort ? client.advertise : onHostOf(client.advertise)),
     autoCreateTopics: written.autoCreateTopics ?? client.autoCreateTopics,
     delayLevels: written.delayLevels ?? delayLevels.parse(DEFAULTS.delayLevels),
   }
 }
 
-function listenPort({ listen, advertise }: Written): number {
-  return splitEndpoint(listen ?? advertise ?? '')?.port ?? DEFAULTS.port
+function listenPort({ listen, advertise }: Written, fallback: number = DEFAULTS.port): number {
+  return splitEndpoint(listen ?? advertise ?? '')?.port ?? fallback
 }

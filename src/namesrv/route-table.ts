@@ -23,6 +23,7 @@ export const MEMBERS_PER_GROUP_MAX = 100
 /** Of every name, address and version in a registration. */
 export const TEXT_LENGTH_MAX = 1_024
 export const TOPICS_PER_GROUP_MAX = 65_536
+export const CONSUMER_GROUPS_PER_GROUP_MAX = 65_536
 /** Of all registrations together, counted as the length of each text plus `ITEM_BYTES`. */
 export const TABLE_BYTES_MAX = 128 * 1024 * 1024
 const ITEM_BYTES = 64
@@ -32,7 +33,18 @@ interface Entry {
   readonly request: RegisterRequest
   /** The time of the registration on the name server's own monotonic clock. */
   readonly seenMs: number
+  /** Includes `led`. */
   readonly bytes: number
+  /** The member's last registration as leader, kept until a successor registers, so that routes outlast an election. */
+  readonly led: { readonly request: RegisterRequest; readonly bytes: number } | undefined
+}
+
+/** What the members of one group have registered. */
+export interface GroupRegistrations {
+  /** By term, the highest first, then by time. Rule: not empty. */
+  readonly members: readonly RegisterRequest[]
+  /** The registration of the newest leader, which may no longer lead. */
+  readonly leader: RegisterRequest | undefined
 }
 
 /** The entries of one group by member id. Rule: never empty. */
@@ -64,7 +76,7 @@ export class RouteTable {
     if (request.group === '' || request.memberId < 1) {
       throw new BrokerError('BAD_REQUEST', 'a registration names a group and a member id of 1 or more')
     }
-    const bytes = checkedBytes(request)
+    const ownBytes = checkedBytes(request)
     this.#expire(nowMs)
     const known = this.#byName.get(request.group)?.get(request.clusterId)
     const entries: GroupEntries = known?.entries ?? new Map<number, Entry>()
@@ -74,6 +86,11 @@ export class RouteTable {
     if (!entries.has(request.memberId) && entries.size >= MEMBERS_PER_GROUP_MAX) {
       throw new BrokerError('LIMIT_REACHED', `a broker group has at most ${MEMBERS_PER_GROUP_MAX} members`)
     }
+    const leads = request.leaderId === request.memberId
+    const previous = entries.get(request.memberId)?.led
+    const kept = previous?.request === leaderOf(entries) ? previous : undefined
+    const led = leads ? { request, bytes: ownBytes } : kept
+    const bytes = ownBytes + (leads ? 0 : (kept?.bytes ?? 0))
     const tableBytes = this.#bytes - (entries.get(request.memberId)?.bytes ?? 0) + bytes
     if (tableBytes > TABLE_BYTES_MAX) {
       throw new BrokerError(
@@ -81,7 +98,7 @@ export class RouteTable {
         `a name server keeps at most ${TABLE_BYTES_MAX} bytes of registrations`,
       )
     }
-    entries.set(request.memberId, { request, seenMs: nowMs, bytes })
+    entries.set(request.memberId, { request, seenMs: nowMs, bytes, led })
     this.#bytes = tableBytes
     this.#oldestMs = Math.min(this.#oldestMs, nowMs)
     this.#index(known ?? this.#add(request, entries))
@@ -109,6 +126,18 @@ export class RouteTable {
     }
   }
 
+  /** The registrations of every group. */
+  registrations(nowMs: number): GroupRegistrations[] {
+    this.#expire(nowMs)
+    return [...this.#groups].map(registrationsOf)
+  }
+
+  /** The registrations of the groups that hold a topic, each with its entry for the topic. */
+  holders(topic: string, nowMs: number): [GroupRegistrations, TopicEntry][] {
+    this.#expire(nowMs)
+    return [...(this.#byTopic.get(topic) ?? [])].map(([group, entry]) => [registrationsOf(group), entry])
+  }
+
   #add({ group: name, clusterId }: RegisterRequest, entries: GroupEntries): Group {
     const group: Group = { name, clusterId, sequence: this.#sequence++, entries, topics: NO_TOPICS }
     this.#groups.add(group)
@@ -118,7 +147,7 @@ export class RouteTable {
 
   /** Updates the topic index after a change of the group's entries. */
   #index(group: Group): void {
-    const topics = topicsOf(group.entries)
+    const topics = leaderOf(group.entries)?.topics ?? NO_TOPICS
     if (isSameList(topics, group.topics)) return
     for (const { name } of group.topics) deleteInner(this.#byTopic, name, group)
     for (const topic of topics) {
@@ -166,16 +195,21 @@ function isSameList(a: readonly TopicEntry[], b: readonly TopicEntry[]): boolean
   if (a === b) return true
   return (
     a.length === b.length &&
-    a.every(({ name, messageType, queueCount }, at) => {
+    a.every(({ name, messageType, queueCount, permission }, at) => {
       const other = b[at]
-      return name === other?.name && messageType === other.messageType && queueCount === other.queueCount
+      return (
+        name === other?.name &&
+        messageType === other.messageType &&
+        queueCount === other.queueCount &&
+        permission === other.permission
+      )
     })
   )
 }
 
 /** What a registration counts towards `TABLE_BYTES_MAX`. Throws BAD_REQUEST when a part of it exceeds its limit. */
 function checkedBytes(request: RegisterRequest): number {
-  const { clusterId, group, cluster, version, members, topics, directoryDigest } = request
+  const { clusterId, group, cluster, version, members, topics, directoryDigest, classic } = request
   const check = (what: string, size: number, sizeMax = TEXT_LENGTH_MAX): number => {
     if (size <= sizeMax) return size + ITEM_BYTES
     throw new BrokerError(
@@ -192,6 +226,13 @@ function checkedBytes(request: RegisterRequest): number {
     bytes += check('an endpoint', clientEndpoint.length) + check('an endpoint', peerEndpoint.length)
   }
   for (const { name } of topics) bytes += check('a topic name', name.length)
+  if (classic === undefined) return bytes
+  check('unreachable_ids', classic.unreachableIds.length, MEMBERS_PER_GROUP_MAX)
+  check('consumer_groups', classic.consumerGroups.length, CONSUMER_GROUPS_PER_GROUP_MAX)
+  for (const address of [classic.address, classic.stableAddress, classic.aliasAddress]) {
+    bytes += check('an endpoint', address.length)
+  }
+  for (const name of classic.consumerGroups) bytes += check('a consumer group name', name.length)
   return bytes
 }
 
@@ -222,9 +263,14 @@ function livenessOf(memberId: number, entry: Entry | undefined, nowMs: number): 
 }
 
 /** The word of the leader of the highest term; a member that led before may still list older topics. */
-function topicsOf(entries: GroupEntries): readonly TopicEntry[] {
-  const leader = newestOf(entries).find(({ request }) => request.leaderId === request.memberId)
-  return leader?.request.topics ?? NO_TOPICS
+function leaderOf(entries: GroupEntries): RegisterRequest | undefined {
+  return newestOf(entries)
+    .flatMap(({ led }) => led?.request ?? [])
+    .sort((a, b) => b.term - a.term)[0]
+}
+
+function registrationsOf({ entries }: Group): GroupRegistrations {
+  return { members: newestOf(entries).map(({ request }) => request), leader: leaderOf(entries) }
 }
 
 /** Entries by term, the highest first, then by time. */

@@ -9,17 +9,23 @@ import type { Clock, Logger } from '../base/ports.ts'
 import { bindHost, isLoopback } from '../rpc/bind-address.ts'
 import { grpcJsTransport } from '../rpc/grpc-js/transport.ts'
 import { PROTO_FOLDER } from '../rpc/protos.ts'
-import { type RpcServer, startRpcServer } from '../rpc/transport/server.ts'
+import { type OtherProtocol, type RpcServer, startRpcServer } from '../rpc/transport/server.ts'
+import { RouteTable } from './route-table.ts'
 import { NameServerSecurity, type SecurityConfig } from './security.ts'
 import { nameService } from './service.ts'
 
 /** Room for the largest registration. A request is decoded, into far more memory, before its parts can be counted. */
 const REQUEST_BYTES_MAX = 4 * 1024 * 1024
 
+/** Creates what serves each Remoting connection from the route table. */
+export type RemotingFrontEnd = (table: RouteTable, clock: Clock) => OtherProtocol
+
 /** What the process gives. */
 export interface NameServerDependencies {
   readonly clock: Clock
   readonly logger: Logger
+  /** Without it, the port serves only gRPC. */
+  readonly remoting?: RemotingFrontEnd
 }
 
 /** A name server that listens. */
@@ -41,11 +47,15 @@ export async function startNameServer(
   const security = new NameServerSecurity(isLoopback(host), dependencies.clock, dependencies.logger)
   const apply = await security.prepare(config)
   apply()
+  const { clock, logger } = dependencies
+  const table = new RouteTable()
   const server = await startRpcServer({
     ...place,
     host,
-    ...dependencies,
-    methods: nameService({ ...dependencies, guard: security }),
+    clock,
+    logger,
+    methods: nameService({ clock, logger, table, guard: security }),
+    otherProtocol: dependencies.remoting?.(table, clock),
     statusPaths,
     requestBytesMax: REQUEST_BYTES_MAX,
     transport,

@@ -19,11 +19,13 @@ export interface NameServiceOptions {
   readonly logger: Logger
   /** Default: anyone may register. */
   readonly guard?: RegistrationGuard
+  /** Default: a table of its own. */
+  readonly table?: RouteTable
 }
 
-/** The methods to serve. Each call of this function has a table of its own. */
+/** The methods to serve. */
 export function nameService(options: NameServiceOptions): readonly Method[] {
-  const table = new RouteTable()
+  const table = options.table ?? new RouteTable()
   const now = (): number => options.clock.mono()
   return typedService<NameServerCalls>('dledger.v1.NameServer', {
     Register: (context, request) => {

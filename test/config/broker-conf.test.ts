@@ -130,3 +130,27 @@ test('a RocketMQ store is refused', () => {
   mkdirSync(join(config.dataFolder, 'dledger-n1'), { recursive: true })
   expect(() => withImplicitFounding(config)).toThrow('holds a RocketMQ store')
 })
+
+test('listenPort and brokerIP1 also serve classic clients', () => {
+  const { remoting, listen } = load(`${CONF}brokerIP1=203.0.113.7\nmessageDelayLevel=1s 1m`).config
+  expect(remoting).toMatchObject({
+    listen: listen.client,
+    advertise: '203.0.113.7:30911',
+    autoCreateTopics: true,
+    delayLevels: [1_000, 60_000],
+  })
+  expect(load(`${CONF}autoCreateTopicEnable=false`).config.remoting?.autoCreateTopics).toBe(false)
+  expect(load(`${CONF}remoting.enabled=false`).config.remoting).toBeUndefined()
+})
+
+test('the VIP port is bound only where it cannot be the port of another member', () => {
+  expect(load(`${CONF}listenPort=10911`).config.remoting?.vip).toBe(true)
+  expect(load(`${CONF}listenPort=8083`).config.remoting?.vip).toBe(false)
+  expect(load(`${CONF}listenPort=8083\nremoting.vip=true`).config.remoting?.vip).toBe(true)
+})
+
+test('invalid delay levels are a warning', () => {
+  const { config, warnings } = load(`${CONF}messageDelayLevel=1s soon`)
+  expect(config.remoting?.delayLevels).toHaveLength(18)
+  expect(warnings.join()).toContain('messageDelayLevel is ignored')
+})

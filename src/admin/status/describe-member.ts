@@ -27,7 +27,20 @@ import type { IdentityStore } from '../../dledger/membership/identity-store.ts'
 import type { Rebuilds } from '../../dledger/tables/rebuilds.ts'
 import { ALL_GROUPS, NO_LOSSES } from '../../broker/machine/retention/losses.ts'
 
+/** How a member serves classic clients. */
+export interface ClassicFacts {
+  /** As advertised. */
+  readonly address: string
+  /** Empty without an alias. */
+  readonly aliasAddress: string
+  /** The member is stopping and has left the routes. */
+  readonly isLeaving: boolean
+  readonly connections: number
+}
+
 export interface MemberFacts {
+  /** Absent unless the member listens for classic clients. */
+  readonly classic?: ClassicFacts | undefined
   readonly config: BrokerConfig
   readonly storage: { readonly identity: IdentityStore; readonly log: LogStore; readonly rebuilds: Rebuilds }
   readonly broker: Broker

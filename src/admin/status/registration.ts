@@ -1,11 +1,16 @@
 /** What a member tells the name servers. */
 import { PROGRAM_VERSION } from '../../observe/version.ts'
-import type { RegisterRequest } from '../../rpc/generated/namesrv-types.ts'
+import type { ClassicRegistration, RegisterRequest } from '../../rpc/generated/namesrv-types.ts'
 import { directoryDigest } from './describe-cluster.ts'
 import type { MemberFacts } from './describe-member.ts'
 
+/** `apache.rocketmq.v2.Permission`. A registration omits it. */
+const READ_WRITE = 4
+
 /** The group as this member knows it, and the topics if it leads. */
-export function registration({ config, members, storage, broker }: MemberFacts): RegisterRequest {
+export function registration(facts: MemberFacts): RegisterRequest {
+  const { config, members, storage, broker } = facts
+  const classic = classicRegistration(facts)
   const { cluster, group, id } = config
   const { leader, term } = broker.ledger.role
   // Also before it serves: name servers take the newest leader's word, and each topic it still applies pokes.
@@ -23,12 +28,36 @@ export function registration({ config, members, storage, broker }: MemberFacts):
     leaderId: leader,
     term,
     version: PROGRAM_VERSION,
-    topics: topics.map(({ name, messageType, queues }) => ({
+    topics: topics.map(({ name, messageType, queues, permission }) => ({
       name,
       messageType,
       queueCount: queues.length,
+      ...(permission === READ_WRITE ? {} : { permission }),
     })),
     cluster,
     ...(directory.groups.size === 0 ? {} : { directoryDigest: directoryDigest(directory) }),
+    ...(classic === undefined ? {} : { classic }),
+  }
+}
+
+function classicRegistration({
+  config,
+  classic,
+  members,
+  broker,
+  connected,
+}: MemberFacts): ClassicRegistration | undefined {
+  if (config.remoting === undefined || classic === undefined) return undefined
+  const leads = broker.ledger.role.leader === config.id
+  return {
+    address: classic.address,
+    stableAddress: config.remoting.stableAddress ?? '',
+    aliasAddress: classic.aliasAddress,
+    leaving: classic.isLeaving,
+    unreachableIds: members.members.map(({ id }) => id).filter((id) => id !== config.id && !connected(id)),
+    autoCreateTopics: config.remoting.autoCreateTopics,
+    autoCreateGroups: config.groups.autoCreate,
+    draining: broker.machine.brokerGroups.own?.state === 'draining',
+    consumerGroups: leads ? Array.from(broker.machine.groups(), ({ name }) => name) : [],
   }
 }

@@ -1,6 +1,7 @@
 /** `dev`: a development cluster on this machine, until Ctrl-C. */
 import { type Command, InvalidArgumentError } from 'commander'
 import { BrokerError } from '../../base/errors.ts'
+import { REMOTING_DEFAULTS } from '../../config/config.ts'
 import { DEV_SHAPE, DevCluster } from './dev-cluster.ts'
 import { createPrivateFiles } from '../../store/private-files.ts'
 import { DevDirectory } from './dev-directory.ts'
@@ -11,7 +12,7 @@ import { chooseUser } from './dev-user.ts'
 import { environmentCredentials } from '../options/security-options.ts'
 import { EXIT } from '../exit-codes.ts'
 import { onInterruptKey } from './interrupt-key.ts'
-import { withDefaultMetrics } from './metrics-ports.ts'
+import { withDefaultMetrics, withDefaultRemoting } from './default-ports.ts'
 import { portFault } from './port-check.ts'
 import { say } from '../output/terminal.ts'
 import { whole } from '../options/whole-option.ts'
@@ -36,6 +37,7 @@ interface DevOptions {
   readonly namesrvPort: number
   readonly peerPort: number
   readonly metricsPort?: number
+  readonly remotingPort?: number
   readonly data: string
   readonly auth?: true
   readonly reset?: true
@@ -61,6 +63,11 @@ export function addDevCommand(program: Command): void {
       '--metrics-port <PORT>',
       `metrics port of the first member (default: ${METRICS_PORT}, if free)`,
       port,
+    )
+    .option(
+      '--remoting-port <PORT>',
+      `port of the first member for classic clients, then in steps of 10 (default: ${REMOTING_DEFAULTS.port} if it is free and the name server has its default port, else the client ports)`,
+      whole(1 + REMOTING_DEFAULTS.vipPortOffset, 65_535),
     )
     .option('--data <FOLDER>', 'directory for data and logs', DEV_FOLDER)
     .option(
@@ -88,9 +95,11 @@ async function dev(options: DevOptions): Promise<void> {
     const shape = shapeOf(options, folder)
     await requirePorts(shape)
     const metrics = await withDefaultMetrics(shape)
+    const remoting = await withDefaultRemoting(metrics.shape)
     try {
-      await run(new DevCluster(metrics.shape, folder, user), folder)
+      await run(new DevCluster(remoting.shape, folder, user), folder)
     } finally {
+      remoting.release()
       metrics.release()
     }
   } finally {
@@ -151,7 +160,7 @@ function shapeOf(options: DevOptions, folder: DevDirectory): DevShape {
     const words = `${folder.path} holds ${heldGroups} broker groups: use --groups ${heldGroups} or more, --reset or another --data`
     throw new BrokerError('FOLDER_REFUSED', words)
   }
-  const { port, namesrvPort, peerPort, metricsPort } = options
+  const { port, namesrvPort, peerPort, metricsPort, remotingPort } = options
   return {
     nodes,
     ...(groups === 1 ? {} : { groups }),
@@ -159,6 +168,7 @@ function shapeOf(options: DevOptions, folder: DevDirectory): DevShape {
     namesrvPort,
     peerPort,
     ...(metricsPort === undefined ? {} : { metricsPort }),
+    ...(remotingPort === undefined ? {} : { remotingPort }),
     ...(options.auth ? { hasAuth: true } : {}),
   }
 }

@@ -1,4 +1,5 @@
 /** What the development cluster consists of: processes, ports, files. Pure. */
+import { REMOTING_DEFAULTS } from '../../config/config.ts'
 import { UsageError } from '../exit-codes.ts'
 
 const HOST = '127.0.0.1'
@@ -14,6 +15,9 @@ export const DEV_GROUPS_MAX = 16
 /** RocketMQ's port for Prometheus. */
 export const METRICS_PORT = 5557
 
+/** The distance between the Remoting ports of two members, which leaves room for the VIP port. */
+const REMOTING_PORT_STEP = 10
+
 /** The options of `dev` that decide what runs. */
 export interface DevShape {
   /** Members in each broker group. */
@@ -25,6 +29,8 @@ export interface DevShape {
   readonly peerPort: number
   /** The metrics port of the first member. Absent: the members have no metrics listener. */
   readonly metricsPort?: number
+  /** The Remoting port of the first member. Absent: the client ports serve both protocols. */
+  readonly remotingPort?: number
   /** The members enforce access control. They still accept plaintext. */
   readonly hasAuth?: true
 }
@@ -62,6 +68,26 @@ export function metricsEndpoints(shape: DevShape): string[] {
     : slotsOf(shape).map(({ offset }) => `${HOST}:${metricsPort + offset}`)
 }
 
+/** Where classic clients are routed to, by group and member id. */
+export function remotingEndpoints(shape: DevShape): string[] {
+  const { remotingPort } = shape
+  return remotingPort === undefined
+    ? clientEndpoints(shape)
+    : slotsOf(shape).map(({ offset }) => `${HOST}:${remotingPort + offset * REMOTING_PORT_STEP}`)
+}
+
+/** The Remoting and VIP ports of the members if the first one has port `first`. */
+export function remotingPortsOf(shape: DevShape, first: number): NeededPort[] {
+  return slotsOf(shape).flatMap(({ offset, name }) => {
+    const port = first + offset * REMOTING_PORT_STEP
+    const flag = '--remoting-port'
+    return [
+      { port, flag, what: `classic clients of ${name}` },
+      { port: port - REMOTING_DEFAULTS.vipPortOffset, flag, what: `the VIP channel of ${name}` },
+    ]
+  })
+}
+
 export function namesrvEndpoint(shape: DevShape): string {
   return `${HOST}:${shape.namesrvPort}`
 }
@@ -82,6 +108,7 @@ export function processesOf(shape: DevShape, bootstrap: string | undefined, foun
     config: { listen: namesrvEndpoint(shape), ...(shape.hasAuth ? { tls } : {}) },
   }
   const metrics = metricsEndpoints(shape)
+  const remoting = remotingEndpoints(shape)
   const brokers = slotsOf(shape).map(
     ({ id, group, offset, name, file }): DevProcess => ({
       name,
@@ -96,6 +123,7 @@ export function processesOf(shape: DevShape, bootstrap: string | undefined, foun
         members: membersOf(group),
         ...(metrics.length === 0 ? {} : { listen: { metrics: metrics[offset] } }),
         nameServers: [namesrvEndpoint(shape)],
+        remoting: { listen: remoting[offset], vip: shape.remotingPort !== undefined, autoCreateTopics: true },
         tls,
         ...(shape.hasAuth ? { auth: { mode: 'enforce', firstUserFile: USER_FILE } } : {}),
         ...(bootstrap === undefined || group < founded
@@ -130,6 +158,7 @@ export function portsOf(shape: DevShape): NeededPort[] {
           flag: '--metrics-port',
           what: `metrics of ${name}`,
         }))),
+    ...(shape.remotingPort === undefined ? [] : remotingPortsOf(shape, shape.remotingPort)),
   ]
   for (const [at, { port, flag, what }] of ports.entries()) {
     if (port > PORT_MAX) throw new UsageError(`${flag}: ${port} for ${what} is beyond ${PORT_MAX}`)

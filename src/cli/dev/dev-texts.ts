@@ -6,6 +6,7 @@ import {
   memberName,
   metricsEndpoints,
   namesrvEndpoint,
+  remotingEndpoints,
   USER_FILE,
 } from './dev-plan.ts'
 import { cliCommand, devCommand } from '../program-path.ts'
@@ -46,6 +47,7 @@ export function welcomeText(welcome: Welcome): string {
       (_, group) => `  ${groupName(group).padEnd(13)}${clientEndpoints(shape, group).join('  ')}`,
     ),
     `  name server  ${namesrvEndpoint(shape)}`,
+    `  remoting     ${remotingEndpoints(shape).join('  ')}`,
     `  metrics      ${metricsText(shape)}`,
     `  topic        ${topic}`,
     `  data, logs   ${folder}`,
@@ -57,6 +59,9 @@ export function welcomeText(welcome: Welcome): string {
     '',
     'Connect a RocketMQ 5 client, with or without TLS:',
     ...languageLines(clientEndpoints(shape)),
+    '',
+    'Connect a classic client (DefaultMQProducer, RocketMQTemplate) or mqadmin:',
+    `  export NAMESRV_ADDR=${namesrvEndpoint(shape)}`,
     '',
     'Try in another terminal:',
     ...(shape.hasAuth

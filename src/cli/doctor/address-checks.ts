@@ -1,6 +1,6 @@
 /** The checks of a member's own addresses: name resolution, and whether it can listen on its ports. */
 import { isIP } from 'node:net'
-import { type BrokerConfig, splitEndpoint } from '../../config/config.ts'
+import { type BrokerConfig, joinEndpoint, REMOTING_DEFAULTS, splitEndpoint } from '../../config/config.ts'
 import { isLoopback } from '../../rpc/bind-address.ts'
 import { about, type Finding } from './finding.ts'
 import type { Probed, Probes } from './probes.ts'
@@ -67,9 +67,7 @@ export async function checkPorts(
 ): Promise<Finding[]> {
   const isSpread = spansMachines(config, addresses)
   const findings: Finding[] = []
-  for (const role of ['client', 'peer', 'metrics'] as const) {
-    const endpoint = config.listen[role]
-    if (endpoint === undefined) continue
+  for (const { role, endpoint, key, keyPort } of listenersOf(config)) {
     const { host, port } = partsOf(endpoint)
     const address = addresses.get(host)
     // `checkNames` reports a name that does not resolve.
@@ -78,7 +76,10 @@ export async function checkPorts(
     if (isSpread && role !== 'metrics' && isLoopback(host)) {
       const report = role === 'peer' ? finding.failure : finding.warning
       findings.push(
-        report('other hosts cannot connect to a loopback address', `set "listen.${role}" to 0.0.0.0:${port}`),
+        report(
+          'other hosts cannot connect to a loopback address',
+          `set "${key}" to 0.0.0.0:${keyPort ?? port}`,
+        ),
       )
       continue
     }
@@ -99,7 +100,7 @@ export async function checkPorts(
       const owner = await probes.listener(port)
       const name = (owner.ok ? owner.value : undefined) ?? 'another process'
       findings.push(
-        finding.failure(
+        (role === 'VIP' ? finding.warning : finding.failure)(
           `in use by ${name}, which does not answer as this member`,
           'stop that process or choose another port; if the member is still starting, run doctor again',
         ),
@@ -108,7 +109,7 @@ export async function checkPorts(
       findings.push(
         finding.failure(
           `${address.value} is not an address of this host`,
-          `check that this is the file of this host; behind NAT, set "listen.${role}" to 0.0.0.0:${port}`,
+          `check that this is the file of this host; behind NAT, set "${key}" to 0.0.0.0:${keyPort ?? port}`,
         ),
       )
     } else {
@@ -118,6 +119,36 @@ export async function checkPorts(
     }
   }
   return findings
+}
+
+interface Listener {
+  readonly role: string
+  readonly endpoint: string
+  /** The key that sets its host. */
+  readonly key: string
+  /** The port in that key, if it is not the listener's own. */
+  readonly keyPort?: number
+}
+
+function listenersOf({ listen, remoting }: BrokerConfig): Listener[] {
+  const listeners = (['client', 'peer', 'metrics'] as const).flatMap((role): Listener[] => {
+    const endpoint = listen[role]
+    return endpoint === undefined ? [] : [{ role, endpoint, key: `listen.${role}` }]
+  })
+  if (remoting === undefined) return listeners
+  const { host, port: keyPort } = partsOf(remoting.listen)
+  const add = (role: string, port: number): void => {
+    if (port <= 0 || port === partsOf(listen.client).port) return
+    listeners.push({ role, endpoint: joinEndpoint(host, port), key: 'remoting.listen', keyPort })
+  }
+  for (const [role, port] of [
+    ['Remoting', keyPort],
+    ['alias', remoting.aliasPort ?? 0],
+  ] as const) {
+    add(role, port)
+    if (remoting.vip) add('VIP', port - REMOTING_DEFAULTS.vipPortOffset)
+  }
+  return listeners
 }
 
 /** Whether any member is on another machine. A name that does not resolve counts as remote. */

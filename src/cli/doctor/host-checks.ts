@@ -13,6 +13,7 @@ export async function checkHost(config: BrokerConfig, probes: Probes): Promise<F
     ...members.flatMap(({ peer, client }) => [peer, client]),
     ...nameServers,
     ...Object.values(listen),
+    config.remoting?.listen,
   ]
   const addresses = await resolveAll(
     endpoints.filter((endpoint) => endpoint !== undefined),

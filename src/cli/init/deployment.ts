@@ -26,6 +26,8 @@ export interface Ports {
   readonly peer: number
   readonly metrics: number
   readonly namesrv: number
+  /** Equal to `client` if that port serves both protocols. */
+  readonly remoting: number
 }
 
 /** Who can read an installed file: everybody, root and the service group (`private`), or only the service user (`secret`). */

@@ -82,6 +82,10 @@ function memberConfig(deployment: Deployment, host: string): string {
       metrics: endpointOf(listen ?? host, ports.metrics),
     },
     nameServers: deployment.nameServers ?? hosts.map((one) => endpointOf(one, ports.namesrv)),
+    remoting: {
+      listen: endpointOf(listen ?? host, ports.remoting),
+      ...(ports.remoting === ports.client ? { vip: false } : {}),
+    },
     ...memberSecurity(deployment),
   })
   document.commentBefore = MEMBER_COMMENT

@@ -1,7 +1,7 @@
 /** `init --hosts LIST --out DIR`: generates the files that deploy one broker group, and prints the remaining steps. */
 import { randomBytes } from 'node:crypto'
 import { type Command, Option } from 'commander'
-import { CONFIG_DEFAULTS } from '../../config/config.ts'
+import { CONFIG_DEFAULTS, REMOTING_DEFAULTS } from '../../config/config.ts'
 import { UsageError } from '../exit-codes.ts'
 import { whole } from '../options/whole-option.ts'
 import { note, say } from '../output/terminal.ts'
@@ -39,6 +39,7 @@ interface InitOptions {
   readonly peerPort: number
   readonly metricsPort: number
   readonly namesrvPort: number
+  readonly remotingPort?: number
   readonly tlsNames?: readonly string[]
   readonly caDir?: string
   readonly join?: string
@@ -69,6 +70,11 @@ export function addInitCommand(program: Command): void {
       hostOption,
     )
     .option('--port <PORT>', 'client port', port, CONFIG_DEFAULTS.clientPort)
+    .option(
+      '--remoting-port <PORT>',
+      `port for classic clients; the port minus 2 is its VIP channel (default: ${REMOTING_DEFAULTS.port}, or a --port that was changed)`,
+      whole(PORT_MIN + REMOTING_DEFAULTS.vipPortOffset, 65_535),
+    )
     .option('--peer-port <PORT>', 'replication port', port, CONFIG_DEFAULTS.peerPort)
     .option('--metrics-port <PORT>', 'port of /metrics, /livez and /readyz', port, METRICS_PORT)
     .option('--namesrv-port <PORT>', 'name server port', port, CONFIG_DEFAULTS.namesrvPort)
@@ -183,12 +189,23 @@ function checkPorts(options: InitOptions): void {
     ['--metrics-port', options.metricsPort],
   ]
   if (options.nameServers === undefined) ports.push(['--namesrv-port', options.namesrvPort])
+  const remoting = remotingPortOf(options)
+  if (remoting !== options.port) {
+    ports.push(['--remoting-port', remoting], ['its VIP port', remoting - REMOTING_DEFAULTS.vipPortOffset])
+  }
   for (const [flag, port] of ports) {
     const other = flags.get(port)
     if (other !== undefined)
       throw new UsageError(`${other} and ${flag} are both ${port}: give different ports`)
     flags.set(port, flag)
   }
+}
+
+/** A group with another client port may share its hosts with one that has the default ports, so it takes no further port. */
+function remotingPortOf({ remotingPort, port, peerPort, metricsPort, namesrvPort }: InitOptions): number {
+  const wanted = [REMOTING_DEFAULTS.port, REMOTING_DEFAULTS.port - REMOTING_DEFAULTS.vipPortOffset]
+  const isFree = ![peerPort, metricsPort, namesrvPort].some((other) => wanted.includes(other))
+  return remotingPort ?? (port === CONFIG_DEFAULTS.clientPort && isFree ? REMOTING_DEFAULTS.port : port)
 }
 
 function deploymentOf(options: InitOptions): Deployment {
@@ -204,6 +221,7 @@ function deploymentOf(options: InitOptions): Deployment {
       peer: options.peerPort,
       metrics: options.metricsPort,
       namesrv: options.namesrvPort,
+      remoting: remotingPortOf(options),
     },
     listen,
     dataDirectory: options.data,

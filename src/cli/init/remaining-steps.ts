@@ -31,6 +31,7 @@ export function remainingSteps(deployment: Deployment, out: string, cli: string)
     `scp -r ${localPath(join(out, directoryOf(host)))} ${quoted(`${bracketed(host)}:${staging}`)}`
   return [
     `Each host needs Node.js and the dledger package, and must accept TCP ports ${opened.join(', ')} from the others.`,
+    `Classic clients connect to a name server, and then to port ${ports.remoting}.`,
     step('1. Copy and install the files:', [
       ...hosts.map(copy),
       ...onEach(`sh ${staging}/${INSTALL_SCRIPT}`),

@@ -55,6 +55,7 @@ async function runNamesrv(options: NamesrvOptions): Promise<void> {
   // Loaded only here: the other commands start faster without them.
   const { openLogger } = await import('../../observe/logger.ts')
   const { startNameServer } = await import('../../namesrv/server.ts')
+  const { nameFrontEnd } = await import('../../remoting/names/name-front-end.ts')
   const fields = { node: 'namesrv' }
   const log = openLogger({ level: config.logLevel, file: config.logFile, fields })
   const { logger } = log
@@ -62,7 +63,7 @@ async function runNamesrv(options: NamesrvOptions): Promise<void> {
   const clock = new RealClock()
   const reloader = new Reloader({ log, keys: configKeys(namesrvSchema), started, load })
   await runServer(log, reloader, async () => {
-    const server = await startNameServer(config, { clock, logger })
+    const server = await startNameServer(config, { clock, logger, remoting: nameFrontEnd })
     await reloader.add((next) => server.prepareReload(next))
     return { facts: { listen: config.listen }, close: () => server.close(CLOSE_GRACE_MS) }
   })

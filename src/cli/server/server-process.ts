@@ -11,16 +11,20 @@ import { sentenceOf } from '../output/error-text.ts'
 import { exitCodeOf } from '../exit-codes.ts'
 import { note } from '../output/terminal.ts'
 
-/** A process that does not stop by itself is cut off after this. */
+/** A process that does not stop by itself is cut off after this, not counting its drain. */
 const STOP_MS_MAX = 4_000
 /** Time for the last message to reach the parent. */
 const PARENT_MS = 50
+/** A wrapper such as npm passes on its own copy of a Ctrl-C. */
+const SAME_SIGNAL_MS = 1_000
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const
 
 /** What runs in the process. */
 export interface Running {
   /** The addresses and names that the startup line reports. */
   readonly facts: Readonly<Record<string, unknown>>
+  /** Runs before `close`, in a time that it bounds itself. `hurry` aborts at a second signal or when the parent is gone. */
+  drain?(hurry: AbortSignal): Promise<void>
   close(): Promise<void>
 }
 
@@ -43,7 +47,14 @@ export async function runServer(
   process.on('uncaughtException', failed)
   process.on('unhandledRejection', failed)
   process.on('SIGHUP', () => void reloader.reload().catch(failed))
-  const stopped = whenTold(logger, flush)
+  let stop: (cutOff: NodeJS.Timeout) => void = () => undefined
+  const stopped = new Promise<NodeJS.Timeout>((resolve) => {
+    stop = resolve
+  })
+  const hurry = whenTold((reason) => {
+    logger.info({ reason }, 'stopping')
+    stop(cutOffLater(logger, flush))
+  })
   const running = await start(failed).catch((error: unknown) => {
     note(`error: ${sentenceOf(error)}`)
     giveUp(error, flush)
@@ -52,30 +63,39 @@ export async function runServer(
   // RocketMQ logs the same phrase, and start scripts wait for it.
   logger.info(running.facts, 'boot success')
   tellParent({ type: 'ready', pid: process.pid })
-  await stopped
+  clearTimeout(await stopped)
+  await running.drain?.(hurry)
+  cutOffLater(logger, flush)
   await running.close()
   logger.info({}, 'stopped')
   leave(0, flush)
 }
 
-/** Resolves at the first signal or when the parent is gone. From then on the process has a limited time. */
-function whenTold(logger: Logger, flush: () => void): Promise<void> {
-  return new Promise((resolve) => {
-    let told = false
-    const stop = (reason: string): void => {
-      if (told) return
-      told = true
-      logger.info({ reason }, 'stopping')
-      const cutOff = setTimeout(() => {
-        logger.error({}, 'stopping took too long')
-        leave(1, flush)
-      }, STOP_MS_MAX)
-      cutOff.unref()
-      resolve()
-    }
-    for (const signal of SIGNALS) process.on(signal, () => stop(signal))
-    if (process.connected) process.once('disconnect', () => stop('the parent process is gone'))
-  })
+/** Calls `told` at the first signal or when the parent is gone. The result aborts at a later signal, or without a parent. */
+function whenTold(told: (reason: string) => void): AbortSignal {
+  const hurry = new AbortController()
+  let toldMs: number | undefined
+  const stop = (reason: string): void => {
+    if (toldMs === undefined) told(reason)
+    toldMs ??= performance.now()
+    if (performance.now() - toldMs > SAME_SIGNAL_MS) hurry.abort()
+  }
+  for (const signal of SIGNALS) process.on(signal, () => stop(signal))
+  if (process.connected) {
+    process.once('disconnect', () => {
+      hurry.abort()
+      stop('the parent process is gone')
+    })
+  }
+  return hurry.signal
+}
+
+/** Ends the process after `STOP_MS_MAX`, unless the timer is cleared. */
+function cutOffLater(logger: Logger, flush: () => void): NodeJS.Timeout {
+  return setTimeout(() => {
+    logger.error({}, 'stopping took too long')
+    leave(1, flush)
+  }, STOP_MS_MAX).unref()
 }
 
 /** Tells the parent why and ends the process. */

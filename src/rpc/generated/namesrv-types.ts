@@ -37,6 +37,28 @@ export interface RegisterRequest {
   readonly cluster: string
   /** Equal for all groups that record the same broker groups. Absent unless the group has joined a cluster. */
   readonly directoryDigest?: string
+  /** Absent unless the member serves the Remoting protocol. */
+  readonly classic?: ClassicRegistration
+}
+
+/** What a name server needs for the routes of classic clients. */
+export interface ClassicRegistration {
+  /** Where classic clients connect to this member, host:port. */
+  readonly address: string
+  /** Published as broker id 0 in place of a member. Empty: none. */
+  readonly stableAddress: string
+  /** Where this member serves the write-only alias. Empty: nowhere. */
+  readonly aliasAddress: string
+  /** The member is stopping, and serves only clients that still have an older route. */
+  readonly leaving: boolean
+  /** The members that this one has no connection to. */
+  readonly unreachableIds: readonly number[]
+  readonly autoCreateTopics: boolean
+  readonly autoCreateGroups: boolean
+  /** The broker group takes no new messages. */
+  readonly draining: boolean
+  /** Sent by the leader only. */
+  readonly consumerGroups: readonly string[]
 }
 
 export interface TopicEntry {
@@ -44,6 +66,8 @@ export interface TopicEntry {
   /** As in apache.rocketmq.v2.MessageType. */
   readonly messageType: number
   readonly queueCount: number
+  /** As in apache.rocketmq.v2.Permission. Absent: read and write. */
+  readonly permission?: number
 }
 
 export interface RegisterResponse {

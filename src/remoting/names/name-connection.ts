@@ -1,0 +1,54 @@
+/**
+ * One Remoting connection to a name server. Requests are answered at once and in order, and reading pauses while the
+ * client does not read, so a connection holds at most one request and one answer beyond its socket buffers.
+ */
+import type { Socket } from 'node:net'
+import { BytesError } from '../../base/bytes.ts'
+import type { OtherConnection } from '../../rpc/transport/server.ts'
+import { type Command, ONE_WAY_FLAG, type Reply, RESPONSE_FLAG } from '../codec/command.ts'
+import { decodeFrame, encodeFrame, frameBytesAt, PREFIX_BYTES } from '../codec/frame.ts'
+
+/** A request to a name server is a few header fields. */
+export const NAME_REQUEST_BYTES_MAX = 64 * 1024
+/** A silent connection is closed after this time (RocketMQ: serverChannelMaxIdleTimeSeconds). */
+const IDLE_MS_MAX = 120_000
+
+/** Serves the socket until it closes. A malformed or oversized frame closes it. */
+export function serveNameConnection(
+  socket: Socket,
+  answer: (command: Command) => Reply,
+): OtherConnection {
+  let pending: Buffer = Buffer.alloc(0)
+  const answerNext = (): boolean => {
+    if (pending.length < PREFIX_BYTES) return false
+    const frameBytes = frameBytesAt(pending, 0)
+    if (frameBytes > NAME_REQUEST_BYTES_MAX)
+      throw new BytesError('the request is too large for a name server')
+    if (pending.length < frameBytes) return false
+    const command = decodeFrame(pending, 0, frameBytes)
+    pending = pending.subarray(frameBytes)
+    if ((command.flag & (RESPONSE_FLAG | ONE_WAY_FLAG)) === 0) {
+      socket.write(encodeFrame(answer(command), command.opaque, RESPONSE_FLAG, command.encoding))
+    }
+    return true
+  }
+  const serve = (): void => {
+    try {
+      // One request for each turn of the event loop, so that a client that pipelines cannot delay registrations.
+      if (socket.writableNeedDrain) socket.once('drain', serve)
+      else if (socket.writable && answerNext()) setImmediate(serve)
+      else socket.resume()
+    } catch (error) {
+      if (!(error instanceof BytesError)) throw error
+      socket.destroy()
+    }
+  }
+  socket.on('data', (chunk: Buffer) => {
+    socket.pause()
+    pending = pending.length === 0 ? chunk : Buffer.concat([pending, chunk])
+    serve()
+  })
+  socket.resume()
+  socket.setTimeout(IDLE_MS_MAX, () => socket.destroy())
+  return { drain: () => socket.destroySoon(), close: () => socket.destroy() }
+}
