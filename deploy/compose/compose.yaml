@@ -2,7 +2,7 @@
 x-member: &member
   image: dledger:local
   restart: unless-stopped
-  stop_grace_period: 30s
+  stop_grace_period: 60s
   read_only: true
   cap_drop: [ALL]
   security_opt: ['no-new-privileges:true']

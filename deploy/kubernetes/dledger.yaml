@@ -119,7 +119,7 @@ spec:
     metadata:
       labels: { app.kubernetes.io/name: dledger }
     spec:
-      terminationGracePeriodSeconds: 30
+      terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
       # Service links would set DLEDGER_* variables, which override the configuration.
       enableServiceLinks: false

@@ -32,12 +32,14 @@ export function withAliasAnswers(handlers: readonly Handler[]): Handler[] {
     if (handler.at === 'entry') {
       return {
         ...handler,
-        handle: (call: EntryCall, command: Command) => (call.listener === 'alias' ? empty : handler.handle(call, command)),
+        handle: (call: EntryCall, command: Command) =>
+          call.listener === 'alias' ? empty : handler.handle(call, command),
       }
     }
     return {
       ...handler,
-      handle: (call: Call, command: Command) => (call.listener === 'alias' ? empty : handler.handle(call, command)),
+      handle: (call: Call, command: Command) =>
+        call.listener === 'alias' ? empty : handler.handle(call, command),
     }
   })
 }

@@ -14,10 +14,7 @@ export const NAME_REQUEST_BYTES_MAX = 64 * 1024
 const IDLE_MS_MAX = 120_000
 
 /** Serves the socket until it closes. A malformed or oversized frame closes it. */
-export function serveNameConnection(
-  socket: Socket,
-  answer: (command: Command) => Reply,
-): OtherConnection {
+export function serveNameConnection(socket: Socket, answer: (command: Command) => Reply): OtherConnection {
   let pending: Buffer = Buffer.alloc(0)
   const answerNext = (): boolean => {
     if (pending.length < PREFIX_BYTES) return false

@@ -11,8 +11,10 @@ export const nameFrontEnd: RemotingFrontEnd = (table, clock) => {
   return (socket, gate) => {
     const facts = { routes, listenPort: socket.localPort ?? 0 }
     return serveNameConnection(socket, (command) => {
-const refusal = gate.admitRequest(true)
-return refusal === undefined ? answerNameRequest(facts, command) : { code: ResponseCode.SYSTEM_BUSY, remark: refusal }
-})
+      const refusal = gate.admitRequest(true)
+      return refusal === undefined
+        ? answerNameRequest(facts, command)
+        : { code: ResponseCode.SYSTEM_BUSY, remark: refusal }
+    })
   }
 }
