@@ -17,6 +17,7 @@ data:
     id: 1
     data: /var/lib/dledger/data
     listen: { client: 0.0.0.0:8081, peer: 0.0.0.0:40911, metrics: 0.0.0.0:5557 }
+    remoting: { listen: 0.0.0.0:10911 }
     tls:
       mode: required
       cert: /etc/dledger-secrets/member.crt
@@ -34,6 +35,7 @@ data:
     id: 2
     data: /var/lib/dledger/data
     listen: { client: 0.0.0.0:8081, peer: 0.0.0.0:40911, metrics: 0.0.0.0:5557 }
+    remoting: { listen: 0.0.0.0:10911 }
     tls:
       mode: required
       cert: /etc/dledger-secrets/member.crt
@@ -51,6 +53,7 @@ data:
     id: 3
     data: /var/lib/dledger/data
     listen: { client: 0.0.0.0:8081, peer: 0.0.0.0:40911, metrics: 0.0.0.0:5557 }
+    remoting: { listen: 0.0.0.0:10911 }
     tls:
       mode: required
       cert: /etc/dledger-secrets/member.crt
@@ -77,6 +80,7 @@ spec:
   selector: { app.kubernetes.io/name: dledger }
   ports:
     - { name: client, port: 8081 }
+    - { name: remoting, port: 10911 }
     - { name: peer, port: 40911 }
     - { name: metrics, port: 5557 }
 ---
@@ -90,6 +94,7 @@ spec:
   selector: { app.kubernetes.io/name: dledger }
   ports:
     - { name: client, port: 8081 }
+    - { name: remoting, port: 10911 }
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -172,6 +177,7 @@ spec:
             - { name: DLEDGER_PROFILE, value: /etc/dledger-secrets/admin.yaml }
           ports:
             - { name: client, containerPort: 8081 }
+            - { name: remoting, containerPort: 10911 }
             - { name: peer, containerPort: 40911 }
             - { name: metrics, containerPort: 5557 }
           startupProbe:
