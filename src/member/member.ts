@@ -44,6 +44,7 @@ import type { Rebuilds } from '../dledger/tables/rebuilds.ts'
 import { registration } from '../admin/status/registration.ts'
 import { MemberRemoting } from './remoting.ts'
 import { MemberQueries } from './queries.ts'
+import { drainClassicClients } from '../remoting/failover/planned-stop.ts'
 import { drainClients } from '../routing/drain.ts'
 import { snapshotMethods } from '../admin/grpc/snapshot-service.ts'
 import { type MemberStorage, openStorage, openScrub } from './storage.ts'
@@ -83,6 +84,8 @@ export interface MemberEvents {
 export interface RunningMember {
   /** Registers with these name servers from now on. */
   setNameServers(nameServers: readonly string[]): void
+  /** Before a planned `close`: lets classic clients move to other members, unless `hurry` aborts. */
+  drain(hurry: AbortSignal): Promise<void>
   /**
    * Stops it in order: another member leads, no new calls, running calls end, everything is written and closed.
    */
@@ -157,6 +160,7 @@ class Member implements RunningMember {
   #scrubbing: Promise<void> = Promise.resolve()
   #rpc: RpcServer | null = null
   #peerPortWarnings: readonly string[] = []
+  #isLeaving = false
 
   constructor(
     config: BrokerConfig,
@@ -318,6 +322,8 @@ class Member implements RunningMember {
       onConnection: (event) => {
         this.#connections.changed(event)
         this.#founding.connectionChanged(event)
+        const isChange = (event.type === 'up' || event.type === 'down') && event.channel === 'raft'
+        if (isChange && this.#config.remoting !== undefined) this.#registrar.poke()
       },
       calls: this.#handlers(),
       groupCall: (kind, body, signal) => this.#groups.links.answerOwnGroup(kind, body, signal),
@@ -363,6 +369,31 @@ class Member implements RunningMember {
     this.#config = { ...this.#config, nameServers }
     this.#registrar.setAddresses(nameServers)
     this.#nameServers.retain(nameServers)
+  }
+
+  async drain(hurry: AbortSignal): Promise<void> {
+    if (this.#config.remoting === undefined) return
+    const { ledger } = this.#broker
+    const member = {
+      leaveRoutes: (): void => {
+        this.#isLeaving = true
+        this.#registrar.poke()
+      },
+      handOver: async (): Promise<void> => {
+        ledger.requests.stopping()
+        await ledger.handOver(AbortSignal.timeout(HAND_OVER_MS))
+      },
+      connections: (): number => (this.#stop.signal.aborted ? 0 : this.#remoting.server.connectionCount),
+      hasSuccessors: (): boolean => {
+        const voters = this.#link.members.members.filter(({ role }) => role !== 'learner')
+        const others = voters.filter(
+          ({ id }) => id !== this.#ownId && this.#link.transport.connected(id, 'raft'),
+        )
+        return 2 * others.length > voters.length
+      },
+    }
+    const { drainMs } = this.#config.remoting
+    await drainClassicClients(member, { drainMs, clock: this.#clock, logger: this.#logger }, hurry)
   }
 
   /** Opens the client port. */
@@ -546,6 +577,7 @@ class Member implements RunningMember {
   }
 
   #unready(): string | undefined {
+    if (this.#isLeaving) return 'the member is stopping'
     const { members } = this.#link.members
     return unreadyReason({
       place: this.#cluster.leaderPlace(),
@@ -580,6 +612,7 @@ class Member implements RunningMember {
       broker: this.#broker,
       clock: this.#clock,
       startedMono: this.#startedMono,
+      classic: this.#remoting.facts(this.#isLeaving),
       scrub: this.#scrub.state,
       indexBehind: this.#queries?.index.behind ?? 0,
       jobs: [

@@ -1,5 +1,6 @@
 /** Wires the Remoting front end of a member: its server, its features and its listeners. */
 import type { Administration } from '../admin/administration.ts'
+import type { ClassicFacts } from '../admin/status/describe-member.ts'
 import type { Overload } from '../admin/status/overload.ts'
 import type { AccessControl } from '../auth/access-control.ts'
 import { nodeId } from '../base/brand.ts'
@@ -9,6 +10,8 @@ import type { Broker } from '../broker/broker.ts'
 import { type BrokerConfig, REMOTING_DEFAULTS } from '../config/config.ts'
 import type { Family } from '../observe/prometheus.ts'
 import type { Handler, ListenerName } from '../remoting/api.ts'
+import { withAliasAnswers } from '../remoting/failover/alias.ts'
+import { advertisedAddresses } from '../remoting/failover/route-presence.ts'
 import { GroupRequests } from '../remoting/server/group-requests.ts'
 import { HandlerTable } from '../remoting/server/handler-table.ts'
 import { RemotingServer } from '../remoting/server/server.ts'
@@ -74,6 +77,14 @@ export class MemberRemoting {
     })
   }
 
+  /** For registrations and status; `undefined` while no port serves classic clients. */
+  facts(isLeaving: boolean): ClassicFacts | undefined {
+    const { remoting } = this.#options.config
+    const port = this.#ports.get('main')
+    if (remoting === undefined || port === undefined) return undefined
+    return { ...advertisedAddresses(remoting, port), isLeaving, connections: this.server.connectionCount }
+  }
+
   /** For the client port, if it serves this protocol too. */
   get clientPortProtocol(): OtherProtocol | undefined {
     const { remoting, listen } = this.#options.config
@@ -88,7 +99,7 @@ export class MemberRemoting {
 
   /** Adds the handlers. Call it before a port opens. */
   open(queries: MemberQueries): void {
-    this.#handlers.add(this.#features(queries))
+    this.#handlers.add(withAliasAnswers(this.#features(queries)))
   }
 
   /** Opens the listeners. Rejects with CONFIG_INVALID if a port other than a VIP port cannot be bound. */

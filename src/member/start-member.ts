@@ -91,6 +91,10 @@ class MemberLives implements RunningMember {
     if (!this.#isClosed) this.#running?.setNameServers(nameServers)
   }
 
+  async drain(hurry: AbortSignal): Promise<void> {
+    await this.#running?.drain(hurry)
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true
     try {

@@ -126,6 +126,10 @@ export function describeMember(facts: MemberFacts): Draft<MemberStatus> {
     nameServerFailures: facts.nameServerFailures,
     securityNotes: [...facts.securityNotes, ...fallbackNotes(facts.securityModes.peerTlsMode, peers)],
     ...facts.securityModes,
+    ...(facts.classic && {
+      remotingEndpoint: facts.classic.address,
+      remotingConnections: facts.classic.connections,
+    }),
     brokerGroups,
     ...(brokerGroups.length > 0 && broker.ledger.leading ? { catalog: catalogSummary(broker.machine) } : {}),
   }

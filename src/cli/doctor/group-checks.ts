@@ -43,6 +43,9 @@ function checkMember(endpoint: string, status: MemberStatus): Finding[] {
   }
   return [
     finding.ok(`${name} of ${status.group} answers as ${status.role}`),
+    ...(status.remotingEndpoint === undefined
+      ? []
+      : [finding.ok(`${name} serves classic clients at ${status.remotingEndpoint}`)]),
     ...status.problems.map((problem) => finding.warning(problem, 'run status for the state of the group')),
     ...status.peers.map(({ id, connected, refusal }) => {
       const link = about('peer', `${name} to member ${id}`)

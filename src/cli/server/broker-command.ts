@@ -99,10 +99,15 @@ async function runBroker(options: BrokerOptions): Promise<void> {
     const facts = {
       listen: config.listen,
       advertised: { client: own?.client, peer: own?.peer },
+      ...(config.remoting === undefined ? {} : { remoting: config.remoting.listen }),
       nameServers: config.nameServers,
       data: config.dataFolder,
     }
-    return { facts, close: () => tls.close().then(() => member.close()) }
+    return {
+      facts,
+      drain: (hurry) => member.drain(hurry),
+      close: () => tls.close().then(() => member.close()),
+    }
   })
 }
 

@@ -132,6 +132,9 @@ export interface MemberStatus {
   readonly brokerGroups: readonly RecordedGroup[]
   /** Only from the leader of a group that has joined. */
   readonly catalog: CatalogSummary | null
+  /** Where classic clients reach this member, and how many connections they have. Absent if it does not serve them. */
+  readonly remotingEndpoint?: string
+  readonly remotingConnections?: number
 }
 
 export interface RecordedGroup {
