@@ -51,6 +51,8 @@ import { TimerDriver } from './timer/timer-driver.ts'
 import { TimerMetrics } from './timer/timer-metrics.ts'
 import { type CheckRelay, TransactionChecker } from './transaction/transaction-checker.ts'
 import { TransactionMover } from './transaction/transaction-mover.ts'
+import { ClassicBroker } from './classic/classic-broker.ts'
+import { GroupProtocols } from './classic/group-protocols.ts'
 
 export interface BrokerOptions {
   readonly id: NodeId
@@ -101,6 +103,7 @@ export class Broker {
   readonly machine: BrokerMachine
   readonly ledger: DLedgerServer<Reply>
   readonly operations: Operations
+  readonly classic: ClassicBroker
   readonly diskGuard: DiskGuard
   readonly groupSpace: GroupDiskSpace
   readonly receivers: Receivers
@@ -257,6 +260,7 @@ export class Broker {
     const { autoCreateGroups } = options
     const names = new NameResolver({ view: machine, log, reader, autoCreateGroups, now })
     this.names = names
+    const protocols = new GroupProtocols({ view: machine, log, clock })
     this.arrivals = new Arrivals(clock)
     this.queueReads = new QueueReads({
       view: machine,
@@ -264,6 +268,7 @@ export class Broker {
       reader,
       names,
       arrivals: this.arrivals,
+      protocols,
       clock,
       logger,
       now,
@@ -272,6 +277,7 @@ export class Broker {
     this.offsetReset = new OffsetReset({ view: machine, log, reader, names })
     this.lite = new LiteOperations({ view: machine, log, reader, names, receivers: this.receivers })
     this.room = new RetainedBudget(machine, () => (options.retention.bytes ?? this.diskGuard.totalBytes) / 2)
+    const delays = new MessageRecall({ view: machine, log, metrics: this.timerMetrics, time: this.time })
     this.operations = new Operations({
       view: machine,
       log,
@@ -282,8 +288,24 @@ export class Broker {
       liveness: this.#liveness,
       space: groupSpace,
       clock,
-      delays: new MessageRecall({ view: machine, log, metrics: this.timerMetrics, time: this.time }),
+      delays,
       room: this.room,
+      protocols,
+    })
+    this.classic = new ClassicBroker({
+      view: machine,
+      log,
+      reader,
+      names,
+      protocols,
+      operations: this.operations,
+      reads: this.queueReads,
+      delays,
+      room: this.room,
+      space: groupSpace,
+      clock,
+      logger,
+      now,
     })
   }
 
@@ -301,6 +323,7 @@ export class Broker {
       this.#bulk,
       this.activation,
       this.#userMaintenance,
+      this.classic,
       this.diskGuard,
       this.ledger.kept,
     ].map(({ health }) => health)
@@ -335,6 +358,7 @@ export class Broker {
     this.#bulk.stop()
     this.activation.stop()
     this.#userMaintenance.stop()
+    this.classic.stop()
     this.groupSpace.stop()
     this.diskGuard.stop()
     await this.ledger.close()
@@ -358,6 +382,7 @@ export class Broker {
       this.#bulk.start()
       this.activation.start()
       this.#userMaintenance.start()
+      this.classic.start()
       this.groupSpace.start()
       this.receivers.pumpAll()
     } else {
@@ -372,6 +397,7 @@ export class Broker {
       this.#bulk.stop()
       this.activation.stop()
       this.#userMaintenance.stop()
+      this.classic.stop()
       this.groupSpace.stop()
       this.receivers.leadershipLost()
       this.arrivals.leadershipLost()
@@ -385,6 +411,7 @@ export class Broker {
     this.brokerGroups.applied()
     const effects = this.machine.takeEffects()
     if (effects.catalogChanged) this.#events.catalogChanged()
+    this.classic.applied(effects.consumersChanged)
     if (!this.ledger.leading) return
     if (effects.liteTaken.length > 0) this.#events.liteTaken?.(effects.liteTaken)
     if (effects.arrived.size > 0) {

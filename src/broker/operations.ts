@@ -36,6 +36,7 @@ import type { Receivers } from './consume/receivers.ts'
 import type { ReplicatedLog } from './replicated-log.ts'
 import { requireReadable, requireTypes, requireWritable } from './catalog/topic-rules.ts'
 import type { TransactionMover } from './transaction/transaction-mover.ts'
+import type { GroupProtocols } from './classic/group-protocols.ts'
 
 export interface OperationsOptions {
   readonly view: MachineView
@@ -50,6 +51,7 @@ export interface OperationsOptions {
   readonly clock: Clock
   readonly delays: MessageRecall
   readonly room: RetainedBudget
+  readonly protocols: GroupProtocols
 }
 
 /** A commit whose half message stands too far back moves it up and tries again. */
@@ -130,8 +132,15 @@ export class Operations implements LeaderOperations {
     this.#requireLeading()
     const topic = await this.#names.topic(request.topic)
     requireReadable(topic)
+    const { protocols, receivers } = this.#options
+    if (protocols.isClassic(request.group)) await protocols.admitGrpc(request.group)
     const group = await this.#names.contact(request.group, topic)
-    return this.#options.receivers.receive(group.id, topic.id, request)
+    protocols.receiveStarted(group.id)
+    try {
+      return await receivers.receive(group.id, topic.id, request)
+    } finally {
+      protocols.receiveEnded(group.id)
+    }
   }
 
   async ack(request: AckRequest): Promise<readonly boolean[]> {

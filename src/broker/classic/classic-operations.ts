@@ -19,10 +19,8 @@ export interface ClassicSendResult extends SendResult {
   readonly token: bigint
 }
 
-export interface ClassicPullRequest extends PullRequest {
-  /** A broadcasting consumer or a tool: it has no offsets here, so the group is not created, checked or taken over. */
-  readonly isDetached?: boolean
-}
+/** Set `isDetached` for a broadcasting consumer or a tool. */
+export type ClassicPullRequest = PullRequest
 
 export interface ClassicMessage extends PulledMessage {
   /** The i64 that the record carries as its physical offset (`message-token.ts`). */

@@ -21,6 +21,7 @@ import { readBarrier, type ReplicatedLog } from '../replicated-log.ts'
 import { endsReply, fitsReply } from './reply-size.ts'
 import { requireReadable } from '../catalog/topic-rules.ts'
 import { isExpired } from './time-to-live.ts'
+import type { GroupProtocols } from '../classic/group-protocols.ts'
 
 /** Messages that a pull looks at before it lets others run. */
 const SCAN_MAX = 2048
@@ -45,6 +46,8 @@ export interface PullRequest extends QueueName {
   readonly signal: Signal
   /** Reserved before messages are read from the log; the caller releases it. */
   readonly memory?: ReplyMemory | undefined
+  /** A broadcasting consumer or a tool: it has no offsets here, so its group is not created, checked or taken over. */
+  readonly isDetached?: boolean
 }
 
 export interface PulledMessage {
@@ -91,6 +94,7 @@ export interface OffsetOperationsOptions {
   readonly reader: MessageReader
   readonly names: NameResolver
   readonly arrivals: Arrivals
+  readonly protocols: Pick<GroupProtocols, 'admitGrpc'>
   readonly clock: Clock
   readonly logger: Logger
   /** Log time now. */
@@ -130,7 +134,7 @@ export class QueueReads implements OffsetOperations {
     requireReadable(found.topic)
     // Before the contact, which makes a group: what is refused changes nothing.
     this.#checkEnd(found, queueOffset(request.offset))
-    await names.contact(request.group, null)
+    if (request.isDetached !== true) await names.contact(request.group, null)
     const isOver = (): boolean => request.signal.aborted || clock.mono() >= request.pollUntilMono
     const scan: Scan = { messages: [], next: queueOffset(request.offset) }
     for (;;) {
@@ -155,6 +159,7 @@ export class QueueReads implements OffsetOperations {
     const found = await this.#find(queue)
     if (offset > this.#queue(found).nextOffset) await readBarrier(log)
     this.#checkEnd(found, queueOffset(offset))
+    await this.#options.protocols.admitGrpc(name)
     const group = await names.contact(name, null)
     const { reply } = await log.propose(
       encodeCommand({

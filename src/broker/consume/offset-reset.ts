@@ -44,7 +44,9 @@ export class OffsetReset {
     const known = await names.group(wish.group)
     // Before the contact, which fixes where the group starts: what is refused changes nothing.
     const places = await this.#places(wish, topic, known)
-    const keepsOwn = topic.queues.some((queue) => view.pullOffset(known.id, queue) !== undefined)
+    const keepsOwn =
+      known.classic?.isClassic === true ||
+      topic.queues.some((queue) => view.pullOffset(known.id, queue) !== undefined)
     const group = keepsOwn ? known : await names.contact(wish.group, topic)
     const { reply } = await proposeInSteps(this.#options, {
       type: 'resetOffsets',

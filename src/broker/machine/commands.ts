@@ -39,6 +39,7 @@ export type {
   RequestKey,
   TopicId,
 } from './primitives.ts'
+import type { ClassicCommand } from './classic/classic-commands.ts'
 export type { QueuePlace, RedriveItem } from './consume/consume-commands.ts'
 
 /** Where a new group starts to read a topic. `default`: 0 if nothing was ever removed, else the end. */
@@ -260,6 +261,8 @@ export interface Timer extends Pointer {
   /** In log time. */
   readonly dueMs: Millis
   readonly topicId: TopicId
+  /** The queue that its producer chose; without one, the next in turn. */
+  readonly queueId?: number
 }
 
 /** Gives messages whose time has come their places in the queues of their topics. */
@@ -330,6 +333,7 @@ export type Command =
   | BulkStep
   | AccessCommand
   | ClusterCommand
+  | ClassicCommand
 
 /** The command was applied and changed nothing, for a reason that the caller is told. */
 export interface Refused {

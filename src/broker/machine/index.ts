@@ -4,6 +4,7 @@ export {
   type EncodedCommand,
   encodeCommand,
   encodeSend,
+  encodeSendToQueue,
 } from './codec/command-encode.ts'
 export {
   ENTRY_HEADER_BYTES,
@@ -26,6 +27,7 @@ export { accessCommandFault } from './access/apply-access.ts'
 export { clusterCommandFault } from './cluster/cluster-rules.ts'
 export {
   ACCESS_LEVEL,
+  CLASSIC_LEVEL,
   CLUSTER_LEVEL,
   levelOf,
   LITE_LEVEL,

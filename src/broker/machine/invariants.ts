@@ -104,6 +104,7 @@ function groupFaults(state: MachineState, group: Group, faults: string[]): void 
     }
   }
   retryFaults(state, group, faults)
+  classicFaults(group, faults)
   rule(faults, places === group.consumers.size, 'a group has no other places')
   for (const consumer of group.consumers.values()) consumerFaults(state, consumer, faults)
   for (const [number, { offset }] of group.pullOffsets) {
@@ -111,6 +112,18 @@ function groupFaults(state: MachineState, group: Group, faults: string[]): void 
     rule(faults, offset <= end, 'a stored offset is in a queue that exists')
   }
   for (const book of group.books()) faults.push(...bookFaults(state, group, book))
+}
+
+function classicFaults({ classic, consumers, pullOffsets, fifo }: Group, faults: string[]): void {
+  if (classic === undefined) return
+  faults.push(...classic.faults())
+  rule(faults, !classic.gone, 'a classic group has a row')
+  if (!classic.isClassic) return
+  for (const { queue, cursor, inFlight, parked } of consumers.values()) {
+    rule(faults, !fifo || inFlight.size + parked === 0, 'a classic FIFO group has no lanes')
+    const offset = pullOffsets.get(queue.queue)?.offset ?? cursor
+    rule(faults, cursor === Math.max(offset, queue.minOffset), 'a cursor follows the classic offset')
+  }
 }
 
 function retryFaults(state: MachineState, group: Group, faults: string[]): void {

@@ -9,11 +9,12 @@ import { CLUSTER_KINDS } from './cluster/cluster-codec.ts'
 import { CONSUME_KINDS } from './consume/consume-codec.ts'
 import { FORWARD_KINDS } from './forward/forward-codec.ts'
 import { LITE_KINDS } from './lite/lite-codec.ts'
+import { CLASSIC_KINDS } from './classic/classic-codec.ts'
 
 /** What every program knows. A group begins here. */
 export const FIRST_LEVEL = 1
 /** The highest level that this program knows: one more with each release that brings new kinds or versions. */
-export const NEWEST_LEVEL = 7
+export const NEWEST_LEVEL = 8
 
 /** From here on there are topics of type LITE. */
 export const LITE_LEVEL = 2
@@ -52,6 +53,9 @@ export const ACCESS_LEVEL = 6
 /** From here on the log holds the broker groups of a cluster and the placements of topics (`cluster/`). */
 export const CLUSTER_LEVEL = 7
 
+/** From here on the log holds what clients of the Remoting protocol need (`classic/`). */
+export const CLASSIC_LEVEL = 8
+
 /** The newest version of the kinds that have more than one. */
 export const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   1: 2,
@@ -62,6 +66,9 @@ export const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   19: NEWEST_LEVEL,
   20: 2,
   21: 3,
+  28: 2,
+  29: 2,
+  30: 2,
 }
 
 /** Of the kinds that came later: the level of each version, from version 1 on. */
@@ -75,6 +82,10 @@ const LEVELS: Readonly<Record<number, readonly number[]>> = {
   10: [1, 1, BULK_LEVEL],
   20: [1, 4],
   21: [1, 2, 4],
+  // fire, recall and moveTimers.
+  28: [1, CLASSIC_LEVEL],
+  29: [1, CLASSIC_LEVEL],
+  30: [1, CLASSIC_LEVEL],
   [CONSUME_KINDS.expire]: [2],
   [FORWARD_KINDS.startForward]: [2],
   [FORWARD_KINDS.forward]: [2],
@@ -87,6 +98,7 @@ const LEVELS: Readonly<Record<number, readonly number[]>> = {
   58: [RETENTION_LEVEL],
   ...Object.fromEntries(Object.values(ACCESS_KINDS).map((kind) => [kind, [ACCESS_LEVEL]])),
   ...Object.fromEntries(Object.values(CLUSTER_KINDS).map((kind) => [kind, [CLUSTER_LEVEL]])),
+  ...Object.fromEntries(Object.values(CLASSIC_KINDS).map((kind) => [kind, [CLASSIC_LEVEL]])),
   // moveEntries, of the ledgers.
   69: [PART_MOVES_LEVEL],
 }

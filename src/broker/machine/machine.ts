@@ -48,7 +48,15 @@ import { fire, moveTimers, recall } from './timer/timer-commands.ts'
 import { MachineState, refused, type WindowSizes } from './state.ts'
 import type { Effects } from './view.ts'
 import { StateView } from './state-view.ts'
-import { checkTransactions, endTransaction, moveTransactions } from './transaction/transactions.ts'
+import {
+  checkTransactions,
+  deferChecks,
+  endTransaction,
+  moveTransactions,
+} from './transaction/transactions.ts'
+import { applyClassic } from './classic/apply-classic.ts'
+
+const NOTHING_CLAIMED: Reply = { type: 'claimed', messages: [] }
 
 /** Rebuilds a machine from its table rows. */
 export interface MachineLoader {
@@ -209,6 +217,7 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
     const kind = entry.getUint8(start)
     const body = start + COMMAND_HEADER_BYTES
     if (kind === COMMAND_KINDS.send) return send(state, entry, body, end, position)
+    if (kind === COMMAND_KINDS.sendToQueue) return send(state, entry, body, end, position, true)
     if (!isKnownKind(kind)) {
       assert(this.#part !== null, 'a command of another machine was known')
       return { type: 'part', reply: this.#part.apply(kind, entry, body, end, position, state.now) }
@@ -235,6 +244,10 @@ function applyBytes(
   return interceptForBulk(state, command) ?? applyCommand(state, command, position)
 }
 
+function isClassic(state: MachineState, groupId: number): boolean {
+  return state.groups.byId.get(groupId)?.classic?.isClassic === true
+}
+
 /** `position` is where the command's body stands in the log. */
 function applyCommand(state: MachineState, command: Command, position: number): Reply {
   switch (command.type) {
@@ -251,9 +264,9 @@ function applyCommand(state: MachineState, command: Command, position: number): 
     case 'contact':
       return contact(state, command)
     case 'claim':
-      return claim(state, command)
+      return isClassic(state, command.groupId) ? NOTHING_CLAIMED : claim(state, command)
     case 'claimInOrder':
-      return claimInOrder(state, command)
+      return isClassic(state, command.groupId) ? NOTHING_CLAIMED : claimInOrder(state, command)
     case 'ack':
       return ack(state, command)
     case 'changeInvisible':
@@ -335,7 +348,17 @@ function applyCommand(state: MachineState, command: Command, position: number): 
       return applyCluster(state, command)
     case 'bulkStep':
       return bulkStep(state, command, (stored) => applyCommand(state, stored, position))
+    case 'joinGroup':
+    case 'leaveGroup':
+    case 'setLocks':
+    case 'setProtocol':
+    case 'commitOffset':
+    case 'requeue':
+      return applyClassic(state, command, position)
+    case 'deferChecks':
+      return deferChecks(state, command)
     case 'send':
+    case 'sendToQueue':
       return refused('BAD_REQUEST', 'a send is applied where it stands')
     default:
       return unreachable(command)

@@ -208,6 +208,15 @@ export class StateView implements MachineView {
     return claim && { ...claim, visibleAt: this.#inLog(claim.visibleAt) }
   }
 
+  claimsIn(groupId: GroupId, queue: QueueNumber, max: number): readonly ClaimView[] {
+    const claims: ClaimView[] = []
+    for (const claim of this.state.groups.consumer(groupId, queue)?.inFlight.values() ?? []) {
+      if (claims.length >= max) break
+      if (!claim.exhausted) claims.push({ ...claim.view(), visibleAt: this.#inLog(claim.visibleAt) })
+    }
+    return claims
+  }
+
   standOf(groupId: GroupId, queue: QueueNumber, offset: QueueOffset): MessageStand | undefined {
     return messageState(this.state, groupId, { queue, offset })
   }

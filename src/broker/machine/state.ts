@@ -93,6 +93,8 @@ export class MachineState {
   readonly batches = new Map<string, ClaimBatch[]>()
   /** Who lost a lite topic to another client of its group, for the shell to tell. */
   liteTaken: LiteTaken[] = []
+  /** Groups whose classic members or subscriptions changed. */
+  consumersChanged: string[] = []
   #arrived = new Set<TopicId>()
   #catalogChanged = false
   #marks = 0
@@ -165,7 +167,9 @@ export class MachineState {
       catalogChanged: this.#catalogChanged,
       timersMade: this.timers.takeMade(),
       liteTaken: this.liteTaken,
+      consumersChanged: this.consumersChanged,
     }
+    this.consumersChanged = []
     this.liteTaken = []
     this.#arrived = new Set()
     this.#catalogChanged = false

@@ -28,6 +28,7 @@ import type { DedupeWindow } from './dedupe/dedupe.ts'
 import type { GroupPolicy } from './catalog/group-policy.ts'
 import type { QueuePlace } from './fifo/parked.ts'
 import type { TransactionNumber } from './transaction/transaction-commands.ts'
+import type { ClassicGroupView } from './classic/classic-group.ts'
 
 export interface TopicView {
   readonly id: TopicId
@@ -58,6 +59,8 @@ export interface GroupView {
   readonly topics: readonly TopicId[]
   /** When it started in the cluster, for the topics that it first read after the broker group joined. */
   readonly startTimes: ReadonlyMap<TopicId, Millis>
+  /** `undefined` until a classic client uses the group. */
+  readonly classic: ClassicGroupView | undefined
 }
 
 export interface QueueView {
@@ -89,6 +92,11 @@ export interface PullOffsetView {
   readonly offset: QueueOffset
   /** In log time. */
   readonly storedAt: Millis
+  /**
+   * A classic group was reset while it had members. `pending`: no client knows the offset, so commits are ignored.
+   * `pulled`: a client pulls from it, but may still repeat its last commit, so lower commits are ignored.
+   */
+  readonly reset: 'pending' | 'pulled' | undefined
 }
 
 /** A message in flight. */
@@ -163,6 +171,8 @@ export interface ForwardView {
 export interface TransactionView extends Pointer {
   readonly transaction: TransactionNumber
   readonly topicId: TopicId
+  /** The queue that a classic producer chose; `undefined` for a gRPC producer. */
+  readonly queueId: number | undefined
   readonly openedAt: Millis
   /** It was checked as often as it may be and waits for an operator or a late producer. */
   readonly parked: boolean
@@ -253,6 +263,8 @@ export interface MachineView {
   standOf(groupId: GroupId, queue: QueueNumber, offset: QueueOffset): MessageStand | undefined
   /** What a group holds or may hold again of a message; `undefined` when it is not in flight. */
   claimAt(groupId: GroupId, queue: QueueNumber, offset: QueueOffset): ClaimView | undefined
+  /** The claims of a group in a queue that have attempts left, held or not, at most `max`. */
+  claimsIn(groupId: GroupId, queue: QueueNumber, max: number): readonly ClaimView[]
   /** Claims that a request made and that are still held under it; empty when there are none. */
   claimsOfRequest(request: RequestKey): readonly ClaimedMessage[]
   /** What a client holds now of a group, or with `null` of all groups; at most `max`. */
@@ -325,4 +337,6 @@ export interface Effects {
   /** Messages that wait for their time from now on, or whose bytes stand elsewhere from now on. */
   readonly timersMade: readonly Timer[]
   readonly liteTaken: readonly LiteTaken[]
+  /** Groups whose classic members or subscriptions changed. */
+  readonly consumersChanged: readonly string[]
 }

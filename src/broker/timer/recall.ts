@@ -47,10 +47,18 @@ export class MessageRecall {
   }
 
   /** Takes a waiting message back. Errors as in `LeaderOperations.recall`. */
-  async recall(topic: TopicView, { requestKey, topicId, timer: name }: RecallRequest): Promise<void> {
+  async recall(topic: TopicView, request: RecallRequest): Promise<void> {
     if (!acceptedTypes(topic.messageType).includes(MESSAGE_TYPE_DELAY)) {
       throw new BrokerError('WRONG_MESSAGE_TYPE', `topic ${topic.name} takes no delayed messages`)
     }
+    await this.recallInAnyTopic(topic, request)
+  }
+
+  /** As `recall`, for classic producers, whose delayed messages a topic of any type takes. */
+  async recallInAnyTopic(
+    topic: TopicView,
+    { requestKey, topicId, timer: name }: RecallRequest,
+  ): Promise<void> {
     requireTopic(topic, topicId)
     const unknown: Timer = { ...name, topicId, position: 0 as LogPosition, size: 0, tagHash: 0 }
     for (let reads = 0; reads < READS_MAX; reads++) {

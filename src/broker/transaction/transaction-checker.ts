@@ -1,7 +1,8 @@
 /**
  * Asks producers, on the leader, what became of transactions that nobody ended (RocketMQ: check back). A check that
  * reached a producer is recorded in the log; after the last one the transaction is parked. While no producer of a topic
- * can be reached, its transactions wait and nothing is counted.
+ * can be reached, its transactions wait and nothing is counted. A classic transaction is checked with its own producer
+ * group, so one that reaches nobody is deferred alone and does not hold up the others of its topic.
  */
 import { millis, type Millis } from '../../base/brand.ts'
 import type { TransactionConfig } from '../../config/config.ts'
@@ -10,7 +11,7 @@ import type { Clock, Logger } from '../../base/ports.ts'
 import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
 import type { TopicId } from '../machine/commands.ts'
 import { encodeCommand, encodeTransactionId } from '../machine/index.ts'
-import type { TransactionCheck } from '../machine/transaction/transaction-commands.ts'
+import type { TransactionCheck, TransactionNumber } from '../machine/transaction/transaction-commands.ts'
 import { LeaderJob } from '../leader-job.ts'
 import type { MachineView, TransactionView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
@@ -22,6 +23,8 @@ const CHECKS_PER_ROUND_MAX = 256
 const CHECKS_AT_ONCE_MAX = 16
 /** A topic whose producers could not be reached is left alone so long. */
 const UNREACHED_MS = 2_000
+/** A classic transaction whose producer group could not be reached is checked again after this long. */
+const DEFERRED_MS = 10_000
 /** Log time moves on at least so often while checks are to come, so that a new leader goes on from there. */
 const ADVANCE_EVERY_MS = 5_000
 
@@ -40,7 +43,10 @@ export function unaskedTopics(
 
 /** The way to producers, on whatever node their streams are. */
 export interface CheckRelay {
-  /** Hands a check to one live producer of the topic. False when none could be reached. Does not throw. */
+  /**
+   * Hands a check to one live producer of the topic, or of the producer group that a classic message names.
+   * False when none could be reached. Does not throw.
+   */
   check(topic: string, transactionId: string, stored: Uint8Array): Promise<boolean>
 }
 
@@ -115,7 +121,8 @@ export class TransactionChecker {
     if (topic === undefined) return true
     const { name } = topic
     const due = view.dueTransactions(topicId, time, CHECKS_PER_ROUND_MAX)
-    const toAsk = due.filter(({ checks }) => checks < config.checksMax)
+    const unparked = due.filter(({ checks }) => checks < config.checksMax)
+    const toAsk = unparked.filter(({ queueId }) => queueId === undefined)
     for (const { transaction, checks } of due) {
       if (checks < config.checksMax) continue
       items.push({ transaction, checks, nextAt: null })
@@ -123,6 +130,8 @@ export class TransactionChecker {
       logger.warn({ topic: name, transactionId: id, checks }, 'transaction parked after its last check')
     }
     const nextAt = millis(time + config.checkIntervalMs)
+    const classic = unparked.filter(({ queueId }) => queueId !== undefined)
+    if (classic.length > 0) await this.#checkClassic(name, classic, nextAt, items)
     for (let start = 0; start < toAsk.length; ) {
       // One alone finds out whether there is a producer: a half message goes to every member that is asked.
       const some = toAsk.slice(start, start === 0 ? 1 : start + CHECKS_AT_ONCE_MAX)
@@ -134,6 +143,27 @@ export class TransactionChecker {
       if (reached.includes(false)) return false
     }
     return true
+  }
+
+  async #checkClassic(
+    topic: string,
+    due: readonly TransactionView[],
+    nextAt: Millis,
+    items: TransactionCheck[],
+  ): Promise<void> {
+    const { log, now, config } = this.#options
+    const transactions: TransactionNumber[] = []
+    for (let start = 0; start < due.length; start += CHECKS_AT_ONCE_MAX) {
+      const some = due.slice(start, start + CHECKS_AT_ONCE_MAX)
+      const reached = await Promise.all(some.map((open) => this.#check(topic, open)))
+      for (const [i, { transaction, checks }] of some.entries()) {
+        if (reached[i] === true) items.push({ transaction, checks, nextAt })
+        else transactions.push(transaction)
+      }
+    }
+    if (transactions.length === 0) return
+    const deferredTo = millis(now() + Math.min(DEFERRED_MS, config.checkIntervalMs))
+    await log.propose(encodeCommand({ type: 'deferChecks', nextAt: deferredTo, transactions }))
   }
 
   async #check(topic: string, { topicId, transaction }: TransactionView): Promise<boolean> {

@@ -71,6 +71,10 @@ function fence(state: MachineState, operation: BulkOperation, command: Command):
     const groupId = state.groups.named(command.group)?.id ?? 0
     return covers(state, own, groupId, command.topicId) ? FENCED : undefined
   }
+  if (command.type === 'setProtocol' || command.type === 'requeue') {
+    const topicId = command.type === 'requeue' ? command.topicId : 0
+    return covers(state, own, command.groupId, topicId) ? FENCED : undefined
+  }
   if (command.type === 'syncLite' || command.type === 'openLite') {
     const groupId = command.type === 'syncLite' ? command.groupId : 0
     return covers(state, own, groupId, command.topicId) ? FENCED : undefined

@@ -39,6 +39,7 @@ import {
   isTopicType,
   MESSAGE_TYPE_LITE,
   messageTypeName,
+  RETRY_PREFIX,
   type Topic,
 } from './topics.ts'
 
@@ -169,11 +170,20 @@ export function deleteGroup(state: MachineState, command: DeleteGroup): Reply {
   for (const consumer of group.consumers.values()) endConsumer(state, consumer)
   for (const queue of group.pullOffsets.keys()) forgetPullOffset(state, group, queue)
   endRetryTopics(state, group)
+  endClassicGroup(state, group)
   state.deletedTopics.forgetGroup(group.id)
   state.groups.remove(group)
   state.rows.remove(group)
   state.catalogMoved()
   return DONE
+}
+
+function endClassicGroup(state: MachineState, group: Group): void {
+  if (group.classic === undefined) return
+  state.rows.remove(group.classic)
+  state.consumersChanged.push(group.name)
+  const retry = state.topics.named(RETRY_PREFIX + group.name)
+  if (retry !== undefined) removeTopic(state, retry)
 }
 
 /** First contact of a group with a topic: fixes where it starts to read. All or nothing. */
@@ -198,6 +208,12 @@ export function contact(state: MachineState, command: Contact): Reply {
 
 /** A group that reads lite topics reads only those of one parent; what keeps it from reading a topic, if anything. */
 function bindingFault(state: MachineState, group: Group | undefined, topic: Topic): Refused | undefined {
+  if (group?.classic?.isClassic === true && topic.messageType === MESSAGE_TYPE_LITE) {
+    return refused(
+      'ILLEGAL_GROUP',
+      `group ${group.name} has classic consumers, so it cannot read lite topics`,
+    )
+  }
   if (group === undefined || group.topics.includes(topic.id) || group.topics.length === 0) return undefined
   const first = readTopic(state, group)
   if (first?.messageType === MESSAGE_TYPE_LITE) {
@@ -238,6 +254,9 @@ function startReading(state: MachineState, group: Group, topic: Topic, command: 
     const consumer = isRecreated
       ? new Consumer(group, queue, queue.minOffset, { resets: 0, missed: queue.minOffset })
       : new Consumer(group, queue, Math.min(byPolicy, latest) as QueueOffset)
+    // A group that classic consumers have used continues where they stopped.
+    const stored = group.classic && group.pullOffsets.get(queue.queue)
+    if (stored !== undefined) consumer.moveCursor(Math.max(stored.offset, queue.minOffset) as QueueOffset)
     group.consumers.set(queue.queue, consumer)
     state.rows.touch(consumer)
   }

@@ -23,6 +23,7 @@ import {
   TABLE_GROUP,
 } from '../rows/tables.ts'
 import type { GroupView } from '../view.ts'
+import type { ClassicGroup } from '../classic/classic-group.ts'
 
 /** One group. */
 export class Group extends Row implements GroupView {
@@ -42,6 +43,7 @@ export class Group extends Row implements GroupView {
   readonly retryTopics = new Map<TopicId, TopicId>()
   /** The offsets that its clients keep there. */
   readonly pullOffsets = new Map<QueueNumber, PullOffset>()
+  classic: ClassicGroup | undefined = undefined
   readonly #books = new Map<TopicId, OrderBook<Claim>>()
 
   constructor(id: GroupId, name: string, start: StartPolicy, policy: GroupPolicy, createdAt: Millis) {

@@ -159,6 +159,11 @@ export class Topic extends Row implements TopicView {
     return this.queueList[at] as Queue
   }
 
+  /** The queue that a producer chose; the next in turn if it chose none. */
+  chosenQueue(queueId: number | undefined): Queue {
+    return (queueId === undefined ? undefined : this.queueList[queueId]) ?? this.takeQueue()
+  }
+
   /** The queue of a priority: a queue each, the last one for all that is higher (RocketMQ: RIP-80). */
   queueOfPriority(priority: number): Queue {
     return this.queueList[Math.min(priority, this.queueList.length - 1)] as Queue

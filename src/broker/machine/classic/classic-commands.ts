@@ -65,15 +65,15 @@ export interface SetProtocol {
   readonly isClassic: boolean
 }
 
-/** Stores the offset of a classic group. After a reset it is ignored until one confirms the reset. */
+/** Stores the offset of a classic group. After a reset it is ignored until a client has caught up (`pull-offset.ts`). */
 export interface CommitOffset {
   readonly type: 'commitOffset'
   readonly request: RequestKey
   readonly groupId: GroupId
   readonly queue: QueueNumber
   readonly offset: QueueOffset
-  /** A client has learnt this offset. The command only ends the pending reset to it. */
-  readonly confirmsReset: boolean
+  /** `pulled` and `fetched` store nothing: a client has pulled from the offset of a reset, or has asked for it. */
+  readonly event: 'commit' | 'pulled' | 'fetched'
 }
 
 /**

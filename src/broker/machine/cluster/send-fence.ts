@@ -11,7 +11,8 @@ import type { TopicView } from '../view.ts'
 
 /**
  * Why the stored messages in `[start, end)` are refused; `undefined` if they pass. A repeat of a stored message passes,
- * because its producer must get the first result instead of storing a second copy in another group.
+ * because its producer must get the first result instead of storing a second copy in another group. A producer that
+ * chooses its queue also chooses the group, so its keys are not checked.
  */
 export function fenceOf(
   state: MachineState,
@@ -19,6 +20,7 @@ export function fenceOf(
   bytes: DataView,
   start: number,
   end: number,
+  checksKeys = true,
 ): Refused | undefined {
   const { own } = state.brokerGroups
   if (own === undefined || (own.state === 'active' && topic.placement === undefined)) return undefined
@@ -26,7 +28,7 @@ export function fenceOf(
     const isTyped = bytes.getUint8(at) === TYPED_VERSION
     let reason: string | undefined
     if (own.state === 'draining') reason = `broker group ${own.name} is draining and takes no new messages`
-    else if (isTyped) reason = keyFence(own.name, topic, bytes, at)
+    else if (isTyped && checksKeys) reason = keyFence(own.name, topic, bytes, at)
     if (reason !== undefined && !isRepeat(state, topic, bytes, at))
       return refused('WRONG_BROKER_GROUP', reason)
     at += (isTyped ? TYPED_HEADER_BYTES : STORED_HEADER_BYTES) + bytes.getUint32(at + 20)

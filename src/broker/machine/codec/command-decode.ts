@@ -28,6 +28,7 @@ import {
   readEndTransaction,
   readMoveTransactions,
 } from '../transaction/transaction-codec.ts'
+import { readClassic } from '../classic/classic-codec.ts'
 
 /** Decodes the body of a command. Its byte arrays are views of `body`, not copies. */
 export function decodeCommand(kind: number, version: number, body: Uint8Array): Command {
@@ -114,11 +115,11 @@ function readCommand(kind: number, version: number, body: Reader): Command {
     case COMMAND_KINDS.dropPages:
       return { type: 'dropPages', queue: body.uint32(), endPage: body.uint64() }
     case COMMAND_KINDS.fire:
-      return { type: 'fire', timers: readTimers(body) }
+      return { type: 'fire', timers: readTimers(body, version) }
     case COMMAND_KINDS.recall:
-      return { type: 'recall', request: body.take(REQUEST_KEY_BYTES), timer: readTimerOf(body) }
+      return { type: 'recall', request: body.take(REQUEST_KEY_BYTES), timer: readTimerOf(body, version) }
     case COMMAND_KINDS.moveTimers:
-      return readMoveTimers(body)
+      return readMoveTimers(body, version)
     case COMMAND_KINDS.endTransaction:
       return readEndTransaction(body)
     case COMMAND_KINDS.checkTransactions:
@@ -134,6 +135,7 @@ function readCommand(kind: number, version: number, body: Reader): Command {
         readForward(kind, body) ??
         readAccess(kind, body) ??
         readCluster(kind, body) ??
+        readClassic(kind, body) ??
         unknownKind(kind)
       )
   }

@@ -41,6 +41,7 @@
  *  58 setGrace         u64 reviewed paused ms, u64 ends at
  *  59 to 63            of users and policies: see `access-codec.ts`
  *  71 to 74            of broker groups and placements: see `cluster-codec.ts`
+ *  80 to 87            of classic clients: see `classic-codec.ts`
  *
  * delivery: u32 group id, u32 queue, u64 offset, u32 attempt. receipt: a delivery, u64 deadline.
  */
@@ -81,7 +82,7 @@ import { writeOrder } from '../catalog/group-policy.ts'
 import { NEWEST_VERSIONS } from '../levels.ts'
 import type { LiteCommand } from '../lite/lite-commands.ts'
 import { isLiteCommand, LITE_KINDS, writeLite } from '../lite/lite-codec.ts'
-import { TIMER_BYTES, writeTimer, writeTimers } from '../timer/timer-codec.ts'
+import { TIMER_BYTES, timerVersionOf, writeTimer, writeTimers } from '../timer/timer-codec.ts'
 import {
   MOVED_HALF_BYTES,
   writeCheckTransactions,
@@ -89,6 +90,8 @@ import {
   writeMovedHalves,
 } from '../transaction/transaction-codec.ts'
 import type { MovedHalf, MoveTransactions } from '../transaction/transaction-commands.ts'
+import { CLASSIC_KINDS, isClassicCommand, writeClassic } from '../classic/classic-codec.ts'
+import type { ClassicCommand } from '../classic/classic-commands.ts'
 
 export const COMMAND_VERSION = 1
 /** Before the body of each command: u8 kind, u8 version, u16 0, u32 length of the body. */
@@ -135,6 +138,7 @@ export const COMMAND_KINDS = {
   ...BULK_KINDS,
   ...ACCESS_KINDS,
   ...CLUSTER_KINDS,
+  ...CLASSIC_KINDS,
 } as const satisfies Record<Command['type'], number>
 
 /** A command as bytes with its header. Large message bytes are a chunk of their own and are not copied. */
@@ -162,6 +166,8 @@ function versionOf(command: Command): number {
   if (command.type === 'changeInvisible') return command.suspend === true ? 2 : COMMAND_VERSION
   if (command.type === 'release' && command.counts === true) return 3
   if (command.type === 'release') return hasDeadlines(command) ? 2 : COMMAND_VERSION
+  if (command.type === 'fire') return timerVersionOf(command.timers)
+  if (command.type === 'recall') return timerVersionOf([command.timer])
   return catalogVersionOf(command) ?? COMMAND_VERSION
 }
 
@@ -184,6 +190,7 @@ export function encodeCommand(command: Command): EncodedCommand {
   else if (isForwardCommand(command)) writeForward(body, command)
   else if (isAccessCommand(command)) writeAccess(body, command)
   else if (isClusterCommand(command)) writeCluster(body, command)
+  else if (isClassicCommand(command)) writeClassic(body, command)
   else writeBody(body, command)
   const bytes = body.done()
   viewOf(bytes).setUint32(4, bytes.byteLength - COMMAND_HEADER_BYTES)
@@ -205,6 +212,23 @@ export function encodeSend(
   view.setUint32(8, topicId)
   view.setUint32(12, count)
   return { size: head.byteLength + bytes, chunks: [head, ...messages] }
+}
+
+/** As `encodeSend`, for a `sendToQueue`. */
+export function encodeSendToQueue(
+  topicId: TopicId,
+  queueId: number,
+  send: { readonly count: number; readonly messages: readonly Uint8Array[]; readonly bytes: number },
+): EncodedCommand {
+  const head = smallBytes(COMMAND_HEADER_BYTES + 12)
+  const view = viewOf(head)
+  view.setUint8(0, COMMAND_KINDS.sendToQueue)
+  view.setUint8(1, COMMAND_VERSION)
+  view.setUint32(4, 12 + send.bytes)
+  view.setUint32(8, topicId)
+  view.setUint32(12, send.count)
+  view.setUint32(16, queueId)
+  return { size: head.byteLength + send.bytes, chunks: [head, ...send.messages] }
 }
 
 /** Before the stored messages of a `moveUp`: their count, and for each of them this. */
@@ -238,11 +262,9 @@ function withMessages(head: Uint8Array, items: readonly { readonly stored: Uint8
 /** The stored messages become chunks as they are, without a copy. */
 function encodeMoveTimers(items: MoveTimers['items']): EncodedCommand {
   const head = new Writer(COMMAND_HEADER_BYTES + 4 + TIMER_BYTES * items.length)
-  writeHeader(head, COMMAND_KINDS.moveTimers, COMMAND_VERSION)
-  writeTimers(
-    head,
-    items.map(({ timer }) => timer),
-  )
+  const timers = items.map(({ timer }) => timer)
+  writeHeader(head, COMMAND_KINDS.moveTimers, timerVersionOf(timers))
+  writeTimers(head, timers)
   return withMessages(head.done(), items)
 }
 
@@ -261,6 +283,7 @@ function writeBody(
     | ForwardCommand
     | AccessCommand
     | ClusterCommand
+    | ClassicCommand
     | MoveUp
     | MoveTimers
     | MoveTransactions
@@ -351,7 +374,7 @@ function writeBody(
       return
     case 'recall':
       writeRequest(into, command.request)
-      writeTimer(into, command.timer)
+      writeTimer(into, command.timer, timerVersionOf([command.timer]))
       return
     case 'endTransaction':
       writeEndTransaction(into, command)

@@ -118,6 +118,12 @@ export class Consumer extends Row {
     return first
   }
 
+  /** Moves the cursor, also backwards. Nothing is in flight from there on. */
+  moveCursor(cursor: QueueOffset): void {
+    this.cursor = cursor
+    if (cursor < this.#committed) this.#committed = cursor
+  }
+
   /** Puts a claim back that was read from a table. */
   restore(claim: Claim): void {
     this.inFlight.set(claim.offset, claim)

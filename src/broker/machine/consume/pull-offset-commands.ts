@@ -15,6 +15,9 @@ export function updateOffset(state: MachineState, command: UpdateOffset): Reply 
   if (state.requests.find(command.request, kind, state.ledNow) >= 0) return DONE
   const group = state.groups.byId.get(command.groupId)
   if (group === undefined) return refused('GROUP_NOT_FOUND', `group ${command.groupId} does not exist`)
+  if (group.classic?.isClassic === true) {
+    return refused('FORBIDDEN', `classic consumers have taken over consumer group "${group.name}"`)
+  }
   const queue = state.topics.queues.get(command.queue)
   if (queue === undefined) return refused('TOPIC_NOT_FOUND', `queue ${command.queue} does not exist`)
   if (command.offset > queue.nextOffset) {
@@ -31,6 +34,7 @@ export function storePullOffset(
   group: Group,
   queue: QueueNumber,
   offset: QueueOffset,
+  reset?: 'pending',
 ): void {
   let stored = group.pullOffsets.get(queue)
   if (stored === undefined) {
@@ -39,6 +43,7 @@ export function storePullOffset(
   }
   stored.offset = offset
   stored.storedAt = state.now
+  stored.reset = reset
   state.rows.touch(stored)
 }
 

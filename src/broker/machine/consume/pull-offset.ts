@@ -1,15 +1,18 @@
 /**
  * How far a group that keeps its own offsets has read a queue, as its clients said (`UpdateOffset`). It stands
- * beside the group's place for receiving: a group pulls or receives, and neither moves the other.
+ * beside the group's place for receiving: a group pulls or receives, and neither moves the other, unless
+ * classic consumers own the group (`classic/positions.ts`).
  *
- * Pull offset row: u8 version, u64 offset, u64 stored at.
+ * Pull offset row: u8 version, u64 offset, u64 stored at; in version 2 then u8 stage of a reset (0 pending, 1 pulled).
  */
 import type { Millis, QueueOffset } from '../../../base/brand.ts'
 import type { Writer } from '../../../base/bytes.ts'
 import type { GroupId, QueueNumber } from '../commands.ts'
 import { Row } from '../rows/rows.ts'
-import { ROW_VERSION, startKey, TABLE_PULL_OFFSET } from '../rows/tables.ts'
+import { PULL_OFFSET_RESET_VERSION, ROW_VERSION, startKey, TABLE_PULL_OFFSET } from '../rows/tables.ts'
 import type { PullOffsetView } from '../view.ts'
+
+export const RESET_STAGES = ['pending', 'pulled'] as const
 
 export class PullOffset extends Row implements PullOffsetView {
   readonly groupId: GroupId
@@ -17,6 +20,7 @@ export class PullOffset extends Row implements PullOffsetView {
   /** Rule: at most the queue's next offset. It may be below the minimum: retention does not wait for it. */
   offset: QueueOffset
   storedAt: Millis
+  reset: PullOffsetView['reset'] = undefined
 
   constructor(groupId: GroupId, queue: QueueNumber, offset: QueueOffset, storedAt: Millis) {
     super()
@@ -35,6 +39,8 @@ export class PullOffset extends Row implements PullOffsetView {
   }
 
   override writeValue(into: Writer): void {
-    into.uint8(ROW_VERSION).uint64(this.offset).uint64(this.storedAt)
+    into.uint8(this.reset === undefined ? ROW_VERSION : PULL_OFFSET_RESET_VERSION)
+    into.uint64(this.offset).uint64(this.storedAt)
+    if (this.reset !== undefined) into.uint8(RESET_STAGES.indexOf(this.reset))
   }
 }

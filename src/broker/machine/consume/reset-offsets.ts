@@ -14,6 +14,7 @@ import { listLitePlace } from '../lite/lite-cursors.ts'
 import { isLiteQueueId } from '../lite/lite-topics.ts'
 import { storePullOffset } from './pull-offset-commands.ts'
 import { type MachineState, refused } from '../state.ts'
+import { isRetryTopic } from '../catalog/topics.ts'
 
 /** Queues that are gone, or that the group does not read, are passed over. A repeat says where the places are now. */
 export function resetOffsets(state: MachineState, command: ResetOffsets): Reply {
@@ -63,7 +64,8 @@ function placesOf(
   for (const { queue: number, offset } of command.queues) {
     const queue = state.topics.queues.get(number)
     const isRead = group.consumers.has(number) || group.pullOffsets.has(number)
-    if (queue !== undefined && isRead) places.set(queue, nearestInside(queue, offset))
+    const isClassic = group.classic?.isClassic === true
+    if (queue !== undefined && (isRead || isClassic)) places.set(queue, nearestInside(queue, offset))
   }
   return [...places].map(([queue, offset]) => ({ queue, offset }))
 }
@@ -88,7 +90,17 @@ export function resetPlace(
     listLitePlace(state, consumer)
     state.arrived.add(queue.topicId)
   }
-  if (group.pullOffsets.has(queue.queue)) storePullOffset(state, group, queue.queue, offset)
+  const { isClassic = false, hasClusteringMembers = false } = group.classic ?? {}
+  // Classic consumers do not read the retry topics of gRPC consumers.
+  const isPulled = isClassic && !isRetryTopic(state.topics.byId.get(queue.topicId)?.name ?? '')
+  if (!isPulled && !group.pullOffsets.has(queue.queue)) return
+  storePullOffset(
+    state,
+    group,
+    queue.queue,
+    offset,
+    isClassic && hasClusteringMembers ? 'pending' : undefined,
+  )
 }
 
 function placeNow(group: Group, { queue }: Queue): QueuePlace {

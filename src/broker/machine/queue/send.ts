@@ -41,7 +41,8 @@ const SEND_HEADER_BYTES = 8
 
 /**
  * Applies the send whose body is `[start, end)` of an entry. `position` is where the entry's first byte
- * stands in the log. All messages are stored or none; repeats among them are answered and not stored.
+ * stands in the log. All messages are stored or none; repeats among them are answered and not stored. With `isToQueue` the
+ * command is a `sendToQueue`.
  */
 export function send(
   state: MachineState,
@@ -49,28 +50,34 @@ export function send(
   start: number,
   end: number,
   position: number,
+  isToQueue = false,
 ): Reply {
-  if (end - start < SEND_HEADER_BYTES) return refused('BAD_REQUEST', 'a send is too short')
+  const first = start + SEND_HEADER_BYTES + (isToQueue ? 4 : 0)
+  if (end < first) return refused('BAD_REQUEST', 'a send is too short')
   const topicId: TopicId = entry.getUint32(start)
   const count = entry.getUint32(start + 4)
-  if (!areMessages(entry, start + SEND_HEADER_BYTES, end, count)) {
+  if (!areMessages(entry, first, end, count)) {
     return refused('BAD_REQUEST', 'a send holds bytes that are no messages')
   }
   const topic = state.topics.byId.get(topicId)
   if (topic === undefined) return refused('TOPIC_NOT_FOUND', `topic ${topicId} does not exist`)
-  const fenced = fenceOf(state, topic, entry, start + SEND_HEADER_BYTES, end)
+  const chosen = isToQueue ? topic.queueList[entry.getUint32(first - 4)] : undefined
+  if (isToQueue && (chosen === undefined || topic.messageType === MESSAGE_TYPE_LITE)) {
+    return refused('BAD_REQUEST', `topic ${topic.name} has no such queue`)
+  }
+  const fenced = fenceOf(state, topic, entry, first, end, !isToQueue)
   if (fenced !== undefined) return fenced
   const isLite = topic.messageType === MESSAGE_TYPE_LITE
-  if (isLite && !areOpen(state, topicId, entry, start + SEND_HEADER_BYTES, count)) {
+  if (isLite && !areOpen(state, topicId, entry, first, count)) {
     return { type: 'changedMeanwhile' }
   }
-  const halves = takesTransactions(topic.messageType)
-  if (halves && !hasRoom(state, topicId, entry, start + SEND_HEADER_BYTES, end, count)) {
+  const halves = isToQueue || takesTransactions(topic.messageType)
+  if (halves && !hasRoom(state, topicId, entry, first, end, count)) {
     return refused('LIMIT_REACHED', 'too many transactions are open: end some first')
   }
   const { dedupe, rows, now, ledNow } = state
   const messages: SentMessage[] = []
-  let at = start + SEND_HEADER_BYTES
+  let at = first
   let stored = false
   for (let i = 0; i < count; i++) {
     const identityA = entry.getUint32(at + 4)
@@ -86,20 +93,20 @@ export function send(
       messages.push(answered(dedupe, slot, isLite && type === MESSAGE_TYPE_LITE))
     } else if (dueMs > now) {
       const pointer = { position: (position + at) as LogPosition, size, tagHash: entry.getUint32(at + 16) }
-      const { id } = state.timers.add(dueMs as Millis, topicId, pointer)
+      const { id } = state.timers.add(dueMs as Millis, topicId, pointer, chosen?.queueId)
       const timer = { id, dueMs: dueMs as Millis }
       dedupe.rememberTimer(identityA, identityB, bodyLength, bodyCrc, topicId, timer, ledNow)
       messages.push({ queueId: 0, offset: NO_OFFSET, repeated: false, timer, transaction: undefined })
     } else if (halves && entry.getUint8(at + 1) === MESSAGE_TYPE_TRANSACTION) {
       const transaction = (position + at) as LogPosition
       const half = { position: transaction, size, tagHash: entry.getUint32(at + 16) }
-      openTransaction(state, topic, half, typed ? getUint64(entry, at + TYPED_VALUE_AT) : 0)
+      openTransaction(state, topic, half, typed ? getUint64(entry, at + TYPED_VALUE_AT) : 0, chosen?.queueId)
       const place = transaction as number as QueueOffset
       dedupe.remember(identityA, identityB, bodyLength, bodyCrc, topicId, HALF_QUEUE_ID, place, ledNow)
       messages.push({ queueId: 0, offset: NO_OFFSET, repeated: false, timer: undefined, transaction })
     } else {
       const lite = isLite ? liteTopicAt(state, topicId, entry, at) : undefined
-      const queue = lite?.source ?? queueOf(topic, type, entry, at)
+      const queue = lite?.source ?? chosen ?? queueOf(topic, type, entry, at)
       const orderHash = type === MESSAGE_TYPE_FIFO ? orderHashOf(entry.getUint32(at + 56)) : 0
       const offset = queue.append(rows, position + at, size, entry.getUint32(at + 16), 0, orderHash)
       dedupe.remember(identityA, identityB, bodyLength, bodyCrc, topicId, queue.queueId, offset, ledNow)

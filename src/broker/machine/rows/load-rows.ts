@@ -24,7 +24,7 @@ import { Group } from '../catalog/groups.ts'
 import { joinBatch, listClaim, openBatch } from '../consume/claim-ownership.ts'
 import { Moved } from '../retention/moved.ts'
 import { ParkedPage } from '../fifo/parked.ts'
-import { PullOffset } from '../consume/pull-offset.ts'
+import { PullOffset, RESET_STAGES } from '../consume/pull-offset.ts'
 import type { MachineState } from '../state.ts'
 import { strand } from '../fifo/stranded.ts'
 import {
@@ -34,6 +34,7 @@ import {
   TOPIC_EXPIRATION_VERSION,
 } from './tables.ts'
 import { Topic } from '../catalog/topics.ts'
+import { ClassicGroup } from '../classic/classic-group.ts'
 
 const KEY_START = 2
 const VALUE_START = 1
@@ -242,11 +243,24 @@ export function readPullOffset({ state }: RowSink, row: FoundRow): void {
   const queue = state.topics.queues.get(key.uint32())
   const offset = value.uint64() as QueueOffset
   const storedAt = value.uint64() as Millis
+  const hasReset = row.value[0] !== ROW_VERSION
+  const reset = hasReset ? RESET_STAGES[value.uint8()] : undefined
+  if (hasReset && reset === undefined) throw new BytesError('the stage of a reset is not known')
   if (group === undefined || queue === undefined) throw new BytesError('an offset lacks its group or queue')
   check(key, value, offset <= queue.nextOffset, 'a stored offset is past the end')
   const stored = new PullOffset(group.id, queue.queue, offset, storedAt)
+  stored.reset = reset
   group.pullOffsets.set(queue.queue, stored)
   state.rows.restore(stored, row.key, row.value)
+}
+
+/** Reads the row of a classic group. All groups are read. */
+export function readClassicGroup({ state }: RowSink, row: FoundRow): void {
+  const classic = ClassicGroup.read(row.key, row.value)
+  const group = state.groups.byId.get(classic.groupId)
+  if (group === undefined) throw new BytesError('a classic group lacks its consumer group')
+  group.classic = classic
+  state.rows.restore(classic, row.key, row.value)
 }
 
 function check(key: Reader, value: Reader, fits: boolean, otherwise: string): void {

@@ -11,6 +11,7 @@ import { restorePlacement } from '../cluster/placements.ts'
 import {
   finishLanes,
   readClaim,
+  readClassicGroup,
   readConsumer,
   readGroup,
   readMoved,
@@ -35,6 +36,7 @@ import {
   TABLE_BROKER_GROUP,
   TABLE_BULK_OPERATION,
   TABLE_CLAIM,
+  TABLE_CLASSIC_GROUP,
   TABLE_CONSUMER,
   TABLE_DEDUPE,
   TABLE_DELETED_TOPICS,
@@ -89,6 +91,7 @@ const TABLES: ReadonlySet<number> = new Set([
   TABLE_USER,
   TABLE_BROKER_GROUP,
   TABLE_PLACEMENT,
+  TABLE_CLASSIC_GROUP,
 ])
 
 /** Problems beyond this many are not listed. */
@@ -160,6 +163,7 @@ export class StateLoader {
     }
     this.#problems.push(...this.#pages.finish(sink.queues))
     this.#each(TABLE_GROUP, (row) => readGroup(sink, row))
+    this.#each(TABLE_CLASSIC_GROUP, (row) => readClassicGroup(sink, row))
     findRetryTopics(state)
     this.#each(TABLE_CONSUMER, (row) => readConsumer(sink, row))
     // Messages in flight are kept in the order of their offsets, whatever order the rows came in.

@@ -30,6 +30,7 @@
  *    60 user       name                                 a user with its secrets and policy entries
  *    61 broker group  name                               a broker group of the cluster
  *    62 placement  u32 topic id                         the groups that take a topic's ordered messages
+ *    63 classic group  u32 group id                     protocol, members, subscriptions and queue locks
  *
  * Every value starts with a u8 version.
  */
@@ -70,6 +71,7 @@ export const TABLE_LOSS = 59
 export const TABLE_USER = 60
 export const TABLE_BROKER_GROUP = 61
 export const TABLE_PLACEMENT = 62
+export const TABLE_CLASSIC_GROUP = 63
 
 /** The first version of every row's value. */
 export const ROW_VERSION = 1
@@ -110,6 +112,10 @@ export const CLAIM_LANE_VERSION = 2
 export const CONSUMER_HISTORY_VERSION = 2
 /** The version of the row of a lite topic that was used and may be idle now. */
 export const LITE_IDLE_VERSION = 2
+/** The version of a timer or transaction row whose producer chose the queue. */
+export const CHOSEN_QUEUE_VERSION = 2
+/** The version of a stored offset whose clients have not caught up with a reset. */
+export const PULL_OFFSET_RESET_VERSION = 2
 
 /** The newest version of the rows that have more than one. */
 const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
@@ -120,6 +126,9 @@ const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   [TABLE_CLAIM]: CLAIM_LANE_VERSION,
   [TABLE_CONSUMER]: CONSUMER_HISTORY_VERSION,
   [TABLE_LITE_TOPIC]: LITE_IDLE_VERSION,
+  [TABLE_TIMER]: CHOSEN_QUEUE_VERSION,
+  [TABLE_TRANSACTION]: CHOSEN_QUEUE_VERSION,
+  [TABLE_PULL_OFFSET]: PULL_OFFSET_RESET_VERSION,
 }
 
 /** Reads the version of a value. Throws `UnknownVersionError` for one that is not known. */

@@ -5,7 +5,8 @@
  *   29 recall      16 request, timer
  *   30 moveTimers  list of timers as they were; then their stored messages one after the other
  *
- * timer: u64 id, u64 due time, u32 topic id, u64 position, u32 size, u32 tag CRC-32.
+ * timer: u64 id, u64 due time, u32 topic id, u64 position, u32 size, u32 tag CRC-32; in version 2 then u8 queue
+ * id, 255 for none.
  */
 import type { LogPosition, Millis } from '../../../base/brand.ts'
 import { BytesError, type Reader, type Writer } from '../../../base/bytes.ts'
@@ -15,17 +16,33 @@ import { readStoredHeader } from '../queue/stored-message.ts'
 /** A timer in a command. */
 export const TIMER_BYTES = 36
 
-export function writeTimer(into: Writer, { id, dueMs, topicId, position, size, tagHash }: Timer): void {
+const QUEUE_VERSION = 2
+const NO_QUEUE = 0xff
+
+/** The oldest version of a command that can hold these timers. */
+export function timerVersionOf(timers: readonly Timer[]): number {
+  return timers.some(({ queueId }) => queueId !== undefined) ? QUEUE_VERSION : 1
+}
+
+/** The length of a list of these timers. */
+export function timerListBytes(timers: readonly Timer[]): number {
+  return 4 + timers.length * (TIMER_BYTES + (timerVersionOf(timers) === QUEUE_VERSION ? 1 : 0))
+}
+
+export function writeTimer(into: Writer, timer: Timer, version: number): void {
+  const { id, dueMs, topicId, position, size, tagHash } = timer
   into.uint64(id).uint64(dueMs).uint32(topicId).uint64(position).uint32(size).uint32(tagHash)
+  if (version === QUEUE_VERSION) into.uint8(timer.queueId ?? NO_QUEUE)
 }
 
 export function writeTimers(into: Writer, timers: readonly Timer[]): void {
+  const version = timerVersionOf(timers)
   into.uint32(timers.length)
-  for (const timer of timers) writeTimer(into, timer)
+  for (const timer of timers) writeTimer(into, timer, version)
 }
 
-export function readTimerOf(body: Reader): Timer {
-  return {
+export function readTimerOf(body: Reader, version: number): Timer {
+  const timer = {
     id: body.uint64(),
     dueMs: body.uint64() as Millis,
     topicId: body.uint32(),
@@ -33,18 +50,22 @@ export function readTimerOf(body: Reader): Timer {
     size: body.uint32(),
     tagHash: body.uint32(),
   }
+  const queueId = version === QUEUE_VERSION ? body.uint8() : NO_QUEUE
+  return queueId === NO_QUEUE ? timer : { ...timer, queueId }
 }
 
-/** Throws `BytesError` when the list is longer than the bytes. */
-export function readTimers(body: Reader): Timer[] {
+/** Throws `BytesError` when the list is longer than the bytes, or has a newer version than it needs. */
+export function readTimers(body: Reader, version: number): Timer[] {
   const count = body.uint32()
   if (count * TIMER_BYTES > body.left) throw new BytesError('a list is longer than its bytes')
-  return Array.from({ length: count }, () => readTimerOf(body))
+  const timers = Array.from({ length: count }, () => readTimerOf(body, version))
+  if (timerVersionOf(timers) !== version) throw new BytesError('no timer of the list has a queue')
+  return timers
 }
 
 /** Throws `BytesError` when what is moved is no message of the timer's size. */
-export function readMoveTimers(body: Reader): MoveTimers {
-  const items = readTimers(body).map((timer) => {
+export function readMoveTimers(body: Reader, version: number): MoveTimers {
+  const items = readTimers(body, version).map((timer) => {
     const stored = body.take(timer.size)
     const header = readStoredHeader(stored)
     if (header === undefined || header.headerBytes + header.rawLength !== timer.size) {

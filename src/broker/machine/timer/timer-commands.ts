@@ -3,7 +3,7 @@ import type { LogPosition } from '../../../base/brand.ts'
 import { COMMAND_KINDS } from '../codec/command-encode.ts'
 import type { Fire, MoveTimers, Recall, Reply } from '../commands.ts'
 import { type MachineState, refused } from '../state.ts'
-import { TIMER_BYTES } from './timer-codec.ts'
+import { timerListBytes } from './timer-codec.ts'
 
 const DONE: Reply = { type: 'done' }
 const TOO_LATE = 'the message is due and cannot be recalled any more'
@@ -23,7 +23,7 @@ export function fire(state: MachineState, command: Fire): Reply {
     timers.remove(timer)
     if (topic === undefined) continue
     const { position, size, tagHash } = timer
-    topic.takeQueue().append(state.rows, position, size, tagHash, Math.floor(now / 1000))
+    topic.chosenQueue(timer.queueId).append(state.rows, position, size, tagHash, Math.floor(now / 1000))
     state.rows.touch(topic)
     state.arrived.add(topic.id)
     fired++
@@ -55,7 +55,7 @@ export function recall(state: MachineState, command: Recall): Reply {
 
 /** `bodyPosition` is where the command's body stands in the log. What changed since it was read is passed over. */
 export function moveTimers(state: MachineState, command: MoveTimers, bodyPosition: number): Reply {
-  let position = bodyPosition + 4 + TIMER_BYTES * command.items.length
+  let position = bodyPosition + timerListBytes(command.items.map(({ timer }) => timer))
   for (const { timer, stored } of command.items) {
     if (state.timers.holds(timer)) state.timers.move(timer, position as LogPosition)
     position += stored.byteLength

@@ -3,7 +3,8 @@
  * memory is only its CRC-32, and the row itself until it was handed out to be written. So a command that ends or
  * changes a timer carries the row as the leader read it, and applying compares.
  *
- * Timer row, under u64 due time and u64 timer id: u8 version, u32 topic id, u64 position, u32 size, u32 tag CRC-32.
+ * Timer row, under u64 due time and u64 timer id: u8 version, u32 topic id, u64 position, u32 size, u32 tag CRC-32;
+ * in version 2 then u8 queue id.
  * Timer ends row, under nothing: u8 version, u64 next timer id.
  */
 import { assert } from '../../../base/assert.ts'
@@ -14,7 +15,14 @@ import type { Pointer, Timer, TimerName, TopicId } from '../commands.ts'
 import { laneA, laneB } from '../rows/digest.ts'
 import { DueCounts } from './due-counts.ts'
 import { Row, type RowLedger } from '../rows/rows.ts'
-import { MACHINE_ROWS_START, ROW_VERSION, startKey, TABLE_TIMER, TABLE_TIMER_ENDS } from '../rows/tables.ts'
+import {
+  MACHINE_ROWS_START,
+  CHOSEN_QUEUE_VERSION,
+  ROW_VERSION,
+  startKey,
+  TABLE_TIMER,
+  TABLE_TIMER_ENDS,
+} from '../rows/tables.ts'
 import { TimerSums } from './timer-sums.ts'
 
 const KEY_BYTES = 18
@@ -97,11 +105,12 @@ export class Timers {
   }
 
   /** Makes a timer. */
-  add(dueMs: Millis, topicId: TopicId, { position, size, tagHash }: Pointer): Timer {
+  add(dueMs: Millis, topicId: TopicId, { position, size, tagHash }: Pointer, queueId?: number): Timer {
     const id = this.#ends.nextId++
     this.#changes++
     this.#rows.touch(this.#ends)
-    const timer: Timer = { id, dueMs, topicId, position, size, tagHash }
+    const plain: Timer = { id, dueMs, topicId, position, size, tagHash }
+    const timer = queueId === undefined ? plain : { ...plain, queueId }
     const row = new TimerRow(timer)
     this.#sums.set(id, crcOf(timer))
     this.#fresh.set(id, row)
@@ -165,7 +174,7 @@ export class Timers {
    */
   restore(key: Uint8Array, value: Uint8Array): boolean {
     const isKey = key.byteLength === KEY_BYTES && key[0] === MACHINE_ROWS_START[0] && key[1] === TABLE_TIMER
-    if (!isKey || value.byteLength !== VALUE_BYTES || value[0] !== ROW_VERSION) return false
+    if (!isKey || !isTimerValue(value)) return false
     // Due time, id and position are below 2^53.
     const highest = Math.max(uint32(key, 2), uint32(key, 10), uint32(value, 5))
     const id = uint32(key, 10) * TWO_32 + uint32(key, 14)
@@ -173,7 +182,7 @@ export class Timers {
     // The row that this timer is written as: a timer has one.
     const crc = crc32(value, crc32(key))
     this.#sums.set(id, crc)
-    this.#rows.digest.move(laneA(crc), laneB(crc, ROW_BYTES))
+    this.#rows.digest.move(laneA(crc), laneB(crc, KEY_BYTES + value.byteLength))
     this.bytes += uint32(value, 13)
     this.dueCounts.add(uint32(key, 2) * TWO_32 + uint32(key, 6), 1)
     return true
@@ -199,10 +208,15 @@ export class Timers {
     const crc = crcOf(timer)
     row.saved = true
     row.laneA = laneA(crc)
-    row.laneB = laneB(crc, ROW_BYTES)
+    row.laneB = laneB(crc, timer.queueId === undefined ? ROW_BYTES : ROW_BYTES + 1)
     this.#fresh.set(timer.id, row)
     return row
   }
+}
+
+function isTimerValue(value: Uint8Array): boolean {
+  if (value[0] === CHOSEN_QUEUE_VERSION) return value.byteLength === VALUE_BYTES + 1
+  return value[0] === ROW_VERSION && value.byteLength === VALUE_BYTES
 }
 
 /** A `DataView` for each row would cost more than all the rest. */
@@ -213,9 +227,7 @@ function uint32(bytes: Uint8Array, at: number): number {
 
 /** The timer in a row of the table; `undefined` for other bytes. */
 export function readTimer(key: Uint8Array, value: Uint8Array): Timer | undefined {
-  if (key.byteLength !== KEY_BYTES || value.byteLength !== VALUE_BYTES || value[0] !== ROW_VERSION) {
-    return undefined
-  }
+  if (key.byteLength !== KEY_BYTES || !isTimerValue(value)) return undefined
   try {
     const keyReader = new Reader(key, 2)
     const dueMs = keyReader.uint64() as Millis
@@ -223,7 +235,8 @@ export function readTimer(key: Uint8Array, value: Uint8Array): Timer | undefined
     const reader = new Reader(value, 1)
     const topicId = reader.uint32()
     const position = reader.uint64() as LogPosition
-    return { id, dueMs, topicId, position, size: reader.uint32(), tagHash: reader.uint32() }
+    const timer = { id, dueMs, topicId, position, size: reader.uint32(), tagHash: reader.uint32() }
+    return value[0] === ROW_VERSION ? timer : { ...timer, queueId: reader.uint8() }
   } catch (error) {
     if (error instanceof BytesError) return undefined
     throw error
@@ -244,12 +257,14 @@ function writeKey(into: Writer, timer: TimerName): void {
   startKey(into, TABLE_TIMER).uint64(timer.dueMs).uint64(timer.id)
 }
 
-function writeValue(into: Writer, { topicId, position, size, tagHash }: Timer): void {
-  into.uint8(ROW_VERSION).uint32(topicId).uint64(position).uint32(size).uint32(tagHash)
+function writeValue(into: Writer, { topicId, position, size, tagHash, queueId }: Timer): void {
+  into.uint8(queueId === undefined ? ROW_VERSION : CHOSEN_QUEUE_VERSION)
+  into.uint32(topicId).uint64(position).uint32(size).uint32(tagHash)
+  if (queueId !== undefined) into.uint8(queueId)
 }
 
 function crcOf(timer: Timer): number {
-  const row = new Writer(ROW_BYTES)
+  const row = new Writer(ROW_BYTES + 1)
   writeKey(row, timer)
   writeValue(row, timer)
   return crc32(row.done())

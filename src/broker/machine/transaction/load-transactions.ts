@@ -5,6 +5,7 @@ import type { FoundRow } from '../rows/load-rows.ts'
 import type { RingEnds } from '../rows/meta.ts'
 import { OpenTransaction } from './open-transactions.ts'
 import type { MachineState } from '../state.ts'
+import { CHOSEN_QUEUE_VERSION } from '../rows/tables.ts'
 
 const KEY_START = 2
 const VALUE_START = 1
@@ -15,7 +16,7 @@ export function readTransaction(state: MachineState, row: FoundRow): void {
   const value = new Reader(row.value, VALUE_START)
   const transaction = key.uint64() as LogPosition
   const parked = value.uint8()
-  value.skip(2)
+  const queueId = value.uint16()
   const topicId = value.uint32()
   const pointer = { position: value.uint64() as LogPosition, size: value.uint32(), tagHash: value.uint32() }
   const checks = value.uint32()
@@ -28,6 +29,7 @@ export function readTransaction(state: MachineState, row: FoundRow): void {
   const open = new OpenTransaction(transaction, topicId, pointer, openedAt, dueAt)
   open.parked = parked === 1
   open.checks = checks
+  if (row.value[0] === CHOSEN_QUEUE_VERSION) open.queueId = queueId
   state.transactions.add(open)
   state.rows.restore(open, row.key, row.value)
 }

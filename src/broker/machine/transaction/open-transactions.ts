@@ -2,7 +2,7 @@
  * The transactions that nobody has ended yet. Each is the row of a half message: no queue leads to it. It waits for
  * its end, or for the time of its next check; a parked one waits for an operator or a late producer.
  *
- * Transaction row: u8 version, u8 parked, u16 0, u32 topic id, u64 position, u32 size, u32 tag CRC-32, u32 checks,
+ * Transaction row: u8 version, u8 parked, u16 queue id (version 2, else 0), u32 topic id, u64 position, u32 size, u32 tag CRC-32, u32 checks,
  * u64 opened at, u64 due (the next check, or since when it is parked).
  */
 import { assert } from '../../../base/assert.ts'
@@ -12,7 +12,7 @@ import { OPEN_TRANSACTION_BYTES_MAX, OPEN_TRANSACTIONS_MAX } from '../../../base
 import { ClaimHeap, type Timed } from '../consume/claim-heap.ts'
 import type { Pointer, TopicId } from '../commands.ts'
 import { Row } from '../rows/rows.ts'
-import { ROW_VERSION, startKey, TABLE_TRANSACTION } from '../rows/tables.ts'
+import { CHOSEN_QUEUE_VERSION, ROW_VERSION, startKey, TABLE_TRANSACTION } from '../rows/tables.ts'
 import type { TransactionNumber } from './transaction-commands.ts'
 import type { TransactionView } from '../view.ts'
 
@@ -25,6 +25,7 @@ export class OpenTransaction extends Row implements Timed, Pointer, TransactionV
   readonly size: number
   readonly tagHash: number
   readonly openedAt: Millis
+  queueId: number | undefined = undefined
   parked = false
   /** How many checks reached a producer. */
   checks = 0
@@ -68,9 +69,9 @@ export class OpenTransaction extends Row implements Timed, Pointer, TransactionV
 
   override writeValue(into: Writer): void {
     into
-      .uint8(ROW_VERSION)
+      .uint8(this.queueId === undefined ? ROW_VERSION : CHOSEN_QUEUE_VERSION)
       .uint8(this.parked ? 1 : 0)
-      .uint16(0)
+      .uint16(this.queueId ?? 0)
     into.uint32(this.topicId).uint64(this.position).uint32(this.size).uint32(this.tagHash)
     into.uint32(this.checks).uint64(this.openedAt).uint64(this.dueAt)
   }

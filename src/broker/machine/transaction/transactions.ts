@@ -20,15 +20,23 @@ import type {
   MovedHalf,
   MoveTransactions,
 } from './transaction-commands.ts'
+import type { DeferChecks } from '../classic/classic-commands.ts'
 
 const DONE: Reply = { type: 'done' }
 
 /** Opens a transaction for a half message that was just stored. `afterMs`: until its first check, 0 the default. */
-export function openTransaction(state: MachineState, topic: Topic, half: Pointer, afterMs: number): void {
+export function openTransaction(
+  state: MachineState,
+  topic: Topic,
+  half: Pointer,
+  afterMs: number,
+  queueId?: number,
+): void {
   const { now, transactions, rows } = state
   const waitMs =
     afterMs === 0 ? TRANSACTION_CHECK_AFTER_MS : Math.min(afterMs, TRANSACTION_CHECK_AFTER_MS_MAX)
   const open = new OpenTransaction(half.position, topic.id, half, now, (now + waitMs) as Millis)
+  open.queueId = queueId
   transactions.add(open)
   rows.touch(open)
 }
@@ -57,9 +65,9 @@ export function endTransaction(state: MachineState, command: EndTransaction, pos
 function commit(
   state: MachineState,
   topic: Topic,
-  { position, size, tagHash }: Pointer,
+  { position, size, tagHash, queueId }: OpenTransaction,
 ): { readonly queueId: number; readonly offset: QueueOffset } {
-  const queue = topic.takeQueue()
+  const queue = topic.chosenQueue(queueId)
   const offset = queue.append(state.rows, position, size, tagHash, Math.floor(state.now / 1000))
   state.rows.touch(topic)
   state.arrived.add(topic.id)
@@ -83,6 +91,17 @@ export function checkTransactions(state: MachineState, { items }: CheckTransacti
     if (open === undefined || open.parked || open.checks !== checks) continue
     if (nextAt === null) state.transactions.park(open, state.now)
     else state.transactions.checked(open, nextAt)
+    state.rows.touch(open)
+  }
+  return DONE
+}
+
+/** Transactions that have ended or are parked are skipped. */
+export function deferChecks(state: MachineState, { transactions, nextAt }: DeferChecks): Reply {
+  for (const transaction of transactions) {
+    const open = state.transactions.byNumber.get(transaction)
+    if (open === undefined || open.parked) continue
+    state.transactions.reschedule(open, nextAt)
     state.rows.touch(open)
   }
   return DONE

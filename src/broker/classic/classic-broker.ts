@@ -1,0 +1,204 @@
+/** `ClassicOperations` on one member, and the leader's job that expires leases and transfers retries. */
+import { BrokerError } from '../../base/errors.ts'
+import type { JobHealth } from '../../base/job-health.ts'
+import type { QueueName } from '../consume/offset-operations.ts'
+import { LeaderJob } from '../leader-job.ts'
+import type { RecallRequest } from '../leader-port.ts'
+import { CLASSIC_LEVEL } from '../machine/index.ts'
+import type { Resolution } from '../machine/transaction/transaction-commands.ts'
+import type { ClassicContext } from './classic-context.ts'
+import { ClassicOffsets } from './classic-offsets.ts'
+import type {
+  ClassicConsumers,
+  ClassicMember,
+  ClassicMessage,
+  ClassicOperations,
+  ClassicPullRequest,
+  ClassicPullResult,
+  ClassicSendRequest,
+  ClassicSendResult,
+  ClassicSubscription,
+  CommitRequest,
+  LockRequest,
+  SendBackRequest,
+  SendRetryRequest,
+} from './classic-operations.ts'
+import { sendClassic } from './classic-send.ts'
+import { GroupMembers } from './group-members.ts'
+import { QueueLocks } from './queue-locks.ts'
+import { transferRetries } from './retry-transfer.ts'
+import { sendBack, sendRetry } from './send-back.ts'
+import { messageOfToken, topicOfToken, transactionOfToken } from './token-lookup.ts'
+
+const ROUND_EVERY_MS = 1_000
+/** Of one group in a round, so that its backlog does not delay the expiry of leases. */
+const TRANSFER_BATCHES_MAX = 16
+
+export class ClassicBroker implements ClassicOperations {
+  readonly #context: ClassicContext
+  readonly #offsets: ClassicOffsets
+  readonly #locks: QueueLocks
+  readonly #members: GroupMembers
+  readonly #job: LeaderJob
+  readonly #listeners = new Set<(group: string) => void>()
+
+  constructor(context: ClassicContext) {
+    this.#context = context
+    this.#offsets = new ClassicOffsets(context)
+    this.#locks = new QueueLocks(context)
+    this.#members = new GroupMembers(context)
+    this.#job = new LeaderJob({
+      name: 'classic_groups',
+      everyMs: ROUND_EVERY_MS,
+      round: () => this.#round(),
+      phrase: 'classic consumer groups could not be maintained',
+      clock: context.clock,
+      logger: context.logger,
+    })
+  }
+
+  get health(): JobHealth {
+    return this.#job.health
+  }
+
+  /** This member leads from now on. */
+  start(): void {
+    this.#context.protocols.start()
+    this.#locks.start()
+    this.#members.start()
+    this.#job.start()
+  }
+
+  stop(): void {
+    this.#job.stop()
+  }
+
+  /** Applied entries changed the members or subscriptions of these groups. */
+  applied(groups: readonly string[]): void {
+    if (groups.length === 0) return
+    for (const group of new Set(groups)) for (const listener of this.#listeners) listener(group)
+  }
+
+  async send(request: ClassicSendRequest): Promise<readonly ClassicSendResult[]> {
+    this.#requireReady()
+    return sendClassic(this.#context, request)
+  }
+
+  async recall(request: RecallRequest): Promise<void> {
+    this.#requireReady()
+    await this.#context.delays.recallInAnyTopic(await this.#context.names.topic(request.topic), request)
+  }
+
+  async endTransaction(token: bigint, resolution: Resolution): Promise<void> {
+    this.#requireReady()
+    const { view, names, operations } = this.#context
+    if (transactionOfToken(view, token) === undefined) await names.confirm()
+    const open = transactionOfToken(view, token)
+    const topic = this.topicOfToken(token)
+    if (open === undefined || topic === undefined) {
+      throw new BrokerError(
+        'INVALID_TRANSACTION_ID',
+        `no open transaction has the commit log offset ${token}`,
+      )
+    }
+    const id = { topicId: open.topicId, transaction: open.transaction }
+    await operations.endTransaction({ topic, id, resolution })
+  }
+
+  topicOfToken(token: bigint): string | undefined {
+    return topicOfToken(this.#context.view, token)?.name
+  }
+
+  async message(token: bigint): Promise<ClassicMessage | undefined> {
+    this.#requireReady()
+    await this.#context.names.confirm()
+    return messageOfToken(this.#context, token)
+  }
+
+  async pull(request: ClassicPullRequest): Promise<ClassicPullResult> {
+    this.#requireReady()
+    return this.#offsets.pull(request)
+  }
+
+  async getOffset(group: string, queue: QueueName): Promise<number | undefined> {
+    this.#requireReady()
+    return this.#offsets.get(group, queue)
+  }
+
+  async commitOffset(request: CommitRequest): Promise<void> {
+    this.#requireReady()
+    await this.#offsets.commit(request)
+  }
+
+  async sendBack(request: SendBackRequest): Promise<'retry' | 'dead'> {
+    this.#requireReady()
+    return sendBack(this.#context, request)
+  }
+
+  async sendRetry(request: SendRetryRequest): Promise<'retry' | 'dead'> {
+    this.#requireReady()
+    return sendRetry(this.#context, request)
+  }
+
+  async lock(request: LockRequest): Promise<readonly QueueName[]> {
+    this.#requireReady()
+    return this.#locks.lock(request)
+  }
+
+  async unlock(request: LockRequest): Promise<void> {
+    this.#requireReady()
+    await this.#locks.unlock(request)
+  }
+
+  async register(
+    group: string,
+    member: ClassicMember,
+    subscriptions: readonly ClassicSubscription[],
+  ): Promise<void> {
+    this.#requireReady()
+    await this.#members.register(group, member, subscriptions)
+  }
+
+  async unregister(group: string, clientId: string): Promise<void> {
+    this.#requireReady()
+    await this.#members.unregister(group, clientId)
+  }
+
+  consumers(group: string): ClassicConsumers | undefined {
+    return this.#context.view.group(group)?.classic
+  }
+
+  watchConsumers(listener: (group: string) => void): () => void {
+    this.#listeners.add(listener)
+    return () => void this.#listeners.delete(listener)
+  }
+
+  #requireReady(): void {
+    const { log, view } = this.#context
+    if (!log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
+    if (view.level >= CLASSIC_LEVEL) return
+    throw new BrokerError('NOT_IMPLEMENTED', 'classic clients are not served until all members are upgraded')
+  }
+
+  /** A group that fails does not hold up the others; the first failure is reported. */
+  async #round(): Promise<void> {
+    const { view, log, space, protocols } = this.#context
+    protocols.sweep()
+    this.#locks.sweep()
+    this.#members.sweep()
+    const failures: unknown[] = []
+    for (const group of [...view.groups()].filter(({ classic }) => classic !== undefined)) {
+      if (!log.leading || space.isAtEnd) break
+      try {
+        await this.#members.expire(group)
+        await this.#locks.expire(group)
+        let batchesLeft = TRANSFER_BATCHES_MAX
+        while (batchesLeft > 0 && (await transferRetries(this.#context, group))) batchesLeft--
+      } catch (error) {
+        if (!(error instanceof BrokerError)) throw error
+        if (error.code !== 'GROUP_NOT_FOUND') failures.push(error)
+      }
+    }
+    if (failures.length > 0) throw failures[0]
+  }
+}

@@ -1,0 +1,49 @@
+/** What the parts of `ClassicBroker` share: the leader's services, and the steps that each of them takes. */
+import type { Millis } from '../../base/brand.ts'
+import { BrokerError } from '../../base/errors.ts'
+import type { Clock, Logger } from '../../base/ports.ts'
+import { expectReply, type NameResolver } from '../catalog/name-resolver.ts'
+import type { OffsetOperations } from '../consume/offset-operations.ts'
+import type { LeaderOperations } from '../leader-port.ts'
+import type { ClassicCommand } from '../machine/classic/classic-commands.ts'
+import type { QueueNumber } from '../machine/commands.ts'
+import { encodeCommand } from '../machine/index.ts'
+import type { MachineView, TopicView } from '../machine/view.ts'
+import type { MessageReader } from '../queue/message-reader.ts'
+import type { ReplicatedLog } from '../replicated-log.ts'
+import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
+import type { RetainedBudget } from '../retention/retained-budget.ts'
+import type { MessageRecall } from '../timer/recall.ts'
+import type { GroupProtocols } from './group-protocols.ts'
+
+export interface ClassicContext {
+  readonly view: MachineView
+  readonly log: ReplicatedLog
+  readonly reader: MessageReader
+  readonly names: NameResolver
+  readonly protocols: GroupProtocols
+  readonly operations: Pick<LeaderOperations, 'endTransaction'>
+  readonly reads: Pick<OffsetOperations, 'pull'>
+  readonly delays: MessageRecall
+  readonly room: RetainedBudget
+  readonly space: Pick<GroupDiskSpace, 'requireSpace' | 'isAtEnd'>
+  readonly clock: Clock
+  readonly logger: Logger
+  /** Log time now. */
+  readonly now: () => Millis
+}
+
+/** Resolves when the command is applied. A refusal becomes a `BrokerError`. */
+export async function proposeClassic({ log }: ClassicContext, command: ClassicCommand): Promise<void> {
+  expectReply((await log.propose(encodeCommand(command))).reply, 'done')
+}
+
+/** Throws BAD_REQUEST for a queue id that the topic does not have. */
+export function queueNumberOf({ name, queues }: TopicView, queueId: number): QueueNumber {
+  const queue = queues[queueId]
+  if (queue !== undefined) return queue
+  throw new BrokerError(
+    'BAD_REQUEST',
+    `topic "${name}" has the queues 0 to ${queues.length - 1}, not ${queueId}`,
+  )
+}

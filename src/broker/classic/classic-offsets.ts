@@ -1,0 +1,155 @@
+/** Pulls and offsets of classic consumers, on the leader. */
+import { queueOffset } from '../../base/brand.ts'
+import { BrokerError } from '../../base/errors.ts'
+import type { QueueName } from '../consume/offset-operations.ts'
+import { isStaleCommit } from '../machine/classic/positions.ts'
+import type { QueueNumber } from '../machine/commands.ts'
+import type { GroupView } from '../machine/view.ts'
+import { readBarrier } from '../replicated-log.ts'
+import { type ClassicContext, proposeClassic, queueNumberOf } from './classic-context.ts'
+import type {
+  ClassicMessage,
+  ClassicPullRequest,
+  ClassicPullResult,
+  CommitRequest,
+} from './classic-operations.ts'
+import { queueToken, requireTokenRange } from './message-token.ts'
+
+/** Confirming a reset is idempotent, so it needs no request key. */
+const NO_REQUEST = new Uint8Array(16)
+
+export class ClassicOffsets {
+  readonly #context: ClassicContext
+  /** How many commits are in the log and not applied, by group id and queue number. */
+  readonly #committing = new Map<string, number>()
+
+  constructor(context: ClassicContext) {
+    this.#context = context
+  }
+
+  async pull(request: ClassicPullRequest): Promise<ClassicPullResult> {
+    const { view, log, reads } = this.#context
+    const queue = await this.#queue(request)
+    requireTokenRange(queue)
+    if (!Number.isSafeInteger(request.offset) || request.offset < 0) {
+      return this.#result('moved', queue, view.queue(queue)?.minOffset ?? 0)
+    }
+    const group = request.isDetached === true ? undefined : await this.#admit(request.group)
+    const reset = group && this.#pendingReset(group, queue)
+    if (group !== undefined && reset !== undefined) {
+      if (reset !== request.offset) return this.#result('moved', queue, reset)
+      await this.#confirmReset(group, queue, reset, 'pulled')
+    }
+    if (request.offset > this.#end(queue)) {
+      // The client overwrites its offset with the answer, which therefore must not come from a deposed leader.
+      await readBarrier(log)
+      if (request.offset > this.#end(queue)) return this.#result('moved', queue, this.#end(queue))
+    }
+    const { messages, nextOffset } = await reads.pull(request)
+    const resetMeanwhile = group && this.#pendingReset(group, queue)
+    if (resetMeanwhile !== undefined && resetMeanwhile !== request.offset) {
+      return this.#result('moved', queue, resetMeanwhile)
+    }
+    const withTokens = messages.map(({ stored, queueId, offset, topic, deadLetter }) => {
+      return { stored, queueId, offset, topic, deadLetter, token: queueToken(queue, offset) }
+    })
+    return this.#result('read', queue, nextOffset, withTokens)
+  }
+
+  /** Answers even while gRPC consumers own the group, because a 4.9 client takes any error as "no offset" and skips. */
+  async get(name: string, queueName: QueueName): Promise<number | undefined> {
+    const { view, log, protocols } = this.#context
+    await readBarrier(log)
+    const queue = await this.#queue(queueName)
+    const group = view.group(name)
+    if (group === undefined) return undefined
+    if (group.classic?.hasClusteringMembers === true && !protocols.hasGrpcConsumers(group)) {
+      await protocols.admitClassic(group).catch(ignoreRefusal)
+    }
+    const stored = view.pullOffset(group.id, queue)
+    const received = view.consumer(group.id, queue)?.committed
+    if (group.classic?.isClassic !== true) return received ?? stored?.offset
+    if (stored === undefined) return received
+    const { offset } = stored
+    if (stored.reset !== undefined) await this.#confirmReset(group, queue, offset, 'fetched')
+    return offset
+  }
+
+  async commit({ requestKey, group: name, offset, ...queueName }: CommitRequest): Promise<void> {
+    if (!Number.isSafeInteger(offset) || offset < 0) {
+      throw new BrokerError('ILLEGAL_OFFSET', `an offset is a whole number from 0 on, not ${offset}`)
+    }
+    const queue = await this.#queue(queueName)
+    const group = await this.#admit(name)
+    const key = `${group.id}/${queue}`
+    const running = this.#committing.get(key) ?? 0
+    if (running === 0 && this.#changesNothing(group, queue, offset)) return
+    this.#committing.set(key, running + 1)
+    try {
+      await proposeClassic(this.#context, {
+        type: 'commitOffset',
+        request: requestKey,
+        groupId: group.id,
+        queue,
+        offset: queueOffset(offset),
+        event: 'commit',
+      })
+    } finally {
+      const left = (this.#committing.get(key) ?? 1) - 1
+      if (left === 0) this.#committing.delete(key)
+      else this.#committing.set(key, left)
+    }
+  }
+
+  #changesNothing(group: GroupView, queue: QueueNumber, offset: number): boolean {
+    const stored = this.#context.view.pullOffset(group.id, queue)
+    if (stored === undefined) return false
+    if (stored.reset === undefined) return stored.offset === offset
+    return isStaleCommit(stored, offset, group.classic?.hasClusteringMembers === true)
+  }
+
+  /** The offset of a reset that the group's members do not know yet. */
+  #pendingReset(group: GroupView, queue: QueueNumber): number | undefined {
+    const stored = this.#context.view.pullOffset(group.id, queue)
+    return stored?.reset === 'pending' && group.classic?.hasClusteringMembers ? stored.offset : undefined
+  }
+
+  #confirmReset(
+    group: GroupView,
+    queue: QueueNumber,
+    offset: number,
+    event: 'pulled' | 'fetched',
+  ): Promise<void> {
+    const place = { groupId: group.id, queue, offset: queueOffset(offset) }
+    return proposeClassic(this.#context, { type: 'commitOffset', request: NO_REQUEST, ...place, event })
+  }
+
+  async #admit(name: string): Promise<GroupView> {
+    const group = await this.#context.names.contact(name, null)
+    await this.#context.protocols.admitClassic(group)
+    return group
+  }
+
+  async #queue({ topic, queueId }: QueueName): Promise<QueueNumber> {
+    return queueNumberOf(await this.#context.names.topic(topic), queueId)
+  }
+
+  #end(queue: QueueNumber): number {
+    return this.#context.view.queue(queue)?.nextOffset ?? 0
+  }
+
+  #result(
+    status: ClassicPullResult['status'],
+    queue: QueueNumber,
+    nextOffset: number,
+    messages: readonly ClassicMessage[] = [],
+  ): ClassicPullResult {
+    const minOffset = this.#context.view.queue(queue)?.minOffset ?? 0
+    return { status, messages, nextOffset, minOffset, maxOffset: this.#end(queue) }
+  }
+}
+
+/** The client's pull reports the refusal. */
+function ignoreRefusal(error: unknown): void {
+  if (!(error instanceof BrokerError) || error.code !== 'FORBIDDEN') throw error
+}

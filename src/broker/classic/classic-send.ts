@@ -1,0 +1,56 @@
+/** Sends of classic producers. The protocol declares no message type, so a topic's type does not restrict them. */
+import { BrokerError } from '../../base/errors.ts'
+import { expectReply } from '../catalog/name-resolver.ts'
+import { requireWritable } from '../catalog/topic-rules.ts'
+import { holdsOldMessages } from '../machine/catalog/topics.ts'
+import type { SentMessage } from '../machine/commands.ts'
+import {
+  encodeSendToQueue,
+  encodeTransactionId,
+  MESSAGE_TYPE_DELAY,
+  MESSAGE_TYPE_LITE,
+  MESSAGE_TYPE_TRANSACTION,
+} from '../machine/index.ts'
+import type { TopicView } from '../machine/view.ts'
+import { type ClassicContext, queueNumberOf } from './classic-context.ts'
+import type { ClassicSendRequest, ClassicSendResult } from './classic-operations.ts'
+import { halfToken, queueToken, requireTokenRange, timerToken } from './message-token.ts'
+
+/** See `ClassicOperations.send`. */
+export async function sendClassic(
+  { view, log, names, space, delays, room }: ClassicContext,
+  request: ClassicSendRequest,
+): Promise<readonly ClassicSendResult[]> {
+  space.requireSpace()
+  // No `await` for a known topic, so that sends enter the log in the order of the calls.
+  const topic = view.topic(request.topic) ?? (await names.topic(request.topic))
+  requireWritable(topic)
+  requireSuitable(topic, request.messageTypes)
+  // Log time spreads the sends that choose no queue.
+  const queueId = request.queueId < 0 ? view.now % topic.queues.length : request.queueId
+  requireTokenRange(queueNumberOf(topic, queueId))
+  if (request.messageTypes.has(MESSAGE_TYPE_DELAY)) await delays.admit(request)
+  const { reply } = await room.admit(request, () =>
+    log.propose(encodeSendToQueue(topic.id, queueId, request)),
+  )
+  return expectReply(reply, 'sent').messages.map((sent) => resultOf(topic, queueId, sent))
+}
+
+function requireSuitable({ name, messageType }: TopicView, types: ReadonlySet<number>): void {
+  if (messageType === MESSAGE_TYPE_LITE || types.has(MESSAGE_TYPE_LITE)) {
+    throw new BrokerError('WRONG_MESSAGE_TYPE', `a send to lite topics of ${name} needs a gRPC client`)
+  }
+  if (types.has(MESSAGE_TYPE_TRANSACTION) && holdsOldMessages(name)) {
+    throw new BrokerError('WRONG_MESSAGE_TYPE', `topic ${name} takes no transactional messages`)
+  }
+}
+
+function resultOf(topic: TopicView, chosenId: number, sent: SentMessage): ClassicSendResult {
+  const { queueId, offset, repeated, timer, transaction } = sent
+  if (transaction !== undefined) {
+    const transactionId = encodeTransactionId({ topicId: topic.id, transaction })
+    return { queueId: chosenId, offset, repeated, timer, token: halfToken(transaction), transactionId }
+  }
+  if (timer !== undefined) return { queueId: chosenId, offset, repeated, timer, token: timerToken(timer.id) }
+  return { queueId, offset, repeated, timer, token: queueToken(queueNumberOf(topic, queueId), offset) }
+}

@@ -1,0 +1,118 @@
+/** Members and subscriptions of classic consumer groups. The log holds them; a heartbeat without news writes nothing. */
+import { isDeepStrictEqual } from 'node:util'
+import { BrokerError } from '../../base/errors.ts'
+import { CLIENT_ID_BYTES_MAX } from '../../base/limits.ts'
+import { RETRY_PREFIX } from '../machine/catalog/topics.ts'
+import { CLASSIC_SUBSCRIPTIONS_MAX } from '../machine/classic/classic-group.ts'
+import { supersedes } from '../machine/classic/membership.ts'
+import type { GroupView } from '../machine/view.ts'
+import { type ClassicContext, proposeClassic } from './classic-context.ts'
+import type { ClassicMember, ClassicSubscription } from './classic-operations.ts'
+import { Leases } from './leases.ts'
+
+/** RocketMQ: channelExpiredTimeout. Clients send a heartbeat every 30 s. */
+export const MEMBER_LEASE_MS = 120_000
+/** Of an address, a topic name and the names of a member's settings. */
+const FIELD_BYTES_MAX = 512
+const EXPRESSION_BYTES_MAX = 65_535
+
+export class GroupMembers {
+  readonly #context: ClassicContext
+  readonly #leases: Leases<string>
+
+  constructor(context: ClassicContext) {
+    this.#context = context
+    this.#leases = new Leases(context.clock, MEMBER_LEASE_MS)
+  }
+
+  /** This member leads from now on. */
+  start(): void {
+    this.#leases.clear()
+  }
+
+  async register(
+    name: string,
+    member: ClassicMember,
+    subscriptions: readonly ClassicSubscription[],
+  ): Promise<void> {
+    requireValid(member, subscriptions)
+    const group = await this.#context.names.contact(name, null)
+    this.#leases.renew(group.id, member.clientId)
+    if (this.#isKnown(group, member, subscriptions)) return
+    await proposeClassic(this.#context, { type: 'joinGroup', groupId: group.id, member, subscriptions })
+  }
+
+  async unregister(name: string, clientId: string): Promise<void> {
+    requireClientId(clientId)
+    const group = this.#context.view.group(name)
+    if (group !== undefined)
+      await proposeClassic(this.#context, { type: 'leaveGroup', groupId: group.id, clientId })
+  }
+
+  /** Removes the group's silent members from the log. */
+  async expire({ id: groupId, classic }: GroupView): Promise<void> {
+    const silent = classic?.members.filter(({ clientId }) => this.#leases.isExpired(groupId, clientId)) ?? []
+    await Promise.all(
+      silent.map(({ clientId }) => proposeClassic(this.#context, { type: 'leaveGroup', groupId, clientId })),
+    )
+  }
+
+  sweep(): void {
+    const { view } = this.#context
+    this.#leases.sweep(
+      (id, client) =>
+        view.groupById(id)?.classic?.members.some(({ clientId }) => clientId === client) === true,
+    )
+  }
+
+  /** Whether a `joinGroup` would change nothing but the address: a client has a connection to each member. */
+  #isKnown(
+    { name, classic }: GroupView,
+    member: ClassicMember,
+    subscriptions: readonly ClassicSubscription[],
+  ): boolean {
+    const stored = classic?.members.find(({ clientId }) => clientId === member.clientId)
+    if (classic === undefined || stored === undefined) return false
+    if (this.#context.view.topic(RETRY_PREFIX + name) === undefined) return false
+    if (!isDeepStrictEqual(stored, { ...member, address: stored.address })) return false
+    const byTopic = new Map(classic.subscriptions.map((one) => [one.topic, one]))
+    const hasDropped = classic.members.length === 1 && byTopic.size > subscriptions.length
+    return !hasDropped && !subscriptions.some((one) => supersedes(one, byTopic.get(one.topic)))
+  }
+}
+
+/** Throws BAD_REQUEST. */
+export function requireClientId(clientId: string): void {
+  if (clientId === '') throw new BrokerError('BAD_REQUEST', 'the client id is empty')
+  requireText('a client id', clientId, CLIENT_ID_BYTES_MAX)
+}
+
+function requireValid(member: ClassicMember, subscriptions: readonly ClassicSubscription[]): void {
+  requireClientId(member.clientId)
+  for (const text of [member.address, member.language, member.consumeType, member.consumeFromWhere]) {
+    requireText('a setting of a consumer', text, FIELD_BYTES_MAX)
+  }
+  requireVersion(member.version, 0xffff_ffff)
+  if (subscriptions.length > CLASSIC_SUBSCRIPTIONS_MAX) {
+    throw new BrokerError(
+      'LIMIT_REACHED',
+      `a consumer can have at most ${CLASSIC_SUBSCRIPTIONS_MAX} subscriptions`,
+    )
+  }
+  for (const { topic, expressionType, expression, version } of subscriptions) {
+    requireText('a topic name', topic, FIELD_BYTES_MAX)
+    requireText('an expression type', expressionType, FIELD_BYTES_MAX)
+    requireText('a filter expression', expression, EXPRESSION_BYTES_MAX)
+    requireVersion(version, Number.MAX_SAFE_INTEGER)
+  }
+}
+
+function requireText(what: string, text: string, bytesMax: number): void {
+  if (Buffer.byteLength(text) > bytesMax)
+    throw new BrokerError('BAD_REQUEST', `${what} has at most ${bytesMax} bytes`)
+}
+
+function requireVersion(version: number, max: number): void {
+  if (Number.isInteger(version) && version >= 0 && version <= max) return
+  throw new BrokerError('BAD_REQUEST', `a version is a whole number from 0 to ${max}, not ${version}`)
+}

@@ -1,0 +1,108 @@
+/** Queue locks of orderly consumers. The log holds who has a lock; a renewal costs a read barrier and no entry. */
+import { BrokerError } from '../../base/errors.ts'
+import type { QueueName } from '../consume/offset-operations.ts'
+import { CLASSIC_LOCKS_MAX } from '../machine/classic/classic-group.ts'
+import type { GroupId, QueueNumber } from '../machine/commands.ts'
+import type { GroupView } from '../machine/view.ts'
+import { readBarrier } from '../replicated-log.ts'
+import { type ClassicContext, proposeClassic } from './classic-context.ts'
+import type { LockRequest } from './classic-operations.ts'
+import { requireClientId } from './group-members.ts'
+import { Leases } from './leases.ts'
+
+/** RocketMQ: REBALANCE_LOCK_MAX_LIVE_TIME. A client trusts its lock for half as long. */
+export const LOCK_LEASE_MS = 60_000
+
+export class QueueLocks {
+  readonly #context: ClassicContext
+  readonly #leases: Leases<QueueNumber>
+  /** The last step of each group. Steps run one at a time, so each decides on what the one before has written. */
+  readonly #steps = new Map<GroupId, Promise<unknown>>()
+
+  constructor(context: ClassicContext) {
+    this.#context = context
+    this.#leases = new Leases(context.clock, LOCK_LEASE_MS)
+  }
+
+  /** This member leads from now on. */
+  start(): void {
+    this.#leases.clear()
+  }
+
+  async lock(request: LockRequest): Promise<readonly QueueName[]> {
+    const { log, names, protocols } = this.#context
+    const { clientId } = request
+    requireValid(request)
+    // A deposed leader must not renew what its successor may give away.
+    await readBarrier(log)
+    const group = await names.contact(request.group, null)
+    await protocols.admitClassic(group)
+    return this.#inTurn(group, async () => {
+      const holderOf = (queue: QueueNumber): string | undefined => group.classic?.locks.get(queue)
+      const granted = [...this.#known(request)].filter(
+        ([queue]) => (holderOf(queue) ?? clientId) === clientId || this.#leases.isExpired(group.id, queue),
+      )
+      const queues = granted.map(([queue]) => queue)
+      await this.#set(
+        group,
+        clientId,
+        queues.filter((queue) => holderOf(queue) !== clientId),
+      )
+      for (const queue of queues) this.#leases.renew(group.id, queue)
+      return granted.map(([, name]) => name)
+    })
+  }
+
+  async unlock(request: LockRequest): Promise<void> {
+    requireValid(request)
+    await readBarrier(this.#context.log)
+    const group = this.#context.view.group(request.group)
+    if (group === undefined) return
+    await this.#inTurn(group, () => {
+      const isOwn = (queue: QueueNumber): boolean => group.classic?.locks.get(queue) === request.clientId
+      return this.#set(group, '', [...this.#known(request).keys()].filter(isOwn))
+    })
+  }
+
+  /** Removes the group's expired locks from the log. */
+  async expire(group: GroupView): Promise<void> {
+    const expired = (): QueueNumber[] =>
+      [...(group.classic?.locks.keys() ?? [])].filter((queue) => this.#leases.isExpired(group.id, queue))
+    if (expired().length > 0) await this.#inTurn(group, () => this.#set(group, '', expired()))
+  }
+
+  sweep(): void {
+    this.#leases.sweep((id, queue) => this.#context.view.groupById(id)?.classic?.locks.has(queue) === true)
+  }
+
+  /** The requested queues that exist. */
+  #known({ queues }: LockRequest): Map<QueueNumber, QueueName> {
+    const known = new Map<QueueNumber, QueueName>()
+    for (const name of queues) {
+      const queue = this.#context.view.topic(name.topic)?.queues[name.queueId]
+      if (queue !== undefined) known.set(queue, name)
+    }
+    return known
+  }
+
+  async #set({ id: groupId }: GroupView, clientId: string, queues: readonly QueueNumber[]): Promise<void> {
+    if (queues.length > 0)
+      await proposeClassic(this.#context, { type: 'setLocks', groupId, clientId, queues })
+  }
+
+  async #inTurn<T>({ id }: GroupView, step: () => Promise<T>): Promise<T> {
+    const turn = (this.#steps.get(id) ?? Promise.resolve()).then(step, step)
+    this.#steps.set(id, turn)
+    try {
+      return await turn
+    } finally {
+      if (this.#steps.get(id) === turn) this.#steps.delete(id)
+    }
+  }
+}
+
+function requireValid({ clientId, queues }: LockRequest): void {
+  requireClientId(clientId)
+  if (queues.length <= CLASSIC_LOCKS_MAX) return
+  throw new BrokerError('LIMIT_REACHED', `a request can name at most ${CLASSIC_LOCKS_MAX} queues`)
+}

@@ -1,0 +1,79 @@
+/**
+ * Moves a group's pending retries to where its current protocol reads them. Classic consumers read `%RETRY%group`; gRPC
+ * consumers get claims again and read `%RETRY%group+topic`, which is also where a redrive puts dead letters.
+ */
+import { millis, queueOffset } from '../../base/brand.ts'
+import { MOVED_BYTES_TARGET } from '../../base/limits.ts'
+import { isRetryTopic, RETRY_PREFIX } from '../machine/catalog/topics.ts'
+import type { Requeue } from '../machine/classic/classic-commands.ts'
+import type { QueueNumber } from '../machine/commands.ts'
+import { attemptOf } from '../machine/consume/delivery-number.ts'
+import type { GroupView } from '../machine/view.ts'
+import { topicOf } from '../queue/stored-field.ts'
+import { type ClassicContext, proposeClassic } from './classic-context.ts'
+import { retryMessage } from './retry-message.ts'
+
+const BATCH_MESSAGES_MAX = 256
+const AT_ONCE = millis(0)
+
+/** Moves one bounded batch. True if there was anything to move. */
+export async function transferRetries(context: ClassicContext, group: GroupView): Promise<boolean> {
+  if (group.classic === undefined) return false
+  const commands: Requeue[] = []
+  let bytes = 0
+  for await (const command of group.classic.isClassic ? toClassic(context, group) : toGrpc(context, group)) {
+    bytes += command.stored.byteLength
+    if (commands.push(command) >= BATCH_MESSAGES_MAX || bytes >= MOVED_BYTES_TARGET) break
+  }
+  await Promise.all(commands.map((command) => proposeClassic(context, command)))
+  return commands.length > 0
+}
+
+async function* toClassic(
+  context: ClassicContext,
+  { id: groupId, topics }: GroupView,
+): AsyncGenerator<Requeue> {
+  const { view, reader } = context
+  const common = { type: 'requeue', groupId, target: 'retry', topicId: 0 } as const
+  for (const topic of topics.flatMap((id) => view.topicById(id) ?? [])) {
+    for (const queue of topic.queues) {
+      for (const { offset, attempt, visibleAt } of view.claimsIn(groupId, queue, BATCH_MESSAGES_MAX)) {
+        const read = await reader.read(queue, offset)
+        if (read === undefined) continue
+        const stored = retryMessage(read, attemptOf(attempt))
+        yield { ...common, source: { kind: 'claim', queue, offset }, dueMs: visibleAt, stored }
+      }
+      const cursor = isRetryTopic(topic.name) ? view.consumer(groupId, queue)?.cursor : undefined
+      for await (const { source, stored } of backlog(context, queue, cursor)) {
+        // A redriven message gets all its attempts again.
+        yield { ...common, source, dueMs: AT_ONCE, stored: retryMessage(stored, 0) }
+      }
+    }
+  }
+}
+
+/** A retry whose first topic is gone becomes a dead letter. */
+async function* toGrpc(context: ClassicContext, { id: groupId, name }: GroupView): AsyncGenerator<Requeue> {
+  const { view } = context
+  for (const queue of view.topic(RETRY_PREFIX + name)?.queues ?? []) {
+    for await (const { source, stored } of backlog(context, queue, view.pullOffset(groupId, queue)?.offset)) {
+      const topicId = view.topic(topicOf(stored) ?? '')?.id ?? 0
+      yield { type: 'requeue', groupId, source, target: 'topicRetry', topicId, dueMs: AT_ONCE, stored }
+    }
+  }
+}
+
+/** The messages of a queue from `start` on; none without a start. */
+async function* backlog(
+  { view, reader }: ClassicContext,
+  queue: QueueNumber,
+  start: number | undefined,
+): AsyncGenerator<Pick<Requeue, 'source' | 'stored'>> {
+  const { minOffset = 0, nextOffset = 0 } = view.queue(queue) ?? {}
+  for (let at = Math.max(start ?? nextOffset, minOffset); at < nextOffset; at++) {
+    const offset = queueOffset(at)
+    const stored = await reader.read(queue, offset)
+    if (stored === undefined) return
+    yield { source: { kind: 'next', queue, offset }, stored }
+  }
+}

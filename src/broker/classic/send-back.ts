@@ -1,0 +1,88 @@
+/** Messages that classic consumers send back: a retry in `%RETRY%group` after a delay, or a dead letter. */
+import { millis } from '../../base/brand.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { MESSAGE_TYPE_DELAY, type RetryBackoff } from '../machine/index.ts'
+import type { GroupView } from '../machine/view.ts'
+import { type ClassicContext, proposeClassic } from './classic-context.ts'
+import type { SendBackRequest, SendRetryRequest } from './classic-operations.ts'
+import { parseToken } from './message-token.ts'
+import { reconsumeTimesOf, retryMessage } from './retry-message.ts'
+import { messageOfToken } from './token-lookup.ts'
+
+/** RocketMQ delays the first retry by this level, and each further one by the next. */
+const FIRST_RETRY_LEVEL = 3
+const DELAY_MS_MAX = 365 * 24 * 3_600_000
+/** The clients count in an i32. */
+const RECONSUME_TIMES_MAX = 2 ** 31 - 1
+const DELAYED: ReadonlySet<number> = new Set([MESSAGE_TYPE_DELAY])
+
+type Target = 'retry' | 'dead'
+
+/** See `ClassicOperations.sendBack`. */
+export async function sendBack(context: ClassicContext, request: SendBackRequest): Promise<Target> {
+  const { token, delayLevel, delayLevelsMs, maxReconsumeTimes, requestKey } = request
+  const message = parseToken(token)?.kind === 'queue' ? await messageOfToken(context, token) : undefined
+  if (message === undefined) {
+    await context.names.confirm()
+    throw new BrokerError('OFFSET_NOT_FOUND', `no message has the commit log offset ${token}`)
+  }
+  const group = await context.names.contact(request.group, null)
+  const before = reconsumeTimesOf(message.stored)
+  const isDead = delayLevel < 0 || before >= retriesMax(group, maxReconsumeTimes)
+  const delayMs =
+    (delayLevel === 0 ? backoffMs(group.policy.backoff, before) : undefined) ??
+    delayLevelsMs[Math.min(delayLevel || FIRST_RETRY_LEVEL + before, delayLevelsMs.length) - 1] ??
+    0
+  const stored = retryMessage(message.stored, Math.min(before + 1, RECONSUME_TIMES_MAX))
+  return store(context, { group, requestKey, stored, delayMs }, isDead ? 'dead' : 'retry')
+}
+
+/** See `ClassicOperations.sendRetry`. */
+export async function sendRetry(context: ClassicContext, request: SendRetryRequest): Promise<Target> {
+  const { requestKey, reconsumeTimes, delayMs } = request
+  requireWithin('the reconsume count', reconsumeTimes, RECONSUME_TIMES_MAX)
+  requireWithin('the delay in milliseconds', delayMs, DELAY_MS_MAX)
+  const group = await context.names.contact(request.group, null)
+  const isOrderly = (group.classic?.locks.size ?? 0) > 0
+  const isDead = isOrderly || reconsumeTimes > retriesMax(group, request.maxReconsumeTimes)
+  const stored = retryMessage(request.stored, reconsumeTimes)
+  return store(context, { group, requestKey, stored, delayMs }, isDead ? 'dead' : 'retry')
+}
+
+interface SentBack {
+  readonly group: GroupView
+  readonly requestKey: Uint8Array
+  readonly stored: Uint8Array
+  readonly delayMs: number
+}
+
+async function store(context: ClassicContext, sent: SentBack, target: Target): Promise<Target> {
+  const { group, requestKey, stored, delayMs } = sent
+  context.space.requireSpace()
+  const isDelayed = target === 'retry' && delayMs > 0
+  const dueMs = millis(isDelayed ? context.now() + delayMs : 0)
+  const source = { kind: 'request', request: requestKey } as const
+  const propose = (): Promise<void> =>
+    proposeClassic(context, { type: 'requeue', groupId: group.id, source, target, topicId: 0, dueMs, stored })
+  if (isDelayed)
+    await context.room.admit({ messageTypes: DELAYED, count: 1, bytes: stored.byteLength }, propose)
+  else await propose()
+  return target
+}
+
+function retriesMax(group: GroupView, requested: number | undefined): number {
+  return requested === undefined || requested < 0 ? group.attemptsMax - 1 : requested
+}
+
+/** The delay of a group's own back-off after so many retries; `undefined` if the delay levels apply. */
+function backoffMs(backoff: RetryBackoff, retries: number): number | undefined {
+  if (backoff.kind === 'default') return undefined
+  if (backoff.kind === 'list') return backoff.delaysMs[Math.min(retries, backoff.delaysMs.length - 1)]
+  const { initialMs, maxMs, multiplierThousandths } = backoff
+  return Math.round(Math.min(initialMs * (multiplierThousandths / 1000) ** retries, maxMs))
+}
+
+function requireWithin(what: string, value: number, max: number): void {
+  if (Number.isInteger(value) && value >= 0 && value <= max) return
+  throw new BrokerError('BAD_REQUEST', `${what} of a retry is from 0 to ${max}, not ${value}`)
+}

@@ -1,0 +1,98 @@
+/**
+ * The positions of a group that classic consumers use. One protocol owns them at a time. While it is the classic one,
+ * nothing is claimed and each cursor follows the committed offset, so lag, retention and a return to gRPC need no special case.
+ */
+import type { QueueOffset } from '../../../base/brand.ts'
+import { boundTopic } from '../catalog/catalog-commands.ts'
+import type { Group } from '../catalog/groups.ts'
+import type { Reply } from '../commands.ts'
+import { endClaim, endConsumer } from '../consume/claim-ownership.ts'
+import type { Consumer } from '../consume/consumer.ts'
+import { forgetPullOffset, storePullOffset } from '../consume/pull-offset-commands.ts'
+import { resetPlace } from '../consume/reset-offsets.ts'
+import { type MachineState, refused } from '../state.ts'
+import type { PullOffsetView } from '../view.ts'
+import { CLASSIC_KINDS } from './classic-codec.ts'
+import type { CommitOffset, SetProtocol } from './classic-commands.ts'
+import { changeClassicGroup } from './membership.ts'
+import { classicRetryTopic } from './requeue.ts'
+
+const DONE: Reply = { type: 'done' }
+
+export function setProtocol(state: MachineState, group: Group, { isClassic }: SetProtocol): Reply {
+  if ((group.classic?.isClassic ?? false) === isClassic) return DONE
+  // Offsets and positions come back under keys that are deleted here.
+  state.rows.expectKeysAgain()
+  if (isClassic) return toClassic(state, group)
+  changeClassicGroup(state, group).isClassic = false
+  for (const { queue } of group.consumers.values()) {
+    forgetPullOffset(state, group, queue.queue)
+    state.arrived.add(queue.topicId)
+  }
+  return DONE
+}
+
+/**
+ * Offsets start at the cursors, and the leader turns the remaining claims into retries. A retry would break the order of a
+ * FIFO group, so it goes back to its oldest unacknowledged message instead.
+ */
+function toClassic(state: MachineState, group: Group): Reply {
+  if (boundTopic(state, group) !== undefined) {
+    return refused('FORBIDDEN', `consumer group "${group.name}" reads lite topics, which need a gRPC client`)
+  }
+  const consumers = [...group.consumers.values()]
+  if (group.fifo) {
+    const starts = consumers.map((consumer) => ({ consumer, offset: consumer.committed() }))
+    if (starts.some(({ consumer, offset }) => offset < consumer.queue.minOffset)) {
+      const text = `consumer group "${group.name}" has unacknowledged messages that are older than their queue; consume them with a gRPC client or reset the group`
+      return refused('FORBIDDEN', text)
+    }
+    for (const consumer of consumers) endConsumer(state, consumer)
+    for (const { consumer, offset } of starts) resetPlace(state, group, consumer.queue, offset, consumer)
+  }
+  changeClassicGroup(state, group).isClassic = true
+  // As a reset, because a client that waited for the group may hold an older offset.
+  for (const { queue, cursor } of group.consumers.values()) resetPlace(state, group, queue, cursor, undefined)
+  classicRetryTopic(state, group)
+  return DONE
+}
+
+/** Whether a commit comes from a client that has not caught up with a reset. Without members there is no such client. */
+export function isStaleCommit(stored: PullOffsetView, offset: number, hasMembers: boolean): boolean {
+  return hasMembers && (stored.reset === 'pending' || (stored.reset === 'pulled' && offset < stored.offset))
+}
+
+/** A request that comes again after a later one does not bring its offset back. */
+export function commitOffset(state: MachineState, group: Group, command: CommitOffset): Reply {
+  const { offset, event, request } = command
+  const queue = state.topics.queues.get(command.queue)
+  if (queue === undefined) return refused('TOPIC_NOT_FOUND', `queue ${command.queue} does not exist`)
+  if (group.classic?.isClassic !== true) {
+    return refused('FORBIDDEN', `gRPC consumers have taken over consumer group "${group.name}"`)
+  }
+  const stored = group.pullOffsets.get(queue.queue)
+  if (event !== 'commit') {
+    if (stored?.offset !== offset || stored.reset === undefined) return DONE
+    stored.reset = event === 'pulled' ? 'pulled' : undefined
+    state.rows.touch(stored)
+    return DONE
+  }
+  if (state.requests.find(request, CLASSIC_KINDS.commitOffset, state.ledNow) >= 0) return DONE
+  if (offset > queue.nextOffset) {
+    return refused('ILLEGAL_OFFSET', `the queue ends at ${queue.nextOffset}, before ${offset}`)
+  }
+  state.requests.rememberDone(request, CLASSIC_KINDS.commitOffset, state.ledNow)
+  if (stored !== undefined && isStaleCommit(stored, offset, group.classic.hasClusteringMembers)) return DONE
+  storePullOffset(state, group, queue.queue, offset)
+  const consumer = group.consumers.get(queue.queue)
+  if (consumer !== undefined) follow(state, consumer, offset)
+  return DONE
+}
+
+function follow(state: MachineState, consumer: Consumer, offset: QueueOffset): void {
+  const cursor = Math.max(offset, consumer.queue.minOffset) as QueueOffset
+  // The client pulls these again.
+  for (const claim of consumer.inFlight.values()) if (claim.offset >= cursor) endClaim(state, claim)
+  consumer.moveCursor(cursor)
+  state.rows.touch(consumer)
+}

@@ -1,0 +1,83 @@
+/** Retries and dead letters of classic groups. Each is a copy of the message, so retention treats it as any other. */
+import type { LogPosition, QueueOffset } from '../../../base/brand.ts'
+import { uint32At } from '../../../base/bytes.ts'
+import type { Group } from '../catalog/groups.ts'
+import { addTopic, deadLetterTopic } from '../catalog/topic-lifecycle.ts'
+import { isRetryTopic, MESSAGE_TYPE_NORMAL, RETRY_PREFIX, type Topic } from '../catalog/topics.ts'
+import type { Reply } from '../commands.ts'
+import { endClaim } from '../consume/claim-ownership.ts'
+import { storePullOffset } from '../consume/pull-offset-commands.ts'
+import { retryTopic } from '../consume/retry-topics.ts'
+import { type MachineState, refused } from '../state.ts'
+import { CLASSIC_KINDS, REQUEUE_HEAD_BYTES } from './classic-codec.ts'
+import type { Requeue } from './classic-commands.ts'
+
+const DONE: Reply = { type: 'done' }
+const TAG_HASH_AT = 16
+
+/** `%RETRY%group`, created if it is missing. The group has an offset in it from the start, so its retries count as lag. */
+export function classicRetryTopic(state: MachineState, group: Group): Topic {
+  const name = RETRY_PREFIX + group.name
+  const topic = state.topics.named(name) ?? addTopic(state, name, MESSAGE_TYPE_NORMAL, 1)
+  for (const { queue, minOffset } of topic.queueList) {
+    if (group.pullOffsets.has(queue)) continue
+    storePullOffset(state, group, queue, group.consumers.get(queue)?.cursor ?? minOffset)
+  }
+  return topic
+}
+
+/** Does nothing if the source has been replaced already. `bodyPosition` is where the command's body is in the log. */
+export function requeue(state: MachineState, group: Group, command: Requeue, bodyPosition: number): Reply {
+  const removeSource = sourceRemoval(state, group, command)
+  if (removeSource === undefined) return DONE
+  const topic = targetOf(state, group, command)
+  if (topic === undefined) return refused('LIMIT_REACHED', 'the retry topic cannot be created')
+  removeSource()
+  const { stored, dueMs } = command
+  const position = (bodyPosition + REQUEUE_HEAD_BYTES) as LogPosition
+  const [size, tagHash] = [stored.byteLength, uint32At(stored, TAG_HASH_AT)]
+  if (dueMs > state.now) {
+    state.timers.add(dueMs, topic.id, { position, size, tagHash })
+    return DONE
+  }
+  topic.takeQueue().append(state.rows, position, size, tagHash, Math.floor(state.now / 1000))
+  state.rows.touch(topic)
+  state.arrived.add(topic.id)
+  return DONE
+}
+
+/** The change that removes the source; `undefined` if the source is gone. */
+function sourceRemoval(state: MachineState, group: Group, { source }: Requeue): (() => void) | undefined {
+  const { requests, ledNow } = state
+  if (source.kind === 'request') {
+    if (requests.find(source.request, CLASSIC_KINDS.requeue, ledNow) >= 0) return undefined
+    return () => requests.rememberDone(source.request, CLASSIC_KINDS.requeue, ledNow)
+  }
+  const isClassic = group.classic?.isClassic === true
+  const consumer = group.consumers.get(source.queue)
+  if (source.kind === 'claim') {
+    const claim = isClassic ? consumer?.inFlight.get(source.offset) : undefined
+    return claim && ((): void => endClaim(state, claim))
+  }
+  const queue = state.topics.queues.get(source.queue)
+  if (queue === undefined || source.offset >= queue.nextOffset) return undefined
+  const next = (source.offset + 1) as QueueOffset
+  if (!isClassic) {
+    const stored = group.pullOffsets.get(source.queue)
+    if (stored === undefined || Math.max(stored.offset, queue.minOffset) !== source.offset) return undefined
+    return () => storePullOffset(state, group, source.queue, next)
+  }
+  if (consumer?.cursor !== source.offset) return undefined
+  return () => {
+    consumer.cursor = next
+    state.rows.touch(consumer)
+    if (group.pullOffsets.has(source.queue)) storePullOffset(state, group, source.queue, next)
+  }
+}
+
+function targetOf(state: MachineState, group: Group, { target, topicId }: Requeue): Topic | undefined {
+  if (target === 'retry') return classicRetryTopic(state, group)
+  const first = target === 'topicRetry' ? state.topics.byId.get(topicId) : undefined
+  if (first === undefined || isRetryTopic(first.name)) return deadLetterTopic(state, group)
+  return retryTopic(state, group, first)
+}

@@ -1,0 +1,427 @@
+import { describe, expect, test } from 'vitest'
+import { Prng } from '../../../src/base/prng.ts'
+import type {
+  ClassicMember,
+  ClassicMessage,
+  ClassicPullResult,
+  ClassicSendResult,
+} from '../../../src/broker/classic/classic-operations.ts'
+import { GRPC_IDLE_MS } from '../../../src/broker/classic/group-protocols.ts'
+import { reconsumeTimesOf } from '../../../src/broker/classic/retry-message.ts'
+import { groupLags } from '../../../src/broker/consume/group-lags.ts'
+import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
+import type { SendRequest } from '../../../src/broker/leader-port.ts'
+import type { Command } from '../../../src/broker/machine/commands.ts'
+import { encodeCommand, plainPolicy } from '../../../src/broker/machine/index.ts'
+import { readStoredHeader } from '../../../src/broker/machine/queue/stored-message.ts'
+import { nodeId } from '../../../src/base/brand.ts'
+import {
+  delayed,
+  half,
+  message,
+  requestKey,
+  SimBroker,
+  type SimBrokerOptions,
+} from '../../support/sim-broker.ts'
+import { storedFor } from '../../support/stored.ts'
+
+const LEVELS_MS = [100, 200, 300, 400]
+const RETRY = '%RETRY%g'
+const DEAD = '%DLQ%g'
+
+/** A broker with topic `orders` of two queues, and calls for consumer group `g`. */
+class World {
+  sim: SimBroker
+
+  private constructor(sim: SimBroker) {
+    this.sim = sim
+  }
+
+  static async start(options: SimBrokerOptions = {}, messageType = 1): Promise<World> {
+    const world = new World(await SimBroker.start(options))
+    await world.propose({ type: 'createTopic', name: 'orders', messageType, queueCount: 2 })
+    return world
+  }
+
+  get classic(): SimBroker['broker']['classic'] {
+    return this.sim.broker.classic
+  }
+
+  get index(): number {
+    return this.sim.broker.machine.appliedIndex
+  }
+
+  get lag(): number | undefined {
+    return groupLags(this.sim.broker.machine).find(({ group }) => group === 'g')?.lag
+  }
+
+  async propose(command: Command): Promise<void> {
+    await this.sim.finish(this.sim.broker.ledger.propose(encodeCommand(command)))
+  }
+
+  async restart(): Promise<void> {
+    expect(this.sim.broker.machine.faults()).toEqual([])
+    this.sim.crash(new Prng(1))
+    this.sim = await SimBroker.start({ after: this.sim })
+  }
+
+  wait(ms: number): Promise<void> {
+    return this.sim.run(ms, ms > 3_000 ? 500 : 50)
+  }
+
+  async send(request: SendRequest, queueId = 0): Promise<ClassicSendResult> {
+    const [result] = await this.sim.finish(this.classic.send({ ...request, queueId }))
+    if (result === undefined) throw new Error('a send has a result')
+    return result
+  }
+
+  /** Messages that name their topic, as those of clients do. */
+  async fill(...bodies: string[]): Promise<void> {
+    for (const body of bodies) {
+      const stored = storedFor({ messageId: body }, {}, body)
+      await this.send({ ...message('orders', body), messages: [stored], bytes: stored.byteLength })
+    }
+  }
+
+  pull(offset: number, topic = 'orders', queueId = 0): Promise<ClassicPullResult> {
+    const rest = {
+      filter: ALL_MESSAGES,
+      messagesMax: 32,
+      pollUntilMono: 0,
+      signal: new AbortController().signal,
+    }
+    return this.sim.finish(this.classic.pull({ group: 'g', topic, queueId, offset, ...rest }))
+  }
+
+  async first(offset: number, topic = 'orders'): Promise<ClassicMessage> {
+    const [found] = (await this.pull(offset, topic)).messages
+    if (found === undefined) throw new Error(`${topic} has no message at ${offset}`)
+    return found
+  }
+
+  commit(offset: number, topic = 'orders'): Promise<void> {
+    return this.sim.finish(
+      this.classic.commitOffset({ requestKey: requestKey(), group: 'g', topic, queueId: 0, offset }),
+    )
+  }
+
+  offset(): Promise<number | undefined> {
+    return this.sim.finish(this.classic.getOffset('g', { topic: 'orders', queueId: 0 }))
+  }
+
+  sendBack({ token }: { readonly token: bigint }, delayLevel = 0, key = requestKey()): Promise<string> {
+    const rest = { delayLevelsMs: LEVELS_MS, maxReconsumeTimes: 2 }
+    return this.sim.finish(this.classic.sendBack({ requestKey: key, group: 'g', token, delayLevel, ...rest }))
+  }
+
+  join(clientId = 'a', expression = '*', version = 1): Promise<void> {
+    const subscription = { topic: 'orders', expressionType: 'TAG', expression, version }
+    return this.sim.finish(this.classic.register('g', memberOf(clientId), [subscription]))
+  }
+
+  leave(clientId = 'a'): Promise<void> {
+    return this.sim.finish(this.classic.unregister('g', clientId))
+  }
+
+  async lock(clientId: string, ...queueIds: number[]): Promise<number[]> {
+    const queues = queueIds.map((queueId) => ({ topic: 'orders', queueId }))
+    const granted = await this.sim.finish(this.classic.lock({ group: 'g', clientId, queues }))
+    return granted.map(({ queueId }) => queueId)
+  }
+
+  async reset(value: number): Promise<void> {
+    const wish = { requestKey: requestKey(), group: 'g', topic: 'orders', to: 'offset', value, queueId: 0 }
+    await this.sim.finish(this.sim.broker.offsetReset.reset(wish))
+  }
+
+  receive(messagesMax = 32): ReturnType<SimBroker['receive']> {
+    return this.sim.finish(this.sim.receive({ topic: 'orders', messagesMax }))
+  }
+}
+
+function memberOf(clientId: string): ClassicMember {
+  const settings = { consumeType: 'CONSUME_PASSIVELY', consumeFromWhere: 'CONSUME_FROM_FIRST_OFFSET' }
+  return {
+    clientId,
+    address: '10.0.0.1:1',
+    language: 'JAVA',
+    version: 513,
+    isBroadcasting: false,
+    ...settings,
+  }
+}
+
+function bodiesOf(messages: readonly { readonly stored: Uint8Array }[]): string[] {
+  return messages.map(({ stored }) => {
+    const { headerBytes = 0, bodyStart = 0, bodyLength = 0 } = readStoredHeader(stored) ?? {}
+    return Buffer.from(stored).toString('utf8', headerBytes + bodyStart, headerBytes + bodyStart + bodyLength)
+  })
+}
+
+describe('sends', () => {
+  test.each([1, 2, 3, 4, 127])(
+    'plain, delayed and half messages reach the chosen queue of a topic of type %i',
+    async (type) => {
+      const world = await World.start({}, type)
+      const plain = await world.send(message('orders', 'plain'), 1)
+      await world.send(delayed('orders', 'late', world.sim.broker.now() + 2_000), 1)
+      const open = await world.send(half('orders', 'half'), 1)
+      await world.restart()
+      expect(world.classic.topicOfToken(open.token)).toBe('orders')
+      await world.sim.finish(world.classic.endTransaction(open.token, 'commit'))
+      await world.wait(2_500)
+      expect(bodiesOf((await world.pull(0, 'orders', 1)).messages)).toEqual(['plain', 'half', 'late'])
+      expect(await world.sim.finish(world.classic.message(plain.token))).toMatchObject({
+        queueId: 1,
+        offset: 0,
+      })
+    },
+  )
+
+  test('a forwarded repeat is stored once, also while the group drains and refuses new messages', async () => {
+    const world = await World.start()
+    const { token } = await world.send(message('orders', 'one'))
+    const members = [{ id: 1, peer: 'h:1', client: 'h:2' }]
+    const group = { name: 'broker-a', clusterId: 'c', state: 'draining', members } as const
+    await world.propose({ type: 'setBrokerGroup', group, isOwn: true })
+    expect(await world.send(message('orders', 'one'))).toMatchObject({ token, repeated: true })
+    await expect(world.send(message('orders', 'two'))).rejects.toMatchObject({ code: 'WRONG_BROKER_GROUP' })
+  })
+
+  test('an unknown queue, a lite topic and a group with an older member are refused', async () => {
+    const world = await World.start()
+    await expect(world.send(message('orders', 'x'), 2)).rejects.toThrow('has the queues 0 to 1, not 2')
+    await expect((await World.start({}, 5)).send(message('orders', 'x'))).rejects.toThrow(
+      'needs a gRPC client',
+    )
+    const mixed = await World.start({ peerLevels: { peers: () => [nodeId(2)], levelOf: () => 7 } })
+    await expect(mixed.send(message('orders', 'x'))).rejects.toThrow('until all members are upgraded')
+  })
+
+  test('an absent producer group neither uses up its checks nor holds up those of another', async () => {
+    const check = (_topic: string, _id: string, stored: Uint8Array): Promise<boolean> =>
+      Promise.resolve(bodiesOf([{ stored }])[0] === 'present')
+    const world = await World.start({ relay: { check } })
+    await world.send(half('orders', 'absent', 100))
+    await world.send(half('orders', 'present', 200))
+    await world.wait(1_500)
+    expect([...world.sim.broker.machine.transactions()].map(({ checks }) => checks)).toEqual([0, 1])
+  })
+})
+
+describe('send-back', () => {
+  test('a message is retried after its delays with a rising count, and then becomes a dead letter', async () => {
+    const world = await World.start()
+    await world.fill('m')
+    const [original, key] = [await world.first(0), requestKey()]
+    expect([await world.sendBack(original, 0, key), await world.sendBack(original, 0, key)]).toEqual([
+      'retry',
+      'retry',
+    ])
+    expect((await world.pull(0, RETRY)).messages).toEqual([])
+    await world.restart()
+    await world.wait(500)
+    expect((await world.pull(0, RETRY)).messages.map(({ stored }) => reconsumeTimesOf(stored))).toEqual([1])
+    expect(await world.sendBack(await world.first(0, RETRY))).toBe('retry')
+    await world.wait(500)
+    expect(await world.sendBack(await world.first(1, RETRY))).toBe('dead')
+    const dead = await world.first(0, DEAD)
+    expect([bodiesOf([dead]), reconsumeTimesOf(dead.stored)]).toEqual([['m'], 3])
+  })
+
+  test('a redriven dead letter returns to the classic consumers with all its attempts', async () => {
+    const world = await World.start()
+    await world.fill('m')
+    await world.sendBack(await world.first(0), -1)
+    const { deadLetters } = world.sim.broker
+    const until = await world.sim.finish(deadLetters.planRedrive('g', 10))
+    expect(await world.sim.finish(deadLetters.redrive({ group: 'g', to: '', until }))).toMatchObject({
+      moved: 1,
+    })
+    await world.wait(2_500)
+    const { messages } = await world.pull(0, RETRY)
+    expect([bodiesOf(messages), messages.map(({ stored }) => reconsumeTimesOf(stored))]).toEqual([['m'], [0]])
+    expect(world.lag).toBe(1)
+  })
+
+  test('a token that leads to no message is refused', async () => {
+    const world = await World.start()
+    for (const token of [-1n, 0n, (1n << 36n) + 5n, 2n << 61n, 1n << 63n]) {
+      await expect(world.sendBack({ token })).rejects.toMatchObject({ code: 'OFFSET_NOT_FOUND' })
+    }
+  })
+
+  test('what an orderly consumer sends to its retry topic is a dead letter', async () => {
+    const world = await World.start()
+    const retry = { group: 'g', stored: storedFor({}), reconsumeTimes: 1, maxReconsumeTimes: 2, delayMs: 0 }
+    const send = (): Promise<string> =>
+      world.sim.finish(world.classic.sendRetry({ ...retry, requestKey: requestKey() }))
+    expect(await send()).toBe('retry')
+    await world.lock('a', 0)
+    expect(await send()).toBe('dead')
+  })
+})
+
+describe('offsets', () => {
+  test('an unchanged commit writes nothing, and a pull past the end is moved there', async () => {
+    const world = await World.start()
+    await world.fill('a', 'b')
+    expect(await world.offset()).toBeUndefined()
+    await world.commit(1)
+    const { index } = world
+    await world.commit(1)
+    expect([world.index, await world.offset(), world.lag]).toEqual([index, 1, 1])
+    expect(await world.pull(9)).toMatchObject({ status: 'moved', nextOffset: 2, maxOffset: 2 })
+  })
+
+  test('the commits of a live client do not undo a reset, even after a restart', async () => {
+    const world = await World.start()
+    await world.fill('a', 'b', 'c')
+    await world.join()
+    await world.commit(3)
+    await world.reset(1)
+    await world.restart()
+    await world.commit(3)
+    expect(await world.pull(3)).toMatchObject({ status: 'moved', nextOffset: 1 })
+    expect(bodiesOf((await world.pull(1)).messages)).toEqual(['b', 'c'])
+    await world.commit(0)
+    expect(world.lag).toBe(2)
+    await world.commit(2)
+    expect(await world.offset()).toBe(2)
+  })
+
+  test('without members a reset does not block the next commit', async () => {
+    const world = await World.start()
+    await world.fill('a', 'b')
+    await world.commit(2)
+    await world.reset(1)
+    await world.commit(0)
+    expect(await world.offset()).toBe(0)
+  })
+})
+
+describe('locks and members', () => {
+  test('a lock excludes others through a restart, renews without a write, and expires', async () => {
+    const world = await World.start()
+    expect(await world.lock('a', 0, 7)).toEqual([0])
+    await world.restart()
+    expect(await world.lock('b', 0, 1)).toEqual([1])
+    await world.wait(40_000)
+    const { index } = world
+    expect([await world.lock('b', 0, 1), world.index]).toEqual([[1], index])
+    await world.wait(25_000)
+    expect(await world.lock('c', 0, 1)).toEqual([0])
+  })
+
+  test('only one of two racing clients gets a lock, and only the holder releases it', async () => {
+    const world = await World.start()
+    expect((await Promise.all([world.lock('a', 0), world.lock('b', 0)])).flat()).toEqual([0])
+    const unlock = (clientId: string): Promise<void> =>
+      world.sim.finish(
+        world.classic.unlock({ group: 'g', clientId, queues: [{ topic: 'orders', queueId: 0 }] }),
+      )
+    await unlock('c')
+    expect(await world.lock('c', 0)).toEqual([])
+    await Promise.all([unlock('a'), unlock('b')])
+    expect(await world.lock('c', 0)).toEqual([0])
+  })
+
+  test('members and the newest subscription survive a restart, and a silent member is removed', async () => {
+    const world = await World.start()
+    await world.join('b', 'new', 2)
+    await world.join('a', 'old', 1)
+    await world.restart()
+    const changed: string[] = []
+    world.classic.watchConsumers((group) => changed.push(group))
+    await world.wait(70_000)
+    const { index } = world
+    await world.join('a', 'old', 1)
+    expect([world.index, world.classic.consumers('g')?.members.length]).toEqual([index, 2])
+    await world.wait(60_000)
+    expect(changed).toEqual(['g'])
+    expect(world.classic.consumers('g')).toMatchObject({
+      members: [{ clientId: 'a' }],
+      subscriptions: [{ expression: 'new' }],
+    })
+  })
+
+  test('deleting the group deletes its retry topic', async () => {
+    const world = await World.start()
+    await world.join()
+    expect(world.sim.broker.machine.topic(RETRY)).toBeDefined()
+    await world.propose({ type: 'deleteGroup', name: 'g' })
+    await world.restart()
+    expect([world.sim.broker.machine.topic(RETRY), world.classic.consumers('g')]).toEqual([
+      undefined,
+      undefined,
+    ])
+  })
+})
+
+describe('a change of protocol', () => {
+  test('gRPC consumers continue at the classic offset and get the pending retries', async () => {
+    const world = await World.start()
+    await world.fill('due', 'waiting', 'new')
+    await world.join()
+    await world.sendBack(await world.first(0), 1)
+    await world.wait(200)
+    await world.sendBack(await world.first(1), 4)
+    await world.commit(2)
+    await expect(world.receive()).rejects.toThrow('in use by classic consumers')
+    await world.leave()
+    expect(bodiesOf(await world.receive())).toEqual(['new'])
+    await world.wait(2_500)
+    expect(bodiesOf(await world.receive())).toEqual(['due', 'waiting'])
+    expect(world.sim.broker.machine.faults()).toEqual([])
+  })
+
+  test('classic consumers continue at the cursor and get unacknowledged messages as retries', async () => {
+    const world = await World.start()
+    await world.fill('failed', 'acked', 'new')
+    const [, acked] = await world.receive(2)
+    await world.sim.finish(
+      world.sim.broker.operations.ack({
+        requestKey: requestKey(),
+        clientId: 'client',
+        receipts: [acked?.receipt],
+      }),
+    )
+    await world.join()
+    await expect(world.pull(0)).rejects.toThrow('in use by gRPC consumers')
+    expect(await world.offset()).toBe(0)
+    await world.wait(GRPC_IDLE_MS + 500)
+    expect(await world.pull(0)).toMatchObject({ status: 'moved', nextOffset: 2 })
+    await world.wait(1_500)
+    expect([bodiesOf((await world.pull(0, RETRY)).messages), world.lag]).toEqual([['failed'], 2])
+    await world.pull(2)
+    await world.commit(3)
+    await world.commit(1, RETRY)
+    await world.restart()
+    expect(world.lag).toBe(0)
+  })
+
+  test('a FIFO group goes back to its oldest unacknowledged message', async () => {
+    const world = await World.start({}, 2)
+    await world.propose({
+      type: 'createGroup',
+      name: 'g',
+      start: { from: 'earliest' },
+      ...plainPolicy(5),
+      fifo: true,
+    })
+    await world.fill('a', 'b', 'c')
+    const [first] = await world.receive(2)
+    await world.sim.finish(
+      world.sim.broker.operations.ack({
+        requestKey: requestKey(),
+        clientId: 'client',
+        receipts: [first?.receipt],
+      }),
+    )
+    await world.join()
+    await world.wait(GRPC_IDLE_MS + 500)
+    expect([await world.offset(), world.lag]).toEqual([1, 2])
+    await world.restart()
+    expect((await world.pull(0, RETRY)).messages).toEqual([])
+  })
+})
