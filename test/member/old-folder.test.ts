@@ -192,6 +192,26 @@ test('a directory of format level 7 opens with its broker groups, its placement 
   await closed(storage)
 })
 
+test('a directory of format level 8 opens with its classic group, its chosen queues and its digest', async () => {
+  useFolder('folder-9')
+  const storage = await opened([1])
+  const { machine } = storage
+  expect(storage.rebuilds.tableCount).toBe(0)
+  expect(machine.level).toBe(8)
+  const group = machine.group('orderly')
+  const queue = machine.topic('classic')?.queues[1] ?? 0
+  expect(group?.classic).toMatchObject({
+    isClassic: true,
+    members: [{ clientId: 'host@1', version: 513 }],
+    subscriptions: [{ topic: 'classic', expression: '*' }],
+    locks: new Map([[queue, 'host@1']]),
+  })
+  expect(machine.pullOffset(group?.id ?? 0, queue)).toMatchObject({ offset: 0, reset: 'pending' })
+  expect([...machine.transactions()].map(({ queueId }) => queueId)).toEqual([1])
+  expect(machine.digests().applied).toEqual({ index: 117, digest: '93b95dd3582c8615' })
+  await closed(storage)
+})
+
 test('a file that names other members than the founders is refused as long as there was no change', async () => {
   await expect(opened([1, 2])).rejects.toThrow('belongs to members 1, not to members 1, 2')
 })

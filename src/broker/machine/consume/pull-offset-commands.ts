@@ -42,8 +42,8 @@ export function storePullOffset(
     group.pullOffsets.set(queue, stored)
   }
   stored.offset = offset
-  stored.storedAt = state.now
   stored.reset = reset
+  stored.storedAt = state.now
   state.rows.touch(stored)
 }
 

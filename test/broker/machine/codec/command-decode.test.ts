@@ -18,9 +18,10 @@ describe('each command', () => {
       const body = bytes.subarray(COMMAND_HEADER_BYTES)
       for (let end = 0; end < body.byteLength; end++) {
         if (command.type === 'send' && end >= 8) break
+        if (command.type === 'sendToQueue' && end >= 12) break
         expect(() => decodeCommand(kind, version, body.subarray(0, end))).toThrow(BytesError)
       }
-      if (command.type === 'send') return
+      if (command.type === 'send' || command.type === 'sendToQueue') return
       expect(() => decodeCommand(kind, version, Buffer.concat([body, Uint8Array.of(0)]))).toThrow(BytesError)
     })
   }

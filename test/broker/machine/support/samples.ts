@@ -298,4 +298,49 @@ export const SAMPLES: readonly Command[] = [
     expectedEpoch: null,
     placement: { epoch: FAR, groups: ['a'], next: ['a', 'b'] },
   },
+  { type: 'sendToQueue', topicId: 1, count: 1, queueId: 63, messages: Buffer.from(storedMessage(1)) },
+  ...(
+    [
+      { kind: 'request', request: user.request },
+      { kind: 'next', queue: 2, offset: FAR as QueueOffset },
+    ] as const
+  ).map(
+    (source): Command => ({
+      type: 'requeue',
+      groupId: 1,
+      source,
+      target: 'topicRetry',
+      topicId: 3,
+      dueMs: FAR as Millis,
+      stored: Buffer.from(storedMessage(2)),
+    }),
+  ),
+  {
+    type: 'joinGroup',
+    groupId: 1,
+    member: {
+      clientId: 'é@1',
+      address: 'h:1',
+      language: 'JAVA',
+      version: 513,
+      consumeType: 'CONSUME_PASSIVELY',
+      consumeFromWhere: 'CONSUME_FROM_LAST_OFFSET',
+      isBroadcasting: true,
+    },
+    subscriptions: [{ topic: 't', expressionType: 'SQL92', expression: 'a > 1', version: FAR }],
+  },
+  { type: 'fire', timers: [timer, { ...timer, queueId: 63 }] },
+  { type: 'recall', request: user.request, timer: { ...timer, queueId: 0 } },
+  { type: 'leaveGroup', groupId: 1, clientId: 'c' },
+  { type: 'setLocks', groupId: 1, clientId: 'c', queues: [1, 2] },
+  { type: 'setProtocol', groupId: 1, isClassic: true },
+  {
+    type: 'commitOffset',
+    request: user.request,
+    groupId: 1,
+    queue: 2,
+    offset: FAR as QueueOffset,
+    event: 'fetched',
+  },
+  { type: 'deferChecks', nextAt: FAR as Millis, transactions: [FAR as LogPosition] },
 ]
