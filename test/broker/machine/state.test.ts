@@ -10,12 +10,14 @@ test('effects are handed out once', () => {
     catalogChanged: true,
     timersMade: [],
     liteTaken: [],
+    consumersChanged: [],
   })
   expect(state.takeEffects()).toEqual({
     arrived: new Set(),
     catalogChanged: false,
     timersMade: [],
     liteTaken: [],
+    consumersChanged: [],
   })
 })
 

@@ -33,6 +33,7 @@ describe('a message that used up its attempts', () => {
       catalogChanged: true,
       timersMade: [],
       liteTaken: [],
+      consumersChanged: [],
     })
     bury(scene, [1])
     expect(scene.machine.takeEffects()).toEqual({
@@ -40,6 +41,7 @@ describe('a message that used up its attempts', () => {
       catalogChanged: false,
       timersMade: [],
       liteTaken: [],
+      consumersChanged: [],
     })
     expect(scene.machine.pointerInMemory(2, 0 as never)).toEqual({ position: 900, size: 60, tagHash: 4 })
     expect(scene.machine.pointerInMemory(2, 1 as never)).toEqual({ position: 901, size: 61, tagHash: 4 })

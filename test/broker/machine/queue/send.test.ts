@@ -45,6 +45,7 @@ describe('a send', () => {
       catalogChanged: false,
       timersMade: [],
       liteTaken: [],
+      consumersChanged: [],
     })
     expect(scene.machine.takeEffects().arrived.size).toBe(0)
   })
