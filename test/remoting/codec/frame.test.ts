@@ -1,0 +1,100 @@
+/** Both header encodings, the frame reader and fastjson, with seeded fuzzing. */
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { BytesError } from '../../../src/base/bytes.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
+import type { Command } from '../../../src/remoting/codec/command.ts'
+import { decodeFastjson, encodeFastjson, writeFastjson } from '../../../src/remoting/codec/fastjson.ts'
+import { bigintField, integerField } from '../../../src/remoting/codec/fields.ts'
+import { encodeFrame } from '../../../src/remoting/codec/frame.ts'
+import { FrameReader } from '../../../src/remoting/server/frame-reader.ts'
+
+const text = fc.string({ unit: 'grapheme' })
+const commands: fc.Arbitrary<Command> = fc.record({
+  code: fc.nat(32_767),
+  opaque: fc.integer(),
+  flag: fc.nat(3),
+  language: fc.constantFrom('JAVA', 'GO', 'CPP'),
+  version: fc.nat(600),
+  remark: text,
+  fields: fc.dictionary(
+    text.filter((key) => key !== '__proto__'),
+    text,
+    { maxKeys: 5 },
+  ),
+  body: fc.uint8Array().map((bytes) => Buffer.from(bytes)),
+  encoding: fc.constantFrom('json' as const, 'binary' as const),
+})
+const frameOf = (command: Command): Buffer =>
+  encodeFrame(command, command.opaque, command.flag, command.encoding)
+
+function read(bytes: Buffer, chunkBytes: number): Command[] {
+  const found: Command[] = []
+  const reader = new FrameReader((command) => found.push(command))
+  for (let at = 0; at < bytes.length; at += chunkBytes) reader.push(bytes.subarray(at, at + chunkBytes))
+  return found
+}
+
+function thrownBy(run: () => unknown): unknown {
+  try {
+    run()
+    return undefined
+  } catch (error) {
+    return error
+  }
+}
+
+test('frames survive any split of the stream', () => {
+  fc.assert(
+    fc.property(
+      fc.array(commands, { maxLength: 4 }),
+      fc.integer({ min: 1, max: 500 }),
+      (sent, chunkBytes) => {
+        expect(read(Buffer.concat(sent.map(frameOf)), chunkBytes)).toEqual(sent)
+      },
+    ),
+  )
+})
+
+test('a corrupted frame is decoded or refused, and never crashes the reader', () => {
+  const flips = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 })
+  fc.assert(
+    fc.property(commands, flips, (command, changes) => {
+      const frame = frameOf(command)
+      for (const [at, byte] of changes) frame[at % frame.length] = byte
+      const error = thrownBy(() => read(frame, 64))
+      expect(error === undefined || error instanceof BytesError).toBe(true)
+    }),
+    { numRuns: 2_000 },
+  )
+})
+
+test('an oversized frame is refused by its prefix', () => {
+  expect(() => read(Buffer.from('00ffffff00000002', 'hex'), 8)).toThrow('a frame has at most')
+})
+
+test('fastjson has bare number keys, object keys and 64-bit integers', () => {
+  expect(writeFastjson(new Map([[0, 'a:1']]))).toBe('{0:"a:1"}')
+  const table = { offsetTable: new Map([[{ queueId: 1 }, 2n ** 63n - 1n]]) }
+  expect(writeFastjson(table)).toBe('{"offsetTable":{{"queueId":1}:9223372036854775807}}')
+  expect(decodeFastjson(encodeFastjson(table))).toEqual(table)
+})
+
+test('a corrupted or deeply nested body is decoded or refused', () => {
+  expect(() => decodeFastjson(Buffer.from('['.repeat(100_000)))).toThrow('nested')
+  fc.assert(
+    fc.property(fc.json(), fc.nat(), fc.nat(255), (json, at, byte) => {
+      const body = Buffer.from(json)
+      body[at % body.length] = byte
+      const error = thrownBy(() => decodeFastjson(body))
+      expect(error === undefined || error instanceof BrokerError).toBe(true)
+    }),
+  )
+})
+
+test('integer fields are clamped or exact, and an error names the field', () => {
+  const command = { fields: { end: '9223372036854775807', bad: '1x' } }
+  expect(integerField(command, 'end')).toBe(Number.MAX_SAFE_INTEGER)
+  expect(bigintField(command, 'end')).toBe(2n ** 63n - 1n)
+  expect(() => integerField(command, 'bad')).toThrow('"bad" is not an integer')
+})
