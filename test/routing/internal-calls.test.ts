@@ -12,6 +12,7 @@ test('calls of clients and of ledgers that wait for a former leader are given up
   expect(abandoned).toEqual([
     [2, 1],
     [2, 16],
+    [2, 17],
   ])
 })
 
