@@ -247,6 +247,7 @@ class Member implements RunningMember {
       config,
       broker: this.#broker,
       admin: () => this.#admin,
+      facts: () => this.#facts(),
       cluster: this.#cluster,
       link,
       links: this.#groups.links,
@@ -352,6 +353,7 @@ class Member implements RunningMember {
     // Last, so that clients reach who is to lead, and wait while it applies what is left of the log.
     await this.#broker.start()
     this.#access.start()
+    this.#remoting.start()
     await this.#ledgers.sweeper.start()
     this.#monitoring.attach({
       metrics: () => this.#metricsPage(),
@@ -502,7 +504,9 @@ class Member implements RunningMember {
         raft,
         clock: this.#clock,
         logger: this.#logger.child({ part: 'raft' }),
-        relay: { check: (topic, id, stored) => this.#relay.check(topic, id, stored) },
+        relay: {
+          check: (topic, id, stored) => this.#remoting.checkRelay(this.#relay).check(topic, id, stored),
+        },
       }),
       {
         roleChanged: (change) => {

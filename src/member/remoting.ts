@@ -16,12 +16,16 @@ import { GroupRequests } from '../remoting/server/group-requests.ts'
 import { HandlerTable } from '../remoting/server/handler-table.ts'
 import { RemotingServer } from '../remoting/server/server.ts'
 import { ClassicClients } from '../remoting/session/classic-clients.ts'
+import { addressBytes } from '../remoting/message/address.ts'
+import type { CheckRelay } from '../broker/transaction/transaction-checker.ts'
+import { lookup } from 'node:dns/promises'
 import type { GroupCluster } from '../routing/group-cluster.ts'
 import type { GroupLinks } from '../routing/groups/api.ts'
 import { addressOf, type PeerLink } from '../routing/peer-link.ts'
 import type { ServerTls } from '../rpc/transport/port-gate.ts'
 import { type OtherProtocol, type RpcServer, startRpcServer } from '../rpc/transport/server.ts'
 import type { MemberQueries } from './queries.ts'
+import { type FeatureParts, openFeatures, type RemotingFeatures } from './remoting-features.ts'
 
 /** The parts of the member that the features work with. */
 export interface MemberRemotingOptions {
@@ -29,6 +33,7 @@ export interface MemberRemotingOptions {
   readonly broker: Broker
   /** Available once the member is constructed. */
   readonly admin: () => Administration
+  readonly facts: FeatureParts['facts']
   readonly cluster: GroupCluster
   readonly link: PeerLink
   readonly links: GroupLinks
@@ -47,6 +52,8 @@ export class MemberRemoting {
   readonly #handlers = new HandlerTable()
   readonly #listeners: RpcServer[] = []
   readonly #ports = new Map<ListenerName, number>()
+  #opened: RemotingFeatures | undefined
+  #storeAddress = addressBytes('', 0)
 
   constructor(options: MemberRemotingOptions) {
     const { config, broker, cluster, link, access, overload, clock, logger } = options
@@ -111,6 +118,7 @@ export class MemberRemoting {
     this.#ports.set('main', isShared ? port : await this.#bind('main', host, port, tls))
     if (remoting.aliasPort !== undefined)
       this.#ports.set('alias', await this.#bind('alias', host, remoting.aliasPort, tls))
+    await this.#resolveStoreAddress(remoting.stableAddress ?? remoting.advertise)
     if (!remoting.vip) return
     for (const [listener, bound] of this.#ports) {
       const vipPort = bound - REMOTING_DEFAULTS.vipPortOffset
@@ -123,6 +131,16 @@ export class MemberRemoting {
     }
   }
 
+  /** Starts the background work of the features. Call it once the broker has started. */
+  start(): void {
+    this.#opened?.start()
+  }
+
+  /** Checks the transactions of classic producers, and passes the others to `grpc`. */
+  checkRelay(grpc: CheckRelay): CheckRelay {
+    return this.#opened?.checkRelay(grpc) ?? grpc
+  }
+
   setTls(tls: ServerTls): void {
     for (const listener of this.#listeners) listener.setTls(tls)
   }
@@ -133,13 +151,33 @@ export class MemberRemoting {
 
   /** Answers waiting pulls, gives other requests `graceMs`, and closes every connection. */
   async close(graceMs: number): Promise<void> {
+    this.#opened?.stop()
     this.server.stop()
     await Promise.all(this.#listeners.map((listener) => listener.close(graceMs)))
     this.group.close()
   }
 
-  #features(_queries: MemberQueries): Handler[] {
-    return [...this.clients.handlers()]
+  #features(queries: MemberQueries): readonly Handler[] {
+    this.#opened = openFeatures({
+      ...this.#options,
+      admin: this.#options.admin(),
+      queries,
+      members: this.group,
+      clients: this.clients,
+      storeAddress: () => this.#storeAddress,
+    })
+    return this.#opened.handlers
+  }
+
+  /** An offset message id has room only for an IP address, and clients connect to it. */
+  async #resolveStoreAddress(advertised: string): Promise<void> {
+    const { host, port } = addressOf(advertised)
+    const found = await lookup(host, { family: 4 })
+      .catch(() => lookup(host))
+      .catch(() => undefined)
+    if (found === undefined)
+      this.#options.logger.warn({ host }, 'offset message ids have no address: the host does not resolve')
+    this.#storeAddress = addressBytes(found?.address ?? host, port === 0 ? (this.portOf('main') ?? 0) : port)
   }
 
   async #bind(name: ListenerName, host: string, port: number, tls: ServerTls): Promise<number> {

@@ -1,0 +1,105 @@
+/** Builds the features of the Remoting front end from the parts of a member, and runs their background work. */
+import type { Administration } from '../admin/administration.ts'
+import { groupClients } from '../admin/grpc/group-clients.ts'
+import type { MemberFacts } from '../admin/status/describe-member.ts'
+import type { Overload } from '../admin/status/overload.ts'
+import type { AccessControl } from '../auth/access-control.ts'
+import type { Clock, Logger } from '../base/ports.ts'
+import type { Broker } from '../broker/broker.ts'
+import type { CheckRelay } from '../broker/transaction/transaction-checker.ts'
+import type { BrokerConfig } from '../config/config.ts'
+import { adminHandlers } from '../remoting/admin/admin-handlers.ts'
+import { Rates } from '../remoting/admin/rates.ts'
+import type { Handler, Members } from '../remoting/api.ts'
+import { consumerFeature } from '../remoting/consumer/consumers.ts'
+import { producerHandlers } from '../remoting/producer/handlers.ts'
+import type { ProducerOptions } from '../remoting/producer/options.ts'
+import { classicCheckRelay } from '../remoting/producer/transactions.ts'
+import { adminClients } from '../remoting/session/admin-clients.ts'
+import type { ClassicClients } from '../remoting/session/classic-clients.ts'
+import type { GroupLinks } from '../routing/groups/api.ts'
+import type { MemberQueries } from './queries.ts'
+
+const READ_MS = 5_000
+/** `REMOTING_DEFAULTS.delayLevels`, for a leader without a `remoting` section that gets forwarded requests. */
+const DEFAULT_DELAY_LEVELS_MS = [
+  1, 5, 10, 30, 60, 120, 180, 240, 300, 360, 420, 480, 540, 600, 1_200, 1_800, 3_600, 7_200,
+].map((seconds) => seconds * 1_000)
+
+export interface FeatureParts {
+  readonly config: BrokerConfig
+  readonly broker: Broker
+  readonly admin: Administration
+  readonly queries: MemberQueries
+  readonly facts: () => MemberFacts
+  readonly members: Members
+  readonly clients: ClassicClients
+  readonly links: GroupLinks
+  readonly access: AccessControl
+  readonly overload: Overload
+  /** The address in offset message ids. */
+  readonly storeAddress: () => Uint8Array
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+export interface RemotingFeatures {
+  readonly handlers: readonly Handler[]
+  /** Checks the transactions of classic producers, and passes the others to `grpc`. */
+  checkRelay(grpc: CheckRelay): CheckRelay
+  /** Call it once the broker has started. */
+  start(): void
+  /** Call it before the connections close. */
+  stop(): void
+}
+
+export function openFeatures(parts: FeatureParts): RemotingFeatures {
+  const { config, broker, admin, queries, clients, links, access, storeAddress, clock } = parts
+  const { cluster, group: brokerName, remoting } = config
+  const delayLevelsMs = remoting?.delayLevels ?? DEFAULT_DELAY_LEVELS_MS
+  const producer: ProducerOptions = {
+    broker,
+    clients,
+    links,
+    clock,
+    cluster,
+    brokerName,
+    storeAddress,
+    autoCreateTopics: remoting?.autoCreateTopics ?? false,
+    delayLevelsMs,
+    delayMsMax: config.messages.delayMsMax,
+    checkAfterMs: config.transactions.checkAfterMs,
+  }
+  const consumers = consumerFeature({ ...parts, budget: parts.overload.budget, cluster, delayLevelsMs })
+  const rates = new Rates(broker.machine, clock)
+  const administration = adminHandlers({
+    ...parts,
+    brokerName,
+    clusterName: cluster,
+    queries: queries.queries,
+    queryAdmin: queries.admin,
+    rates,
+    cluster: (signal) =>
+      links.directory.groups.size === 0
+        ? undefined
+        : groupClients({ links, identity: access.memberIdentity, signal, remainingMs: () => READ_MS }),
+  })
+  admin.clients.classic = adminClients({ local: clients.local, brokerName, cluster, storeAddress })
+  return {
+    handlers: [
+      ...clients.handlers(),
+      ...producerHandlers(producer),
+      ...consumers.handlers,
+      ...administration,
+    ],
+    checkRelay: (grpc) => classicCheckRelay(producer, grpc),
+    start: () => {
+      consumers.start()
+      if (remoting !== undefined) rates.start(() => admin.broker.caughtUp(AbortSignal.timeout(READ_MS)))
+    },
+    stop: () => {
+      consumers.stop()
+      rates.stop()
+    },
+  }
+}
