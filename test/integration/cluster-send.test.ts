@@ -97,7 +97,7 @@ test('a transaction in another group is committed by its producer, or after a ch
 
 test('a delayed message in another group is recalled', async () => {
   const deliveryTimestamp = new Date(Date.now() + HOUR_MS)
-  const { messageId, recallHandle = '' } = await producer.send({ topic: 'remote', body, deliveryTimestamp })
+  const { messageId, recallHandle } = await producer.send({ topic: 'remote', body, deliveryTimestamp })
   expect(recallHandle).toContain(`.${OTHER}`)
   expect(await producer.recallMessage('remote', recallHandle)).toEqual({ messageId })
 })
