@@ -4,6 +4,7 @@ import { Agent } from '../../driver/agent.ts'
 import { LANGUAGES } from '../../driver/languages.ts'
 import type { Results } from '../../driver/results.ts'
 import { inTurn } from '../../driver/steps.ts'
+import { eventually, mustReceive } from './checks.ts'
 import { type Client, environment } from './clients.ts'
 import type { Cluster } from './cluster.ts'
 import { type Case, Scenario } from './scenario.ts'
@@ -41,6 +42,7 @@ export async function runClient(
   })
   const grpc: { agent?: Agent } = {}
   const grpcAgent = (): Agent => (grpc.agent ??= startGrpcAgent(cluster, join(folder, 'grpc')))
+  await warmUp(new Scenario({ client, agent, cluster, prefix: `${label}-warm-up`, grpcAgent }))
   // mqadmin runs one command at a time.
   await inTurn(supported, client.features.includes('admin') ? 1 : CASES_AT_ONCE, async (one) => {
     const scenario = new Scenario({ client, agent, cluster, prefix: `${label}-${one.name}`, grpcAgent })
@@ -57,6 +59,24 @@ export async function runClient(
     await scenario.close()
   })
   await Promise.all([agent.end(), grpc.agent?.end()])
+}
+
+/**
+ * The libraries allow a route query 3 s, which includes loading their classes. On a busy machine the first one can
+ * time out, so the agent makes it before any case. A lasting fault is left for the cases to report.
+ */
+async function warmUp(s: Scenario): Promise<void> {
+  const exercise = async (): Promise<void> => {
+    const topic = await s.topic()
+    if (s.client.features.includes('admin')) return void (await s.agent.ask('run', { args: ['topicList'] }))
+    const producer = await s.producer(topic)
+    await eventually(() => producer.send('warm-up'))
+    await mustReceive(await s.consumer(topic), ['warm-up'])
+  }
+  await exercise().catch((error: unknown) =>
+    console.log(`${s.client.name} did not warm up: ${String(error)}`),
+  )
+  await s.close()
 }
 
 function startGrpcAgent(cluster: Cluster, folder: string): Agent {
