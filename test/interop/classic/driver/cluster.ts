@@ -12,6 +12,8 @@ import { groupName, JoinedGroups } from '../../../integration/joined-groups.ts'
 import { newCredentials, Users } from '../../driver/users.ts'
 import { eventually, mustEqual } from './checks.ts'
 
+export const CLUSTER_NAME = 'DefaultCluster'
+
 export interface Cluster {
   readonly nameServer: string
   readonly groups: JoinedGroups
@@ -36,6 +38,7 @@ export async function startCluster(groupCount: number, auth: boolean, logs: stri
   const firstUserFile = join(directory, 'first-user.yaml')
   if (user !== undefined) writeFileSync(firstUserFile, stringify(user), { mode: 0o600 })
   const config = {
+    cluster: CLUSTER_NAME,
     tls,
     nameServers: [nameServer],
     remoting: { listen: '127.0.0.1:0', vip: false, autoCreateTopics: true },

@@ -216,6 +216,7 @@ public final class ClientAgent {
         PullResult result = consumer.pull(queue, request.expression, offsets.get(queue), 32);
         if (result.getPullStatus() == PullStatus.FOUND) result.getMsgFoundList().forEach(one -> Messages.consume(request.name, one));
         offsets.put(queue, result.getNextBeginOffset());
+        consumer.updateConsumeOffset(queue, result.getNextBeginOffset());
       }
       Protocol.pause(200);
       return null;
