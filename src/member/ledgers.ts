@@ -26,8 +26,6 @@ export interface MemberLedgersOptions {
   readonly cluster: GroupCluster
   readonly calls: InternalCalls
   readonly members: MemberAdmin
-  readonly links: GroupLinks
-  readonly access: AccessControl
   readonly budget: ByteBudget
   readonly clock: Clock
   readonly logger: Logger
@@ -36,8 +34,6 @@ export interface MemberLedgersOptions {
 export interface MemberLedgers {
   readonly leaderPart: LedgerLeader
   readonly service: LedgerService
-  /** For the client port. They reach the ledgers of all broker groups. */
-  readonly methods: readonly Method[]
   /** Started and stopped by the member. */
   readonly sweeper: Sweeper
 }
@@ -60,20 +56,26 @@ export function openLedgers(options: MemberLedgersOptions): MemberLedgers {
     cluster: ledgerCluster(options.cluster, () => broker.ledger.role.leader, options.calls),
     leadership: () => broker.ledger.role,
   })
-  const clusterLedgers = new ClusterLedgers({
-    local: service,
-    view,
-    links: options.links,
-    identityOf: (context) => identityOf(options.access, context),
-    isForwarded: (context) => context.forwarded !== undefined,
-    clock,
-  })
   return {
     leaderPart,
     service,
-    methods: clusterLedgers.methods(),
     sweeper: new Sweeper({ ...shared, logger, now: () => broker.grace.expiryTime() }),
   }
+}
+
+/** The methods for the client port. They reach the ledgers of all broker groups. */
+export function ledgerMethods(
+  options: Pick<MemberLedgersOptions, 'view' | 'clock'> & {
+    readonly local: LedgerService
+    readonly links: GroupLinks
+    readonly access: AccessControl
+  },
+): readonly Method[] {
+  return new ClusterLedgers({
+    ...options,
+    identityOf: (context) => identityOf(options.access, context),
+    isForwarded: (context) => context.forwarded !== undefined,
+  }).methods()
 }
 
 /** A caller without valid credentials is the empty user, because a call without an identity has a member's privileges. */

@@ -19,6 +19,7 @@ import { runLeaderCall } from '../proxy/leader-calls.ts'
 import { SharedNames } from '../proxy/namespace/shared-names.ts'
 import { Proxy } from '../proxy/proxy.ts'
 import type { RoleChange } from '../raft/types.ts'
+import type { Method } from '../rpc/service.ts'
 import { loadTransport } from '../rpc/transport/load-transport.ts'
 import { type RpcServer, startRpcServer } from '../rpc/transport/server.ts'
 import { ApacheAdmin } from '../proxy/admin/service.ts'
@@ -34,7 +35,7 @@ import { type MemberGrowth, openGrowth } from './growth.ts'
 import { GroupCluster } from '../routing/group-cluster.ts'
 import type { InternalHandlers } from '../routing/internal-calls.ts'
 import { leaderContextOf } from './leader-context.ts'
-import { type MemberLedgers, openLedgers } from './ledgers.ts'
+import { ledgerMethods, type MemberLedgers, openLedgers } from './ledgers.ts'
 import { MemberChanges } from '../admin/member-changes.ts'
 import { memberMetrics } from '../admin/status/member-metrics.ts'
 import { Overload } from '../admin/status/overload.ts'
@@ -146,6 +147,7 @@ class Member implements RunningMember {
   readonly #sharedNames: SharedNames
   readonly #relay: ClusterCheckRelay
   readonly #ledgers: MemberLedgers
+  readonly #ledgerMethods: readonly Method[]
   readonly #growth: MemberGrowth
   #queries: MemberQueries | null = null
   readonly #connections: ConnectionMonitor
@@ -286,11 +288,16 @@ class Member implements RunningMember {
       cluster: this.#cluster,
       calls,
       members: this.#admin.members,
-      links: this.#groups.links,
-      access: this.#access.control,
       budget: this.#overload.budget,
       clock,
       logger: logger.child({ part: 'ledger' }),
+    })
+    this.#ledgerMethods = ledgerMethods({
+      local: this.#ledgers.service,
+      view: storage.ledgers,
+      links: this.#groups.links,
+      access: this.#access.control,
+      clock,
     })
     this.#growth = openGrowth(
       {
@@ -430,7 +437,7 @@ class Member implements RunningMember {
           ),
           ...membersMethods(this.#admin.members),
           ...this.#growth.methods,
-          ...this.#ledgers.methods,
+          ...this.#ledgerMethods,
           ...clusterWideApache(this.#apacheAdmin(queries).methods(), (context) => clusterOf(scope, context)),
           ...snapshotMethods({
             freeze: () => this.#broker.ledger.states.freeze(),
