@@ -8,7 +8,6 @@ import { type Cluster, loopbackPlaces } from '../../bench/cluster.ts'
 import { joinGroups, startGroup } from '../../bench/joined-groups.ts'
 import type { MemberPlace } from '../../bench/member-config.ts'
 import { programOf } from '../cluster/programs.ts'
-import type { RunPlace } from '../place.ts'
 import { hostOf, runScript } from '../scripts.ts'
 
 /** The groups that clients connect to. They stay for the whole run. */
@@ -21,15 +20,24 @@ export function hostCountOf(members: number): number {
   return NAMES.length * members + 1
 }
 
+/** What a topology needs to know of its run. */
+interface TopologyPlace {
+  /** `undefined`: on loopback. */
+  readonly members: readonly MemberPlace[] | undefined
+  readonly nodesFile: string
+  readonly folder: string
+  readonly options: { readonly members: number; readonly build: string }
+}
+
 export class Topology {
   /** The groups of the cluster, by name. */
   readonly groups = new Map<string, Cluster>()
-  readonly #run: RunPlace
+  readonly #run: TopologyPlace
   readonly #hosts: readonly MemberPlace[]
   readonly #nameServerHost: MemberPlace
   readonly #nameServer: ChildProcess
 
-  private constructor(run: RunPlace, hosts: readonly MemberPlace[]) {
+  private constructor(run: TopologyPlace, hosts: readonly MemberPlace[]) {
     const host = hosts.at(-1)
     if (host === undefined) throw new Error('the run has no hosts')
     this.#run = run
@@ -44,7 +52,7 @@ export class Topology {
     )
   }
 
-  static async start(run: RunPlace): Promise<Topology> {
+  static async start(run: TopologyPlace): Promise<Topology> {
     const topology = new Topology(
       run,
       run.members ?? (await loopbackPlaces(hostCountOf(run.options.members))),
