@@ -19,7 +19,7 @@ const SUBJECTS = ['default', 'alias', 'stable', 'apache'] as const
 const FAULTS = ['transfer', 'restart', 'kill'] as const
 const REFRESH_MS = 30_000
 const AFTER_REFRESH_MS = 2_000
-/** Sends go on for one refresh period and this much more. */
+/** Sends go on this much longer than the fault and one refresh period. */
 const MARGIN_MS = 10_000
 const DRAIN_MS_MAX = 90_000
 const POLL_MS = 250
@@ -40,12 +40,15 @@ const rate = Math.ceil(positive('rate', values.rate))
 
 await withJava(values, ['Probe'], async (classPath, root) => {
   const run = async (name: (typeof SUBJECTS)[number]): Promise<string[][]> => {
-    const folder = join(root, name)
-    const subject = await (name === 'apache'
-      ? startApache('dledger', { classPath, folder, jvm: SMALL_JVM })
-      : startDledger(name, folder))
-    const own = await runFaults(subject, classPath, folder)
-    await subject.close()
+    const own: string[][] = []
+    for (const fault of faults) {
+      const folder = join(root, `${name}-${fault}`)
+      const subject = await (name === 'apache'
+        ? startApache('dledger', { classPath, folder, jvm: SMALL_JVM })
+        : startDledger(name, folder))
+      own.push(await measure(subject, fault, classPath, folder))
+      await subject.close()
+    }
     return own
   }
   // A run mostly waits, so the routes run at the same time. Apache's group uses a whole core even under light load.
@@ -56,8 +59,8 @@ await withJava(values, ['Probe'], async (classPath, root) => {
   printTable(['subject', 'fault', 'plain failed', 'selector failed', ...pauses, 'missing'], rows.flat())
 })
 
-/** One set of clients lives through all faults. Returns a table row for each. */
-async function runFaults(subject: Subject, classPath: string, folder: string): Promise<string[][]> {
+/** Starts the clients on a new group, injects the fault, and returns a table row. */
+async function measure(subject: Subject, fault: Fault, classPath: string, folder: string): Promise<string[]> {
   const topic = 'failover'
   await subject.createTopic(topic)
   const tally = new Tally()
@@ -72,21 +75,18 @@ async function runFaults(subject: Subject, classPath: string, folder: string): P
       throw new Error(`${subject.name}: the clients made no progress: see ${folder}. ${tally.firstError}`)
     }
   })
-  const rows: string[][] = []
-  for (const [n, fault] of faults.entries()) {
-    const node = await subject.leader()
-    await sleep(REFRESH_MS - ((performance.now() - startedMs - AFTER_REFRESH_MS) % REFRESH_MS))
-    tally.reset(performance.now())
-    await Promise.all([inject(subject, fault, node), sleep(REFRESH_MS + MARGIN_MS)])
-    const missing = await drain(tally)
-    const pauses = CLIENTS.map((client) => short(tally.pauseMsMax(client, performance.now()) / 1000))
-    const failed = [tally.failed('plain'), tally.failed('selector')].map(String)
-    rows.push([subject.name, fault, ...failed, ...pauses, String(missing)])
-    console.log(`${rows.at(-1)?.join(' | ')}\n  ${tally.firstError.slice(0, 200) || 'no error'}`)
-    if (fault === 'kill' && n + 1 < faults.length) subject.restart(node)
-  }
+  const node = await subject.leader()
+  await sleep(REFRESH_MS - ((performance.now() - startedMs - AFTER_REFRESH_MS) % REFRESH_MS))
+  tally.reset(performance.now())
+  await Promise.all([inject(subject, fault, node), sleep(REFRESH_MS)])
+  await sleep(MARGIN_MS)
+  const missing = await drain(tally)
+  const pauses = CLIENTS.map((client) => short(tally.pauseMsMax(client, performance.now()) / 1000))
+  const failed = [tally.failed('plain'), tally.failed('selector')].map(String)
   await killHard(probe)
-  return rows
+  const row = [subject.name, fault, ...failed, ...pauses, String(missing)]
+  console.log(`${row.join(' | ')}\n  ${tally.firstError.slice(0, 200) || 'no error'}`)
+  return row
 }
 
 async function inject(subject: Subject, fault: Fault, node: number): Promise<void> {
@@ -96,7 +96,6 @@ async function inject(subject: Subject, fault: Fault, node: number): Promise<voi
   if (fault === 'kill') return killHard(child)
   await terminate(child)
   subject.restart(node)
-  await subject.leader()
 }
 
 /** Waits until both consumers have what was acknowledged so far. Returns how many messages they still lack. */
