@@ -19,6 +19,8 @@ const SUBJECTS = ['default', 'alias', 'stable', 'apache'] as const
 const FAULTS = ['transfer', 'restart', 'kill'] as const
 const REFRESH_MS = 30_000
 const AFTER_REFRESH_MS = 2_000
+/** A fault is injected only after this long without a failed send. */
+const STEADY_MS = 5_000
 /** Sends go on this much longer than the fault and one refresh period. */
 const MARGIN_MS = 10_000
 const DRAIN_MS_MAX = 90_000
@@ -76,7 +78,16 @@ async function measure(subject: Subject, fault: Fault, classPath: string, folder
     }
   })
   const node = await subject.leader()
-  await sleep(REFRESH_MS - ((performance.now() - startedMs - AFTER_REFRESH_MS) % REFRESH_MS))
+  await eventually(async () => {
+    const phaseMs = (performance.now() - startedMs - AFTER_REFRESH_MS + STEADY_MS) % REFRESH_MS
+    await sleep(REFRESH_MS - phaseMs)
+    tally.reset(performance.now())
+    await sleep(STEADY_MS)
+    if (tally.firstError === '') return
+    throw new Error(
+      `${subject.name}: sends fail without a fault; is the machine overloaded? ${tally.firstError}`,
+    )
+  })
   tally.reset(performance.now())
   await Promise.all([inject(subject, fault, node), sleep(REFRESH_MS)])
   await sleep(MARGIN_MS)
