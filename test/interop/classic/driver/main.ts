@@ -29,6 +29,8 @@ is named and left out; it fails the run when it was asked for by name.`
 
 type Options = ReturnType<typeof parseOptions>
 
+// Exit handlers stop the servers, and the agents end with their standard input.
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
 process.exitCode = await main(process.argv.slice(2))
 
 async function main(args: string[]): Promise<number> {
