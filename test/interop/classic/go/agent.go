@@ -295,8 +295,10 @@ func newPushConsumer(r request) client {
 	check(c.Subscribe(r.Topic, filter(r), func(ctx context.Context, messages ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
 		m := messages[0]
 		if responder != nil {
-			reply, err := consumer.CreateReplyMessage(m, append([]byte("re: "), m.Body...))
+			reply, err := consumer.CreateReplyMessage(m, nil)
 			if err == nil {
+				// CreateReplyMessage drops the body that it is given.
+				reply.Body = append([]byte("re: "), m.Body...)
 				_, err = responder.SendSync(ctx, reply)
 			}
 			if err != nil {
