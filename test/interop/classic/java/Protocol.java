@@ -45,13 +45,15 @@ final class Protocol {
   }
 
   private static final Gson GSON = new Gson();
-  /** Not System.out, which mqadmin's output is captured from. */
+  /** Not System.out, which the libraries write to. */
   private static final PrintStream OUT =
       new PrintStream(new FileOutputStream(FileDescriptor.out), true, StandardCharsets.UTF_8);
   private static final Map<String, AutoCloseable> RUNNING = new ConcurrentHashMap<>();
 
   /** Handles requests concurrently until standard input ends. */
   static void serve(Operations operations) throws IOException {
+    // Log lines of a library would otherwise be interleaved with long replies.
+    System.setOut(System.err);
     ExecutorService pool = Executors.newCachedThreadPool();
     Map<String, ExecutorService> senders = new HashMap<>();
     BufferedReader in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
