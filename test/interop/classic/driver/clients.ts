@@ -11,6 +11,8 @@ export type Feature =
   | 'native'
   | 'codecs'
   | 'resend'
+  /** The starter lacks it: `request` of rocketmq-client 5.3.2 stops waiting when the send succeeds. */
+  | 'request-reply'
   | 'pull'
   | 'lite-pull'
   | 'strategies'
@@ -28,6 +30,7 @@ const JAVA_FEATURES: readonly Feature[] = [
   'native',
   'codecs',
   'resend',
+  'request-reply',
   'pull',
   'lite-pull',
   'strategies',
@@ -55,7 +58,7 @@ export const CLIENTS: readonly Client[] = [
   {
     name: 'go',
     library: 'rocketmq-client-go/v2 2.1.2',
-    features: ['messaging', 'native', 'resend', 'pull', 'strategies', 'acl'],
+    features: ['messaging', 'native', 'resend', 'request-reply', 'pull', 'strategies', 'acl'],
     paths: { source: join('classic', 'go'), build: 'classic-go' },
     tools: ['go'],
     steps: () => [['go', 'build', '-o', 'agent', '.']],

@@ -54,13 +54,6 @@ public final class SpringAgent {
   @RocketMQMessageListener(topic = "${topic}", consumerGroup = "${group}", tlsEnable = "${tls}", messageModel = MessageModel.BROADCASTING)
   public static class Broadcast extends Listener {}
 
-  @RocketMQMessageListener(topic = "${topic}", consumerGroup = "${group}", tlsEnable = "${tls}")
-  public static class Responder extends Consumer implements RocketMQReplyListener<String, String> {
-    public String onMessage(String body) {
-      return "re: " + body;
-    }
-  }
-
   @RocketMQTransactionListener
   public static class Transactions implements RocketMQLocalTransactionListener {
     Protocol.Request request;
@@ -120,8 +113,7 @@ public final class SpringAgent {
   }
 
   private static Object consumer(Protocol.Request request) {
-    Consumer listener = request.reply ? new Responder()
-        : request.kind.equals("orderly") ? new Orderly()
+    Consumer listener = request.kind.equals("orderly") ? new Orderly()
         : request.broadcast ? new Broadcast()
         : request.sql ? new Sql()
         : request.retryLevel == 1 ? new QuickRetry()
@@ -154,8 +146,6 @@ public final class SpringAgent {
         return Messages.receipt(template.syncSendOrderly(destination, message, request.key));
       case "transaction":
         return Messages.receipt(template.sendMessageInTransaction(destination, message, request.end));
-      case "request":
-        return Map.of("reply", template.<String>sendAndReceive(destination, message, String.class, TIMEOUT_MS));
       default:
         return Messages.receipt(template.syncSend(destination, message));
     }

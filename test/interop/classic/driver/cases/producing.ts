@@ -167,7 +167,7 @@ export const PRODUCING: readonly Case[] = [
   {
     name: 'request-reply',
     about: 'Each request returns the reply of a consumer.',
-    needs: ['native'],
+    needs: ['request-reply'],
     async run(s) {
       const topic = await s.topic()
       const grants = publish('DefaultCluster_REPLY_TOPIC')
