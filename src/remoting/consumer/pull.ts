@@ -55,9 +55,10 @@ class Pulls {
     const queue = queueNameOf(command)
     const offset = integerField(command, 'queueOffset')
     const sysFlag = integerField(command, 'sysFlag')
-    const messagesMax = Math.min(integerField(command, 'maxMsgNums'), PULL_MESSAGES_MAX)
-    if (messagesMax < 1)
-      throw new BrokerError('BAD_REQUEST', 'the header field "maxMsgNums" must be at least 1')
+    const wanted = integerField(command, 'maxMsgNums')
+    if (wanted < 0) throw new BrokerError('BAD_REQUEST', 'the header field "maxMsgNums" must not be negative')
+    // The Go pull consumer sends 0 unless a batch size is set, and RocketMQ serves such a pull.
+    const messagesMax = Math.min(Math.max(wanted, 1), PULL_MESSAGES_MAX)
     const stored = sysFlag & HAS_SUBSCRIPTION ? undefined : await this.#awaitSubscription(call, command)
     const filter = stored === undefined ? includedFilter(command) : this.#filterOf(stored)
     const isDetached = this.#isDetached(group)

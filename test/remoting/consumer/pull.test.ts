@@ -33,6 +33,11 @@ async function withMessages(subString = '*', consumer: object = {}): Promise<Con
   return group
 }
 
+test('a pull for 0 messages, as the Go pull consumer sends by default, returns one', async () => {
+  const reply = await (await withMessages()).ask(pull({ maxMsgNums: 0 }))
+  expect(recordsOf(reply).map(({ offset }) => offset)).toEqual([0])
+})
+
 test('the filter of a heartbeat outlives the member that received it', async () => {
   const group = await withMessages('A')
   group.kill(2)
