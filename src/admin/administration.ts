@@ -25,6 +25,8 @@ export interface AdministrationOptions {
   readonly calls: InternalCalls
   readonly localClients: LocalClients
   readonly facts: () => MemberFacts
+  /** As in `BrokerAdminOptions`. */
+  readonly routesPublished: () => Promise<void>
   /** The setting `groups.autoCreate`. */
   readonly autoCreateGroups: boolean
   readonly clock: Clock
@@ -56,6 +58,7 @@ export class Administration {
       catalog,
       atLeader,
       calls,
+      routesPublished: options.routesPublished,
       deleteGroup: (name, remove) => this.clients.deleteGroup(name, options.autoCreateGroups, remove),
     })
     this.members = new MemberAdmin({ changes, atLeader, facts })

@@ -1,10 +1,12 @@
 /**
  * Administration of topics, consumer groups and forwards, on any member. Reads are linearizable and answered locally.
- * Changes run on the leader; a change to a topic completes when every reachable member serves it.
+ * Changes run on the leader; a change to a topic completes when every reachable member serves it and the
+ * leader has registered it with the name servers.
  */
 import { rethrowInvariant } from '../base/assert.ts'
 import type { LogIndex, NodeId } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
+import type { Signal } from '../base/signal.ts'
 import type { CatalogAdmin } from '../broker/catalog/catalog-admin.ts'
 import type { Broker } from '../broker/broker.ts'
 import { ForwardAdmin, type ForwardWish } from '../broker/forward/forward-admin.ts'
@@ -37,6 +39,8 @@ export interface BrokerAdminOptions {
   readonly catalog: CatalogAdmin
   readonly atLeader: AdminRouter
   readonly calls: InternalCalls
+  /** Resolves when this member has sent what it has applied to the name servers, or after a short limit. */
+  readonly routesPublished: () => Promise<void>
   /** Deletes a consumer group with `remove` and returns the warnings if it was in use. */
   readonly deleteGroup: (name: string, remove: () => Promise<unknown>) => Promise<readonly string[]>
 }
@@ -202,15 +206,22 @@ export class BrokerAdmin {
     }
   }
 
+  /** Waits until this member has applied the entry. The leader also publishes the routes, because only it registers topics. */
+  async servingHere(index: LogIndex, signal: Signal): Promise<void> {
+    const { broker, routesPublished } = this.#options
+    await broker.ledger.waitApplied(index, signal)
+    if (broker.ledger.leading) await routesPublished()
+  }
+
   /** Waits until the members that can be reached have applied the entry. */
   async serving(index: LogIndex): Promise<ServingMembers> {
-    const { ownId, members, broker, calls } = this.#options
+    const { ownId, members, calls } = this.#options
     const serving: number[] = []
     const unreachable: number[] = []
     await Promise.all(
       members().map(async (id) => {
         try {
-          if (id === ownId) await broker.ledger.waitApplied(index, AbortSignal.timeout(SERVING_MS_MAX))
+          if (id === ownId) await this.servingHere(index, AbortSignal.timeout(SERVING_MS_MAX))
           else await calls.waitApplied(id, index, SERVING_MS_MAX)
           serving.push(id)
         } catch (error) {

@@ -270,6 +270,7 @@ class Member implements RunningMember {
       calls,
       localClients: localClients(this.#proxy, this.#ownId, clock),
       facts: () => this.#facts(),
+      routesPublished: () => this.#registrar.flush(),
       autoCreateGroups: config.groups.autoCreate,
       clock,
       logger: logger.child({ part: 'clients' }),
@@ -551,7 +552,7 @@ class Member implements RunningMember {
       clientCall: (head, request, aborted) =>
         budget.during(request.byteLength, () => runLeaderCall(this.#context, head, request, aborted)),
       adminCall: (call) => this.#admin.run(call),
-      waitApplied: (index, aborted) => this.#broker.ledger.waitApplied(index, aborted),
+      waitApplied: (index, aborted) => this.#admin.broker.servingHere(index, aborted),
       clock: () => this.#clock.wall(),
       space: () => this.#broker.diskGuard.measuredSpace(),
       fetchLog: (first, bytesMax) => this.#storage.log.care.serve(first, bytesMax),

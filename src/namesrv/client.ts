@@ -17,6 +17,8 @@ export const REGISTER_EVERY_MS = 30_000
 /** After a failure a name server is told again sooner, so that one that was restarted is soon complete. */
 export const REGISTER_RETRY_MS = 5_000
 export const REGISTER_TIMEOUT_MS = 3_000
+/** How long `flush` waits for a name server that does not answer. */
+export const FLUSH_MS_MAX = 1_000
 const LOG_EVERY_MS = 60_000
 const SERVICE = 'dledger.v1.NameServer'
 
@@ -38,6 +40,10 @@ export class Registrar {
   readonly #wakers = new Set<() => void>()
   /** Counts the pokes, so that one that comes during a registration is not lost. */
   #pokes = 0
+  /** The count of pokes that the last registration with each address covered; infinite while the address fails. */
+  readonly #covered = new Map<string, number>()
+  /** One for each waiting `flush`, called after every registration. */
+  readonly #flushes = new Set<() => void>()
   #addresses: readonly string[]
   /** Aborted when `#addresses` is replaced. */
   #replaced = new AbortController()
@@ -60,6 +66,7 @@ export class Registrar {
   /** Replaces the list of name servers, and registers with all of the new list at once. */
   setAddresses(addresses: readonly string[]): void {
     this.#addresses = addresses
+    this.#covered.clear()
     const replaced = this.#replaced
     this.#replaced = new AbortController()
     replaced.abort()
@@ -71,6 +78,27 @@ export class Registrar {
     for (const wake of this.#wakers) wake()
   }
 
+  /**
+   * Resolves when every name server has the changes that were poked so far, or after `FLUSH_MS_MAX`. It does not wait
+   * for a name server whose last registration failed.
+   */
+  flush(): Promise<void> {
+    const pokes = this.#pokes
+    return new Promise((resolve) => {
+      const finish = (): void => {
+        cancel()
+        this.#flushes.delete(check)
+        resolve()
+      }
+      const check = (): void => {
+        if (this.#addresses.every((address) => (this.#covered.get(address) ?? -1) >= pokes)) finish()
+      }
+      const cancel = this.#options.clock.timer(FLUSH_MS_MAX, finish)
+      this.#flushes.add(check)
+      check()
+    })
+  }
+
   async #serve(address: string, signal: AbortSignal): Promise<void> {
     const { clock, logger, describe, register } = this.#options
     let logged = Number.NEGATIVE_INFINITY
@@ -79,17 +107,20 @@ export class Registrar {
       let pauseMs = REGISTER_EVERY_MS
       try {
         await register(address, describe(), signal)
+        this.#covered.set(address, pokes)
         if (logged !== Number.NEGATIVE_INFINITY)
           logger.info({ address }, 'registered with the name server again')
         logged = Number.NEGATIVE_INFINITY
       } catch (error) {
         if (!(error instanceof BrokerError)) throw error
         pauseMs = REGISTER_RETRY_MS
+        if (!signal.aborted) this.#covered.set(address, Number.POSITIVE_INFINITY)
         if (clock.mono() - logged >= LOG_EVERY_MS && !signal.aborted) {
           logged = clock.mono()
           logger.warn({ address, error: messageOf(error) }, 'cannot register with the name server')
         }
       }
+      for (const check of this.#flushes) check()
       if (pokes === this.#pokes) await this.#pause(pauseMs, signal)
     }
   }

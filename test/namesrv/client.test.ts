@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { BrokerError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/ports.ts'
 import {
+  FLUSH_MS_MAX,
   NameServerClients,
   REGISTER_EVERY_MS,
   REGISTER_RETRY_MS,
@@ -50,6 +51,42 @@ function registrar(dead: readonly string[] = []) {
 }
 
 describe('a registrar', () => {
+  test('flushes when a registration that began after the poke is answered, or at the limit', async () => {
+    const clock = new GivenClock()
+    const answers: (() => void)[] = []
+    const subject = new Registrar({
+      addresses: ['a:1', 'dead:1'],
+      describe: () => registration(1),
+      register: (address) =>
+        address === 'a:1'
+          ? new Promise((resolve) => answers.push(resolve))
+          : Promise.reject(new BrokerError('CLOSED', 'refused')),
+      clock,
+      logger: new Told(),
+    })
+    const stop = new AbortController()
+    const done = subject.run(stop.signal)
+    const flushedAt: number[] = []
+    const change = (): Promise<number> => {
+      subject.poke()
+      return subject.flush().then(() => flushedAt.push(clock.mono()))
+    }
+    const first = change()
+    answers[0]?.()
+    await clock.pass(0)
+    expect(flushedAt).toEqual([])
+    answers[1]?.()
+    await first
+    await subject.flush()
+    const unanswered = change()
+    await clock.pass(FLUSH_MS_MAX)
+    await unanswered
+    expect(flushedAt).toEqual([0, FLUSH_MS_MAX])
+    stop.abort()
+    answers[2]?.()
+    await done
+  })
+
   test('tells all name servers at once and then every 30 s', async () => {
     const { clock, calls, stop, done } = registrar()
     await clock.pass(REGISTER_EVERY_MS - 1)

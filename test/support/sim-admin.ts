@@ -54,6 +54,7 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
     facts: () => {
       throw new BrokerError('NOT_IMPLEMENTED', 'a simulated member has no data folder')
     },
+    routesPublished: async () => undefined,
     autoCreateGroups: true,
     clock,
     logger,

@@ -23,7 +23,10 @@ beforeEach(async () => {
     call: (call: AdminCall): Promise<unknown> => (access.knows(call) ? access : admin).run(call),
   }
   const options = { ownId: 1, members: () => [1], broker, catalog: sim.admin, atLeader }
-  const admin = new BrokerAdmin(options as unknown as BrokerAdminOptions)
+  const admin = new BrokerAdmin({
+    ...options,
+    routesPublished: async () => undefined,
+  } as unknown as BrokerAdminOptions)
   const access: AccessAdmin = new AccessAdmin({
     view: broker.machine,
     log: broker.ledger,
