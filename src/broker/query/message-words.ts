@@ -11,6 +11,8 @@ const MESSAGE_ID = 3
 
 /** Words that one message is found by, its id among them; keys beyond are not indexed. */
 export const WORDS_MAX = 33
+/** The same for a classic message. A batch of trace records has the id and the keys of every traced message as its keys. */
+export const CLASSIC_WORDS_MAX = 4_097
 
 /** The hash that a word is found by: an id in all topics, a key by its `topicHash`. */
 export function wordHash(word: string): number {
@@ -33,24 +35,27 @@ export function messageWords(stored: Uint8Array, topic: TopicId): readonly numbe
   if (header === undefined) return []
   const start = header.headerBytes + header.systemStart
   const reader = new WireReader(stored, start, start + header.systemLength)
-  const hashes: number[] = []
+  const hashes = new Set<number>()
+  const keysMax = (header.isClassic === true ? CLASSIC_WORDS_MAX : WORDS_MAX) - 1
+  let id: number | undefined
   try {
     while (reader.next()) {
       if (reader.wireType !== WIRE_BYTES) continue
       const value = stored.subarray(reader.valueStart, reader.valueEnd)
-      if (reader.field === MESSAGE_ID) hashes.push(crc32(value))
-      else if (reader.field === KEYS) addKeys(value, topic, hashes)
+      if (reader.field === MESSAGE_ID) id = crc32(value)
+      else if (reader.field === KEYS) addKeys(value, topic, hashes, keysMax)
     }
   } catch (error) {
     if (!(error instanceof WireError)) throw error
   }
-  return hashes
+  if (id !== undefined) hashes.add(id)
+  return [...hashes]
 }
 
-function addKeys(value: Uint8Array, topic: TopicId, into: number[]): void {
+function addKeys(value: Uint8Array, topic: TopicId, into: Set<number>, keysMax: number): void {
   for (const word of wordsOf(utf8Text(value))) {
-    const hash = topicHash(topic, wordHash(word))
-    if (into.length < WORDS_MAX && !into.includes(hash)) into.push(hash)
+    if (into.size >= keysMax) return
+    into.add(topicHash(topic, wordHash(word)))
   }
 }
 

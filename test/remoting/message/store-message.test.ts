@@ -4,7 +4,14 @@ import { MessageProperties } from '../../../src/broker/filter/sql/message-proper
 import { TOPIC_TYPE_MIXED } from '../../../src/broker/machine/index.ts'
 import { readStoredHeader } from '../../../src/broker/machine/queue/stored-message.ts'
 import { classicPartOf, producerGroupOf } from '../../../src/broker/message/classic-part.ts'
-import { hasId, hasKey } from '../../../src/broker/query/message-words.ts'
+import {
+  CLASSIC_WORDS_MAX,
+  hasId,
+  hasKey,
+  messageWords,
+  topicHash,
+  wordHash,
+} from '../../../src/broker/query/message-words.ts'
 import { messageIdOf } from '../../../src/broker/queue/stored-field.ts'
 import { IllegalMessage } from '../../../src/remoting/message/illegal-message.ts'
 import { type ClassicSend, storeMessages } from '../../../src/remoting/message/store-message.ts'
@@ -54,6 +61,16 @@ test('filters and queries read a classic message', () => {
   expect(new MessageProperties(names).read(stored)).toEqual(['paid', 'k1  k2', 'ID1', 'L', 'c', null])
   expect([hasId(stored, 'ID1'), hasKey(stored, 'k2'), hasKey(stored, 'k')]).toEqual([true, true, false])
   expect(producerGroupOf(stored)).toBe('shop')
+})
+
+test('the index takes the keys of a batch of trace records, up to the limit', () => {
+  const keys = Array.from({ length: CLASSIC_WORDS_MAX + 100 }, (_, i) => `k${i}`)
+  const wordsFor = (count: number): readonly number[] =>
+    messageWords(storedOne({ KEYS: keys.slice(0, count).join(' ') }), 1)
+  const hashes = keys.slice(0, 900).map((key) => topicHash(1, wordHash(key)))
+  expect(new Set(wordsFor(900))).toEqual(new Set([wordHash('ID1'), ...hashes]))
+  expect(wordsFor(keys.length)).toContain(wordHash('ID1'))
+  expect(wordsFor(keys.length)).toHaveLength(CLASSIC_WORDS_MAX)
 })
 
 test('the identity follows the request key and the place in the batch, not UNIQ_KEY', () => {
