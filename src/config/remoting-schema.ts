@@ -31,6 +31,9 @@ export const delayLevels = z
   )
   .meta({ type: 'duration list' })
 
+/** `REMOTING_DEFAULTS.delayLevels` in milliseconds. */
+export const DEFAULT_DELAY_LEVELS_MS: readonly number[] = delayLevels.parse(DEFAULTS.delayLevels)
+
 /** The section as it is written. */
 export const remoting = section({
   enabled: flag.optional().meta({
@@ -116,7 +119,7 @@ export function resolveRemoting(
     listen: written.listen ?? onHostOf(client.listen),
     advertise: written.advertise ?? (port === clientPort ? client.advertise : onHostOf(client.advertise)),
     autoCreateTopics: written.autoCreateTopics ?? client.autoCreateTopics,
-    delayLevels: written.delayLevels ?? delayLevels.parse(DEFAULTS.delayLevels),
+    delayLevels: written.delayLevels ?? DEFAULT_DELAY_LEVELS_MS,
   }
 }
 

@@ -1,13 +1,16 @@
 /** Builds the features of the Remoting front end from the parts of a member, and runs their background work. */
 import type { Administration } from '../admin/administration.ts'
+import type { GroupClients } from '../admin/cluster/group-client.ts'
 import { groupClients } from '../admin/grpc/group-clients.ts'
 import type { MemberFacts } from '../admin/status/describe-member.ts'
 import type { Overload } from '../admin/status/overload.ts'
 import type { AccessControl } from '../auth/access-control.ts'
 import type { Clock, Logger } from '../base/ports.ts'
+import type { Signal } from '../base/signal.ts'
 import type { Broker } from '../broker/broker.ts'
 import type { CheckRelay } from '../broker/transaction/transaction-checker.ts'
 import type { BrokerConfig } from '../config/config.ts'
+import { DEFAULT_DELAY_LEVELS_MS } from '../config/remoting-schema.ts'
 import { adminHandlers } from '../remoting/admin/admin-handlers.ts'
 import { Rates } from '../remoting/admin/rates.ts'
 import type { Handler, Members } from '../remoting/api.ts'
@@ -21,10 +24,6 @@ import type { GroupLinks } from '../routing/groups/api.ts'
 import type { MemberQueries } from './queries.ts'
 
 const READ_MS = 5_000
-/** `REMOTING_DEFAULTS.delayLevels`, for a leader without a `remoting` section that gets forwarded requests. */
-const DEFAULT_DELAY_LEVELS_MS = [
-  1, 5, 10, 30, 60, 120, 180, 240, 300, 360, 420, 480, 540, 600, 1_200, 1_800, 3_600, 7_200,
-].map((seconds) => seconds * 1_000)
 
 export interface FeatureParts {
   readonly config: BrokerConfig
@@ -56,11 +55,17 @@ export interface RemotingFeatures {
 export function openFeatures(parts: FeatureParts): RemotingFeatures {
   const { config, broker, admin, queries, clients, links, access, storeAddress, clock } = parts
   const { cluster, group: brokerName, remoting } = config
+  // A leader without a `remoting` section still gets forwarded requests.
   const delayLevelsMs = remoting?.delayLevels ?? DEFAULT_DELAY_LEVELS_MS
+  const clusterClients = (signal: Signal): GroupClients | undefined =>
+    links.directory.groups.size === 0
+      ? undefined
+      : groupClients({ links, identity: access.memberIdentity, signal, remainingMs: () => READ_MS })
   const producer: ProducerOptions = {
     broker,
     clients,
     links,
+    groupClients: () => clusterClients(AbortSignal.timeout(READ_MS)),
     clock,
     cluster,
     brokerName,
@@ -79,10 +84,7 @@ export function openFeatures(parts: FeatureParts): RemotingFeatures {
     queries: queries.queries,
     queryAdmin: queries.admin,
     rates,
-    cluster: (signal) =>
-      links.directory.groups.size === 0
-        ? undefined
-        : groupClients({ links, identity: access.memberIdentity, signal, remainingMs: () => READ_MS }),
+    cluster: clusterClients,
   })
   admin.clients.classic = adminClients({ local: clients.local, brokerName, cluster, storeAddress })
   return {

@@ -1,4 +1,5 @@
 /** What the producer feature needs of its member. */
+import type { GroupClients } from '../../admin/cluster/group-client.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { NameResolver } from '../../broker/catalog/name-resolver.ts'
 import type { ClassicOperations } from '../../broker/classic/classic-operations.ts'
@@ -18,6 +19,8 @@ export interface ProducerOptions {
   }
   readonly clients: Pick<ClassicClients, 'noteSend' | 'send' | 'request'>
   readonly links: Pick<GroupLinks, 'directory' | 'isAvailable' | 'call' | 'answer'>
+  /** The member's own clients of all broker groups; `undefined` outside a joined cluster. */
+  readonly groupClients: () => GroupClients | undefined
   readonly clock: Pick<Clock, 'wall'>
   readonly cluster: string
   readonly brokerName: string

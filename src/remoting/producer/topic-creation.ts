@@ -1,4 +1,8 @@
 /** Finds the topic of a send on the leader, and creates it where a RocketMQ broker would. */
+import type { GroupClients } from '../../admin/cluster/group-client.ts'
+import { createTopic } from '../../admin/cluster/topic-creation.ts'
+import { findTopic } from '../../admin/cluster/topics.ts'
+import { BrokerError } from '../../base/errors.ts'
 import { NAME_CHARACTERS, TOPIC_NAME_LENGTH_MAX } from '../../base/limits.ts'
 import { isSystemTopic } from '../../base/system-names.ts'
 import { expectReply } from '../../broker/catalog/name-resolver.ts'
@@ -50,10 +54,33 @@ export class TopicCreation {
 
   async #create(name: string, queueCount: number): Promise<TopicView> {
     const { ledger, machine, names } = this.#options.broker
+    const cluster = this.#options.groupClients()
+    if (cluster !== undefined) return this.#createInCluster(cluster, name, queueCount)
     const command = { type: 'createTopic', name, messageType: TOPIC_TYPE_MIXED, queueCount } as const
     const { reply } = await ledger.propose(encodeCommand(command))
     // Somebody else may have created it meanwhile, with other settings.
     if (machine.topic(name) === undefined) expectReply(reply, 'topic')
+    return names.topic(name)
+  }
+
+  /**
+   * A MIXED topic has a placement, which all its holders must agree on. A new topic is therefore created in every active
+   * group, so that concurrent creations choose the same one. An existing topic is added here with the placement it has.
+   */
+  async #createInCluster(cluster: GroupClients, name: string, queueCount: number): Promise<TopicView> {
+    const { machine, names } = this.#options.broker
+    try {
+      const { parts } = await findTopic(cluster, name)
+      const brokerGroups = parts.length === 0 ? [] : [cluster.ownGroup]
+      const settings = { messageType: TOPIC_TYPE_MIXED, queueCount, liteExpirationMs: 0 }
+      await createTopic(cluster, { name, ...settings, brokerGroups })
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error
+      if (machine.topic(name) === undefined) {
+        const message = `topic "${name}" cannot be created automatically: ${error.message}`
+        throw new BrokerError('TOPIC_NOT_FOUND', message, { cause: error })
+      }
+    }
     return names.topic(name)
   }
 }

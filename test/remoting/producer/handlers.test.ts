@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { expect, test } from 'vitest'
+import type { GroupClients } from '../../../src/admin/cluster/group-client.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { encodeTransactionId, TOPIC_TYPE_MIXED } from '../../../src/broker/machine/index.ts'
 import { parseToken } from '../../../src/broker/classic/message-token.ts'
@@ -12,6 +13,8 @@ import { producerHandlers } from '../../../src/remoting/producer/handlers.ts'
 import type { ProducerOptions } from '../../../src/remoting/producer/options.ts'
 import { sendRefusal } from '../../../src/remoting/producer/send.ts'
 import { classicCheckRelay } from '../../../src/remoting/producer/transactions.ts'
+import type { CreateTopicRequest } from '../../../src/rpc/generated/admin-types.ts'
+import { knownGroup } from '../../broker/machine/support/cluster.ts'
 import { SimBroker } from '../../support/sim-broker.ts'
 import { batchBody, decodeRecord, type Properties, propertiesText } from '../message/classic-messages.ts'
 
@@ -23,6 +26,7 @@ const signal = new AbortController().signal
 class Group {
   readonly pushed: Command[] = []
   readonly clientIds = new Set<string>()
+  cluster: GroupClients | undefined
   readonly sim: SimBroker
   readonly options: ProducerOptions
   readonly #handlers: Handler[]
@@ -52,6 +56,7 @@ class Group {
         call: async (group, _kind, request) =>
           Buffer.concat((await links.get(group)?.(brokerName, Buffer.concat(request), signal)) ?? []),
       },
+      groupClients: () => this.cluster,
       clock: { wall: () => 1000 },
       cluster: 'east',
       brokerName,
@@ -114,6 +119,55 @@ test('pipelined sends create their topic once, keep their order, and store a rep
   expect(await group.ids()).toEqual(['A', 'B', 'A'])
   const topic = group.sim.broker.machine.topic('orders')
   expect([topic?.messageType, topic?.queues.length]).toEqual([TOPIC_TYPE_MIXED, 4])
+})
+
+/** Joins `group` to a group `b` that answers `DescribeTopic` with `described`. Returns the creations asked for. */
+function joinTo(group: Group, described: object | BrokerError): object[] {
+  const creations: object[] = []
+  const absent = new BrokerError('TOPIC_NOT_FOUND', 'no such topic')
+  const client = (name: string): object => ({
+    admin: async (method: string, request: CreateTopicRequest) => {
+      if (method === 'DescribeTopic') {
+        const answer = name === 'a' ? absent : described
+        if (answer instanceof BrokerError) throw answer
+        return answer
+      }
+      creations.push({ group: name, placement: request.placement })
+      if (name === 'a')
+        await group.sim.admin.createTopic(request.name, request.messageType, request.queueCount)
+      return { serving: [], unreachable: [] }
+    },
+  })
+  const directory = { groups: new Map(['a', 'b'].map((name) => [name, knownGroup(name)])), version: 1 }
+  group.cluster = { ownGroup: 'a', directory, on: client, asMember: client } as unknown as GroupClients
+  return creations
+}
+
+test('in a cluster, a new topic is created in every group with one placement', async () => {
+  const group = await Group.start()
+  const creations = joinTo(group, new BrokerError('TOPIC_NOT_FOUND', 'no such topic'))
+  expect((await group.ask(send({}))).code).toBe(0)
+  const placement = { epoch: 1, brokerGroups: ['a', 'b'] }
+  expect(creations).toMatchObject(['a', 'b'].map((name) => ({ group: name, placement })))
+})
+
+test('in a cluster, a MIXED topic of another group keeps its placement', async () => {
+  const group = await Group.start()
+  const placement = { epoch: 3, brokerGroups: ['b'], nextBrokerGroups: [] }
+  const creations = joinTo(group, { summary: { messageType: TOPIC_TYPE_MIXED }, placement })
+  expect((await group.ask(send({}))).code).toBe(0)
+  expect(creations).toEqual([{ group: 'a', placement }])
+})
+
+test.each([
+  ['exists in broker group b with the type FIFO', { summary: { messageType: 2 } }],
+  ['may already exist', new BrokerError('NO_LEADER', 'the group is down')],
+])('in a cluster, a send creates no topic that %s', async (text, described) => {
+  const group = await Group.start()
+  const creations = joinTo(group, described)
+  const refusal = { code: 'TOPIC_NOT_FOUND', outcome: 'none', message: expect.stringContaining(text) }
+  await expect(group.ask(send({}))).rejects.toMatchObject(refusal)
+  expect(creations).toEqual([])
 })
 
 test('only the trace topic is created without auto-creation, and none for a confined caller', async () => {
