@@ -139,6 +139,7 @@ export function clientText(client: ConnectedClient): string {
     `Kind         ${kind}`,
     `Library      ${language} ${version}`,
     `Address      ${address}${hostname === '' ? '' : ` (${hostname})`}`,
+    ...(client.brokerGroup === undefined ? [] : [`Broker group ${client.brokerGroup}`]),
     `Member       ${memberId}`,
     `Connected    ${durationText(client.connectedMs)}, heard of ${durationText(client.silentMs)} ago`,
   ]

@@ -1,6 +1,7 @@
 /** `consume`: receives messages for trying things, and acknowledges what it has shown. */
 import { isUtf8 } from 'node:buffer'
 import type { Command } from 'commander'
+import { groupOfHandle } from '../../base/group-handle.ts'
 import { INVISIBLE_MS_MIN, POLLING_MS_MIN, RECEIVE_MESSAGES_MAX } from '../../base/limits.ts'
 import { type Delivery, MessagingClient } from '../../client/messaging.ts'
 import { AdminClient, withGroupHint, withTopicHint } from '../clients/admin-client.ts'
@@ -96,9 +97,12 @@ async function receiveSome(
   }
 }
 
-function deliveryText(delivery: Delivery): string {
+/** What `consume` prints for a message. */
+export function deliveryText(delivery: Delivery): string {
   const { queueId, offset, attempt, tag, keys, bornMs } = delivery
+  const brokerGroup = brokerGroupOf(delivery)
   const facts = [
+    ...(brokerGroup === undefined ? [] : [`broker group ${brokerGroup}`]),
     ...(tag === '' ? [] : [`tag ${tag}`]),
     ...(keys.length === 0 ? [] : [`key ${keys.join(' ')}`]),
     ...(bornMs === 0 ? [] : [`sent ${durationText(Math.max(0, Date.now() - bornMs))} ago`]),
@@ -113,7 +117,12 @@ function deliveryText(delivery: Delivery): string {
 function deliveryJson(delivery: Delivery): string {
   const { body, ...facts } = delivery
   const binary = isUtf8(body) ? {} : { bodyBase64: Buffer.from(body).toString('base64') }
-  return JSON.stringify({ ...facts, body: bodyText(body), ...binary })
+  return JSON.stringify({ ...facts, brokerGroup: brokerGroupOf(delivery), body: bodyText(body), ...binary })
+}
+
+/** Each broker group has its own queues and offsets. Only the receipt handles of a joined cluster name a group. */
+function brokerGroupOf({ receiptHandle }: Delivery): string | undefined {
+  return groupOfHandle(receiptHandle)
 }
 
 /** The body as text, or its size when it is no text. */

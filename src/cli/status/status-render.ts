@@ -51,6 +51,7 @@ function groupText(group: GroupVerdict, paint: Paint, width: number | undefined)
     ),
     ...notesOf(group),
     ...securityLines(group.members),
+    ...remotingLines(group.members),
   ].join('\n')
 }
 
@@ -80,6 +81,15 @@ function securityLines(members: readonly MemberFacts[]): string[] {
   return [...ids].map(
     ([modes, own]) => `Security of member${own.length === 1 ? '' : 's'} ${own.join(', ')}: ${modes}.`,
   )
+}
+
+/** One line for each member that serves classic clients. */
+function remotingLines(members: readonly MemberFacts[]): string[] {
+  return members.flatMap(({ id, status }) => {
+    if (status?.remotingEndpoint === undefined) return []
+    const connections = countText(status.remotingConnections ?? 0, 'connection')
+    return [`Remoting endpoint of member ${id}: ${status.remotingEndpoint} (${connections}).`]
+  })
 }
 
 function labelled(label: string, sentences: readonly string[]): string[] {

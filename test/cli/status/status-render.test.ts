@@ -28,6 +28,14 @@ test('the verdict comes first, then why, what to do, and all members', () => {
   )
 })
 
+test('a member that serves classic clients shows its endpoint and connections', () => {
+  const members = [up(1, { remotingEndpoint: 'vm1:10911', remotingConnections: 2 }), up(2), down(3)]
+  const lines = statusText([judgeGroup({ group: 'broker-0', members })], plain).split('\n')
+  expect(lines.filter((line) => line.includes('Remoting'))).toEqual([
+    'Remoting endpoint of member 1: vm1:10911 (2 connections).',
+  ])
+})
+
 test('a narrow terminal sees fewer columns and no broken lines', () => {
   const table = statusText([degraded], plain, 80).split('\n').slice(4, 7)
   expect(table[0]).toContain('LAG')
