@@ -28,7 +28,6 @@ export interface Client extends Program {
 const JAVA_FEATURES: readonly Feature[] = [
   'messaging',
   'native',
-  'codecs',
   'resend',
   'request-reply',
   'pull',
@@ -47,8 +46,9 @@ export const MQADMIN: Client = java(
 )
 
 export const CLIENTS: readonly Client[] = [
+  // After `setCompressType`, 4.9.8 still compresses with zlib but labels the body with the new type.
   java('java4', 'rocketmq-client 4.9.8', ['ClientAgent', 'Messages'], JAVA_FEATURES),
-  java('java5', 'rocketmq-client 5.5.0', ['ClientAgent', 'Messages'], JAVA_FEATURES),
+  java('java5', 'rocketmq-client 5.5.0', ['ClientAgent', 'Messages'], [...JAVA_FEATURES, 'codecs']),
   java(
     'spring',
     'rocketmq-spring-boot-starter 2.3.4',
