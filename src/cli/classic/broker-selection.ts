@@ -1,6 +1,6 @@
 /** Finds the broker groups and members that mqadmin's `-n`, `-c` and `-b` select. */
 import type { GroupFacts } from '../../admin/status/status-facts.ts'
-import { gather } from '../../admin/status/status-gather.ts'
+import { type Ask, gather } from '../../admin/status/status-gather.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import { AdminClient } from '../clients/admin-client.ts'
@@ -12,26 +12,58 @@ import { openStatusClient } from '../status/status-client.ts'
 export interface SelectionOptions extends LocateOptions {
   /** The name of a broker group, or an address of a member. */
   readonly brokerAddr?: string
+  readonly clusterName?: string
+}
+
+export interface FoundGroup extends GroupFacts {
+  /** The setting `cluster`; empty if no name server listed the group. */
+  readonly clusterName: string
 }
 
 /** The selected groups by name, each with its selected members. Throws `BrokerError`. */
-export async function findBrokers(options: SelectionOptions): Promise<readonly GroupFacts[]> {
+export async function findBrokers(options: SelectionOptions): Promise<readonly FoundGroup[]> {
   const ask = openStatusClient()
   try {
-    const groups = await gather(endpointsOf(options).addresses, ask)
+    const groups = await gatherNamed(endpointsOf(options).addresses, ask)
     const [first] = groups
     if (first?.group === '') {
       const causes = first.members.map(({ endpoint, error }) => `${endpoint}: ${error}`).join('; ')
       throw new BrokerError('CLOSED', `no broker was found (${causes})`)
     }
-    return selectBrokers(selectBrokers(groups, options.brokerGroup), options.brokerAddr)
+    const cluster = selectCluster(groups, options.clusterName)
+    return selectBrokers(selectBrokers(cluster, options.brokerGroup), options.brokerAddr)
   } finally {
     ask.close()
   }
 }
 
+async function gatherNamed(entries: readonly string[], ask: Ask): Promise<FoundGroup[]> {
+  const names = new Map<string, string>()
+  const groups = await gather(entries, {
+    ...ask,
+    async describeCluster(address) {
+      const listed = await ask.describeCluster(address)
+      for (const { group, cluster } of listed) names.set(group, cluster)
+      return listed
+    },
+  })
+  return groups.map((facts) => ({ ...facts, clusterName: names.get(facts.group) ?? '' }))
+}
+
+/** The groups of the named cluster, or all if none is named. Throws `UsageError`. */
+export function selectCluster(
+  groups: readonly FoundGroup[],
+  wanted: string | undefined,
+): readonly FoundGroup[] {
+  if (wanted === undefined) return groups
+  const known = new Set(groups.map(({ clusterName }) => clusterName).filter((name) => name !== ''))
+  if (known.has(wanted)) return groups.filter(({ clusterName }) => clusterName === wanted)
+  if (known.size === 0) throw new UsageError('-c needs the cluster names from a name server: give --namesrv')
+  throw new UsageError(`the name servers list no cluster "${wanted}", only ${[...known].join(', ')}`)
+}
+
 /** A group's name selects all its members; a gRPC or Remoting address selects one. Throws `UsageError`. */
-export function selectBrokers(groups: readonly GroupFacts[], wanted: string | undefined): GroupFacts[] {
+export function selectBrokers(groups: readonly FoundGroup[], wanted: string | undefined): FoundGroup[] {
   const sorted = groups.toSorted((one, other) => (one.group < other.group ? -1 : 1))
   if (wanted === undefined) return sorted
   const address = wanted.replace(/^localhost:/, '127.0.0.1:')
@@ -60,9 +92,9 @@ export function remotingAddressOf(status: MemberStatus | undefined): string {
 
 /** Reads from each group alone, joined or not. A group that fails is reported and makes the command exit with 1. */
 export async function readEach<Value>(
-  groups: readonly GroupFacts[],
+  groups: readonly FoundGroup[],
   read: (client: AdminClient) => Promise<Value>,
-): Promise<{ readonly facts: GroupFacts; readonly value: Value }[]> {
+): Promise<{ readonly facts: FoundGroup; readonly value: Value }[]> {
   const answers = await Promise.all(
     groups.map(async (facts) => {
       const members = facts.members.toSorted((one, other) => Number(!one.status) - Number(!other.status))

@@ -4,6 +4,7 @@ import { permissionBits } from '../../admin/rocketmq/topic-config.ts'
 import type { GroupFacts, MemberFacts } from '../../admin/status/status-facts.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { TopicDescription } from '../../rpc/generated/admin-types.ts'
+import type { AdminClient } from '../clients/admin-client.ts'
 import { EXIT } from '../exit-codes.ts'
 import { withCommonOptions } from '../options/cli-options.ts'
 import { note, say } from '../output/terminal.ts'
@@ -21,6 +22,8 @@ export const MQADMIN_COMMANDS: readonly string[] = [
 
 interface TopicOptions extends SelectionOptions {
   readonly topic: string
+  /** The name of `clusterName` in `topicStatus`. */
+  readonly cluster?: string
 }
 
 /** Adds the commands. */
@@ -30,11 +33,20 @@ export function addMqadminCommands(program: Command): void {
       .description(`${description}, as in mqadmin`)
       .option('-b, --brokerAddr <BROKER>', 'only this broker: the address of a member, or a broker group')
   const topic = ['-t, --topic <NAME>', 'the topic'] as const
-  add('clusterList', 'list the members of all broker groups').action(clusterList)
-  add('brokerStatus', 'show the runtime values of members').action(brokerStatus)
-  add('topicList', 'list the names of topics').action(topicList)
+  const ofCluster = 'only the broker groups of this cluster'
+  const cluster = ['-c, --clusterName <NAME>', ofCluster] as const
+  add('clusterList', 'list the members of all broker groups')
+    .option(...cluster)
+    .action(clusterList)
+  add('brokerStatus', 'show the runtime values of members')
+    .option(...cluster)
+    .action(brokerStatus)
+  add('topicList', 'list the names of topics')
+    .option('-c, --clusterModel', 'also show the cluster and the consumer groups of each topic')
+    .action(topicList)
   add('topicStatus', 'show the offsets of the queues of a topic')
     .requiredOption(...topic)
+    .option('-c, --cluster <NAME>', ofCluster)
     .action(topicStatus)
   add('topicRoute', 'show the broker groups that hold a topic')
     .requiredOption(...topic)
@@ -97,11 +109,45 @@ function runtimeValues({ endpoint, status }: MemberFacts): object[] {
   ]
 }
 
-async function topicList(options: SelectionOptions): Promise<void> {
+async function topicList(options: SelectionOptions & { readonly clusterModel?: true }): Promise<void> {
+  if (options.clusterModel === true) return topicConsumers(options)
   const answers = await readEach(await findBrokers(options), (client) => client.topicNames())
   const topicList = [...new Set(answers.flatMap(({ value }) => value))].sort()
   if (options.json === true) say(JSON.stringify({ topicList }))
   else if (topicList.length > 0) say(topicList.join('\n'))
+}
+
+/** One row for each cluster, topic and consumer group. */
+async function topicConsumers(options: SelectionOptions): Promise<void> {
+  const answers = await readEach(await findBrokers(options), consumersByTopic)
+  const rows = answers.flatMap(({ facts: { clusterName }, value }) =>
+    [...value].flatMap(([topic, groups]) =>
+      (groups.length === 0 ? [''] : groups).map((consumerGroup) => ({ clusterName, topic, consumerGroup })),
+    ),
+  )
+  const keyOf = (row: object): string => Object.values(row).join(' ')
+  const consumed = new Set(
+    rows.filter((row) => row.consumerGroup !== '').map((row) => keyOf({ ...row, consumerGroup: '' })),
+  )
+  const topics = [...new Map(rows.map((row) => [keyOf(row), row]))]
+    .filter(([key]) => !consumed.has(key))
+    .sort(([one], [other]) => (one < other ? -1 : 1))
+    .map(([, row]) => row)
+  const heads = ['#Cluster Name', '#Topic', '#Consumer Group']
+  say(options.json === true ? JSON.stringify({ topics }) : table(heads, topics))
+}
+
+async function consumersByTopic(client: AdminClient): Promise<Map<string, readonly string[]>> {
+  const consumers = new Map<string, readonly string[]>()
+  for (const name of await client.topicNames()) {
+    try {
+      consumers.set(name, (await client.call('DescribeTopic', { name })).groups)
+    } catch (error) {
+      // A topic can be deleted after it was listed.
+      if (!(error instanceof BrokerError) || error.code !== 'TOPIC_NOT_FOUND') throw error
+    }
+  }
+  return consumers
 }
 
 async function topicStatus(options: TopicOptions): Promise<void> {
@@ -147,7 +193,8 @@ async function describeTopic(
   options: TopicOptions,
 ): Promise<{ facts: GroupFacts; value: TopicDescription }[]> {
   const name = options.topic
-  const shards = await readEach(await findBrokers(options), (client) =>
+  const selection = { ...options, ...(options.cluster !== undefined && { clusterName: options.cluster }) }
+  const shards = await readEach(await findBrokers(selection), (client) =>
     client.call('DescribeTopic', { name }),
   )
   if (shards.length > 0) return shards
