@@ -180,7 +180,8 @@ function traceJson({ message, groups, ...rest }: NamedTrace): object {
   return { message: json(message), groups: stands, ...rest }
 }
 
-function traceText({ message, groups, events, eventsComplete }: NamedTrace): string {
+/** The result of `trace`, as text. */
+export function traceText({ message, groups, events, eventsComplete }: NamedTrace): string {
   if (message === null) return 'There is no such message.'
   const head = `Message ${message.messageId} was stored ${timeText(message.storedMs)} at ${placeText(message)}.`
   const stands = tableText(
@@ -215,7 +216,8 @@ function traceText({ message, groups, events, eventsComplete }: NamedTrace): str
     events,
     terminalWidth(),
   )
-  const parts = [head, groups.length === 0 ? 'No group reads its topic.' : stands]
+  const untracked = 'No group tracks it. Classic and pull consumers keep only offsets: see "group describe".'
+  const parts = [head, groups.length === 0 ? untracked : stands]
   if (events.length > 0) parts.push(told)
   if (!eventsComplete) parts.push('The log was not read to its end: later events are missing.')
   return parts.join('\n\n')
