@@ -160,3 +160,9 @@ describe('texts', () => {
     expect(endText('member 2', 7, 78, null)).toBe('member 2 (pid 7) ended with code 78')
   })
 })
+
+test('the name server offers TLS like the members, because a classic client uses it for both', () => {
+  const [namesrv, member] = processesOf(SHAPE, undefined)
+  expect(namesrv?.config).toHaveProperty('tls.cert', 'tls/server.crt')
+  expect(member?.config).toHaveProperty('tls.cert', 'tls/server.crt')
+})

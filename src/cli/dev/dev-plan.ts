@@ -105,7 +105,7 @@ export function processesOf(shape: DevShape, bootstrap: string | undefined, foun
     name: 'name server',
     file: 'namesrv',
     command: 'namesrv',
-    config: { listen: namesrvEndpoint(shape), ...(shape.hasAuth ? { tls } : {}) },
+    config: { listen: namesrvEndpoint(shape), tls },
   }
   const metrics = metricsEndpoints(shape)
   const remoting = remotingEndpoints(shape)
