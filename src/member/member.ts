@@ -336,6 +336,12 @@ class Member implements RunningMember {
       },
       calls: this.#handlers(),
       groupCall: (kind, body, signal) => this.#groups.links.answerOwnGroup(kind, body, signal),
+      // A reply may acknowledge a write, so it is never refused. The peer connection bounds the queued bytes.
+      chargeReply: (bytes) => {
+        const { budget } = this.#overload
+        budget.overdraw(bytes)
+        return () => budget.release(bytes)
+      },
       groupLevel: () => this.#broker.machine.level,
     })
     this.#tls.peers.follow(() => this.#peerTlsChanged())

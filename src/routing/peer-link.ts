@@ -35,6 +35,7 @@ import {
   InternalCalls,
   type InternalHandlers,
   MEMBERS_CALL,
+  REMOTING_LEADER_CALL,
 } from './internal-calls.ts'
 import { OverriddenAddresses } from '../dledger/membership/overridden-addresses.ts'
 import { PeerAdmission } from '../dledger/membership/peer-admission.ts'
@@ -46,6 +47,8 @@ export interface LinkUser {
   readonly calls: InternalHandlers
   /** Answers `GroupLinks.call` from a member of the own group. */
   readonly groupCall: (kind: number, body: Uint8Array, signal: Signal) => Promise<readonly Uint8Array[]>
+  /** Charges the reply to forwarded Remoting requests to the client memory. Returns the function that releases it. */
+  readonly chargeReply?: (bytes: number) => () => void
   /** The level of formats that the group uses. */
   readonly groupLevel: () => number
 }
@@ -118,6 +121,10 @@ export class PeerLink {
         const handlers = this.#user?.calls ?? recovering(this.#serve, this.#clock)
         return answerCall(handlers, from, kind, body, signal)
       },
+      holdReply: (kind, reply) =>
+        kind === REMOTING_LEADER_CALL
+          ? this.#user?.chargeReply?.(reply.reduce((bytes, chunk) => bytes + chunk.byteLength, 0))
+          : undefined,
       onConnection: (event) => this.#connectionChanged(event),
     })
     this.#opened = { identity, members, judge, transport, calls: new InternalCalls(transport) }

@@ -124,6 +124,8 @@ export interface PeerHandlers {
    * rule for `body` as above. The bytes given back are not changed any more.
    */
   onCall(from: NodeId, kind: number, body: Uint8Array, signal: Signal): Promise<readonly Uint8Array[]>
+  /** Told of each queued reply. What it returns is called once, when the reply is written or its connection has ended. */
+  readonly holdReply?: (kind: number, reply: readonly Uint8Array[]) => (() => void) | undefined
   onConnection(event: ConnectionEvent): void
 }
 

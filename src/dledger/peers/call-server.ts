@@ -17,18 +17,22 @@ import { FrameError, FrameKind } from './frame-codec.ts'
 /** Requests of calls that run for one connection hold at most so many bytes: 128 MiB. */
 export const CALL_BYTES_RUNNING_MAX = 128 * 1024 * 1024
 
+type CallHandlers = Pick<PeerHandlers, 'onCall' | 'holdReply'>
+
 export class CallServer {
   readonly #peer: NodeId
   readonly #connection: Connection
-  readonly #handlers: Pick<PeerHandlers, 'onCall'>
+  readonly #handlers: CallHandlers
   readonly #logger: Logger
   /** The calls that somebody still waits for. */
   readonly #running = new NumberMap<number, Aborter>()
+  /** One for each held reply that is not written yet. */
+  readonly #releases = new Set<() => void>()
   // Rule: both count the calls whose handler is at work, also of those that were given up.
   #count = 0
   #bytes = 0
 
-  constructor(peer: NodeId, connection: Connection, handlers: Pick<PeerHandlers, 'onCall'>, logger: Logger) {
+  constructor(peer: NodeId, connection: Connection, handlers: CallHandlers, logger: Logger) {
     this.#peer = peer
     this.#connection = connection
     this.#handlers = handlers
@@ -45,6 +49,7 @@ export class CallServer {
   /** The connection is gone: every handler learns it, no answer leaves. */
   ended(): void {
     for (const number of this.#running.keys()) this.#giveUp(number)
+    for (const release of this.#releases) release()
   }
 
   #start(body: Uint8Array): void {
@@ -67,7 +72,7 @@ export class CallServer {
       // The caller may have given up, and used the number again, while the handler was at work.
       if (signal.aborted) return
       this.#running.take(number)
-      this.#send(FrameKind.callReply, [numberHead(number), ...reply])
+      this.#send(FrameKind.callReply, [numberHead(number), ...reply], this.#hold(kind, reply))
     } catch (error) {
       if (error instanceof InvariantError) throw error
       if (signal.aborted) return
@@ -77,6 +82,16 @@ export class CallServer {
       this.#count--
       this.#bytes -= request.byteLength
     }
+  }
+
+  #hold(kind: number, reply: readonly Uint8Array[]): (() => void) | undefined {
+    const done = this.#handlers.holdReply?.(kind, reply)
+    if (done === undefined) return undefined
+    const release = (): void => {
+      if (this.#releases.delete(release)) done()
+    }
+    this.#releases.add(release)
+    return release
   }
 
   #asBrokerError(error: unknown, kind: number): BrokerError {
@@ -90,8 +105,9 @@ export class CallServer {
   }
 
   /** A caller that does not read its answers loses the connection rather than single answers. */
-  #send(kind: number, chunks: readonly Uint8Array[]): void {
-    if (this.#connection.send(kind, chunks, chunks.length)) return
+  #send(kind: number, chunks: readonly Uint8Array[], release?: () => void): void {
+    if (this.#connection.send(kind, chunks, chunks.length, release)) return
+    release?.()
     this.#connection.end('silent', 'the peer does not read its answers')
   }
 

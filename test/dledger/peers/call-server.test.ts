@@ -49,6 +49,33 @@ describe('calls that run', () => {
     expect(runs[1]?.signal.aborted).toBe(false)
   })
 
+  test.each(['is written', 'loses its connection'])('a reply is held until it %s', async (end) => {
+    await using pair = await Pair.make()
+    const events: string[] = []
+    const server: CallServer = new CallServer(
+      nodeId(1),
+      pair.right,
+      {
+        onCall: async () => [new Uint8Array(5)],
+        holdReply: (kind, reply) => {
+          events.push(`hold ${kind} ${reply[0]?.length}`)
+          if (end === 'loses its connection')
+            queueMicrotask(() => {
+              pair.right.end('broken', 'the test ends it')
+              server.ended()
+            })
+          return () => events.push('release')
+        },
+      },
+      quiet,
+    )
+    pair.onRight = (kind, body) => server.frame(kind, body)
+    call(pair, 7)
+    await until(() => events.length === 2, 'it is released')
+    server.ended()
+    expect(events).toEqual(['hold 7 5', 'release'])
+  })
+
   test('a cancel of a call that is not there changes nothing', async () => {
     await using pair = await Pair.make()
     const { runs } = serverOf(pair)
