@@ -1,4 +1,4 @@
-/** Reads the JSON bodies of consumers' requests: heartbeats, filter checks and queue locks. Pure. */
+/** Reads the JSON bodies of consumers' requests: heartbeats, filter checks and queue locks. */
 import { z } from 'zod'
 import { BrokerError } from '../../base/errors.ts'
 import type { Command } from '../api.ts'

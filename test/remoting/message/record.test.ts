@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs'
 import { crc32, deflateSync, gzipSync } from 'node:zlib'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
@@ -38,6 +39,15 @@ describe('a classic message', () => {
     fc.constantFrom('TAGS', 'KEYS', 'WAIT', 'TTL', '__SHARDINGKEY', 'TRACE_CONTEXT'),
   )
   const value = fc.oneof(text, fc.string({ unit: fc.constantFrom('a', ' '), minLength: 1 }))
+
+  test('of format level 8 stays readable', () => {
+    const stored = readFileSync(new URL('../../formats/classic-message-1.bin', import.meta.url))
+    expect(read(stored)).toMatchObject({
+      flag: -7,
+      reconsumeTimes: 2,
+      properties: { UNIQ_KEY: 'ID1', TAGS: 'paid', KEYS: 'k1 k2', CORRELATION_ID: 'c', size: 'L' },
+    })
+  })
 
   test('is read as it was sent', () => {
     const messages = fc.record({
