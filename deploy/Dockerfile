@@ -11,6 +11,6 @@ RUN useradd --uid 10001 --no-log-init --user-group --no-create-home --shell /usr
   && install -d -m 0700 -o dledger -g dledger /var/lib/dledger /etc/dledger-secrets
 USER 10001:10001
 VOLUME /var/lib/dledger
-# gRPC clients, classic clients, replication, and metrics with probes.
-EXPOSE 8081 10909 10911 40911 5557
+# gRPC clients, classic clients, replication, metrics with probes, and the name server.
+EXPOSE 8081 10909 10911 40911 5557 9876
 CMD ["dledger", "broker", "-c", "/etc/dledger/member.yaml"]

@@ -1,4 +1,4 @@
-# Three members on one Docker host. Generate the secrets and found the group before the first start: docs/operating/containers.md.
+# Three members and a name server on one Docker host. Generate the secrets and found the group before the first start: docs/operating/containers.md.
 x-member: &member
   image: dledger:local
   restart: unless-stopped
@@ -35,12 +35,23 @@ services:
       - ./member3.yaml:/etc/dledger/member.yaml:ro
       - data3:/var/lib/dledger
       - secrets:/etc/dledger-secrets:ro
+  # Classic clients find the members here.
+  namesrv:
+    <<: *member
+    command: [dledger, namesrv, -c, /etc/dledger/namesrv.yaml]
+    healthcheck:
+      test: [CMD, node, -e, "net.connect(9876, '127.0.0.1', () => process.exit(0))"]
+      interval: 10s
+      timeout: 5s
+    volumes:
+      - ./namesrv.yaml:/etc/dledger/namesrv.yaml:ro
+      - secrets:/etc/dledger-secrets:ro
   # Runs only on request, once.
   secrets:
     image: dledger:local
     profiles: [setup]
     network_mode: none
-    command: [dledger, init, --secrets-only, --hosts, 'member1,member2,member3', --out, /etc/dledger-secrets]
+    command: [dledger, init, --secrets-only, --hosts, 'member1,member2,member3', --tls-names, namesrv, --out, /etc/dledger-secrets]
     volumes:
       - secrets:/etc/dledger-secrets
 

@@ -6,6 +6,7 @@ members:
   - { id: 3, client: member3:8081, peer: member3:40911 }
 listen: { client: 0.0.0.0:8081, peer: 0.0.0.0:40911, metrics: 0.0.0.0:5557 }
 remoting: { listen: 0.0.0.0:10911 }
+nameServers: ['namesrv:9876']
 tls:
   mode: required
   cert: /etc/dledger-secrets/member.crt

@@ -18,6 +18,10 @@ data:
     data: /var/lib/dledger/data
     listen: { client: 0.0.0.0:8081, peer: 0.0.0.0:40911, metrics: 0.0.0.0:5557 }
     remoting: { listen: 0.0.0.0:10911 }
+    nameServers:
+      - dledger-0.members.dledger.svc.cluster.local:9876
+      - dledger-1.members.dledger.svc.cluster.local:9876
+      - dledger-2.members.dledger.svc.cluster.local:9876
     tls:
       mode: required
       cert: /etc/dledger-secrets/member.crt
@@ -36,6 +40,10 @@ data:
     data: /var/lib/dledger/data
     listen: { client: 0.0.0.0:8081, peer: 0.0.0.0:40911, metrics: 0.0.0.0:5557 }
     remoting: { listen: 0.0.0.0:10911 }
+    nameServers:
+      - dledger-0.members.dledger.svc.cluster.local:9876
+      - dledger-1.members.dledger.svc.cluster.local:9876
+      - dledger-2.members.dledger.svc.cluster.local:9876
     tls:
       mode: required
       cert: /etc/dledger-secrets/member.crt
@@ -54,6 +62,10 @@ data:
     data: /var/lib/dledger/data
     listen: { client: 0.0.0.0:8081, peer: 0.0.0.0:40911, metrics: 0.0.0.0:5557 }
     remoting: { listen: 0.0.0.0:10911 }
+    nameServers:
+      - dledger-0.members.dledger.svc.cluster.local:9876
+      - dledger-1.members.dledger.svc.cluster.local:9876
+      - dledger-2.members.dledger.svc.cluster.local:9876
     tls:
       mode: required
       cert: /etc/dledger-secrets/member.crt
@@ -67,6 +79,14 @@ data:
       - { id: 1, client: dledger-0.members.dledger.svc.cluster.local:8081, peer: dledger-0.members.dledger.svc.cluster.local:40911 }
       - { id: 2, client: dledger-1.members.dledger.svc.cluster.local:8081, peer: dledger-1.members.dledger.svc.cluster.local:40911 }
       - { id: 3, client: dledger-2.members.dledger.svc.cluster.local:8081, peer: dledger-2.members.dledger.svc.cluster.local:40911 }
+  namesrv.yaml: |
+    listen: 0.0.0.0:9876
+    tls:
+      cert: /etc/dledger-secrets/member.crt
+      key: /etc/dledger-secrets/member.key
+      ca: /etc/dledger-secrets/ca.crt
+      caKey: /etc/dledger-secrets/ca.key
+    peerTls: { mode: required }
 ---
 # Gives each pod its name. No pod is ready before there is a leader, so the names must resolve earlier.
 apiVersion: v1
@@ -81,6 +101,7 @@ spec:
   ports:
     - { name: client, port: 8081 }
     - { name: remoting, port: 10911 }
+    - { name: namesrv, port: 9876 }
     - { name: peer, port: 40911 }
     - { name: metrics, port: 5557 }
 ---
@@ -95,6 +116,7 @@ spec:
   ports:
     - { name: client, port: 8081 }
     - { name: remoting, port: 10911 }
+    - { name: namesrv, port: 9876 }
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -203,6 +225,21 @@ spec:
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /var/lib/dledger }
+            - { name: config, mountPath: /etc/dledger, readOnly: true }
+            - { name: secrets, mountPath: /etc/dledger-secrets, readOnly: true }
+        # Classic clients find the members here. It has no readiness probe, so the member's decides for the pod.
+        - name: namesrv
+          image: dledger:local
+          command: [dledger, namesrv, -c, /etc/dledger/namesrv.yaml]
+          ports:
+            - { name: namesrv, containerPort: 9876 }
+          resources:
+            requests: { cpu: 100m, memory: 256Mi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
             - { name: config, mountPath: /etc/dledger, readOnly: true }
             - { name: secrets, mountPath: /etc/dledger-secrets, readOnly: true }
       volumes:

@@ -42,7 +42,12 @@ interface Manifest {
     readonly spec: {
       readonly serviceName: string
       readonly replicas: number
-      readonly template: { readonly spec: Record<'initContainers' | 'containers', readonly [Container]> }
+      readonly template: {
+        readonly spec: {
+          readonly initContainers: readonly [Container]
+          readonly containers: readonly [Container, Container]
+        }
+      }
     }
   }
 }
@@ -66,14 +71,15 @@ describe.runIf(why === '')('the files in deploy/', { timeout: TEST_MS_MAX }, () 
     const services = Object.entries(members)
     const machines = await containers(installed, Object.keys(members))
     await start(machines, 'member1', {}, shellWords(secrets?.command ?? [])).done
-    await mountSecrets(machines, machines.path('member1', SECRETS), ['member2', 'member3'])
+    await mountSecrets(machines, machines.path('member1', SECRETS), ['member2', 'member3', 'namesrv'])
     const [page = ''] = blocksUnder(PAGE, 'Compose')
     const command = JSON.parse(matched(DOCKERFILE, /^CMD (.*)/m)) as string[]
-    for (const [name, { volumes, environment }] of services) {
+    for (const [name, { volumes, environment, command: own }] of services) {
       const [source = '', target = ''] = volumes.find((volume) => volume.startsWith('.'))?.split(':') ?? []
       mount(machines, name, target, textOf(posix.join('deploy/compose', source)))
-      await start(machines, name, environment, matched(page, /run --rm member\$n (.*)/)).done
-      start(machines, name, environment, shellWords(command))
+      if (own === undefined)
+        await start(machines, name, environment, matched(page, /run --rm member\$n (.*)/)).done
+      start(machines, name, environment, shellWords(own ?? command))
     }
     for (const [name, { environment, healthcheck }] of services) {
       await vi.waitFor(
@@ -84,6 +90,10 @@ describe.runIf(why === '')('the files in deploy/', { timeout: TEST_MS_MAX }, () 
     const environment = compose.services['member1']?.environment ?? {}
     const status = start(machines, 'member1', environment, matched(page, /exec member1 (.*)/))
     expect(await status.done).toMatch(/healthy/i)
+    const routed = 'dledger-cli status --namesrv namesrv:9876'
+    await vi.waitFor(async () => {
+      expect(await start(machines, 'member1', environment, routed).done).toContain('member3:10911')
+    }, WAIT)
     const anonymous = start(machines, 'member1', {}, `dledger-cli topic list --ca ${SECRETS}/ca.crt`)
     await expect(anonymous.done).rejects.toThrow('requires credentials')
   })
@@ -97,7 +107,7 @@ describe.runIf(why === '')('the files in deploy/', { timeout: TEST_MS_MAX }, () 
     const { metadata, spec } = statefulSet
     const {
       initContainers: [waiter],
-      containers: [member],
+      containers: [member, namesrv],
     } = spec.template.spec
     const pods = Array.from({ length: spec.replicas }, (_, n) => `${metadata.name}-${n}`)
     const machines = await containers(
@@ -129,11 +139,15 @@ describe.runIf(why === '')('the files in deploy/', { timeout: TEST_MS_MAX }, () 
     const running: Job[] = []
     for (const [n, pod] of pods.entries()) {
       configure(pod, configOf(pod))
+      mount(machines, pod, '/etc/dledger/namesrv.yaml', configOf('namesrv'))
+      launch(pod, namesrv)
       const init = matched(found, /wait-for-data -- (.*)/).replaceAll('$n', String(n))
       running.push(await startPod(pod, () => exec(pod, init).done))
     }
     const healthy = matched(found, /-c member -- (.*)/)
     await exec('dledger-0', healthy).done
+    const routed = `dledger-cli status --namesrv dledger-1.${spec.serviceName}.${metadata.namespace}.svc.cluster.local:9876`
+    await vi.waitFor(async () => expect(await exec('dledger-0', routed).done).toContain(':10911'), WAIT)
     for (const { httpGet } of [member.startupProbe, member.livenessProbe, member.readinessProbe]) {
       const port = member.ports.find(({ name }) => name === httpGet.port)?.containerPort
       const probe = `fetch('http://dledger-1:${port}${httpGet.path}').then((r) => process.exit(r.ok ? 0 : 1))`
