@@ -198,7 +198,12 @@ export class CatalogAdmin {
   describeTopic(name: string): TopicDescription {
     const topic = this.#view.topic(name)
     if (topic === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(name))
-    const groups = [...this.#view.groups()].filter((group) => group.topics.includes(topic.id))
+    // Classic and pull consumers are known only by their offsets.
+    const groups = [...this.#view.groups()].filter(
+      ({ id, topics }) =>
+        topics.includes(topic.id) ||
+        topic.queues.some((queue) => this.#view.pullOffset(id, queue) !== undefined),
+    )
     return {
       summary: this.#topicSummary(topic),
       queues: topic.queues.map((number, queueId) => {

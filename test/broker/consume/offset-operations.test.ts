@@ -155,3 +155,10 @@ test('a leader that is deposed and does not know it yet denies no queue and no p
   sim.broker.ledger.requests.readIndex = () => Promise.reject(new BrokerError('NOT_LEADER', 'another leads'))
   expect(await refusals()).toEqual(['NOT_LEADER', 'NOT_LEADER', 'NOT_LEADER'])
 })
+
+test('a topic lists the groups that only keep offsets in it', async () => {
+  await sim.finish(sim.admin.createTopic('other', 0, 1))
+  await update(0)
+  expect(sim.admin.describeTopic('t').groups).toEqual(['puller'])
+  expect(sim.admin.describeTopic('other').groups).toEqual([])
+})
