@@ -220,7 +220,10 @@ test('the audit file is private, has changes and refusals but no secret, and is 
     readFileSync(file, 'utf8'),
     ...group.members.map((member) => member.log()),
   ].join('')
-  expect(everything).not.toMatch(/secret-of-|Signature=|Basic [A-Za-z0-9]{12}/)
+  const leaks = everything
+    .split('\n')
+    .filter((line) => /secret-of-|Signature=|Basic [A-Za-z0-9]{12}/.test(line))
+  expect(leaks).toEqual([])
 })
 
 test('an empty member that is not in the group shows the first user its status and nothing else', async () => {

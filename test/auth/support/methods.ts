@@ -189,6 +189,7 @@ export function methodCases(leaderId: number): readonly MethodCase[] {
       ['Append', ['Pub Ledger:l'], append],
       ['AppendStream', ['Pub Ledger:l'], append],
       ['Read', ['Sub Ledger:l'], { ledger: 'l' }],
+      ['ReadPage', ['Sub Ledger:l'], { ledger: 'l' }],
       ['Status', ['Get Ledger:l'], { ledger: 'l' }],
       ['ListLedgers', ['List Ledger:l'], {}],
       ['Trim', ['Delete Ledger:l'], { ledger: 'l', firstIndex: 2 }],
