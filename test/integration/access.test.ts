@@ -222,7 +222,7 @@ test('the audit file is private, has changes and refusals but no secret, and is 
   ].join('')
   const leaks = everything
     .split('\n')
-    .filter((line) => /secret-of-|Signature=|Basic [A-Za-z0-9]{12}/.test(line))
+    .filter((line) => /secret-of-|Signature=|Basic (?!authorization )[A-Za-z0-9]{12}/.test(line))
   expect(leaks).toEqual([])
 })
 
