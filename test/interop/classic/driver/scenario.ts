@@ -151,9 +151,13 @@ export class Scenario {
     return { name, group, checks: received, send, sendAll, stop }
   }
 
-  consumer(topic: string, options: ConsumerOptions = {}): Promise<Consumer> {
-    const fields = { kind: 'push', topic, ...options }
-    return this.#start('consumer', fields, (group) => subscribe(topic, group))
+  /** Under access control the operator creates the group first, because the consumer's user lacks Create. */
+  async consumer(topic: string, options: ConsumerOptions = {}): Promise<Consumer> {
+    const { users, groups } = this.cluster
+    const group = options.group ?? this.name('g')
+    if (users !== undefined) await groups.member(0).admin.call('CreateGroup', { name: group })
+    const fields = { kind: 'push', topic, ...options, group }
+    return this.#start('consumer', fields, () => subscribe(topic, group))
   }
 
   async close(): Promise<void> {
@@ -161,12 +165,12 @@ export class Scenario {
   }
 
   /** Under access control, a client without credentials gets a user of its own with the least permissions. */
-  async #start(op: string, options: ClientOptions, grants: (group: string) => Grant[]): Promise<Consumer> {
+  async #start(op: string, options: ClientOptions, grants: () => Grant[]): Promise<Consumer> {
     const name = this.name(op.charAt(0))
     const group = options.group ?? this.name('g')
     const user =
       options.accessKey === undefined
-        ? await this.cluster.users?.create(`${name}-user`, [...grants(group), ...(options.grants ?? [])])
+        ? await this.cluster.users?.create(`${name}-user`, [...grants(), ...(options.grants ?? [])])
         : undefined
     const received: Delivery[] = []
     this.agent.on(name, (message) => received.push(message as Delivery))
