@@ -25,6 +25,7 @@ const ledgers: Story = {
     'Append',
     'AppendStream',
     'Read',
+    'ReadPage',
     'Status',
     'Trim',
   ].map((name) => `${LEDGER}/${name}`),
@@ -44,6 +45,8 @@ const ledgers: Story = {
     await calls.ask(`${LEDGER}/Trim`, { ledger, firstIndex: 3 })
     await calls.ask(`${LEDGER}/DeleteLedger`, { name: 'burnt' })
     return async (after) => {
+      const page = await after.ask(`${LEDGER}/ReadPage`, { ledger })
+      expect(page.entries.map(({ index }: Answer) => index)).toEqual([3, 4, 5])
       expect(await entriesOf(after, ledger)).toEqual([
         [3, 'c'],
         [4, 'd'],
