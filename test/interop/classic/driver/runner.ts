@@ -42,7 +42,9 @@ export async function runClient(
   })
   const grpc: { agent?: Agent } = {}
   const grpcAgent = (): Agent => (grpc.agent ??= startGrpcAgent(cluster, join(folder, 'grpc')))
-  await warmUp(new Scenario({ client, agent, cluster, prefix: `${label}-warm-up`, grpcAgent }))
+  // A client runs twice on a cluster, each time with other cases, and user names must not repeat.
+  const prefix = `${label}-before-${supported[0]?.name}`
+  await warmUp(new Scenario({ client, agent, cluster, prefix, grpcAgent }))
   // mqadmin runs one command at a time.
   await inTurn(supported, client.features.includes('admin') ? 1 : CASES_AT_ONCE, async (one) => {
     const scenario = new Scenario({ client, agent, cluster, prefix: `${label}-${one.name}`, grpcAgent })
