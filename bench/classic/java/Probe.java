@@ -43,6 +43,10 @@ public final class Probe {
     });
     orderly.start();
 
+    // The library closes its connection after a timeout, which fails every other request on it. Sends that pile up while
+    // classes are still loading can keep that going, so the load starts after one send has succeeded.
+    while (!send("warm-up", "w", () -> producer.send(message(topic, "w")))) Thread.sleep(250);
+
     ExecutorService senders = Executors.newCachedThreadPool();
     AtomicInteger count = new AtomicInteger();
     Executors.newSingleThreadScheduledExecutor().scheduleAtFixedRate(() -> {
@@ -67,13 +71,15 @@ public final class Probe {
     return new Message(topic, key.getBytes(StandardCharsets.UTF_8));
   }
 
-  private static void send(String client, String key, Callable<SendResult> call) {
+  private static boolean send(String client, String key, Callable<SendResult> call) {
     try {
       SendStatus status = call.call().getSendStatus();
       System.out.println(client + (status == SendStatus.SEND_OK ? " ok " + key : " failed " + key + " " + status));
+      return status == SendStatus.SEND_OK;
     } catch (Exception error) {
       Throwable cause = error.getCause() == null ? error : error.getCause();
       System.out.println(client + " failed " + key + " " + cause.toString().replace('\n', ' '));
+      return false;
     }
   }
 
