@@ -30,6 +30,7 @@ export async function runClient(
   const { cluster, results, tls } = pass
   const supported = cases.filter(({ needs }) => needs.every((feature) => client.features.includes(feature)))
   if (supported.length === 0 || (tls && !client.features.includes('tls'))) return
+  if (cluster.users !== undefined && !client.features.includes('acl')) return
   const label = `${client.name}${tls ? '-tls' : ''}`
   const folder = join(pass.logs, label)
   const agent = new Agent({
