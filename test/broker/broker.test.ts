@@ -292,6 +292,11 @@ test('nothing is kept of receivers that are gone', async () => {
   expect(sim.broker.receivers.rooms).toBe(0)
 })
 
+test('the trace topic can be created, so that it can exist in several broker groups', async () => {
+  await sim.finish(sim.admin.createTopic('RMQ_SYS_TRACE_TOPIC', 0, 1))
+  expect(sim.broker.machine.topic('RMQ_SYS_TRACE_TOPIC')?.queues).toHaveLength(1)
+})
+
 test('nothing is made under a name that no client could use', async () => {
   for (const name of ['TBW102', 'rmq_sys_wheel_timer']) {
     await expect(sim.admin.createTopic(name, 0, 0)).rejects.toMatchObject({ code: 'ILLEGAL_TOPIC' })

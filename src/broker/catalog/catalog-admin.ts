@@ -12,7 +12,7 @@ import {
   QUEUES_PER_TOPIC_MAX,
   TOPIC_NAME_LENGTH_MAX,
 } from '../../base/limits.ts'
-import { isSystemGroup, isSystemTopic } from '../../base/system-names.ts'
+import { isSystemGroup, isSystemTopic, TRACE_TOPIC } from '../../base/system-names.ts'
 import { proposeInSteps } from '../bulk-driver.ts'
 import { queueLag } from '../consume/group-lags.ts'
 import { groupPolicy, type PolicyUpdate, policyUpdateOf } from './policy-update.ts'
@@ -311,7 +311,7 @@ function checkName(
     const allowed = `1 to ${lengthMax} letters, digits, _, -, % or |`
     throw new BrokerError(code, `"${name}" is no name for a ${what}: it takes ${allowed}`)
   }
-  if (code === 'ILLEGAL_TOPIC' ? isSystemTopic(name) : isSystemGroup(name)) {
+  if (code === 'ILLEGAL_TOPIC' ? isSystemTopic(name) && name !== TRACE_TOPIC : isSystemGroup(name)) {
     throw new BrokerError(
       code,
       `no client can use a ${what} of the name "${name}": RocketMQ keeps it for itself`,

@@ -2,6 +2,7 @@
  * The routes that classic clients get from a name server: those of stored topics, and those of the topics that a RocketMQ
  * broker registers without being asked, by which clients and tools find brokers. Pure.
  */
+import { TRACE_TOPIC } from '../../base/system-names.ts'
 import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../../broker/machine/catalog/topics.ts'
 import type { GroupRegistrations, RouteTable } from '../../namesrv/route-table.ts'
 import type { ClassicRegistration, TopicEntry } from '../../rpc/generated/namesrv-types.ts'
@@ -20,7 +21,6 @@ const PERMS = new Map([
 
 const DEFAULT_TOPIC = 'TBW102'
 const DEFAULT_TOPIC_QUEUES = 8
-const TRACE_TOPIC = 'RMQ_SYS_TRACE_TOPIC'
 const REPLY_SUFFIX = '_REPLY_TOPIC'
 const ALIAS_SUFFIX = '-w1'
 

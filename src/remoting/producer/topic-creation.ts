@@ -4,7 +4,7 @@ import { createTopic } from '../../admin/cluster/topic-creation.ts'
 import { findTopic } from '../../admin/cluster/topics.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { NAME_CHARACTERS, TOPIC_NAME_LENGTH_MAX } from '../../base/limits.ts'
-import { isSystemTopic } from '../../base/system-names.ts'
+import { isSystemTopic, TRACE_TOPIC } from '../../base/system-names.ts'
 import { expectReply } from '../../broker/catalog/name-resolver.ts'
 import { encodeCommand, isDeadLetterTopic, TOPIC_TYPE_MIXED } from '../../broker/machine/index.ts'
 import type { TopicView } from '../../broker/machine/view.ts'
@@ -15,7 +15,6 @@ import type { SendHeader } from './send-header.ts'
 const DEFAULT_TOPIC = 'TBW102'
 /** As many as the route of the default topic has. */
 const CREATED_QUEUES_MAX = 8
-const TRACE_TOPIC = 'RMQ_SYS_TRACE_TOPIC'
 
 export class TopicCreation {
   readonly #options: ProducerOptions
