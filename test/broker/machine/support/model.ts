@@ -140,10 +140,16 @@ export class Model extends ModelCatalog implements ConsumeModel {
       case 'updateBrokerGroup':
       case 'forgetBrokerGroup':
       case 'setPlacement':
+      case 'sendToQueue':
+      case 'joinGroup':
+      case 'leaveGroup':
+      case 'setLocks':
+      case 'setProtocol':
+      case 'commitOffset':
+      case 'requeue':
+      case 'deferChecks':
       default:
-        throw new Error(
-          'retention, order, expiry, lite topics, forwards, users and changes of rules are not modelled here',
-        )
+        throw new Error(`${command.type} is not modelled here`)
     }
   }
 
