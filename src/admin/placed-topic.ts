@@ -1,6 +1,8 @@
 /** Creates a topic together with its placement, on the leader. */
 import type { LogIndex } from '../base/brand.ts'
+import { BrokerError } from '../base/errors.ts'
 import type { Broker } from '../broker/broker.ts'
+import { clusterCommandFault } from '../broker/machine/cluster/cluster-rules.ts'
 import type { TopicPlacement } from '../rpc/generated/admin-types.ts'
 
 /**
@@ -13,7 +15,14 @@ export async function createPlacedTopic(
   { epoch, brokerGroups: groups }: TopicPlacement,
   create: () => Promise<LogIndex>,
 ): Promise<LogIndex> {
-  const place = (): Promise<void> => clusterChanges.setPlacement(name, 0, { epoch, groups, next: undefined })
+  const placement = { epoch, groups, next: undefined }
+  // Checked first, so that a refused request creates no topic.
+  const fault =
+    machine.brokerGroups.groups.size === 0
+      ? 'a placement needs a broker group that has joined a cluster'
+      : clusterCommandFault({ type: 'setPlacement', topic: name, expectedEpoch: 0, placement })
+  if (fault !== undefined) throw new BrokerError('BAD_REQUEST', fault)
+  const place = (): Promise<void> => clusterChanges.setPlacement(name, 0, placement)
   // An existing topic gets no placement from a request whose settings it refuses.
   const isNew = machine.topic(name) === undefined
   const [created] = await Promise.allSettled([create(), isNew && place()])
