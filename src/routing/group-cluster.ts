@@ -4,6 +4,7 @@ import { BrokerError } from '../base/errors.ts'
 import type { Signal } from '../base/signal.ts'
 import type { RoleChange } from '../raft/types.ts'
 import type { CallHead } from './call-head.ts'
+import { ChangeSignal } from './change-signal.ts'
 import type { Cluster, LeaderPlace } from './cluster.ts'
 import type { InternalCalls } from './internal-calls.ts'
 
@@ -23,7 +24,7 @@ export class GroupCluster implements Cluster {
   readonly #ownId: NodeId
   readonly #ledger: Leadership
   readonly #calls: LeaderCalls
-  #waiting = new Set<() => void>()
+  readonly #changes = new ChangeSignal()
   /** The last one that was known to lead. */
   #leader: NodeId | 0 = 0
   /** At the last change. */
@@ -51,9 +52,7 @@ export class GroupCluster implements Cluster {
     this.#place = this.leaderPlace()
     // Elections that nobody wins concern nobody who waits, and there may be twenty thousand of them.
     if (before === 'nobody' && this.#place === 'nobody') return
-    const waiting = this.#waiting
-    this.#waiting = new Set()
-    for (const wake of waiting) wake()
+    this.#changes.notify()
   }
 
   leaderPlace(): LeaderPlace {
@@ -64,19 +63,7 @@ export class GroupCluster implements Cluster {
   }
 
   async leaderChange(signal: Signal): Promise<void> {
-    await new Promise<void>((resolve, reject) => {
-      const wake = (): void => {
-        signal.removeEventListener('abort', onAbort)
-        resolve()
-      }
-      const onAbort = (): void => {
-        this.#waiting.delete(wake)
-        reject(signal.reason as Error)
-      }
-      if (signal.aborted) return onAbort()
-      signal.addEventListener('abort', onAbort, { once: true })
-      this.#waiting.add(wake)
-    })
+    await this.#changes.next(signal)
   }
 
   async callLeader(head: CallHead, request: Uint8Array, signal: Signal): Promise<readonly Uint8Array[]> {

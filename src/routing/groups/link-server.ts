@@ -9,7 +9,7 @@ import { Aborter, type Signal } from '../../base/signal.ts'
 import type { CallHead } from '../call-head.ts'
 import { framed } from '../internal-calls.ts'
 import type { GroupLinks } from './api.ts'
-import { ChangeSignal } from './change-signal.ts'
+import { ChangeSignal } from '../change-signal.ts'
 import {
   ADMINISTRATIVE_KIND_FIRST,
   decodeClientCall,

@@ -9,7 +9,7 @@ import type { CallOptions, ClusterChannel, PeerTransport } from '../../dledger/p
 import type { Cluster } from '../cluster.ts'
 import { CLIENT_CALL_MS_MAX, RECEIVE_LINGER_MS, unframed } from '../internal-calls.ts'
 import type { CallerIdentity, GroupCallHead, GroupLinks, GroupReachability } from './api.ts'
-import { ChangeSignal } from './change-signal.ts'
+import { ChangeSignal } from '../change-signal.ts'
 import {
   encodeClientCall,
   encodeMemberCall,

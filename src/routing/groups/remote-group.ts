@@ -17,7 +17,7 @@ import type {
 } from '../../dledger/peers/index.ts'
 import type { LeaderPlace } from '../cluster.ts'
 import type { GroupReachability } from './api.ts'
-import { ChangeSignal } from './change-signal.ts'
+import { ChangeSignal } from '../change-signal.ts'
 import { decodeReport, encodeWatch, type GroupReport, LinkCall, type MemberAddress } from './link-codec.ts'
 
 /** A member answers a watch after this time even if nothing has changed. */

@@ -1,5 +1,5 @@
 /** Lets any number of callers wait for the next change of something. */
-import type { Signal } from '../../base/signal.ts'
+import type { Signal } from '../base/signal.ts'
 
 export class ChangeSignal {
   #waiting = new Set<() => void>()
