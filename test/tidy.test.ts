@@ -53,7 +53,7 @@ const LAYERS: Layers = {
   remoting: [...FOUNDATIONS, 'auth', 'raft', 'dledger', ...BROKER, 'namesrv', 'routing', 'admin'],
   'ledger-service': ['base', 'rpc', 'auth', 'dledger', ...BROKER, 'ledger-service/machine', 'routing'],
   'admin/grpc': ['base', 'rpc', 'auth', ...BROKER, 'admin'],
-  http: ['base'],
+  http: ['base', 'config', 'observe', 'rpc', 'auth', 'client', 'admin'],
 
   member: [
     ...FOUNDATIONS,
