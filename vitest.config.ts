@@ -67,6 +67,12 @@ const CONCURRENT = integration([
 /** A file of these that no list above names runs alone, in the project `serial`. */
 const REAL_PROCESSES = ['test/integration/**/*.test.ts']
 
+/** Tests of the web console in Chromium. */
+const BROWSER = ['test/browser/**/*.test.ts']
+
+/** Tests of deploy/monitoring that run `prometheus` or `promtool`. */
+const PROMETHEUS = ['test/monitoring/prometheus/**/*.test.ts']
+
 const SHORT = { testTimeout: 30_000, hookTimeout: 30_000 }
 const LONG = { testTimeout: 120_000, hookTimeout: 60_000 }
 
@@ -78,7 +84,7 @@ export default defineConfig({
       project('unit', 0, '100%', {
         ...SHORT,
         include: ['test/**/*.test.ts'],
-        exclude: [...ISOLATED, ...SLOW, ...REAL_PROCESSES],
+        exclude: [...ISOLATED, ...SLOW, ...REAL_PROCESSES, ...BROWSER, ...PROMETHEUS],
         // Starting a process and importing the sources takes longer than most files do.
         isolate: false,
       }),
@@ -87,6 +93,8 @@ export default defineConfig({
       project('smoke', 1, 1, { ...LONG, include: SMOKE }),
       project('concurrent', 2, 3, { ...LONG, include: CONCURRENT }),
       project('serial', 3, 1, { ...LONG, include: REAL_PROCESSES, exclude: [...SMOKE, ...CONCURRENT] }),
+      project('browser', 4, 2, { ...LONG, hookTimeout: 120_000, include: BROWSER }),
+      project('prometheus', 5, 1, { ...LONG, hookTimeout: 120_000, include: PROMETHEUS }),
     ],
   },
 })
