@@ -24,6 +24,8 @@ export interface GroupOptions {
   readonly count?: number
   /** More keys of the members' configuration. */
   readonly config?: Readonly<Record<string, unknown>>
+  /** Keys for one member, by id. They replace those of `config`. */
+  readonly memberConfig?: (id: number) => Readonly<Record<string, unknown>>
   /** The user that `Member.admin` calls as. */
   readonly user?: Credentials | undefined
   /** The folder that holds each member's data, by id; a folder of the group's own if not given. */
@@ -117,7 +119,9 @@ export class Group {
     }
     const group = new Group(members, folder)
     for (const member of members) member.admin.user = options.user
-    for (const member of members) group.#writeConfig(member, options.config ?? {})
+    for (const member of members) {
+      group.#writeConfig(member, { ...options.config, ...options.memberConfig?.(member.id) })
+    }
     for (const member of members) member.start()
     try {
       await group.healthy()
