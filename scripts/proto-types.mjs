@@ -25,6 +25,7 @@ const TYPE_MODULES = {
   'dledger/v1/cluster.proto': 'cluster-types.ts',
   'dledger/v1/ledger.proto': 'ledger-types.ts',
   'dledger/v1/members.proto': 'members-types.ts',
+  'dledger/v1/monitor.proto': 'monitor-types.ts',
   'dledger/v1/namesrv.proto': 'namesrv-types.ts',
   'dledger/v1/query.proto': 'query-types.ts',
   'dledger/v1/snapshots.proto': 'snapshot-types.ts',

@@ -19,6 +19,7 @@ import type { ClientsCalls } from '../rpc/generated/clients-types.ts'
 import type { ClusterCalls } from '../rpc/generated/cluster-types.ts'
 import type { LedgerCalls } from '../rpc/generated/ledger-types.ts'
 import type { MembersCalls } from '../rpc/generated/members-types.ts'
+import type { MonitorCalls } from '../rpc/generated/monitor-types.ts'
 import type { QueryCalls } from '../rpc/generated/query-types.ts'
 import type { TransactionsCalls } from '../rpc/generated/transactions-types.ts'
 
@@ -32,6 +33,7 @@ export interface Services {
   readonly 'dledger.v1.Cluster': ClusterCalls
   readonly 'dledger.v1.Ledger': LedgerCalls
   readonly 'dledger.v1.Members': MembersCalls
+  readonly 'dledger.v1.Monitor': MonitorCalls
   readonly 'dledger.v1.Query': QueryCalls
   readonly 'dledger.v1.Transactions': TransactionsCalls
 }
