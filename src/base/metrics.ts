@@ -39,6 +39,11 @@ export class Histogram {
     return this.#sum
   }
 
+  /** How many values there were. */
+  get count(): number {
+    return this.#counts.reduce((total, count) => total + count, 0)
+  }
+
   observe(value: number): void {
     const { bounds } = this
     let at = 0

@@ -51,6 +51,7 @@ import { TimerDriver } from './timer/timer-driver.ts'
 import { TimerMetrics } from './timer/timer-metrics.ts'
 import { type CheckRelay, TransactionChecker } from './transaction/transaction-checker.ts'
 import { TransactionMover } from './transaction/transaction-mover.ts'
+import { LABEL_SETS_DEFAULT, Traffic } from './traffic/traffic.ts'
 import { ClassicBroker } from './classic/classic-broker.ts'
 import { GroupProtocols } from './classic/group-protocols.ts'
 
@@ -78,6 +79,8 @@ export interface BrokerOptions {
   readonly relay: CheckRelay
   /** Reads the super user that the leader stores if the log has never had a user. */
   readonly firstUser?: () => FirstUser | undefined
+  /** How many topics, and how many subscriptions, have their own traffic counters. */
+  readonly labelSetsMax?: number | undefined
   readonly schedule?: (run: () => void) => void
 }
 
@@ -126,6 +129,7 @@ export class Broker {
   readonly lite: LiteOperations
   readonly room: RetainedBudget
   readonly timerMetrics = new TimerMetrics()
+  readonly traffic: Traffic
   readonly reader: MessageReader
   /** For what clients wait for: many of them may be over at once. */
   readonly clientClock: Clock
@@ -148,6 +152,13 @@ export class Broker {
     this.#clock = clock
     this.clientClock = clockInTurns(clock, new Turns(() => clock.mono(), options.schedule ?? setImmediate))
     this.#events = events
+    const traffic = new Traffic({
+      view: machine,
+      termOf: (index) => options.log.termOf(index),
+      labelSetsMax: options.labelSetsMax ?? LABEL_SETS_DEFAULT,
+    })
+    this.traffic = traffic
+    machine.setObserver(traffic)
     this.ledger = new DLedgerServer<Reply>({
       ...options,
       encodeBatch: (commands: readonly EncodedCommand[], position: number) => {
@@ -188,7 +199,7 @@ export class Broker {
       clock,
     })
     const { groupSpace } = this
-    this.receivers = new Receivers({ view: machine, log, reader, clock: this.clientClock, now })
+    this.receivers = new Receivers({ view: machine, log, reader, traffic, clock: this.clientClock, now })
     this.#driver = new DeadlineDriver({
       view: machine,
       log,
@@ -268,6 +279,7 @@ export class Broker {
       reader,
       names,
       arrivals: this.arrivals,
+      traffic,
       protocols,
       clock,
       logger,
@@ -365,6 +377,7 @@ export class Broker {
   }
 
   #roleChanged(change: RoleChange): void {
+    if (change.role === 'leader') this.traffic.elected(change.term)
     this.#events.roleChanged(change)
   }
 
@@ -410,6 +423,7 @@ export class Broker {
     this.users.applied()
     this.brokerGroups.applied()
     const effects = this.machine.takeEffects()
+    if (effects.catalogChanged) this.traffic.catalogChanged()
     if (effects.catalogChanged) this.#events.catalogChanged()
     this.classic.applied(effects.consumersChanged)
     if (!this.ledger.leading) return

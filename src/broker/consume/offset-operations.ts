@@ -21,6 +21,7 @@ import { readBarrier, type ReplicatedLog } from '../replicated-log.ts'
 import { endsReply, fitsReply } from './reply-size.ts'
 import { requireReadable } from '../catalog/topic-rules.ts'
 import { isExpired } from './time-to-live.ts'
+import type { Traffic } from '../traffic/traffic.ts'
 import type { GroupProtocols } from '../classic/group-protocols.ts'
 
 /** Messages that a pull looks at before it lets others run. */
@@ -95,6 +96,7 @@ export interface OffsetOperationsOptions {
   readonly names: NameResolver
   readonly arrivals: Arrivals
   readonly protocols: Pick<GroupProtocols, 'admitGrpc'>
+  readonly traffic: Traffic
   readonly clock: Clock
   readonly logger: Logger
   /** Log time now. */
@@ -144,6 +146,7 @@ export class QueueReads implements OffsetOperations {
       if (hasMessages && request.memory !== undefined) await request.memory.reserve(RECEIVE_BYTES_MAX)
       await this.#scan(found, request, scan)
       const { nextOffset } = this.#queue(found)
+      this.#options.traffic.pulled(request.group, found.topic, scan.messages)
       if (scan.messages.length > 0 || isOver()) return { messages: scan.messages, nextOffset: scan.next }
       request.memory?.release()
       if (scan.next < nextOffset) await clock.sleep(0, request.signal).catch(() => undefined)

@@ -35,6 +35,7 @@ import { receiverOf, type RoundPlan, roundPlanner } from './receive-round.ts'
 import { isExpired } from './time-to-live.ts'
 import { isReadable } from '../catalog/topic-rules.ts'
 import { attemptOf } from '../machine/consume/delivery-number.ts'
+import type { Traffic } from '../traffic/traffic.ts'
 import { Watchers } from './watchers.ts'
 
 /**
@@ -47,6 +48,7 @@ export interface ReceiversOptions {
   readonly view: MachineView
   readonly log: ReplicatedLog
   readonly reader: MessageReader
+  readonly traffic: Traffic
   readonly clock: Clock
   /** Log time now. */
   readonly now: () => Millis
@@ -340,6 +342,7 @@ export class Receivers {
       if (passedOver.length > 0) this.#passOver(passedOver)
       if (waiting.request.signal.aborted) throw new BrokerError('CANCELLED', 'the receiver is gone')
       waiting.claiming = false
+      this.#options.traffic.received(room.groupId, room.topicId, messages)
       if (messages.length === 0) memory?.release()
       if (messages.length > 0 || this.#isOver(waiting)) this.#end(room, waiting, messages)
       else this.#pump(room)

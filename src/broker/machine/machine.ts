@@ -25,6 +25,7 @@ import { StateLoader } from './rows/loader.ts'
 import { dropLite, openLite, syncLite } from './lite/lite.ts'
 import { MachineAudit } from './rows/machine-audit.ts'
 import { Meta } from './rows/meta.ts'
+import type { MachineObserver } from './observer.ts'
 import { moveUp } from './retention/move-up.ts'
 import { claimInOrder } from './fifo/ordered-claim.ts'
 import {
@@ -72,6 +73,7 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
   readonly #meta: Meta
   readonly #part: MachinePart | null
   #savedIndex: number
+  #observer: MachineObserver | undefined
 
   /**
    * Without arguments: a machine to which nothing was applied. `part` is another machine in the same log that
@@ -132,12 +134,18 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
     return this.state.rows.hasDeferredDeletes
   }
 
+  /** Reports the changes of the entries that are applied from now on. */
+  setObserver(observer: MachineObserver): void {
+    this.#observer = observer
+  }
+
   apply(meta: EntryMeta, data: Uint8Array): readonly Reply[] {
     const { state } = this
     assert(meta.index === state.appliedIndex + 1, 'entries are applied in order', {
       index: meta.index,
       applied: state.appliedIndex,
     })
+    state.observer = this.#observer?.observes(meta.index) === true ? this.#observer : undefined
     const replies = data.byteLength === 0 ? [] : this.#applyEntry(meta.position, data)
     state.appliedIndex = meta.index
     if (meta.index % DIGEST_EVERY_ENTRIES === 0) {

@@ -22,6 +22,7 @@ import { Groups } from './catalog/groups.ts'
 import { FIRST_LEVEL, RETENTION_LEVEL, WIDE_DEDUPE_LEVEL } from './levels.ts'
 import { LiteTopics } from './lite/lite-topics.ts'
 import type { LossRow } from './retention/losses.ts'
+import type { MachineObserver } from './observer.ts'
 import { OpenTransactions } from './transaction/open-transactions.ts'
 import { RequestWindow } from './dedupe/request-window.ts'
 import { RowLedger } from './rows/rows.ts'
@@ -77,6 +78,9 @@ export class MachineState {
   neededByPart: () => LogPosition | undefined = () => undefined
   /** How many bytes it needs. */
   keptByPart: () => number = () => 0
+
+  /** Set while an entry is applied whose changes are to be reported. */
+  observer: MachineObserver | undefined
 
   // Derived: not in the tables, and no command depends on it but to find what the tables hold.
   /** Bytes of all messages that were moved up. */

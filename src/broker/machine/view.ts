@@ -217,6 +217,8 @@ export interface MachineView {
   readonly movedBytes: number
   /** How many messages wait for their time, and their bytes in the log. */
   readonly timers: { readonly count: number; readonly bytes: number }
+  /** How many of them each topic has. Deleted topics can be among them. */
+  readonly timersByTopic: ReadonlyMap<TopicId, number>
   topic(name: string): TopicView | undefined
   topicById(id: TopicId): TopicView | undefined
   topics(): Iterable<TopicView>

@@ -3,7 +3,13 @@ import type { LogPosition, QueueOffset } from '../../../base/brand.ts'
 import { uint32At } from '../../../base/bytes.ts'
 import type { Group } from '../catalog/groups.ts'
 import { addTopic, deadLetterTopic } from '../catalog/topic-lifecycle.ts'
-import { isRetryTopic, MESSAGE_TYPE_NORMAL, RETRY_PREFIX, type Topic } from '../catalog/topics.ts'
+import {
+  isDeadLetterTopic,
+  isRetryTopic,
+  MESSAGE_TYPE_NORMAL,
+  RETRY_PREFIX,
+  type Topic,
+} from '../catalog/topics.ts'
 import type { Reply } from '../commands.ts'
 import { endClaim } from '../consume/claim-ownership.ts'
 import { storePullOffset } from '../consume/pull-offset-commands.ts'
@@ -36,7 +42,9 @@ export function requeue(state: MachineState, group: Group, command: Requeue, bod
   const { stored, dueMs } = command
   const position = (bodyPosition + REQUEUE_HEAD_BYTES) as LogPosition
   const [size, tagHash] = [stored.byteLength, uint32At(stored, TAG_HASH_AT)]
+  if (isDeadLetterTopic(topic.name)) state.observer?.deadLettered(group.id, stored)
   if (dueMs > state.now) {
+    state.observer?.timerAdded(topic.id, dueMs - state.now)
     state.timers.add(dueMs, topic.id, { position, size, tagHash })
     return DONE
   }

@@ -64,4 +64,5 @@ function bury(state: MachineState, group: Group, held: Claim, { position, size, 
   topic.takeQueue().append(state.rows, position, size, tagHash, Math.floor(state.now / 1000))
   state.rows.touch(topic)
   state.arrived.add(topic.id)
+  state.observer?.deadLettered(group.id, held.consumer.queue.topicId)
 }

@@ -89,12 +89,14 @@ export function send(
     const slot = dedupe.find(identityA, identityB, bodyLength, bodyCrc, topicId, ledNow)
     const type = typed ? entry.getUint8(at + 1) : MESSAGE_TYPE_NORMAL
     const dueMs = type === MESSAGE_TYPE_DELAY ? getUint64(entry, at + 48) : 0
+    if (slot < 0) state.observer?.stored(topicId, entry.getUint8(at + 1), size)
     if (slot >= 0) {
       messages.push(answered(dedupe, slot, isLite && type === MESSAGE_TYPE_LITE))
     } else if (dueMs > now) {
       const pointer = { position: (position + at) as LogPosition, size, tagHash: entry.getUint32(at + 16) }
       const { id } = state.timers.add(dueMs as Millis, topicId, pointer, chosen?.queueId)
       const timer = { id, dueMs: dueMs as Millis }
+      state.observer?.timerAdded(topicId, dueMs - now)
       dedupe.rememberTimer(identityA, identityB, bodyLength, bodyCrc, topicId, timer, ledNow)
       messages.push({ queueId: 0, offset: NO_OFFSET, repeated: false, timer, transaction: undefined })
     } else if (halves && entry.getUint8(at + 1) === MESSAGE_TYPE_TRANSACTION) {

@@ -26,6 +26,7 @@ export function fire(state: MachineState, command: Fire): Reply {
     topic.chosenQueue(timer.queueId).append(state.rows, position, size, tagHash, Math.floor(now / 1000))
     state.rows.touch(topic)
     state.arrived.add(topic.id)
+    state.observer?.timerFired(topic.id)
     fired++
   }
   return { type: 'fired', count: fired }

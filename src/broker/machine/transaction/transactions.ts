@@ -59,6 +59,7 @@ export function endTransaction(state: MachineState, command: EndTransaction, pos
   transactions.remove(open)
   rows.remove(open)
   ended.remember(transaction, topicId, { resolution, ...place }, ledNow)
+  state.observer?.transactionEnded(topicId, resolution, state.now - open.openedAt)
   return { type: 'ended', resolution, ...place, repeated: false }
 }
 

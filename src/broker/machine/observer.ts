@@ -1,0 +1,17 @@
+/** What the machine reports while it applies an entry, for metrics. Nothing flows back into its state. */
+import type { LogIndex } from '../../base/brand.ts'
+import type { GroupId, TopicId } from './commands.ts'
+import type { Resolution } from './transaction/transaction-commands.ts'
+
+/** Each method reports a change that took effect: never a refused or deduplicated command. None may throw. */
+export interface MachineObserver {
+  /** Whether the changes of this entry are to be reported. Asked once for each entry, in order. */
+  observes(index: LogIndex): boolean
+  /** A message was sent or forwarded to a topic. `bytes` is its size in the log. */
+  stored(topicId: TopicId, messageType: number, bytes: number): void
+  timerAdded(topicId: TopicId, delayMs: number): void
+  timerFired(topicId: TopicId): void
+  transactionEnded(topicId: TopicId, resolution: Resolution, openMs: number): void
+  /** `source` is the topic that the group read the message from, or the stored message, which names its topic. */
+  deadLettered(groupId: GroupId, source: TopicId | Uint8Array): void
+}
