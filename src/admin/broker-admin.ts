@@ -6,9 +6,11 @@
 import { rethrowInvariant } from '../base/assert.ts'
 import type { LogIndex, NodeId } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
+import type { NameSelector } from '../base/name-selector.ts'
 import type { Signal } from '../base/signal.ts'
 import type { CatalogAdmin } from '../broker/catalog/catalog-admin.ts'
 import type { Broker } from '../broker/broker.ts'
+import { withBacklog } from '../broker/catalog/queue-backlog.ts'
 import { ForwardAdmin, type ForwardWish } from '../broker/forward/forward-admin.ts'
 import type {
   CreateGroupRequest,
@@ -76,8 +78,8 @@ export class BrokerAdmin {
     await this.#atLeader({ method: 'deleteTopic', request: { name } })
   }
 
-  listTopics(): Promise<ReturnType<CatalogAdmin['listTopics']>> {
-    return this.#read(() => this.catalog.listTopics())
+  listTopics(names?: NameSelector): Promise<ReturnType<CatalogAdmin['listTopics']>> {
+    return this.#read(() => this.catalog.listTopics(names))
   }
 
   describeTopic(
@@ -126,12 +128,20 @@ export class BrokerAdmin {
     await this.#options.atLeader.call({ method: 'leaveTopic', request: { group, topic } })
   }
 
-  listGroups(): Promise<ReturnType<CatalogAdmin['listGroups']>> {
-    return this.#read(() => this.catalog.listGroups())
+  listGroups(names?: NameSelector): Promise<ReturnType<CatalogAdmin['listGroups']>> {
+    return this.#read(() => this.catalog.listGroups(names))
   }
 
   describeGroup(name: string): Promise<ReturnType<CatalogAdmin['describeGroup']>> {
     return this.#read(() => this.catalog.describeGroup(name))
+  }
+
+  /** As `describeGroup`, with the retries and the lag in time of each queue. */
+  async describeBacklog(name: string): Promise<ReturnType<CatalogAdmin['describeGroup']>> {
+    const { broker } = this.#options
+    const description = await this.describeGroup(name)
+    const source = { view: broker.machine, reader: broker.reader, now: broker.storeTime() }
+    return { ...description, queues: await withBacklog(source, name, description.queues) }
   }
 
   resetOffsets(request: ResetOffsetsRequest): Promise<ResetOffsetsResponse> {

@@ -1,5 +1,6 @@
 /** Consumer groups across broker groups: their settings, lag, offsets and dead letters. */
 import { BrokerError } from '../../base/errors.ts'
+import { selectByName } from '../../base/name-selector.ts'
 import type {
   CreateGroupRequest,
   DeleteGroupRequest,
@@ -85,10 +86,12 @@ export async function listGroups(
   cluster: GroupClients,
   request: ListGroupsRequest,
 ): Promise<ListGroupsResponse> {
-  const answers = await readGroups(cluster, request, (on) => on.admin('ListGroups', {}))
+  const { names } = request
+  const answers = await readGroups(cluster, request, (on) => on.admin('ListGroups', { names }))
   const groups = copiesBy(
     answers.parts,
-    (value) => value.groups,
+    // A broker group of an older version ignores the selector.
+    (value) => selectByName(value.groups, names),
     ({ name }) => name,
   )
   return {
@@ -101,8 +104,13 @@ export async function describeGroup(
   cluster: GroupClients,
   request: DescribeGroupRequest,
 ): Promise<GroupDescription> {
-  const { name } = request
-  const answers = await readGroups(cluster, request, (on) => on.admin('DescribeGroup', { name }), ABSENT)
+  const { name, withBacklog } = request
+  const answers = await readGroups(
+    cluster,
+    request,
+    (on) => on.admin('DescribeGroup', { name, withBacklog }),
+    ABSENT,
+  )
   const { parts } = answers
   const [copies] = copiesBy(
     parts,

@@ -1,5 +1,6 @@
 /** Topics across broker groups, apart from their creation. */
 import { BrokerError } from '../../base/errors.ts'
+import { selectByName } from '../../base/name-selector.ts'
 import type {
   CreateTopicResponse,
   DeleteTopicRequest,
@@ -56,10 +57,12 @@ export async function listTopics(
   cluster: GroupClients,
   request: ListTopicsRequest,
 ): Promise<ListTopicsResponse> {
-  const answers = await readGroups(cluster, request, (on) => on.admin('ListTopics', {}))
+  const { names } = request
+  const answers = await readGroups(cluster, request, (on) => on.admin('ListTopics', { names }))
   const topics = copiesBy(
     answers.parts,
-    (value) => value.topics,
+    // A broker group of an older version ignores the selector.
+    (value) => selectByName(value.topics, names),
     ({ name }) => name,
   )
   return {

@@ -18,7 +18,7 @@ export function adminMethods(
       await admin.deleteTopic(name)
       return {}
     },
-    ListTopics: async () => ({ topics: await admin.listTopics() }),
+    ListTopics: async (_context, { names }) => ({ topics: await admin.listTopics(names) }),
     DescribeTopic: (_context, { name }) => admin.describeTopic(name),
     StartForward: async (_context, request) => {
       await admin.startForward(request)
@@ -38,8 +38,9 @@ export function adminMethods(
       return {}
     },
     DeleteGroup: async (_context, { name }) => ({ warnings: await admin.deleteGroup(name) }),
-    ListGroups: async () => ({ groups: await admin.listGroups() }),
-    DescribeGroup: (_context, { name }) => admin.describeGroup(name),
+    ListGroups: async (_context, { names }) => ({ groups: await admin.listGroups(names) }),
+    DescribeGroup: (_context, { name, withBacklog }) =>
+      withBacklog ? admin.describeBacklog(name) : admin.describeGroup(name),
     ResetOffsets: (_context, request) => admin.resetOffsets(request),
     RedriveDeadLetters: (_context, request) => admin.redriveDeadLetters(request),
   })

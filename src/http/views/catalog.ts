@@ -1,0 +1,19 @@
+/** The views of topics, consumer groups and clients. */
+import { clientsView } from './catalog/clients.ts'
+import { groupView, topicForwardsView, topicGroupsView, topicView } from './catalog/details.ts'
+import { groupsView, topicsView } from './catalog/lists.ts'
+import { resetPreviewView } from './catalog/reset.ts'
+import { sendView } from './catalog/send.ts'
+
+/** For `registry.ts`. */
+export const CATALOG_VIEWS = [
+  topicsView,
+  topicView,
+  topicGroupsView,
+  topicForwardsView,
+  sendView,
+  groupsView,
+  groupView,
+  resetPreviewView,
+  clientsView,
+] as const
