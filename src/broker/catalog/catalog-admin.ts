@@ -12,6 +12,7 @@ import {
   QUEUES_PER_TOPIC_MAX,
   TOPIC_NAME_LENGTH_MAX,
 } from '../../base/limits.ts'
+import { type NameSelector, selectByName } from '../../base/name-selector.ts'
 import { isSystemGroup, isSystemTopic, TRACE_TOPIC } from '../../base/system-names.ts'
 import { proposeInSteps } from '../bulk-driver.ts'
 import { queueLag } from '../consume/group-lags.ts'
@@ -91,6 +92,9 @@ export interface GroupQueueStatus {
   readonly storedOffset?: number
   readonly storedAtMs?: number
   readonly liteTopic?: string
+  /** Set by `withBacklog`. */
+  readonly retrying?: number
+  readonly lagMs?: number
 }
 
 export interface GroupDescription {
@@ -191,8 +195,8 @@ export class CatalogAdmin {
     return this.#change({ type: 'deleteGroup', name }, 'done')
   }
 
-  listTopics(): readonly TopicSummary[] {
-    return [...this.#view.topics()].map((topic) => this.#topicSummary(topic))
+  listTopics(names?: NameSelector): readonly TopicSummary[] {
+    return selectByName(this.#view.topics(), names).map((topic) => this.#topicSummary(topic))
   }
 
   describeTopic(name: string): TopicDescription {
@@ -216,8 +220,10 @@ export class CatalogAdmin {
     }
   }
 
-  listGroups(): readonly GroupSummary[] {
-    return [...this.#view.groups()].map((group) => this.#groupSummary(group, this.#groupQueues(group)))
+  listGroups(names?: NameSelector): readonly GroupSummary[] {
+    return selectByName(this.#view.groups(), names).map((group) =>
+      this.#groupSummary(group, this.#groupQueues(group)),
+    )
   }
 
   describeGroup(name: string): GroupDescription {

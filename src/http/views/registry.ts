@@ -1,6 +1,12 @@
 /** The views that `api/view/<name>` serves. */
 import type { View } from '../api.ts'
+import { CATALOG_VIEWS } from './catalog.ts'
 import { clusterEventsView, clusterHistoryView, clusterStatusView } from './cluster.ts'
 
 /** One entry for each view. */
-export const VIEWS: readonly View[] = [clusterStatusView, clusterHistoryView, clusterEventsView]
+export const VIEWS: readonly View[] = [
+  ...CATALOG_VIEWS,
+  clusterStatusView,
+  clusterHistoryView,
+  clusterEventsView,
+]

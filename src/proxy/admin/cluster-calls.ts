@@ -125,7 +125,7 @@ const OPERATIONS: Operations = {
   },
   async GetConsumerRunningInfo(cluster, { group, clientId }) {
     const name = checkGroup(group?.name)
-    const { queues, coverage } = await describeGroup(cluster, { ...ALL, name })
+    const { queues, coverage } = await describeGroup(cluster, { ...ALL, name, withBacklog: false })
     const { clients } = await listClients(cluster, { ...ALL, group: name, topic: '', liteTopic: '' })
     const failed = (coverage?.missing ?? []).map(({ brokerGroup, error }) => ({
       group: brokerGroup,

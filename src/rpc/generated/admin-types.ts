@@ -264,7 +264,20 @@ export interface DeleteTopicRequest {
 
 export type DeleteTopicResponse = Readonly<Record<string, never>>
 
+/** Selects a part of a list by name. A member of an older version ignores it and returns the whole list. */
+export interface NameSelector {
+  /** Only names that contain this text, ignoring case. */
+  readonly contains: string
+  /**
+   * A hash divides the names into `shard_count` disjoint shards, and only shard `shard` is returned; a count of 0 is one
+   * shard. Unlike a cursor, a shard is the same in every broker group and reveals no name that the caller may not see.
+   */
+  readonly shard: number
+  readonly shardCount: number
+}
+
 export interface ListTopicsRequest {
+  readonly names?: NameSelector
   /** The broker groups to act on; empty for all. */
   readonly brokerGroups: readonly string[]
 }
@@ -430,6 +443,7 @@ export interface DeleteGroupResponse {
 }
 
 export interface ListGroupsRequest {
+  readonly names?: NameSelector
   /** The broker groups to act on; empty for all. */
   readonly brokerGroups: readonly string[]
 }
@@ -464,6 +478,8 @@ export interface ListGroupsResponse {
 
 export interface DescribeGroupRequest {
   readonly name: string
+  /** Also report `retrying` and `lag_ms` of the queues, which can read from disk. */
+  readonly withBacklog: boolean
   /** The broker groups to act on; empty for all. */
   readonly brokerGroups: readonly string[]
 }
@@ -482,6 +498,13 @@ export interface GroupQueueStatus {
   /** The offset that the group keeps itself, if it does, and when it was stored. */
   readonly storedOffset?: number
   readonly storedAtMs?: number
+  /**
+   * The part of `in_flight` that is past its invisible time or past its first attempt. This field and the next need
+   * `with_backlog`, and are absent from a member of an older version and beyond the limits of one call.
+   */
+  readonly retrying?: number
+  /** How long the oldest unacknowledged message has been in the queue; 0 without lag. */
+  readonly lagMs?: number
   /** The queue is that of a lite topic. Of these the ones with the most to do are listed, at most 1,000. */
   readonly liteTopic?: string
   /** Only from a group that has joined a cluster. */

@@ -128,3 +128,8 @@ export function readStoredHeader(bytes: Uint8Array, at = 0): StoredHeader | unde
   if (at + headerBytes + header.rawLength > bytes.byteLength) return undefined
   return header
 }
+
+/** The store time of a message, from its first `STORED_HEADER_BYTES` bytes alone. */
+export function storedAtOf(header: Uint8Array): number {
+  return uint64At(header, 40)
+}
