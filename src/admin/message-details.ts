@@ -1,5 +1,6 @@
 /** Decodes a stored message for display. The log stores every message in the encoding of `apache.rocketmq.v2.Message`. */
 import { BrokerError } from '../base/errors.ts'
+import { isDeadLetterTopic } from '../broker/machine/catalog/topics.ts'
 import { readStoredHeader } from '../broker/machine/queue/stored-message.ts'
 import { ENCODED_BODY_PROPERTY } from '../broker/message/compression.ts'
 import { classicCompressionOf } from '../broker/message/plain-message.ts'
@@ -12,7 +13,7 @@ import { codecOf } from '../rpc/protos.ts'
 const messages = codecOf<Message>('apache.rocketmq.v2.Message')
 
 /** What is shown of a message. */
-interface Shown {
+export interface Shown {
   readonly topic: string
   readonly queueId: number
   readonly offset: number
@@ -48,5 +49,6 @@ export function storedMessage(found: Shown, withBody: boolean): Draft<StoredMess
     bodyBytes: message.body.byteLength,
     body: withBody ? message.body : Buffer.alloc(0),
     bodyEncoding: system?.bodyEncoding ?? 0,
+    ...(isDeadLetterTopic(topic) && { originalTopic: message.topic?.name }),
   }
 }

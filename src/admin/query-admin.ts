@@ -18,7 +18,10 @@ import { Admission } from '../routing/admission.ts'
 import type { Draft } from '../rpc/draft.ts'
 import type {
   BrowseMessagesRequest,
+  CountDelayedMessagesResponse,
   GetMessageRequest,
+  ListDelayedMessagesRequest,
+  ListDelayedMessagesResponse,
   MessagesResponse,
   QueryMessagesRequest,
   StoredMessage,
@@ -28,7 +31,7 @@ import type {
 } from '../rpc/generated/query-types.ts'
 import { parseFilter } from '../broker/filter/parse-filter.ts'
 import { plainMessage } from '../broker/message/plain-message.ts'
-import { storedMessage } from './message-details.ts'
+import { type Shown, storedMessage } from './message-details.ts'
 
 /** A query waits so long for the leader, for this member and for its index; and so long a scan of the log takes. */
 const WAIT_MS_MAX = 10_000
@@ -85,6 +88,24 @@ export class QueryAdmin {
     return this.read((signal) => this.#trace(request, signal))
   }
 
+  countDelayed(): Promise<Draft<CountDelayedMessagesResponse>> {
+    return this.read((signal) => this.#options.waiting.countDelayed(signal))
+  }
+
+  listDelayed(request: ListDelayedMessagesRequest): Promise<Draft<ListDelayedMessagesResponse>> {
+    const { topic, start, messagesMax, withBody } = request
+    return this.read(async (signal) => {
+      if (start !== null && ![start.dueMs, start.timerId].every(Number.isSafeInteger)) {
+        throw new BrokerError('BAD_REQUEST', 'the due time and the timer id of "start" must be below 2^53')
+      }
+      const count = Math.min(countOf(messagesMax), QUERY_MESSAGES_MAX)
+      const { messages, next } = await this.#options.waiting.listDelayed(topic, start, count, signal)
+      const found = messages.map(({ stored }) => ({ topic, queueId: 0, offset: 0, stored }))
+      const shown = (await answer(found, withBody)).messages ?? []
+      return { messages: messages.map(({ position }, index) => ({ message: shown[index], position })), next }
+    })
+  }
+
   /** Runs a query once this member holds all that was acknowledged before it. Throws BUSY when too many run. */
   async read<T>(query: (signal: AbortSignal) => Promise<T>): Promise<T> {
     this.#admission.enter(0)
@@ -128,7 +149,8 @@ export class QueryAdmin {
     )
     const groups: Draft<TraceGroup>[] = []
     for (const { group, state, attempt, visibleAtMs, deadLetterTopic } of stands) {
-      const dead = state === 'done' ? await this.#deadLetter(found, deadLetterTopic, signal) : null
+      const isOver = state === 'done' || state === 'committed'
+      const dead = isOver ? await this.#deadLetter(found, deadLetterTopic, signal) : null
       groups.push({
         group,
         state: dead === null ? state : 'dead',
@@ -218,7 +240,7 @@ function countOf(messagesMax: number): number {
 
 /** Bodies as long as they fit an answer; what has none says how long its body is. */
 async function answer(
-  found: AsyncIterable<FoundMessage> | Iterable<FoundMessage>,
+  found: AsyncIterable<Shown> | Iterable<Shown>,
   withBody: boolean,
 ): Promise<Draft<MessagesResponse>> {
   const shown: Draft<StoredMessage>[] = []

@@ -3,7 +3,11 @@ import { QUERIES_MAX } from '../../src/base/limits.ts'
 import type { ListMessageResponse } from '../../src/rpc/generated/apache-admin-types.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { callsOf } from '../../src/rpc/protos.ts'
-import type { MessagesResponse, TraceMessageResponse } from '../../src/rpc/generated/query-types.ts'
+import type {
+  ListDelayedMessagesResponse,
+  MessagesResponse,
+  TraceMessageResponse,
+} from '../../src/rpc/generated/query-types.ts'
 import { type SimAdmin, simAdmin } from '../support/sim-admin.ts'
 import { delayed, message, requestKey, SimBroker } from '../support/sim-broker.ts'
 import { SimFacade } from '../support/sim-facade.ts'
@@ -108,4 +112,42 @@ test('a trace of a delayed message reads the log from when it was due', async ()
   const trace = await sim.finish(query<TraceMessageResponse>('TraceMessage', { topic: 'later', queueId: 0 }))
   expect(trace.events.map(({ type }) => type)).toEqual(['delivered'])
   expect(trace.logBytesRead).toBeLessThan(LARGE.length)
+})
+
+test('a trace shows whether a group that keeps only offsets has committed the message', async () => {
+  await send(2, 'body')
+  const commit = { group: 'puller', topic: 'orders', queueId: 0, offset: 1 }
+  await sim.finish(sim.broker.queueReads.updateOffset({ requestKey: requestKey(), ...commit }))
+  const groupsOf = async (messageId: string): Promise<unknown> =>
+    (await sim.finish(query<TraceMessageResponse>('TraceMessage', { messageId }))).groups
+  expect(await groupsOf('m0')).toMatchObject([{ group: 'puller', state: 'committed' }])
+  expect(await groupsOf('m1')).toMatchObject([{ group: 'puller', state: 'uncommitted' }])
+})
+
+test('delayed messages are counted by topic, and listed by due time in pages', async () => {
+  const dueMs = sim.broker.now() + 60_000
+  for (const topic of ['later', 'latest']) await sim.finish(sim.admin.createTopic(topic, 3, 1))
+  const sends = [
+    delayed('later', 'c', dueMs + 2),
+    delayed('latest', 'x', dueMs + 1),
+    delayed('later', 'a', dueMs),
+    delayed('later', 'b', dueMs),
+  ]
+  for (const request of sends) await sim.finish(sim.broker.operations.send(request))
+  expect(await sim.finish(query('CountDelayedMessages', {}))).toMatchObject({
+    topics: [
+      { topic: 'later', messages: 3, nextDueMs: dueMs },
+      { topic: 'latest', messages: 1, nextDueMs: dueMs + 1 },
+    ],
+    truncated: false,
+  })
+  const list = (request: object): Promise<ListDelayedMessagesResponse> =>
+    sim.finish(query('ListDelayedMessages', { topic: 'later', messagesMax: 2, ...request }))
+  const first = await list({})
+  const second = await list({ start: first.next })
+  const dueTimes = [first, second].map(({ messages }) => messages.map(({ position }) => position?.dueMs))
+  expect(dueTimes).toEqual([[dueMs, dueMs], [dueMs + 2]])
+  expect(second.next).toBeNull()
+  await expect(list({ topic: 'none' })).rejects.toThrow('none')
+  await expect(list({ start: { dueMs: 2 ** 60 } })).rejects.toThrow('2^53')
 })

@@ -132,7 +132,8 @@ function placesAfter({ messages, next }: MessagesResponse, taken: number): Queue
   return [...offsets].map(([queueId, offset]) => ({ queueId, offset }))
 }
 
-function countOf({ messagesMax }: { readonly messagesMax: number }): number {
+/** The number of messages that a request gets at most. */
+export function countOf({ messagesMax }: { readonly messagesMax: number }): number {
   return messagesMax === 0 ? MESSAGES_DEFAULT : Math.min(messagesMax, QUERY_MESSAGES_MAX)
 }
 

@@ -140,6 +140,14 @@ function queryRules(): AccessRules {
     GetMessage: { requires },
     QueryMessages: { requires },
     BrowseMessages: { requires },
+    CountDelayedMessages: {
+      requires: () => [onSome('Topic', 'List', 'Get')],
+      filter: (counts, caller) => ({
+        ...counts,
+        topics: counts.topics.filter(({ topic }) => seesTopic(caller, topic)),
+      }),
+    },
+    ListDelayedMessages: { requires },
     TraceMessage: {
       requires,
       filter: (trace, caller) => {

@@ -20,6 +20,7 @@ import { failureOf } from '../../rpc/status.ts'
 import type { CallTypes } from '../../rpc/typed-service.ts'
 import * as clients from '../cluster/clients.ts'
 import * as consumers from '../cluster/consumer-groups.ts'
+import * as delayed from '../cluster/delayed-messages.ts'
 import * as forwards from '../cluster/forwards.ts'
 import type { AdminLinks, GroupClients } from '../cluster/group-client.ts'
 import * as messages from '../cluster/messages.ts'
@@ -83,6 +84,8 @@ export function clusterWide(methods: readonly Method[], options: ClusterWideOpti
       QueryMessages: messages.queryMessages,
       BrowseMessages: messages.browseMessages,
       TraceMessage: messages.traceMessage,
+      CountDelayedMessages: delayed.countDelayedMessages,
+      ListDelayedMessages: delayed.listDelayedMessages,
     }),
     ...wrappersOf<TransactionsCalls>('dledger.v1.Transactions', {
       List: transactions.listTransactions,

@@ -11,5 +11,7 @@ export function queryMethods(queries: QueryAdmin): readonly Method[] {
     QueryMessages: (_context, request) => queries.byKey(request),
     BrowseMessages: (_context, request) => queries.browse(request),
     TraceMessage: (_context, request) => queries.trace(request),
+    CountDelayedMessages: () => queries.countDelayed(),
+    ListDelayedMessages: (_context, request) => queries.listDelayed(request),
   })
 }

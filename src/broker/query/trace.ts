@@ -11,13 +11,13 @@ import type { LogPosition, QueueOffset } from '../../base/brand.ts'
 import { BytesError, viewOf } from '../../base/bytes.ts'
 import { TRACE_BYTES_MAX, TRACE_EVENTS_MAX } from '../../base/limits.ts'
 import { UnknownVersionError } from '../../base/state-machine.ts'
-import type { Claim, Command, Delivery, GroupId, QueueNumber } from '../machine/commands.ts'
+import type { Claim, Command, Delivery, GroupId, QueueNumber, TopicId } from '../machine/commands.ts'
 import { attemptOf } from '../machine/consume/delivery-number.ts'
 import { decodeCommand } from '../machine/codec/command-decode.ts'
 import { COMMAND_HEADER_BYTES, COMMAND_KINDS } from '../machine/codec/command-encode.ts'
 import { commandEnd, type EntryTimes, timesOf } from '../machine/codec/entry-codec.ts'
 import { DEAD_LETTER_PREFIX } from '../machine/catalog/topics.ts'
-import type { MachineView, MessageStand } from '../machine/view.ts'
+import type { GroupView, MachineView, MessageStand } from '../machine/view.ts'
 import type { MessagePlace } from './message-place.ts'
 
 /** What the log says happened to a message. */
@@ -51,7 +51,8 @@ export interface TraceEvent {
 export interface GroupStand {
   readonly group: string
   readonly groupId: GroupId
-  readonly state: MessageStand
+  /** A group that keeps only offsets has `committed` an offset past the message, or it is `uncommitted`. */
+  readonly state: MessageStand | 'committed' | 'uncommitted'
   readonly attempt: number
   readonly visibleAtMs: number
   /** The topic that its dead letters go to, if it has one. */
@@ -71,8 +72,8 @@ export function standsOf(view: MachineView, queue: QueueNumber, offset: QueueOff
   const topicId = view.queue(queue)?.topicId
   const stands: GroupStand[] = []
   for (const group of view.groups()) {
-    const state = view.standOf(group.id, queue, offset)
-    if (state === undefined || topicId === undefined || !group.topics.includes(topicId)) continue
+    const state = topicId === undefined ? undefined : stateOf(view, group, topicId, { queue, offset })
+    if (state === undefined) continue
     const claim = state === 'done' ? undefined : view.claimAt(group.id, queue, offset)
     const name = `${DEAD_LETTER_PREFIX}${group.name}`
     stands.push({
@@ -85,6 +86,19 @@ export function standsOf(view: MachineView, queue: QueueNumber, offset: QueueOff
     })
   }
   return stands
+}
+
+/** Classic and pull consumers claim nothing, so their state follows from the offset that they stored. */
+function stateOf(
+  view: MachineView,
+  group: GroupView,
+  topicId: TopicId,
+  { queue, offset }: MessagePlace,
+): GroupStand['state'] | undefined {
+  const claimed = group.topics.includes(topicId) ? view.standOf(group.id, queue, offset) : undefined
+  const stored = view.pullOffset(group.id, queue)
+  if (stored === undefined || (claimed !== undefined && group.classic?.isClassic !== true)) return claimed
+  return offset < stored.offset ? 'committed' : 'uncommitted'
 }
 
 /**

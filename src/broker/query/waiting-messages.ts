@@ -3,9 +3,11 @@
  * to them, so they are read one after the other, up to a limit, those first that come first.
  */
 import type { Millis } from '../../base/brand.ts'
-import { WAITING_BYTES_MAX, WAITING_LOOKED_AT_MAX } from '../../base/limits.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { QUERY_BYTES_MAX, WAITING_BYTES_MAX, WAITING_LOOKED_AT_MAX } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'
-import type { Pointer, TopicId } from '../machine/commands.ts'
+import { topicMissing } from '../catalog/name-resolver.ts'
+import type { Pointer, Timer, TopicId } from '../machine/commands.ts'
 import { encodeTransactionId, readTimer, TIMER_ROWS_END, timerRowKey } from '../machine/index.ts'
 import type { MachineView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
@@ -14,7 +16,7 @@ import { hasId } from './message-words.ts'
 
 /** So many are looked at before others get their turn. */
 const SLICE_MESSAGES = 256
-const FIRST_TIMER = timerRowKey({ dueMs: 0 as Millis, id: 0 })
+const FIRST_TIMER: TimerPosition = { dueMs: 0, timerId: 0 }
 
 /** A message that waits. */
 export interface WaitingMessage {
@@ -35,11 +37,33 @@ export interface WaitingAnswer {
   readonly unseen: number
 }
 
+/** Timers are ordered by due time, then by id. */
+export interface TimerPosition {
+  readonly dueMs: number
+  readonly timerId: number
+}
+
+/** The pending delayed messages of one topic. */
+export interface DelayedCount {
+  readonly topic: string
+  readonly messages: number
+  readonly bytes: number
+  readonly nextDueMs: number
+}
+
+export interface DelayedPage {
+  readonly messages: readonly { readonly stored: Uint8Array; readonly position: TimerPosition }[]
+  /** Where the next page starts; `undefined` at the end. */
+  readonly next: TimerPosition | undefined
+}
+
 export interface WaitingMessagesOptions {
   readonly view: MachineView
   readonly log: Pick<ReplicatedLog, 'scanRows'>
   readonly reader: MessageReader
   readonly clock: Clock
+  /** The timers that one count or list examines. The default is `WAITING_LOOKED_AT_MAX`. */
+  readonly timersScannedMax?: number
 }
 
 interface Candidate extends Pointer, Omit<WaitingMessage, 'stored' | 'topic'> {
@@ -78,8 +102,54 @@ export class WaitingMessages {
     return { found: undefined, unseen: 0 }
   }
 
+  /** Counts the pending delayed messages by topic, without reading them. `truncated`: later ones were not counted. */
+  async countDelayed(signal: AbortSignal): Promise<{ topics: DelayedCount[]; truncated: boolean }> {
+    const { view, timersScannedMax = WAITING_LOOKED_AT_MAX } = this.#options
+    const counts = new Map<TopicId, { messages: number; bytes: number; nextDueMs: number }>()
+    let scanned = 0
+    let truncated = false
+    for await (const { topicId, size, dueMs } of this.#timers(FIRST_TIMER)) {
+      truncated = signal.aborted || scanned++ >= timersScannedMax
+      if (truncated) break
+      const count = counts.get(topicId) ?? { messages: 0, bytes: 0, nextDueMs: dueMs }
+      count.messages++
+      count.bytes += size
+      counts.set(topicId, count)
+    }
+    const topics = [...counts].flatMap(([id, count]) => {
+      const topic = view.topicById(id)?.name
+      return topic === undefined ? [] : [{ topic, ...count }]
+    })
+    return { topics: topics.sort((one, other) => (one.topic < other.topic ? -1 : 1)), truncated }
+  }
+
+  /** The pending delayed messages of a topic from `start` on, within the size of one response. Throws TOPIC_NOT_FOUND. */
+  async listDelayed(
+    topic: string,
+    start: TimerPosition | null,
+    messagesMax: number,
+    signal: AbortSignal,
+  ): Promise<DelayedPage> {
+    const { view, reader, timersScannedMax = WAITING_LOOKED_AT_MAX } = this.#options
+    const topicId = view.topic(topic)?.id
+    if (topicId === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(topic))
+    const messages: DelayedPage['messages'][number][] = []
+    let scanned = 0
+    let bytes = 0
+    for await (const timer of this.#timers(start ?? FIRST_TIMER)) {
+      const position = { dueMs: timer.dueMs, timerId: timer.id }
+      if (signal.aborted || scanned++ >= timersScannedMax) return { messages, next: position }
+      if (timer.topicId !== topicId) continue
+      bytes += timer.size
+      const isFull = messages.length >= messagesMax || (messages.length > 0 && bytes > QUERY_BYTES_MAX)
+      if (isFull) return { messages, next: position }
+      messages.push({ stored: await reader.message(timer), position })
+    }
+    return { messages, next: undefined }
+  }
+
   async *#candidates(): AsyncGenerator<Candidate> {
-    const { view, log } = this.#options
+    const { view } = this.#options
     for (const { transaction } of view.transactions()) {
       const open = view.transaction(transaction)
       if (open === undefined) continue
@@ -87,10 +157,16 @@ export class WaitingMessages {
       const transactionId = encodeTransactionId({ topicId, transaction })
       yield { topicId, position, size, tagHash, dueMs, transactionId, parked }
     }
-    for await (const rows of log.scanRows(FIRST_TIMER, TIMER_ROWS_END)) {
+    for await (const timer of this.#timers(FIRST_TIMER)) yield { ...timer, transactionId: '', parked: false }
+  }
+
+  async *#timers({ dueMs, timerId }: TimerPosition): AsyncGenerator<Timer> {
+    const { view, log } = this.#options
+    const start = timerRowKey({ dueMs: dueMs as Millis, id: timerId })
+    for await (const rows of log.scanRows(start, TIMER_ROWS_END)) {
       for (const [key, value] of rows) {
         const timer = readTimer(key, value)
-        if (timer !== undefined && view.isWaiting(timer)) yield { ...timer, transactionId: '', parked: false }
+        if (timer !== undefined && view.isWaiting(timer)) yield timer
       }
     }
   }

@@ -22,6 +22,10 @@ export type QueryCalls = {
   readonly BrowseMessages: { readonly request: BrowseMessagesRequest; readonly response: MessagesResponse }
   /** What became of a message. */
   readonly TraceMessage: { readonly request: TraceMessageRequest; readonly response: TraceMessageResponse }
+  /** The pending delayed messages of each topic. One call examines the 100,000 that are due first. */
+  readonly CountDelayedMessages: { readonly request: CountDelayedMessagesRequest; readonly response: CountDelayedMessagesResponse }
+  /** The pending delayed messages of one topic, by due time. One call examines at most 100,000 of all topics. */
+  readonly ListDelayedMessages: { readonly request: ListDelayedMessagesRequest; readonly response: ListDelayedMessagesResponse }
 }
 
 export interface StoredMessage {
@@ -43,6 +47,8 @@ export interface StoredMessage {
   /** As it was sent; empty unless it was asked for. encoding is that of apache.rocketmq.v2. */
   readonly body: Uint8Array
   readonly bodyEncoding: number
+  /** Of a dead letter: the topic that it was sent to. Absent from a member of an older version. */
+  readonly originalTopic?: string
   /** Only from a group that has joined a cluster. */
   readonly brokerGroup?: string
 }
@@ -131,7 +137,7 @@ export interface TraceMessageRequest {
 
 export interface TraceGroup {
   readonly group: string
-  /** waiting, inFlight, visible, done or dead. */
+  /** waiting, inFlight, visible, done or dead. For a group that keeps only offsets: uncommitted, committed or dead. */
   readonly state: string
   readonly attempt: number
   /** In log time; 0 unless it is in flight. */
@@ -161,6 +167,61 @@ export interface TraceMessageResponse {
   /** False: the scan of the log ended at its limit, and later events are missing. */
   readonly eventsComplete: boolean
   readonly logBytesRead: number
+  /** Only from a group that has joined a cluster. */
+  readonly coverage?: Coverage
+}
+
+export interface CountDelayedMessagesRequest {
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
+}
+
+export interface DelayedCount {
+  readonly topic: string
+  readonly messages: number
+  /** In the log. */
+  readonly bytes: number
+  readonly nextDueMs: number
+}
+
+export interface CountDelayedMessagesResponse {
+  /** Sorted by topic. */
+  readonly topics: readonly DelayedCount[]
+  /** The scan ended at its limit: the counts are lower bounds, and topics can be missing. */
+  readonly truncated: boolean
+  /** Only from a group that has joined a cluster. */
+  readonly coverage?: Coverage
+}
+
+/** Delayed messages are ordered by due time, then by broker group, then by timer id. */
+export interface DelayedPosition {
+  readonly dueMs: number
+  readonly timerId: number
+  /** Only from a group that has joined a cluster. */
+  readonly brokerGroup?: string
+}
+
+export interface ListDelayedMessagesRequest {
+  readonly topic: string
+  /** The first position to list. Absent: the message that is due first. */
+  readonly start: DelayedPosition | null
+  /** At most 64; 0 is 32. */
+  readonly messagesMax: number
+  readonly withBody: boolean
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
+}
+
+export interface DelayedMessage {
+  /** Without a queue and an offset. */
+  readonly message: StoredMessage | null
+  readonly position: DelayedPosition | null
+}
+
+export interface ListDelayedMessagesResponse {
+  readonly messages: readonly DelayedMessage[]
+  /** The `start` of the next page; absent at the end. A page that ends at the scan limit can be empty. */
+  readonly next: DelayedPosition | null
   /** Only from a group that has joined a cluster. */
   readonly coverage?: Coverage
 }

@@ -7,6 +7,7 @@ import {
   redriveDeadLetters,
   resetOffsets,
 } from '../../../src/admin/cluster/consumer-groups.ts'
+import { countDelayedMessages, listDelayedMessages } from '../../../src/admin/cluster/delayed-messages.ts'
 import { listForwards, startForward } from '../../../src/admin/cluster/forwards.ts'
 import type { AdminLinks, GroupClients } from '../../../src/admin/cluster/group-client.ts'
 import { visibleCoverage } from '../../../src/admin/cluster/merge.ts'
@@ -200,4 +201,37 @@ test('a client is found in any group, and gets a command once', async () => {
   const both = world(connected, connected)
   await clientStack(both.cluster, asked('Client', { clientId: 'c' }))
   expect(both.calls).toHaveLength(1)
+})
+
+test('a page of delayed messages ends where the first broker group stopped', async () => {
+  const at = (dueMs: number, timerId: number): object => ({ message: {}, position: { dueMs, timerId } })
+  const { cluster, calls } = world(
+    { ListDelayedMessages: { messages: [at(11, 7), at(20, 8)], next: { dueMs: 20, timerId: 9 } } },
+    { ListDelayedMessages: { messages: [at(10, 4), at(11, 1), at(20, 2)] } },
+  )
+  const start = { dueMs: 10, timerId: 4, brokerGroup: 'b' }
+  const page = await listDelayedMessages(cluster, asked('ListDelayedMessages', { topic: 't', start }))
+  expect(calls).toMatchObject([
+    { request: { start: { dueMs: 11, timerId: 0 } } },
+    { request: { start: { dueMs: 10, timerId: 4 } } },
+  ])
+  const positions = page.messages.map(({ position }) => `${position?.dueMs} ${position?.brokerGroup}`)
+  expect(positions).toEqual(['10 b', '11 a', '11 b', '20 a'])
+  expect(page.next).toEqual({ dueMs: 20, timerId: 9, brokerGroup: 'a' })
+})
+
+test('the counts of delayed messages are summed over broker groups', async () => {
+  const { cluster } = world(
+    { CountDelayedMessages: { topics: [{ topic: 't', messages: 2, bytes: 20, nextDueMs: 9 }] } },
+    {
+      CountDelayedMessages: {
+        topics: [{ topic: 't', messages: 1, bytes: 5, nextDueMs: 4 }],
+        truncated: true,
+      },
+    },
+  )
+  expect(await countDelayedMessages(cluster, asked('CountDelayedMessages'))).toMatchObject({
+    topics: [{ topic: 't', messages: 3, bytes: 25, nextDueMs: 4 }],
+    truncated: true,
+  })
 })

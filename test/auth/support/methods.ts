@@ -131,6 +131,8 @@ export function methodCases(leaderId: number): readonly MethodCase[] {
       ['QueryMessages', ['Get Topic:t'], { topic: 't', key: 'k' }],
       ['BrowseMessages', ['Sub Topic:t'], { topic: 't' }],
       ['BrowseMessages', ['Get Group:g'], { topic: '%DLQ%g' }, 'TOPIC_NOT_FOUND'],
+      ['CountDelayedMessages', ['List Topic:t'], {}],
+      ['ListDelayedMessages', ['Get Topic:t'], { topic: 't' }],
       ['TraceMessage', ['Get Topic:*', 'Get Group:*'], { messageId: 'M1' }],
       ['TraceMessage', ['Get Topic:t'], { messageId: 'M1', topic: 't' }],
     ),

@@ -55,3 +55,19 @@ test('a half message is found by its id until its transaction ends, with the id 
   expect(found).toMatchObject({ topic: 'paid', transactionId: sent?.transactionId, parked: false })
   expect(found?.dueMs).toBeGreaterThan(sim.broker.now())
 })
+
+test('a count and a list of delayed messages end at the scan limit and say so', async () => {
+  const { machine: view, ledger: log, reader } = sim.broker
+  const limited = new WaitingMessages({ view, log, reader, clock: sim.clock, timersScannedMax: 2 })
+  const { signal } = new AbortController()
+  const dueMs = sim.broker.now() + 60_000
+  for (const topic of ['busy', 'quiet']) await sim.finish(sim.admin.createTopic(topic, 3, 1))
+  for (const n of [0, 1, 2]) await send('busy', `m${n}`, 3, dueMs + n)
+  await send('quiet', 'last', 3, dueMs + 3)
+  const counted = await sim.finish(limited.countDelayed(signal))
+  expect(counted).toMatchObject({ topics: [{ topic: 'busy', messages: 2 }], truncated: true })
+  const first = await sim.finish(limited.listDelayed('quiet', null, 10, signal))
+  expect(first).toMatchObject({ messages: [], next: { dueMs: dueMs + 2 } })
+  const second = await sim.finish(limited.listDelayed('quiet', first.next ?? null, 10, signal))
+  expect(second).toMatchObject({ messages: [{ position: { dueMs: dueMs + 3 } }], next: undefined })
+})

@@ -240,6 +240,24 @@ const recalling: Story = {
   },
 }
 
+const pending: Story = {
+  claim: 'a pending delayed message is counted and listed with its due time',
+  covers: [`${QUERY}/CountDelayedMessages`, `${QUERY}/ListDelayedMessages`],
+  act: async (calls) => {
+    const topic = 'pending'
+    await newTopic(calls, topic, { messageType: DELAY })
+    const dueS = Math.floor(Date.now() / 1000) + 3_600
+    const system = { messageType: DELAY, deliveryTimestamp: { seconds: dueS, nanos: 0 } }
+    const { messageId } = await send(calls, topic, { body: 'in an hour', system })
+    return async (after) => {
+      const { topics } = await after.ask(`${QUERY}/CountDelayedMessages`, {})
+      expect(topics).toContainEqual(expect.objectContaining({ topic, messages: 1, nextDueMs: dueS * 1000 }))
+      const { messages } = await after.ask(`${QUERY}/ListDelayedMessages`, { topic })
+      expect(messages).toMatchObject([{ message: { messageId }, position: { dueMs: dueS * 1000 } }])
+    }
+  },
+}
+
 /** The stories of the calls that clients make, but for those of their streams. */
 export const MESSAGING_STORIES: readonly Story[] = [
   sending,
@@ -249,4 +267,5 @@ export const MESSAGING_STORIES: readonly Story[] = [
   offsets,
   transactions,
   recalling,
+  pending,
 ]
