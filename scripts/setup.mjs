@@ -26,21 +26,27 @@ export const ROOT = dirname(dirname(fileURLToPath(import.meta.url)))
 const INSTALL_MARK = join(ROOT, 'node_modules', '.dledger-setup')
 const TSC = join(ROOT, 'node_modules', 'typescript', 'bin', 'tsc')
 
+/** What each script that runs on the compiler's output does. */
+const BUNDLERS = {
+  'joining the files of each program': join('scripts', 'bundle.mjs'),
+  'bundling the console': join('scripts', 'bundle-console.mjs'),
+}
+
 /** Installs and builds what is not up to date. Ends the process with one sentence when that fails. */
 export function setUp() {
   const fault = nodeFault()
   if (fault !== '') giveUp(fault)
   install()
-  compile('tsconfig.build.json', ['src'], 'dist', join('scripts', 'bundle.mjs'))
+  compile('tsconfig.build.json', ['src'], 'dist', BUNDLERS)
 }
 
-/** Compiles `folders` to `out` with `config` and runs `bundler` on the result, unless `out` is up to date. */
-export function compile(config, folders, out, bundler) {
-  const inputs = [...folders.flatMap(sourcesBelow), config, ...(bundler === undefined ? [] : [bundler])]
+/** Compiles `folders` to `out` with `config` and runs `bundlers` on the result, unless `out` is up to date. */
+export function compile(config, folders, out, bundlers = {}) {
+  const inputs = [...folders.flatMap(sourcesBelow), config, ...Object.values(bundlers)]
   build(out, inputs, (next) => {
     const args = [TSC, '-p', config, '--noEmitOnError', '--outDir', next]
     run(`compiling ${folders.join(' and ')} to ${out}`, args, () => remove(next))
-    if (bundler !== undefined) run('joining the files of each program', [bundler, next], () => remove(next))
+    for (const [what, script] of Object.entries(bundlers)) run(what, [script, next], () => remove(next))
   })
 }
 
@@ -185,7 +191,7 @@ function run(what, args, cleanUp = () => {}) {
 function sourcesBelow(folder) {
   const names = readdirSync(join(ROOT, folder), { recursive: true }).map(String)
   return names
-    .filter((name) => name.endsWith('.ts'))
+    .filter((name) => /\.(?:tsx?|css|html|svg)$|tsconfig\.json$/.test(name))
     .map((name) => join(folder, name))
     .sort()
 }

@@ -4,9 +4,11 @@ import {
   cycles,
   deadFiles,
   importGraph,
+  importsOf,
   layerFaults,
   layerOf,
   type Layers,
+  resolveFrom,
   testedFiles,
 } from './support/import-graph.ts'
 import {
@@ -79,6 +81,9 @@ const LAYERS: Layers = {
     'remoting',
     'member',
   ],
+
+  // It runs in a browser. Of every layer but `base` it imports types only.
+  console: ['base', 'rpc', 'admin', 'http'],
 }
 
 /** What administration may use of `rpc`: the plain types of dledger.v1, and the limits that it reports. */
@@ -92,11 +97,12 @@ const PURE_FILES = ['config/config.ts']
 const IMPURE_FILES = ['base/crc32.ts']
 
 /** The programs: what they do not reach is dead. */
-const ENTRIES = ['cli/dledger.ts', 'cli/dledger-cli.ts', 'client/index.ts']
+const ENTRIES = ['cli/dledger.ts', 'cli/dledger-cli.ts', 'client/index.ts', 'console/main.tsx']
 
 /** Files and folders that no test imports, not even through another file of their layer, and what tests them. */
 const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
   ['cli/', 'test/integration starts the programs as a user does'],
+  ['console/', 'test/browser uses the pages in Chromium'],
   ['member/', 'test/integration starts whole members'],
   ...[
     'admin/grpc/cluster-wide.ts',
@@ -113,7 +119,7 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
 
 const sources = new Map(
   filesBelow(['src'])
-    .filter((path) => path.endsWith('.ts'))
+    .filter((path) => /\.(?:tsx?|css)$/.test(path))
     .map((path) => [path.slice(4), textOf(path)]),
 )
 const graph = importGraph(sources)
@@ -171,6 +177,15 @@ describe('the import graph', () => {
     expect(faults).toEqual([])
   })
 
+  test('the console imports only types from the server, and code from base', () => {
+    const faults = faultsOf((file, text) =>
+      importsOf(file.startsWith('console/') ? text.replace(/^import type [^']*'[^']*'/gm, '') : '')
+        .filter((name) => name.startsWith('.') && !/^(?:console|base)\//.test(resolveFrom(file, name)))
+        .map((name) => `${file} imports code from ${name}`),
+    )
+    expect(faults).toEqual([])
+  })
+
   test('no files import one another in a circle', () => {
     expect(cycles(graph)).toEqual([])
   })
@@ -186,7 +201,7 @@ describe('files', () => {
   })
 
   test('each opens with a comment and exports by name', () => {
-    expect(faultsOf(shapeFaults)).toEqual([])
+    expect(faultsOf((file, text) => (file.endsWith('.css') ? [] : shapeFaults(file, text)))).toEqual([])
   })
 })
 

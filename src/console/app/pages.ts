@@ -1,0 +1,32 @@
+/** The component of each page, by the first segment of its route. The sidebar lists the pages that are here. */
+import type { ComponentType } from 'preact'
+import type { PageProps } from '../kit/index.ts'
+
+// Cluster
+
+// Topics and consumers
+
+// Messages
+
+// Administration
+
+export type PageId =
+  | ''
+  | 'raft'
+  | 'topics'
+  | 'groups'
+  | 'clients'
+  | 'messages'
+  | 'dead-letters'
+  | 'delayed'
+  | 'transactions'
+  | 'ledgers'
+  | 'config'
+  | 'access'
+
+export const PAGES: { readonly [Id in PageId]?: ComponentType<PageProps> } = {
+  // Cluster
+  // Topics and consumers
+  // Messages
+  // Administration
+}
