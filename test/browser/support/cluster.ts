@@ -18,8 +18,8 @@ export const ADMIN: Credentials = { accessKey: 'admin', secretKey: 'secret-of-ad
 export const WAIT = { timeout: 45_000, interval: 100 }
 
 export interface ClusterOptions {
-  /** Members in each broker group. Default: 1. */
-  readonly members?: number
+  /** Members in each broker group, or one number for each group. Default: 1. */
+  readonly members?: number | readonly number[]
   /** Joined broker groups, named `broker-a`, `broker-b` and so on. Default: 1. */
   readonly groups?: number
   /** Enforces authentication, with `ADMIN` as the first user. */
@@ -44,19 +44,22 @@ export class TestCluster {
 
   /** Resolves when every group is healthy. The client ports also serve classic clients. */
   static async start(options: ClusterOptions = {}): Promise<TestCluster> {
-    const { members: count = 1, groups = 1 } = options
+    const { members = 1, groups = 1 } = options
+    const counts = Array.from({ length: groups }, (_, n) =>
+      typeof members === 'number' ? members : (members[n] ?? 1),
+    )
     const folder = mkdtempSync(join(tmpdir(), 'dledger-console-'))
     const user = options.auth ? ADMIN : undefined
     const firstUserFile = join(folder, 'admin.yaml')
     if (user) writeFileSync(firstUserFile, stringify(user), { mode: 0o600 })
-    const metricsPorts = await freePorts(groups, count)
-    const clientPorts = await freePorts(groups, count)
+    const metricsPorts = await freePorts(counts)
+    const clientPorts = await freePorts(counts)
     const address = (ports: number[][], index: number, id: number): string =>
       `127.0.0.1:${ports[index]?.[id - 1]}`
     const joined = await JoinedGroups.start({
       groups,
       group: (index) => ({
-        count,
+        count: counts[index] ?? 1,
         user,
         clientAddress: (id) => address(clientPorts, index, id),
         memberConfig: (id) => ({
@@ -133,8 +136,8 @@ export class TestCluster {
   }
 }
 
-async function freePorts(groups: number, members: number): Promise<number[][]> {
-  const ports: number[][] = Array.from({ length: groups }, () => [])
-  for (const row of ports) while (row.length < members) row.push(await freePort())
+async function freePorts(counts: readonly number[]): Promise<number[][]> {
+  const ports: number[][] = []
+  for (const count of counts) ports.push(await Promise.all(Array.from({ length: count }, freePort)))
   return ports
 }

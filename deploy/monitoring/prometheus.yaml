@@ -1,0 +1,15 @@
+# A Prometheus configuration for one broker group. See docs/operating/monitoring.md.
+global:
+  scrape_interval: 15s
+  evaluation_interval: 15s
+
+rule_files:
+  - alerts.yaml
+
+scrape_configs:
+  # The alert rules rely on this job name.
+  - job_name: dledger
+    # List the `listen.metrics` address of every member of every broker group, and never a load balancer.
+    # Members set the labels `cluster`, `group` and `peer_id` themselves. Do not use these names as target labels.
+    static_configs:
+      - targets: [vm1:5557, vm2:5557, vm3:5557]
