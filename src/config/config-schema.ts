@@ -2,6 +2,7 @@
  * The keys of a member and of a name server, each with its type, default and meaning. Environment variables, the keys
  * that SIGHUP reloads and the tables of docs/reference/configuration.md are all derived from these schemas.
  */
+import { isIP } from 'node:net'
 import { z } from 'zod'
 import { CLIENT_MEMORY_BYTES_MIN, DELAY_MS_MAX } from '../base/limits.ts'
 import { CONFIG_DEFAULTS as DEFAULTS, TRANSPORTS } from './config.ts'
@@ -64,7 +65,27 @@ const listen = section({
   peer: listenAddress
     .optional()
     .meta({ description: 'The bind address for the other members.', defaultText: 'from `members`' }),
-  metrics: listenAddress.optional().describe('The bind address of the HTTP listener for metrics and probes.'),
+  metrics: listenAddress
+    .optional()
+    .describe('The bind address of the HTTP listener for metrics, probes and the console.'),
+})
+
+const HOSTS_EXPECTED =
+  'a list of up to 100 host names or IP addresses, without scheme, port, brackets or wildcards'
+const consoleHost = z
+  .string({ error: HOSTS_EXPECTED })
+  .refine((host) => isIP(host) !== 0 || /^[\w.-]{1,253}$/.test(host), { error: HOSTS_EXPECTED })
+
+const webConsole = section({
+  enabled: flag.default(true).describe('Serve the web console on `listen.metrics`.'),
+  hosts: structured(
+    'name list',
+    z.array(consoleHost, { error: HOSTS_EXPECTED }).max(100, { error: HOSTS_EXPECTED }),
+  )
+    .default([])
+    .describe(
+      "Further host names of the console, such as a reverse proxy's. They apply only with `auth.mode: enforce`.",
+    ),
 })
 
 const log = section({
@@ -159,6 +180,7 @@ export const brokerSchema = section({
   tls: memberTls.optional(),
   peerTls: memberPeerTls.prefault({}),
   auth: auth.prefault({}),
+  console: webConsole.optional(),
   namespaces: section({
     isolate: flag
       .default(DEFAULTS.namespaces.isolate)

@@ -78,6 +78,13 @@ export interface AuthConfig {
   readonly auditFile?: string | undefined
 }
 
+/** The web console on the metrics listener. */
+export interface ConsoleConfig {
+  readonly enabled: boolean
+  /** Host names and IP addresses under which the console is served, beside the member's own. */
+  readonly hosts: readonly string[]
+}
+
 /** The log of one member on its disk. */
 export interface LogConfig {
   /** A segment file is closed when it reaches this size. */
@@ -217,6 +224,8 @@ export interface BrokerConfig {
   readonly tls: TlsConfig | undefined
   readonly peerTls: PeerTlsConfig
   readonly auth: AuthConfig
+  /** `undefined` is the same as an empty section. */
+  readonly console?: ConsoleConfig | undefined
   /** `isolate`: each client namespace has its own topics and consumer groups. */
   readonly namespaces: { readonly isolate: boolean }
   readonly transport: TransportName

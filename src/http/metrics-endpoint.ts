@@ -1,21 +1,30 @@
-/** The HTTP listener: `/metrics` for Prometheus, and `/livez` and `/readyz` for probes. */
-import { once } from 'node:events'
-import { createServer, type Server } from 'node:http'
-import type { AddressInfo, Socket } from 'node:net'
-import { BrokerError, messageOf } from '../base/errors.ts'
+/**
+ * The routes of the HTTP listener: `/metrics` for Prometheus, `/livez` and `/readyz` for probes, and everything else
+ * for the console. The first three depend on no framework and on no console setting.
+ */
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
+import { messageOf } from '../base/errors.ts'
+import type { ServerTls } from '../rpc/transport/port-gate.ts'
+import { type HttpListener, startHttpListener } from './listener/http-listener.ts'
 
-const CLOSE_WAIT_MS = 1000
-/** A further connection replaces the oldest one, so that idle connections cannot lock a scraper out. */
-export const METRICS_CONNECTIONS_MAX = 16
+const MONITORING_PATHS: ReadonlySet<string> = new Set(['/metrics', '/livez', '/readyz'])
+
+/** The body of a 404. */
+export const NOT_FOUND_TEXT = 'metrics are at /metrics, probes at /livez and /readyz\n'
 
 interface Answer {
   readonly statusCode: number
   readonly text: string
 }
 
-export interface MetricsEndpoint {
-  readonly port: number
-  close(): Promise<void>
+type Page = () => string | Promise<string> | undefined
+
+/** What the listener serves beside metrics and probes. */
+export interface EndpointExtras {
+  /** Receives every other request. */
+  readonly console?: RequestListener | undefined
+  /** The current TLS settings; `undefined` while there is no certificate. */
+  readonly tls?: () => ServerTls | undefined
 }
 
 /**
@@ -23,75 +32,57 @@ export interface MetricsEndpoint {
  * and is `undefined` while there are no metrics; `onRefused` is called for each connection that is closed because there
  * are too many; `unready` says why clients cannot be served, or `undefined` when they can.
  */
-export async function startMetricsEndpoint(
+export function startMetricsEndpoint(
   address: { readonly host: string; readonly port: number },
-  page: () => string | undefined,
+  page: Page,
   onRefused: () => void = () => undefined,
   unready: () => string | undefined = () => undefined,
-): Promise<MetricsEndpoint> {
-  const server = createServer({ requestTimeout: CLOSE_WAIT_MS }, (request, response) => {
-    const isRead = request.method === 'GET' || request.method === 'HEAD'
-    const path = isRead ? (request.url ?? '').split('?')[0] : undefined
-    const answer = answerTo(path, page, unready)
-    const version = path === '/metrics' ? ' version=0.0.4;' : ''
-    response.setHeader('content-type', `text/plain;${version} charset=utf-8`)
-    response.statusCode = answer.statusCode
-    response.end(answer.text)
-  })
-  limitConnections(server, onRefused)
-  try {
-    server.listen(address)
-    await once(server, 'listening')
-  } catch (cause) {
-    throw new BrokerError('CONFIG_INVALID', `cannot listen on ${address.host}:${address.port}`, { cause })
-  }
-  // A failed accept, for example for lack of descriptors, must not end the process.
-  server.on('error', onRefused)
-  return { port: (server.address() as AddressInfo).port, close: () => closed(server) }
-}
-
-function limitConnections(server: Server, onRefused: () => void): void {
-  const sockets = new Set<Socket>()
-  server.on('connection', (socket) => {
-    const [oldest] = sockets
-    if (oldest !== undefined && sockets.size >= METRICS_CONNECTIONS_MAX) {
-      sockets.delete(oldest)
-      oldest.destroy()
-      onRefused()
-    }
-    sockets.add(socket)
-    socket.once('close', () => sockets.delete(socket))
+  extras: EndpointExtras = {},
+): Promise<HttpListener> {
+  return startHttpListener({
+    address,
+    tls: extras.tls ?? (() => undefined),
+    onRefused,
+    poolOf: (request) => (MONITORING_PATHS.has(pathOf(request)) ? 'monitoring' : 'console'),
+    handle(request, response) {
+      const path = pathOf(request)
+      if (extras.console !== undefined && !MONITORING_PATHS.has(path))
+        return extras.console(request, response)
+      const isRead = request.method === 'GET' || request.method === 'HEAD'
+      if (isRead && path === '/metrics') {
+        void read(page, unready).then((answer) => send(response, answer, ' version=0.0.4;'))
+      } else send(response, probe(isRead ? path : undefined, unready))
+    },
   })
 }
 
-function answerTo(
-  path: string | undefined,
-  page: () => string | undefined,
-  unready: () => string | undefined,
-): Answer {
-  if (path === '/metrics') return read(page, unready)
+/** The request target without its query. */
+export function pathOf({ url = '' }: IncomingMessage): string {
+  return url.split('?')[0] ?? ''
+}
+
+function send(response: ServerResponse, { statusCode, text }: Answer, version = ''): void {
+  response.setHeader('content-type', `text/plain;${version} charset=utf-8`)
+  response.statusCode = statusCode
+  response.end(text)
+}
+
+function probe(path: string | undefined, unready: () => string | undefined): Answer {
   if (path === '/livez') return { statusCode: 200, text: 'ok\n' }
-  if (path !== '/readyz')
-    return { statusCode: 404, text: 'metrics are at /metrics, probes at /livez and /readyz\n' }
+  if (path !== '/readyz') return { statusCode: 404, text: NOT_FOUND_TEXT }
   const reason = unready()
   return reason === undefined
     ? { statusCode: 200, text: 'ok\n' }
     : { statusCode: 503, text: `not ready: ${reason}\n` }
 }
 
-/** Who only looks must never end the process. */
-function read(page: () => string | undefined, unready: () => string | undefined): Answer {
+/** Never rejects: a scrape must not end the process. */
+async function read(page: Page, unready: () => string | undefined): Promise<Answer> {
   try {
-    const text = page()
+    const text = await page()
     if (text !== undefined) return { statusCode: 200, text }
     return { statusCode: 503, text: `no metrics: ${unready() ?? 'the member is not open'}\n` }
   } catch (error) {
     return { statusCode: 500, text: `the metrics cannot be read just now: ${messageOf(error)}\n` }
   }
-}
-
-async function closed(server: Server): Promise<void> {
-  server.close()
-  server.closeAllConnections()
-  if (server.listening) await once(server, 'close')
 }

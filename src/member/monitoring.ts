@@ -1,16 +1,18 @@
 /**
- * The metrics listener of a member process. It opens before storage does and stays open while the member recovers or
+ * The HTTP listener of a member process. It opens before storage does and stays open while the member recovers or
  * is reopened, so that a liveness probe does not kill a long recovery.
  */
-import type { Clock, Logger } from '../base/ports.ts'
-import type { BrokerConfig } from '../config/config.ts'
-import { type MetricsEndpoint, startMetricsEndpoint } from '../http/metrics-endpoint.ts'
+import type { ConsoleEntry } from '../http/console/entry.ts'
+import type { ConsoleBackend } from '../http/console/options.ts'
+import type { HttpListener } from '../http/listener/http-listener.ts'
+import { startMetricsEndpoint } from '../http/metrics-endpoint.ts'
 import { addressOf } from '../routing/peer-link.ts'
+import { openConsole, type ProcessParts } from './console.ts'
 import { bindEndpoint } from './listen-addresses.ts'
 
 /** What an open member reports. */
-export interface Monitored {
-  metrics(): string
+export interface Monitored extends ConsoleBackend {
+  metrics(): string | Promise<string>
   /** Why it cannot serve clients; `undefined` when it can. */
   unready(): string | undefined
   /** A connection to the listener was closed because there are too many. */
@@ -20,17 +22,21 @@ export interface Monitored {
 export class Monitoring {
   /** The open member, or the reason why there is none. */
   #source: Monitored | string = 'the member is starting: it recovers its log and tables'
-  #endpoint: MetricsEndpoint | undefined
+  #endpoint: HttpListener | undefined
+  #console: ConsoleEntry | undefined
 
   /** Listens on `listen.metrics`, if that is set. Rejects with CONFIG_INVALID when the address cannot be used. */
-  async listen(config: BrokerConfig, clock: Clock, logger: Logger): Promise<void> {
+  async listen(parts: ProcessParts): Promise<void> {
+    const { config, tls, clock, logger } = parts
     if (config.listen.metrics === undefined) return
     const endpoint = await bindEndpoint(config, 'metrics', config.listen.metrics, { clock, logger })
+    this.#console = openConsole(parts, () => this.#source)
     this.#endpoint = await startMetricsEndpoint(
       addressOf(endpoint),
       () => (typeof this.#source === 'string' ? undefined : this.#source.metrics()),
       () => (typeof this.#source === 'string' ? undefined : this.#source.refused()),
       () => (typeof this.#source === 'string' ? this.#source : this.#source.unready()),
+      { console: this.#console?.handle, tls: () => (tls.hasCertificate ? tls.clientPort : undefined) },
     )
   }
 
@@ -46,5 +52,6 @@ export class Monitoring {
 
   async close(): Promise<void> {
     await this.#endpoint?.close()
+    this.#console?.close()
   }
 }

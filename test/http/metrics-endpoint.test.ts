@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { METRICS_CONNECTIONS_MAX, startMetricsEndpoint } from '../../src/http/metrics-endpoint.ts'
+import { CONNECTIONS_MAX } from '../../src/http/listener/connection-pools.ts'
+import { startMetricsEndpoint } from '../../src/http/metrics-endpoint.ts'
 import { plainSocket } from '../rpc/support/rpc-world.ts'
 
 test('idle connections beyond the limit are closed, the oldest first, and a scraper is still served', async () => {
@@ -10,7 +11,7 @@ test('idle connections beyond the limit are closed, the oldest first, and a scra
     () => refused++,
   )
   const idle = []
-  for (let n = 0; n < METRICS_CONNECTIONS_MAX + 4; n++) idle.push(await plainSocket(endpoint.port))
+  for (let n = 0; n < CONNECTIONS_MAX.unclassified + 4; n++) idle.push(await plainSocket(endpoint.port))
   expect(await (await fetch(`http://127.0.0.1:${endpoint.port}/metrics`)).text()).toBe('page')
   expect(refused).toBe(5)
   await Promise.all(idle.slice(0, 5).map(({ closed }) => closed))

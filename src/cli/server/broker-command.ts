@@ -9,6 +9,7 @@ import { brokerConfigText, type LoadedBroker, resolveBrokerConfig } from '../../
 import { configKeys } from '../../config/config-keys.ts'
 import { brokerSchema } from '../../config/config-schema.ts'
 import { configTextReader } from '../../config/config-text.ts'
+import { consoleUrl } from '../../config/console-url.ts'
 import { readCredentialsFile } from '../../config/credentials-file.ts'
 import type { MemberEvents } from '../../member/member.ts'
 import { checkTlsFiles, readTlsFiles } from '../../rpc/tls/tls-material.ts'
@@ -89,6 +90,7 @@ async function runBroker(options: BrokerOptions): Promise<void> {
     const events: Omit<MemberEvents, 'stateTaken'> = {
       roleChanged: ({ role, term, leader }) => tellParent({ type: 'role', role, term, leaderId: leader }),
       setLogLevel: log.setLevel,
+      effectiveConfig: () => reloader.effectiveValues(),
       failed,
     }
     const member = await startMember(config, clock, logger, events, tls, access)
@@ -100,6 +102,7 @@ async function runBroker(options: BrokerOptions): Promise<void> {
       listen: config.listen,
       advertised: { client: own?.client, peer: own?.peer },
       ...(config.remoting === undefined ? {} : { remoting: config.remoting.listen }),
+      console: consoleUrl(config),
       nameServers: config.nameServers,
       data: config.dataFolder,
     }

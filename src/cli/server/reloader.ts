@@ -4,6 +4,7 @@ import { messageOf } from '../../base/errors.ts'
 import type { LogLevel } from '../../config/config.ts'
 import type { Loaded } from '../../config/config-file.ts'
 import { type ConfigKey, valueAt } from '../../config/config-keys.ts'
+import { type EffectiveValue, effectiveValues } from '../../config/effective-config.ts'
 import type { OpenLogger } from '../../observe/logger.ts'
 
 /**
@@ -33,6 +34,12 @@ export class Reloader<Config extends { readonly logLevel: LogLevel }> {
   constructor(options: ReloaderOptions<Config>) {
     this.#options = options
     this.#applied = options.started
+  }
+
+  /** The value in effect of every key. */
+  effectiveValues(): EffectiveValue[] {
+    const { keys, started } = this.#options
+    return effectiveValues(keys, started.values, this.#applied.values)
   }
 
   /** Adds a hook. If a reload happened while its subject was starting, the configuration is reloaded for it. */

@@ -1,0 +1,75 @@
+/**
+ * The methods that `api/rpc` serves. Receiving, membership changes, joining and backups are left out: they belong to
+ * clients and to the CLI.
+ */
+import type { CallName, Services } from '../api.ts'
+
+const METHODS: { readonly [Service in keyof Services]: readonly (keyof Services[Service] & string)[] } = {
+  'apache.rocketmq.v2.Admin': [
+    'AdminSendMessage',
+    'DescribeTopicStatus',
+    'DescribeSubscription',
+    'ListSubscription',
+    'QueryTimeSpan',
+  ],
+  'apache.rocketmq.v2.MessagingService': ['QueryRoute', 'SendMessage', 'RecallMessage'],
+  'dledger.v1.Access': [
+    'CreateUser',
+    'UpdateUser',
+    'DeleteUser',
+    'GetUser',
+    'ListUsers',
+    'SetPolicy',
+    'DeletePolicy',
+    'ListPolicies',
+  ],
+  'dledger.v1.Admin': [
+    'DescribeMember',
+    'DescribeConfig',
+    'CreateTopic',
+    'UpdateTopic',
+    'DeleteTopic',
+    'ListTopics',
+    'DescribeTopic',
+    'StartForward',
+    'StopForward',
+    'ListForwards',
+    'CreateGroup',
+    'UpdateGroup',
+    'DeleteGroup',
+    'ListGroups',
+    'DescribeGroup',
+    'ResetOffsets',
+    'RedriveDeadLetters',
+  ],
+  'dledger.v1.Clients': ['List', 'Stack', 'Verify', 'Reconnect'],
+  'dledger.v1.Cluster': ['List'],
+  'dledger.v1.Ledger': [
+    'Append',
+    'ReadPage',
+    'Status',
+    'CreateLedger',
+    'DeleteLedger',
+    'ListLedgers',
+    'Trim',
+  ],
+  'dledger.v1.Members': ['List', 'Transfer'],
+  'dledger.v1.Query': ['GetMessage', 'QueryMessages', 'BrowseMessages', 'TraceMessage'],
+  'dledger.v1.Transactions': ['List', 'Show', 'End'],
+}
+
+const ALLOWED: ReadonlySet<string> = new Set(
+  Object.entries(METHODS).flatMap(([service, methods]) => methods.map((method) => `${service}/${method}`)),
+)
+
+/** Whether the page may call this method directly. */
+export function isAllowedCall(name: string): name is CallName {
+  return ALLOWED.has(name)
+}
+
+/** The calls whose request contains a message body. */
+export const SENDING_CALLS: ReadonlySet<CallName> = new Set([
+  'apache.rocketmq.v2.Admin/AdminSendMessage',
+  'apache.rocketmq.v2.MessagingService/SendMessage',
+  'dledger.v1.Ledger/Append',
+] as const)
