@@ -48,6 +48,9 @@ export function welcomeText(welcome: Welcome): string {
     ),
     `  name server  ${namesrvEndpoint(shape)}`,
     `  remoting     ${remotingEndpoints(shape).join('  ')}`,
+    ...metricsEndpoints(shape)
+      .slice(0, 1)
+      .map((endpoint) => `  console      http://${endpoint}  (or any other metrics address)`),
     `  metrics      ${metricsText(shape)}`,
     `  topic        ${topic}`,
     `  data, logs   ${folder}`,

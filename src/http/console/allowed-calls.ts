@@ -54,7 +54,15 @@ const METHODS: { readonly [Service in keyof Services]: readonly (keyof Services[
     'Trim',
   ],
   'dledger.v1.Members': ['List', 'Transfer'],
-  'dledger.v1.Query': ['GetMessage', 'QueryMessages', 'BrowseMessages', 'TraceMessage'],
+  'dledger.v1.Monitor': ['GetStatus', 'GetHistory', 'ListEvents'],
+  'dledger.v1.Query': [
+    'CountDelayedMessages',
+    'ListDelayedMessages',
+    'GetMessage',
+    'QueryMessages',
+    'BrowseMessages',
+    'TraceMessage',
+  ],
   'dledger.v1.Transactions': ['List', 'Show', 'End'],
 }
 
@@ -67,9 +75,10 @@ export function isAllowedCall(name: string): name is CallName {
   return ALLOWED.has(name)
 }
 
-/** The calls whose request contains a message body. */
-export const SENDING_CALLS: ReadonlySet<CallName> = new Set([
+/** The calls and views whose request contains a message body. */
+export const SENDING: ReadonlySet<string> = new Set([
+  'send',
   'apache.rocketmq.v2.Admin/AdminSendMessage',
   'apache.rocketmq.v2.MessagingService/SendMessage',
   'dledger.v1.Ledger/Append',
-] as const)
+])

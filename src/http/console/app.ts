@@ -8,7 +8,7 @@ import { joinEndpoint } from '../../config/config.ts'
 import type { View } from '../api.ts'
 import { NOT_FOUND_TEXT } from '../metrics-endpoint.ts'
 import { VIEWS } from '../views/registry.ts'
-import { isAllowedCall, SENDING_CALLS } from './allowed-calls.ts'
+import { isAllowedCall, SENDING } from './allowed-calls.ts'
 import { ApiError, apiErrorOf } from './api-error.ts'
 import { crossSiteRefusal, exposureRefusal, type Visit, visitOf } from './exposure.ts'
 import { parseWith, readJson, toJson } from './json.ts'
@@ -55,13 +55,12 @@ export function createApp(options: ConsoleOptions, views: readonly View[] = VIEW
   app.post('/api/rpc/:service/:method', (c) => {
     const name = `${c.req.param('service')}/${c.req.param('method')}`
     if (!isAllowedCall(name)) throw unknownRoute()
-    const bytesMax = SENDING_CALLS.has(name) ? SEND_BYTES_MAX : BODY_BYTES_MAX
-    return gateway.run(c, bytesMax, (rpc, body) => rpc.callJson(name, body))
+    return gateway.run(c, bodyBytesMax(name), (rpc, body) => rpc.callJson(name, body))
   })
   app.post('/api/view/:name{.+}', (c) => {
     const view = views.find(({ name }) => name === c.req.param('name'))
     if (view === undefined) throw unknownRoute()
-    return gateway.run(c, BODY_BYTES_MAX, (rpc, body) =>
+    return gateway.run(c, bodyBytesMax(view.name), (rpc, body) =>
       view.run(rpc, parseWith(view.request, body), c.var.signal),
     )
   })
@@ -175,6 +174,10 @@ class Gateway {
       )
     }
   }
+}
+
+function bodyBytesMax(name: string): number {
+  return SENDING.has(name) ? SEND_BYTES_MAX : BODY_BYTES_MAX
 }
 
 function unknownRoute(): ApiError {

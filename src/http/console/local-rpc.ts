@@ -144,9 +144,10 @@ async function* itemsOf(
     if (next !== undefined) {
       yield next.bytes
       pending.shift()?.resume(true)
-    } else if (isDone) return await running
+    } else if (isDone) break
     else await new Promise<void>((resolve) => (wake = resolve))
   }
+  await running
 }
 
 function asBuffer(bytes: Uint8Array): Buffer {

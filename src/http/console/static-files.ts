@@ -40,7 +40,9 @@ export class StaticFiles {
     })
     const file = (await this.#files).get(path === '/' ? '/index.html' : path)
     if (file === undefined) return undefined
-    const common = { etag: file.etag, vary: 'accept-encoding', 'cache-control': 'no-cache' }
+    // The names in `assets` contain a hash of their content.
+    const caching = path.startsWith('/assets/') ? 'private, max-age=31536000, immutable' : 'no-cache'
+    const common = { etag: file.etag, vary: 'accept-encoding', 'cache-control': caching }
     if (headers['if-none-match']?.includes(file.etag) === true) {
       return new Response(null, { status: 304, headers: common })
     }

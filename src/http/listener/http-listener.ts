@@ -35,7 +35,10 @@ export async function startHttpListener(options: HttpListenerOptions): Promise<H
   const terminator = new TlsTerminator(options.tls, (socket) => http.emit('connection', socket))
   const http = createHttpServer({ keepAliveTimeout: KEEP_ALIVE_MS }, (request, response) => {
     const socket = accepted.get(keyOf(request.socket))
-    if (socket === undefined || terminator.isOutdated(request.socket)) return void request.socket.destroy()
+    if (socket === undefined || terminator.isOutdated(request.socket)) {
+      request.socket.destroy()
+      return
+    }
     response.once('close', pools.beginRequest(socket, options.poolOf(request)))
     options.handle(request, response)
   })
