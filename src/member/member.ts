@@ -4,6 +4,7 @@
  */
 import { nodeId, type NodeId } from '../base/brand.ts'
 import type { BrokerConfig, LogLevel } from '../config/config.ts'
+import type { EffectiveValue } from '../config/effective-config.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import { CatalogAdmin } from '../broker/catalog/catalog-admin.ts'
 import { Broker } from '../broker/broker.ts'
@@ -21,7 +22,7 @@ import { Proxy } from '../proxy/proxy.ts'
 import type { RoleChange } from '../raft/types.ts'
 import type { Method } from '../rpc/service.ts'
 import { loadTransport } from '../rpc/transport/load-transport.ts'
-import { type RpcServer, startRpcServer } from '../rpc/transport/server.ts'
+import { type RpcServer, type RpcServerOptions, startRpcServer } from '../rpc/transport/server.ts'
 import { ApacheAdmin } from '../proxy/admin/service.ts'
 import { brokerOptions, openRaft } from './broker-options.ts'
 import { type AccessSetup, MemberAccess } from './access.ts'
@@ -77,6 +78,8 @@ export interface MemberEvents {
   stateTaken(): void
   /** An operator asks for more or fewer lines in the log. */
   setLogLevel(level: LogLevel): void
+  /** A super user asks for the configuration in effect. */
+  effectiveConfig(): readonly EffectiveValue[]
   /** The member cannot go on. Unless this is `TablesDamaged`, the process must end with a code other than 0. */
   failed(error: unknown): void
 }
@@ -355,7 +358,7 @@ class Member implements RunningMember {
       logger: this.#logger.child({ part: 'index' }),
     })
     this.#remoting.open(this.#queries)
-    const rpc = await this.#serve(this.#queries)
+    const { rpc, methods } = await this.#serve(this.#queries)
     this.#rpc = rpc
     await this.#remoting.listen(this.#tls.clientPort)
     this.#tls.follow((tls) => {
@@ -370,6 +373,8 @@ class Member implements RunningMember {
     this.#remoting.start()
     await this.#ledgers.sweeper.start()
     this.#monitoring.attach({
+      methods,
+      access: this.#access.control,
       metrics: () => this.#metricsPage(),
       unready: () => this.#unready(),
       refused: () => this.#overload.metricsRefusals.add(),
@@ -413,10 +418,10 @@ class Member implements RunningMember {
   }
 
   /** Opens the client port. */
-  async #serve(queries: MemberQueries): Promise<RpcServer> {
+  async #serve(queries: MemberQueries): Promise<{ rpc: RpcServer; methods: readonly Method[] }> {
     await this.#tls.start()
     const scope = { links: this.#groups.links, access: this.#access.control }
-    return startRpcServer({
+    const options: RpcServerOptions = {
       ...addressOf(this.#config.listen.client),
       transport: await loadTransport(this.#config.transport),
       tls: this.#tls.clientPort,
@@ -434,7 +439,11 @@ class Member implements RunningMember {
           ...this.#proxy.methods,
           ...clusterWide(
             [
-              ...adminMethods(this.#admin.broker, () => describeMember(this.#facts())),
+              ...adminMethods(
+                this.#admin.broker,
+                () => describeMember(this.#facts()),
+                () => this.#events.effectiveConfig(),
+              ),
               ...clientsMethods(this.#admin.clients),
               ...transactionsMethods(this.#admin.transactions),
               ...accessMethods(this.#admin.access),
@@ -457,7 +466,8 @@ class Member implements RunningMember {
       }),
       clock: this.#clock,
       logger: this.#logger.child({ part: 'rpc' }),
-    })
+    }
+    return { rpc: await startRpcServer(options), methods: options.methods }
   }
 
   async close(): Promise<void> {

@@ -50,6 +50,11 @@ export class MemberTls {
     )
   }
 
+  /** False until `start` has loaded or created the certificate. */
+  get hasCertificate(): boolean {
+    return this.#isStarted
+  }
+
   get mode(): TlsMode {
     return this.#mode
   }

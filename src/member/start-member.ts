@@ -24,7 +24,7 @@ export async function startMember(
 ): Promise<RunningMember> {
   const rebuilds = new Rebuilds()
   const monitoring = new Monitoring()
-  await monitoring.listen(config, clock, logger)
+  await monitoring.listen({ config, tls, access, clock, logger })
   const lives = new MemberLives(config, monitoring, async (current, reopen) => {
     const failed = (error: unknown): void => {
       if (!(error instanceof TablesDamaged)) return events.failed(error)

@@ -48,6 +48,7 @@ function adminRules(): AccessRules {
         },
       }),
     },
+    DescribeConfig: { requires: 'superUser' },
     CreateTopic: { requires: ({ name }) => [onTopic(name, 'Create')], change: topic },
     UpdateTopic: { requires: ({ name }) => [onTopic(name, 'Update')], change: topic },
     DeleteTopic: { requires: ({ name }) => [onTopic(name, 'Delete')], change: topic },

@@ -1,6 +1,6 @@
 /** `dledger.v1.Admin`: the gRPC binding of broker administration. */
 import type { Draft } from '../../rpc/draft.ts'
-import type { AdminCalls, MemberStatus } from '../../rpc/generated/admin-types.ts'
+import type { AdminCalls, ConfigEntry, MemberStatus } from '../../rpc/generated/admin-types.ts'
 import type { Method } from '../../rpc/service.ts'
 import { typedService } from '../../rpc/typed-service.ts'
 import type { BrokerAdmin } from '../broker-admin.ts'
@@ -9,9 +9,11 @@ import type { BrokerAdmin } from '../broker-admin.ts'
 export function adminMethods(
   admin: BrokerAdmin,
   describeMember: () => Draft<MemberStatus>,
+  describeConfig: () => readonly ConfigEntry[] = () => [],
 ): readonly Method[] {
   return typedService<AdminCalls>('dledger.v1.Admin', {
     DescribeMember: async () => describeMember(),
+    DescribeConfig: async () => ({ entries: describeConfig() }),
     CreateTopic: (_context, request) => admin.createTopic(request),
     UpdateTopic: (_context, request) => admin.updateTopic(request),
     DeleteTopic: async (_context, { name }) => {

@@ -52,7 +52,7 @@ export interface ClusterWideOptions {
 /** The same methods, of which those with a cluster-wide operation run it. They belong behind the access guard. */
 export function clusterWide(methods: readonly Method[], options: ClusterWideOptions): readonly Method[] {
   const wrappers = new Map([
-    ...wrappersOf<Omit<AdminCalls, 'DescribeMember'>>('dledger.v1.Admin', {
+    ...wrappersOf<Omit<AdminCalls, 'DescribeMember' | 'DescribeConfig'>>('dledger.v1.Admin', {
       CreateTopic: createTopic,
       UpdateTopic: topics.updateTopic,
       DeleteTopic: topics.deleteTopic,

@@ -14,6 +14,8 @@
 export type AdminCalls = {
   /** This member's own state, answered without asking anyone. */
   readonly DescribeMember: { readonly request: DescribeMemberRequest; readonly response: MemberStatus }
+  /** The configuration that this member uses, without secrets. Only super users may call it. */
+  readonly DescribeConfig: { readonly request: DescribeConfigRequest; readonly response: ConfigDescription }
   readonly CreateTopic: { readonly request: CreateTopicRequest; readonly response: CreateTopicResponse }
   readonly UpdateTopic: { readonly request: UpdateTopicRequest; readonly response: CreateTopicResponse }
   readonly DeleteTopic: { readonly request: DeleteTopicRequest; readonly response: DeleteTopicResponse }
@@ -32,6 +34,33 @@ export type AdminCalls = {
   readonly ResetOffsets: { readonly request: ResetOffsetsRequest; readonly response: ResetOffsetsResponse }
   /** Gives the oldest dead letters of a group back to it. */
   readonly RedriveDeadLetters: { readonly request: RedriveDeadLettersRequest; readonly response: RedriveDeadLettersResponse }
+}
+
+export type DescribeConfigRequest = Readonly<Record<string, never>>
+
+export interface ConfigDescription {
+  /** Every key, in the order of the configuration reference. */
+  readonly entries: readonly ConfigEntry[]
+}
+
+export interface ConfigEntry {
+  /** For example `retention.hours`. */
+  readonly key: string
+  /** A string as it is and any other value as JSON, in the unit of `type`. Empty if the key is unset or redacted. */
+  readonly value: string
+  readonly isDefault: boolean
+  /** The key is set and names a file of secrets. */
+  readonly isRedacted: boolean
+  /** The default, or a description of it in Markdown if it is not a constant. Empty if there is none. */
+  readonly defaultValue: string
+  /** For example `size` or `duration (ms)`. */
+  readonly type: string
+  /** In English, with Markdown code spans. */
+  readonly description: string
+  /** SIGHUP applies a change. */
+  readonly isReloadable: boolean
+  /** The last reload read another value, which takes effect only after a restart. */
+  readonly needsRestart: boolean
 }
 
 export type DescribeMemberRequest = Readonly<Record<string, never>>

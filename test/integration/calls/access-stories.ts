@@ -34,4 +34,16 @@ const users: Story = {
   },
 }
 
-export const ACCESS_STORIES: readonly Story[] = [users]
+const configuration: Story = {
+  claim: 'a member lists its configuration and marks the defaults',
+  covers: [`${ADMIN}/DescribeConfig`],
+  act: async () => async (after) => {
+    const { entries } = await after.ask(`${ADMIN}/DescribeConfig`, {})
+    expect(entries).toContainEqual(expect.objectContaining({ key: 'data', isDefault: false }))
+    expect(entries).toContainEqual(
+      expect.objectContaining({ key: 'console.enabled', value: 'true', isDefault: true }),
+    )
+  },
+}
+
+export const ACCESS_STORIES: readonly Story[] = [users, configuration]
