@@ -36,6 +36,8 @@ export interface Paged<Row> {
 
 /** What a result lacks. */
 export interface Gaps {
+  /** All broker groups that were asked; empty outside a joined cluster. */
+  readonly brokerGroups: readonly string[]
   /** The broker groups that did not answer. */
   readonly missing: Coverage['missing']
   /** The first few warnings, and the number of all. */
@@ -63,6 +65,9 @@ export function gapsOf(coverages: readonly (Coverage | undefined)[], more: reado
   const missing = new Map(coverages.flatMap((one) => one?.missing ?? []).map((one) => [one.brokerGroup, one]))
   const warnings = [...new Set([...more, ...coverages.flatMap((one) => one?.warnings ?? [])])]
   return {
+    brokerGroups: [
+      ...new Set([...coverages.flatMap((one) => one?.brokerGroups ?? []), ...missing.keys()]),
+    ].sort(),
     missing: [...missing.values()],
     warnings: warnings.slice(0, WARNINGS_MAX),
     warningCount: warnings.length,

@@ -1,0 +1,205 @@
+/** The connected clients: all of them, or those of one topic or consumer group. */
+import { Plug } from 'lucide-preact'
+import type { JSX } from 'preact'
+import type { clientsView } from '../../../http/views/catalog/clients.ts'
+import type { ConnectedClient } from '../../../rpc/generated/clients-types.ts'
+import {
+  Badge,
+  Card,
+  type Column,
+  Empty,
+  formatDuration,
+  formatNumber,
+  formatRelative,
+  Loaded,
+  Notice,
+  Page,
+  param,
+  SearchBox,
+  Table,
+  tableState,
+  Text,
+  Toolbar,
+} from '../../kit/index.ts'
+import { Filter, GapNotices, NameLink } from '../catalog/parts.tsx'
+import { shared } from '../catalog/strings.ts'
+import { useView } from '../catalog/use-view.ts'
+import { t } from './strings.ts'
+
+const TOPICS_SHOWN_MAX = 3
+
+/** `#/clients`. */
+export function ClientsPage(): JSX.Element {
+  return (
+    <Page title={t.title} description={t.description}>
+      <ClientList />
+    </Page>
+  )
+}
+
+/** A searchable table of clients. A given `role` replaces the role filter. */
+export function ClientList(scope: {
+  readonly topic?: string
+  readonly group?: string
+  readonly role?: 'producer' | 'consumer'
+}): JSX.Element {
+  const state = tableState({ defaultSort: 'id' })
+  const query = useView<typeof clientsView>('clients', {
+    ...state,
+    role: param('role'),
+    protocol: param('protocol'),
+    ...scope,
+  })
+  const roles = [
+    { value: '', label: t.allRoles },
+    { value: 'producer', label: t.producers },
+    { value: 'consumer', label: t.consumers },
+  ]
+  const protocols = [
+    { value: '', label: t.allProtocols },
+    { value: 'grpc', label: 'gRPC' },
+    { value: 'remoting', label: 'Remoting' },
+  ]
+  return (
+    <>
+      <Toolbar>
+        <SearchBox label={t.search} />
+        {scope.role === undefined && <Filter name="role" label={t.role} options={roles} />}
+        <Filter name="protocol" label={t.protocol} options={protocols} />
+      </Toolbar>
+      <Loaded query={query}>
+        {({ rows, total, gaps, unreachable }) => (
+          <>
+            {unreachable.length > 0 && (
+              <Notice tone="warn" title={shared.partial}>
+                {t.unreachable(unreachable.join(', '))}
+              </Notice>
+            )}
+            <GapNotices gaps={gaps} />
+            <Card>
+              <Table
+                label={t.title}
+                defaultSort="id"
+                columns={columns().filter(({ key }) => key !== 'group' || scope.role === undefined)}
+                rows={rows}
+                total={total}
+                rowKey={(one) =>
+                  JSON.stringify([
+                    one.clientId,
+                    one.kind,
+                    one.group,
+                    one.brokerGroup,
+                    one.memberId,
+                    one.address,
+                  ])
+                }
+                empty={
+                  <Empty icon={Plug} title={t.empty}>
+                    {t.emptyHint}
+                  </Empty>
+                }
+              />
+            </Card>
+          </>
+        )}
+      </Loaded>
+    </>
+  )
+}
+
+function columns(): Column<ConnectedClient>[] {
+  return [
+    {
+      key: 'id',
+      title: t.client,
+      sort: true,
+      render: (one) => (
+        <div class="catalog-client">
+          <Text value={one.clientId} mono />
+        </div>
+      ),
+    },
+    {
+      key: 'kind',
+      title: t.kind,
+      sort: true,
+      render: (one) => <Badge tone={one.kind === 'producer' ? 'info' : 'good'}>{one.kind}</Badge>,
+    },
+    {
+      key: 'protocol',
+      title: t.protocol,
+      render: (one) => (one.protocol === 'remoting' ? 'Remoting' : 'gRPC'),
+    },
+    {
+      key: 'group',
+      title: shared.group,
+      sort: true,
+      render: (one) => one.group !== '' && <NameLink page="groups" name={one.group} />,
+    },
+    { key: 'topics', title: t.topics, render: (one) => <Topics client={one} /> },
+    {
+      key: 'library',
+      title: t.library,
+      sort: true,
+      render: (one) => <Text value={`${one.language} ${one.version}`} />,
+    },
+    {
+      key: 'address',
+      title: t.address,
+      sort: true,
+      render: (one) => (
+        <>
+          <span class="nowrap">
+            <Text value={one.address} mono />
+          </span>
+          <div class="muted">
+            <Text value={one.hostname} />
+          </div>
+        </>
+      ),
+    },
+    {
+      key: 'member',
+      title: t.member,
+      sort: true,
+      render: (one) => (
+        <span class="nowrap">
+          {one.brokerGroup === undefined ? one.memberId : `${one.brokerGroup} / ${one.memberId}`}
+        </span>
+      ),
+    },
+    {
+      key: 'seen',
+      title: t.seen,
+      sort: true,
+      align: 'right',
+      render: (one) => (
+        <span class="nowrap" title={t.connected(formatDuration(one.connectedMs))}>
+          {formatRelative(-one.silentMs, 0)}
+        </span>
+      ),
+    },
+  ]
+}
+
+function Topics({ client }: { readonly client: ConnectedClient }): JSX.Element {
+  const all = [...client.topics.map((topic) => ({ topic, expression: '' })), ...client.subscriptions]
+  return (
+    <>
+      {all.slice(0, TOPICS_SHOWN_MAX).map(({ topic, expression }) => (
+        <div key={topic}>
+          <NameLink page="topics" name={topic} />
+          {expression !== '' && expression !== '*' && (
+            <div class="muted">
+              <Text value={expression} mono />
+            </div>
+          )}
+        </div>
+      ))}
+      {all.length > TOPICS_SHOWN_MAX && <div class="muted">{t.more(all.length - TOPICS_SHOWN_MAX)}</div>}
+      {client.liteTopicCount > 0 && (
+        <div class="muted">{t.liteTopics(formatNumber(client.liteTopicCount))}</div>
+      )}
+    </>
+  )
+}

@@ -1,0 +1,138 @@
+/** The list of topics. */
+import { Layers, Plus } from 'lucide-preact'
+import type { JSX } from 'preact'
+import { useState } from 'preact/hooks'
+import type { topicsView } from '../../../http/views/catalog/lists.ts'
+import type { TopicSummary } from '../../../rpc/generated/admin-types.ts'
+import {
+  Badge,
+  Button,
+  Card,
+  Checkbox,
+  type Column,
+  common,
+  Empty,
+  formatDuration,
+  formatNumber,
+  Loaded,
+  Page,
+  type PageProps,
+  param,
+  SearchBox,
+  setParams,
+  Table,
+  tableState,
+  Time,
+  Toolbar,
+} from '../../kit/index.ts'
+import { barColumn, countColumn, Filter, GapNotices, NameLink } from '../catalog/parts.tsx'
+import { shared } from '../catalog/strings.ts'
+import { useView } from '../catalog/use-view.ts'
+import { t } from './strings.ts'
+import { CreateTopicDialog } from './topic-dialogs.tsx'
+import { TopicBadges, TYPE_NUMBERS, TYPES } from './topic-kinds.tsx'
+import { TopicPage } from './topic-page.tsx'
+
+/** `#/topics` and `#/topics/NAME`. */
+export function TopicsPage({ path: [name] }: PageProps): JSX.Element {
+  return name === undefined ? <TopicList /> : <TopicPage key={name} name={name} />
+}
+
+function TopicList(): JSX.Element {
+  const [isCreating, setCreating] = useState(false)
+  const type = TYPES.find((one) => one === param('type'))
+  const internal = param('internal') === '1'
+  const query = useView<typeof topicsView>('topics', {
+    ...tableState({ defaultSort: 'name' }),
+    type: type && TYPE_NUMBERS[type],
+    internal,
+  })
+  const types = [{ value: '', label: t.allTypes }, ...TYPES.map((value) => ({ value, label: value }))]
+  const hidden = query.data?.hidden ? ` (${formatNumber(query.data.hidden)})` : ''
+  return (
+    <Page
+      title={t.title}
+      badges={query.data && <Badge>{formatNumber(query.data.total)}</Badge>}
+      actions={
+        <Button variant="primary" icon={Plus} onClick={() => setCreating(true)}>
+          {t.create}
+        </Button>
+      }
+    >
+      <Toolbar>
+        <SearchBox label={t.search} />
+        <Filter name="type" label={t.type} options={types} />
+        <Checkbox
+          label={`${t.internal}${hidden}`}
+          value={internal}
+          onChange={(isOn) => setParams({ internal: isOn ? 1 : undefined, page: undefined })}
+        />
+      </Toolbar>
+      <Loaded query={query}>
+        {({ rows, total, gaps }) => (
+          <>
+            <GapNotices gaps={gaps} />
+            <Card>
+              <Table
+                label={t.title}
+                defaultSort="name"
+                columns={columns(rows)}
+                rows={rows}
+                total={total}
+                rowKey={(topic) => topic.name}
+                empty={
+                  type === undefined ? (
+                    <Empty icon={Layers} title={t.empty}>
+                      {t.emptyHint}
+                    </Empty>
+                  ) : (
+                    common.noMatches
+                  )
+                }
+              />
+            </Card>
+          </>
+        )}
+      </Loaded>
+      {isCreating && (
+        <CreateTopicDialog
+          brokerGroups={query.data?.gaps.brokerGroups ?? []}
+          onClose={() => setCreating(false)}
+        />
+      )}
+    </Page>
+  )
+}
+
+function columns(rows: readonly TopicSummary[]): Column<TopicSummary>[] {
+  const holders: Column<TopicSummary> = {
+    key: 'heldBy',
+    title: shared.brokerGroups,
+    render: (topic) => topic.heldBy?.brokerGroups.join(', '),
+  }
+  return [
+    {
+      key: 'name',
+      title: common.name,
+      sort: true,
+      render: ({ name }) => <NameLink page="topics" name={name} />,
+    },
+    { key: 'type', title: t.type, sort: true, render: (topic) => <TopicBadges topic={topic} /> },
+    ...(rows.some((topic) => topic.heldBy) ? [holders] : []),
+    countColumn('queues', shared.queues, (topic) => topic.queueCount, true),
+    barColumn('messages', t.messages, rows, (topic) => topic.messageCount, true),
+    {
+      key: 'retention',
+      title: t.retention,
+      render: ({ retentionMs }) =>
+        retentionMs === 0 ? <span class="muted nowrap">{t.logRetention}</span> : formatDuration(retentionMs),
+    },
+    {
+      key: 'created',
+      title: shared.created,
+      sort: true,
+      align: 'right',
+      render: (topic) => <Time ms={topic.createdMs} />,
+    },
+  ]
+}
