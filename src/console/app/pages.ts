@@ -5,6 +5,9 @@ import type { PageProps } from '../kit/index.ts'
 // Cluster
 
 // Topics and consumers
+import { ClientsPage } from '../pages/clients/clients-page.tsx'
+import { GroupsPage } from '../pages/groups/groups-page.tsx'
+import { TopicsPage } from '../pages/topics/topics-page.tsx'
 
 // Messages
 
@@ -27,6 +30,9 @@ export type PageId =
 export const PAGES: { readonly [Id in PageId]?: ComponentType<PageProps> } = {
   // Cluster
   // Topics and consumers
+  topics: TopicsPage,
+  groups: GroupsPage,
+  clients: ClientsPage,
   // Messages
   // Administration
 }
