@@ -1,0 +1,42 @@
+/** The consumer groups with the most unacknowledged messages. */
+import type { JSX } from 'preact'
+import type { groupsView } from '../../../http/views/catalog/lists.ts'
+import { Button, Card, Empty, formatNumber, href, Loaded, Text, useQuery, view } from '../../kit/index.ts'
+import { Missing } from './missing.tsx'
+import { t } from './strings.ts'
+
+const REQUEST = { sort: 'lag', isDescending: true, filter: 'lagging', limit: 6 } as const
+
+export function LaggingGroups(): JSX.Element {
+  const query = useQuery((signal) => view<typeof groupsView>('groups', REQUEST, signal), [])
+  return (
+    <Card
+      title={t.mostLag}
+      actions={
+        <Button size="small" variant="ghost" href={href(['groups'], { sort: '-lag' })}>
+          {t.viewAll}
+        </Button>
+      }
+    >
+      <Loaded query={query}>
+        {({ rows, gaps }) => (
+          <>
+            {rows.length === 0 && <Empty title={t.noLag} />}
+            <ul class="overview-list">
+              {rows.map(({ name, lag }) => (
+                <li key={name} class="overview-lag">
+                  <a href={href(['groups', name])}>
+                    <Text value={name} />
+                  </a>
+                  <meter value={lag} max={rows[0]?.lag} aria-hidden="true" />
+                  <b>{formatNumber(lag)}</b>
+                </li>
+              ))}
+            </ul>
+            <Missing names={gaps.missing.map(({ brokerGroup }) => brokerGroup)} />
+          </>
+        )}
+      </Loaded>
+    </Card>
+  )
+}

@@ -1,0 +1,85 @@
+/** The verdict of `dledger-cli status`, with its reasons and advice. Members write those in English. */
+import { CircleAlert, CircleCheck, TriangleAlert } from 'lucide-preact'
+import type { JSX } from 'preact'
+import type { BrokerGroupStatus, ClusterStatus } from '../../../rpc/generated/monitor-types.ts'
+import { Button, href, visible } from '../../kit/index.ts'
+import { summaryText, verdictName, verdictTone, worstFirst } from '../raft/status.tsx'
+import { t } from './strings.ts'
+
+const ICONS = { good: CircleCheck, warn: TriangleAlert, bad: CircleAlert }
+const SENTENCES_SHOWN = 5
+
+export function Verdict({ status }: { readonly status: ClusterStatus }): JSX.Element {
+  const tone = verdictTone(status.verdict)
+  const Icon = ICONS[tone]
+  const groups = worstFirst(status.groups)
+  const [worst] = groups
+  const healthy = groups.filter(({ verdict }) => verdict === 'healthy').length
+  const sentences = (read: (group: BrokerGroupStatus) => readonly string[]): string[] =>
+    groups.flatMap((group) =>
+      read(group).map((text) => (groups.length > 1 ? `${group.group}: ${text}` : text)),
+    )
+  const notes = sentences(({ securityNotes }) => securityNotes)
+  return (
+    <section class={`card verdict verdict-${tone}`}>
+      <div class="verdict-head">
+        <span class="verdict-icon">
+          <Icon size={22} aria-hidden="true" />
+        </span>
+        <div>
+          <h2 aria-live="polite">{verdictName(status.verdict)}</h2>
+          <p class="muted">
+            {groups.length === 1 && worst ? summaryText(worst) : t.groupsHealthy(healthy, groups.length)}
+          </p>
+        </div>
+        <Button size="small" href={href(['raft'], { group: tone === 'good' ? undefined : worst?.group })}>
+          {t.openRaft}
+        </Button>
+      </div>
+      <Findings title={t.reasons} sentences={sentences(({ reasons }) => reasons)} />
+      <Findings title={t.warnings} sentences={sentences(({ warnings }) => warnings)} />
+      <Findings title={t.advice} sentences={sentences(({ advice }) => advice)} />
+      {notes.length > 0 && (
+        <details class="verdict-notes">
+          <summary>{t.securityNotes(notes.length)}</summary>
+          <Sentences sentences={notes} />
+        </details>
+      )}
+    </section>
+  )
+}
+
+function Findings({
+  title,
+  sentences,
+}: {
+  readonly title: string
+  readonly sentences: readonly string[]
+}): JSX.Element | null {
+  if (sentences.length === 0) return null
+  const rest = sentences.slice(SENTENCES_SHOWN)
+  return (
+    <div class="verdict-findings">
+      <h3>{title}</h3>
+      <div>
+        <Sentences sentences={sentences.slice(0, SENTENCES_SHOWN)} />
+        {rest.length > 0 && (
+          <details>
+            <summary>{t.more(rest.length)}</summary>
+            <Sentences sentences={rest} />
+          </details>
+        )}
+      </div>
+    </div>
+  )
+}
+
+function Sentences({ sentences }: { readonly sentences: readonly string[] }): JSX.Element {
+  return (
+    <ul lang="en">
+      {sentences.map((text, at) => (
+        <li key={at}>{visible(text)}</li>
+      ))}
+    </ul>
+  )
+}

@@ -1,0 +1,41 @@
+import { expect, test } from 'vitest'
+import {
+  currentOf,
+  HISTORY_MS,
+  hasNewSource,
+  mergeHistory,
+} from '../../../../src/console/pages/overview/history.ts'
+import type { ClusterHistory, HistoryPoint } from '../../../../src/rpc/generated/monitor-types.ts'
+
+const point = (timeMs: number, consumerLag: number): HistoryPoint => ({ timeMs, consumerLag })
+
+function historyOf(...points: HistoryPoint[]): ClusterHistory {
+  return { intervalMs: 5, total: points, groups: [{ group: 'a', points }], nextSinceMs: 0, missing: [] }
+}
+
+test('repeated points replace the earlier ones', () => {
+  const merged = mergeHistory(historyOf(point(5, 1), point(10, 2)), historyOf(point(10, 3), point(15, 4)))
+  expect(merged).toEqual(historyOf(point(5, 1), point(10, 3), point(15, 4)))
+})
+
+test('the history is bounded, and an empty update loses nothing', () => {
+  const known = historyOf(point(5, 1), point(10, 2))
+  const late = point(HISTORY_MS + 10, 3)
+  expect(mergeHistory(known, historyOf(late))).toEqual(historyOf(point(10, 2), late))
+  expect(mergeHistory(known, historyOf())).toEqual(known)
+})
+
+test('a member that returns and a group that joins are new sources', () => {
+  const whole = historyOf()
+  const partial = { ...whole, missing: [{ group: 'a', id: 2, error: 'no answer' }] }
+  expect(hasNewSource(partial, whole)).toBe(true)
+  expect(hasNewSource({ ...whole, groups: [] }, whole)).toBe(true)
+  expect(hasNewSource(whole, partial)).toBe(false)
+  expect(hasNewSource(partial, partial)).toBe(false)
+})
+
+test('an old value is not shown as current', () => {
+  const gaps = [{ timeMs: 10 }, { timeMs: 15 }, { timeMs: 20 }]
+  expect(currentOf([point(5, 0), ...gaps.slice(0, 1)], 'consumerLag')).toBe(0)
+  expect(currentOf([point(5, 7), ...gaps], 'consumerLag')).toBeUndefined()
+})
