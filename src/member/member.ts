@@ -451,9 +451,9 @@ class Member implements RunningMember {
             ],
             scope,
           ),
-          ...membersMethods(this.#admin.members),
+          ...clusterWide(membersMethods(this.#admin.members), scope),
           ...this.#growth.methods,
-          ...this.#ledgerMethods,
+          ...clusterWide(this.#ledgerMethods, scope),
           ...clusterWideApache(this.#apacheAdmin(queries).methods(), (context) => clusterOf(scope, context)),
           ...snapshotMethods({
             freeze: () => this.#broker.ledger.states.freeze(),

@@ -118,7 +118,10 @@ function membersRules(): AccessRules {
     },
     Update: { requires: 'superUser', change: memberAt },
     Remove: { requires: 'superUser', change: member },
-    Transfer: { requires: () => [onCluster('Update')], change: ({ to }) => member({ id: to }) },
+    Transfer: {
+      requires: () => [onCluster('Update')],
+      change: ({ to, brokerGroups }) => [member({ id: to }), ...brokerGroups].join(' of '),
+    },
   })
 }
 

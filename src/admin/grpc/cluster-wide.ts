@@ -12,6 +12,7 @@ import type { Draft } from '../../rpc/draft.ts'
 import type { AccessCalls } from '../../rpc/generated/access-types.ts'
 import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
 import type { ClientsCalls } from '../../rpc/generated/clients-types.ts'
+import type { MembersCalls } from '../../rpc/generated/members-types.ts'
 import type { QueryCalls } from '../../rpc/generated/query-types.ts'
 import type { TransactionsCalls } from '../../rpc/generated/transactions-types.ts'
 import { callsOf } from '../../rpc/protos.ts'
@@ -23,6 +24,7 @@ import * as consumers from '../cluster/consumer-groups.ts'
 import * as delayed from '../cluster/delayed-messages.ts'
 import * as forwards from '../cluster/forwards.ts'
 import type { AdminLinks, GroupClients } from '../cluster/group-client.ts'
+import { transferLeadership } from '../cluster/leadership.ts'
 import * as messages from '../cluster/messages.ts'
 import { createTopic } from '../cluster/topic-creation.ts'
 import * as topics from '../cluster/topics.ts'
@@ -98,6 +100,9 @@ export function clusterWide(methods: readonly Method[], options: ClusterWideOpti
       Verify: clients.verifyMessage,
       Reconnect: clients.reconnectClient,
     }),
+    ...['dledger.v1.Members', 'dledger.v1.Ledger'].flatMap((service) =>
+      wrappersOf<Pick<MembersCalls, 'Transfer'>>(service, { Transfer: transferLeadership }),
+    ),
   ])
   return methods.map((method) => {
     const wrap = wrappers.get(method.path)

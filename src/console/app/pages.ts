@@ -3,6 +3,8 @@ import type { ComponentType } from 'preact'
 import type { PageProps } from '../kit/index.ts'
 
 // Cluster
+import { OverviewPage } from '../pages/overview/overview-page.tsx'
+import { RaftPage } from '../pages/raft/raft-page.tsx'
 
 // Topics and consumers
 import { ClientsPage } from '../pages/clients/clients-page.tsx'
@@ -29,6 +31,8 @@ export type PageId =
 
 export const PAGES: { readonly [Id in PageId]?: ComponentType<PageProps> } = {
   // Cluster
+  '': OverviewPage,
+  raft: RaftPage,
   // Topics and consumers
   topics: TopicsPage,
   groups: GroupsPage,

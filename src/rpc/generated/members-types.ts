@@ -110,6 +110,8 @@ export type RemoveMemberResponse = Readonly<Record<string, never>>
 export interface TransferRequest {
   /** 0: whoever has most of the log. */
   readonly to: number
+  /** The one broker group to act on; empty for the group of the member that is called. Members of older versions ignore it. */
+  readonly brokerGroups: readonly string[]
 }
 
 export type TransferResponse = Readonly<Record<string, never>>

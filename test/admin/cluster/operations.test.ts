@@ -10,6 +10,7 @@ import {
 import { countDelayedMessages, listDelayedMessages } from '../../../src/admin/cluster/delayed-messages.ts'
 import { listForwards, startForward } from '../../../src/admin/cluster/forwards.ts'
 import type { AdminLinks, GroupClients } from '../../../src/admin/cluster/group-client.ts'
+import { transferLeadership } from '../../../src/admin/cluster/leadership.ts'
 import { visibleCoverage } from '../../../src/admin/cluster/merge.ts'
 import { browseMessages, queryMessages } from '../../../src/admin/cluster/messages.ts'
 import { createTopic } from '../../../src/admin/cluster/topic-creation.ts'
@@ -79,6 +80,19 @@ test('a new ordered topic gets the same placement in every group, and none while
   const down = world(empty, {})
   await expect(createTopic(down.cluster, asked('CreateTopic', FIFO))).rejects.toThrow(/nothing was changed/)
   expect(down.calls).toEqual([])
+})
+
+test('leadership is transferred in the one named group, by default the own', async () => {
+  const { cluster, calls } = world({ Transfer: {} }, { Transfer: {} })
+  const transfer = (...brokerGroups: string[]) => transferLeadership(cluster, { to: 2, brokerGroups })
+  await transfer()
+  await transfer('b')
+  await expect(transfer('a', 'b')).rejects.toThrow(/one broker group at a time/)
+  await expect(transfer('c')).rejects.toThrow(/no broker group "c"/)
+  expect(calls).toMatchObject([
+    { to: 'a Transfer', request: { to: 2 } },
+    { to: 'b Transfer', request: { to: 2 } },
+  ])
 })
 
 test('an owner of ordered messages keeps its part of a topic', async () => {
