@@ -1,0 +1,163 @@
+/** The list of ledgers, and the status of one. */
+import { BookOpen } from 'lucide-preact'
+import type { JSX } from 'preact'
+import type { LedgerStatus } from '../../../rpc/generated/ledger-types.ts'
+import {
+  Card,
+  type Column,
+  common,
+  Empty,
+  Facts,
+  formatBytes,
+  formatDuration,
+  formatNumber,
+  href,
+  Loaded,
+  matches,
+  Page,
+  type PageProps,
+  rpc,
+  SearchBox,
+  Stat,
+  Stats,
+  Table,
+  tableState,
+  Text,
+  Time,
+  Toolbar,
+  useQuery,
+} from '../../kit/index.ts'
+import { Entries } from './entries.tsx'
+import { t } from './strings.ts'
+
+/** `WhenFull.WHEN_FULL_DROP_OLDEST`. */
+const DROP_OLDEST = 1
+
+/** `#/ledgers` and `#/ledgers/NAME`. */
+export function LedgersPage({ path: [ledger] }: PageProps): JSX.Element {
+  return ledger === undefined ? <List /> : <Detail key={ledger} ledger={ledger} />
+}
+
+function List(): JSX.Element {
+  const query = useQuery((signal) => rpc('dledger.v1.Ledger/ListLedgers', {}, signal), [])
+  const isCluster = query.data?.ledgers.some(({ brokerGroup }) => brokerGroup !== undefined) === true
+  const group: Column<LedgerStatus> = {
+    key: 'group',
+    title: t.brokerGroup,
+    sort: (row) => row.brokerGroup,
+    render: (row) => row.brokerGroup,
+  }
+  const columns: Column<LedgerStatus>[] = [
+    {
+      key: 'name',
+      title: common.name,
+      sort: ({ name }) => name,
+      render: ({ name }) => (
+        <a href={href(['ledgers', name])}>
+          <Text value={name} />
+        </a>
+      ),
+    },
+    ...(isCluster ? [group] : []),
+    {
+      key: 'entries',
+      title: t.entries,
+      align: 'right',
+      sort: (row) => row.entries,
+      render: (row) => formatNumber(row.entries),
+    },
+    { key: 'indexes', title: t.indexes, align: 'right', render: indexRange },
+    {
+      key: 'bytes',
+      title: t.size,
+      align: 'right',
+      sort: (row) => row.bytes,
+      render: (row) => formatBytes(row.bytes),
+    },
+    {
+      key: 'appended',
+      title: t.lastAppend,
+      align: 'right',
+      sort: (row) => row.lastAppendedAtMs,
+      render: lastAppend,
+    },
+  ]
+  return (
+    <Page title={t.title} description={t.description}>
+      <Toolbar>
+        <SearchBox label={t.search} />
+      </Toolbar>
+      <Loaded query={query}>
+        {({ ledgers }) => (
+          <Card>
+            <Table
+              label={t.title}
+              columns={columns}
+              rows={ledgers.filter(({ name }) => matches(tableState().search, name))}
+              rowKey={({ name, brokerGroup }) => `${name} ${brokerGroup}`}
+              defaultSort="name"
+              empty={
+                <Empty icon={BookOpen} title={t.none}>
+                  {t.noneHint} <code>dledger-cli ledger create NAME</code>
+                </Empty>
+              }
+            />
+          </Card>
+        )}
+      </Loaded>
+    </Page>
+  )
+}
+
+function Detail({ ledger }: { readonly ledger: string }): JSX.Element {
+  const query = useQuery((signal) => rpc('dledger.v1.Ledger/Status', { ledger }, signal), [])
+  return (
+    <Page title={ledger} crumbs={[{ label: t.title, href: href(['ledgers']) }]}>
+      <Loaded query={query}>
+        {(status) => (
+          <>
+            <Stats>
+              <Stat
+                label={t.entries}
+                value={formatNumber(status.entries)}
+                hint={t.limit(formatNumber(status.retention?.entriesMax))}
+              />
+              <Stat
+                label={t.size}
+                value={formatBytes(status.bytes)}
+                hint={t.limit(formatBytes(status.retention?.bytesMax))}
+              />
+              <Stat label={t.indexes} value={indexRange(status)} />
+              <Stat label={t.lastAppend} value={lastAppend(status)} />
+            </Stats>
+            <Entries ledger={ledger} />
+            <Card title={t.settings}>
+              <Settings {...status} />
+            </Card>
+          </>
+        )}
+      </Loaded>
+    </Page>
+  )
+}
+
+function Settings({ retention, createdAtMs, brokerGroup }: LedgerStatus): JSX.Element {
+  return (
+    <Facts
+      items={[
+        [t.created, <Time key="created" ms={createdAtMs} />],
+        brokerGroup !== undefined && [t.brokerGroup, brokerGroup],
+        [t.ageLimit, retention?.ageMsMax === 0 ? common.none : formatDuration(retention?.ageMsMax)],
+        [t.whenFull, retention && (retention.whenFull === DROP_OLDEST ? t.dropOldest : t.refuse)],
+      ]}
+    />
+  )
+}
+
+function indexRange({ entries, firstIndex, lastIndex }: LedgerStatus): string {
+  return entries === 0 ? '–' : `${formatNumber(firstIndex)}–${formatNumber(lastIndex)}`
+}
+
+function lastAppend({ lastIndex, lastAppendedAtMs }: LedgerStatus): JSX.Element | string {
+  return lastIndex === 0 ? t.never : <Time ms={lastAppendedAtMs} relative />
+}

@@ -1,0 +1,48 @@
+/** The names of the states and events in a trace, by their values in `dledger.v1.Query`. */
+import { strings } from '../../kit/index.ts'
+
+export const stateNames = strings({
+  en: {
+    waiting: 'Waiting',
+    inFlight: 'In flight',
+    visible: 'Awaiting retry',
+    done: 'Done',
+    dead: 'Dead letter',
+    committed: 'Offset committed',
+    uncommitted: 'Offset not committed',
+  },
+  zh: {
+    waiting: '待投递',
+    inFlight: '处理中',
+    visible: '等待重试',
+    done: '已完成',
+    dead: '死信',
+    committed: '位点已提交',
+    uncommitted: '位点未提交',
+  },
+})
+
+export const eventNames = strings({
+  en: {
+    delivered: 'Delivered',
+    repeated: 'Receive repeated',
+    acked: 'Acknowledged',
+    changed: 'Invisible time changed',
+    renewed: 'Invisible time renewed',
+    released: 'Released',
+    expired: 'Expired',
+    dead: 'Dead-lettered',
+    reset: 'Offsets reset',
+  },
+  zh: {
+    delivered: '已投递',
+    repeated: '重复接收',
+    acked: '已确认',
+    changed: '不可见时间已修改',
+    renewed: '不可见时间已续期',
+    released: '已释放',
+    expired: '已过期',
+    dead: '已转为死信',
+    reset: '位点已重置',
+  },
+})
