@@ -12,6 +12,11 @@ import { GroupsPage } from '../pages/groups/groups-page.tsx'
 import { TopicsPage } from '../pages/topics/topics-page.tsx'
 
 // Messages
+import { DeadLettersPage } from '../pages/dead-letters/dead-letters-page.tsx'
+import { DelayedPage } from '../pages/delayed/delayed-page.tsx'
+import { LedgersPage } from '../pages/ledgers/ledgers-page.tsx'
+import { MessagesPage } from '../pages/messages/messages-page.tsx'
+import { TransactionsPage } from '../pages/transactions/transactions-page.tsx'
 
 // Administration
 
@@ -38,5 +43,10 @@ export const PAGES: { readonly [Id in PageId]?: ComponentType<PageProps> } = {
   groups: GroupsPage,
   clients: ClientsPage,
   // Messages
+  messages: MessagesPage,
+  'dead-letters': DeadLettersPage,
+  delayed: DelayedPage,
+  transactions: TransactionsPage,
+  ledgers: LedgersPage,
   // Administration
 }
