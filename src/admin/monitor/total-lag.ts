@@ -1,0 +1,62 @@
+/** The lag of all consumer groups together, summed in slices so that a large catalog never blocks the event loop. */
+import { queueLag } from '../../broker/consume/group-lags.ts'
+import type { MachineView } from '../../broker/machine/view.ts'
+
+/** Pairs of a consumer group and a queue that one slice reads. */
+export const SLICE_QUEUES = 2_000
+
+type AppliedView = MachineView & { readonly appliedIndex: number }
+
+export class TotalLag {
+  /** The result of the last complete pass. */
+  value: number | undefined
+  readonly #view: AppliedView
+  #pass: Generator<void, number> | undefined
+  #passIndex: number | undefined
+
+  constructor(view: AppliedView) {
+    this.#view = view
+  }
+
+  /** Begins a pass, unless one is running or nothing was applied since the last one began. */
+  begin(): void {
+    if (this.#pass !== undefined || this.#passIndex === this.#view.appliedIndex) return
+    this.#passIndex = this.#view.appliedIndex
+    this.#pass = sumOfLags(this.#view)
+  }
+
+  /** Runs one slice of the pass, if there is one. */
+  advance(): void {
+    const step = this.#pass?.next()
+    if (step?.done !== true) return
+    this.value = step.value
+    this.#pass = undefined
+  }
+
+  /** Forgets the result, which would be outdated when it is next needed. */
+  reset(): void {
+    this.value = undefined
+    this.#pass = undefined
+    this.#passIndex = undefined
+  }
+}
+
+function* sumOfLags(view: MachineView): Generator<void, number> {
+  let [total, steps] = [0, 0]
+  for (const group of view.groups()) {
+    const pulled = new Set(view.pullQueues(group.id))
+    for (const topic of group.topics) {
+      for (const queue of view.topicById(topic)?.queues ?? []) {
+        pulled.delete(queue)
+        total += queueLag(view, group.id, queue) ?? 0
+        if (++steps % SLICE_QUEUES === 0) yield
+      }
+    }
+    for (const queue of pulled) {
+      total += queueLag(view, group.id, queue) ?? 0
+      if (++steps % SLICE_QUEUES === 0) yield
+    }
+    if (++steps % SLICE_QUEUES === 0) yield
+  }
+  return total
+}

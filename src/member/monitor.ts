@@ -1,0 +1,109 @@
+/** Wires the monitor and its sampler to an open member. */
+import { randomUUID } from 'node:crypto'
+import { monitorMethods } from '../admin/grpc/monitor-service.ts'
+import type { Journal } from '../admin/monitor/journal.ts'
+import { Monitor, type MonitorOptions } from '../admin/monitor/monitor.ts'
+import { startSampler } from '../admin/monitor/sampler.ts'
+import { TotalLag } from '../admin/monitor/total-lag.ts'
+import { catalogSummary } from '../admin/status/describe-cluster.ts'
+import { describeMember, type MemberFacts } from '../admin/status/describe-member.ts'
+import { ASK_MS_MAX } from '../admin/status/status-gather.ts'
+import type { AccessControl } from '../auth/access-control.ts'
+import type { Clock } from '../base/ports.ts'
+import type { Signal } from '../base/signal.ts'
+import type { Broker } from '../broker/broker.ts'
+import type { BrokerConfig } from '../config/config.ts'
+import type { KnownMembers } from '../dledger/membership/known-members.ts'
+import type { GroupLinks } from '../routing/groups/api.ts'
+import { openClient } from '../rpc/client.ts'
+import type { AdminCalls, CatalogSummary, MemberStatus } from '../rpc/generated/admin-types.ts'
+import { codecOf } from '../rpc/protos.ts'
+import type { Method } from '../rpc/service.ts'
+
+export interface MemberMonitorOptions {
+  readonly config: BrokerConfig
+  readonly broker: Broker
+  readonly members: KnownMembers
+  readonly links: GroupLinks
+  readonly access: AccessControl
+  readonly facts: () => MemberFacts
+  readonly journal: Journal
+  readonly clock: Clock
+}
+
+export class MemberMonitor {
+  readonly methods: readonly Method[]
+  readonly #options: MemberMonitorOptions
+  readonly #monitor: Monitor
+  readonly #instance = randomUUID()
+  #catalogChanges = 0
+
+  constructor(options: MemberMonitorOptions) {
+    const { broker, links, access, facts, journal, clock } = options
+    this.#options = options
+    const codec = codecOf<MemberStatus>('dledger.v1.MemberStatus')
+    const usersOnly = (): CatalogSummary =>
+      catalogSummary({ topics: () => [], groups: () => [], users: broker.machine.users })
+    this.#monitor = new Monitor({
+      members: () => this.#members(),
+      links,
+      status: {
+        encoded: (withLists) => codec.encode(describeMember(facts(), withLists ? catalogSummary : usersOnly)),
+        decode: codec.decode,
+        catalogTag: () => `${this.#instance}/${this.#catalogChanges}`,
+        describeAt,
+      },
+      journal,
+      clock,
+    })
+    this.methods = monitorMethods(this.#monitor, access)
+  }
+
+  /** The process is about to stop as planned. */
+  stopping(): void {
+    this.#options.journal.addEvent('memberStopping')
+  }
+
+  catalogChanged(): void {
+    this.#catalogChanges++
+  }
+
+  /** Samples, and copies the journals of the other members, until `signal` aborts. */
+  async run(signal: Signal): Promise<void> {
+    const { broker, journal, clock } = this.#options
+    const { ledger, traffic, machine } = broker
+    const stopSampler = startSampler({
+      traffic: () => traffic.totals,
+      commitMs: ledger.metrics.quorumMs,
+      fsyncMs: ledger.metrics.syncMs,
+      isLeading: () => ledger.leading,
+      lag: new TotalLag(machine),
+      journal,
+      clock,
+    })
+    await this.#monitor.run(signal).finally(stopSampler)
+  }
+
+  #members(): ReturnType<MonitorOptions['members']> {
+    const { config, members, links } = this.#options
+    const otherGroups = [...links.directory.groups.values()].filter(({ name }) => name !== config.group)
+    const all = [{ name: config.group, members: members.members }, ...otherGroups].flatMap((group) =>
+      group.members.map(({ id, client }) => ({ group: group.name, id, endpoint: client })),
+    )
+    const listed = all.find(({ group, id }) => group === config.group && id === config.id)
+    const self = listed ?? { group: config.group, id: config.id, endpoint: config.listen.client }
+    return { self, others: all.filter((member) => member !== self) }
+  }
+}
+
+/** Every version without the monitor serves this call, and those without access control serve it in plaintext. */
+async function describeAt(address: string): Promise<MemberStatus> {
+  const done = new AbortController()
+  const client = openClient<AdminCalls>({ service: 'dledger.v1.Admin', address, signal: done.signal })
+  try {
+    return await client.call('DescribeMember', {}, { timeoutMs: ASK_MS_MAX })
+  } finally {
+    client.close()
+    done.abort()
+  }
+}

@@ -1,0 +1,30 @@
+/** What `dledger.v1.Monitor` reports about the death of a leader. */
+import { expect } from 'vitest'
+import type { Answer } from './caller.ts'
+import type { Story } from './story.ts'
+
+const MONITOR = 'dledger.v1.Monitor'
+const POLL = { timeout: 30_000, interval: 300 }
+
+const failover: Story = {
+  claim: 'a survivor reports the dead leader, the election of its successor, and the history that it has',
+  covers: ['GetStatus', 'GetHistory', 'ListEvents'].map((name) => `${MONITOR}/${name}`),
+  act: async (calls, { leader }) => {
+    await calls.ask(`${MONITOR}/GetHistory`, {})
+    return async (after) => {
+      const group = async (): Promise<Answer> => (await after.ask(`${MONITOR}/GetStatus`, {})).groups[0]
+      await expect.poll(group, POLL).toMatchObject({ verdict: 'degraded' })
+      const { members, leaderId, term } = await group()
+      expect(members.filter(({ error }: Answer) => error !== '')).toMatchObject([{ id: leader.id }])
+      const events = async (): Promise<Answer[]> => (await after.ask(`${MONITOR}/ListEvents`, {})).events
+      const fields = expect.objectContaining({ leader: String(leaderId), term: String(term) })
+      await expect.poll(events, POLL).toContainEqual(expect.objectContaining({ fields }))
+      const history = (): Promise<Answer> => after.ask(`${MONITOR}/GetHistory`, {})
+      await expect.poll(async () => (await history()).total.length, POLL).toBeGreaterThan(0)
+      expect((await history()).missing).toMatchObject([{ id: leader.id }])
+    }
+  },
+}
+
+/** They come before the stories that change the members. */
+export const MONITOR_STORIES: readonly Story[] = [failover]

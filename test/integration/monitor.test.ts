@@ -1,0 +1,76 @@
+/** `dledger.v1.Monitor` and `dledger-cli events` on two joined groups of real processes, down to a lost quorum. */
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { openClient } from '../../src/rpc/client.ts'
+import type { Draft } from '../../src/rpc/draft.ts'
+import type { ClusterEvents, MonitorCalls } from '../../src/rpc/generated/monitor-types.ts'
+import type { Member } from './group.ts'
+import { groupName, JoinedGroups } from './joined-groups.ts'
+import { cli } from './programs.ts'
+
+const POLL = { timeout: 40_000, interval: 300 }
+
+let cluster: JoinedGroups
+
+beforeAll(async () => {
+  cluster = await JoinedGroups.start({ groups: 2, group: (index) => ({ count: index === 0 ? 3 : 1 }) })
+})
+
+afterAll(() => cluster.close())
+
+async function call<Name extends keyof MonitorCalls>(
+  member: Member,
+  name: Name,
+  request: Draft<MonitorCalls[Name]['request']>,
+): Promise<MonitorCalls[Name]['response']> {
+  await using client = openClient<MonitorCalls>({ service: 'dledger.v1.Monitor', address: member.endpoint })
+  return await client.call(name, request, { timeoutMs: 10_000 })
+}
+
+test('a member of another group has the verdict of the CLI and the traffic of all groups', async () => {
+  const observer = cluster.member(1)
+  await expect.poll(async () => (await call(observer, 'GetStatus', {})).verdict, POLL).toBe('healthy')
+  const { groups } = JSON.parse(await cluster.cli(0, 'status', '--json'))
+  expect((await call(observer, 'GetStatus', {})).groups.map(({ summary }) => summary)).toEqual(
+    groups.map(({ summary }: { summary: string }) => summary),
+  )
+  await cluster.cli(0, 'topic', 'create', 'orders')
+  const hasTraffic = async (): Promise<boolean> => {
+    await cluster.cli(0, 'produce', 'orders', 'hello')
+    const { total } = await call(observer, 'GetHistory', {})
+    return total.some((point) => (point.messagesInPerSecond ?? 0) > 0)
+  }
+  await expect.poll(hasTraffic, POLL).toBe(true)
+})
+
+test('a transfer of leadership is one event and the cause of its term', async () => {
+  const group = cluster.group(0)
+  const [successor] = group.others(await group.leader()) as [Member]
+  await cluster.cli(0, 'member', 'transfer', String(successor.id))
+  const events = async (): Promise<ClusterEvents> =>
+    JSON.parse(await cluster.cli(1, 'events', '--json', '--broker-group', groupName(0)))
+  const transfers = async (): Promise<object[]> =>
+    (await events()).events.filter(({ type }) => type === 'leadershipTransferred')
+  await expect
+    .poll(transfers, POLL)
+    .toMatchObject([{ members: [1, 2, 3], fields: { leader: `${successor.id}` } }])
+  expect((await events()).terms).toContainEqual(
+    expect.objectContaining({ leaderId: successor.id, cause: 'transfer' }),
+  )
+})
+
+test('a member without a quorum still reports what it knows', async () => {
+  const group = cluster.group(0)
+  const survivor = group.member(1)
+  for (const member of group.others(survivor)) await member.signal('SIGKILL')
+  await expect
+    .poll(async () => (await call(survivor, 'GetStatus', {})).groups, POLL)
+    .toMatchObject([
+      { verdict: 'no leader', members: [{ error: '' }, { id: 2 }, { id: 3 }] },
+      { group: groupName(1), leaderId: 1 },
+    ])
+  const printed = async (): Promise<string> => (await cli('events', '-e', survivor.endpoint)).text
+  await expect.poll(printed, POLL).toMatch(/lost the connection to member 3/)
+  expect(await printed()).toMatch(
+    /warning: events of member 2 of group \S+ may be missing: no peer connection/,
+  )
+})
