@@ -46,6 +46,7 @@ const CONCURRENT = integration([
   'grpc-js-transport',
   'member-addresses',
   'message-options',
+  'monitor',
   'namespaces',
   'namesrv',
   'operator',

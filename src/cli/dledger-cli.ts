@@ -15,6 +15,7 @@ import { addOffsetCommand } from './commands/offset-command.ts'
 import { addProduceCommand } from './commands/produce-command.ts'
 import { runCli } from './run-cli.ts'
 import { addSnapshotCommand } from './commands/snapshot-command.ts'
+import { addEventsCommand } from './status/events-command.ts'
 import { addStatusCommand } from './status/status-command.ts'
 import { addTopicCommand } from './commands/topic-command.ts'
 import { addTransactionCommand } from './commands/transaction-command.ts'
@@ -42,6 +43,7 @@ const program = new Command(cliCommand())
   .addHelpText('before', EXAMPLES)
 
 addStatusCommand(program)
+addEventsCommand(program)
 addDoctorCommand(program)
 addVerifyCommand(program)
 addTopicCommand(program)

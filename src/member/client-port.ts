@@ -29,6 +29,7 @@ const SERVICES = [
   'dledger.v1.Transactions',
   'dledger.v1.Access',
   'dledger.v1.Cluster',
+  'dledger.v1.Monitor',
   'grpc.health.v1.Health',
 ] as const
 

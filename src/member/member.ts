@@ -45,6 +45,8 @@ import { addressOf, PeerLink } from '../routing/peer-link.ts'
 import type { Rebuilds } from '../dledger/tables/rebuilds.ts'
 import { registration } from '../admin/status/registration.ts'
 import { MemberRemoting } from './remoting.ts'
+import { MemberMonitor } from './monitor.ts'
+import type { Journal } from '../admin/monitor/journal.ts'
 import { MemberQueries } from './queries.ts'
 import { drainClassicClients } from '../remoting/failover/planned-stop.ts'
 import { drainClients } from '../routing/drain.ts'
@@ -106,6 +108,7 @@ export async function openMember(
   monitoring: Monitoring,
   tls: MemberTls,
   access: AccessSetup,
+  journal: Journal,
 ): Promise<RunningMember> {
   const link = new PeerLink(config, clock, logger, () => tls.peers.current)
   const failed = (error: unknown): void => events.failed(error)
@@ -115,7 +118,7 @@ export async function openMember(
       throw error
     },
   )
-  const member = new Member(config, clock, logger, events, storage, link, monitoring, tls, access)
+  const member = new Member(config, clock, logger, events, storage, link, monitoring, tls, access, journal)
   try {
     await member.start()
   } catch (error) {
@@ -152,6 +155,7 @@ class Member implements RunningMember {
   readonly #ledgers: MemberLedgers
   readonly #ledgerMethods: readonly Method[]
   readonly #growth: MemberGrowth
+  readonly #monitor: MemberMonitor
   #queries: MemberQueries | null = null
   readonly #connections: ConnectionMonitor
   readonly #founding: FoundingGuard
@@ -163,6 +167,7 @@ class Member implements RunningMember {
   #registering: Promise<void> = Promise.resolve()
   #sendingAway: Promise<void> = Promise.resolve()
   #scrubbing: Promise<void> = Promise.resolve()
+  #sampling: Promise<void> = Promise.resolve()
   #rpc: RpcServer | null = null
   #peerPortWarnings: readonly string[] = []
   #isLeaving = false
@@ -177,6 +182,7 @@ class Member implements RunningMember {
     monitoring: Monitoring,
     tls: MemberTls,
     access: AccessSetup,
+    journal: Journal,
   ) {
     this.#config = config
     this.#clock = clock
@@ -316,6 +322,16 @@ class Member implements RunningMember {
       },
       this.#stop.signal,
     )
+    this.#monitor = new MemberMonitor({
+      config,
+      broker: this.#broker,
+      members: link.members,
+      links: this.#groups.links,
+      access: this.#access.control,
+      facts: () => this.#facts(),
+      journal,
+      clock,
+    })
     this.#nameServerFailures = new NameServerFailures(clock)
     this.#registrar = new Registrar({
       addresses: config.nameServers,
@@ -380,6 +396,7 @@ class Member implements RunningMember {
       refused: () => this.#overload.metricsRefusals.add(),
     })
     this.#admin.clients.start()
+    this.#sampling = this.#monitor.run(this.#stop.signal)
     this.#registering = this.#registrar.run(this.#stop.signal)
     const away = { cluster: this.#cluster, clock: this.#clock, sendAway: () => this.#rpc?.sendAway() }
     this.#sendingAway = drainClients(away, this.#stop.signal)
@@ -393,6 +410,7 @@ class Member implements RunningMember {
   }
 
   async drain(hurry: AbortSignal): Promise<void> {
+    this.#monitor.stopping()
     if (this.#config.remoting === undefined) return
     const { ledger } = this.#broker
     const member = {
@@ -454,6 +472,7 @@ class Member implements RunningMember {
           ...clusterWide(membersMethods(this.#admin.members), scope),
           ...this.#growth.methods,
           ...clusterWide(this.#ledgerMethods, scope),
+          ...this.#monitor.methods,
           ...clusterWideApache(this.#apacheAdmin(queries).methods(), (context) => clusterOf(scope, context)),
           ...snapshotMethods({
             freeze: () => this.#broker.ledger.states.freeze(),
@@ -495,6 +514,7 @@ class Member implements RunningMember {
     await this.#link.close()
     await this.#registering
     await this.#sendingAway
+    await this.#sampling
     this.#nameServers.close()
     await this.#storage.lock.release()
   }
@@ -549,6 +569,7 @@ class Member implements RunningMember {
         catalogChanged: () => {
           this.#registrar.poke()
           this.#proxy.catalogChanged()
+          this.#monitor.catalogChanged()
         },
         applied: () => {
           this.#link.appliedTo(this.#storage.machine.appliedIndex)

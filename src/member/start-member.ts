@@ -3,6 +3,10 @@
  * tables and log are put in place by the same steps that a crash in between would leave to the next start. Damaged tables
  * are rebuilt the same way.
  */
+import { randomUUID } from 'node:crypto'
+import { Journal } from '../admin/monitor/journal.ts'
+import { recordingLogger } from '../admin/monitor/logged-events.ts'
+import { PROGRAM_VERSION } from '../observe/version.ts'
 import type { BrokerConfig } from '../config/config.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import { TablesDamaged } from '../dledger/tables/tables-damaged.ts'
@@ -22,6 +26,8 @@ export async function startMember(
   tls: MemberTls,
   access: AccessSetup,
 ): Promise<RunningMember> {
+  const journal = new Journal(randomUUID(), clock)
+  journal.addEvent('memberStarted', { version: PROGRAM_VERSION })
   const rebuilds = new Rebuilds()
   const monitoring = new Monitoring()
   await monitoring.listen({ config, tls, access, clock, logger })
@@ -37,12 +43,13 @@ export async function startMember(
     return openMember(
       bound,
       clock,
-      logger,
+      recordingLogger(logger, journal, clock),
       { ...events, stateTaken: reopen, failed },
       rebuilds,
       monitoring,
       tls,
       access,
+      journal,
     )
   })
   await lives.open().catch(async (error: unknown) => {

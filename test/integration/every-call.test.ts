@@ -15,6 +15,7 @@ import { CLUSTER_STORIES } from './calls/cluster-stories.ts'
 import { GROUP_STORIES } from './calls/group-stories.ts'
 import { LITE_STORIES } from './calls/lite-stories.ts'
 import { MESSAGING_STORIES } from './calls/messaging-stories.ts'
+import { MONITOR_STORIES } from './calls/monitor-stories.ts'
 import type { Observe, Story, World } from './calls/story.ts'
 import { freePort, Group, type Member } from './group.ts'
 import { NameServerProcess } from './programs.ts'
@@ -27,6 +28,7 @@ const STORIES: readonly Story[] = [
   ...ACCESS_STORIES,
   ...CLIENT_STORIES,
   ...CLUSTER_STORIES,
+  ...MONITOR_STORIES,
   ...GROUP_STORIES,
 ]
 const EMPTY_MS_MAX = 2_000

@@ -13,12 +13,14 @@ import type { QueryCalls } from '../../rpc/generated/query-types.ts'
 import type { TransactionsCalls } from '../../rpc/generated/transactions-types.ts'
 import { groupOfHandle } from '../../base/group-handle.ts'
 import { visibleCoverage } from '../cluster/merge.ts'
+import { monitorRules, statusFor } from './monitor-service.ts'
 
-/** The rules of Admin, Members, Clients, Query, Transactions, Snapshots and Access. */
+/** The rules of Admin, Members, Monitor, Clients, Query, Transactions, Snapshots and Access. */
 export function administrationRules(view: Pick<MachineView, 'topicById'>): AccessRules {
   return new Map([
     ...adminRules(),
     ...membersRules(),
+    ...monitorRules(),
     ...clientsRules(),
     ...queryRules(),
     ...transactionsRules(view),
@@ -37,16 +39,7 @@ function adminRules(): AccessRules {
     DescribeMember: {
       requires: () => [onCluster('Get')],
       isStatus: true,
-      filter: ({ catalog, ...status }, caller) => ({
-        ...status,
-        catalog: catalog && {
-          ...catalog,
-          topics: catalog.topics.filter(({ name }) => caller.may(onTopic(name, 'List', 'Get'))),
-          consumerGroups: catalog.consumerGroups.filter(({ name }) =>
-            caller.may(onGroup(name, 'List', 'Get')),
-          ),
-        },
-      }),
+      filter: (status, caller) => statusFor(status, caller),
     },
     DescribeConfig: { requires: 'superUser' },
     CreateTopic: { requires: ({ name }) => [onTopic(name, 'Create')], change: topic },

@@ -72,7 +72,11 @@ export interface MemberFacts {
   readonly securityNotes: readonly string[]
 }
 
-export function describeMember(facts: MemberFacts): Draft<MemberStatus> {
+/** `summarize` makes the catalog summary, which only the leader of a joined group reports. */
+export function describeMember(
+  facts: MemberFacts,
+  summarize: typeof catalogSummary = catalogSummary,
+): Draft<MemberStatus> {
   const { config, storage, broker, clock } = facts
   const raft = broker.ledger.status
   const digests = broker.machine.digests()
@@ -131,7 +135,7 @@ export function describeMember(facts: MemberFacts): Draft<MemberStatus> {
       remotingConnections: facts.classic.connections,
     }),
     brokerGroups,
-    ...(brokerGroups.length > 0 && broker.ledger.leading ? { catalog: catalogSummary(broker.machine) } : {}),
+    ...(brokerGroups.length > 0 && broker.ledger.leading ? { catalog: summarize(broker.machine) } : {}),
   }
 }
 

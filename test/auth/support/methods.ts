@@ -210,6 +210,12 @@ export function methodCases(leaderId: number): readonly MethodCase[] {
       ['Transfer', ['Update Cluster:*'], { to: leaderId }],
     ),
     ...service(
+      'dledger.v1.Monitor',
+      ['GetStatus', ['Get Cluster:*'], {}],
+      ['GetHistory', ['Get Cluster:*'], {}],
+      ['ListEvents', ['Get Cluster:*'], {}],
+    ),
+    ...service(
       'dledger.v1.Cluster',
       ['Inventory', 'superUser', { salt: 'sixteen-characters' }],
       ['Probe', 'superUser', {}],
