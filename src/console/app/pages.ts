@@ -19,6 +19,8 @@ import { MessagesPage } from '../pages/messages/messages-page.tsx'
 import { TransactionsPage } from '../pages/transactions/transactions-page.tsx'
 
 // Administration
+import { AccessPage } from '../pages/access/access-page.tsx'
+import { ConfigPage } from '../pages/config/config-page.tsx'
 
 export type PageId =
   | ''
@@ -49,4 +51,6 @@ export const PAGES: { readonly [Id in PageId]?: ComponentType<PageProps> } = {
   transactions: TransactionsPage,
   ledgers: LedgersPage,
   // Administration
+  config: ConfigPage,
+  access: AccessPage,
 }

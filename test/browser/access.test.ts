@@ -1,0 +1,129 @@
+/** Signing in, users, policies and the configuration, with authentication enforced. */
+import type { Locator, Page } from 'playwright-core'
+import { expect, test } from 'vitest'
+import { ADMIN, WAIT } from './support/cluster.ts'
+import { accessibilityViolations, screenshot, useConsole } from './support/console.ts'
+
+const app = useConsole({ auth: true })
+
+function button(scope: Page | Locator, name: string): Locator {
+  return scope.getByRole('button', { name, exact: true })
+}
+
+async function signIn(page: Page, accessKey: string, secretKey: string): Promise<void> {
+  await page.getByLabel('Access key').fill(accessKey)
+  await page.getByLabel('Secret key').fill(secretKey)
+  await page.keyboard.press('Enter')
+}
+
+async function submit(page: Page, name: string): Promise<void> {
+  await button(page.getByRole('dialog'), name).click()
+  await page.getByRole('dialog').waitFor({ state: 'detached' })
+}
+
+async function inspect(page: Page, name: string): Promise<void> {
+  await screenshot(page, name)
+  expect(await accessibilityViolations(page)).toEqual([])
+}
+
+test('a link survives signing in, a refusal names its cause, and an ended session returns to the same page', async () => {
+  const user = await app.cluster.createUser('viewer', {})
+  const page = await app.open('#/access?q=adm')
+  await signIn(page, user.accessKey, 'wrong')
+  await page.getByText('Sign-in failed').waitFor()
+  await inspect(page, 'sign-in')
+  await signIn(page, user.accessKey, user.secretKey)
+  await page.getByText('Permission denied').waitFor()
+  expect(await page.getByRole('alert').innerText()).toMatch(/super user/)
+  await inspect(page, 'access-denied')
+
+  await app.cluster.call('dledger.v1.Access/UpdateUser', { name: 'viewer', enabled: false })
+  await page.getByText('Your session has ended').waitFor()
+  await signIn(page, ADMIN.accessKey, ADMIN.secretKey)
+  await page.getByRole('link', { name: 'admin' }).waitFor()
+  expect(await page.getByRole('searchbox').inputValue()).toBe('adm')
+  await inspect(page, 'access')
+
+  await button(page, 'Sign out').click()
+  await page.getByRole('heading', { name: 'Sign in' }).waitFor()
+  expect(await page.getByText('Your session has ended').count()).toBe(0)
+})
+
+test('a super user creates a user, sets its policy, rotates its secret key, disables it and deletes it', async () => {
+  const stored = (): Promise<object> => app.cluster.call('dledger.v1.Access/GetUser', { name: 'billing' })
+  const page = await app.open('#/access', { user: ADMIN })
+  const dialog = page.getByRole('dialog')
+  await button(page, 'Create user').click()
+  await dialog.getByLabel('Name').fill('bad name')
+  await button(dialog, 'Create').click()
+  expect(await dialog.getByRole('alert').innerText()).toMatch(/1 to 64 characters/)
+  await inspect(page, 'access-create')
+  await dialog.getByLabel('Name').fill('billing')
+  const secretKey = await dialog.getByLabel('Secret key', { exact: true }).inputValue()
+  await submit(page, 'Create')
+  const own = await app.open('#/access', { user: { accessKey: 'billing', secretKey } })
+  await button(own, 'Sign out').waitFor()
+  await own.close()
+
+  for (const decision of ['Allow', 'Deny']) {
+    await button(page, 'Add entry').click()
+    await dialog.getByLabel('Resource').fill('topic:orders*')
+    await dialog.getByLabel('Decision').selectOption(decision)
+    await dialog.getByLabel(decision === 'Allow' ? 'Sub' : 'Pub').check()
+    await submit(page, 'Save')
+  }
+  await page.getByRole('row', { name: /Allow/ }).getByRole('button', { name: /^Edit/ }).click()
+  await dialog.getByLabel('Source addresses').fill('10.0.0.0/8')
+  await inspect(page, 'access-entry')
+  await submit(page, 'Save')
+  await page.getByText('10.0.0.0/8').waitFor()
+  await inspect(page, 'access-user')
+  await page
+    .getByRole('row', { name: /Deny/ })
+    .getByRole('button', { name: /^Delete/ })
+    .click()
+  await submit(page, 'Delete')
+  expect(await stored()).toMatchObject({
+    entries: [{ resource: 'Topic:orders*', actions: ['Sub'], sourceIps: ['10.0.0.0/8'], decision: 'Allow' }],
+  })
+  await page.goto(`${app.cluster.url()}#/access?tab=policies`)
+  await page
+    .getByRole('row', { name: /Topic:orders/ })
+    .getByRole('link', { name: 'billing' })
+    .click()
+
+  await button(page, 'Rotate secret').click()
+  await submit(page, 'Rotate secret')
+  await button(page, 'Retire').click()
+  await submit(page, 'Retire')
+  await button(page, 'Edit').click()
+  await dialog.getByLabel('Type').selectOption('Super')
+  await submit(page, 'Save')
+  await button(page, 'Disable').click()
+  await submit(page, 'Disable')
+  expect(await stored()).toMatchObject({ user: { type: 'Super', enabled: false, hasPreviousSecret: false } })
+
+  await button(page, 'Delete').click()
+  expect(await button(dialog, 'Delete').isDisabled()).toBe(true)
+  await dialog.getByRole('textbox').fill('billing')
+  await submit(page, 'Delete')
+  await page.getByRole('heading', { name: 'Users and policies' }).waitFor()
+  await expect(stored()).rejects.toThrow(/billing/)
+})
+
+test('the configuration can be searched and filtered, and hides the files of secrets', async () => {
+  const page = await app.open('#/config', { user: ADMIN, colorScheme: 'dark' })
+  await page.getByLabel('Only changed').check()
+  await page
+    .getByRole('row', { name: /^auth\.firstUserFile/ })
+    .getByText('hidden')
+    .waitFor()
+  await inspect(page, 'config')
+  await page.getByRole('searchbox').fill('AUTH.MODE')
+  await expect.poll(() => page.url(), WAIT).toContain('#/config?changed=1&q=AUTH.MODE')
+  await page
+    .getByRole('row', { name: /^auth\.mode/ })
+    .getByRole('cell', { name: 'enforce', exact: true })
+    .waitFor()
+  expect(await page.getByRole('row', { name: /^listen\.metrics/ }).count()).toBe(0)
+})
