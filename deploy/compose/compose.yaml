@@ -19,6 +19,8 @@ x-member: &member
 services:
   member1:
     <<: *member
+    # The web console, for this machine only: https://localhost:5557
+    ports: ['127.0.0.1:5557:5557']
     volumes:
       - ./member1.yaml:/etc/dledger/member.yaml:ro
       - data1:/var/lib/dledger

@@ -1,4 +1,5 @@
 # One broker group of three members. Create its Secret and found it after the first apply: docs/operating/containers.md.
+# Web console: kubectl -n dledger port-forward dledger-0 5557, then https://localhost:5557
 apiVersion: v1
 kind: Namespace
 metadata:

@@ -76,7 +76,7 @@ export function addInitCommand(program: Command): void {
       whole(PORT_MIN + REMOTING_DEFAULTS.vipPortOffset, 65_535),
     )
     .option('--peer-port <PORT>', 'replication port', port, CONFIG_DEFAULTS.peerPort)
-    .option('--metrics-port <PORT>', 'port of /metrics, /livez and /readyz', port, METRICS_PORT)
+    .option('--metrics-port <PORT>', 'port of the console, /metrics, /livez and /readyz', port, METRICS_PORT)
     .option('--namesrv-port <PORT>', 'name server port', port, CONFIG_DEFAULTS.namesrvPort)
     .addOption(
       new Option('--name-servers <HOST:PORT,...>', 'use existing name servers instead of one on each host')

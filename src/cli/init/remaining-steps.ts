@@ -55,6 +55,7 @@ export function remainingSteps(deployment: Deployment, out: string, cli: string)
             ],
           ),
         ]),
+    consoleNote(deployment),
     ...(security === 'open'
       ? ['This group has no TLS and no access control: anyone who reaches its ports controls it.']
       : [
@@ -65,6 +66,15 @@ export function remainingSteps(deployment: Deployment, out: string, cli: string)
           `Keep ${out} private and backed up. It holds the key of the CA, and the super user's secret key in ${SECRET_FILES.profile}.`,
         ]),
   ].join('\n\n')
+}
+
+function consoleNote({ hosts: [host = ''], ports, security, listen }: Deployment): string {
+  if (security !== 'open') {
+    return `The web console is at https://${endpointOf(host, ports.metrics)}, and on every other host. Let your browser trust ${SECRET_FILES.ca}, and sign in with the keys in ${SECRET_FILES.profile}.`
+  }
+  const local = `127.0.0.1:${ports.metrics}`
+  const rebind = listen === '0.0.0.0' || listen === '::' ? '' : `set listen.metrics to ":${ports.metrics}", `
+  return `Without access control, the web console is served on loopback only. To use it, ${rebind}run "ssh -L ${ports.metrics}:${local} ${host}" and open http://${local}.`
 }
 
 function step(title: string, commands: readonly string[]): string {

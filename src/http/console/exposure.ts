@@ -1,5 +1,6 @@
 /** Decides from the connection and the headers who is served the console, and which requests may carry a secret. */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
+import { isIP } from 'node:net'
 import { TLSSocket } from 'node:tls'
 import { isLoopback } from '../../rpc/bind-address.ts'
 
@@ -27,7 +28,7 @@ const PROXY_HEADER =
 const HOST_HEADER = /^(?:\[([0-9a-f:.]+)\]|([\w.-]+))(?::\d{1,5})?$/i
 
 const LOOPBACK_ONLY = `This member does not enforce authentication, so it serves its console only on its own machine.
-Open it there at 127.0.0.1, or forward the port with "ssh -L" or "kubectl port-forward".
+Open it there at 127.0.0.1, which listen.metrics must include, or use "ssh -L" or "kubectl port-forward".
 To serve other machines or a reverse proxy, set auth.mode to enforce.`
 const TLS_ONLY = 'This member requires TLS (tls.mode). Open the console with https://.'
 const UNKNOWN_HOST = 'The console is not served under this host name. Add the name to console.hosts.'
@@ -49,7 +50,7 @@ export function exposureRefusal(visit: Visit, policy: ExposurePolicy): string | 
   if (!policy.isEnforcing && !isLocal(visit)) return LOOPBACK_ONLY
   if (policy.requiresTls && !visit.isTls) return TLS_ONLY
   const host = hostNameOf(visit.headers.host)
-  const isKnown = isLoopback(host) || host === visit.localAddress || isListed(host, policy)
+  const isKnown = isLoopbackHost(host) || host === visit.localAddress || isListed(host, policy)
   return host !== '' && isKnown ? undefined : UNKNOWN_HOST
 }
 
@@ -64,7 +65,7 @@ export function crossSiteRefusal({ headers }: Visit, policy: ExposurePolicy): st
   if (authority !== undefined && authority === headers.host?.toLowerCase()) return undefined
   // A reverse proxy may rewrite Host or drop its port.
   const host = hostNameOf(authority)
-  if (policy.isEnforcing && !isLoopback(host) && isListed(host, policy)) return undefined
+  if (policy.isEnforcing && !isLoopbackHost(host) && isListed(host, policy)) return undefined
   return 'the Origin of the request differs from its Host; behind a reverse proxy, add the public name to console.hosts'
 }
 
@@ -83,7 +84,12 @@ export function isConfidential(visit: Visit): boolean {
 function isLocal({ remoteAddress, headers, httpVersion }: Visit): boolean {
   // By default, nginx adds no header and rewrites Host, but it speaks HTTP/1.0, which no browser does.
   const isProxied = httpVersion !== '1.1' || Object.keys(headers).some((name) => PROXY_HEADER.test(name))
-  return !isProxied && isLoopback(remoteAddress) && isLoopback(hostNameOf(headers.host))
+  return !isProxied && isLoopback(remoteAddress) && isLoopbackHost(hostNameOf(headers.host))
+}
+
+/** Browsers resolve these names themselves. A DNS server could rebind others, such as `localhost.localdomain`. */
+function isLoopbackHost(host: string): boolean {
+  return isIP(host) === 0 ? /(?:^|\.)localhost$/.test(host) : isLoopback(host)
 }
 
 function isListed(host: string, { hosts }: ExposurePolicy): boolean {

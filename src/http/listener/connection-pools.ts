@@ -7,6 +7,9 @@ import type { Socket } from 'node:net'
 /** `unclassified` holds a connection until its first request shows who it is. */
 export const CONNECTIONS_MAX = { unclassified: 16, monitoring: 16, console: 48 } as const
 
+/** Node parses pipelined requests without waiting for the responses, and each response takes memory. */
+export const PIPELINED_REQUESTS_MAX = 8
+
 type Pool = keyof typeof CONNECTIONS_MAX
 
 export class ConnectionPools {
@@ -28,12 +31,17 @@ export class ConnectionPools {
     socket.once('close', () => this.#remove(socket))
   }
 
+  /** Whether the connection may begin another request. */
+  hasRoom(socket: Socket): boolean {
+    return !socket.destroyed && (this.#requests.get(socket) ?? 0) < PIPELINED_REQUESTS_MAX
+  }
+
   /** Moves the connection to `pool` and marks it as busy. Call the result when the request has ended. */
   beginRequest(socket: Socket, pool: Pool): () => void {
     const count = (change: number): void => {
       this.#requests.set(socket, (this.#requests.get(socket) ?? 0) + change)
     }
-    if (!socket.destroyed) this.#move(socket, pool)
+    this.#move(socket, pool)
     count(1)
     return () => count(-1)
   }

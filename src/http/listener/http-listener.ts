@@ -35,7 +35,7 @@ export async function startHttpListener(options: HttpListenerOptions): Promise<H
   const terminator = new TlsTerminator(options.tls, (socket) => http.emit('connection', socket))
   const http = createHttpServer({ keepAliveTimeout: KEEP_ALIVE_MS }, (request, response) => {
     const socket = accepted.get(keyOf(request.socket))
-    if (socket === undefined || terminator.isOutdated(request.socket)) {
+    if (socket === undefined || !pools.hasRoom(socket) || terminator.isOutdated(request.socket)) {
       request.socket.destroy()
       return
     }
