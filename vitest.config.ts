@@ -33,6 +33,7 @@ const CONCURRENT = integration([
   'cluster-ledgers',
   'cluster-receive',
   'cluster-send',
+  'console',
   'containers',
   'derived-data',
   'dev-groups',
