@@ -34,6 +34,10 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
     'classic-failover',
     'failed sends and pauses of Java clients (--jars DIR --subjects default,alias,stable,apache --faults transfer,restart,kill)',
   ],
+  [
+    'console',
+    'send rate and CPU with an open console and scrapes, against without (--seconds 10 --rounds 7 --topics 1)',
+  ],
   ['capacity', 'CPU, disk and network per message, by body size (--seconds 3 --rounds 3)'],
   ['queues', 'the same load over 8 and over 10,048 queues (--seconds 5 --rounds 3)'],
   ['parked', 'CPU of 5,000 receivers that wait in an idle group (--seconds 40)'],
