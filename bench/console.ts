@@ -7,7 +7,7 @@ import { adminOf } from './admin.ts'
 import { freePort } from './children.ts'
 import { type Cluster, loopbackPlaces, startMembers } from './cluster.ts'
 import { type BenchOptions, withOptions } from './options.ts'
-import { fetchText, OverviewRequests } from './overview-requests.ts'
+import { fetchText, OpenOverview } from './overview-requests.ts'
 import { median, printAims, printTable, short, sum } from './report.ts'
 import { topicNames } from './request.ts'
 import { interleave, ratiosOf, spreadOf } from './rounds.ts'
@@ -31,7 +31,7 @@ await withOptions({ seconds: 10, rounds: 7 }, async (options) => {
   try {
     const leader = await cluster.healthy()
     await createTopics(leader.clientAddress, options.topics)
-    const overview = new OverviewRequests(`http://${listeners.get(leader.id)}/`)
+    const overview = new OpenOverview(`http://${listeners.get(leader.id)}/`)
     const observe = (): Promise<unknown> =>
       Promise.all([
         overview.poll(),

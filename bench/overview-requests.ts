@@ -1,14 +1,20 @@
 /** The requests of the console's Overview page, without a browser. test/browser/pages.test.ts compares them with the page's. */
 import type { ClusterHistory } from '../src/rpc/generated/monitor-types.ts'
 
-/** What the page polls. */
-export const OVERVIEW_PATHS = [
-  'api/view/cluster-events',
-  'api/view/cluster-history',
-  'api/view/cluster-status',
-] as const
+/** The paths that the page and its frame poll, with their bodies. The history is requested from the previous poll on. */
+export function overviewRequests(sinceMs: number): readonly (readonly [path: string, body?: object])[] {
+  return [
+    ['api/view/cluster-history', { sinceMs }],
+    ['api/view/cluster-events', { limit: 50 }],
+    ['api/view/groups', { sort: 'lag', isDescending: true, filter: 'lagging', limit: 6 }],
+    // Once for the page and once for the header.
+    ['api/view/cluster-status', {}],
+    ['api/view/cluster-status', {}],
+    ['api/session'],
+  ]
+}
 
-export class OverviewRequests {
+export class OpenOverview {
   readonly #url: string
   #sinceMs = 0
 
@@ -17,27 +23,22 @@ export class OverviewRequests {
     this.#url = url
   }
 
-  /** Polls once. Like the page, it asks only for the history since the previous poll. Rejects if a request fails. */
+  /** Polls once. Rejects if a request fails. */
   async poll(): Promise<void> {
-    const [events, history, status] = OVERVIEW_PATHS
-    const [points] = await Promise.all([
-      this.#post(history, { sinceMs: this.#sinceMs }),
-      this.#post(events, {}),
-      this.#post(status, {}),
-    ])
-    this.#sinceMs = (JSON.parse(points) as ClusterHistory).nextSinceMs
-  }
-
-  #post(path: string, request: object): Promise<string> {
-    return fetchText(`${this.#url}${path}`, {
-      method: 'POST',
-      headers: {
-        'content-type': 'application/json',
-        'x-dledger-console': '1',
-        origin: new URL(this.#url).origin,
-      },
-      body: JSON.stringify(request),
-    })
+    const headers = {
+      'content-type': 'application/json',
+      'x-dledger-console': '1',
+      origin: new URL(this.#url).origin,
+    }
+    const [history = ''] = await Promise.all(
+      overviewRequests(this.#sinceMs).map(([path, body]) =>
+        fetchText(`${this.#url}${path}`, {
+          headers,
+          ...(body && { method: 'POST', body: JSON.stringify(body) }),
+        }),
+      ),
+    )
+    this.#sinceMs = (JSON.parse(history) as ClusterHistory).nextSinceMs
   }
 }
 

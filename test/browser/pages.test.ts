@@ -1,7 +1,7 @@
 /** Visits every page on a demo cluster. `npm run screenshots` runs this file and saves what it sees. */
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { OVERVIEW_PATHS } from '../../bench/overview-requests.ts'
+import { overviewRequests } from '../../bench/overview-requests.ts'
 import { sleep } from '../integration/group.ts'
 import { ADMIN, WAIT } from './support/cluster.ts'
 import { type OpenOptions, screenshot, useConsole } from './support/console.ts'
@@ -57,13 +57,14 @@ test.each(Object.entries(VARIANTS))(
 )
 
 test('the benchmark replays the requests of the Overview page', async () => {
-  const page = await app.open('#/config', { user: ADMIN })
-  await visit(page, '#/')
-  const paths: string[] = []
-  page.on('request', (request) => paths.push(new URL(request.url()).pathname.slice(1)))
-  const isRepeated = (path: string): boolean => paths.indexOf(path) < paths.lastIndexOf(path)
-  await expect.poll(() => OVERVIEW_PATHS.every(isRepeated), WAIT).toBe(true)
-  expect([...new Set(paths)].sort()).toEqual(OVERVIEW_PATHS)
+  const page = await app.open('#/', { user: ADMIN })
+  const seen = new Set<string>()
+  page.on('request', (request) => {
+    const body = request.postData()?.replace(/"sinceMs":\d+/, '"sinceMs":0')
+    if (request.resourceType() === 'fetch') seen.add(`${new URL(request.url()).pathname} ${body}`)
+  })
+  const replayed = new Set(overviewRequests(0).map(([path, body]) => `/${path} ${JSON.stringify(body)}`))
+  await expect.poll(() => seen, WAIT).toEqual(replayed)
 })
 
 /** The name and route of each page, and a text that only its data supplies. */
