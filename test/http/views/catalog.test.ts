@@ -1,5 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import type { Rpc, View, ViewRequest, ViewResponse } from '../../../src/http/api.ts'
+import { CATALOG_VIEWS } from '../../../src/http/views/catalog.ts'
+import { clientsView } from '../../../src/http/views/catalog/clients.ts'
 import { groupView, topicGroupsView, topicView } from '../../../src/http/views/catalog/details.ts'
 import { totalLag } from '../../../src/http/views/catalog/lag.ts'
 import { groupsView, topicsView } from '../../../src/http/views/catalog/lists.ts'
@@ -186,4 +188,40 @@ test('a refused test message fails with the reason', async () => {
     outcome: 'none',
     message: expect.stringContaining('takes FIFO'),
   })
+})
+
+test('clients are filtered by role and protocol, and searched by topic', async () => {
+  const base = {
+    group: '',
+    address: '',
+    hostname: '',
+    language: '',
+    version: '',
+    topics: [],
+    subscriptions: [],
+  }
+  const clients = [
+    { ...base, clientId: 'b', kind: 'producer', topics: ['Orders'] },
+    { ...base, clientId: 'a', kind: 'push', protocol: 'remoting', subscriptions: [{ topic: 'orders' }] },
+    { ...base, clientId: 'c', kind: 'simple', protocol: 'grpc' },
+  ]
+  const members = {
+    call: async (_name: string, _request: object): Promise<unknown> => ({
+      clients,
+      warnings: [],
+      unreachable: [2],
+    }),
+  } as Rpc
+  const ids = async (request: ViewRequest<typeof clientsView>): Promise<string[]> =>
+    (await run(clientsView, request, members)).rows.map(({ clientId }) => clientId)
+  expect(await ids({ role: 'consumer' })).toEqual(['a', 'c'])
+  expect(await ids({ protocol: 'grpc' })).toEqual(['b', 'c'])
+  expect(await ids({ search: 'ORDERS' })).toEqual(['a', 'b'])
+})
+
+test('no view returns more than 100 rows of a list', () => {
+  const paged = CATALOG_VIEWS.filter(({ request }) => 'limit' in request.shape)
+  const accepted = (limit: number): number =>
+    paged.filter(({ request }) => request.safeParse({ name: 'n', limit }).success).length
+  expect([accepted(100), accepted(101)]).toEqual([7, 0])
 })

@@ -11,6 +11,7 @@ import {
   formatDuration,
   formatNumber,
   formatRelative,
+  href,
   Loaded,
   Notice,
   Page,
@@ -80,7 +81,7 @@ export function ClientList(scope: {
               <Table
                 label={t.title}
                 defaultSort="id"
-                columns={columns().filter(({ key }) => key !== 'group' || scope.role === undefined)}
+                columns={columns()}
                 rows={rows}
                 total={total}
                 rowKey={(one) =>
@@ -126,22 +127,26 @@ function columns(): Column<ConnectedClient>[] {
       render: (one) => <Badge tone={one.kind === 'producer' ? 'info' : 'good'}>{one.kind}</Badge>,
     },
     {
-      key: 'protocol',
-      title: t.protocol,
-      render: (one) => (one.protocol === 'remoting' ? 'Remoting' : 'gRPC'),
-    },
-    {
       key: 'group',
-      title: shared.group,
+      title: t.groupAndTopics,
       sort: true,
-      render: (one) => one.group !== '' && <NameLink page="groups" name={one.group} />,
+      render: (one) => (
+        <>
+          {one.group !== '' && <NameLink page="groups" name={one.group} />}
+          <Topics client={one} />
+        </>
+      ),
     },
-    { key: 'topics', title: t.topics, render: (one) => <Topics client={one} /> },
     {
       key: 'library',
       title: t.library,
       sort: true,
-      render: (one) => <Text value={`${one.language} ${one.version}`} />,
+      render: (one) => (
+        <>
+          {one.protocol === 'remoting' ? 'Remoting' : 'gRPC'}
+          <Detail text={`${one.language} ${one.version}`} />
+        </>
+      ),
     },
     {
       key: 'address',
@@ -152,9 +157,7 @@ function columns(): Column<ConnectedClient>[] {
           <span class="nowrap">
             <Text value={one.address} mono />
           </span>
-          <div class="muted">
-            <Text value={one.hostname} />
-          </div>
+          <Detail text={one.hostname} />
         </>
       ),
     },
@@ -163,9 +166,10 @@ function columns(): Column<ConnectedClient>[] {
       title: t.member,
       sort: true,
       render: (one) => (
-        <span class="nowrap">
-          {one.brokerGroup === undefined ? one.memberId : `${one.brokerGroup} / ${one.memberId}`}
-        </span>
+        <>
+          {one.memberId}
+          <Detail text={one.brokerGroup ?? ''} />
+        </>
       ),
     },
     {
@@ -182,13 +186,26 @@ function columns(): Column<ConnectedClient>[] {
   ]
 }
 
+function Detail({ text }: { readonly text: string }): JSX.Element | null {
+  return text === '' ? null : (
+    <div class="muted">
+      <Text value={text} />
+    </div>
+  )
+}
+
 function Topics({ client }: { readonly client: ConnectedClient }): JSX.Element {
   const all = [...client.topics.map((topic) => ({ topic, expression: '' })), ...client.subscriptions]
   return (
     <>
       {all.slice(0, TOPICS_SHOWN_MAX).map(({ topic, expression }) => (
         <div key={topic}>
-          <NameLink page="topics" name={topic} />
+          <span class="muted" aria-hidden="true">
+            {client.kind === 'producer' ? '→ ' : '← '}
+          </span>
+          <a href={href(['topics', topic])}>
+            <Text value={topic} />
+          </a>
           {expression !== '' && expression !== '*' && (
             <div class="muted">
               <Text value={expression} mono />

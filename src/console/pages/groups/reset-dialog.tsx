@@ -56,6 +56,7 @@ export function ResetDialog(props: {
   // Preview and reset share a button, so a double click or a repeated Enter must not confirm.
   const [armed, setArmed] = useState<Preview | undefined>(undefined)
   const isArmed = armed === preview
+  const isOfOneGroup = form.to === 'offset' || form.queue !== ''
   const submit = async (): Promise<boolean> => {
     const request = requestOf(group, form)
     if (preview === undefined) {
@@ -102,7 +103,13 @@ export function ResetDialog(props: {
         )}
         <TextField label={shared.queue} {...bind('queue')} type="number" min={0} hint={t.allQueues} />
         {props.brokerGroups.length > 1 && (
-          <SelectField label={shared.brokerGroup} {...bind('brokerGroup')} options={brokerGroups} />
+          <SelectField
+            label={shared.brokerGroup}
+            {...bind('brokerGroup')}
+            required={isOfOneGroup}
+            hint={isOfOneGroup ? t.oneBrokerGroup : undefined}
+            options={brokerGroups}
+          />
         )}
       </div>
       {preview && <Changes preview={preview} />}

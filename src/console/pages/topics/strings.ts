@@ -10,7 +10,7 @@ export const t = strings({
     internal: 'Show dead letter, retry and system topics',
     messages: 'Messages',
     retention: 'Retention',
-    logRetention: 'As the log',
+    logRetention: 'Log default',
     permission: 'Permission',
     none: 'Closed',
     read: 'Read only',
