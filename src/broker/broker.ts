@@ -3,7 +3,7 @@
  * around ports, so that the simulator can run it as it is.
  */
 import type { Millis, NodeId } from '../base/brand.ts'
-import type { RetentionConfig, TransactionConfig } from '../config/config.ts'
+import { CONFIG_DEFAULTS, type RetentionConfig, type TransactionConfig } from '../config/config.ts'
 import type { JobHealth } from '../base/job-health.ts'
 import type { Clock, Disk, Kv, Logger } from '../base/ports.ts'
 import { clockInTurns, Turns } from '../base/turns.ts'
@@ -51,7 +51,8 @@ import { TimerDriver } from './timer/timer-driver.ts'
 import { TimerMetrics } from './timer/timer-metrics.ts'
 import { type CheckRelay, TransactionChecker } from './transaction/transaction-checker.ts'
 import { TransactionMover } from './transaction/transaction-mover.ts'
-import { LABEL_SETS_DEFAULT, Traffic } from './traffic/traffic.ts'
+import { CreationTimes } from './traffic/creation-times.ts'
+import { Traffic } from './traffic/traffic.ts'
 import { ClassicBroker } from './classic/classic-broker.ts'
 import { GroupProtocols } from './classic/group-protocols.ts'
 
@@ -130,6 +131,7 @@ export class Broker {
   readonly room: RetainedBudget
   readonly timerMetrics = new TimerMetrics()
   readonly traffic: Traffic
+  readonly creationTimes: CreationTimes
   readonly reader: MessageReader
   /** For what clients wait for: many of them may be over at once. */
   readonly clientClock: Clock
@@ -155,9 +157,10 @@ export class Broker {
     const traffic = new Traffic({
       view: machine,
       termOf: (index) => options.log.termOf(index),
-      labelSetsMax: options.labelSetsMax ?? LABEL_SETS_DEFAULT,
+      labelSetsMax: options.labelSetsMax ?? CONFIG_DEFAULTS.metrics.labelSetsMax,
     })
     this.traffic = traffic
+    this.creationTimes = new CreationTimes(clock)
     machine.setObserver(traffic)
     this.ledger = new DLedgerServer<Reply>({
       ...options,
@@ -339,6 +342,11 @@ export class Broker {
       this.diskGuard,
       this.ledger.kept,
     ].map(({ health }) => health)
+  }
+
+  /** On the leader: how long the earliest pending timer has been due. */
+  get timersOverdueMs(): number {
+    return this.#timers.overdueMs
   }
 
   /** Log time now, on the leader; on others the stamp of the last entry applied. */

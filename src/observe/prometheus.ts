@@ -1,8 +1,9 @@
 /**
- * Metrics in the text format of Prometheus (exposition format 0.0.4). Whoever has metrics hands in families;
- * gauges are read when somebody asks.
+ * The Prometheus page. Each part of a member reports its metrics as families at scrape time, and `prom-client` formats
+ * them. The library is loaded by the first scrape, so the CLI and a member that nobody scrapes do not pay for it.
  */
 import type { Counter, Histogram } from '../base/metrics.ts'
+import { Slices } from './slices.ts'
 
 export type Labels = Readonly<Record<string, string>>
 
@@ -33,48 +34,77 @@ export type Family =
       readonly samples: readonly Sample<Histogram>[]
     }
 
-/** The page that Prometheus reads. `common` stands on every series. */
-export function exposition(families: readonly Family[], common: Labels): string {
-  return families.map((family) => `${head(family)}${series(family, common)}`).join('')
+/** A metric as `prom-client` collects it. A value's `metricName` overrides the name, as a histogram's series need. */
+export interface Collected {
+  readonly name: string
+  readonly help: string
+  readonly type: string
+  readonly values: readonly Series[]
 }
 
-function head({ name, help, type }: Family): string {
-  return `# HELP ${name} ${help.replaceAll('\\', '\\\\').replaceAll('\n', '\\n')}\n# TYPE ${name} ${type}\n`
+interface Series {
+  readonly metricName?: string
+  readonly labels: Readonly<Partial<Record<string, string | number>>>
+  readonly value: number
 }
 
-function series(family: Family, common: Labels): string {
-  if (family.type === 'histogram') {
-    return family.samples
-      .map(({ labels, value }) => buckets(family.name, { ...common, ...labels }, value))
-      .join('')
+/** `Registry.getMetricsAsString`, which the library's type declarations omit. */
+interface Formatter {
+  getMetricsAsString(metric: { get(): Collected }): Promise<string>
+}
+
+/** A large family is formatted in parts of this many samples. */
+const SAMPLES_PER_STEP = 64
+
+/** The text of the page. `common` is on every series. Yields to the event loop between slices. */
+export async function exposition(families: readonly (Family | Collected)[], common: Labels): Promise<string> {
+  const { Registry } = await import('prom-client')
+  const formatter = new Registry() as unknown as Formatter
+  const slices = new Slices()
+  let page = ''
+  for (const family of families) {
+    let isFirst = true
+    for (const values of stepsOf(family, common)) {
+      const { name, help, type } = family
+      const text = await formatter.getMetricsAsString({ get: () => ({ name, help, type, values }) })
+      page += `${isFirst ? text : withoutHeader(text)}\n`
+      isFirst = false
+      if (slices.isOver) await slices.next()
+    }
   }
-  return family.samples
-    .map(({ labels, value }) => {
-      const number = typeof value === 'number' ? value : value.value
-      return line(family.name, { ...common, ...labels }, number)
-    })
-    .join('')
+  return page
 }
 
-function buckets(name: string, labels: Labels, histogram: Histogram): string {
-  const counts = histogram.cumulative()
-  const total = counts.at(-1) ?? 0
-  const lines = histogram.bounds.map((bound, at) =>
-    line(`${name}_bucket`, { ...labels, le: String(bound) }, counts[at] ?? 0),
-  )
+/** Yields at least once, so that a family without samples still has its HELP and TYPE lines. */
+function* stepsOf(family: Family | Collected, common: Labels): Generator<readonly Series[]> {
+  if ('values' in family) {
+    yield family.values.map((series) => ({ ...series, labels: { ...common, ...series.labels } }))
+    return
+  }
+  const samples: readonly Sample<Counter | Histogram | number>[] = family.samples
+  for (let at = 0; at === 0 || at < samples.length; at += SAMPLES_PER_STEP) {
+    yield samples
+      .slice(at, at + SAMPLES_PER_STEP)
+      .flatMap(({ labels, value }) => seriesOf(family.name, Object.assign({}, common, labels), value))
+  }
+}
+
+function seriesOf(name: string, labels: Labels, value: Counter | Histogram | number): readonly Series[] {
+  if (typeof value === 'number') return [{ labels, value }]
+  if ('value' in value) return [{ labels, value: value.value }]
+  const counts = value.cumulative()
   return [
-    ...lines,
-    line(`${name}_bucket`, { ...labels, le: '+Inf' }, total),
-    line(`${name}_sum`, labels, histogram.sum),
-    line(`${name}_count`, labels, total),
-  ].join('')
+    ...counts.map((count, at) => ({
+      metricName: `${name}_bucket`,
+      labels: Object.assign({}, labels, { le: String(value.bounds[at] ?? '+Inf') }),
+      value: count,
+    })),
+    { metricName: `${name}_sum`, labels, value: value.sum },
+    { metricName: `${name}_count`, labels, value: counts.at(-1) ?? 0 },
+  ]
 }
 
-function line(name: string, labels: Labels, value: number): string {
-  const pairs = Object.entries(labels).map(([key, text]) => `${key}="${escaped(text)}"`)
-  return `${name}${pairs.length === 0 ? '' : `{${pairs.join(',')}}`} ${value}\n`
-}
-
-function escaped(text: string): string {
-  return text.replaceAll('\\', '\\\\').replaceAll('"', '\\"').replaceAll('\n', '\\n')
+/** Drops the HELP and TYPE lines, which a page may have only once for each name. */
+function withoutHeader(text: string): string {
+  return text.slice(text.indexOf('\n', text.indexOf('\n') + 1) + 1)
 }

@@ -64,7 +64,7 @@ test('a reload changes the mode, and cannot take away the files that peer TLS us
   apply()
   expect(modes).toEqual(['optional', 'mutual'])
   expect(tls.peers.current?.mode).toBe('prefer')
-  const page = exposition(tls.metrics(), {})
+  const page = await exposition(tls.metrics(), {})
   expect(page).toContain(`{certificate="server"} ${(clock.wall() + 10 * DAY_MS) / 1000}`)
   expect(page).toContain(`{certificate="ca"} ${(clock.wall() + 20 * DAY_MS) / 1000}`)
   expect(existsSync(directory.file('data'))).toBe(false)

@@ -2,10 +2,10 @@ import { expect, test } from 'vitest'
 import { Counter, Histogram } from '../../src/base/metrics.ts'
 import { exposition } from '../../src/observe/prometheus.ts'
 
-test('each family has its help, its type and its series with the common labels', () => {
+test('each family has its help, its type and its series with the common labels', async () => {
   const counter = new Counter()
   counter.add(3)
-  const page = exposition(
+  const page = await exposition(
     [
       {
         type: 'counter',
@@ -30,10 +30,13 @@ test('each family has its help, its type and its series with the common labels',
   )
 })
 
-test('a histogram has cumulative buckets, a sum and a count', () => {
+test('a histogram has cumulative buckets, a sum and a count', async () => {
   const histogram = new Histogram([1, 10])
   for (const value of [0.5, 3, 4, 100]) histogram.observe(value)
-  const page = exposition([{ type: 'histogram', name: 'h', help: 'H.', samples: [{ value: histogram }] }], {})
+  const page = await exposition(
+    [{ type: 'histogram', name: 'h', help: 'H.', samples: [{ value: histogram }] }],
+    {},
+  )
   expect(page.split('\n').slice(2, -1)).toEqual([
     'h_bucket{le="1"} 1',
     'h_bucket{le="10"} 3',
@@ -43,8 +46,8 @@ test('a histogram has cumulative buckets, a sum and a count', () => {
   ])
 })
 
-test('label values and help texts cannot break out of their line', () => {
-  const page = exposition(
+test('label values and help texts cannot break out of their line', async () => {
+  const page = await exposition(
     [{ type: 'gauge', name: 'g', help: 'a\nb\\', samples: [{ labels: { l: 'x"y\\z\n' }, value: 1 }] }],
     {},
   )

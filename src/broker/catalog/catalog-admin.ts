@@ -15,6 +15,7 @@ import {
 import { type NameSelector, selectByName } from '../../base/name-selector.ts'
 import { isSystemGroup, isSystemTopic, TRACE_TOPIC } from '../../base/system-names.ts'
 import { proposeInSteps } from '../bulk-driver.ts'
+import type { CreationTimes } from '../traffic/creation-times.ts'
 import { queueLag } from '../consume/group-lags.ts'
 import { groupPolicy, type PolicyUpdate, policyUpdateOf } from './policy-update.ts'
 import type { Command, QueueNumber, Reply, StartPolicy } from '../machine/commands.ts'
@@ -108,8 +109,10 @@ export class CatalogAdmin {
   readonly #view: MachineView
   readonly #log: ReplicatedLog
   readonly #logHours: number
+  readonly #times: CreationTimes | undefined
 
-  constructor(view: MachineView, log: ReplicatedLog, retention: RetentionConfig) {
+  constructor(view: MachineView, log: ReplicatedLog, retention: RetentionConfig, times?: CreationTimes) {
+    this.#times = times
     this.#view = view
     this.#log = log
     this.#logHours = retention.hours
@@ -136,7 +139,7 @@ export class CatalogAdmin {
       throw new BrokerError('BAD_REQUEST', `a topic has at most ${QUEUES_PER_TOPIC_MAX} queues`)
     }
     const expiration = liteExpirationMs !== 0 && expirationOf(liteExpirationMs)
-    return this.#change(
+    return this.#create(
       { type: 'createTopic', name, messageType: type, queueCount: queues, ...expiration },
       'topic',
     )
@@ -175,7 +178,7 @@ export class CatalogAdmin {
   async createGroup({ name, start, startTimeMs, ...wish }: GroupWish): Promise<LogIndex> {
     checkName(name, GROUP_NAME_LENGTH_MAX, 'ILLEGAL_GROUP', 'consumer group')
     const policy = groupPolicy(wish)
-    return this.#change(
+    return this.#create(
       { type: 'createGroup', name, start: startPolicy(start, startTimeMs), ...policy },
       'group',
     )
@@ -237,6 +240,11 @@ export class CatalogAdmin {
     const queues = [...others, ...mostFirst(ofLite, ({ lag }) => lag)]
     const losses = this.#view.losses().get(group.id) ?? NO_LOSSES
     return { summary: this.#groupSummary(group, all), queues, losses }
+  }
+
+  #create(command: Command, kind: 'topic' | 'group'): Promise<LogIndex> {
+    const creation = this.#change(command, kind)
+    return this.#times?.measure(kind, creation) ?? creation
   }
 
   async #change(command: Command, wanted: Reply['type']): Promise<LogIndex> {

@@ -1,6 +1,7 @@
 /** How far consumer groups are behind: what is asked again and again, so it costs little and gives few series. */
+import { type QueueOffset, queueOffset } from '../../base/brand.ts'
 import type { GroupId, QueueNumber } from '../machine/commands.ts'
-import type { GroupView, MachineView } from '../machine/view.ts'
+import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
 
 /** Groups that are told of. */
 export const GROUP_LAGS_MAX = 100
@@ -35,12 +36,46 @@ export function groupLags(view: MachineView): readonly GroupLag[] {
 
 /** Messages of a queue that a group has not consumed; `undefined` when it has no place there. */
 export function queueLag(view: MachineView, group: GroupId, number: QueueNumber): number | undefined {
+  const backlog = queueBacklog(view, group, number)
+  return backlog && backlog.ready + backlog.inFlight
+}
+
+/** What a group has not consumed of one queue. */
+export interface QueueBacklog {
+  /** Not delivered yet, including parked messages. */
+  readonly ready: number
+  readonly inFlight: number
+  /** The first retained offset that the group has not reached. */
+  readonly next: QueueOffset
+  /** Unconsumed messages before `next`: in flight or parked. */
+  readonly held: number
+}
+
+/** `undefined` when the group has no place in the queue. */
+export function queueBacklog(
+  view: MachineView,
+  group: GroupId,
+  number: QueueNumber,
+): QueueBacklog | undefined {
   const queue = view.queue(number)
   const consumer = view.consumer(group, number)
-  const cursor = consumer?.cursor ?? view.pullOffset(group, number)?.offset
-  if (queue === undefined || cursor === undefined) return undefined
-  const { inFlight = 0, parked = 0 } = consumer ?? {}
-  return queue.nextOffset - Math.max(cursor, queue.minOffset) + inFlight + parked
+  const pulled = view.pullOffset(group, number)?.offset
+  if (queue === undefined || (consumer === undefined && pulled === undefined)) return undefined
+  const { cursor = 0, inFlight = 0, parked = 0 } = consumer ?? {}
+  const held = inFlight + parked
+  // A pull consumer that announces its subscription also gets a cursor, which never moves.
+  const next = queueOffset(Math.max(cursor, held === 0 ? (pulled ?? 0) : 0, queue.minOffset))
+  return { ready: Math.max(0, queue.nextOffset - next) + parked, inFlight, next, held }
+}
+
+/** The topics that a group receives from or stores offsets in, each once. */
+export function* topicsReadBy(view: MachineView, group: GroupView): Generator<TopicView> {
+  const ids = new Set(group.topics)
+  for (const queue of view.pullQueues(group.id)) ids.add(view.queue(queue)?.topicId ?? 0)
+  for (const id of ids) {
+    const topic = view.topicById(id)
+    if (topic !== undefined) yield topic
+  }
 }
 
 function queuesOf(view: MachineView, group: GroupView): readonly QueueNumber[] {

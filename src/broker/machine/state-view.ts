@@ -132,6 +132,10 @@ export class StateView implements MachineView {
     return { count: this.state.timers.count, bytes: this.state.timers.bytes }
   }
 
+  get transactionsByTopic(): ReadonlyMap<TopicId, number> {
+    return this.state.transactions.topicCounts
+  }
+
   get timersByTopic(): ReadonlyMap<TopicId, number> {
     return this.state.timers.topicCounts
   }

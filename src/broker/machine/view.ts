@@ -321,6 +321,8 @@ export interface MachineView {
   dueTransactions(topicId: TopicId, time: Millis, max: number): readonly TransactionView[]
   /** How many are open, how many of them are parked, and the bytes of their half messages. */
   readonly transactionCounts: { readonly open: number; readonly parked: number; readonly bytes: number }
+  /** How many are open in each topic that has any. */
+  readonly transactionsByTopic: ReadonlyMap<TopicId, number>
   dedupeWindow(): DedupeWindow
 }
 

@@ -52,6 +52,12 @@ export class TimerDriver {
     this.health = new JobHealth('timers', 'timers could not be worked off', options)
   }
 
+  /** How long the earliest timer that is not being fired has been due; 0 if none is. */
+  get overdueMs(): number {
+    const { nextDue } = this.#window
+    return nextDue === undefined ? 0 : Math.max(0, this.#options.time.dueTime() - nextDue)
+  }
+
   /** This member leads from now on. */
   start(): void {
     this.#running = true

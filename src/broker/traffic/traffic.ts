@@ -17,9 +17,6 @@ import type { MachineView, TopicView } from '../machine/view.ts'
 import { topicOf } from '../queue/stored-field.ts'
 import { SubscriptionCounts, TopicCounts } from './counts.ts'
 
-/** The default of `metrics.labelSetsMax`. */
-export const LABEL_SETS_DEFAULT = 1000
-
 /** Everything that this member has counted, including the traffic of deleted topics and groups. Never decreases. */
 export interface TrafficTotals {
   messagesIn: number
@@ -61,6 +58,10 @@ export class Traffic implements MachineObserver {
 
   constructor(options: TrafficOptions) {
     this.#options = options
+  }
+
+  get labelSetsMax(): number {
+    return this.#options.labelSetsMax
   }
 
   /** The counters of existing topics. */

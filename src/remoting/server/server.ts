@@ -13,6 +13,7 @@ import {
 } from '../../base/limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { Family } from '../../observe/prometheus.ts'
+import { RequestMeter } from '../../observe/request-meter.ts'
 import { Admission } from '../../routing/admission.ts'
 import { RequestKeys } from '../../routing/request-keys.ts'
 import { BUDGET_EXHAUSTED, ByteBudget } from '../../rpc/limits/byte-budget.ts'
@@ -25,6 +26,7 @@ import { type CallFacts, REQUEST_MS, RunningCall } from './call.ts'
 import { CLOSE_REASONS, type CloseReason, type ConnectionHost, RemotingConnection } from './connection.ts'
 import type { GroupRequests } from './group-requests.ts'
 import { type HandlerTable, unsupported } from './handler-table.ts'
+import { RequestTimers, UNSUPPORTED } from './request-timers.ts'
 import { outcomeOf, refusalOf } from './status.ts'
 
 /** Idle connections and revoked credentials are looked for at this interval. */
@@ -44,6 +46,8 @@ export interface RemotingServerOptions {
   readonly access?: AccessControl
   /** Default: one of its own, of the default size. */
   readonly budget?: ByteBudget
+  /** Default: one of its own. */
+  readonly meter?: RequestMeter | undefined
 }
 
 type ClientHandler = EntryHandler | LeaderHandler
@@ -62,11 +66,13 @@ export class RemotingServer implements ConnectionHost {
   readonly #requestCounts = new Map<number, number>()
   readonly #responseCounts = new Map<number, number>()
   readonly #closeCounts = new Map<CloseReason, number>()
+  readonly #timers: RequestTimers
   #cancelSweep: (() => void) | undefined
   #isStopping = false
 
   constructor(options: RemotingServerOptions) {
     this.#options = options
+    this.#timers = new RequestTimers(options.meter ?? new RequestMeter())
     this.clock = options.clock
     this.logger = options.logger
     this.budget = options.budget ?? new ByteBudget(CLIENT_MEMORY_BYTES_DEFAULT, options.clock, options.logger)
@@ -147,7 +153,10 @@ export class RemotingServer implements ConnectionHost {
 
   async #serve(connection: RemotingConnection, command: Command, frameBytes: number): Promise<void> {
     const handler = this.#handlerOf(command.code)
-    count(this.#requestCounts, handler === undefined ? -1 : command.code)
+    const code = handler === undefined ? UNSUPPORTED : command.code
+    count(this.#requestCounts, code)
+    const timer = this.#timers.begin(code)
+    const startMono = this.clock.mono()
     let reply: Reply | 'close'
     try {
       const refusal = connection.gate.admitRequest(this.#options.access === undefined)
@@ -159,6 +168,7 @@ export class RemotingServer implements ConnectionHost {
       const outcome = outcomeOf(error)
       reply = outcome instanceof BrokerError ? this.#refusal(handler, outcome, command) : outcome
     }
+    this.#timers.end(timer, command, reply, this.clock.mono() - startMono)
     if (reply === 'close') return connection.closeFor('unavailable')
     count(this.#responseCounts, reply.code)
     connection.answer(command, reply)

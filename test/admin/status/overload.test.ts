@@ -21,7 +21,7 @@ test('each limit that refuses shows in status for a minute, with its remedy, and
   ])
   clock.advance(RECENT_MS)
   expect(overload.problems()).toEqual([])
-  const page = exposition(overload.metrics(), {})
+  const page = await exposition(overload.metrics(), {})
   for (const listener of ['client', 'peer', 'metrics']) {
     expect(page).toContain(`rocketmq_dledger_refused_connections_total{listener="${listener}"} 1`)
   }

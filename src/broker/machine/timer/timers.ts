@@ -11,6 +11,7 @@ import { assert } from '../../../base/assert.ts'
 import type { LogPosition, Millis } from '../../../base/brand.ts'
 import { BytesError, Reader, Writer } from '../../../base/bytes.ts'
 import { crc32 } from '../../../base/crc32.ts'
+import { TopicTally } from '../catalog/topic-tally.ts'
 import type { Pointer, Timer, TimerName, TopicId } from '../commands.ts'
 import { laneA, laneB } from '../rows/digest.ts'
 import { DueCounts } from './due-counts.ts'
@@ -78,7 +79,7 @@ export class Timers {
   bytes = 0
   readonly dueCounts = new DueCounts()
   /** How many wait, by topic. A deleted topic keeps its timers until they are due. */
-  readonly topicCounts = new Map<TopicId, number>()
+  readonly topicCounts = new TopicTally()
   readonly #rows: RowLedger
   readonly #sums = new TimerSums()
   /** Rows that the table does not have as they are now, by timer id. */
@@ -118,7 +119,7 @@ export class Timers {
     this.#fresh.set(id, row)
     this.bytes += size
     this.dueCounts.add(dueMs, 1)
-    this.#countInTopic(topicId, 1)
+    this.topicCounts.add(topicId, 1)
     this.#rows.touch(row)
     this.#made.push(timer)
     return timer
@@ -153,7 +154,7 @@ export class Timers {
     this.#fresh.delete(timer.id)
     this.bytes -= timer.size
     this.dueCounts.add(timer.dueMs, -1)
-    this.#countInTopic(timer.topicId, -1)
+    this.topicCounts.add(timer.topicId, -1)
     this.#rows.remove(row)
   }
 
@@ -189,7 +190,7 @@ export class Timers {
     this.#rows.digest.move(laneA(crc), laneB(crc, KEY_BYTES + value.byteLength))
     this.bytes += uint32(value, 13)
     this.dueCounts.add(uint32(key, 2) * TWO_32 + uint32(key, 6), 1)
-    this.#countInTopic(uint32(value, 1), 1)
+    this.topicCounts.add(uint32(value, 1), 1)
     return true
   }
 
@@ -201,12 +202,6 @@ export class Timers {
     new Reader(key, 2).end()
     this.#ends.nextId = nextId
     this.#rows.restore(this.#ends, key, value)
-  }
-
-  #countInTopic(topicId: TopicId, delta: 1 | -1): void {
-    const count = (this.topicCounts.get(topicId) ?? 0) + delta
-    if (count === 0) this.topicCounts.delete(topicId)
-    else this.topicCounts.set(topicId, count)
   }
 
   /** The object of a timer that waits; one that is in the table only gets it back. */

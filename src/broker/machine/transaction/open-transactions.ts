@@ -11,6 +11,7 @@ import type { Writer } from '../../../base/bytes.ts'
 import { OPEN_TRANSACTION_BYTES_MAX, OPEN_TRANSACTIONS_MAX } from '../../../base/limits.ts'
 import { ClaimHeap, type Timed } from '../consume/claim-heap.ts'
 import type { Pointer, TopicId } from '../commands.ts'
+import { TopicTally } from '../catalog/topic-tally.ts'
 import { Row } from '../rows/rows.ts'
 import { CHOSEN_QUEUE_VERSION, ROW_VERSION, startKey, TABLE_TRANSACTION } from '../rows/tables.ts'
 import type { TransactionNumber } from './transaction-commands.ts'
@@ -79,6 +80,7 @@ export class OpenTransaction extends Row implements Timed, Pointer, TransactionV
 
 /** All open transactions, by their numbers and by topic and time. */
 export class OpenTransactions {
+  readonly topicCounts = new TopicTally()
   readonly byNumber = new Map<TransactionNumber, OpenTransaction>()
   /** Those to check, by topic. */
   readonly #due = new Map<TopicId, ClaimHeap<OpenTransaction>>()
@@ -96,6 +98,7 @@ export class OpenTransactions {
   }
 
   add(open: OpenTransaction): void {
+    this.topicCounts.add(open.topicId, 1)
     assert(!this.byNumber.has(open.transaction), 'a transaction is opened once')
     this.byNumber.set(open.transaction, open)
     this.bytes += open.size
@@ -105,6 +108,7 @@ export class OpenTransactions {
 
   /** It ended. The caller deletes its row. */
   remove(open: OpenTransaction): void {
+    this.topicCounts.add(open.topicId, -1)
     assert(this.byNumber.delete(open.transaction), 'a transaction that ends is open')
     this.bytes -= open.size
     if (open.parked) this.parked--

@@ -1,0 +1,73 @@
+/** RocketMQ's metrics of the catalog, of the member's role, and of pending transactions and timers. */
+import type { Broker } from '../../broker/broker.ts'
+import type { TopicId } from '../../broker/machine/commands.ts'
+import type { MachineView } from '../../broker/machine/view.ts'
+import type { CreationTimes } from '../../broker/traffic/creation-times.ts'
+import type { Family, Sample } from '../../observe/prometheus.ts'
+import { OTHER } from './labels.ts'
+
+/** RocketMQ's permission bits. */
+const READ = 4
+const WRITE = 2
+
+export function brokerFamilies(broker: Broker): Family[] {
+  const { machine, ledger, creationTimes, traffic } = broker
+  const onLeader = (counts: ReadonlyMap<TopicId, number>): Sample<number>[] =>
+    ledger.leading ? largest(machine, counts, traffic.labelSetsMax) : []
+  return [
+    gauge('rocketmq_topic_number', 'Topics of the broker group.', [{ value: [...machine.topics()].length }]),
+    gauge('rocketmq_consumer_group_number', 'Consumer groups of the broker group.', [
+      { value: [...machine.groups()].length },
+    ]),
+    gauge('rocketmq_broker_permission', '6 read and write, 4 read, 0 neither.', [
+      { value: permissionOf(broker) },
+    ]),
+    gauge('rocketmq_proxy_up', '1 while the member serves gRPC clients.', [
+      { labels: { node_type: 'proxy', proxy_mode: 'local' }, value: ledger.refusal === null ? 1 : 0 },
+    ]),
+    creations('rocketmq_topic_create_execution_time_milliseconds', 'a topic', creationTimes.topic),
+    creations(
+      'rocketmq_consumer_group_create_execution_time_milliseconds',
+      'a consumer group',
+      creationTimes.group,
+    ),
+    gauge('rocketmq_half_messages', 'Open transactions.', onLeader(machine.transactionsByTopic)),
+    gauge('rocketmq_timing_messages', 'Pending delayed messages.', onLeader(machine.timersByTopic)),
+    gauge(
+      'rocketmq_timer_dequeue_latency_milliseconds',
+      'How long the earliest pending delayed message has been due.',
+      ledger.leading ? [{ value: broker.timersOverdueMs }] : [],
+    ),
+  ]
+}
+
+function permissionOf({ ledger, machine }: Broker): number {
+  if (ledger.refusal !== null) return 0
+  const isActive = (machine.brokerGroups.own?.state ?? 'active') === 'active'
+  return ledger.leading && isActive ? READ | WRITE : READ
+}
+
+/** The timers of a deleted topic are left out: they will never be delivered. */
+function largest(view: MachineView, counts: ReadonlyMap<TopicId, number>, max: number): Sample<number>[] {
+  const samples = [...counts]
+    .flatMap(([id, value]) => {
+      const topic = view.topicById(id)?.name
+      return topic === undefined ? [] : [{ labels: { topic }, value }]
+    })
+    .sort((a, b) => b.value - a.value)
+  const rest = samples.splice(max)
+  if (rest.length === 0) return samples
+  return [...samples, { labels: { topic: OTHER }, value: rest.reduce((sum, { value }) => sum + value, 0) }]
+}
+
+function creations(name: string, what: string, times: CreationTimes['topic']): Family {
+  const samples = Object.entries(times).map(([invocation_status, value]) => ({
+    labels: { invocation_status, is_system: 'false' },
+    value,
+  }))
+  return { type: 'histogram', name, help: `Time to create ${what}.`, samples }
+}
+
+function gauge(name: string, help: string, samples: readonly Sample<number>[]): Family {
+  return { type: 'gauge', name, help, samples }
+}

@@ -1,0 +1,97 @@
+/** Assembles a member's `/metrics` page. No step holds the event loop for long, and none waits long for the disk. */
+import { rethrowInvariant } from '../../base/assert.ts'
+import type { Clock } from '../../base/ports.ts'
+import type { Broker } from '../../broker/broker.ts'
+import type { LogStore } from '../../dledger/log/log-store.ts'
+import { processMetrics } from '../../observe/process-metrics.ts'
+import { exposition, type Family } from '../../observe/prometheus.ts'
+import type { RequestMeter } from '../../observe/request-meter.ts'
+import { Slices } from '../../observe/slices.ts'
+import type { ConnectedClient } from '../../rpc/generated/clients-types.ts'
+import { brokerFamilies } from './broker-families.ts'
+import { connectionFamilies } from './connection-families.ts'
+import { LagAges } from './lag-ages.ts'
+import { lagFamilies, measureLags, type SubscriptionLag } from './lag-families.ts'
+import { StorageGauges } from './storage-families.ts'
+import { overflowFamily, subscriptionFamilies, topicFamilies } from './traffic-families.ts'
+
+/** The page must report a hung disk, so after this time it uses the ages that it has. */
+const READS_WAIT_MS = 250
+
+export interface MetricsPageOptions {
+  readonly identity: { readonly cluster: string; readonly group: string; readonly id: number }
+  readonly broker: Broker
+  readonly log: LogStore
+  readonly requests: RequestMeter
+  /** The clients of both protocols that are connected to this member. */
+  readonly clients: () => readonly ConnectedClient[]
+  /** The families that RocketMQ does not have. */
+  readonly ownFamilies: () => readonly Family[]
+  readonly clock: Clock
+}
+
+export class MetricsPage {
+  readonly #options: MetricsPageOptions
+  readonly #ages: LagAges
+  readonly #storage: StorageGauges
+  #rendering: Promise<string> | undefined
+  #reading: Promise<void> | undefined
+
+  constructor(options: MetricsPageOptions) {
+    this.#options = options
+    this.#ages = new LagAges(options.broker, options.clock)
+    this.#storage = new StorageGauges(options.broker, options.log)
+  }
+
+  /** Overlapping scrapes share one page, so that their number does not multiply the work. */
+  render(): Promise<string> {
+    this.#rendering ??= this.#render().finally(() => {
+      this.#rendering = undefined
+    })
+    return this.#rendering
+  }
+
+  async #render(): Promise<string> {
+    const { identity, broker, requests, clients, ownFamilies, clock } = this.#options
+    const { machine, traffic, ledger } = broker
+    const own = [...ownFamilies(), overflowFamily(traffic)]
+    const slices = new Slices()
+    await slices.next()
+    const lags = ledger.leading ? await measureLags(machine) : []
+    await this.#read(lags)
+    const rocketMq: Family[] = []
+    for (const step of [
+      () => lagFamilies(ledger.leading ? lags : [], (lag) => this.#ages.of(lag), traffic.labelSetsMax),
+      () => topicFamilies(machine, traffic),
+      () => subscriptionFamilies(machine, traffic),
+      () => brokerFamilies(broker),
+      () => connectionFamilies(clients(), traffic.labelSetsMax),
+      () => requests.metrics(),
+      () => this.#storage.families(clock.wall()),
+    ]) {
+      if (slices.isOver) await slices.next()
+      rocketMq.push(...step())
+    }
+    const common = { cluster: identity.cluster, group: identity.group, peer_id: String(identity.id) }
+    const first = await exposition([...own, ...(await processMetrics())], common)
+    return first + (await exposition(rocketMq, { ...common, node_type: 'broker', node_id: identity.group }))
+  }
+
+  /** A read that fails, as while the member closes, leaves the previous values. */
+  async #read(lags: readonly SubscriptionLag[]): Promise<void> {
+    if (this.#reading !== undefined) return
+    const reading = this.#ages
+      .refresh(lags)
+      .then(() => this.#storage.refresh())
+      .catch(rethrowInvariant)
+      .finally(() => {
+        this.#reading = undefined
+      })
+    this.#reading = reading
+    let cancel = (): void => undefined
+    const waited = new Promise<void>((resolve) => {
+      cancel = this.#options.clock.timer(READS_WAIT_MS, resolve)
+    })
+    await Promise.race([reading, waited]).finally(cancel)
+  }
+}

@@ -1,0 +1,18 @@
+/** Lets a long scrape give the event loop back to client traffic. */
+import { setImmediate } from 'node:timers/promises'
+
+const SLICE_MS = 2
+
+/** Use: `if (slices.isOver) await slices.next()` between the steps of a loop. */
+export class Slices {
+  #endMs = performance.now() + SLICE_MS
+
+  get isOver(): boolean {
+    return performance.now() >= this.#endMs
+  }
+
+  async next(): Promise<void> {
+    await setImmediate()
+    this.#endMs = performance.now() + SLICE_MS
+  }
+}
