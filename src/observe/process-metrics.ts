@@ -9,15 +9,13 @@ import type { Collected } from './prometheus.ts'
 const SAMPLE_MS = 100
 /** Node measures the time between two samples, so these include the sampling interval. */
 const SAMPLED = /^nodejs_eventloop_lag_(min|max|mean|p\d+)_seconds$/
-const OMITTED = [
-  // The member's own families have it.
-  'process_resident_memory_bytes',
-  // These walk every client connection, and their totals are gauges with the names of counters.
-  ...['handles', 'requests', 'resources'].flatMap((kind) => [
-    `nodejs_active_${kind}`,
-    `nodejs_active_${kind}_total`,
-  ]),
-]
+/** The member's own families have it. It stays registered because its collector also fills the other memory gauges. */
+const RESIDENT = 'process_resident_memory_bytes'
+/** These walk every client connection, and their totals are gauges with the names of counters. */
+const OMITTED = ['handles', 'requests', 'resources'].flatMap((kind) => [
+  `nodejs_active_${kind}`,
+  `nodejs_active_${kind}_total`,
+])
 
 let registry: Promise<Registry> | undefined
 
@@ -26,12 +24,14 @@ export async function processMetrics(): Promise<readonly Collected[]> {
   registry ??= startMonitors()
   const metrics = await (await registry).getMetricsAsJSON()
   return [
-    ...metrics.map(({ name, help, type, values }) => ({
-      name,
-      help,
-      type: String(type),
-      values: values.map((one) => ({ ...one, value: corrected(name, one.value) })),
-    })),
+    ...metrics
+      .filter(({ name }) => name !== RESIDENT)
+      .map(({ name, help, type, values }) => ({
+        name,
+        help,
+        type: String(type),
+        values: values.map((one) => ({ ...one, value: corrected(name, one.value) })),
+      })),
     {
       name: 'nodejs_eventloop_active_seconds_total',
       help: 'Time that the event loop was busy.',

@@ -53,3 +53,10 @@ test('label values and help texts cannot break out of their line', async () => {
   )
   expect(page).toBe('# HELP g a\\nb\\\\\n# TYPE g gauge\ng{l="x\\"y\\\\z\\n"} 1\n')
 })
+
+test('a family that is formatted in several steps has one header and all its series', async () => {
+  const samples = Array.from({ length: 1000 }, (_, n) => ({ labels: { n: String(n) }, value: n }))
+  const page = await exposition([{ type: 'gauge', name: 'g', help: 'G.', samples }], {})
+  const lines = samples.map(({ value }) => `g{n="${value}"} ${value}\n`)
+  expect(page).toBe(`# HELP g G.\n# TYPE g gauge\n${lines.join('')}`)
+})

@@ -3,19 +3,17 @@
  * budget of reads. A subscription that has not moved needs none, and the others take turns.
  */
 import type { QueueOffset } from '../../base/brand.ts'
-import { uint64At } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { queueBacklog } from '../../broker/consume/group-lags.ts'
 import type { QueueNumber } from '../../broker/machine/commands.ts'
-import { STORED_HEADER_BYTES } from '../../broker/machine/queue/stored-message.ts'
+import { STORED_HEADER_BYTES, storedAtOf } from '../../broker/machine/queue/stored-message.ts'
 import { Slices } from '../../observe/slices.ts'
 import type { Ages, SubscriptionLag } from './lag-families.ts'
 
 /** No further subscription is started after this many look-ups on disk. Each reads a table row, a log record or both. */
 export const DISK_LOOKUPS_MAX = 64
-const STORED_AT = 40
 
 interface Head {
   readonly queue: QueueNumber
@@ -145,6 +143,6 @@ export class LagAges {
   }
 
   #ageOf(header: Uint8Array | undefined): number | undefined {
-    return header && this.#broker.storeTime() - uint64At(header, STORED_AT)
+    return header && this.#broker.storeTime() - storedAtOf(header)
   }
 }
