@@ -26,6 +26,7 @@ const SMOKE = integration(['command-line', 'metrics', 'topics'])
 const CONCURRENT = integration([
   'access',
   'apache-admin',
+  'traffic-metrics',
   'broker-conf',
   'cli-input',
   'cluster-administration',

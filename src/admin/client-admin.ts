@@ -119,13 +119,18 @@ export class ClientAdmin {
     return method.startsWith(PREFIX)
   }
 
+  /** The clients of both protocols that are connected to this member. */
+  connectedHere(): ConnectedClient[] {
+    return [...this.#options.local.list(), ...(this.classic?.list() ?? [])]
+  }
+
   /** Runs a call for the clients of this member. Throws CLIENT_NOT_FOUND when it is with another one. */
   async run({ method, request }: AdminCall): Promise<unknown> {
-    const { local, broker } = this.#options
+    const { broker } = this.#options
     const { clientId } = request as { readonly clientId: string }
     switch (method) {
       case `${PREFIX}list`:
-        return [...local.list(), ...(this.classic?.list() ?? [])]
+        return this.connectedHere()
       case `${PREFIX}receivers`: {
         const known = broker.machine.group((request as { readonly group: string }).group)
         if (known === undefined) return []

@@ -200,6 +200,13 @@ export const brokerSchema = section({
   groups: section({
     autoCreate: flag.default(DEFAULTS.groups.autoCreate).describe('Create a consumer group on first use.'),
   }).prefault({}),
+  metrics: section({
+    labelSetsMax: integer(0, 10_000)
+      .default(DEFAULTS.metrics.labelSetsMax)
+      .describe(
+        'How many topics, and how many pairs of consumer group and topic, have their own series in `/metrics`. 0 keeps all topic and group names off the page.',
+      ),
+  }).prefault({}),
   clients: section({
     memoryBytes: size(CLIENT_MEMORY_BYTES_MIN, 1024 * 1024 * MIB)
       .default(DEFAULTS.clients.memoryBytes)

@@ -235,6 +235,8 @@ export interface BrokerConfig {
   readonly groups: { readonly autoCreate: boolean }
   /** `memoryBytes` bounds the bytes held for all client calls, inbound and outbound. */
   readonly clients: { readonly memoryBytes: number }
+  /** How many topics, and how many subscriptions, have their own series. 0 keeps all names off the page. */
+  readonly metrics: { readonly labelSetsMax: number }
   readonly messages: MessagesConfig
   readonly log: LogConfig
   readonly retention: RetentionConfig
@@ -281,6 +283,7 @@ export const CONFIG_DEFAULTS = {
   topics: { autoCreate: false },
   groups: { autoCreate: true },
   clients: { memoryBytes: CLIENT_MEMORY_BYTES_DEFAULT },
+  metrics: { labelSetsMax: 1000 },
   transport: 'builtin',
   peerTls: { mode: 'off' },
   auth: { mode: 'off' },

@@ -59,6 +59,7 @@ export function brokerOptions(parts: BrokerParts): BrokerOptions {
       bytesPerSecond: config.log.catchUpBytesPerSecond,
     },
     transactions: config.transactions,
+    labelSetsMax: config.metrics.labelSetsMax,
     relay,
     firstUser: () => (firstUserFile === undefined ? undefined : readCredentialsFile(firstUserFile)),
   }

@@ -14,7 +14,8 @@ import type { Scrub } from '../dledger/repair/scrub.ts'
 import { NameServerClients, Registrar } from '../namesrv/client.ts'
 import type { Monitoring } from './monitoring.ts'
 import { unreadyReason } from '../routing/readiness.ts'
-import { exposition } from '../observe/prometheus.ts'
+import { RequestMeter } from '../observe/request-meter.ts'
+import { metered } from '../proxy/metered-methods.ts'
 import type { LeaderContext } from '../proxy/leader-context.ts'
 import { runLeaderCall } from '../proxy/leader-calls.ts'
 import { SharedNames } from '../proxy/namespace/shared-names.ts'
@@ -38,6 +39,7 @@ import type { InternalHandlers } from '../routing/internal-calls.ts'
 import { leaderContextOf } from './leader-context.ts'
 import { ledgerMethods, type MemberLedgers, openLedgers } from './ledgers.ts'
 import { MemberChanges } from '../admin/member-changes.ts'
+import { MetricsPage } from '../admin/metrics/metrics-page.ts'
 import { memberMetrics } from '../admin/status/member-metrics.ts'
 import { Overload } from '../admin/status/overload.ts'
 import type { MemberTls } from './own-certificate.ts'
@@ -141,6 +143,7 @@ class Member implements RunningMember {
   readonly #tls: MemberTls
   readonly #access: MemberAccess
   readonly #overload: Overload
+  readonly #requests = new RequestMeter()
   readonly #broker: Broker
   readonly #cluster: GroupCluster
   readonly #admin: Administration
@@ -264,6 +267,7 @@ class Member implements RunningMember {
       links: this.#groups.links,
       access: this.#access.control,
       overload: this.#overload,
+      requests: this.#requests,
       clock,
       logger: logger.child({ part: 'remoting' }),
     })
@@ -273,7 +277,12 @@ class Member implements RunningMember {
       ownId: this.#ownId,
       members,
       broker: this.#broker,
-      catalog: new CatalogAdmin(this.#broker.machine, this.#broker.ledger, config.retention),
+      catalog: new CatalogAdmin(
+        this.#broker.machine,
+        this.#broker.ledger,
+        config.retention,
+        this.#broker.creationTimes,
+      ),
       changes: this.#changes,
       cluster: this.#cluster,
       calls,
@@ -388,10 +397,11 @@ class Member implements RunningMember {
     this.#access.start()
     this.#remoting.start()
     await this.#ledgers.sweeper.start()
+    const metricsPage = this.#metricsPage()
     this.#monitoring.attach({
       methods,
       access: this.#access.control,
-      metrics: () => this.#metricsPage(),
+      metrics: () => metricsPage.render(),
       unready: () => this.#unready(),
       refused: () => this.#overload.metricsRefusals.add(),
     })
@@ -486,7 +496,8 @@ class Member implements RunningMember {
       clock: this.#clock,
       logger: this.#logger.child({ part: 'rpc' }),
     }
-    return { rpc: await startRpcServer(options), methods: options.methods }
+    const methods = metered(options.methods, this.#requests, this.#clock)
+    return { rpc: await startRpcServer({ ...options, methods }), methods: options.methods }
   }
 
   async close(): Promise<void> {
@@ -640,18 +651,21 @@ class Member implements RunningMember {
     })
   }
 
-  #metricsPage(): string {
-    const { cluster, group, id } = this.#config
-    const common = { cluster, group, peer_id: String(id) }
-    return exposition(
-      [
+  #metricsPage(): MetricsPage {
+    return new MetricsPage({
+      identity: this.#config,
+      broker: this.#broker,
+      log: this.#storage.log,
+      requests: this.#requests,
+      clients: () => this.#admin.clients.connectedHere(),
+      ownFamilies: () => [
         ...memberMetrics(this.#facts()),
         ...this.#tls.metrics(),
         ...this.#access.metrics(),
         ...this.#remoting.metrics(),
       ],
-      common,
-    )
+      clock: this.#clock,
+    })
   }
 
   #facts(): MemberFacts {

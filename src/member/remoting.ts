@@ -9,6 +9,7 @@ import type { Clock, Logger } from '../base/ports.ts'
 import type { Broker } from '../broker/broker.ts'
 import { type BrokerConfig, REMOTING_DEFAULTS } from '../config/config.ts'
 import type { Family } from '../observe/prometheus.ts'
+import type { RequestMeter } from '../observe/request-meter.ts'
 import type { Handler, ListenerName } from '../remoting/api.ts'
 import { withAliasAnswers } from '../remoting/failover/alias.ts'
 import { advertisedAddresses } from '../remoting/failover/route-presence.ts'
@@ -39,6 +40,7 @@ export interface MemberRemotingOptions {
   readonly links: GroupLinks
   readonly access: AccessControl
   readonly overload: Overload
+  readonly requests: RequestMeter
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -74,6 +76,7 @@ export class MemberRemoting {
       group: this.group,
       access,
       budget: overload.budget,
+      meter: options.requests,
       clock,
       logger,
     })

@@ -53,6 +53,7 @@ export interface SimBrokerOptions {
   readonly peerLevels?: PeerLevels
   readonly transactions?: TransactionConfig
   readonly diskReserveBytes?: number
+  readonly labelSetsMax?: number
   readonly relay?: CheckRelay
   readonly firstUser?: BrokerOptions['firstUser']
   /** Hears why the member stopped. Without it that is thrown. */
@@ -85,6 +86,7 @@ export class SimBroker {
     peerLevels = { peers: () => [], levelOf: () => undefined },
     transactions = CONFIG_DEFAULTS.transactions,
     diskReserveBytes = 0,
+    labelSetsMax,
     relay = { check: () => Promise.resolve(false) },
     firstUser = () => undefined,
     failed = (error) => {
@@ -149,6 +151,7 @@ export class SimBroker {
         tickMs: TICK_MS,
         autoCreateGroups: true,
         diskReserveBytes,
+        labelSetsMax,
         peerClocks,
         peerLevels,
         peerSpaces: { peers: () => [], ask: () => Promise.reject(new Error('there are no others')) },
