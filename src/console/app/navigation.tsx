@@ -16,7 +16,7 @@ import {
 } from 'lucide-preact'
 import type { JSX } from 'preact'
 import { href, route } from '../core/router.ts'
-import { type PageId, PAGES } from './pages.ts'
+import type { PageId } from './pages.ts'
 import { t } from './strings.ts'
 
 export interface Section {
@@ -26,7 +26,7 @@ export interface Section {
 
 /** The pages by section, in the current language. */
 export function sections(): readonly Section[] {
-  const all: readonly Section[] = [
+  return [
     {
       title: t.cluster,
       links: [
@@ -60,7 +60,6 @@ export function sections(): readonly Section[] {
       ],
     },
   ]
-  return all.map(({ title, links }) => ({ title, links: links.filter(({ id }) => id in PAGES) }))
 }
 
 /** Links to all pages, with the current one marked. */

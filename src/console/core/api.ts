@@ -17,6 +17,8 @@ import { strings } from './strings.ts'
 
 /** Longer than the server's own deadline, so it ends only requests to a member that hangs. */
 const REQUEST_MS_MAX = 45_000
+/** A member answers a session check from memory, so one that takes longer is offline. */
+const SESSION_CHECK_MS_MAX = 10_000
 
 const t = strings({
   en: {
@@ -101,7 +103,10 @@ async function send<Result>(
     method,
     headers: { 'x-dledger-console': '1', ...(body !== undefined && { 'content-type': 'application/json' }) },
     body: body === undefined ? null : JSON.stringify(body),
-    signal: AbortSignal.any([AbortSignal.timeout(REQUEST_MS_MAX), ...(signal ? [signal] : [])]),
+    signal: AbortSignal.any([
+      AbortSignal.timeout(method === 'GET' ? SESSION_CHECK_MS_MAX : REQUEST_MS_MAX),
+      ...(signal ? [signal] : []),
+    ]),
   }
   let response: Response | undefined
   let json: unknown

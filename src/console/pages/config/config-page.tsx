@@ -29,7 +29,7 @@ const t = strings({
     title: 'Configuration',
     intro: (group: string, id: number) =>
       `The settings in effect on member ${id} of ${group}, without secrets. Each member has its own configuration file.`,
-    search: 'Search keys, values and descriptions',
+    search: 'Search settings',
     changedOnly: 'Only changed',
     key: 'Key',
     value: 'Value',
