@@ -124,6 +124,7 @@ export function Confirmations(): JSX.Element | null {
   }
   return (
     <FormDialog
+      key={asked}
       title={asked.title}
       submitLabel={asked.confirmLabel}
       isDestructive={asked.isDestructive ?? true}
