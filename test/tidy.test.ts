@@ -55,7 +55,7 @@ const LAYERS: Layers = {
   remoting: [...FOUNDATIONS, 'auth', 'raft', 'dledger', ...BROKER, 'namesrv', 'routing', 'admin'],
   'ledger-service': ['base', 'rpc', 'auth', 'dledger', ...BROKER, 'ledger-service/machine', 'routing'],
   'admin/grpc': ['base', 'rpc', 'auth', ...BROKER, 'admin'],
-  http: ['base', 'config', 'observe', 'rpc', 'auth', 'client', 'admin'],
+  http: ['base', 'config', 'observe', 'rpc', 'auth', ...BROKER, 'client', 'admin'],
 
   member: [
     ...FOUNDATIONS,
@@ -83,7 +83,7 @@ const LAYERS: Layers = {
   ],
 
   // It runs in a browser. Of every layer but `base` it imports types only.
-  console: ['base', 'rpc', 'admin', 'http'],
+  console: ['base', 'rpc', 'broker/machine', 'admin', 'http'],
 }
 
 /** What administration may use of `rpc`: the plain types of dledger.v1, and the limits that it reports. */
