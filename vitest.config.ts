@@ -5,7 +5,7 @@
 import { defineConfig } from 'vitest/config'
 
 /** Unit tests that change the state of their process, such as its timers. Each gets a process of its own. */
-const ISOLATED = ['test/store/**/*.test.ts', 'test/observe/**/*.test.ts']
+const ISOLATED = ['test/store/**/*.test.ts', 'test/observe/**/*.test.ts', 'test/console/core/poller.test.ts']
 
 /** Simulated tests that take too much CPU time for `npm test`. */
 const SLOW = [
