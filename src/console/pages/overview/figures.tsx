@@ -20,7 +20,7 @@ import {
   useQuery,
   view,
 } from '../../kit/index.ts'
-import { currentOf, HISTORY_MS, hasNewSource, mergeHistory } from './history.ts'
+import { currentOf, HISTORY_MS, hasNewSource, mergeHistory, windowOf } from './history.ts'
 import { t } from './strings.ts'
 
 const DEFAULT_RANGE = { id: '5m', ms: 300_000 }
@@ -111,8 +111,7 @@ export function KeyFigures({
 
 export function Charts({ history }: { readonly history: ClusterHistory }): JSX.Element {
   const { intervalMs } = history
-  const lastMs = history.total.at(-1)?.timeMs ?? Date.now()
-  const firstMs = lastMs - selectedRange().ms
+  const { firstMs, lastMs } = windowOf(history.total, selectedRange().ms)
   const shared = {
     rows: selectedPoints(history).filter(({ timeMs }) => timeMs >= firstMs),
     intervalMs,

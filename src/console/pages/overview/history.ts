@@ -5,6 +5,7 @@ import type { ClusterHistory, HistoryPoint } from '../../../rpc/generated/monito
 export const HISTORY_MS = 3_600_000
 /** The newest point can lack a member's sample, so a current figure can come from one of the points before it. */
 const CURRENT_POINTS = 3
+const WINDOW_MS_MIN = 60_000
 
 /** The points of `update` replace those of the same or a later time. Points older than `HISTORY_MS` are dropped. */
 export function mergeHistory(known: ClusterHistory | undefined, update: ClusterHistory): ClusterHistory {
@@ -31,6 +32,16 @@ export function hasNewSource(known: ClusterHistory, update: ClusterHistory): boo
 /** The newest value of a figure; `undefined` unless it is recent. */
 export function currentOf(points: readonly HistoryPoint[], figure: keyof HistoryPoint): number | undefined {
   return points.slice(-CURRENT_POINTS).findLast((point) => point[figure] !== undefined)?.[figure]
+}
+
+/** The time axis for the last `rangeMs`. It is shorter while the history is, so that a new cluster's lines are legible. */
+export function windowOf(
+  points: readonly HistoryPoint[],
+  rangeMs: number,
+): { readonly firstMs: number; readonly lastMs: number } {
+  const lastMs = points.at(-1)?.timeMs ?? 0
+  const knownMs = lastMs - (points[0]?.timeMs ?? 0)
+  return { firstMs: lastMs - Math.min(rangeMs, Math.max(WINDOW_MS_MIN, knownMs)), lastMs }
 }
 
 function mergePoints(known: readonly HistoryPoint[], update: readonly HistoryPoint[]): HistoryPoint[] {

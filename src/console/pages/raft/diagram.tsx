@@ -104,7 +104,7 @@ export function Legend(): JSX.Element {
     )
   }
   return (
-    <ul class="raft-legend" title={t.arrowsHint}>
+    <ul class="raft-legend">
       {item(t.linkLeader, 'up', true)}
       {item(t.linkUp, 'up')}
       {item(t.linkDown, 'down')}

@@ -15,7 +15,7 @@ import {
   view,
 } from '../../kit/index.ts'
 import { t } from './strings.ts'
-import { barsOf, type Reign, reignsOf } from './timeline.ts'
+import { barsOf, type Tenure, tenuresOf } from './timeline.ts'
 
 const ROWS_PER_PAGE = 8
 /** A narrower bar has no room for its term. */
@@ -31,18 +31,18 @@ export function Elections({ group }: { readonly group: BrokerGroupStatus }): JSX
     <Card title={t.elections} description={t.electionsHint}>
       <Loaded query={query}>
         {({ terms, timeMs }) => {
-          const reigns = reignsOf(terms, group.group)
+          const tenures = tenuresOf(terms, group.group)
           return (
             <>
-              {reigns.length > 0 && (
-                <Lanes ids={group.members.map(({ id }) => id)} reigns={reigns} nowMs={timeMs} />
+              {tenures.length > 0 && (
+                <Lanes ids={group.members.map(({ id }) => id)} tenures={tenures} nowMs={timeMs} />
               )}
               <Table
                 label={t.elections}
                 prefix="terms-"
                 pageSize={ROWS_PER_PAGE}
                 columns={columnsAt(timeMs)}
-                rows={reigns.toReversed()}
+                rows={tenures.toReversed()}
                 rowKey={({ term }) => term}
                 empty={t.noElections}
               />
@@ -56,11 +56,11 @@ export function Elections({ group }: { readonly group: BrokerGroupStatus }): JSX
 
 function Lanes(props: {
   readonly ids: readonly number[]
-  readonly reigns: readonly Reign[]
+  readonly tenures: readonly Tenure[]
   readonly nowMs: number
 }): JSX.Element {
-  const bars = barsOf(props.reigns, props.nowMs)
-  const ids = [...new Set([...props.ids, ...props.reigns.map(({ leaderId }) => leaderId)])].sort(
+  const bars = barsOf(props.tenures, props.nowMs)
+  const ids = [...new Set([...props.ids, ...props.tenures.map(({ leaderId }) => leaderId)])].sort(
     (a, b) => a - b,
   )
   return (
@@ -86,14 +86,14 @@ function Lanes(props: {
         </div>
       ))}
       <div class="raft-axis">
-        <Time ms={props.reigns[0]?.startMs} />
+        <Time ms={props.tenures[0]?.startMs} />
         <span>{t.now}</span>
       </div>
     </div>
   )
 }
 
-function columnsAt(nowMs: number): Column<Reign>[] {
+function columnsAt(nowMs: number): Column<Tenure>[] {
   const causes = new Map([
     ['startup', t.startup],
     ['transfer', t.transferred],

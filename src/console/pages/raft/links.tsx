@@ -10,7 +10,13 @@ import type { Anomaly } from './topology.ts'
 export function AnomalyNotice({ anomaly }: { readonly anomaly: Anomaly }): JSX.Element {
   switch (anomaly.type) {
     case 'partition':
-      return <Notice tone="bad" title={t.partition(anomaly.sides)} />
+      return (
+        <Notice tone="bad" title={t.partition}>
+          {anomaly.sides.map((ids, at) => (
+            <div key={at}>{t.side(ids, at + 1)}</div>
+          ))}
+        </Notice>
+      )
     case 'lost':
       return (
         <Notice tone="bad" title={t.lost(anomaly.ids)}>

@@ -84,7 +84,7 @@ function Group({
                 <AnomalyNotice key={JSON.stringify(anomaly)} anomaly={anomaly} />
               ))}
               <LinkMatrix group={group} />
-              <p class="muted">{t.arrowsHint}</p>
+              <p class="raft-hint">{t.arrowsHint}</p>
             </div>
           )}
         </div>

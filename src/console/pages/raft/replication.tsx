@@ -1,6 +1,6 @@
 /** The replication progress of each member of a group. */
 import type { JSX } from 'preact'
-import { Card, type Column, formatNumber, Table, Text, Unknown } from '../../kit/index.ts'
+import { Card, type Column, formatNumber, Table, Unknown, visible } from '../../kit/index.ts'
 import { RoleBadge } from './status.tsx'
 import { t } from './strings.ts'
 import type { Node } from './topology.ts'
@@ -21,10 +21,7 @@ export function Replication({ nodes }: { readonly nodes: readonly Node[] }): JSX
       title: t.member,
       render: ({ id, endpoint }) => (
         <span class="nowrap">
-          <b>{id}</b>{' '}
-          <span class="muted">
-            <Text value={endpoint} mono />
-          </span>
+          <b>{t.memberName(id)}</b> <span class="muted">{visible(endpoint)}</span>
         </span>
       ),
     },

@@ -2,14 +2,14 @@
 import type { LeaderTerm } from '../../../rpc/generated/monitor-types.ts'
 
 /** A term with a leader. */
-export interface Reign {
+export interface Tenure {
   readonly term: number
   readonly leaderId: number
   readonly cause: string
   readonly startMs: number
   /** `undefined` while it lasts. */
   readonly endMs: number | undefined
-  /** The time between the end of the previous reign and this one; `undefined` for the first. */
+  /** The time between the end of the previous tenure and this one; `undefined` for the first. */
   readonly leaderlessMs: number | undefined
 }
 
@@ -22,8 +22,8 @@ export interface Bar {
   readonly width: number
 }
 
-/** Oldest first. Members' clocks and observations differ, so a reign is cut off where the next one starts. */
-export function reignsOf(terms: readonly LeaderTerm[], group: string): Reign[] {
+/** Oldest first. Members' clocks and observations differ, so a tenure is cut off where the next one starts. */
+export function tenuresOf(terms: readonly LeaderTerm[], group: string): Tenure[] {
   const led = terms.filter((one) => one.group === group && one.leaderId !== 0).sort((a, b) => a.term - b.term)
   return led.map(({ term, leaderId, cause, startMs, endMs }, at) => {
     const next = led[at + 1]
@@ -39,14 +39,14 @@ export function reignsOf(terms: readonly LeaderTerm[], group: string): Reign[] {
   })
 }
 
-/** The reigns and the gaps between them, from the start of the first reign to `nowMs`. */
-export function barsOf(reigns: readonly Reign[], nowMs: number): Bar[] {
-  const firstMs = Math.min(...reigns.map(({ startMs }) => startMs))
+/** The tenures and the gaps between them, from the start of the first tenure to `nowMs`. */
+export function barsOf(tenures: readonly Tenure[], nowMs: number): Bar[] {
+  const firstMs = Math.min(...tenures.map(({ startMs }) => startMs))
   const spanMs = Math.max(1, nowMs - firstMs)
   const share = (ms: number): number => Math.min(1, Math.max(0, (ms - firstMs) / spanMs))
-  return reigns.flatMap(({ leaderId, term, startMs, endMs = nowMs }, at) => {
-    const [start, end, next] = [share(startMs), share(endMs), share(reigns[at + 1]?.startMs ?? nowMs)]
-    const reign = { leaderId, term, left: start, width: Math.max(0, end - start) }
-    return next > end ? [reign, { leaderId: 0, term, left: end, width: next - end }] : [reign]
+  return tenures.flatMap(({ leaderId, term, startMs, endMs = nowMs }, at) => {
+    const [start, end, next] = [share(startMs), share(endMs), share(tenures[at + 1]?.startMs ?? nowMs)]
+    const tenure = { leaderId, term, left: start, width: Math.max(0, end - start) }
+    return next > end ? [tenure, { leaderId: 0, term, left: end, width: next - end }] : [tenure]
   })
 }

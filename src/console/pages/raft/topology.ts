@@ -30,9 +30,9 @@ export interface Node {
   readonly isGroupLeader: boolean
   readonly status: MemberStatus | undefined
   readonly error: string
-  /** The last entry that the leader knows to be on this member's disk. */
+  /** The last entry that the leader knows to be on this member's disk. A new leader's initial 0 counts as unknown. */
   readonly matchIndex: number | undefined
-  /** Committed entries that the member has not applied. */
+  /** Committed entries that the member has not applied. Unknown while a leader may exist out of sight. */
   readonly lag: number | undefined
 }
 
@@ -104,6 +104,7 @@ function nodeOf(member: ObservedMember, group: BrokerGroupStatus, newest: Member
   const membership = membershipOf(newest?.members.find((one) => one.id === id))
   const isGroupLeader = group.leaderId !== 0 && id === group.leaderId
   const leader = group.members.find((one) => one.id === group.leaderId)?.status
+  const mayCommitElsewhere = group.leaderId === 0 && group.members.some((one) => one.status === undefined)
   return {
     id,
     endpoint,
@@ -114,8 +115,8 @@ function nodeOf(member: ObservedMember, group: BrokerGroupStatus, newest: Member
     error,
     matchIndex: isGroupLeader
       ? status?.durableIndex
-      : leader?.peers.find((peer) => peer.id === id)?.matchIndex,
-    lag: member.lag,
+      : leader?.peers.find((peer) => peer.id === id)?.matchIndex || undefined,
+    lag: mayCommitElsewhere ? undefined : member.lag,
   }
 }
 

@@ -4,6 +4,7 @@ import {
   HISTORY_MS,
   hasNewSource,
   mergeHistory,
+  windowOf,
 } from '../../../../src/console/pages/overview/history.ts'
 import type { ClusterHistory, HistoryPoint } from '../../../../src/rpc/generated/monitor-types.ts'
 
@@ -38,4 +39,9 @@ test('an old value is not shown as current', () => {
   const gaps = [{ timeMs: 10 }, { timeMs: 15 }, { timeMs: 20 }]
   expect(currentOf([point(5, 0), ...gaps.slice(0, 1)], 'consumerLag')).toBe(0)
   expect(currentOf([point(5, 7), ...gaps], 'consumerLag')).toBeUndefined()
+})
+
+test('the time axis covers the range, or a shorter history, and at least a minute', () => {
+  const firstMs = (oldestMs: number) => windowOf([point(oldestMs, 0), point(900_000, 0)], 300_000).firstMs
+  expect([0, 700_000, 895_000].map(firstMs)).toEqual([600_000, 700_000, 840_000])
 })

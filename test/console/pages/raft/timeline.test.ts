@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { barsOf, reignsOf } from '../../../../src/console/pages/raft/timeline.ts'
+import { barsOf, tenuresOf } from '../../../../src/console/pages/raft/timeline.ts'
 import type { LeaderTerm } from '../../../../src/rpc/generated/monitor-types.ts'
 
 function term(number: number, leaderId: number, startMs: number, endMs?: number): LeaderTerm {
@@ -15,9 +15,9 @@ function term(number: number, leaderId: number, startMs: number, endMs?: number)
 
 test('failed elections become one gap between two leaders', () => {
   const terms = [term(1, 1, 0, 250), term(2, 0, 300, 400), term(3, 2, 500), { ...term(9, 3, 0), group: 'g1' }]
-  const reigns = reignsOf(terms, 'g0')
-  expect(reigns.map(({ leaderlessMs }) => leaderlessMs)).toEqual([undefined, 250])
-  expect(barsOf(reigns, 1_000)).toEqual([
+  const tenures = tenuresOf(terms, 'g0')
+  expect(tenures.map(({ leaderlessMs }) => leaderlessMs)).toEqual([undefined, 250])
+  expect(barsOf(tenures, 1_000)).toEqual([
     { leaderId: 1, term: 1, left: 0, width: 0.25 },
     { leaderId: 0, term: 1, left: 0.25, width: 0.25 },
     { leaderId: 2, term: 3, left: 0.5, width: 0.5 },
@@ -25,13 +25,13 @@ test('failed elections become one gap between two leaders', () => {
 })
 
 test('a leader that steps down late ends where its successor starts', () => {
-  const reigns = reignsOf([term(1, 1, 0, 800), term(2, 2, 500)], 'g0')
-  expect(reigns.map(({ endMs }) => endMs)).toEqual([500, undefined])
-  expect(barsOf(reigns, 1_000).map(({ leaderId }) => leaderId)).toEqual([1, 2])
+  const tenures = tenuresOf([term(1, 1, 0, 800), term(2, 2, 500)], 'g0')
+  expect(tenures.map(({ endMs }) => endMs)).toEqual([500, undefined])
+  expect(barsOf(tenures, 1_000).map(({ leaderId }) => leaderId)).toEqual([1, 2])
 })
 
 test('a group without a leader ends in a gap', () => {
-  expect(barsOf(reignsOf([term(1, 1, 0, 500)], 'g0'), 1_000).at(-1)).toEqual({
+  expect(barsOf(tenuresOf([term(1, 1, 0, 500)], 'g0'), 1_000).at(-1)).toEqual({
     leaderId: 0,
     term: 1,
     left: 0.5,
@@ -40,5 +40,5 @@ test('a group without a leader ends in a gap', () => {
 })
 
 test('no terms give no bars', () => {
-  expect(barsOf(reignsOf([], 'g0'), 1_000)).toEqual([])
+  expect(barsOf(tenuresOf([], 'g0'), 1_000)).toEqual([])
 })

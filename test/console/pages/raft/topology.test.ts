@@ -65,7 +65,15 @@ test('learners and joint configurations come from the newest configuration', () 
 test('the match index is known from the leader only', () => {
   const matches = (scene: Scene) => topologyOf(groupOf(scene)).nodes.map(({ matchIndex }) => matchIndex)
   expect(matches({ count: 3, silent: [3] })).toEqual([100, 92, 93])
+  const peers = [{ id: 2, connected: false, refusal: '', matchIndex: 0 }]
+  expect(matches({ count: 2, views: { 1: { peers } } })).toEqual([100, undefined])
   expect(matches({ count: 2, leaderId: 0 })).toEqual([undefined, undefined])
+})
+
+test('a member that is cut off does not claim to have no lag', () => {
+  const lags = (scene: Scene) => topologyOf(groupOf(scene)).nodes.map(({ lag }) => lag)
+  expect(lags({ count: 3, leaderId: 0, silent: [2, 3] })).toEqual([undefined, undefined, undefined])
+  expect(lags({ count: 3, silent: [3] })).toEqual([0, 0, undefined])
 })
 
 test('leadership is offered only to voters with working links to the leader', () => {

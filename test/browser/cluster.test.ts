@@ -1,0 +1,82 @@
+/** The Overview and Raft pages of a group of three. The tests run in order, and the group loses a member in two of them. */
+import type { Locator, Page } from 'playwright-core'
+import { expect, test } from 'vitest'
+import { accessibilityViolations, screenshot, useConsole } from './support/console.ts'
+
+const app = useConsole({ members: 3 })
+
+function node(page: Page, id: number, role: string): Locator {
+  return page.locator(`[data-member="${id}"][data-role="${role}"]`)
+}
+
+test('the overview shows the verdict, charts, lagging groups, members and events', async () => {
+  await app.cluster.call('dledger.v1.Admin/CreateTopic', { name: 'orders' })
+  await app.cluster.call('dledger.v1.Admin/CreateGroup', { name: 'billing', start: 'earliest' })
+  const client = await app.cluster.client()
+  await client.sendBatch('orders', [{ body: 'a' }, { body: 'b' }])
+  await client.consumer({ topic: 'orders', group: 'billing' }).receive({ waitMs: 20_000 })
+  const page = await app.open('#/')
+  await page.getByRole('heading', { name: 'Healthy' }).waitFor()
+  await page.getByRole('link', { name: 'billing' }).waitFor()
+  await page
+    .getByText(/was elected leader in term/)
+    .first()
+    .waitFor()
+  await page.getByRole('figure', { name: 'Messages' }).locator('canvas').waitFor()
+  expect(await page.getByRole('list', { name: 'Members' }).getByRole('listitem').count()).toBe(3)
+  await page.getByRole('button', { name: '15 min' }).click()
+  expect(page.url()).toContain('range=15m')
+  expect(await accessibilityViolations(page)).toEqual([])
+  await screenshot(page, 'overview')
+})
+
+test('leadership is transferred after a confirmation', async () => {
+  const { group } = app.cluster
+  const leader = await group.healthy()
+  const to = (leader.id % 3) + 1
+  const page = await app.open('#/raft')
+  await page.getByText('All members are connected and agree on the leader.').waitFor()
+  expect(await accessibilityViolations(page)).toEqual([])
+  await page.getByRole('button', { name: 'Transfer leadership' }).click()
+  await page.getByLabel('New leader').selectOption(String(to))
+  await page.getByRole('button', { name: 'Transfer', exact: true }).click()
+  await page.getByText(`Member ${to} now leads`).waitFor()
+  await node(page, to, 'leader').waitFor()
+  await page.getByRole('cell', { name: 'Transfer', exact: true }).first().waitFor()
+  expect((await group.leader()).id).toBe(to)
+  await screenshot(page, 'raft')
+})
+
+test('a killed leader is seen replaced', async () => {
+  const { group } = app.cluster
+  const leader = await group.healthy()
+  const page = await app.open('#/raft', { member: group.member((leader.id % 3) + 1) })
+  await node(page, leader.id, 'leader').waitFor()
+  await leader.signal('SIGKILL')
+  await node(page, leader.id, 'silent').waitFor()
+  await page.locator('[data-role="leader"]').waitFor()
+  await page.getByText(`No contact with member ${leader.id}`).waitFor()
+  await page.getByRole('cell', { name: 'Election timeout' }).first().waitFor()
+  expect(await page.getByRole('table', { name: 'Links' }).getByRole('cell', { name: 'Broken' }).count()).toBe(
+    2,
+  )
+  await screenshot(page, 'raft-leader-killed')
+})
+
+test('without a quorum, both pages show what the last member knows', async () => {
+  const [last, ...others] = app.cluster.group.members.filter(({ alive }) => alive)
+  await Promise.all(others.map((member) => member.signal('SIGKILL')))
+  const page = await app.open('#/')
+  await page.getByRole('heading', { name: 'No leader' }).waitFor()
+  await page.getByText(/start at least 1 more of the 3 members/).waitFor()
+  await page
+    .getByText(/lost the connection to member/)
+    .first()
+    .waitFor()
+  await screenshot(page, 'overview-no-quorum')
+  await page.getByRole('link', { name: 'View Raft' }).click()
+  await page.locator(`[data-member="${last?.id}"]`).getByText('no leader').waitFor()
+  expect(await page.locator('[data-role="silent"]').count()).toBe(2)
+  expect(await page.getByRole('button', { name: 'Transfer leadership' }).isDisabled()).toBe(true)
+  await screenshot(page, 'raft-no-quorum')
+})
