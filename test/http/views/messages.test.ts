@@ -1,10 +1,14 @@
 import { gzipSync } from 'node:zlib'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { Rpc, View, ViewRequest, ViewResponse } from '../../../src/http/api.ts'
-import { previewOf } from '../../../src/http/views/messages-body.ts'
-import { deadLetterExportView, deadLetterGroupsView, redriveStepView } from '../../../src/http/views/messages-dead-letters.ts'
-import { type MessagePage, messageSearchView, messageView } from '../../../src/http/views/messages-search.ts'
-import { messageTailView, type TailPage } from '../../../src/http/views/messages-tail.ts'
+import { previewOf } from '../../../src/http/views/messages/body.ts'
+import {
+  deadLetterExportView,
+  deadLetterGroupsView,
+  redriveStepView,
+} from '../../../src/http/views/messages/dead-letters.ts'
+import { type MessagePage, messageSearchView, messageView } from '../../../src/http/views/messages/search.ts'
+import { messageTailView, type TailPage } from '../../../src/http/views/messages/tail.ts'
 import { cutSendRequest } from '../../../src/proxy/send/cut-message.ts'
 import { callsOf, codecOf } from '../../../src/rpc/protos.ts'
 import { GrpcFailure } from '../../../src/rpc/service.ts'
@@ -36,9 +40,11 @@ const rpc = {
   async call(name: string, request: object): Promise<unknown> {
     const [service = '', method = ''] = name.split('/')
     const call = callsOf(service)[method]
-    const [response] = await facade.call(`/${name}`, call?.request.encode(request) ?? Buffer.of()).catch((error) => {
-      throw error instanceof GrpcFailure ? error.cause : error
-    })
+    const [response] = await facade
+      .call(`/${name}`, call?.request.encode(request) ?? Buffer.of())
+      .catch((error) => {
+        throw error instanceof GrpcFailure ? error.cause : error
+      })
     return call?.response.decode(Buffer.from(response ?? []))
   },
 } as Rpc
@@ -49,14 +55,19 @@ function run<V extends View>(view: V, request: ViewRequest<V>, over: Rpc = rpc):
 }
 
 /** Sends messages with the key `k` and the ids m0, m1, ... */
-async function send(count: number, { body = Buffer.from('body') as Buffer, bodyEncoding = 1, storedMs = 1_000 } = {}): Promise<void> {
+async function send(
+  count: number,
+  { body = Buffer.from('body') as Buffer, bodyEncoding = 1, storedMs = 1_000 } = {},
+): Promise<void> {
   for (let n = 0; n < count; n++) {
     const systemProperties = { messageId: `m${sent++}`, messageType: 1, keys: ['k'], bodyEncoding }
     const request = codecOf<object>('apache.rocketmq.v2.SendMessageRequest').encode({
       messages: [{ topic: { name: 'orders' }, systemProperties, body }],
     })
     const stored = Buffer.concat(cutSendRequest(request, 'client', storedMs).messages)
-    await sim.finish(sim.broker.operations.send({ ...message('orders', ''), messages: [stored], bytes: stored.byteLength }))
+    await sim.finish(
+      sim.broker.operations.send({ ...message('orders', ''), messages: [stored], bytes: stored.byteLength }),
+    )
   }
 }
 
@@ -64,7 +75,9 @@ async function killNext(count: number): Promise<void> {
   for (let n = 0; n < count; n++) {
     const [got] = await sim.finish(sim.receive({ topic: 'orders', messagesMax: 1 }))
     const who = { clientId: 'client', group: 'g', topic: 'orders', messageId: '' }
-    await sim.finish(sim.broker.deadLetters.forward({ requestKey: requestKey(), ...who, receipt: got?.receipt }))
+    await sim.finish(
+      sim.broker.deadLetters.forward({ requestKey: requestKey(), ...who, receipt: got?.receipt }),
+    )
   }
 }
 
@@ -80,17 +93,25 @@ function idsOf(...pages: readonly Pick<MessagePage, 'rows'>[]): string[] {
   return pages.flatMap(({ rows }) => rows.map(({ messageId }) => messageId))
 }
 
-test.each(['key', 'browse'] as const)('paging by %s lists each message once, also with equal store times', async (by) => {
-  for (const storedMs of [1_000, 2_000, 3_000]) await send(30, { storedMs })
-  const ids = idsOf(...(await allPages(by)))
-  expect([ids.length, new Set(ids).size]).toEqual([90, 90])
-})
+test.each(['key', 'browse'] as const)(
+  'paging by %s lists each message once, also with equal store times',
+  async (by) => {
+    for (const storedMs of [1_000, 2_000, 3_000]) await send(30, { storedMs })
+    const ids = idsOf(...(await allPages(by)))
+    expect([ids.length, new Set(ids).size]).toEqual([90, 90])
+  },
+)
 
 test('paging by key reports the matches of one millisecond that it cannot list, and continues before them', async () => {
   await send(1, { storedMs: 1_000 })
   await send(70, { storedMs: 2_000 })
   const pages = await allPages('key')
-  expect(pages.map(({ rows, truncated }) => [rows.length, truncated])).toEqual([[25, false], [25, false], [14, true], [1, false]])
+  expect(pages.map(({ rows, truncated }) => [rows.length, truncated])).toEqual([
+    [25, false],
+    [25, false],
+    [14, true],
+    [1, false],
+  ])
 })
 
 test.each(['key', 'browse'] as const)('an edited cursor of a search by %s is refused', async (by) => {
@@ -140,8 +161,8 @@ test('the tail returns each new message once, or counts it as skipped', async ()
   await sim.finish(sim.admin.deleteTopic('orders'))
   await sim.run(100)
   await sim.finish(sim.admin.createTopic('orders', 0, 1))
-  await send(2)
-  expect(await poll()).toEqual([2, 'm171', 0])
+  await send(171)
+  expect(await poll()).toEqual([64, 'm340', 107])
 })
 
 test('the tail shares a poll among queues, counts expired messages, and keeps its place in a group that is down', async () => {
@@ -152,7 +173,13 @@ test('the tail shares a poll among queues, counts expired messages, and keeps it
   ]
   const coverage = { missing: [{ brokerGroup: 'b', error: 'no leader' }] }
   const scripted = {
-    call: async (): Promise<unknown> => ({ summary: { createdMs: 1 }, queues, liteTopics: [], coverage, messages: [] }),
+    call: async (): Promise<unknown> => ({
+      summary: { createdMs: 1 },
+      queues,
+      liteTopics: [],
+      coverage,
+      messages: [],
+    }),
   } as unknown as Rpc
   const cursor = { places: '0.0.a,1.4.a,0.55.b', topicCreatedMs: 1 }
   expect(await run(messageTailView, { topic: 't', cursor }, scripted)).toMatchObject({

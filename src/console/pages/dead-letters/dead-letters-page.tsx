@@ -2,9 +2,9 @@
 import { CircleCheck, Download, Redo2 } from 'lucide-preact'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import type { MessageRow } from '../../../http/views/messages-body.ts'
-import type { DeadLetterGroups, deadLetterGroupsView } from '../../../http/views/messages-dead-letters.ts'
-import type { MessagePage, messageSearchView } from '../../../http/views/messages-search.ts'
+import type { MessageRow } from '../../../http/views/messages/body.ts'
+import type { DeadLetterGroups, deadLetterGroupsView } from '../../../http/views/messages/dead-letters.ts'
+import type { MessagePage, messageSearchView } from '../../../http/views/messages/search.ts'
 import type { QueueStatus } from '../../../rpc/generated/admin-types.ts'
 import {
   apiErrorOf,

@@ -1,7 +1,7 @@
 /** Exports the oldest dead letters of a group to a file, page by page. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import type { deadLetterExportView } from '../../../http/views/messages-dead-letters.ts'
+import type { deadLetterExportView } from '../../../http/views/messages/dead-letters.ts'
 import { FormDialog, formatBytes, formatNumber, Segmented, toast, view } from '../../kit/index.ts'
 import { download } from '../messages/download.ts'
 import { type ExportFormat, exportHeader, exportLine } from './export-format.ts'

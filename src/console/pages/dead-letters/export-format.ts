@@ -1,7 +1,7 @@
 /** Dead letters as CSV for spreadsheets, and as NDJSON, which keeps every value exactly. */
 import { stringify } from 'csv-stringify/browser/esm/sync'
 import type { Json } from '../../../http/api.ts'
-import type { MessageDetail } from '../../../http/views/messages-body.ts'
+import type { MessageDetail } from '../../../http/views/messages/body.ts'
 import { decodeBase64, textOf } from '../messages/body-format.ts'
 
 export type ExportFormat = 'csv' | 'ndjson'

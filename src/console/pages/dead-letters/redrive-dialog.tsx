@@ -1,7 +1,7 @@
 /** Confirms a redrive, runs it in steps, and reports how many dead letters moved. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import type { redriveStepView } from '../../../http/views/messages-dead-letters.ts'
+import type { redriveStepView } from '../../../http/views/messages/dead-letters.ts'
 import { ApiError, FormDialog, formatNumber, TextField, toast, view } from '../../kit/index.ts'
 import type { RedrivePlan } from './redrive-plan.ts'
 import { t } from './strings.ts'

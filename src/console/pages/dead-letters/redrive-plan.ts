@@ -1,5 +1,5 @@
 /** Which dead letters a redrive covers. The broker removes them only from the head of a queue, so it is always a prefix. */
-import type { MessageRow } from '../../../http/views/messages-body.ts'
+import type { MessageRow } from '../../../http/views/messages/body.ts'
 import type { QueueStatus } from '../../../rpc/generated/admin-types.ts'
 
 export interface RedrivePlan {

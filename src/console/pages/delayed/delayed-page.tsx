@@ -1,7 +1,7 @@
 /** Pending delayed messages: their counts by topic, and the list of one topic. */
 import { Clock } from 'lucide-preact'
 import type { JSX } from 'preact'
-import type { DelayedPage as Delayed, delayedMessagesView } from '../../../http/views/messages-pending.ts'
+import type { DelayedPage as Delayed, delayedMessagesView } from '../../../http/views/messages/pending.ts'
 import type { DelayedCount } from '../../../rpc/generated/query-types.ts'
 import {
   Card,

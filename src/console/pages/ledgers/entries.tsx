@@ -2,7 +2,7 @@
 import { ChevronLeft, ChevronRight, ChevronsLeft, ChevronsRight, type LucideIcon } from 'lucide-preact'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import type { EntryRow, ledgerEntriesView, ledgerEntryView } from '../../../http/views/messages-ledger.ts'
+import type { EntryRow, ledgerEntriesView, ledgerEntryView } from '../../../http/views/messages/ledger.ts'
 import {
   Button,
   Card,

@@ -1,7 +1,7 @@
 /** One message: its body, attributes, properties and trace. */
 import type { JSX } from 'preact'
 import type { Json } from '../../../http/api.ts'
-import type { FoundMessage, messageView } from '../../../http/views/messages-search.ts'
+import type { FoundMessage, messageView } from '../../../http/views/messages/search.ts'
 import {
   Badge,
   Button,

@@ -1,7 +1,7 @@
 /** The Messages page: the live tail and the searches by id, key, time and offset. */
 import { Search, SearchX } from 'lucide-preact'
 import type { JSX } from 'preact'
-import type { MessagePage, messageSearchView } from '../../../http/views/messages-search.ts'
+import type { MessagePage, messageSearchView } from '../../../http/views/messages/search.ts'
 import {
   Card,
   Empty,

@@ -2,7 +2,7 @@
 import { ChevronLeft, ChevronRight, ChevronsLeft } from 'lucide-preact'
 import type { JSX } from 'preact'
 import type { DEAD_LETTER_PREFIX as BROKER_PREFIX } from '../../../broker/machine/catalog/topics.ts'
-import type { MessageRow, Preview } from '../../../http/views/messages-body.ts'
+import type { MessageRow, Preview } from '../../../http/views/messages/body.ts'
 import type { Coverage } from '../../../rpc/generated/admin-types.ts'
 import {
   Badge,

@@ -2,8 +2,8 @@
 import { Eraser, Pause, Play, Radio } from 'lucide-preact'
 import type { JSX } from 'preact'
 import { useRef, useState } from 'preact/hooks'
-import type { MessageRow } from '../../../http/views/messages-body.ts'
-import type { messageTailView, TailPage } from '../../../http/views/messages-tail.ts'
+import type { MessageRow } from '../../../http/views/messages/body.ts'
+import type { messageTailView, TailPage } from '../../../http/views/messages/tail.ts'
 import {
   Badge,
   Button,

@@ -24,6 +24,7 @@ export const stateNames = strings({
 
 export const eventNames = strings({
   en: {
+    stored: 'Stored',
     delivered: 'Delivered',
     repeated: 'Receive repeated',
     acked: 'Acknowledged',
@@ -35,6 +36,7 @@ export const eventNames = strings({
     reset: 'Offsets reset',
   },
   zh: {
+    stored: '已存储',
     delivered: '已投递',
     repeated: '重复接收',
     acked: '已确认',

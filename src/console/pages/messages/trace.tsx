@@ -3,7 +3,7 @@ import { RefreshCw } from 'lucide-preact'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { Json } from '../../../http/api.ts'
-import type { MessageDetail } from '../../../http/views/messages-body.ts'
+import type { MessageDetail } from '../../../http/views/messages/body.ts'
 import type { TraceEvent, TraceGroup, TraceMessageResponse } from '../../../rpc/generated/query-types.ts'
 import {
   apiErrorOf,
@@ -137,7 +137,7 @@ function Timeline({
       <ol class="trace-timeline" aria-label={t.timeline}>
         <li class="trace-neutral">
           <div class="row">
-            <strong>{t.stored}</strong>
+            <strong>{eventNames.stored}</strong>
             <Text value={`${message.topic} ${placeText(message)}`} mono />
           </div>
           <span class="muted">

@@ -2,7 +2,7 @@
 import { CircleCheck } from 'lucide-preact'
 import type { JSX } from 'preact'
 import type { Json } from '../../../http/api.ts'
-import type { HalfMessage, transactionView } from '../../../http/views/messages-pending.ts'
+import type { HalfMessage, transactionView } from '../../../http/views/messages/pending.ts'
 import type { OpenTransaction } from '../../../rpc/generated/transactions-types.ts'
 import {
   Badge,

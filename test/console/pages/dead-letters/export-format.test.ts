@@ -15,7 +15,11 @@ function letter(body: string | Buffer, isCompressed = false): Parameters<typeof 
     storedMs: 0,
     properties: { p: 'v' },
     bodyBytes: body.length,
-    body: { bytes: Buffer.from(body).toString('base64'), compression: isCompressed ? 'zstd' : '', isCompressed },
+    body: {
+      bytes: Buffer.from(body).toString('base64'),
+      compression: isCompressed ? 'zstd' : '',
+      isCompressed,
+    },
   }
 }
 
@@ -36,5 +40,8 @@ test.each(['=1+1', '+1', '-1', '@A1', '\t=1', '\r=1', ' =1', '\n=1', '＝1'])(
 
 test('binary and compressed bodies are Base64 and marked', () => {
   expect(exportLine('csv', letter(Buffer.from([0xff, 0])))).toContain('"base64","/wA="')
-  expect(JSON.parse(exportLine('ndjson', letter('abc', true)))).toMatchObject({ bodyEncoding: 'zstd+base64', body: 'YWJj' })
+  expect(JSON.parse(exportLine('ndjson', letter('abc', true)))).toMatchObject({
+    bodyEncoding: 'zstd+base64',
+    body: 'YWJj',
+  })
 })

@@ -1,8 +1,8 @@
 /** Turns stored messages into what the console shows: a short preview for lists, or the whole decoded body. */
 import { isUtf8 } from 'node:buffer'
 import { constants, unzipSync } from 'node:zlib'
-import { ENCODED_BODY_PROPERTY, gunzipBody } from '../../broker/message/compression.ts'
-import type { StoredMessage } from '../../rpc/generated/query-types.ts'
+import { ENCODED_BODY_PROPERTY, gunzipBody } from '../../../broker/message/compression.ts'
+import type { StoredMessage } from '../../../rpc/generated/query-types.ts'
 
 const PREVIEW_BYTES_MAX = 200
 const HEX_PREVIEW_BYTES_MAX = 24

@@ -1,12 +1,12 @@
 /** The views that find messages: a page of previews, and one message with its body. */
 import { z } from 'zod'
-import { BrokerError } from '../../base/errors.ts'
-import { QUERY_MESSAGES_MAX } from '../../base/limits.ts'
-import type { Coverage } from '../../rpc/generated/admin-types.ts'
-import type { MessagesResponse, StoredMessage, WaitingMessage } from '../../rpc/generated/query-types.ts'
-import type { Rpc, View } from '../api.ts'
-import { detailOf, type MessageDetail, type MessageRow, rowOf } from './messages-body.ts'
-import { decodeCursor, encodeCursor, invalidCursor } from './messages-cursor.ts'
+import { BrokerError } from '../../../base/errors.ts'
+import { QUERY_MESSAGES_MAX } from '../../../base/limits.ts'
+import type { Coverage } from '../../../rpc/generated/admin-types.ts'
+import type { MessagesResponse, StoredMessage, WaitingMessage } from '../../../rpc/generated/query-types.ts'
+import type { Rpc, View } from '../../api.ts'
+import { detailOf, type MessageDetail, type MessageRow, rowOf } from './body.ts'
+import { decodeCursor, encodeCursor, invalidCursor } from './cursor.ts'
 
 /** The rows of one page. */
 export const PAGE_MESSAGES = 25

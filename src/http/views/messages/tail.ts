@@ -3,12 +3,12 @@
  * message after the first poll is either returned once or counted as skipped.
  */
 import { z } from 'zod'
-import { QUERY_MESSAGES_MAX } from '../../base/limits.ts'
-import type { Coverage, QueueStatus } from '../../rpc/generated/admin-types.ts'
-import type { QueuePlace } from '../../rpc/generated/query-types.ts'
-import type { Rpc, View } from '../api.ts'
-import { type MessageRow, rowOf } from './messages-body.ts'
-import { decodeCursor, encodeCursor } from './messages-cursor.ts'
+import { QUERY_MESSAGES_MAX } from '../../../base/limits.ts'
+import type { Coverage, QueueStatus } from '../../../rpc/generated/admin-types.ts'
+import type { QueuePlace } from '../../../rpc/generated/query-types.ts'
+import type { Rpc, View } from '../../api.ts'
+import { type MessageRow, rowOf } from './body.ts'
+import { decodeCursor, encodeCursor } from './cursor.ts'
 
 const tailRequest = z.object({
   topic: z.string(),
@@ -41,8 +41,11 @@ export const messageTailView = {
   async run(rpc: Rpc, { topic, cursor }: TailRequest): Promise<TailPage> {
     const description = await rpc.call('dledger.v1.Admin/DescribeTopic', { name: topic })
     const known = decodeCursor(cursor?.places ?? '')
-    const topicCreatedMs = description.summary?.createdMs ?? 0
-    const isRecreated = cursor !== undefined && cursor.topicCreatedMs !== topicCreatedMs
+    const missing = new Set(description.coverage?.missing.map(({ brokerGroup }) => brokerGroup))
+    // A topic's creation time is the earliest of the broker groups that answered, so it is compared only if all did.
+    const topicCreatedMs =
+      cursor && missing.size > 0 ? cursor.topicCreatedMs : (description.summary?.createdMs ?? 0)
+    const isRecreated = cursor !== undefined && topicCreatedMs > cursor.topicCreatedMs
     const followers = followersOf([...description.queues, ...description.liteTopics], known, isRecreated)
     keepNewest([...followers.values()], QUERY_MESSAGES_MAX)
     const behind = [...followers.values()].filter((one) => backlogOf(one) > 0)
@@ -58,7 +61,6 @@ export const messageTailView = {
       follower.offset = message.queueOffset + 1
     }
     // A broker group that did not answer continues from its positions when it returns.
-    const missing = new Set(description.coverage?.missing.map(({ brokerGroup }) => brokerGroup))
     const kept = known.filter(({ brokerGroup = '' }) => missing.has(brokerGroup))
     return {
       rows: found?.messages.map(rowOf) ?? [],
@@ -81,8 +83,7 @@ function followersOf(
       // A queue that was added to a known broker group is new from its first message.
       const previous =
         offsets.get(keyOf(queue)) ?? (groups.has(queue.brokerGroup) ? queue.minOffset : undefined)
-      // The creation time also changes when a broker group is unreachable, so only lower offsets prove a new topic.
-      const seen = isRecreated && (previous ?? 0) > queue.nextOffset ? queue.minOffset : previous
+      const seen = isRecreated ? queue.minOffset : previous
       return [keyOf(queue), { queue, seen, offset: Math.max(seen ?? 0, queue.minOffset) }]
     }),
   )

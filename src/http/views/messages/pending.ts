@@ -1,12 +1,12 @@
 /** The views of messages that are in no queue yet: delayed messages and the half messages of open transactions. */
 import { z } from 'zod'
-import type { Coverage } from '../../rpc/generated/admin-types.ts'
-import type { DelayedPosition } from '../../rpc/generated/query-types.ts'
-import type { TransactionDetail } from '../../rpc/generated/transactions-types.ts'
-import type { Rpc, View } from '../api.ts'
-import { type Body, bodyOf, type MessageRow, rowOf } from './messages-body.ts'
-import { invalidCursor } from './messages-cursor.ts'
-import { PAGE_MESSAGES } from './messages-search.ts'
+import type { Coverage } from '../../../rpc/generated/admin-types.ts'
+import type { DelayedPosition } from '../../../rpc/generated/query-types.ts'
+import type { TransactionDetail } from '../../../rpc/generated/transactions-types.ts'
+import type { Rpc, View } from '../../api.ts'
+import { type Body, bodyOf, type MessageRow, rowOf } from './body.ts'
+import { invalidCursor } from './cursor.ts'
+import { PAGE_MESSAGES } from './search.ts'
 
 const delayedRequest = z.object({ topic: z.string(), cursor: z.string() })
 

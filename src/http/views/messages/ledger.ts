@@ -1,10 +1,10 @@
 /** The views of a ledger's entries: a page of previews, and one entry with its body. */
 import { z } from 'zod'
-import { BrokerError } from '../../base/errors.ts'
-import type { LedgerEntry } from '../../rpc/generated/ledger-types.ts'
-import type { Rpc, View } from '../api.ts'
-import { type Preview, previewOf } from './messages-body.ts'
-import { PAGE_MESSAGES } from './messages-search.ts'
+import { BrokerError } from '../../../base/errors.ts'
+import type { LedgerEntry } from '../../../rpc/generated/ledger-types.ts'
+import type { Rpc, View } from '../../api.ts'
+import { type Preview, previewOf } from './body.ts'
+import { PAGE_MESSAGES } from './search.ts'
 
 /** A page ends early once its entries have this size. */
 const PAGE_BYTES_MAX = 8 * 1024 * 1024

@@ -1,14 +1,14 @@
 /** The views of dead letters: the consumer groups that have some, a bounded step of a redrive, and pages for an export. */
 import { z } from 'zod'
-import { BrokerError } from '../../base/errors.ts'
-import { QUERY_BYTES_MAX, QUERY_MESSAGES_MAX } from '../../base/limits.ts'
-import { DEAD_LETTER_PREFIX } from '../../broker/machine/catalog/topics.ts'
-import type { Coverage, RedriveDeadLettersResponse } from '../../rpc/generated/admin-types.ts'
-import type { QueuePlace } from '../../rpc/generated/query-types.ts'
-import type { Rpc, View } from '../api.ts'
-import { detailOf, lacksBody, type MessageDetail } from './messages-body.ts'
-import { decodeCursor, encodeCursor } from './messages-cursor.ts'
-import { messageAt, scopeOf } from './messages-search.ts'
+import { BrokerError } from '../../../base/errors.ts'
+import { QUERY_BYTES_MAX, QUERY_MESSAGES_MAX } from '../../../base/limits.ts'
+import { DEAD_LETTER_PREFIX } from '../../../broker/machine/catalog/topics.ts'
+import type { Coverage, RedriveDeadLettersResponse } from '../../../rpc/generated/admin-types.ts'
+import type { QueuePlace } from '../../../rpc/generated/query-types.ts'
+import type { Rpc, View } from '../../api.ts'
+import { detailOf, lacksBody, type MessageDetail } from './body.ts'
+import { decodeCursor, encodeCursor } from './cursor.ts'
+import { messageAt, scopeOf } from './search.ts'
 
 /** The dead letters that one step of a redrive moves, as in the CLI. */
 const REDRIVE_STEP_MESSAGES = 500
