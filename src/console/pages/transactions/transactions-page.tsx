@@ -74,8 +74,7 @@ function List(): JSX.Element {
     {
       key: 'due',
       title: t.nextCheck,
-      render: (row) =>
-        row.parked ? <span class="muted">{common.none}</span> : <Time ms={row.dueMs} relative />,
+      render: nextCheck,
     },
     { key: 'checks', title: t.checks, align: 'right', render: (row) => formatNumber(row.checks) },
     { key: 'size', title: message.size, align: 'right', render: (row) => formatBytes(row.size) },
@@ -183,6 +182,12 @@ function Attributes({ transaction, messageId, tag, keys }: Json<HalfMessage>): J
       ]}
     />
   )
+}
+
+/** A check stays due until it reaches a producer. */
+function nextCheck({ parked, dueMs }: OpenTransaction): JSX.Element {
+  if (parked) return <span class="muted">{common.none}</span>
+  return dueMs <= Date.now() ? <span title={t.dueHint}>{t.dueNow}</span> : <Time ms={dueMs} relative />
 }
 
 function State({ transaction: { parked } }: { readonly transaction: OpenTransaction }): JSX.Element {
