@@ -73,6 +73,8 @@ test('without a quorum, both pages show what the last member knows', async () =>
     .getByText(/lost the connection to member/)
     .first()
     .waitFor()
+  await page.getByText(/the other members may still have a leader/).waitFor()
+  await page.getByText('Consumer lag is unknown without a leader').waitFor()
   await screenshot(page, 'overview-no-quorum')
   await page.getByRole('link', { name: 'View Raft' }).click()
   await page.locator(`[data-member="${last?.id}"]`).getByText('no leader').waitFor()

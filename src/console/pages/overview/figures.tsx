@@ -20,7 +20,7 @@ import {
   useQuery,
   view,
 } from '../../kit/index.ts'
-import { currentOf, HISTORY_MS, hasNewSource, mergeHistory, windowOf } from './history.ts'
+import { HISTORY_MS, hasNewSource, mergeHistory, windowOf } from './history.ts'
 import { t } from './strings.ts'
 
 const DEFAULT_RANGE = { id: '5m', ms: 300_000 }
@@ -76,7 +76,7 @@ export function KeyFigures({
 }): JSX.Element {
   const points = selectedPoints(history)
   const current = (figure: keyof HistoryPoint, format: (value: number) => string): string | undefined => {
-    const value = currentOf(points, figure)
+    const value = points.at(-1)?.[figure]
     return value === undefined ? undefined : format(value)
   }
   const members = groups.flatMap((group) => group.members)

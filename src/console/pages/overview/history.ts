@@ -3,8 +3,6 @@ import type { ClusterHistory, HistoryPoint } from '../../../rpc/generated/monito
 
 /** What a member keeps. */
 export const HISTORY_MS = 3_600_000
-/** The newest point can lack a member's sample, so a current figure can come from one of the points before it. */
-const CURRENT_POINTS = 3
 const WINDOW_MS_MIN = 60_000
 
 /** The points of `update` replace those of the same or a later time. Points older than `HISTORY_MS` are dropped. */
@@ -27,11 +25,6 @@ export function hasNewSource(known: ClusterHistory, update: ClusterHistory): boo
       (one) => !update.missing.some(({ group, id }) => group === one.group && id === one.id),
     ) || update.groups.some(({ group }) => !known.groups.some((one) => one.group === group))
   )
-}
-
-/** The newest value of a figure; `undefined` unless it is recent. */
-export function currentOf(points: readonly HistoryPoint[], figure: keyof HistoryPoint): number | undefined {
-  return points.slice(-CURRENT_POINTS).findLast((point) => point[figure] !== undefined)?.[figure]
 }
 
 /** The time axis for the last `rangeMs`. It is shorter while the history is, so that a new cluster's lines are legible. */

@@ -7,8 +7,11 @@ import { t } from './strings.ts'
 
 const REQUEST = { sort: 'lag', isDescending: true, filter: 'lagging', limit: 6 } as const
 
-export function LaggingGroups(): JSX.Element {
-  const query = useQuery((signal) => view<typeof groupsView>('groups', REQUEST, signal), [])
+/** Without any leader, the request would only wait for one and fail, so it is not made. */
+export function LaggingGroups({ isLeaderless }: { readonly isLeaderless: boolean }): JSX.Element {
+  const query = useQuery((signal) => view<typeof groupsView>('groups', REQUEST, signal), [], {
+    isEnabled: !isLeaderless,
+  })
   return (
     <Card
       title={t.mostLag}
@@ -18,6 +21,7 @@ export function LaggingGroups(): JSX.Element {
         </Button>
       }
     >
+      {isLeaderless && <Empty title={t.needsLeader} />}
       <Loaded query={query}>
         {({ rows, gaps }) => (
           <>

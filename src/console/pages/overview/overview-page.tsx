@@ -31,7 +31,7 @@ export function OverviewPage(): JSX.Element {
       </Loaded>
       {shown.length > 0 && <MemberCards groups={shown} />}
       <div class="overview-pair">
-        <LaggingGroups />
+        <LaggingGroups isLeaderless={groups.length > 0 && groups.every(({ leaderId }) => leaderId === 0)} />
         <Events namesGroups={groups.length > 1} />
       </div>
     </Page>

@@ -6,6 +6,9 @@ export const t = strings({
     title: 'Overview',
     groupsHealthy: (count: number, all: number) => `${count} of ${all} broker groups are healthy.`,
     openRaft: 'View Raft',
+    partialView: (id: number, group: string) =>
+      `This is the view of member ${id} of ${group}. If it is cut off, the other members may still have a leader. Check their consoles before you recover anything.`,
+    needsLeader: 'Consumer lag is unknown without a leader',
     reasons: 'Why',
     warnings: 'Warnings',
     advice: 'What to do',
@@ -60,6 +63,9 @@ export const t = strings({
     title: '概览',
     groupsHealthy: (count, all) => `${all} 个 Broker 组中有 ${count} 个健康。`,
     openRaft: '查看 Raft',
+    partialView: (id, group) =>
+      `这是 ${group} 的成员 ${id} 看到的状态。如果它被网络隔离，其他成员可能仍有 Leader。执行任何恢复操作之前，请先查看它们的控制台。`,
+    needsLeader: '没有 Leader，无法获知消费堆积',
     reasons: '原因',
     warnings: '警告',
     advice: '处理建议',

@@ -2,8 +2,9 @@
 import { CircleAlert, CircleCheck, TriangleAlert } from 'lucide-preact'
 import type { JSX } from 'preact'
 import type { BrokerGroupStatus, ClusterStatus } from '../../../rpc/generated/monitor-types.ts'
-import { Button, href, visible } from '../../kit/index.ts'
+import { Button, href, Notice, visible } from '../../kit/index.ts'
 import { summaryText, verdictName, verdictTone, worstFirst } from '../raft/status.tsx'
+import { mayHaveHiddenLeader } from '../raft/topology.ts'
 import { t } from './strings.ts'
 
 const ICONS = { good: CircleCheck, warn: TriangleAlert, bad: CircleAlert }
@@ -36,6 +37,9 @@ export function Verdict({ status }: { readonly status: ClusterStatus }): JSX.Ele
           {t.openRaft}
         </Button>
       </div>
+      {groups.some(mayHaveHiddenLeader) && (
+        <Notice>{t.partialView(status.observerId, status.observerGroup)}</Notice>
+      )}
       <Findings title={t.reasons} sentences={sentences(({ reasons }) => reasons)} />
       <Findings title={t.warnings} sentences={sentences(({ warnings }) => warnings)} />
       <Findings title={t.advice} sentences={sentences(({ advice }) => advice)} />

@@ -36,7 +36,8 @@ export const t = strings({
     partition: 'Network partition',
     side: (ids: Ids, number: number) => `Side ${number}: ${members(ids)}`,
     lost: (ids: Ids) => `No contact with ${members(ids)}`,
-    lostHint: 'Either stopped, or on the other side of a partition. Its own console shows which.',
+    lostHint:
+      'Either stopped, or on the other side of a partition. A member that is running shows its side in its own console.',
     oneWay: (from: number, to: number) =>
       `One-way link: member ${from} cannot connect to member ${to}, but ${to} connects to ${from}`,
     cut: (from: number, to: number) => `Broken link between members ${from} and ${to}`,

@@ -98,13 +98,17 @@ export function transferTargets({ nodes, pairs }: Topology): Node[] {
   })
 }
 
+/** Whether no leader is known, but the members that did not answer could have one beyond a partition. */
+export function mayHaveHiddenLeader({ leaderId, members }: BrokerGroupStatus): boolean {
+  return leaderId === 0 && members.some(({ status }) => status === undefined)
+}
+
 function nodeOf(member: ObservedMember, group: BrokerGroupStatus, newest: MemberStatus | undefined): Node {
   const { id, endpoint, error } = member
   const status = member.status ?? undefined
   const membership = membershipOf(newest?.members.find((one) => one.id === id))
   const isGroupLeader = group.leaderId !== 0 && id === group.leaderId
   const leader = group.members.find((one) => one.id === group.leaderId)?.status
-  const mayCommitElsewhere = group.leaderId === 0 && group.members.some((one) => one.status === undefined)
   return {
     id,
     endpoint,
@@ -116,7 +120,7 @@ function nodeOf(member: ObservedMember, group: BrokerGroupStatus, newest: Member
     matchIndex: isGroupLeader
       ? status?.durableIndex
       : leader?.peers.find((peer) => peer.id === id)?.matchIndex || undefined,
-    lag: mayCommitElsewhere ? undefined : member.lag,
+    lag: mayHaveHiddenLeader(group) ? undefined : member.lag,
   }
 }
 

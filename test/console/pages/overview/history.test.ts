@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest'
 import {
-  currentOf,
   HISTORY_MS,
   hasNewSource,
   mergeHistory,
@@ -33,12 +32,6 @@ test('a member that returns and a group that joins are new sources', () => {
   expect(hasNewSource({ ...whole, groups: [] }, whole)).toBe(true)
   expect(hasNewSource(whole, partial)).toBe(false)
   expect(hasNewSource(partial, partial)).toBe(false)
-})
-
-test('an old value is not shown as current', () => {
-  const gaps = [{ timeMs: 10 }, { timeMs: 15 }, { timeMs: 20 }]
-  expect(currentOf([point(5, 0), ...gaps.slice(0, 1)], 'consumerLag')).toBe(0)
-  expect(currentOf([point(5, 7), ...gaps], 'consumerLag')).toBeUndefined()
 })
 
 test('the time axis covers the range, or a shorter history, and at least a minute', () => {
