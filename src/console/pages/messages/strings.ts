@@ -172,7 +172,7 @@ export const t = strings({
     noProperties: '该消息没有属性。',
     value: '值',
     pending: '待投递',
-    pendingDelayed: (time) => `该定时消息将于 ${time} 投递`,
+    pendingDelayed: (time) => `该延时消息将于 ${time} 投递`,
     pendingHalf: '该消息所属的事务尚未结束',
     pendingHint: '它尚未进入队列，因此还没有消费者收到。',
     showTransaction: '查看事务',
