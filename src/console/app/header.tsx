@@ -30,7 +30,7 @@ export function Header(props: {
             {t.member(visible(info.group), info.member)}
           </span>
         </div>
-        <button type="button" class="header-go" aria-label={t.goTo} onClick={() => onOpen('palette')}>
+        <button type="button" class="header-go" title={t.goTo} onClick={() => onOpen('palette')}>
           <Search size={15} aria-hidden="true" />
           <span>{t.goTo}</span>
           <kbd aria-hidden="true">{PALETTE_KEY}</kbd>
