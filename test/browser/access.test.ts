@@ -127,3 +127,14 @@ test('the configuration can be searched and filtered, and hides the files of sec
     .waitFor()
   expect(await page.getByRole('row', { name: /^listen\.metrics/ }).count()).toBe(0)
 })
+
+test('where signing in is impossible, the page gives the reason and asks for no secret', async () => {
+  const page = await app.open()
+  await page.getByLabel('Secret key').waitFor()
+  await page.route('**/api/session', (route) =>
+    route.fulfill({ json: { auth: 'required', canSignIn: false, reason: 'this connection has no TLS' } }),
+  )
+  await page.reload()
+  await page.getByText('this connection has no TLS').waitFor()
+  expect(await page.getByLabel('Secret key').count()).toBe(0)
+})

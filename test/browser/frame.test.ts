@@ -13,7 +13,8 @@ function focused(page: Page): Promise<string> {
 }
 
 test('the keyboard reaches the content, the search, the help and any topic', async () => {
-  await app.cluster.call('dledger.v1.Admin/CreateTopic', { name: 'orders' })
+  for (const name of ['orders', 'back-orders'])
+    await app.cluster.call('dledger.v1.Admin/CreateTopic', { name })
   const page = await app.open('#/access')
   await page.getByText('Authentication is not enforced').waitFor()
   await page.getByText('No users yet').waitFor()
@@ -31,7 +32,7 @@ test('the keyboard reaches the content, the search, the help and any topic', asy
 
   await page.keyboard.press('Control+k')
   await page.getByRole('combobox').fill('ORD')
-  await page.getByRole('option', { name: 'orders' }).waitFor()
+  await page.getByRole('option', { name: 'back-orders' }).waitFor()
   await screenshot(page, 'palette')
   expect(await accessibilityViolations(page)).toEqual([])
   await page.keyboard.press('Enter')
@@ -64,6 +65,19 @@ test('a narrow window has a menu and does not scroll sideways, and an unknown ro
   await page.getByRole('table').waitFor()
   expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(375)
   expect(await accessibilityViolations(page)).toEqual([])
+})
+
+test('a table sorts and pages through the URL, and a search returns to the first page', async () => {
+  const page = await app.open('#/config')
+  await page.getByRole('button', { name: 'Next page' }).click()
+  await page.getByText(/^51–\d+ of/).waitFor()
+  await page.getByRole('button', { name: 'Key', exact: true }).click()
+  await page.getByText(/^1–50 of/).waitFor()
+  expect(await page.getByRole('row').count()).toBe(51)
+  await page.getByRole('button', { name: 'Last page' }).click()
+  await page.getByRole('searchbox').fill('no such key')
+  await page.getByText('No matches').waitFor()
+  expect(page.url()).toMatch(/#\/config\?sort=key&q=no\+such\+key$/)
 })
 
 test('a page that throws leaves the frame working', async () => {

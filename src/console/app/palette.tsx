@@ -19,6 +19,8 @@ import { sections } from './navigation.tsx'
 import { t } from './strings.ts'
 
 const NAMES_PER_KIND_MAX = 6
+/** The shortest of these are shown, which puts an exact match first. */
+const CANDIDATES_MAX = 100
 const SEARCH_DELAY_MS = 150
 
 interface Target {
@@ -103,7 +105,7 @@ export function Palette(props: { readonly onClose: () => void }): JSX.Element {
 
 function useTargets(search: string) {
   const options = { pollMs: 0, isEnabled: search !== '', keepsPrevious: true }
-  const request = { search, limit: NAMES_PER_KIND_MAX }
+  const request = { search, limit: CANDIDATES_MAX }
   const topics = useQuery(
     afterPause((signal) => view<typeof topicsView>('topics', request, signal)),
     [search],
@@ -122,6 +124,8 @@ function useTargets(search: string) {
   ): Target[] =>
     (rows ?? [])
       .filter(({ name }) => search !== '' && matches(search, name))
+      .sort((a, b) => a.name.length - b.name.length)
+      .slice(0, NAMES_PER_KIND_MAX)
       .map(({ name }) => ({ name, kind, icon, link: href([page, name]) }))
   const pages = sections()
     .flatMap(({ links }) => links)

@@ -1,4 +1,8 @@
 /** Repeats a request while the page is visible. Requests never overlap, and a stopped poller reports nothing. */
+import { ApiError } from './api-error.ts'
+
+/** Each denied request is a line in the audit log, so an open page repeats it rarely. */
+const DENIED_PAUSE_MS = 60_000
 
 export interface PollerOptions<Data> {
   readonly load: (signal: AbortSignal) => Promise<Data>
@@ -43,11 +47,13 @@ export class Poller<Data> {
     const { signal } = this.#stop
     this.#isDue = false
     this.#isRunning = true
+    let pauseMs = pollMs
     try {
       const data = await load(signal)
       if (!signal.aborted) onData(data)
     } catch (error) {
       if (!signal.aborted) onError(error)
+      if (error instanceof ApiError && error.code === 'FORBIDDEN') pauseMs = Math.max(pollMs, DENIED_PAUSE_MS)
     }
     this.#isRunning = false
     if (this.#isDue) return this.refresh()
@@ -55,6 +61,6 @@ export class Poller<Data> {
     this.#timer = setTimeout(() => {
       this.#isDue = true
       this.resume()
-    }, pollMs)
+    }, pauseMs)
   }
 }

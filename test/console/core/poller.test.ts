@@ -1,5 +1,6 @@
 /** When the poller requests, and what it reports. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { ApiError } from '../../../src/console/core/api-error.ts'
 import { Poller } from '../../../src/console/core/poller.ts'
 
 beforeEach(() => void vi.useFakeTimers())
@@ -38,6 +39,15 @@ test('polling continues after a failure', async () => {
   requests[0]?.reject(new Error('down'))
   await vi.advanceTimersByTimeAsync(5_000)
   expect([requests.length, reports]).toEqual([2, ['Error: down']])
+})
+
+test('a denied request is repeated only once a minute', async () => {
+  const { requests } = start()
+  requests[0]?.reject(new ApiError('FORBIDDEN', 'denied'))
+  await vi.advanceTimersByTimeAsync(59_999)
+  expect(requests).toHaveLength(1)
+  await vi.advanceTimersByTimeAsync(1)
+  expect(requests).toHaveLength(2)
 })
 
 test('a hidden page is not polled until it is visible again', async () => {

@@ -41,6 +41,7 @@ const t = strings({
     needsRestartHint: 'The file has another value, which takes effect after a restart.',
     redacted: 'hidden',
     unset: 'not set',
+    derived: 'see default',
     allDefault: 'Every key has its default value',
   },
   zh: {
@@ -58,6 +59,7 @@ const t = strings({
     needsRestartHint: '配置文件中的值已更改，重启后生效。',
     redacted: '已隐藏',
     unset: '未设置',
+    derived: '见默认值',
     allDefault: '所有配置项均为默认值',
   },
 })
@@ -128,8 +130,9 @@ function About({ entry }: { readonly entry: ConfigEntry }): JSX.Element {
 }
 
 function Value({ entry }: { readonly entry: ConfigEntry }): JSX.Element {
-  if (entry.isRedacted || entry.value === '')
-    return <span class="muted nowrap">{entry.isRedacted ? t.redacted : t.unset}</span>
+  if (entry.isRedacted) return <span class="muted nowrap">{t.redacted}</span>
+  if (entry.value === '')
+    return <span class="muted nowrap">{entry.defaultValue === '' ? t.unset : t.derived}</span>
   const readable = readableValue(entry)
   return (
     <>
