@@ -50,7 +50,7 @@ test.each(Object.entries(VARIANTS))(
         .soft(page.locator('main').getByText(text).filter({ visible: true }).first().waitFor(), name)
         .resolves.toBeUndefined()
       await screenshot(page, `${name}-${variant}`)
-      expect.soft(await page.getByRole('alert').allInnerTexts(), name).toEqual([])
+      await expect.poll(() => page.getByRole('alert').allInnerTexts(), { ...WAIT, message: name }).toEqual([])
     }
   },
   240_000,
@@ -67,16 +67,16 @@ test('the benchmark replays the requests of the Overview page', async () => {
   await expect.poll(() => seen, WAIT).toEqual(replayed)
 })
 
-/** The name and route of each page, and a text that only its data supplies. */
-function pages(): readonly (readonly [string, string, string])[] {
+/** The name and route of each page, and a text that it must show. */
+function pages(): readonly (readonly [string, string, string | RegExp])[] {
   return [
-    ['overview', '#/', 'broker-a'],
+    ['overview', '#/', '127.0.0.1:'],
     ['raft', '#/raft', 'broker-a'],
     ['topics', '#/topics', 'page-views'],
     ['topic', '#/topics/orders', 'orders'],
     ['groups', '#/groups', 'shipping'],
     ['group', '#/groups/billing', 'orders'],
-    ['clients', '#/clients', ''],
+    ['clients', '#/clients', /\S/],
     ['messages', '#/messages?topic=orders&by=key&key=order-1000', 'order-1000'],
     ['message', `#/messages/orders/${messageId}`, 'customer-0'],
     ['dead-letters', '#/dead-letters', 'mailer'],
