@@ -15,7 +15,8 @@ export const MEASURE_EVERY_MS = 5_000
 
 /** Four channels in each direction for every other member, and 64 sockets that have not identified themselves. */
 const PEER_RESERVE = 8 * (MEMBERS_MAX - 1) + 64
-const METRICS_RESERVE = 16
+/** The connection pools of the HTTP listener: scrapers, probes and the console. */
+export const HTTP_RESERVE = 80
 /** New segments, compactions, short-lived files and name server connections. */
 const STORAGE_RESERVE = 64
 /** LevelDB maps its first 1,000 tables into memory and keeps a descriptor for further ones, up to a fifth of the limit. */
@@ -23,7 +24,7 @@ const TABLE_RESERVE_MAX = 1_024
 
 /** The descriptors that stay free beside those in use. At most half of a small limit. */
 export function reserveOf(limit: number): number {
-  const fixed = PEER_RESERVE + METRICS_RESERVE + STORAGE_RESERVE + OVERFLOW_CONNECTIONS_MAX
+  const fixed = PEER_RESERVE + HTTP_RESERVE + STORAGE_RESERVE + OVERFLOW_CONNECTIONS_MAX
   return Math.floor(Math.min(fixed + Math.min(limit / 5, TABLE_RESERVE_MAX), limit / 2))
 }
 
