@@ -27,8 +27,8 @@ const t = strings({
       `A proxy or another server answered in place of the member, with HTTP status ${status}.`,
   },
   zh: {
-    unreachable: '未收到提供此页面的节点的响应。',
-    foreign: (status) => `响应来自代理或其他服务器而非该节点，HTTP 状态码为 ${status}。`,
+    unreachable: '未收到提供此页面的成员的响应。',
+    foreign: (status) => `响应来自代理或其他服务器而非该成员，HTTP 状态码为 ${status}。`,
   },
 })
 

@@ -92,7 +92,7 @@ export const t = strings({
     title: '用户与策略',
     intro: '管理谁可以连接以及各用户的权限。客户端、CLI 与控制台共用这些用户。',
     authOff: '未强制认证',
-    authOffHint: '当前节点不会拒绝任何客户端。在此预先配置的用户与策略将在 auth.mode: enforce 下生效。',
+    authOffHint: '当前成员不会拒绝任何客户端。在此预先配置的用户与策略将在 auth.mode: enforce 下生效。',
     users: '用户',
     policies: '策略条目',
     searchUsers: '搜索用户',
@@ -165,7 +165,7 @@ export const t = strings({
     deleteEntryTitle: '删除此策略条目？',
     deleteAllowBody: (user, resource) => `${user} 将失去此条目在 ${resource} 上授予的权限。`,
     deleteDenyBody: (user, resource) => `${user} 将恢复其他条目在 ${resource} 上授予的权限。`,
-    behind: (ids) => `更改已提交，但以下节点需追平日志后才会生效：${ids}。`,
+    behind: (ids) => `更改已提交，但以下成员需追平日志后才会生效：${ids}。`,
     partial: '部分 Broker 组未响应或配置不一致',
   },
 })

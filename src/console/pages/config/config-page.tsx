@@ -46,7 +46,7 @@ const t = strings({
   },
   zh: {
     title: '配置',
-    intro: (group, id) => `${group} 的节点 ${id} 当前生效的配置，不含密钥。每个节点有各自的配置文件。`,
+    intro: (group, id) => `${group} 的成员 ${id} 当前生效的配置，不含密钥。每个成员有各自的配置文件。`,
     search: '搜索配置项、值或说明',
     changedOnly: '仅显示已修改',
     key: '配置项',

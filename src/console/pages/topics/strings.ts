@@ -124,7 +124,7 @@ export const t = strings({
     liteExpiration: '轻量主题过期时间',
     liteExpirationHint: '轻量主题空闲超过该时长后被删除，范围 1m 至 30d。留空使用默认值。',
     byDefault: '默认',
-    lateMembers: (ids) => `以下节点未响应，将在恢复后应用此变更：${ids}。`,
+    lateMembers: (ids) => `以下成员未响应，将在恢复后应用此变更：${ids}。`,
     deleteTitle: (name) => `删除主题 ${name}？`,
     deleteBody: '将从所有 Broker 组中删除该主题、其消息及消费位点。此操作无法撤销。',
     deleteTopic: '删除主题',
