@@ -130,6 +130,8 @@ describe('environment variables', () => {
       DLEDGER_PORT: 'tcp://10.0.0.1:8081',
       DLEDGER_NAMESRV_PORT_9876_TCP_ADDR: '10.0.0.2',
       DLEDGER_MINE: 'g',
+      DLEDGER_CHROMIUM: '/usr/bin/chromium',
+      DLEDGER_SCREENSHOTS: 'shots',
     }
     expect(load(`${BASE}group: \${DLEDGER_MINE}`, env).warnings).toEqual([
       'environment variable DLEDGER_LOGLEVEL is unknown and has no effect; did you mean DLEDGER_LOG_LEVEL?',
