@@ -15,6 +15,7 @@ function catalog(queueCount: number) {
     groups: () => [{ id: 1, topics: [1] }],
     topicById: () => ({ queues }),
     pullQueues: () => [0],
+    pullOffset: () => undefined,
     consumer: () => ({ cursor: 7 }),
     queue: () => {
       view.reads++
