@@ -63,7 +63,7 @@ test('a killed leader is seen replaced', async () => {
   await screenshot(page, 'raft-leader-killed')
 })
 
-test('without a quorum, both pages show what the last member knows', async () => {
+test('without a quorum, both pages show what the last member knows, and others say why they cannot', async () => {
   const [last, ...others] = app.cluster.group.members.filter(({ alive }) => alive)
   await Promise.all(others.map((member) => member.signal('SIGKILL')))
   const page = await app.open('#/')
@@ -81,4 +81,7 @@ test('without a quorum, both pages show what the last member knows', async () =>
   expect(await page.locator('[data-role="silent"]').count()).toBe(2)
   expect(await page.getByRole('button', { name: 'Transfer leadership' }).isDisabled()).toBe(true)
   await screenshot(page, 'raft-no-quorum')
+  await page.getByRole('link', { name: 'Topics', exact: true }).click()
+  await page.getByText('This member knows no leader').waitFor()
+  await page.getByText('This data can be read only through a leader.').waitFor()
 })

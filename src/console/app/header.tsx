@@ -4,17 +4,37 @@ import type { JSX } from 'preact'
 import type { SessionInfo } from '../../http/api.ts'
 import type { clusterStatusView } from '../../http/views/cluster.ts'
 import { isOffline, signOut } from '../core/api.ts'
-import { apiErrorOf, Badge, Button, Notice, toast, type Tone, useQuery, view, visible } from '../kit/index.ts'
+import {
+  apiErrorOf,
+  Badge,
+  Button,
+  Notice,
+  route,
+  toast,
+  type Tone,
+  useQuery,
+  view,
+  visible,
+} from '../kit/index.ts'
 import { type Overlay, PALETTE_KEY } from './shortcuts.tsx'
 import { t } from './strings.ts'
 import { Switches } from './switches.tsx'
 
-/** The banner of a member that is offline or not serving stays in view with the bar. */
+/** The Overview and Raft pages explain a missing leader themselves. */
+const STATUS_PAGES = new Set(['', 'raft'])
+
+/** The banner of a member that is offline, not serving or without a leader stays in view with the bar. */
 export function Header(props: {
   readonly info: SessionInfo
   readonly onOpen: (overlay: Overlay) => void
 }): JSX.Element {
   const { info, onOpen } = props
+  const query = useQuery((signal) => view<typeof clusterStatusView>('cluster-status', {}, signal), [])
+  // An old status is not shown: "healthy" must not outlive the connection.
+  const status = query.error === undefined ? query.data : undefined
+  const hasNoLeader = status?.groups.some(
+    ({ group, verdict }) => group === info.group && verdict === 'no leader',
+  )
   const leave = (): Promise<void> =>
     signOut().catch((error: unknown) => toast(apiErrorOf(error).message, 'bad'))
   return (
@@ -25,7 +45,7 @@ export function Header(props: {
         </span>
         <div class="header-place">
           <strong>{visible(info.cluster)}</strong>
-          <Verdict />
+          {!query.isLoading && query.error?.code !== 'FORBIDDEN' && <Verdict verdict={status?.verdict} />}
           <span class="header-member" title={t.servedBy}>
             {t.member(visible(info.group), info.member)}
           </span>
@@ -53,10 +73,15 @@ export function Header(props: {
         <Notice tone="bad" title={t.offline}>
           {t.offlineHint}
         </Notice>
+      ) : info.unavailable !== undefined ? (
+        <Notice tone="warn" title={t.unavailable}>
+          {visible(info.unavailable)}
+        </Notice>
       ) : (
-        info.unavailable !== undefined && (
-          <Notice tone="warn" title={t.unavailable}>
-            {visible(info.unavailable)}
+        hasNoLeader &&
+        !STATUS_PAGES.has(route.value.path[0] ?? '') && (
+          <Notice tone="warn" title={t.leaderless} action={<a href="#/">{t.toOverview}</a>}>
+            {t.leaderlessHint}
           </Notice>
         )
       )}
@@ -64,11 +89,8 @@ export function Header(props: {
   )
 }
 
-function Verdict(): JSX.Element | null {
-  const status = useQuery((signal) => view<typeof clusterStatusView>('cluster-status', {}, signal), [])
-  if (status.isLoading || status.error?.code === 'FORBIDDEN') return null
-  // An old verdict is not shown: "healthy" must not outlive the connection.
-  const [label, tone] = describe(status.error === undefined ? status.data?.verdict : undefined)
+function Verdict({ verdict }: { readonly verdict: string | undefined }): JSX.Element {
+  const [label, tone] = describe(verdict)
   return (
     <a href="#/">
       <Badge tone={tone} hasDot>

@@ -25,7 +25,7 @@ export function Loaded<Data>(props: {
     <>
       {error && (
         <Notice tone="warn" title={common.stale(formatTime(updatedAtMs))}>
-          {visible(error.message)}
+          {visible(readFailure(error))}
         </Notice>
       )}
       {props.children(data)}
@@ -106,13 +106,18 @@ export function ErrorNotice(props: {
       title={isUnknown ? common.outcomeUnknown : titleOf(error)}
       action={retry}
     >
-      <p>{visible(error.message, true)}</p>
+      <p>{visible(onRetry ? readFailure(error) : error.message, true)}</p>
       {isUnknown && <p role="alert">{common.outcomeUnknownHint}</p>}
       {error.code === 'FORBIDDEN' && /lacks the permission|super user/.test(error.message) && (
         <p>{common.forbiddenHint}</p>
       )}
     </Notice>
   )
+}
+
+/** Members route reads like changes, so their message for NO_LEADER speaks of a change that the user never made. */
+function readFailure({ code, message }: ApiError): string {
+  return code === 'NO_LEADER' ? common.readNeedsLeader : message
 }
 
 function titleOf({ code }: ApiError): string {
