@@ -39,6 +39,20 @@ test('the keyboard reaches the content, the search, the help and any topic', asy
   await expect.poll(() => page.url(), WAIT).toMatch(/#\/topics\/orders$/)
 })
 
+test('/ reaches the search form of the Messages page, and going back closes the palette', async () => {
+  const page = await app.open('#/clients')
+  await page.getByRole('link', { name: 'Messages', exact: true }).click()
+  await page.getByRole('link', { name: 'By id' }).click()
+  await page.getByLabel('Message id').waitFor()
+  await page.keyboard.press('/')
+  await page.keyboard.type('0A')
+  expect(await page.getByLabel('Message id').inputValue()).toBe('0A')
+  await page.keyboard.press('Control+k')
+  await page.getByRole('dialog').waitFor()
+  await page.evaluate('history.go(-2)')
+  await page.getByRole('dialog').waitFor({ state: 'detached' })
+})
+
 test('language and theme follow the browser until the user selects them', async () => {
   const page = await app.open('#/access', { locale: 'zh-CN', colorScheme: 'dark' })
   const root = async (): Promise<unknown[]> => [

@@ -63,6 +63,7 @@ function Frame({ info }: { readonly info: SessionInfo }): JSX.Element {
   useEffect(() => {
     // As after a page load, a new page starts at its top, and the keyboard continues there.
     if (shownPath.current !== path) {
+      close()
       scrollTo(0, 0)
       if (!main.current?.contains(document.activeElement)) main.current?.focus({ preventScroll: true })
     }

@@ -21,7 +21,7 @@ export function useShortcuts(open: (overlay: Overlay) => void): void {
       else if (hasModifier || isTyping) return
       else if (event.key === '?') open('help')
       else if (event.key === '/') {
-        const search = document.querySelector<HTMLInputElement>('main input[type=search]')
+        const search = searchField()
         if (search === null) open('palette')
         search?.focus()
         search?.select()
@@ -31,6 +31,13 @@ export function useShortcuts(open: (overlay: Overlay) => void): void {
     addEventListener('keydown', onKey)
     return () => removeEventListener('keydown', onKey)
   }, [open])
+}
+
+/** The page's search box, or in its search form the first required field that is empty. */
+function searchField(): HTMLInputElement | null {
+  const fields = [...document.querySelectorAll<HTMLInputElement>('main form[role=search] input')]
+  const inForm = fields.find(({ required, value }) => required && value === '') ?? fields[0]
+  return inForm ?? document.querySelector<HTMLInputElement>('main input[type=search]')
 }
 
 /** The list of shortcuts. */
