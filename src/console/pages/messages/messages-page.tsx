@@ -78,6 +78,7 @@ function Results({ mode }: { readonly mode: Exclude<Mode, 'tail'> }): JSX.Elemen
         const empty = (
           <Empty icon={SearchX} title={next === '' ? t.noMessages : t.noneSoFar}>
             {next === '' ? t.noMessagesHint : t.noneSoFarHint}
+            {mode === 'id' && <p>{t.classicIdHint}</p>}
           </Empty>
         )
         return (
