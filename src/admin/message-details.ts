@@ -28,7 +28,7 @@ export function storedMessage(found: Shown, withBody: boolean): Draft<StoredMess
   const { headerBytes, rawLength, messageType, storedAtMs } = header
   const message = messages.decode(stored.subarray(headerBytes, headerBytes + rawLength))
   const system = message.systemProperties
-  const { tag, messageGroup } = system ?? {}
+  const { tag, messageGroup, liteTopic, priority } = system ?? {}
   const compression = classicCompressionOf(stored)
   return {
     topic,
@@ -39,6 +39,8 @@ export function storedMessage(found: Shown, withBody: boolean): Draft<StoredMess
     keys: system?.keys ?? [],
     messageType,
     ...(messageGroup !== undefined && { messageGroup }),
+    ...(liteTopic !== undefined && { liteTopic }),
+    ...(priority !== undefined && { priority }),
     ...(system?.deliveryTimestamp !== undefined && {
       deliveryMs: Math.max(0, durationMs(system.deliveryTimestamp) ?? 0),
     }),

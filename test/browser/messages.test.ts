@@ -231,3 +231,24 @@ test('the entries of a ledger are paged and opened', async () => {
   await page.getByRole('link', { name: '1', exact: true }).click()
   expect(await page.getByRole('dialog').locator('pre').innerText()).toContain('"sku": "SKU-400"')
 })
+
+test.for([
+  { name: 'rooms', messageType: 5, field: 'Lite topic', value: 'room-7' },
+  { name: 'urgent', messageType: 6, field: 'Priority', value: '3' },
+])('the page of a message has its $field', async ({ name, messageType, field, value }) => {
+  await app.cluster.call('dledger.v1.Admin/CreateTopic', { name, messageType })
+  const page = await open(`#/topics/${name}`)
+  await page.getByRole('button', { name: 'Send a test message' }).click()
+  const dialog = page.getByRole('dialog')
+  await dialog.getByLabel('Body').fill('text')
+  await dialog.getByLabel(field).fill(value)
+  await page.keyboard.press('Enter')
+  await page.getByRole('link', { name: 'View message' }).click()
+  expect(await page.locator(`dt:text-is("${field}") + dd`).innerText()).toBe(value)
+})
+
+test('a search for an offset message id says which id to enter', async () => {
+  const page = await open('#/messages?by=id&id=7F00000100002AA90000009000000001')
+  await page.getByText('No messages found').waitFor()
+  expect(await page.locator('.empty').innerText()).toContain('not its offsetMsgId')
+})

@@ -49,6 +49,9 @@ export interface StoredMessage {
   readonly bodyEncoding: number
   /** Of a dead letter: the topic that it was sent to. Absent from a member of an older version. */
   readonly originalTopic?: string
+  /** As the producer set them. Absent from a member of an older version. */
+  readonly liteTopic?: string
+  readonly priority?: number
   /** Only from a group that has joined a cluster. */
   readonly brokerGroup?: string
 }

@@ -116,7 +116,7 @@ function PendingNotice({
 }
 
 function Attributes({ message, pending }: Found): JSX.Element {
-  const { topic, keys, tag, messageGroup, deliveryMs, originalTopic } = message
+  const { topic, keys, tag, messageGroup, liteTopic, priority, deliveryMs, originalTopic } = message
   const none = <span class="muted">{common.none}</span>
   const keyLinks = (
     <div class="row">
@@ -138,6 +138,8 @@ function Attributes({ message, pending }: Found): JSX.Element {
         [t.tag, tag ? <Text value={tag} /> : none],
         [t.keys, keys.length > 0 ? keyLinks : none],
         messageGroup !== undefined && [t.messageGroup, <Text key="group" value={messageGroup} />],
+        liteTopic !== undefined && [t.liteTopic, <Text key="lite" value={liteTopic} />],
+        priority !== undefined && [t.priority, String(priority)],
         deliveryMs !== undefined && [t.due, <Time key="due" ms={deliveryMs} hasMilliseconds />],
         [t.stored, <Time key="stored" ms={message.storedMs} hasMilliseconds />],
         [t.born, <Time key="born" ms={message.bornMs || undefined} hasMilliseconds />],
