@@ -142,6 +142,10 @@ test('traces, topics, forwards and subscriptions hide the groups and topics of o
   expect(
     filtered(RULES, '/dledger.v1.Admin/ListForwards', {}, { forwards: [{ from: 't', to: 'theirs' }] }, own),
   ).toEqual({ forwards: [] })
+  const delayed = { topics: [{ topic: 't' }, { topic: 'theirs' }] }
+  expect(filtered(RULES, '/dledger.v1.Query/CountDelayedMessages', {}, delayed, own)).toMatchObject({
+    topics: [{ topic: 't' }],
+  })
   const subscriptionInfo = rows.map(({ group }) => ({ group: { name: group } }))
   const ofTopic = { topic: { name: 't' } }
   expect(

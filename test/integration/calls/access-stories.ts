@@ -39,6 +39,8 @@ const configuration: Story = {
   covers: [`${ADMIN}/DescribeConfig`],
   act: async () => async (after) => {
     const { entries } = await after.ask(`${ADMIN}/DescribeConfig`, {})
+    const { id } = await after.ask(`${ADMIN}/DescribeMember`, {})
+    expect(entries).toContainEqual(expect.objectContaining({ key: 'id', value: String(id) }))
     expect(entries).toContainEqual(expect.objectContaining({ key: 'data', isDefault: false }))
     expect(entries).toContainEqual(
       expect.objectContaining({ key: 'console.enabled', value: 'true', isDefault: true }),
