@@ -144,7 +144,7 @@ test('markup and formulas stay text in the page and in the exports', async () =>
   await page.getByRole('button', { name: 'Export' }).click()
   const csv = (await downloaded(page, page.getByRole('button', { name: 'Download' }))).toString()
   expect(csv.startsWith('\uFEFF"messageId"')).toBe(true)
-  expect(csv).toContain(`"'+tag","'@key","","{}","utf8","'${FORMULA}"\r\n`)
+  expect(csv).toContain(`"'+tag","'@key","","",,"{}","utf8","'${FORMULA}"\r\n`)
   await page.getByRole('button', { name: 'Export' }).click()
   await page.getByRole('button', { name: 'NDJSON' }).click()
   const lines = (await downloaded(page, page.getByRole('button', { name: 'Download' })))
