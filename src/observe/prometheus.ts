@@ -45,6 +45,8 @@ export interface Collected {
 interface Series {
   readonly metricName?: string
   readonly labels: Readonly<Partial<Record<string, string | number>>>
+  /** Follow `labels`. The library formats each of these objects only once, however many series have it. */
+  readonly sharedLabels?: Labels
   readonly value: number
 }
 
@@ -55,16 +57,18 @@ interface Formatter {
 
 /** A large family is formatted in parts of this many samples. */
 const SAMPLES_PER_STEP = 64
+const NO_LABELS: Labels = {}
 
 /** The text of the page. `common` is on every series. Yields to the event loop between slices. */
 export async function exposition(families: readonly (Family | Collected)[], common: Labels): Promise<string> {
   const { Registry } = await import('prom-client')
   const formatter = new Registry() as unknown as Formatter
   const slices = new Slices()
+  const withCommon = labelMerger(common)
   let page = ''
   for (const family of families) {
     let isFirst = true
-    for (const values of stepsOf(family, common)) {
+    for (const values of stepsOf(family, withCommon)) {
       const { name, help, type } = family
       const text = await formatter.getMetricsAsString({ get: () => ({ name, help, type, values }) })
       page += `${isFirst ? text : withoutHeader(text)}\n`
@@ -76,32 +80,57 @@ export async function exposition(families: readonly (Family | Collected)[], comm
 }
 
 /** Yields at least once, so that a family without samples still has its HELP and TYPE lines. */
-function* stepsOf(family: Family | Collected, common: Labels): Generator<readonly Series[]> {
+function* stepsOf(
+  family: Family | Collected,
+  withCommon: (labels?: Labels) => Labels,
+): Generator<readonly Series[]> {
   if ('values' in family) {
-    yield family.values.map((series) => ({ ...series, labels: { ...common, ...series.labels } }))
+    yield family.values.map((series) => ({ ...series, labels: { ...withCommon(), ...series.labels } }))
     return
   }
   const samples: readonly Sample<Counter | Histogram | number>[] = family.samples
   for (let at = 0; at === 0 || at < samples.length; at += SAMPLES_PER_STEP) {
-    yield samples
-      .slice(at, at + SAMPLES_PER_STEP)
-      .flatMap(({ labels, value }) => seriesOf(family.name, Object.assign({}, common, labels), value))
+    const series: Series[] = []
+    for (const { labels, value } of samples.slice(at, at + SAMPLES_PER_STEP)) {
+      const sharedLabels = withCommon(labels)
+      if (typeof value === 'number') series.push({ labels: NO_LABELS, sharedLabels, value })
+      else if ('value' in value) series.push({ labels: NO_LABELS, sharedLabels, value: value.value })
+      else series.push(...histogramSeries(family.name, sharedLabels, value, labels === undefined))
+    }
+    yield series
   }
 }
 
-function seriesOf(name: string, labels: Labels, value: Counter | Histogram | number): readonly Series[] {
-  if (typeof value === 'number') return [{ labels, value }]
-  if ('value' in value) return [{ labels, value: value.value }]
-  const counts = value.cumulative()
-  return [
-    ...counts.map((count, at) => ({
-      metricName: `${name}_bucket`,
-      labels: Object.assign({}, labels, { le: String(value.bounds[at] ?? '+Inf') }),
-      value: count,
-    })),
-    { metricName: `${name}_sum`, labels, value: value.sum },
-    { metricName: `${name}_count`, labels, value: counts.at(-1) ?? 0 },
-  ]
+/** Returns the same object for the same `labels`, so that families with the same label sets share their formatting. */
+function labelMerger(common: Labels): (labels?: Labels) => Labels {
+  const merged = new Map<Labels | undefined, Labels>()
+  return (labels) => {
+    const all = merged.get(labels) ?? Object.assign({}, common, labels)
+    merged.set(labels, all)
+    return all
+  }
+}
+
+/** Sharing puts `le` first. The few histograms without labels of their own have it last, for scripts that match text. */
+function histogramSeries(
+  name: string,
+  sharedLabels: Labels,
+  histogram: Histogram,
+  isLeLast: boolean,
+): Series[] {
+  const counts = histogram.cumulative()
+  const metricName = `${name}_bucket`
+  const series = counts.map((value, at): Series => {
+    const le = histogram.bounds[at] ?? '+Inf'
+    return isLeLast
+      ? { metricName, labels: { ...sharedLabels, le }, value }
+      : { metricName, labels: { le }, sharedLabels, value }
+  })
+  series.push(
+    { metricName: `${name}_sum`, labels: NO_LABELS, sharedLabels, value: histogram.sum },
+    { metricName: `${name}_count`, labels: NO_LABELS, sharedLabels, value: counts.at(-1) ?? 0 },
+  )
+  return series
 }
 
 /** Drops the HELP and TYPE lines, which a page may have only once for each name. */

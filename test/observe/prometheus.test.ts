@@ -60,3 +60,32 @@ test('a family that is formatted in several steps has one header and all its ser
   const lines = samples.map(({ value }) => `g{n="${value}"} ${value}\n`)
   expect(page).toBe(`# HELP g G.\n# TYPE g gauge\n${lines.join('')}`)
 })
+
+test('families that share a label set keep their own values, and a histogram has it on every series', async () => {
+  const labels = { topic: 'a"b' }
+  const histogram = new Histogram([1])
+  histogram.observe(5)
+  const page = await exposition(
+    [
+      { type: 'counter', name: 'c', help: 'C.', samples: [{ labels, value: 7 }] },
+      {
+        type: 'histogram',
+        name: 'h',
+        help: 'H.',
+        samples: [{ labels, value: histogram }, { value: histogram }],
+      },
+    ],
+    { group: 'g' },
+  )
+  expect(page.split('\n').filter((line) => /^[ch]/.test(line))).toEqual([
+    'c{group="g",topic="a\\"b"} 7',
+    'h_bucket{le="1",group="g",topic="a\\"b"} 0',
+    'h_bucket{le="+Inf",group="g",topic="a\\"b"} 1',
+    'h_sum{group="g",topic="a\\"b"} 5',
+    'h_count{group="g",topic="a\\"b"} 1',
+    'h_bucket{group="g",le="1"} 0',
+    'h_bucket{group="g",le="+Inf"} 1',
+    'h_sum{group="g"} 5',
+    'h_count{group="g"} 1',
+  ])
+})
