@@ -20,6 +20,8 @@ export interface SubscriptionLag {
   readonly isRetry: boolean
   ready: number
   inFlight: number
+  /** The part in the topic's own queues. */
+  readonly withoutLite: { lag: number; inFlight: number }
   /** The queues with a lag. Of a topic with more lite topics than a topic can have queues, the first ones. */
   readonly queues: QueueNumber[]
 }
@@ -50,6 +52,7 @@ export async function measureLags(view: MachineView): Promise<SubscriptionLag[]>
         isRetry: isRetryTopic(topic.name),
         ready: 0,
         inFlight: 0,
+        withoutLite: { lag: 0, inFlight: 0 },
         queues: [],
       }
       let looked = 0
@@ -59,6 +62,10 @@ export async function measureLags(view: MachineView): Promise<SubscriptionLag[]>
         if (backlog === undefined || backlog.ready + backlog.inFlight === 0) continue
         lag.ready += backlog.ready
         lag.inFlight += backlog.inFlight
+        if (looked <= topic.queues.length) {
+          lag.withoutLite.lag += backlog.ready + backlog.inFlight
+          lag.withoutLite.inFlight += backlog.inFlight
+        }
         if (lag.queues.length < QUEUES_PER_TOPIC_MAX) lag.queues.push(queue)
       }
       lags.push(lag)

@@ -10,6 +10,7 @@ import { Slices } from '../../observe/slices.ts'
 import type { ConnectedClient } from '../../rpc/generated/clients-types.ts'
 import { brokerFamilies } from './broker-families.ts'
 import { connectionFamilies } from './connection-families.ts'
+import { groupLagFamilies, groupLags } from './group-lag-families.ts'
 import { LagAges } from './lag-ages.ts'
 import { lagFamilies, measureLags, type SubscriptionLag } from './lag-families.ts'
 import { StorageGauges } from './storage-families.ts'
@@ -57,7 +58,9 @@ export class MetricsPage {
     const own = [...ownFamilies(), overflowFamily(traffic)]
     const slices = new Slices()
     await slices.next()
-    const lags = ledger.leading ? await measureLags(machine) : []
+    const { leading } = ledger
+    const lags = leading ? await measureLags(machine) : []
+    own.push(...groupLagFamilies(groupLags(leading ? machine.groups() : [], lags), traffic.labelSetsMax))
     await this.#read(lags)
     const rocketMq: Family[] = []
     for (const step of [

@@ -1,9 +1,7 @@
 /** A member's metrics, named as people of this field know them (prefix `rocketmq_dledger_`). */
 import { logIndex } from '../../base/brand.ts'
-import { type GroupLag, groupLags } from '../../broker/consume/group-lags.ts'
 import { ALL_GROUPS, NO_LOSSES } from '../../broker/machine/retention/losses.ts'
 import type { Family } from '../../observe/prometheus.ts'
-import { OTHER } from '../metrics/labels.ts'
 import { clusterFamilies } from './describe-cluster.ts'
 import type { MemberFacts } from './describe-member.ts'
 
@@ -22,7 +20,6 @@ export function memberMetrics(facts: MemberFacts): readonly Family[] {
     ...timeFamilies(facts),
     ...repeatFamilies(facts),
     ...consumeFamilies(facts),
-    ...lagGauges(facts),
     ...facts.overload.metrics(),
     ...processGauges(facts),
   ]
@@ -131,27 +128,6 @@ function queueGauges({ broker, storage }: MemberFacts): readonly Family[] {
     gauge('unanswered_bytes', 'Bytes of commands in the log whose callers wait.', appendedBytes),
     gauge('uncommitted_bytes', 'Bytes of the log that are not known to be committed.', uncommitted),
   ]
-}
-
-/** Of the groups that are furthest behind, on a leader only: the others know the same, a little later. */
-function lagGauges({ broker }: MemberFacts): readonly Family[] {
-  const named = broker.ledger.leading ? groupLags(broker.machine) : []
-  const lags = broker.traffic.labelSetsMax === 0 && named.length > 0 ? [withoutNames(named)] : named
-  const family = (name: string, help: string, value: (one: (typeof lags)[number]) => number): Family => ({
-    type: 'gauge',
-    name: `${PREFIX}${name}`,
-    help,
-    samples: lags.map((one) => ({ labels: { consumer_group: one.group }, value: value(one) })),
-  })
-  return [
-    family('consumer_lag_messages', 'Messages that a group has not consumed.', ({ lag }) => lag),
-    family('consumer_inflight_messages', 'Those that its consumers have.', ({ inFlight }) => inFlight),
-  ]
-}
-
-function withoutNames(lags: readonly GroupLag[]): GroupLag {
-  const sum = (field: 'lag' | 'inFlight'): number => lags.reduce((total, one) => total + one[field], 0)
-  return { group: OTHER, lag: sum('lag'), inFlight: sum('inFlight') }
 }
 
 function conditionFamilies({ storage, broker, scrub }: MemberFacts): readonly Family[] {

@@ -1,38 +1,7 @@
-/** How far consumer groups are behind: what is asked again and again, so it costs little and gives few series. */
+/** How far a consumer group is behind in a queue, and which topics it reads. */
 import { type QueueOffset, queueOffset } from '../../base/brand.ts'
 import type { GroupId, QueueNumber } from '../machine/commands.ts'
 import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
-
-/** Groups that are told of. */
-export const GROUP_LAGS_MAX = 100
-/** Queues that are looked at for one answer; groups behind them are left out. */
-const QUEUES_MAX = 20_000
-
-export interface GroupLag {
-  readonly group: string
-  /** Messages that the group has not consumed. */
-  readonly lag: number
-  /** Those of them that are with its consumers. */
-  readonly inFlight: number
-}
-
-/** Those with the largest lag, at most `GROUP_LAGS_MAX`, the largest first. Lite topics do not count. */
-export function groupLags(view: MachineView): readonly GroupLag[] {
-  const lags: GroupLag[] = []
-  let queuesLeft = QUEUES_MAX
-  for (const group of view.groups()) {
-    const queues = queuesOf(view, group)
-    queuesLeft -= queues.length
-    if (queuesLeft < 0) break
-    let [lag, inFlight] = [0, 0]
-    for (const queue of queues) {
-      lag += queueLag(view, group.id, queue) ?? 0
-      inFlight += view.consumer(group.id, queue)?.inFlight ?? 0
-    }
-    lags.push({ group: group.name, lag, inFlight })
-  }
-  return lags.sort((one, other) => other.lag - one.lag).slice(0, GROUP_LAGS_MAX)
-}
 
 /** Messages of a queue that a group has not consumed; `undefined` when it has no place there. */
 export function queueLag(view: MachineView, group: GroupId, number: QueueNumber): number | undefined {
@@ -76,9 +45,4 @@ export function* topicsReadBy(view: MachineView, group: GroupView): Generator<To
     const topic = view.topicById(id)
     if (topic !== undefined) yield topic
   }
-}
-
-function queuesOf(view: MachineView, group: GroupView): readonly QueueNumber[] {
-  const ofTopics = group.topics.flatMap((id) => view.topicById(id)?.queues ?? [])
-  return [...new Set([...ofTopics, ...view.pullQueues(group.id)])]
 }

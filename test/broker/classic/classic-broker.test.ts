@@ -8,7 +8,8 @@ import type {
 } from '../../../src/broker/classic/classic-operations.ts'
 import { GRPC_IDLE_MS } from '../../../src/broker/classic/group-protocols.ts'
 import { reconsumeTimesOf } from '../../../src/broker/classic/retry-message.ts'
-import { groupLags } from '../../../src/broker/consume/group-lags.ts'
+import { groupLags } from '../../../src/admin/metrics/group-lag-families.ts'
+import { measureLags } from '../../../src/admin/metrics/lag-families.ts'
 import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
 import type { SendRequest } from '../../../src/broker/leader-port.ts'
 import type { Command } from '../../../src/broker/machine/commands.ts'
@@ -51,8 +52,9 @@ class World {
     return this.sim.broker.machine.appliedIndex
   }
 
-  get lag(): number | undefined {
-    return groupLags(this.sim.broker.machine).find(({ group }) => group === 'g')?.lag
+  async lag(): Promise<number | undefined> {
+    const { machine } = this.sim.broker
+    return groupLags(machine.groups(), await measureLags(machine)).find(({ group }) => group === 'g')?.lag
   }
 
   async propose(command: Command): Promise<void> {
@@ -241,7 +243,7 @@ describe('send-back', () => {
     await world.wait(2_500)
     const { messages } = await world.pull(0, RETRY)
     expect([bodiesOf(messages), messages.map(({ stored }) => reconsumeTimesOf(stored))]).toEqual([['m'], [0]])
-    expect(world.lag).toBe(1)
+    expect(await world.lag()).toBe(1)
   })
 
   test('a token that leads to no message is refused', async () => {
@@ -270,7 +272,7 @@ describe('offsets', () => {
     await world.commit(1)
     const { index } = world
     await world.commit(1)
-    expect([world.index, await world.offset(), world.lag]).toEqual([index, 1, 1])
+    expect([world.index, await world.offset(), await world.lag()]).toEqual([index, 1, 1])
     expect(await world.pull(9)).toMatchObject({ status: 'moved', nextOffset: 2, maxOffset: 2 })
   })
 
@@ -285,7 +287,7 @@ describe('offsets', () => {
     expect(await world.pull(3)).toMatchObject({ status: 'moved', nextOffset: 1 })
     expect(bodiesOf((await world.pull(1)).messages)).toEqual(['b', 'c'])
     await world.commit(0)
-    expect(world.lag).toBe(2)
+    expect(await world.lag()).toBe(2)
     await world.commit(2)
     expect(await world.offset()).toBe(2)
   })
@@ -392,12 +394,12 @@ describe('a change of protocol', () => {
     await world.wait(GRPC_IDLE_MS + 500)
     expect(await world.pull(0)).toMatchObject({ status: 'moved', nextOffset: 2 })
     await world.wait(1_500)
-    expect([bodiesOf((await world.pull(0, RETRY)).messages), world.lag]).toEqual([['failed'], 2])
+    expect([bodiesOf((await world.pull(0, RETRY)).messages), await world.lag()]).toEqual([['failed'], 2])
     await world.pull(2)
     await world.commit(3)
     await world.commit(1, RETRY)
     await world.restart()
-    expect(world.lag).toBe(0)
+    expect(await world.lag()).toBe(0)
   })
 
   test('a FIFO group goes back to its oldest unacknowledged message', async () => {
@@ -420,7 +422,7 @@ describe('a change of protocol', () => {
     )
     await world.join()
     await world.wait(GRPC_IDLE_MS + 500)
-    expect([await world.offset(), world.lag]).toEqual([1, 2])
+    expect([await world.offset(), await world.lag()]).toEqual([1, 2])
     await world.restart()
     expect((await world.pull(0, RETRY)).messages).toEqual([])
   })
