@@ -7,6 +7,7 @@ import type { Request } from '../api.ts'
 import { decodeFastjson } from '../codec/fastjson.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
 import { encodeRecord, type RecordSource } from '../message/record.ts'
+import { clientVersion } from './client-version.ts'
 import type { ClassicClient, Registrations } from './registrations.ts'
 
 const CLIENT_MS = 5_000
@@ -51,7 +52,7 @@ export function adminClients({
 /** One connection serves all producers and consumers of a process. It is listed once for each consumer group. */
 function rolesOf(client: ClassicClient): ConnectedClient[] {
   const { clientId, address, language, memberId, connectedMs, silentMs, topics } = client
-  const version = `protocol ${client.version}`
+  const version = clientVersion(language, client.version)
   const common = { clientId, address, language, version, memberId, connectedMs, silentMs, hostname: '' }
   const rest = { protocol: 'remoting', liteTopics: [], liteTopicCount: 0 }
   const consumers = client.consumers.map(({ groupName, consumeType, messageModel, subscriptionDataSet }) => ({
