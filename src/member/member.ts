@@ -677,7 +677,7 @@ class Member implements RunningMember {
       startedMono: this.#startedMono,
       classic: this.#remoting.facts(this.#isLeaving),
       scrub: this.#scrub.state,
-      indexBehind: this.#queries?.index.behind ?? 0,
+      indexBehind: () => this.#queries?.index.behind ?? 0,
       jobs: [
         ...this.#broker.jobs,
         this.#broker.ledger.kept.checkpoint.writeHealth,

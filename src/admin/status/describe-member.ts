@@ -47,8 +47,8 @@ export interface MemberFacts {
   readonly clock: Clock
   readonly startedMono: number
   readonly scrub: ScrubState
-  /** Messages that the message index lacks yet. */
-  readonly indexBehind: number
+  /** Messages that the message index lacks yet. A function, because it visits every queue and only a scrape needs it. */
+  readonly indexBehind: () => number
   readonly jobs: readonly JobHealth[]
   readonly members: KnownMembers
   readonly links: LinkState

@@ -19,7 +19,7 @@ import type {
 } from './commands.ts'
 import type { DedupeWindow } from './dedupe/dedupe.ts'
 import { entryInPage, pageOf, pointerInPage } from './queue/consume-queue.ts'
-import type { Claim, ClientClaims, Consumer } from './consume/consumer.ts'
+import type { Claim, ClientClaims } from './consume/consumer.ts'
 import type { UserTable } from './access/users.ts'
 import type { DirectoryView } from './cluster/directory.ts'
 import { fenceOf } from './cluster/send-fence.ts'
@@ -181,6 +181,10 @@ export class StateView implements MachineView {
     return this.state.topics.queues.get(queue)
   }
 
+  queues(): Iterable<QueueView> {
+    return this.state.topics.queues.values()
+  }
+
   consumer(groupId: GroupId, queue: QueueNumber): ConsumerView | undefined {
     return this.state.groups.consumer(groupId, queue)?.view()
   }
@@ -199,7 +203,9 @@ export class StateView implements MachineView {
 
   get missedInAll(): number {
     let missed = 0
-    for (const consumer of this.#consumers()) missed += consumer.missed
+    for (const group of this.state.groups.byId.values()) {
+      for (const consumer of group.consumers.values()) missed += consumer.missed
+    }
     return missed
   }
 
@@ -362,10 +368,6 @@ export class StateView implements MachineView {
 
   stranded(since = 0 as Millis, groupId?: GroupId): Generator<QueuePlace> {
     return neededMessages(this.state, this.#led(since), groupId)
-  }
-
-  *#consumers(): Generator<Consumer> {
-    for (const group of this.state.groups.byId.values()) yield* group.consumers.values()
   }
 
   movedPointer(queue: QueueNumber, offset: QueueOffset): Pointer | undefined {

@@ -228,6 +228,8 @@ export interface MachineView {
   /** The topic in which a group gets dead letters of a topic back; `undefined` unless it ever got some. */
   retryTopic(groupId: GroupId, topicId: TopicId): TopicView | undefined
   queue(queue: QueueNumber): QueueView | undefined
+  /** Every queue that `queue` finds, including those of lite topics. */
+  queues(): Iterable<QueueView>
   consumer(groupId: GroupId, queue: QueueNumber): ConsumerView | undefined
   /** Whether the queue has messages that the group was never given, or such as are visible again at `now`. */
   hasWork(groupId: GroupId, queue: QueueNumber, now: Millis): boolean

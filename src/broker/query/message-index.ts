@@ -18,7 +18,6 @@ import type { MachineView, QueueView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import { placesIn, type QueueEnds } from './index-rows.ts'
 import { IndexDamaged, IndexStore, known } from './index-store.ts'
-import { allQueuesOf } from '../catalog/topic-queues.ts'
 import type { MessagePlace } from './message-place.ts'
 import { messageWords, topicHash } from './message-words.ts'
 import { WordRun } from './word-run.ts'
@@ -96,10 +95,12 @@ export class MessageIndex {
     return new MessageIndex(options, await IndexStore.open(options.kv))
   }
 
-  /** Messages of all queues that are not indexed yet. */
+  /** Messages of all queues that are not indexed yet. Visits every queue. */
   get behind(): number {
     let messages = 0
-    for (const queue of this.#queues()) messages += queue.nextOffset - this.#nextOf(queue)
+    for (const queue of this.#options.view.queues()) {
+      if (queue.nextOffset > queue.minOffset) messages += queue.nextOffset - this.#nextOf(queue)
+    }
     return messages
   }
 
@@ -224,16 +225,6 @@ export class MessageIndex {
     return live !== undefined && offset >= live.minOffset
   }
 
-  *#queues(): Generator<QueueView> {
-    const { view } = this.#options
-    for (const topic of view.topics()) {
-      for (const number of allQueuesOf(view, topic)) {
-        const queue = view.queue(number)
-        if (queue !== undefined) yield queue
-      }
-    }
-  }
-
   #nextOf(queue: QueueView): number {
     return Math.max(this.#progress.get(queue.queue) ?? 0, queue.minOffset)
   }
@@ -244,7 +235,7 @@ export class MessageIndex {
     let did = false
     let minOffsets = 0
     let queues = 0
-    for (const queue of this.#queues()) {
+    for (const queue of this.#options.view.queues()) {
       if (signal.aborted || this.#damage !== undefined) return false
       minOffsets += queue.minOffset
       queues++
