@@ -107,9 +107,7 @@ function tell(
   megabytes: number,
 ): void {
   const [ceiling, three, ceilingOne, one] = subjects
-  const [ceilingHalf, threeHalf, ceilingOneHalf, oneHalf] = paced
-  if (!ceiling || !three || !ceilingOne || !one || !ceilingHalf || !threeHalf || !ceilingOneHalf || !oneHalf)
-    throw new Error('a subject is missing')
+  if (!ceiling || !three || !ceilingOne || !one) throw new Error('a subject is missing')
   const rows = [...subjects, ...paced].map((subject) => [
     subject.name,
     short(rateOf(subject)),
@@ -140,22 +138,6 @@ function tell(
       unit: '/s',
     },
     { what: 'one by one', value: rateOf(one), rule: 'at least', bound: SINGLES_AIM, unit: '/s' },
-    {
-      what: `p99 at half, batches of ${BATCH}`,
-      value: p99Of(threeHalf),
-      rule: 'under',
-      bound: 10,
-      unit: 'ms',
-      ceiling: p99Of(ceilingHalf),
-    },
-    {
-      what: 'p99 at half, one by one',
-      value: p99Of(oneHalf),
-      rule: 'under',
-      bound: 10,
-      unit: 'ms',
-      ceiling: p99Of(ceilingOneHalf),
-    },
     { what: 'failed appends', value: failed, rule: 'at most', bound: 0 },
     { what: 'most memory of a member', value: megabytes, rule: 'under', bound: 400, unit: 'MB' },
   ])

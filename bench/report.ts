@@ -34,8 +34,6 @@ export interface Aim {
   readonly rule: 'at least' | 'at most' | 'under'
   readonly bound: number
   readonly unit?: string
-  /** What the ceiling of the same run measured: where it misses the bound too, the machine was not quiet enough. */
-  readonly ceiling?: number
 }
 
 /** Does the measured value keep the aim's rule? */
@@ -44,19 +42,18 @@ export function reached(aim: Aim): boolean {
   return aim.rule === 'at most' ? aim.value <= aim.bound : aim.value < aim.bound
 }
 
-function verdict(aim: Aim): string {
-  if (reached(aim)) return 'reached'
-  const ceilingMissed = aim.ceiling !== undefined && !reached({ ...aim, value: aim.ceiling })
-  return ceilingMissed ? `MISSED, and by the ceiling: ${short(aim.ceiling)}` : 'MISSED'
-}
-
 /** Prints each aim with what was measured and whether it is reached. */
 export function printAims(aims: readonly Aim[]): void {
   printTable(
     ['aim', 'measured', 'wanted', ''],
     aims.map((aim) => {
       const unit = aim.unit === undefined ? '' : ` ${aim.unit}`
-      return [aim.what, `${short(aim.value)}${unit}`, `${aim.rule} ${aim.bound}${unit}`, verdict(aim)]
+      return [
+        aim.what,
+        `${short(aim.value)}${unit}`,
+        `${aim.rule} ${aim.bound}${unit}`,
+        reached(aim) ? 'reached' : 'MISSED',
+      ]
     }),
   )
 }

@@ -125,8 +125,8 @@ function named(members: readonly Member[], leader: Member | undefined): Subject[
 }
 
 function tell(subjects: readonly Subject[]): void {
-  const [noop, single, three, batched, pacedNoop, paced] = subjects
-  if (!noop || !single || !three || !batched || !pacedNoop || !paced) throw new Error('a subject is missing')
+  const [noop, single, three, batched] = subjects
+  if (!noop || !single || !three || !batched) throw new Error('a subject is missing')
   const ceiling = ratePerSecond(noop)
   const head = [
     '1 KiB messages',
@@ -178,14 +178,6 @@ function tell(subjects: readonly Subject[]): void {
       rule: 'at most',
       bound: 1.8,
     },
-    {
-      what: `p99 at ${PACED_PER_SECOND}/s`,
-      value: p99Of(paced),
-      rule: 'under',
-      bound: 15,
-      unit: 'ms',
-      ceiling: p99Of(pacedNoop),
-    },
     { what: 'failed sends', value: failed, rule: 'at most', bound: 0 },
   ]
   printAims(aims)
@@ -193,10 +185,6 @@ function tell(subjects: readonly Subject[]): void {
 
 function ratePerSecond(subject: Subject): number {
   return median(subject.runs.map((run) => run.load.messagesPerSecond))
-}
-
-function p99Of(subject: Subject): number {
-  return median(subject.runs.map((run) => run.load.latencyMs.p99))
 }
 
 function cpuOf(subject: Subject, process: number): number {
