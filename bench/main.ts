@@ -24,7 +24,10 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
     'receive',
     'receive and acknowledge against send, together, and end to end latency (--seconds 30 --rounds 3)',
   ],
-  ['regression', 'one group against an earlier build (--baseline DIR [--commit REF] --seconds 3 --rounds 7)'],
+  [
+    'regression',
+    'one group against an earlier build (--baseline DIR [--commit REF] --rows send,batch,flow,paced --profile DIR --seconds 3 --rounds 7)',
+  ],
   ['groups', 'CPU of a send through another broker group against a follower (--seconds 3 --rounds 7)'],
   [
     'classic',

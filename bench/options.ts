@@ -22,6 +22,10 @@ export interface BenchOptions {
   /** The directory of a build to compare with, and the commit to build there first. Empty if not given. */
   readonly baseline: string
   readonly commit: string
+  /** The rows of a comparison to measure; all of them if not given. */
+  readonly rows: readonly string[] | undefined
+  /** The directory for CPU profiles. Empty if not given. */
+  readonly profile: string
 }
 
 /**
@@ -42,6 +46,8 @@ export async function withOptions(
       folder: { type: 'string' },
       baseline: { type: 'string', default: '' },
       commit: { type: 'string', default: '' },
+      rows: { type: 'string' },
+      profile: { type: 'string', default: '' },
       through: { type: 'string', default: 'leader' },
     },
   })
@@ -55,6 +61,8 @@ export async function withOptions(
     folder,
     baseline: values.baseline,
     commit: values.commit,
+    rows: values.rows?.split(','),
+    profile: values.profile,
     through: values.through === 'all' ? 'all' : 'leader',
   })
   if (values.folder === undefined) rmSync(folder, { recursive: true, force: true })

@@ -1,73 +1,177 @@
-/** One group of this build against one of an earlier commit: rate and CPU time of sending, and of sending with consuming. */
+/**
+ * One group of this build against one of an earlier commit, in turns, with 1 KiB messages: rate, CPU time, median
+ * latency and peak resident memory under each load. Each load gets new groups, so that it inherits no memory.
+ */
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { projectFolder } from './children.ts'
 import { type Cluster, loopbackPlaces, startMembers } from './cluster.ts'
+import { profileMembers, profilerArguments } from './cpu-profile.ts'
 import { type BenchOptions, withOptions } from './options.ts'
-import { median, printTable, short, sum } from './report.ts'
+import { PeakMemory } from './peak-memory.ts'
+import { type Aim, median, printAims, printTable, short, sum } from './report.ts'
 import { interleave, ratiosOf, spreadOf } from './rounds.ts'
 import { runFlow } from './run-flow.ts'
 import { runLoad } from './run-load.ts'
 
 const MEMBERS = 3
-const LOADS = [
-  ['send', send],
-  ['send, receive and acknowledge', flow],
-] as const
+const TOPIC = 'bench'
+const PACED_PER_SECOND = 1_500
+const FIELDS = {
+  perSecond: 'messages/s',
+  cpuMicros: 'CPU µs per message',
+  leaderCpuMicros: 'of which the leader',
+  p50Ms: 'median latency, ms',
+  peakMegabytes: 'peak RSS of a member, MB',
+} as const
 
-interface Run {
+type Field = keyof typeof FIELDS
+type Run = Readonly<Record<Field | 'failed', number>>
+
+/** What a generator measured. `cpuMicros` is per message and member, the leader first. */
+interface Sample {
   readonly perSecond: number
-  /** Of all members together. */
-  readonly cpuMicros: number
+  readonly cpuMicros: readonly number[]
+  readonly p50Ms: number
   readonly failed: number
+}
+
+type Generator = (
+  address: string,
+  pids: number[],
+  options: BenchOptions,
+  begin?: () => void,
+) => Promise<Sample>
+type Target = readonly [Field, Aim['rule'], number]
+
+interface Load {
+  readonly title: string
+  readonly generate: Generator
+  /** Bounds of the ratio to commit f31595f. */
+  readonly targets: readonly Target[]
+}
+
+const MEMORY: Target = ['peakMegabytes', 'at most', 0.7]
+const LOADS: Readonly<Record<string, Load>> = {
+  send: { title: 'single sends, 256 in flight', generate: sends(1), targets: [MEMORY] },
+  batch: {
+    title: 'batches of 16',
+    generate: sends(16),
+    targets: [['perSecond', 'at least', 1.5], MEMORY],
+  },
+  flow: { title: 'send, receive and acknowledge', generate: flow(0), targets: [MEMORY] },
+  paced: {
+    title: `send, receive and acknowledge at ${PACED_PER_SECOND}/s`,
+    generate: flow(PACED_PER_SECOND),
+    targets: [
+      ['cpuMicros', 'at most', 0.7],
+      ['p50Ms', 'at most', 0.7],
+    ],
+  },
 }
 
 await withOptions({ seconds: 3, rounds: 7 }, async (options) => {
   if (options.baseline === '') throw new Error('--baseline names the directory of the build to compare with')
+  const loads = (options.rows ?? Object.keys(LOADS)).map((name) => {
+    const load = LOADS[name]
+    if (load === undefined) throw new Error(`--rows takes ${Object.keys(LOADS).join(',')}, not ${name}`)
+    return { name, ...load }
+  })
   const baseline = resolve(options.baseline)
   if (options.commit !== '') build(options.commit, baseline)
   if (!existsSync(join(baseline, 'dist'))) throw new Error(`${baseline} has no build: add --commit REF`)
-  const groups: Cluster[] = []
-  for (const [name, root] of Object.entries({ baseline, current: projectFolder() })) {
-    const program = (): string[] => [join(root, 'bin', 'dledger.cjs')]
-    groups.push(await startMembers(await loopbackPlaces(MEMBERS), join(options.folder, name), { program }))
-  }
-  const rows: string[][] = []
-  for (const [name, measure] of LOADS) {
-    for (const group of groups) await group.createTopic(measure.name)
+  const aims: Aim[] = []
+  for (const load of loads) {
+    const folder = join(options.folder, load.name)
+    const groups = [
+      await start(baseline, join(folder, 'baseline'), options),
+      await start(projectFolder(), join(folder, 'current'), options),
+    ] as const
     const [before = [], now = []] = await interleave(groups, options.rounds, (group) =>
-      measure(group, options),
+      measure(group, load.generate, options),
     )
-    const cells = (field: 'perSecond' | 'cpuMicros'): string[] => {
-      const [references, values] = [before.map((run) => run[field]), now.map((run) => run[field])]
-      return [
-        `${short(median(references))}, ${short(median(values))}`,
-        spreadOf(ratiosOf(values, references)),
-      ]
+    aims.push(...report(load, before, now))
+    if (options.profile !== '') {
+      const [, current] = groups
+      await profileMembers(current, join(folder, 'current'), join(options.profile, load.name), (begin) =>
+        measure(current, load.generate, options, begin),
+      )
     }
-    const failed = sum([...before, ...now].map((run) => run.failed))
-    rows.push([name, ...cells('perSecond'), ...cells('cpuMicros'), String(failed)])
+    await Promise.all(groups.map((group) => group.close()))
   }
-  await Promise.all(groups.map((group) => group.close()))
-  printTable(['baseline, current', 'messages/s', 'ratio', 'CPU µs per message', 'ratio', 'failed'], rows)
+  printAims(aims)
 })
 
-async function send(group: Cluster, { seconds, warm }: BenchOptions): Promise<Run> {
-  const addresses = [(await group.healthy()).clientAddress]
-  const plan = { addresses, topic: send.name, seconds, warmSeconds: warm }
-  const { load, cpuMicrosPerMessage } = await runLoad(plan, group.pids())
-  return { perSecond: load.messagesPerSecond, cpuMicros: sum(cpuMicrosPerMessage), failed: load.failed }
+async function start(root: string, folder: string, { profile }: BenchOptions): Promise<Cluster> {
+  const program = (id: number): string[] => [
+    ...(profile === '' ? [] : profilerArguments(folder, id)),
+    join(root, 'bin', 'dledger.cjs'),
+  ]
+  const group = await startMembers(await loopbackPlaces(MEMBERS), folder, { program })
+  await group.createTopic(TOPIC)
+  return group
 }
 
-async function flow(group: Cluster, { seconds, warm }: BenchOptions): Promise<Run> {
-  const address = (await group.healthy()).clientAddress
-  const run = await runFlow({ address, topic: flow.name, seconds, warm }, group.pids())
+async function measure(
+  group: Cluster,
+  generate: Generator,
+  options: BenchOptions,
+  begin?: () => void,
+): Promise<Run> {
+  const leader = await group.healthy()
+  const leaderPid = leader.process.pid ?? 0
+  const pids = [leaderPid, ...group.pids().filter((pid) => pid !== leaderPid)]
+  const memory = new PeakMemory(() => pids)
+  const sample = await generate(leader.clientAddress, pids, options, begin)
   return {
-    perSecond: run.flow.ackedPerSecond,
-    cpuMicros: sum(run.cpuMicrosPerMessage),
-    failed: run.flow.failed,
+    ...sample,
+    cpuMicros: sum(sample.cpuMicros),
+    leaderCpuMicros: sample.cpuMicros[0] ?? 0,
+    peakMegabytes: memory.stop(),
   }
+}
+
+/** 256 calls are in flight. */
+function sends(batch: number): Generator {
+  return async (address, pids, { seconds, warm }, begin) => {
+    const plan = { addresses: [address], topic: TOPIC, seconds, warmSeconds: warm, batch }
+    const { load, cpuMicrosPerMessage: cpuMicros } = await runLoad(plan, pids, begin)
+    return { perSecond: load.messagesPerSecond, cpuMicros, p50Ms: load.latencyMs.p50, failed: load.failed }
+  }
+}
+
+/** The latency is end to end. A rate of 0 is full speed. */
+function flow(rate: number): Generator {
+  return async (address, pids, { seconds, warm }, begin) => {
+    const run = await runFlow({ address, topic: TOPIC, seconds, warm, rate }, pids, begin)
+    const { ackedPerSecond: perSecond, latencyMs, failed } = run.flow
+    return { perSecond, cpuMicros: run.cpuMicrosPerMessage, p50Ms: latencyMs.p50, failed }
+  }
+}
+
+/** Prints the table of a load and returns its targets with the measured ratios. */
+function report({ title, targets }: Load, before: readonly Run[], now: readonly Run[]): Aim[] {
+  const valuesOf = (runs: readonly Run[], field: keyof Run): number[] => runs.map((run) => run[field])
+  const ratios = (field: Field): number[] => ratiosOf(valuesOf(now, field), valuesOf(before, field))
+  const failed = [before, now].map((runs) => sum(valuesOf(runs, 'failed')))
+  printTable(
+    [title, 'baseline', 'current', 'ratio'],
+    [
+      ...(Object.keys(FIELDS) as Field[]).map((field) => [
+        FIELDS[field],
+        ...[before, now].map((runs) => short(median(valuesOf(runs, field)))),
+        spreadOf(ratios(field)),
+      ]),
+      ['failed calls', ...failed.map(String), ''],
+    ],
+  )
+  return targets.map(([field, rule, bound]) => ({
+    what: `${title}: ${FIELDS[field]}, ratio`,
+    value: median(ratios(field)),
+    rule,
+    bound,
+  }))
 }
 
 /** Compiles and bundles a commit as `npm run build` does, with the installed packages. */
