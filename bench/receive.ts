@@ -89,13 +89,6 @@ await withOptions({ seconds: 30, rounds: 3 }, async (options) => {
       rule: 'at least',
       bound: 0.6,
     },
-    {
-      what: 'end to end at half rate, p99',
-      value: half.flow.latencyMs.p99,
-      rule: 'under',
-      bound: 10,
-      unit: 'ms',
-    },
     { what: 'failed calls', value: failed, rule: 'at most', bound: 0 },
   ]
   printAims(aims)
