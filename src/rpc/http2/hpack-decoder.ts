@@ -10,6 +10,17 @@ import { ConnectionError, HEADER_TABLE_BYTES_DEFAULT, Http2Code } from './protoc
 /** More bits than any index, size or length of ours has. */
 const INTEGER_BITS_MAX = 28
 
+/** Bounds the literal fields that a connection remembers: their position in the block, and their encoded size. */
+const LITERAL_POSITIONS_MAX = 24
+const LITERAL_BYTES_MAX = 128
+
+/** A literal field that does not depend on the dynamic table, and its encoded bytes. */
+interface Literal {
+  readonly bytes: Uint8Array
+  length: number
+  field: HeaderField
+}
+
 export class HpackDecoder {
   /** What a list may have, each field counted as in a table (RFC 9113 section 6.5.2). */
   readonly #listBytesMax: number
@@ -17,6 +28,8 @@ export class HpackDecoder {
   #table: HeaderField[] = []
   #tableBytes = 0
   #tableBytesMax = HEADER_TABLE_BYTES_DEFAULT
+  /** By position in the block. Clients that do not index their metadata repeat these bytes in every call. */
+  readonly #literals: (Literal | undefined)[] = []
   #block: Buffer = Buffer.alloc(0)
   #at = 0
 
@@ -31,7 +44,7 @@ export class HpackDecoder {
     const fields: HeaderField[] = []
     let bytes = 0
     let begun = false
-    while (this.#at < block.byteLength) {
+    while (this.#at < block.length) {
       const first = block[this.#at] as number
       if ((first & 0xe0) === 0x20) {
         if (begun) fail('a table changes its size inside a block')
@@ -39,14 +52,14 @@ export class HpackDecoder {
         continue
       }
       begun = true
-      const field = this.#field(first)
+      const field = this.#field(first, fields.length)
       bytes += sizeOf(field)
       if (bytes <= this.#listBytesMax) fields.push(field)
     }
     return new HeaderList(fields, bytes > this.#listBytesMax)
   }
 
-  #field(first: number): HeaderField {
+  #field(first: number, position: number): HeaderField {
     // Most fields of a call are an index of one byte.
     if (first > 0x80 && first < 0xff) {
       this.#at++
@@ -54,13 +67,37 @@ export class HpackDecoder {
     }
     if ((first & 0x80) !== 0) return this.#indexed(this.#integer(7))
     const kept = (first & 0x40) !== 0
+    const known = kept ? undefined : this.#literals[position]
+    if (known !== undefined && this.#skips(known)) return known.field
+    const start = this.#at
     const nameIndex = this.#integer(kept ? 6 : 4)
     const field =
       nameIndex === 0
         ? headerField(this.#text(), this.#text())
         : withValue(this.#indexed(nameIndex), this.#text())
     if (kept) this.#insert(field)
+    else if (nameIndex <= STATIC_TABLE.length) this.#remember(position, start, field)
     return field
+  }
+
+  /** Advances past the literal if the block continues with its bytes. */
+  #skips({ bytes, length }: Literal): boolean {
+    const block = this.#block
+    const start = this.#at
+    if (start + length > block.length) return false
+    for (let i = 0; i < length; i++) if (block[start + i] !== bytes[i]) return false
+    this.#at = start + length
+    return true
+  }
+
+  #remember(position: number, start: number, field: HeaderField): void {
+    const block = this.#block
+    const length = this.#at - start
+    if (position >= LITERAL_POSITIONS_MAX || length > LITERAL_BYTES_MAX) return
+    const literal = (this.#literals[position] ??= { bytes: new Uint8Array(LITERAL_BYTES_MAX), length, field })
+    for (let i = 0; i < length; i++) literal.bytes[i] = block[start + i] as number
+    literal.length = length
+    literal.field = field
   }
 
   #indexed(index: number): HeaderField {
@@ -111,14 +148,14 @@ export class HpackDecoder {
     const length = this.#integer(7)
     const start = this.#at
     const end = start + length
-    if (end > this.#block.byteLength) fail('a string ends behind its block')
+    if (end > this.#block.length) fail('a string ends behind its block')
     this.#at = end
     if (isHuffman) return huffmanText(this.#block, start, end) ?? fail('a string is no Huffman code')
     return this.#block.toString('latin1', start, end)
   }
 
   #byte(): number {
-    if (this.#at >= this.#block.byteLength) fail('a block ends too early')
+    if (this.#at >= this.#block.length) fail('a block ends too early')
     return this.#block[this.#at++] as number
   }
 }

@@ -198,3 +198,35 @@ test('what a reference encodes, block after block, is decoded', () => {
     }),
   )
 })
+
+describe('a literal that the previous block had at the same position', () => {
+  const literal = (value: string): Buffer => Buffer.from([0, 1, 0x78, value.length, ...Buffer.from(value)])
+
+  test('is decoded from its own bytes, whatever it shares with that one', () => {
+    const value = fc.tuple(fc.constantFrom(0, 122), fc.stringMatching(/^[ab]{0,3}$/))
+    fc.assert(
+      fc.property(fc.array(value, { maxLength: 20 }), (values) => {
+        const decoder = new HpackDecoder(LIST_BYTES_MAX)
+        for (const [padding, end] of values) {
+          const text = 'p'.repeat(padding) + end
+          expect(decoder.decode(literal(text)).get('x')).toBe(text)
+        }
+      }),
+    )
+  })
+
+  test('takes its name from the dynamic table as it is now', () => {
+    const decoder = new HpackDecoder(LIST_BYTES_MAX)
+    const namedByNewest = hex('0f2f 0176')
+    decoder.decode(hex('40 0161 00'))
+    expect(fieldsIn(decoder, namedByNewest, ['a'])).toEqual(['a: v'])
+    decoder.decode(hex('40 0162 00'))
+    expect(fieldsIn(decoder, namedByNewest, ['a', 'b'])).toEqual(['a: undefined', 'b: v'])
+  })
+
+  test('is refused when it is cut short', () => {
+    const decoder = new HpackDecoder(LIST_BYTES_MAX)
+    decoder.decode(literal('value'))
+    expect(() => decoder.decode(literal('value').subarray(0, -1))).toThrow(ConnectionError)
+  })
+})
