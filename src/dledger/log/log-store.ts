@@ -206,13 +206,13 @@ export class LogStore {
     this.#failStop.check()
     assert(index === this.#index.lastIndex + 1, 'records are prepared in order', { index })
     let size = RECORD_HEADER_BYTES
-    for (const chunk of body) size += chunk.byteLength
+    for (const chunk of body) size += chunk.length
     assert(size <= this.#shape.recordBytesMax, 'a record has a limit', { size })
     const bytes = bufferPool.take(size)
     let at = RECORD_HEADER_BYTES
     for (const chunk of body) {
       bytes.set(chunk, at)
-      at += chunk.byteLength
+      at += chunk.length
     }
     const position = logPosition(placeRecord(this.#index.end, size, this.#shape.segmentBytes))
     const chain = this.#index.lastCrc

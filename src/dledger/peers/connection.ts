@@ -103,7 +103,7 @@ export class Connection {
   send(kind: number, chunks: readonly Uint8Array[], covered: number, sent?: () => void): boolean {
     if (this.#ended) return false
     let bytes = 0
-    for (const chunk of chunks) bytes += chunk.byteLength
+    for (const chunk of chunks) bytes += chunk.length
     if (!this.hasRoom(bytes)) return false
     this.#buffer.add(kind, this.#outLink, chunks, covered)
     this.#sent = true

@@ -82,8 +82,8 @@ export function writeFrameHeader(into: Uint8Array, at: number, header: FrameHead
 
 /** One whole frame as bytes, its body covered as a whole. For greetings and tests; not for hot paths. */
 export function frameOf(kind: number, link: number, body: Uint8Array): Uint8Array {
-  const frame = new Uint8Array(FRAME_HEADER_BYTES + body.byteLength)
-  const bodyBytes = body.byteLength
+  const frame = new Uint8Array(FRAME_HEADER_BYTES + body.length)
+  const bodyBytes = body.length
   writeFrameHeader(frame, 0, { kind, link, bodyBytes, coveredBytes: bodyBytes, bodyCrc: crc32(body) })
   frame.set(body, FRAME_HEADER_BYTES)
   return frame
@@ -139,9 +139,9 @@ export class FrameParser {
    */
   push(chunk: Uint8Array): void {
     let at = 0
-    while (at < chunk.byteLength && !this.#stopped) {
+    while (at < chunk.length && !this.#stopped) {
       if (this.#body !== null) at = this.#fillBody(this.#body, chunk, at)
-      else if (this.#headerFill === 0 && chunk.byteLength - at >= FRAME_HEADER_BYTES) {
+      else if (this.#headerFill === 0 && chunk.length - at >= FRAME_HEADER_BYTES) {
         this.#readHeader(chunk, at)
         at = this.#startBody(chunk, at + FRAME_HEADER_BYTES)
       } else at = this.#fillHeader(chunk, at)
@@ -149,7 +149,7 @@ export class FrameParser {
   }
 
   #fillHeader(chunk: Uint8Array, at: number): number {
-    const end = Math.min(at + FRAME_HEADER_BYTES - this.#headerFill, chunk.byteLength)
+    const end = Math.min(at + FRAME_HEADER_BYTES - this.#headerFill, chunk.length)
     this.#header.set(chunk.subarray(at, end), this.#headerFill)
     this.#headerFill += end - at
     if (this.#headerFill < FRAME_HEADER_BYTES) return end
@@ -183,7 +183,7 @@ export class FrameParser {
 
   #startBody(chunk: Uint8Array, at: number): number {
     const end = at + this.#bodyBytes
-    if (end <= chunk.byteLength) {
+    if (end <= chunk.length) {
       this.#emit(chunk.subarray(at, end))
       return end
     }
@@ -193,10 +193,10 @@ export class FrameParser {
   }
 
   #fillBody(body: Uint8Array, chunk: Uint8Array, at: number): number {
-    const end = Math.min(at + body.byteLength - this.#bodyFill, chunk.byteLength)
+    const end = Math.min(at + body.length - this.#bodyFill, chunk.length)
     body.set(chunk.subarray(at, end), this.#bodyFill)
     this.#bodyFill += end - at
-    if (this.#bodyFill === body.byteLength) {
+    if (this.#bodyFill === body.length) {
       this.#body = null
       this.#emit(body)
     }
@@ -204,7 +204,7 @@ export class FrameParser {
   }
 
   #emit(body: Uint8Array): void {
-    const covered = this.#coveredBytes === body.byteLength ? body : body.subarray(0, this.#coveredBytes)
+    const covered = this.#coveredBytes === body.length ? body : body.subarray(0, this.#coveredBytes)
     if (crc32(covered) !== this.#bodyCrc) throw new FrameError('the body of a frame is damaged')
     this.#sink.frame(this.#kind, body, this.#frameLink)
   }

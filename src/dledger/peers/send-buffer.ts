@@ -23,9 +23,9 @@ export class SendBuffer {
     let bodyCrc = 0
     for (let i = 0; i < chunks.length; i++) {
       const chunk = chunks[i] as Uint8Array
-      bodyBytes += chunk.byteLength
+      bodyBytes += chunk.length
       if (i < covered) {
-        coveredBytes += chunk.byteLength
+        coveredBytes += chunk.length
         bodyCrc = crc32(chunk, bodyCrc)
       }
     }

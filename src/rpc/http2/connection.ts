@@ -149,7 +149,7 @@ export class Connection implements FrameSink, StreamHost {
         this.#resetStream(streamId)
         return
       case FrameType.priority:
-        if (payload.byteLength !== 5) this.#fault(streamId, Http2Code.frameSizeError)
+        if (payload.length !== 5) this.#fault(streamId, Http2Code.frameSizeError)
         else if (uint31(payload) === streamId) this.#fault(streamId, Http2Code.protocolError)
         return
       case FrameType.pushPromise:
@@ -175,7 +175,7 @@ export class Connection implements FrameSink, StreamHost {
 
   data(chunk: Buffer): void {
     if (this.#dataStream === undefined) return
-    this.#dataLeft -= chunk.byteLength
+    this.#dataLeft -= chunk.length
     this.#dataStream.received(chunk)
   }
 
@@ -222,7 +222,7 @@ export class Connection implements FrameSink, StreamHost {
 
   #read(chunk: Buffer): void {
     if (this.#ended) {
-      this.#drop(chunk.byteLength)
+      this.#drop(chunk.length)
       return
     }
     this.#user.heard()

@@ -52,14 +52,14 @@ export class FrameParser {
 
   /** Throws `ConnectionError` for bytes that are no frames, and what the sink throws. */
   push(bytes: Buffer): void {
-    let at = this.#prefaceSeen < prefaceBytes.byteLength ? this.#preface(bytes) : 0
+    let at = this.#prefaceSeen < prefaceBytes.length ? this.#preface(bytes) : 0
     let chunk = bytes
-    if (this.#gathered.byteLength > 0) {
+    if (this.#gathered.length > 0) {
       chunk = Buffer.concat([this.#gathered, bytes.subarray(at)])
       this.#gathered = nothing
       at = 0
     }
-    while (at < chunk.byteLength && !this.#stopped) {
+    while (at < chunk.length && !this.#stopped) {
       const next = this.#inData ? this.#dataBytes(chunk, at) : this.#frameAt(chunk, at)
       if (next === at) {
         this.#gathered = chunk.subarray(at)
@@ -70,8 +70,8 @@ export class FrameParser {
   }
 
   #preface(bytes: Buffer): number {
-    const left = prefaceBytes.byteLength - this.#prefaceSeen
-    const end = Math.min(left, bytes.byteLength)
+    const left = prefaceBytes.length - this.#prefaceSeen
+    const end = Math.min(left, bytes.length)
     const expected = prefaceBytes.subarray(this.#prefaceSeen, this.#prefaceSeen + end)
     if (!expected.equals(bytes.subarray(0, end))) {
       throw new ConnectionError(Http2Code.protocolError, 'this is not HTTP/2')
@@ -82,7 +82,7 @@ export class FrameParser {
 
   /** Takes one frame, or the begin of DATA. Returns `at` when more bytes are needed. */
   #frameAt(chunk: Buffer, at: number): number {
-    if (chunk.byteLength - at < FRAME_HEADER_BYTES) return at
+    if (chunk.length - at < FRAME_HEADER_BYTES) return at
     const length = chunk.readUIntBE(at, 3)
     const type = chunk[at + 3] as number
     const flags = chunk[at + 4] as number
@@ -93,7 +93,7 @@ export class FrameParser {
     const start = at + FRAME_HEADER_BYTES
     if (type === FrameType.data) return this.#dataAt(chunk, start, flags, streamId, length)
     const end = start + length
-    if (end > chunk.byteLength) return at
+    if (end > chunk.length) return at
     this.#sink.frame(type, flags, streamId, chunk.subarray(start, end))
     return end
   }
@@ -104,7 +104,7 @@ export class FrameParser {
     let left = length
     if ((flags & Flag.padded) !== 0) {
       if (length === 0) throw new ConnectionError(Http2Code.frameSizeError, 'a frame has no room for padding')
-      if (at >= chunk.byteLength) return start - FRAME_HEADER_BYTES
+      if (at >= chunk.length) return start - FRAME_HEADER_BYTES
       padding = chunk[at] as number
       at++
       left--
@@ -119,12 +119,12 @@ export class FrameParser {
   }
 
   #dataBytes(chunk: Buffer, start: number): number {
-    const end = Math.min(start + this.#dataLeft, chunk.byteLength)
+    const end = Math.min(start + this.#dataLeft, chunk.length)
     if (end > start) {
       this.#dataLeft -= end - start
       this.#sink.data(chunk.subarray(start, end))
     }
-    const padEnd = this.#dataLeft > 0 ? end : Math.min(end + this.#paddingLeft, chunk.byteLength)
+    const padEnd = this.#dataLeft > 0 ? end : Math.min(end + this.#paddingLeft, chunk.length)
     this.#paddingLeft -= padEnd - end
     if (this.#dataLeft === 0 && this.#paddingLeft === 0) {
       this.#inData = false

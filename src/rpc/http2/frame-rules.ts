@@ -16,8 +16,8 @@ export function checkFrame(type: number, flags: number, streamId: number, payloa
     protocolError('a frame of the connection names a stream')
   if (OF_STREAM.includes(type) && streamId === 0) protocolError('a frame of a stream names none')
   const size = SIZES.get(type)
-  if (size !== undefined && payload.byteLength !== size) frameSizeError(`a frame has ${size} bytes`)
-  if (type === FrameType.settings && (flags & Flag.ack) !== 0 && payload.byteLength > 0) {
+  if (size !== undefined && payload.length !== size) frameSizeError(`a frame has ${size} bytes`)
+  if (type === FrameType.settings && (flags & Flag.ack) !== 0 && payload.length > 0) {
     frameSizeError('an answer with settings')
   }
 }

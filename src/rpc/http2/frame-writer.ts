@@ -36,23 +36,23 @@ export class FrameWriter {
     const whole = this.#noTableDue ? Buffer.concat([NO_TABLE, block]) : block
     this.#noTableDue = false
     const ends = endsStream ? Flag.endStream : 0
-    if (whole.byteLength <= FRAME_BYTES_MAX) {
-      this.#head(whole.byteLength, FrameType.headers, ends | Flag.endHeaders, streamId)
+    if (whole.length <= FRAME_BYTES_MAX) {
+      this.#head(whole.length, FrameType.headers, ends | Flag.endHeaders, streamId)
       this.#gathered.add(whole)
       return
     }
-    for (let at = 0; at < whole.byteLength; at += FRAME_BYTES_MAX) {
+    for (let at = 0; at < whole.length; at += FRAME_BYTES_MAX) {
       const piece = whole.subarray(at, at + FRAME_BYTES_MAX)
-      const last = at + FRAME_BYTES_MAX >= whole.byteLength ? Flag.endHeaders : 0
+      const last = at + FRAME_BYTES_MAX >= whole.length ? Flag.endHeaders : 0
       const type = at === 0 ? FrameType.headers : FrameType.continuation
-      this.#head(piece.byteLength, type, last | (at === 0 ? ends : 0), streamId)
+      this.#head(piece.length, type, last | (at === 0 ? ends : 0), streamId)
       this.#gathered.add(piece)
     }
   }
 
   /** At most a frame of bytes. They must not change any more. */
   data(streamId: number, bytes: Uint8Array, endsStream: boolean): void {
-    this.#head(bytes.byteLength, FrameType.data, endsStream ? Flag.endStream : 0, streamId)
+    this.#head(bytes.length, FrameType.data, endsStream ? Flag.endStream : 0, streamId)
     this.#gathered.add(bytes)
   }
 
@@ -85,7 +85,7 @@ export class FrameWriter {
 
   goAway(lastStreamId: number, code: Http2Code, words: string): void {
     const debug = Buffer.from(words).subarray(0, DEBUG_BYTES_MAX)
-    this.#head(8 + debug.byteLength, FrameType.goAway, 0, 0)
+    this.#head(8 + debug.length, FrameType.goAway, 0, 0)
     this.#uint32(lastStreamId)
     this.#uint32(code)
     this.#gathered.add(debug)

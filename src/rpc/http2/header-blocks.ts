@@ -32,7 +32,7 @@ export class HeaderBlocks {
   /** Takes the payload of HEADERS. Throws `ConnectionError`. */
   begin(flags: number, streamId: number, payload: Buffer): WholeBlock | undefined {
     let start = 0
-    let end = payload.byteLength
+    let end = payload.length
     if ((flags & Flag.padded) !== 0) {
       if (end < 1) throw new ConnectionError(Http2Code.frameSizeError, 'HEADERS without room for padding')
       start = 1
@@ -43,7 +43,7 @@ export class HeaderBlocks {
     if (hasPriority) start += PRIORITY_BYTES
     if (start > end) throw new ConnectionError(Http2Code.protocolError, 'more padding than frame')
     const endsStream = (flags & Flag.endStream) !== 0
-    const bytes = payload.subarray(start, end)
+    const bytes = end - start === payload.length ? payload : payload.subarray(start, end)
     if ((flags & Flag.endHeaders) !== 0) return { streamId, endsStream, bytes, dependsOnItself }
     // The payload may not be kept.
     this.#open = {
@@ -51,7 +51,7 @@ export class HeaderBlocks {
       endsStream,
       dependsOnItself,
       parts: [Buffer.from(bytes)],
-      bytes: bytes.byteLength,
+      bytes: bytes.length,
     }
     return undefined
   }
@@ -61,7 +61,7 @@ export class HeaderBlocks {
     const open = this.#open
     if (open === undefined) throw new ConnectionError(Http2Code.protocolError, 'CONTINUATION of nothing')
     open.parts.push(Buffer.from(payload))
-    open.bytes += payload.byteLength
+    open.bytes += payload.length
     if (open.bytes > BLOCK_BYTES_MAX || open.parts.length > PARTS_MAX) {
       throw new ConnectionError(Http2Code.enhanceYourCalm, 'a header block is too large')
     }
@@ -72,7 +72,7 @@ export class HeaderBlocks {
 }
 
 function isDependent(payload: Buffer, start: number, streamId: number): boolean {
-  if (payload.byteLength < start + PRIORITY_BYTES) {
+  if (payload.length < start + PRIORITY_BYTES) {
     throw new ConnectionError(Http2Code.frameSizeError, 'HEADERS without room for its priority')
   }
   return (payload.readUInt32BE(start) & 0x7fff_ffff) === streamId

@@ -46,7 +46,7 @@ const usual = Buffer.allocUnsafeSlow(4096)
  */
 export function huffmanText(bytes: Uint8Array, start: number, end: number): string | undefined {
   const octetsMax = Math.floor(((end - start) * 8) / BITS_MIN)
-  const text = octetsMax <= usual.byteLength ? usual : Buffer.allocUnsafe(octetsMax)
+  const text = octetsMax <= usual.length ? usual : Buffer.allocUnsafe(octetsMax)
   let length = 0
   let table = 0
   let bits = 0

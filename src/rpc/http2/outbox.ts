@@ -111,8 +111,8 @@ export class Outbox {
     const bytes = stream.next(Math.min(FRAME_BYTES_MAX, stream.sendWindow, this.#window))
     // Only its own window can be in the way here: it comes again when that grows.
     if (bytes === undefined) return
-    stream.sendWindow -= bytes.byteLength
-    this.#window -= bytes.byteLength
+    stream.sendWindow -= bytes.length
+    this.#window -= bytes.length
     this.frames.data(stream.id, bytes, false)
     if (stream.pendingBytes > 0) this.enqueue(stream)
     else stream.settle()

@@ -116,10 +116,10 @@ export class Stream {
   write(bytes: Uint8Array): boolean {
     if (this.#closed) return true
     assert(this.headersSent && !this.#ending, 'bytes come between headers and end')
-    if (bytes.byteLength > 0) {
+    if (bytes.length > 0) {
       if (this.#outBytes === 0) this.#moved = true
       this.#out.push(bytes)
-      this.#outBytes += bytes.byteLength
+      this.#outBytes += bytes.length
       this.#host.wantsToSend(this)
     }
     this.#wantsDrain = this.#outBytes > 0
@@ -174,7 +174,7 @@ export class Stream {
   /** For the connection: bytes have come. */
   received(chunk: Buffer): void {
     this.#moved = true
-    if (this.#closed) this.#host.consumed(this, chunk.byteLength)
+    if (this.#closed) this.#host.consumed(this, chunk.length)
     else this.#deliver(chunk)
   }
 
@@ -207,9 +207,9 @@ export class Stream {
     const first = this.#out[0]
     if (first === undefined || bytesMax <= 0) return undefined
     this.#moved = true
-    if (first.byteLength <= bytesMax) {
+    if (first.length <= bytesMax) {
       this.#out.shift()
-      this.#outBytes -= first.byteLength
+      this.#outBytes -= first.length
       return first
     }
     this.#out[0] = first.subarray(bytesMax)
@@ -253,13 +253,13 @@ export class Stream {
   #deliver(chunk: Buffer): void {
     if (this.#paused) {
       this.#held.push(chunk)
-      this.#heldBytes += chunk.byteLength
+      this.#heldBytes += chunk.length
       joinLast(this.#held)
       this.user.buffered?.()
       return
     }
     this.user.data(chunk)
-    this.#host.consumed(this, chunk.byteLength)
+    this.#host.consumed(this, chunk.length)
   }
 
   /** The response is on its way. What the client still sends is not wanted: it is told to stop. */

@@ -174,7 +174,7 @@ export abstract class Call implements CallContext, StreamUser, Evictable, Inflat
   inflate(message: Buffer): Buffer {
     const bytesMax = this.#restriction?.requestBytesMax ?? this.host.requestBytesMax
     const inflated = inflate(message, this.metadata('grpc-encoding'), bytesMax)
-    if (this.held.resize(this.held.bytes + inflated.byteLength)) return inflated
+    if (this.held.resize(this.held.bytes + inflated.length)) return inflated
     throw this.outcome === 'none' ? new RequestRefused('busy', BUDGET_EXHAUSTED) : failureOf(evicted())
   }
 
@@ -243,7 +243,7 @@ export abstract class Call implements CallContext, StreamUser, Evictable, Inflat
 
   /** Returns a copy, because a view would keep, and be charged for, the whole read that it came with. */
   #restricted(chunk: Buffer, { requestBytesMax }: RestrictedCall): Buffer {
-    this.#restrictedBytes += chunk.byteLength
+    this.#restrictedBytes += chunk.length
     const bytes = this.#restrictedBytes - HEAD_BYTES
     if (bytes > requestBytesMax) throw messageTooLarge(bytes, requestBytesMax)
     return Buffer.from(new Uint8Array(chunk).buffer)
@@ -334,11 +334,11 @@ export abstract class SingleRequestCall extends Call {
     const own = this.host.handling < VIEWS_MAX ? request : apart(request)
     this.host.handling += 1
     this.#hasRun = true
-    if (this.isStream && own.byteLength > STREAM_REQUEST_BYTES_MAX) {
-      this.held.overdraw(own.byteLength)
+    if (this.isStream && own.length > STREAM_REQUEST_BYTES_MAX) {
+      this.held.overdraw(own.length)
     } else {
-      this.#handlingBytes = own.byteLength
-      this.host.budget.overdraw(own.byteLength)
+      this.#handlingBytes = own.length
+      this.host.budget.overdraw(own.length)
     }
     try {
       this.run(own)
@@ -375,7 +375,7 @@ export abstract class SingleRequestCall extends Call {
     if (this.#reader === undefined) {
       this.#reader = new MessageReader(this.host.requestBytesMax, this)
     }
-    this.#hold(chunk.byteLength)
+    this.#hold(chunk.length)
     return this.#reader.push(chunk)
   }
 

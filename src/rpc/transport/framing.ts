@@ -24,7 +24,7 @@ const CHUNK_BYTES = 64 * 1024
 
 /** The message in a chunk that holds exactly one: a view. `undefined` for anything else. */
 export function onlyMessage(chunk: Buffer): Buffer | undefined {
-  const length = chunk.byteLength
+  const length = chunk.length
   if (length < HEAD_BYTES || chunk[0] !== 0) return undefined
   return chunk.readUInt32BE(1) === length - HEAD_BYTES ? chunk.subarray(HEAD_BYTES) : undefined
 }
@@ -34,14 +34,14 @@ export function onlyMessage(chunk: Buffer): Buffer | undefined {
  * view it keeps all of that, up to 64 KiB.
  */
 export function apart(message: Buffer): Buffer {
-  return message.byteLength * KEPT_SHARE < message.buffer.byteLength ? Buffer.from(message) : message
+  return message.length * KEPT_SHARE < message.buffer.byteLength ? Buffer.from(message) : message
 }
 
 /** One message with its prefix, copied into one buffer. */
 export function framed(message: Uint8Array): Buffer {
-  const frame = Buffer.allocUnsafe(HEAD_BYTES + message.byteLength)
+  const frame = Buffer.allocUnsafe(HEAD_BYTES + message.length)
   frame[0] = 0
-  frame.writeUInt32BE(message.byteLength, 1)
+  frame.writeUInt32BE(message.length, 1)
   frame.set(message, HEAD_BYTES)
   return frame
 }
@@ -58,8 +58,8 @@ export function* chunksOf(messages: readonly Uint8Array[]): Generator<Chunk> {
   while (start < messages.length) {
     const end = groupEnd(messages, start)
     const single = messages[start]
-    if (end === start + 1 && single !== undefined && single.byteLength > COPY_BYTES_MAX) {
-      yield { bytes: headOf(single.byteLength), messages: 0 }
+    if (end === start + 1 && single !== undefined && single.length > COPY_BYTES_MAX) {
+      yield { bytes: headOf(single.length), messages: 0 }
       yield { bytes: single, messages: 1 }
     } else {
       yield { bytes: joined(messages.slice(start, end)), messages: end - start }
@@ -72,7 +72,7 @@ export function* chunksOf(messages: readonly Uint8Array[]): Generator<Chunk> {
 function groupEnd(messages: readonly Uint8Array[], start: number): number {
   let bytes = 0
   for (let at = start; at < messages.length; at++) {
-    const size = messages[at]?.byteLength ?? 0
+    const size = messages[at]?.length ?? 0
     if (size > COPY_BYTES_MAX) return Math.max(at, start + 1)
     bytes += size + HEAD_BYTES
     if (bytes > CHUNK_BYTES) return at + 1
@@ -81,14 +81,14 @@ function groupEnd(messages: readonly Uint8Array[], start: number): number {
 }
 
 function joined(messages: readonly Uint8Array[]): Buffer {
-  const bytes = messages.reduce((sum, message) => sum + HEAD_BYTES + message.byteLength, 0)
+  const bytes = messages.reduce((sum, message) => sum + HEAD_BYTES + message.length, 0)
   const chunk = Buffer.allocUnsafe(bytes)
   let at = 0
   for (const message of messages) {
     chunk[at] = 0
-    chunk.writeUInt32BE(message.byteLength, at + 1)
+    chunk.writeUInt32BE(message.length, at + 1)
     chunk.set(message, at + HEAD_BYTES)
-    at += HEAD_BYTES + message.byteLength
+    at += HEAD_BYTES + message.length
   }
   return chunk
 }
@@ -133,7 +133,7 @@ export class MessageReader {
   push(chunk: Buffer): Buffer[] {
     const messages: Buffer[] = []
     this.#chunks.push(chunk)
-    this.#held += chunk.byteLength
+    this.#held += chunk.length
     while (this.#held >= this.#needed) {
       const bytes = this.#take(this.#needed)
       if (this.#inMessage) messages.push(this.#isCompressed ? this.#inflated(bytes) : bytes)
@@ -168,11 +168,11 @@ export class MessageReader {
   #take(size: number): Buffer {
     this.#held -= size
     const first = this.#chunks[0] ?? Buffer.alloc(0)
-    if (first.byteLength > size) {
+    if (first.length > size) {
       this.#chunks[0] = first.subarray(size)
       return first.subarray(0, size)
     }
-    if (first.byteLength === size) {
+    if (first.length === size) {
       this.#chunks.shift()
       return first
     }
@@ -182,7 +182,7 @@ export class MessageReader {
     while (filled < size) {
       const chunk = this.#chunks.shift() ?? broken('so many bytes are held')
       const taken = chunk.copy(whole, filled)
-      if (taken < chunk.byteLength) this.#chunks.unshift(chunk.subarray(taken))
+      if (taken < chunk.length) this.#chunks.unshift(chunk.subarray(taken))
       filled += taken
     }
     return whole

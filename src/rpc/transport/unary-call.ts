@@ -33,7 +33,7 @@ export class UnaryCall extends SingleRequestCall {
     this.respond()
     this.finish(framed(response))
     // Usually the connection has taken all of it, and the stream is closed.
-    if (!this.gone && !this.holdResponse(response.byteLength)) this.evict()
+    if (!this.gone && !this.holdResponse(response.length)) this.evict()
   }
 
   #refuse(error: unknown): void {
