@@ -69,7 +69,7 @@ export class Operations implements LeaderOperations {
   async send(request: SendRequest): Promise<readonly SendResult[]> {
     this.#requireLeading()
     this.#options.space.requireSpace()
-    const topic = await this.#names.topic(request.topic)
+    const topic = this.#options.view.topic(request.topic) ?? (await this.#names.topic(request.topic))
     requireWritable(topic)
     requireTypes(topic, request.messageTypes)
     this.#requireUnfenced(topic, request)

@@ -309,13 +309,19 @@ export class Proxy {
     const head = this.#access.confine(headOf(caller, method, this.#requestKeys.next()), caller, request)
     const patience = new Deadline(clock, dueMonoOf(context.deadlineMono, clock.mono()))
     try {
-      const how = { admission: this.#calls, reserveMs: 0, repeatable: true, abortable: false }
-      const ask = async (asked: Uint8Array): Promise<Uint8Array> => {
-        const call = { head, request: asked, patience, ...how }
-        return firstOf(await this.#route(call))
-      }
+      const route = (asked: Uint8Array): Promise<readonly Uint8Array[]> =>
+        this.#route({
+          head,
+          request: asked,
+          patience,
+          admission: this.#calls,
+          reserveMs: 0,
+          repeatable: true,
+          abortable: false,
+        })
       const groups = method === 'sendMessage' ? messageGroupsOf(request, caller.clientId) : []
-      return groups.length === 0 ? await ask(request) : await this.#inOrder(groups, request, patience, ask)
+      if (groups.length === 0) return firstOf(await route(request))
+      return await this.#inOrder(groups, request, patience, async (all) => firstOf(await route(all)))
     } finally {
       patience.close()
     }

@@ -35,19 +35,20 @@ export function messageWords(stored: Uint8Array, topic: TopicId): readonly numbe
   if (header === undefined) return []
   const start = header.headerBytes + header.systemStart
   const reader = new WireReader(stored, start, start + header.systemLength)
-  const hashes = new Set<number>()
+  let hashes: Set<number> | undefined
   const keysMax = (header.isClassic === true ? CLASSIC_WORDS_MAX : WORDS_MAX) - 1
   let id: number | undefined
   try {
     while (reader.next()) {
-      if (reader.wireType !== WIRE_BYTES) continue
+      if (reader.wireType !== WIRE_BYTES || (reader.field !== MESSAGE_ID && reader.field !== KEYS)) continue
       const value = stored.subarray(reader.valueStart, reader.valueEnd)
       if (reader.field === MESSAGE_ID) id = crc32(value)
-      else if (reader.field === KEYS) addKeys(value, topic, hashes, keysMax)
+      else addKeys(value, topic, (hashes ??= new Set()), keysMax)
     }
   } catch (error) {
     if (!(error instanceof WireError)) throw error
   }
+  if (hashes === undefined) return id === undefined ? [] : [id]
   if (id !== undefined) hashes.add(id)
   return [...hashes]
 }

@@ -8,7 +8,7 @@ import { utf8Text } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
 import { hash64 } from '../../base/hash64.ts'
 import { BATCH_BYTES_MAX, BATCH_MESSAGES_MAX, DELAY_MS_DEFAULT } from '../../base/limits.ts'
-import { smallBytes } from '../../base/small-bytes.ts'
+import { smallBytes, smallCopy } from '../../base/small-bytes.ts'
 import type { SendRequest } from '../../broker/leader-port.ts'
 import {
   STORED_HEADER_BYTES,
@@ -43,7 +43,7 @@ export function cutSendRequest(
 ): CutRequest {
   try {
     // A plain view: cutting pieces off a Buffer costs more.
-    const plain = new Uint8Array(request.buffer, request.byteOffset, request.byteLength)
+    const plain = new Uint8Array(request.buffer, request.byteOffset, request.length)
     return cut(plain, clientId, { nowMs, delayMsMax, checkAfterMs })
   } catch (error) {
     return refuseMalformed(error)
@@ -56,7 +56,7 @@ export function cutSendRequest(
  */
 export function sendTopicOf(request: Uint8Array): string {
   try {
-    const plain = new Uint8Array(request.buffer, request.byteOffset, request.byteLength)
+    const plain = new Uint8Array(request.buffer, request.byteOffset, request.length)
     const [start, end] = messageRanges(plain)
     if (start === undefined || end === undefined) refuse(Code.MESSAGE_CORRUPTED, 'no message to send')
     const scan = new MessageScan(plain)
@@ -133,21 +133,29 @@ export function messageRanges(bytes: Uint8Array): number[] {
 
 /** The first message's topic, which all others must share. */
 interface Resource {
+  readonly clientId: string
   readonly name: string
   readonly identity: MessageIdentity
   readonly topicBytes: Uint8Array
   readonly namespaceBytes: Uint8Array
 }
 
+/** One read from a connection holds many requests, usually of one client to one topic. */
+let lastResource: Resource | undefined
+
 function resourceOf(scan: MessageScan, clientId: string): Resource {
-  const topicBytes = scan.bytes.subarray(scan.topic.start, scan.topic.end)
+  const { bytes, topic, namespace } = scan
+  if (lastResource?.clientId === clientId && sameResource(bytes, scan, lastResource)) return lastResource
   const name = topicOf(scan)
-  return {
+  lastResource = {
+    clientId,
     name,
     identity: new MessageIdentity(clientId, name),
-    topicBytes,
-    namespaceBytes: scan.bytes.subarray(scan.namespace.start, scan.namespace.end),
+    // Copies, because a view would keep the request in memory.
+    topicBytes: smallCopy(bytes.subarray(topic.start, topic.end)),
+    namespaceBytes: smallCopy(bytes.subarray(namespace.start, namespace.end)),
   }
+  return lastResource
 }
 
 function sameResource(bytes: Uint8Array, scan: MessageScan, resource: Resource): boolean {
@@ -158,8 +166,8 @@ function sameResource(bytes: Uint8Array, scan: MessageScan, resource: Resource):
 }
 
 function sameBytes(bytes: Uint8Array, start: number, end: number, other: Uint8Array): boolean {
-  if (end - start !== other.byteLength) return false
-  for (let i = 0; i < other.byteLength; i += 1) if (bytes[start + i] !== other[i]) return false
+  if (end - start !== other.length) return false
+  for (let i = 0; i < other.length; i += 1) if (bytes[start + i] !== other[i]) return false
   return true
 }
 
@@ -180,6 +188,7 @@ function writeHeader(
   { nowMs, checkAfterMs }: Times,
 ): void {
   const { bytes, body, system, tag, start, end } = scan
+  const { value, hash } = typedFields(messageType, scan, checkAfterMs)
   writeStoredHeader(into, {
     messageType,
     identityA: identity.first(messageId),
@@ -193,7 +202,8 @@ function writeHeader(
     bodyLength: body.end - body.start,
     storedAtMs: nowMs,
     hasTimeToLive: scan.timeToLive.end > 0,
-    ...typedFields(messageType, scan, checkAfterMs),
+    value,
+    hash,
   })
 }
 

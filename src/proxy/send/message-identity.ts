@@ -18,7 +18,7 @@ export class MessageIdentity {
     // Rule: the zeros keep ("ab", "c") and ("a", "bc") apart; a topic's name holds none.
     const prefix = utf8(`${clientId}\0${topic}\0`)
     this.#crc = crc32(prefix)
-    this.#fnv = fnv(prefix, 0, prefix.byteLength, FNV_START)
+    this.#fnv = fnv(prefix, 0, prefix.length, FNV_START)
   }
 
   /** The CRC-32 of everything, 0 to 2^32 - 1. */
@@ -28,6 +28,6 @@ export class MessageIdentity {
 
   /** The other hash, 0 to 2^32 - 1. */
   second(messageId: Uint8Array): number {
-    return mix(fnv(messageId, 0, messageId.byteLength, this.#fnv))
+    return mix(fnv(messageId, 0, messageId.length, this.#fnv))
   }
 }

@@ -218,8 +218,8 @@ export class MessageScan {
 }
 
 function isEqual(bytes: Uint8Array, start: number, end: number, wanted: Uint8Array): boolean {
-  if (end - start !== wanted.byteLength) return false
-  for (let i = 0; i < wanted.byteLength; i += 1) if (bytes[start + i] !== wanted[i]) return false
+  if (end - start !== wanted.length) return false
+  for (let i = 0; i < wanted.length; i += 1) if (bytes[start + i] !== wanted[i]) return false
   return true
 }
 

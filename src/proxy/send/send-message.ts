@@ -38,17 +38,17 @@ function sendReply(
   results: readonly SendResult[],
 ): Uint8Array {
   reply.clear().bytes(1, OK_BYTES)
-  for (const [i, messageId] of messageIds.entries()) {
+  for (let i = 0; i < messageIds.length; i++) {
+    const messageId = messageIds[i] as Uint8Array
+    const { offset = 0, transactionId, timer } = results[i] ?? NO_RESULT
     entry.clear().bytes(1, OK_BYTES).bytes(2, messageId)
-    const { offset = 0, transactionId } = results[i] ?? NO_RESULT
     if (transactionId !== undefined) entry.text(3, qualified(view, transactionId))
     if (offset !== 0) entry.number(4, offset)
-    const timer = results[i]?.timer
     const topicId = timer && view.topic(topic)?.id
     if (timer !== undefined && topicId !== undefined) {
       entry.text(5, qualified(view, encodeRecallHandle(brokerName, { topicId, timer, messageId })))
     }
-    reply.bytes(2, entry.view())
+    reply.message(2, entry)
   }
   return reply.done()
 }

@@ -63,7 +63,7 @@ export class SendOrder {
  * Empty without any, and for bytes that the leader will refuse.
  */
 export function messageGroupsOf(request: Uint8Array, clientId: string): readonly string[] {
-  const groups = new Set<string>()
+  let groups: Set<string> | undefined
   const outer = new WireReader(request)
   const message = new WireReader(request)
   const inner = new WireReader(request)
@@ -74,13 +74,14 @@ export function messageGroupsOf(request: Uint8Array, clientId: string): readonly
       const group = textIn(request, message, inner, SYSTEM_PROPERTIES, MESSAGE_GROUP)
       if (group === '') continue
       message.reset(outer.valueStart, outer.valueEnd)
+      groups ??= new Set()
       groups.add(`${clientId}\0${textIn(request, message, inner, TOPIC, TOPIC_NAME)}\0${group}`)
     }
   } catch (error) {
     if (!(error instanceof WireError)) throw error
     return []
   }
-  return [...groups]
+  return groups === undefined ? [] : [...groups]
 }
 
 /** The text at `field` of the part at `partField`, a character a byte; empty when it is absent. */

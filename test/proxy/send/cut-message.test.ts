@@ -235,3 +235,23 @@ test('random bytes are refused and nothing else happens', () => {
     }),
   )
 })
+
+describe('consecutive requests', () => {
+  const to = (name: string): Uint8Array => sendBytes(draftMessage({ topic: { name, resourceNamespace: '' } }))
+  const identityOf = (request: Uint8Array, clientId: string): number | undefined =>
+    readStoredHeader(Buffer.concat(cutSendRequest(request, clientId, NOW_MS).messages))?.identityA
+
+  test('get the identity of their own client and topic', () => {
+    const first = identityOf(to('aa'), 'one')
+    const others = [identityOf(to('aa'), 'two'), identityOf(to('ab'), 'two'), identityOf(to('ab'), 'one')]
+    expect(new Set([first, ...others]).size).toBe(4)
+    expect(identityOf(to('aa'), 'one')).toBe(first)
+  })
+
+  test('get their own topic when the memory of the previous request is reused', () => {
+    const bytes = to('first')
+    expect(cut(bytes).topic).toBe('first')
+    bytes.set(to('other'))
+    expect(cut(bytes).topic).toBe('other')
+  })
+})
