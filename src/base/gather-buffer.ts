@@ -47,15 +47,15 @@ export class GatherBuffer {
 
   /** Adds bytes. Large ones are kept by reference and must not change any more. */
   add(chunk: Uint8Array): void {
-    if (chunk.byteLength === 0) return
-    if (chunk.byteLength >= BY_REFERENCE_BYTES) {
+    if (chunk.length === 0) return
+    if (chunk.length >= BY_REFERENCE_BYTES) {
       this.#closeRun()
       this.#pieces.push(chunk)
-      this.#bytes += chunk.byteLength
+      this.#bytes += chunk.length
       return
     }
     // Making room may change the slab, so it comes first.
-    const at = this.room(chunk.byteLength)
+    const at = this.room(chunk.length)
     this.slab.set(chunk, at)
   }
 

@@ -18,13 +18,13 @@ export function smallBytes(size: number): Uint8Array {
     used = 0
   }
   const bytes = new Uint8Array(slab, used, size)
-  used += bytes.byteLength
+  used += bytes.length
   return bytes
 }
 
 /** The same bytes in `smallBytes`. */
 export function smallCopy(bytes: Uint8Array): Uint8Array {
-  const copy = smallBytes(bytes.byteLength)
+  const copy = smallBytes(bytes.length)
   copy.set(bytes)
   return copy
 }

@@ -4,7 +4,7 @@
  *
  * Pure.
  */
-import { assert } from './assert.ts'
+import { broken } from './assert.ts'
 import { putAscii, utf8 } from './bytes.ts'
 import { smallBytes, smallCopy } from './small-bytes.ts'
 import { WIRE_BYTES, WIRE_VARINT } from './wire.ts'
@@ -37,7 +37,7 @@ export class WireWriter {
 
   /** A whole number below 2^53, without a tag. */
   varint(value: number): this {
-    assert(value >= 0, 'a varint is written from a number that is not negative', { value })
+    if (!(value >= 0)) broken('a varint is written from a number that is not negative', { value })
     this.#room(10)
     let rest = value
     for (; rest > 0x7fff_ffff; rest = Math.floor(rest / 0x80)) {
@@ -55,8 +55,15 @@ export class WireWriter {
 
   bytes(field: number, value: Uint8Array): this {
     return this.varint((field << 3) | WIRE_BYTES)
-      .varint(value.byteLength)
+      .varint(value.length)
       .raw(value)
+  }
+
+  /** A nested message, as `bytes(field, nested.view())`. */
+  message(field: number, nested: WireWriter): this {
+    return this.varint((field << 3) | WIRE_BYTES)
+      .varint(nested.#at)
+      .copy(nested.#bytes, 0, nested.#at)
   }
 
   text(field: number, value: string): this {
@@ -74,9 +81,9 @@ export class WireWriter {
 
   /** Bytes as they are, without tag and length. */
   raw(bytes: Uint8Array): this {
-    this.#room(bytes.byteLength)
+    this.#room(bytes.length)
     this.#bytes.set(bytes, this.#at)
-    this.#at += bytes.byteLength
+    this.#at += bytes.length
     return this
   }
 
@@ -84,7 +91,10 @@ export class WireWriter {
   copy(bytes: Uint8Array, start: number, end: number): this {
     if (end - start > 64) return this.raw(bytes.subarray(start, end))
     this.#room(end - start)
-    for (let i = start; i < end; i += 1) this.#bytes[this.#at++] = bytes[i] as number
+    const into = this.#bytes
+    let at = this.#at
+    for (let i = start; i < end; i += 1) into[at++] = bytes[i] as number
+    this.#at = at
     return this
   }
 
@@ -99,8 +109,8 @@ export class WireWriter {
   }
 
   #room(length: number): void {
-    if (this.#at + length <= this.#bytes.byteLength) return
-    const larger = new Uint8Array(Math.max(this.#at + length, this.#bytes.byteLength * 2))
+    if (this.#at + length <= this.#bytes.length) return
+    const larger = new Uint8Array(Math.max(this.#at + length, this.#bytes.length * 2))
     larger.set(this.#bytes.subarray(0, this.#at))
     this.#bytes = larger
   }

@@ -40,7 +40,7 @@ export class WireReader {
   low = 0
   high = 0
 
-  constructor(bytes: Uint8Array, start = 0, end = bytes.byteLength) {
+  constructor(bytes: Uint8Array, start = 0, end = bytes.length) {
     this.#bytes = bytes
     this.#at = start
     this.#end = end
@@ -87,9 +87,16 @@ export class WireReader {
   }
 
   #varint(): void {
-    let byte = this.#byte()
-    let low = byte & 0x7f
+    const first = this.#byte()
+    this.low = first
     this.high = 0
+    // Tags and most lengths have one byte. This part is small enough to be inlined.
+    if (first >= 0x80) this.#longVarint(first)
+  }
+
+  #longVarint(first: number): void {
+    let byte = first
+    let low = byte & 0x7f
     for (let shift = 7; byte >= 0x80; shift += 7) {
       if (shift > 63) throw new WireError('a number is longer than ten bytes')
       byte = this.#byte()

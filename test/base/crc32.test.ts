@@ -1,4 +1,5 @@
 /** The checksum of the log, the frames and the digests. */
+import { crc32 as zlibCrc32 } from 'node:zlib'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { crc32 } from '../../src/base/crc32.ts'
@@ -12,6 +13,15 @@ test('goes on from the bytes before', () => {
   fc.assert(
     fc.property(fc.uint8Array(), fc.uint8Array(), (a, b) => {
       expect(crc32(b, crc32(a))).toBe(crc32(Uint8Array.from([...a, ...b])))
+    }),
+  )
+})
+
+test('equals zlib for short and long inputs and any seed', () => {
+  const inputs = fc.uint8Array({ maxLength: 130, size: 'max' })
+  fc.assert(
+    fc.property(inputs, fc.integer({ min: 0, max: 0xffff_ffff }), (bytes, seed) => {
+      expect(crc32(bytes, seed)).toBe(zlibCrc32(bytes, seed))
     }),
   )
 })

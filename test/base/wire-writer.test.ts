@@ -55,3 +55,12 @@ test('milliseconds become seconds and nanoseconds', () => {
     })
   }
 })
+
+test('a nested message is written as its bytes are', () => {
+  fc.assert(
+    fc.property(fc.uint8Array({ maxLength: 200, size: 'max' }), (bytes) => {
+      const nested = new WireWriter(1).raw(bytes)
+      expect(new WireWriter(1).message(2, nested).done()).toEqual(new WireWriter(1).bytes(2, bytes).done())
+    }),
+  )
+})

@@ -24,7 +24,7 @@ export class RetainedBudget {
   }
 
   /** Runs a send. Throws LIMIT_REACHED for delayed and half messages when no more may be kept. */
-  async admit<T>({ messageTypes, count, bytes }: LiveSend, send: () => Promise<T>): Promise<T> {
+  admit<T>({ messageTypes, count, bytes }: LiveSend, send: () => Promise<T>): Promise<T> {
     const isDelayed = messageTypes.has(MESSAGE_TYPE_DELAY)
     if (!isDelayed && !messageTypes.has(MESSAGE_TYPE_TRANSACTION)) return send()
     return this.#run(isDelayed ? count : 0, bytes, send)

@@ -20,7 +20,7 @@
  *  56  u64  hash, by type: of the message group (FIFO) or of the lite topic (LITE)
  *  64       raw message
  */
-import { setUint64, uint32At, uint64At, viewOf } from '../../../base/bytes.ts'
+import { putUint32, putUint64, uint32At, uint64At, viewOf } from '../../../base/bytes.ts'
 import { assert } from '../../../base/assert.ts'
 
 export const STORED_HEADER_BYTES = 48
@@ -56,8 +56,8 @@ export interface NewStoredHeader {
   readonly hasTimeToLive?: boolean
   /** Sent through the Remoting protocol. Absent means false. */
   readonly isClassic?: boolean
-  readonly value?: number
-  readonly hash?: bigint
+  readonly value?: number | undefined
+  readonly hash?: bigint | undefined
 }
 
 /** What a queue keeps of a FIFO message's hash: its upper half. 0 is kept for messages without a message group. */
@@ -73,25 +73,25 @@ export function storedHeaderBytes(version: number): number | undefined {
 
 export function writeStoredHeader(into: Uint8Array, header: NewStoredHeader): void {
   const typed = header.value !== undefined || header.hash !== undefined
-  assert(into.byteLength >= (typed ? TYPED_HEADER_BYTES : STORED_HEADER_BYTES), 'a stored header has room')
-  const view = viewOf(into)
-  view.setUint8(0, typed ? TYPED_VERSION : STORED_VERSION)
-  view.setUint8(1, header.messageType)
+  assert(into.length >= (typed ? TYPED_HEADER_BYTES : STORED_HEADER_BYTES), 'a stored header has room')
+  into[0] = typed ? TYPED_VERSION : STORED_VERSION
+  into[1] = header.messageType
   const timeToLive = header.hasTimeToLive === true ? FLAG_TIME_TO_LIVE : 0
-  view.setUint16(2, timeToLive | (header.isClassic === true ? FLAG_CLASSIC : 0))
-  view.setUint32(4, header.identityA)
-  view.setUint32(8, header.identityB)
-  view.setUint32(12, header.bodyCrc)
-  view.setUint32(16, header.tagHash)
-  view.setUint32(20, header.rawLength)
-  view.setUint32(24, header.systemStart)
-  view.setUint32(28, header.systemLength)
-  view.setUint32(32, header.bodyStart)
-  view.setUint32(36, header.bodyLength)
-  setUint64(view, 40, header.storedAtMs)
+  into[2] = 0
+  into[3] = timeToLive | (header.isClassic === true ? FLAG_CLASSIC : 0)
+  putUint32(into, 4, header.identityA)
+  putUint32(into, 8, header.identityB)
+  putUint32(into, 12, header.bodyCrc)
+  putUint32(into, 16, header.tagHash)
+  putUint32(into, 20, header.rawLength)
+  putUint32(into, 24, header.systemStart)
+  putUint32(into, 28, header.systemLength)
+  putUint32(into, 32, header.bodyStart)
+  putUint32(into, 36, header.bodyLength)
+  putUint64(into, 40, header.storedAtMs)
   if (!typed) return
-  setUint64(view, 48, header.value ?? 0)
-  view.setBigUint64(56, header.hash ?? 0n)
+  putUint64(into, 48, header.value ?? 0)
+  viewOf(into).setBigUint64(56, header.hash ?? 0n)
 }
 
 /**
@@ -99,9 +99,9 @@ export function writeStoredHeader(into: Uint8Array, header: NewStoredHeader): vo
  * version, or with ranges outside the raw message.
  */
 export function readStoredHeader(bytes: Uint8Array, at = 0): StoredHeader | undefined {
-  if (bytes.byteLength - at < STORED_HEADER_BYTES) return undefined
+  if (bytes.length - at < STORED_HEADER_BYTES) return undefined
   const headerBytes = storedHeaderBytes(bytes[at] ?? 0)
-  if (headerBytes === undefined || bytes.byteLength - at < headerBytes) return undefined
+  if (headerBytes === undefined || bytes.length - at < headerBytes) return undefined
   const typed = headerBytes === TYPED_HEADER_BYTES
   if (uint32At(bytes, at + 40) > 0x1f_ffff) return undefined
   if (typed && uint32At(bytes, at + 48) > 0x1f_ffff) return undefined
@@ -125,7 +125,7 @@ export function readStoredHeader(bytes: Uint8Array, at = 0): StoredHeader | unde
   }
   if (header.systemStart + header.systemLength > header.rawLength) return undefined
   if (header.bodyStart + header.bodyLength > header.rawLength) return undefined
-  if (at + headerBytes + header.rawLength > bytes.byteLength) return undefined
+  if (at + headerBytes + header.rawLength > bytes.length) return undefined
   return header
 }
 
