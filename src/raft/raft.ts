@@ -42,8 +42,11 @@ export class Raft {
     this.#mark = markOf(this.#core)
   }
 
-  /** Takes inputs in order and returns all that follows from them. Throws `InvariantError` only. */
-  step(inputs: readonly Input[]): Ready {
+  /**
+   * Takes inputs in order and returns all that follows from them. Throws `InvariantError` only. `isProposalDue`: the
+   * caller holds commands that it will propose shortly, so their append can carry the commit index.
+   */
+  step(inputs: readonly Input[], isProposalDue = false): Ready {
     const core = this.#core
     for (const input of inputs) take(core, input)
     answerLeader(core)
@@ -51,7 +54,7 @@ export class Raft {
       advanceCommit(core, core.leading)
       leaveJoint(core, core.leading)
       advanceReads(core, core.leading)
-      replicate(core, core.leading)
+      replicate(core, core.leading, isProposalDue)
       advanceTransfer(core, core.leading)
       endChange(core, core.leading)
     }

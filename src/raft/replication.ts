@@ -14,12 +14,12 @@ import { offerSnapshot } from './snapshot.ts'
 import type { AppendOut, AppendReply } from './types.ts'
 
 /** Sends to every peer what it may get now. */
-export function replicate(core: Core, leading: Leading): void {
+export function replicate(core: Core, leading: Leading, isProposalDue: boolean): void {
   for (const progress of leading.progress.values()) {
     offerSnapshot(core, progress)
     if (leading.heartbeatDue && progress.inflightCount > 0) sendBeat(core, leading, progress)
     sendEntries(core, leading, progress)
-    if (leading.heartbeatDue || isCommitNews(core, progress)) {
+    if (leading.heartbeatDue || (!isProposalDue && isCommitNews(core, progress))) {
       sendAppend(core, leading, progress, logIndex(progress.nextIndex - 1))
     }
   }

@@ -102,6 +102,18 @@ describe('committing', () => {
     expect(appendsTo(2, node).map(({ first, commitIndex }) => [first, commitIndex])).toEqual([[4, 2]])
   })
 
+  test('is not announced while a proposal is due, unless a heartbeat comes first', () => {
+    const node = solo().lead()
+    node.answer(2, 3)
+    node.propose(100)
+    node.persist()
+    const committed = node.raft.step([{ type: 'message', from: nodeId(2), message: matched(1, 2) }], true)
+    expect([committed.commitIndex, committed.send]).toEqual([2, []])
+    const ticks = Array.from({ length: HEARTBEAT_TICKS }, () => ({ type: 'tick' }) as const)
+    const toPeer = node.raft.step(ticks, true).send.filter(({ to }) => to === 2)
+    expect(toPeer).toMatchObject([{ message: { type: 'append', commitIndex: 2 } }])
+  })
+
   test('follows a majority of any five', () => {
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 11 }), { minLength: 4, maxLength: 4 }), (acks) => {
