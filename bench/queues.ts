@@ -27,6 +27,8 @@ interface Subject {
   readonly sentCpu: number[]
   readonly consumedCpu: number[]
   readonly togetherCpu: number[]
+  /** Median end-to-end latency in milliseconds. */
+  readonly togetherP50: number[]
 }
 
 await withOptions({ seconds: 5, rounds: 3 }, async ({ folder, seconds, warm, rounds }) => {
@@ -35,7 +37,7 @@ await withOptions({ seconds: 5, rounds: 3 }, async ({ folder, seconds, warm, rou
   await cluster.createTopic('few')
   for (const name of topicNames('many', TOPICS)) await adminOf(address).createTopic(name, 0, QUEUES_PER_TOPIC)
   const rates = () => ({ sent: [], consumed: [], together: [] })
-  const runs = () => ({ ...rates(), sentCpu: [], consumedCpu: [], togetherCpu: [] })
+  const runs = () => ({ ...rates(), sentCpu: [], consumedCpu: [], togetherCpu: [], togetherP50: [] })
   const few: Subject = { name: '8 queues', topic: 'few', topics: 1, ...runs() }
   const count = TOPICS * QUEUES_PER_TOPIC
   const many: Subject = { name: `${count} queues`, topic: 'many', topics: TOPICS, ...runs() }
@@ -62,21 +64,34 @@ await withOptions({ seconds: 5, rounds: 3 }, async ({ folder, seconds, warm, rou
       subject.sentCpu.push(sum(sentCpu))
       subject.consumedCpu.push(sum(drained.cpuMicrosPerMessage))
       subject.togetherCpu.push(sum(togetherCpu))
+      subject.togetherP50.push(flow.latencyMs.p50)
     }
   }
   await cluster.close()
   printTable(
-    ['1 KiB messages, three nodes', 'sent/s', 'CPU us', 'consumed/s', 'CPU us', 'together/s', 'CPU us'],
-    [few, many].map(({ name, sent, sentCpu, consumed, consumedCpu, together, togetherCpu }) => [
+    [
+      '1 KiB messages, three nodes',
+      'sent/s',
+      'CPU us',
+      'consumed/s',
+      'CPU us',
+      'together/s',
+      'CPU us',
+      'p50 ms',
+    ],
+    [few, many].map(({ name, sent, sentCpu, consumed, consumedCpu, together, togetherCpu, togetherP50 }) => [
       name,
-      ...[sent, sentCpu, consumed, consumedCpu, together, togetherCpu].map((values) => short(median(values))),
+      ...[sent, sentCpu, consumed, consumedCpu, together, togetherCpu, togetherP50].map((values) =>
+        short(median(values)),
+      ),
     ]),
   )
-  const aim = (what: string, of: (subject: Subject) => readonly number[]): Aim => {
-    return { what, value: median(of(many)) / median(of(few)), rule: 'at least', bound: 0.9 }
+  const aim = (what: string, of: (subject: Subject) => readonly number[], bound = 0.9): Aim => {
+    return { what, value: median(of(many)) / median(of(few)), rule: 'at least', bound }
   }
   printAims([
     aim(`send over ${count} queues, of the rate over 8`, ({ sent }) => sent),
     aim('receive and acknowledge what is there, the same', ({ consumed }) => consumed),
+    aim('send, receive and acknowledge concurrently, the same', ({ together }) => together, 0.7),
   ])
 })

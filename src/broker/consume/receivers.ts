@@ -4,7 +4,8 @@
  * ends, and when a message becomes visible again.
  *
  * A queue has at most one round of claims of a group under way; the receivers of one round are planned
- * together, and all their claims of a turn stand in one entry of the log.
+ * together, and all their claims of a turn stand in one entry of the log. Receivers that are idle when a send enters the
+ * log claim its messages in the same entry (`early-claims.ts`). Many small claims take turns (`small-claims.ts`).
  */
 import { randomBytes } from 'node:crypto'
 import { rethrowInvariant } from '../../base/assert.ts'
@@ -12,14 +13,20 @@ import type { Millis, QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { RECEIVE_BYTES_MAX, RECEIVERS_PARKED_MAX } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'
-import type { Chosen } from './claim-planner.ts'
+import { type Chosen, Draft } from './claim-planner.ts'
+import { EarlyClaimPlanner } from './early-claims.ts'
+import { type PendingMessages, PendingSends } from './pending-sends.ts'
+import { SmallClaims } from './small-claims.ts'
+import { ALL_MESSAGES } from '../filter/tag-filter.ts'
 import type { MessageLookup, Missing } from '../filter/filter-reads.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import type { ReceivedMessage, ReceiveRequest } from '../leader-port.ts'
 import { LiteTurns } from '../lite/lite-planner.ts'
 import type {
   ClaimedMessage,
+  ClaimPart,
   ClientHash,
+  Command,
   GroupId,
   Pointer,
   QueueNumber,
@@ -31,7 +38,7 @@ import type { MachineView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import { type Caller, LongPolls, NOTHING_FETCHED, type Room, type Waiting } from './long-poll.ts'
-import { receiverOf, type RoundPlan, roundPlanner } from './receive-round.ts'
+import { type ClaimHead, receiverOf, type RoundPlan, roundPlanner } from './receive-round.ts'
 import { isExpired } from './time-to-live.ts'
 import { isReadable } from '../catalog/topic-rules.ts'
 import { attemptOf } from '../machine/consume/delivery-number.ts'
@@ -43,6 +50,16 @@ import { Watchers } from './watchers.ts'
  * planned; again, and the same plan would come out of the same state without end.
  */
 const EMPTY_CLAIMS_PAUSE_MS = 100
+/** A reply of this size is worth its fixed cost, however few messages it has. */
+const SMALL_REPLY_BYTES_MAX = 64 * 1024
+
+/** One receiver's share of a round. */
+interface Planned {
+  readonly waiting: Waiting
+  readonly plan: RoundPlan
+  /** Of an early claim, whose plan has no pointers yet. */
+  readonly early?: readonly ClaimPart[]
+}
 
 export interface ReceiversOptions {
   readonly view: MachineView
@@ -57,7 +74,10 @@ export interface ReceiversOptions {
 export class Receivers {
   /** Those that wait without claiming. */
   readonly watchers: Watchers
+  /** The sends that `claimEarly` claims for. */
+  readonly pendingSends = new PendingSends()
   readonly #options: ReceiversOptions
+  readonly #smallClaims = new SmallClaims<Room>()
   readonly #rooms = new LongPolls()
   readonly #liteTurns = new LiteTurns()
   #parked = 0
@@ -112,7 +132,11 @@ export class Receivers {
         if (!waiting.claiming) this.#end(room, waiting, [])
       }
       const left = Math.max(0, request.pollUntilMono - this.#options.clock.mono())
-      waiting.cancelTimer = this.#options.clock.timer(left, giveUp)
+      waiting.cancelTimer = this.#options.clock.timer(left, () => {
+        // A poll must not end empty while its messages only wait for their turn.
+        if (!waiting.claiming && this.#smallClaims.cancel(room)) this.#pump(room, true)
+        giveUp()
+      })
       request.signal.addEventListener('abort', giveUp, { once: true })
       room.waiting.add(waiting)
       room.lite?.add(waiting)
@@ -149,6 +173,41 @@ export class Receivers {
       if (isRetryTopic(this.#options.view.topicById(id)?.name ?? '')) this.#cameBack(id)
     }
     this.watchers.arrived(topicIds)
+  }
+
+  /** The next entry is about to be built: idle receivers claim the messages of the sends before and in it. */
+  claimEarly(): void {
+    for (const [topicId, pending] of this.pendingSends.topics) {
+      for (const room of this.#rooms.of(topicId)) {
+        if (!this.#smallClaims.isOpen) return
+        const plans = this.#planEarly(room, pending)
+        if (plans.length > 0) void this.#claim(room, plans, true)
+      }
+    }
+  }
+
+  #planEarly(room: Room, pending: PendingMessages): Planned[] {
+    const { view } = this.#options
+    const { groupId, busy } = room
+    const topic = view.topicById(room.topicId)
+    if (room.paused || room.loading || pending.bytes > RECEIVE_BYTES_MAX) return []
+    if (topic === undefined || !isReadable(topic) || !this.#isUnordered(room)) return []
+    const planner = new EarlyClaimPlanner({ view, groupId, topic, pendingCount: pending.count, busy })
+    const plans: Planned[] = []
+    for (const waiting of room.waiting) {
+      if (waiting.claiming) continue
+      if (waiting.receiver.filter !== ALL_MESSAGES) break
+      const parts = planner.plan(waiting.receiver.messagesMax)
+      if (parts.length === 0) break
+      const command = (head: ClaimHead): Command => ({ type: 'claim', groupId, parts, ...head })
+      const queues = parts.map(({ queue }) => queue)
+      plans.push({ waiting, plan: { chosen: [], missing: [], queues, command }, early: parts })
+    }
+    return plans
+  }
+
+  #isUnordered(room: Room): boolean {
+    return room.lite === undefined && this.#options.view.groupById(room.groupId)?.fifo === false
   }
 
   /** Messages may be visible in what comes back to one group from one topic. */
@@ -189,11 +248,13 @@ export class Receivers {
 
   /**
    * Plans and proposes claims for everyone in the room who has none under way. Not while something is read for them: each
-   * plan would find again what it lacks, and all are looked at when that is there.
+   * plan would find again what it lacks, and all are looked at when that is there. With `isItsTurn` a small claim
+   * is not deferred.
    */
-  #pump(room: Room): void {
+  #pump(room: Room, isItsTurn = false): void {
     const { view, log, reader } = this.#options
     if (room.waiting.size === 0 || room.paused || room.loading || !log.leading) return
+    if (this.#smallClaims.isDeferred(room)) return
     const group = view.groupById(room.groupId)
     const topic = view.topicById(room.topicId)
     if (group === undefined || topic === undefined) {
@@ -211,7 +272,7 @@ export class Receivers {
     const [now, liteTurns] = [this.#options.now(), this.#liteTurns]
     const round = { view, group, topic, now, busy, reader, stored, liteTurns }
     const planFor = roundPlanner(round)
-    const plans: { readonly waiting: Waiting; readonly plan: RoundPlan }[] = []
+    const plans: Planned[] = []
     const missing = new Map<string, Missing>()
     for (const waiting of room.lite?.due(round, room.waiting) ?? room.waiting) {
       if (waiting.claiming) continue
@@ -224,7 +285,12 @@ export class Receivers {
       } else if (plan.missing.length === 0 && room.lite === undefined) break
     }
     if (missing.size > 0) void this.#load(room, [...missing.values()])
-    if (plans.length > 0) void this.#claim(room, plans)
+    if (plans.length === 0) return
+    const isSmall = missing.size === 0 && isSmallRound(plans) && this.#isUnordered(room)
+    if (isSmall && !isItsTurn && !this.#smallClaims.isOpen) {
+      room.rotation--
+      this.#smallClaims.defer(room)
+    } else void this.#claim(room, plans, isSmall)
   }
 
   /** Reads what plans lacked, then plans again. */
@@ -251,19 +317,16 @@ export class Receivers {
   }
 
   /** Proposes the claims of one round; the queues are busy until all of them were applied. */
-  async #claim(
-    room: Room,
-    plans: readonly { readonly waiting: Waiting; readonly plan: RoundPlan }[],
-  ): Promise<void> {
+  async #claim(room: Room, plans: readonly Planned[], isSmall: boolean): Promise<void> {
+    if (isSmall) this.#smallClaims.started()
     const queues = new Set(plans.flatMap(({ plan }) => plan.queues))
     for (const queue of queues) room.busy.add(queue)
-    const changed = await Promise.all(
-      plans.map(async ({ waiting, plan }) => this.#claimOne(room, waiting, plan)),
-    )
+    const changed = await Promise.all(plans.map((planned) => this.#claimOne(room, planned)))
     for (const queue of queues) room.busy.delete(queue)
     this.#rooms.closeIfEmpty(room)
     room.emptyRounds = changed.includes(true) ? 0 : room.emptyRounds + 1
     if (room.emptyRounds > 1) this.#pause(room)
+    if (isSmall) this.#smallClaims.ended((next) => this.#pump(next, true))
     this.#pump(room)
   }
 
@@ -277,15 +340,16 @@ export class Receivers {
   }
 
   /** False when nothing was claimed of what the plan had chosen. */
-  async #claimOne(room: Room, waiting: Waiting, plan: RoundPlan): Promise<boolean> {
+  async #claimOne(room: Room, { waiting, plan, early }: Planned): Promise<boolean> {
     const { request } = waiting
+    const hasMessages = plan.chosen.length > 0 || early !== undefined
     waiting.claiming = true
     try {
       const { reply } = await this.#options.log.propose(
         encodeCommand(
           plan.command({
             // A plan that only passes over messages must not use up the request's key.
-            request: plan.chosen.length > 0 ? waiting.key : randomBytes(16),
+            request: hasMessages ? waiting.key : randomBytes(16),
             client: waiting.receiver.client,
             invisibleMs: request.invisibleMs as Millis,
             autoRenew: request.autoRenew,
@@ -295,8 +359,9 @@ export class Receivers {
       if (reply.type === 'refused') throw new BrokerError(reply.code, reply.message)
       const claimed = reply.type === 'claimed' ? reply.messages : []
       waiting.claiming = false
-      if (claimed.length === 0 && plan.chosen.length > 0) waiting.key = randomBytes(16)
-      if (isOfEarlierTry(claimed, plan.chosen)) void this.#repeat(room, waiting)
+      if (claimed.length === 0 && hasMessages) waiting.key = randomBytes(16)
+      if (isOfEarlierTry(claimed, plan.chosen, early)) void this.#repeat(room, waiting)
+      else if (claimed.length > 0 && early !== undefined) this.#handEarly(room, waiting, claimed)
       else if (claimed.length > 0) void this.#hand(room, waiting, claimed, plan.chosen)
       else if (this.#isOver(waiting)) this.#end(room, waiting, [])
       return claimed.length > 0 || plan.chosen.length === 0
@@ -305,6 +370,18 @@ export class Receivers {
       this.#fail(room, waiting, error)
       return true
     }
+  }
+
+  /** The sizes of an early claim are known only now. Messages that do not fit the reply are released. */
+  #handEarly(room: Room, waiting: Waiting, claimed: readonly ClaimedMessage[]): void {
+    const draft = new Draft(claimed.length)
+    for (const { queue, offset } of claimed) {
+      const pointer = this.#options.reader.cachedPointer(queue, offset)
+      if (pointer === undefined || !draft.choose(queue, offset, pointer)) break
+    }
+    const count = draft.chosen.length
+    this.release(claimed.slice(count).map((message) => ({ groupId: room.groupId, ...message })))
+    void this.#hand(room, waiting, claimed.slice(0, count), draft.chosen)
   }
 
   #isOver(waiting: Waiting): boolean {
@@ -413,8 +490,21 @@ export class Receivers {
 }
 
 /** A try under the same key was still on its way when this one was planned, and it is answered with what that one got. */
-function isOfEarlierTry([first]: readonly ClaimedMessage[], chosen: readonly Chosen[]): boolean {
-  return first !== undefined && pointerOf(chosen, first) === undefined
+function isOfEarlierTry(
+  [first]: readonly ClaimedMessage[],
+  chosen: readonly Chosen[],
+  early: readonly ClaimPart[] | undefined,
+): boolean {
+  if (first === undefined) return false
+  if (early === undefined) return pointerOf(chosen, first) === undefined
+  return !early.some(({ queue, offsets }) => queue === first.queue && offsets.includes(first.offset))
+}
+
+/** Whether the round is one reply that has room for more messages. */
+function isSmallRound([first, second]: readonly Planned[]): boolean {
+  if (first === undefined || second !== undefined) return false
+  const { chosen } = first.plan
+  return chosen.length < first.waiting.receiver.messagesMax && bytesOf(chosen) < SMALL_REPLY_BYTES_MAX
 }
 
 /** The size of a reply. A repeated receive has no plan, so it may be as large as any. */

@@ -1,0 +1,68 @@
+import { expect, test } from 'vitest'
+import { COMMITS_MAX, SMALL_CLAIMS_MIN, SmallClaims } from '../../../src/broker/consume/small-claims.ts'
+import { bodyText, groupWish, message, SimBroker } from '../../support/sim-broker.ts'
+
+test.each([1, 100, 5_000])(
+  '%i queued subscriptions are served in order, within a bounded number of commits',
+  (count) => {
+    const claims = new SmallClaims<number>()
+    let inProgress = 0
+    const start = (): void => {
+      claims.started()
+      inProgress++
+    }
+    while (claims.isOpen) start()
+    expect(inProgress).toBe(SMALL_CLAIMS_MIN)
+    for (let n = 0; n < count; n++) claims.defer(n)
+    const served: number[] = []
+    for (let commit = 0; commit <= COMMITS_MAX; commit++) {
+      const ending = inProgress
+      inProgress = 0
+      for (let n = 0; n < ending; n++) {
+        claims.ended((next) => {
+          served.push(next)
+          start()
+        })
+      }
+    }
+    expect(served).toEqual(Array.from({ length: count }, (_, n) => n))
+  },
+)
+
+/** Twice as many topics as small claims may be in progress, each with one message and a consumer group. */
+async function crowded(): Promise<{ readonly sim: SimBroker; readonly topics: readonly string[] }> {
+  const sim = await SimBroker.start()
+  const topics = Array.from({ length: 2 * SMALL_CLAIMS_MIN }, (_, n) => `t${n}`)
+  await sim.finish(sim.admin.createGroup(groupWish('g', 'earliest', 0, 9)))
+  await sim.finish(Promise.all(topics.map((topic) => sim.admin.createTopic(topic, 1, 2))))
+  await sim.finish(Promise.all(topics.map((topic) => sim.receive({ topic }))))
+  await sim.finish(Promise.all(topics.map((topic) => sim.broker.operations.send(message(topic, 'a')))))
+  return { sim, topics }
+}
+
+test('a deferred reply carries the messages that arrived meanwhile', async () => {
+  const { sim, topics } = await crowded()
+  const polls = topics.map((topic) => sim.receive({ topic }))
+  while (sim.broker.receivers.parked < topics.length) await Promise.resolve()
+  const sends = topics.map((topic) => sim.broker.operations.send(message(topic, 'b')))
+  const replies = await sim.finish(Promise.all(polls))
+  await sim.finish(Promise.all(sends))
+  expect(replies.map((reply) => reply.map(bodyText).toSorted().join(''))).toEqual(
+    topics.map((_, n) => (n < SMALL_CLAIMS_MIN ? 'a' : 'ab')),
+  )
+})
+
+test('full replies are never deferred', async () => {
+  const { sim, topics } = await crowded()
+  const before = sim.broker.machine.appliedIndex
+  await sim.finish(Promise.all(topics.map((topic) => sim.receive({ topic, messagesMax: 1 }))))
+  expect(sim.broker.machine.appliedIndex).toBe(before + 1)
+})
+
+test('a poll whose time ends while it is deferred gets its messages', async () => {
+  const { sim, topics } = await crowded()
+  const polls = topics.map((topic) => sim.receive({ topic, pollUntilMono: sim.clock.mono() }))
+  while (sim.broker.receivers.parked < topics.length) await Promise.resolve()
+  const replies = await sim.finish(Promise.all(polls))
+  expect(replies.map((reply) => reply.length)).toEqual(topics.map(() => 1))
+})
