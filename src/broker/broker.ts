@@ -176,6 +176,7 @@ export class Broker {
         roleChanged: (change) => this.#roleChanged(change),
         leadingChanged: (leading) => this.#leadingChanged(leading),
         membersChanged: (members) => events.membersChanged?.(members),
+        gathering: () => this.receivers.claimEarly(),
         applied: () => this.#applied(),
         stateTaken: () => events.stateTaken(),
         failed: (error) => events.failed(error),

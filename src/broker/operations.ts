@@ -27,6 +27,7 @@ import {
   encodeTransactionId,
   MESSAGE_TYPE_DELAY,
   MESSAGE_TYPE_LITE,
+  MESSAGE_TYPE_NORMAL,
   MESSAGE_TYPE_TRANSACTION,
 } from './machine/index.ts'
 import { expectReply, type NameResolver } from './catalog/name-resolver.ts'
@@ -104,9 +105,16 @@ export class Operations implements LeaderOperations {
 
   async #store(topic: TopicView, request: SendRequest): Promise<readonly SendResult[]> {
     const { count, messages: stored, bytes, messageTypes } = request
-    const { reply } = await this.#options.log.propose(encodeSend(topic.id, count, stored, bytes))
-    const { messages } = expectReply(reply, 'sent')
-    return messageTypes.has(MESSAGE_TYPE_TRANSACTION) ? withIds(topic, messages) : messages
+    const { pendingSends } = this.#options.receivers
+    const isNormal = messageTypes.size === 1 && messageTypes.has(MESSAGE_TYPE_NORMAL)
+    if (isNormal) pendingSends.add(topic.id, request)
+    try {
+      const { reply } = await this.#options.log.propose(encodeSend(topic.id, count, stored, bytes))
+      const { messages } = expectReply(reply, 'sent')
+      return messageTypes.has(MESSAGE_TYPE_TRANSACTION) ? withIds(topic, messages) : messages
+    } finally {
+      if (isNormal) pendingSends.remove(topic.id, request)
+    }
   }
 
   async endTransaction({ topic: name, id, resolution }: EndTransactionRequest): Promise<void> {

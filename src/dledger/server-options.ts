@@ -45,6 +45,8 @@ export interface DLedgerEvents {
   leadingChanged(leading: boolean): void
   /** Other members are in the log, or those that are became committed. */
   membersChanged?(members: LoggedMembers): void
+  /** The waiting commands are about to become entries. A command that is proposed during this call follows them. */
+  gathering?(): void
   /** Entries were applied. */
   applied(): void
   /** A state takes the place of tables and log: the member is to be closed and opened again. */

@@ -288,7 +288,7 @@ export class DLedgerServer<Reply> {
     const payloads = this.#gather()
     if (payloads.length > 0) inputs.push({ type: 'propose', payloads })
     if (inputs.length === 0) return
-    const ready = this.#raft.step(inputs)
+    const ready = this.#raft.step(inputs, this.#proposals.waitingCount > 0)
     if (ready.write !== null && ready.write.restore !== null) {
       void this.#takeState(ready.write)
       return
@@ -338,6 +338,7 @@ export class DLedgerServer<Reply> {
     if (this.#role.role !== 'leader' || this.#proposals.waitingCount === 0) return []
     if (this.requests.isHandingOver) return []
     const room = this.#writeLane.idle ? this.#pace.room(this.#proposals.waitingBytes) : 0
+    if (room > 0) this.#options.events.gathering?.()
     const payloads: BatchPayload<Reply>[] = []
     let bytes = 0
     let commands = 0

@@ -36,6 +36,8 @@ export interface TopicView {
   readonly messageType: number
   /** In the order of their queue ids 0..n-1. */
   readonly queues: readonly QueueNumber[]
+  /** The id of the queue that takes the next normal message. */
+  readonly nextQueue: number
   readonly createdAt: Millis
   /** As in apache.rocketmq.v2: 1 NONE, 2 READ, 3 WRITE, 4 READ_WRITE. */
   readonly permission: number
