@@ -1,5 +1,5 @@
 /** What the load generator with receivers tells at the end of a run, as one JSON line. */
-import type { Latencies } from './histogram.ts'
+import type { Latencies } from '../src/load/histogram.ts'
 
 /** Of the measured seconds, but for `failed`, which counts the whole run. */
 export interface FlowResult {

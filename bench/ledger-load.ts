@@ -13,7 +13,7 @@ import { WireReader } from '../src/base/wire.ts'
 import { framed, MessageReader } from '../src/rpc/transport/framing.ts'
 import type { AppendRequest } from '../src/rpc/generated/ledger-types.ts'
 import { codecOf } from '../src/rpc/protos.ts'
-import { Histogram } from './histogram.ts'
+import { Histogram } from '../src/load/histogram.ts'
 import type { LedgerLoadResult } from './run-ledger-load.ts'
 
 const WINDOW_BYTES = 2 ** 24

@@ -1,5 +1,5 @@
 /** What the load generator tells at the end of a run, as one JSON line. */
-import type { Latencies } from './histogram.ts'
+import type { Latencies } from '../src/load/histogram.ts'
 
 /** Rates, counts and latencies are of the measured seconds; `failed` and `retried` of the whole run. */
 export interface LoadResult {

@@ -6,7 +6,7 @@
 import { MessagingClient } from '../src/client/messaging.ts'
 import { sleep } from './children.ts'
 import { startCluster } from './cluster.ts'
-import { Histogram, type Latencies } from './histogram.ts'
+import { Histogram, type Latencies } from '../src/load/histogram.ts'
 import { withOptions } from './options.ts'
 import { printAims, printTable, short } from './report.ts'
 

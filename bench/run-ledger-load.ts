@@ -1,7 +1,7 @@
 /** Runs the load generator of ledgers once and measures the CPU time of the servers meanwhile. */
 import { benchProgram, startRead } from './children.ts'
 import { cpuMicros } from './cpu.ts'
-import type { Latencies } from './histogram.ts'
+import type { Latencies } from '../src/load/histogram.ts'
 
 /** What the generator tells at the end. Rates and latencies are of the measured seconds. */
 export interface LedgerLoadResult {

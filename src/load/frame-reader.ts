@@ -2,7 +2,7 @@
 
 const HEAD_BYTES = 9
 
-/** Gets each frame. `bytes` holds the payload in [start, end) and is valid only during the call. */
+/** Gets each frame. `bytes` holds the payload in [start, end). */
 export interface FrameSink {
   frame(type: number, flags: number, stream: number, bytes: Buffer, start: number, end: number): void
 }
@@ -29,17 +29,4 @@ export class FrameReader {
     }
     this.rest = at === bytes.length ? null : Buffer.from(bytes.subarray(at))
   }
-}
-
-const GRPC_HEAD_BYTES = 5
-
-/**
- * Does a gRPC message that starts at `start` begin with `status { code: 20000 }`? Both SendMessageResponse
- * and its status come first on the wire, so the bytes are `0a len 08 a0 9c 01`.
- */
-export function isAccepted(bytes: Buffer, start: number, end: number): boolean {
-  let at = start + GRPC_HEAD_BYTES
-  if (end - at < 6 || bytes[at] !== 0x0a) return false
-  at += (bytes[at + 1] ?? 0) < 128 ? 2 : 3
-  return bytes[at] === 0x08 && bytes[at + 1] === 0xa0 && bytes[at + 2] === 0x9c && bytes[at + 3] === 0x01
 }

@@ -1,12 +1,13 @@
-/** The pure parts of the load generator: frames, calls, latencies, medians. */
+/** The pure parts of the load generator: frames, calls, latencies. */
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { FrameReader, isAccepted } from '../../bench/frame-reader.ts'
-import { Histogram } from '../../bench/histogram.ts'
-import { median, reached } from '../../bench/report.ts'
-import { callTemplate, frame, writeCall } from '../../bench/request.ts'
+import { FrameReader } from '../../src/load/frame-reader.ts'
+import { frame } from '../../src/load/frames.ts'
+import { Histogram } from '../../src/load/histogram.ts'
+import { callTemplate, numberOfId, writeCall } from '../../src/load/send-template.ts'
+import { isAccepted } from '../../src/load/status.ts'
 
-const shape = { topic: 't', bodyBytes: 1024, authority: '127.0.0.1:1', salt: '0123456789ABCDEF' }
+const shape = { topic: 't', bodyBytes: 1024, salt: '0123456789ABCDEF' }
 
 describe('frames', () => {
   test('are the same however the bytes are cut', () => {
@@ -49,6 +50,20 @@ describe('calls', () => {
     expect(ids[31]?.slice(-8)).toBe('0000001F')
   })
 
+  test('ids stay whole wherever a frame ends', () => {
+    for (let bodyBytes = 16_160; bodyBytes < 16_300; bodyBytes += 1) {
+      const call = callTemplate({ ...shape, bodyBytes, batch: 2 })
+      const bytes = Buffer.alloc(call.bytes.length)
+      writeCall(bytes, 0, call, 1, 0x1234_5678)
+      let data = ''
+      new FrameReader({
+        frame: (_type, _flags, _stream, all, start, end) => void (data += all.toString('latin1', start, end)),
+      }).push(bytes)
+      const ids = data.match(/010123456789ABCDEF[0-9A-F]{16}/g) ?? []
+      expect(ids.map((id) => numberOfId(id, shape.salt))).toEqual([0x1234_5678, 0x1234_5679])
+    }
+  })
+
   test('a message with a key has its id as the key', () => {
     const call = callTemplate({ ...shape, batch: 3, isKeyed: true })
     const bytes = Buffer.alloc(call.bytes.length)
@@ -64,7 +79,6 @@ describe('calls', () => {
     const seen: (readonly [number, number, number])[] = []
     new FrameReader({ frame: (type, flags, stream) => void seen.push([type, flags, stream]) }).push(bytes)
     expect(seen).toEqual([
-      [1, 4, 77],
       [0, 0, 77],
       [0, 1, 77],
     ])
@@ -77,16 +91,5 @@ describe('numbers', () => {
     for (let ms = 1; ms <= 1000; ms += 1) histogram.add(ms)
     expect(histogram.latencies()).toEqual({ p50: 500, p90: 900, p99: 990, p999: 999, max: 1000 })
     expect(new Histogram().latencies().max).toBe(0)
-  })
-
-  test('the median is the middle of the sorted values', () => {
-    expect([median([]), median([3]), median([10, 9, 100]), median([4, 1, 2, 3])]).toEqual([0, 3, 10, 2.5])
-  })
-
-  test('an aim is reached by its own rule', () => {
-    const aim = { what: 'a', value: 2, bound: 2 }
-    expect(reached({ ...aim, rule: 'at least' })).toBe(true)
-    expect(reached({ ...aim, rule: 'at most' })).toBe(true)
-    expect(reached({ ...aim, rule: 'under' })).toBe(false)
   })
 })
