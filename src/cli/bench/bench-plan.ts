@@ -1,0 +1,161 @@
+/** The defaults and limits of `bench`, and the rules that keep a run away from data that the user has not named. */
+import { randomBytes } from 'node:crypto'
+import {
+  GROUP_NAME_LENGTH_MAX,
+  MESSAGE_BODY_BYTES_MAX,
+  NAME_CHARACTERS,
+  TOPIC_NAME_LENGTH_MAX,
+} from '../../base/limits.ts'
+import { UsageError } from '../exit-codes.ts'
+import type { CommonOptions } from '../options/cli-options.ts'
+import { bytesText } from '../output/format.ts'
+
+const MIB = 1024 * 1024
+const NAMESPACE = /^[|\w-]{1,64}$/
+
+export const BENCH_LIMITS = {
+  rate: 10_000_000,
+  durationMs: 24 * 3_600_000,
+  inflight: 16_384,
+  inflightMessages: 262_144,
+  inflightBytes: 256 * MIB,
+  callBytes: MESSAGE_BODY_BYTES_MAX,
+  connections: 64,
+  receivers: 1_024,
+  count: 1_000_000_000,
+  totalBytes: MIB * MIB,
+} as const
+
+export type BenchMode = 'produce' | 'consume' | 'both'
+
+/** Durations are in milliseconds, and sizes in bytes. */
+export interface BenchOptions extends CommonOptions {
+  readonly size?: number
+  readonly rate?: number
+  readonly duration?: number
+  readonly warmup?: number
+  readonly batch?: number
+  readonly inflight?: number
+  readonly connections?: number
+  readonly receivers?: number
+  readonly count?: number
+  readonly maxBytes?: number
+  readonly queues?: number
+  readonly namespace?: string
+  readonly topic?: string
+  readonly group?: string
+}
+
+export interface BenchPlan {
+  readonly mode: BenchMode
+  /** With their namespace. */
+  readonly topic: string
+  readonly group: string
+  /** The run creates and deletes both. Otherwise it does neither. */
+  readonly isTemporary: boolean
+  /** 0 is the default of the cluster. */
+  readonly queues: number
+  readonly sizeBytes: number
+  /** Messages per second; 0 is full speed. */
+  readonly rate: number
+  readonly durationMs: number
+  readonly warmupMs: number
+  readonly batch: number
+  readonly inflight: number
+  readonly connections: number
+  readonly receivers: number
+  /** The sends after which the run, or the filling of the topic, ends. */
+  readonly callsMax: number
+}
+
+/** Throws `UsageError`. */
+export function planOf(mode: BenchMode, options: BenchOptions): BenchPlan {
+  const { size = 1024, rate = 0, duration = 10_000, batch = 1, receivers = 32, queues = 0 } = options
+  const warmupMs = mode === 'consume' ? 0 : (options.warmup ?? 2_000)
+  const names = namesOf(mode, options)
+  const inflight = inflightOf(size, batch, options.inflight)
+  if (options.connections !== undefined && options.connections > inflight) {
+    throw new UsageError(
+      `--connections exceeds the ${inflight} sends in flight: lower it, or raise --inflight`,
+    )
+  }
+  if (options.timeout !== undefined && options.timeout <= warmupMs + duration) {
+    throw new UsageError('--timeout would end the run before it cleans up: raise it, or lower --duration')
+  }
+  return {
+    mode,
+    ...names,
+    queues,
+    sizeBytes: size,
+    rate,
+    durationMs: duration,
+    warmupMs,
+    batch,
+    inflight,
+    connections: options.connections ?? Math.min(4, inflight),
+    receivers,
+    callsMax: mode === 'consume' && !names.isTemporary ? 0 : callsMaxOf(mode, size, batch, options),
+  }
+}
+
+/** About what a message adds to the log, so that `--max-bytes` also limits a run with tiny bodies. */
+export function storedBytesOf(sizeBytes: number): number {
+  return sizeBytes + 128
+}
+
+function inflightOf(size: number, batch: number, given: number | undefined): number {
+  const { callBytes, inflightBytes, inflightMessages } = BENCH_LIMITS
+  if (size * batch > callBytes) {
+    throw new UsageError(`one send is limited to ${bytesText(callBytes)}: lower --size or --batch`)
+  }
+  const limit = Math.floor(Math.min(inflightBytes / (size * batch), inflightMessages / batch))
+  if (given === undefined) return Math.min(256, Math.ceil((32 * MIB) / (size * batch)))
+  if (given <= limit) return given
+  throw new UsageError(
+    `at most ${bytesText(inflightBytes)} and ${inflightMessages} messages can be in flight: lower --inflight to ${limit}`,
+  )
+}
+
+function callsMaxOf(mode: BenchMode, size: number, batch: number, options: BenchOptions): number {
+  const { maxBytes = 1024 * MIB, count } = options
+  const allowed = Math.floor(maxBytes / (storedBytesOf(size) * batch))
+  const wanted = Math.ceil((count ?? 100_000) / batch)
+  if (allowed < (count === undefined ? 1 : wanted)) {
+    const what = count === undefined ? 'one send' : `${count} messages`
+    throw new UsageError(`${what} would exceed --max-bytes, which is ${bytesText(maxBytes)}: raise it`)
+  }
+  return mode === 'consume' ? Math.min(allowed, wanted) : allowed
+}
+
+function namesOf(mode: BenchMode, options: BenchOptions): Pick<BenchPlan, 'topic' | 'group' | 'isTemporary'> {
+  const { namespace, topic, group } = options
+  if (namespace !== undefined && !NAMESPACE.test(namespace)) {
+    throw new UsageError('--namespace takes 1 to 64 letters, digits, "_", "-" and "|"')
+  }
+  const prefix = namespace === undefined ? '' : `${namespace}%`
+  if (mode !== 'produce' && (topic === undefined) !== (group === undefined)) {
+    throw new UsageError(
+      'give both --topic and --group, or neither: the run acknowledges every message that the group receives',
+    )
+  }
+  if (topic === undefined) {
+    const name = `${prefix}dledger-bench-${randomBytes(6).toString('hex')}`
+    return { topic: name, group: name, isTemporary: true }
+  }
+  const sendOptions = ['count', 'size', 'batch', 'inflight'] as const
+  const unused = ['queues' as const, ...(mode === 'consume' ? sendOptions : [])].find((key) => key in options)
+  if (unused !== undefined)
+    throw new UsageError(`--${unused} applies to the temporary topic, so omit it or --topic`)
+  return {
+    topic: checked('--topic', prefix, topic, TOPIC_NAME_LENGTH_MAX),
+    group: group === undefined ? '' : checked('--group', prefix, group, GROUP_NAME_LENGTH_MAX),
+    isTemporary: false,
+  }
+}
+
+function checked(flag: string, prefix: string, name: string, lengthMax: number): string {
+  if (NAME_CHARACTERS.test(name) && prefix.length + name.length <= lengthMax) return prefix + name
+  throw new UsageError(
+    `${flag} takes 1 to ${lengthMax - prefix.length} letters, digits, "_", "-", "|" and "%"`,
+  )
+}

@@ -1,0 +1,75 @@
+/** Checks the cluster before a `bench` run, and creates its temporary topic and consumer group. */
+import { BrokerError, type ErrorCode } from '../../base/errors.ts'
+import { type AdminClient, withGroupHint, withTopicHint } from '../clients/admin-client.ts'
+import { UsageError } from '../exit-codes.ts'
+import { bytesText } from '../output/format.ts'
+import { type BenchPlan, storedBytesOf } from './bench-plan.ts'
+
+/** The most that the run adds to the log. */
+export function bytesMaxOf({
+  mode,
+  callsMax,
+  batch,
+  rate,
+  warmupMs,
+  durationMs,
+  sizeBytes,
+}: BenchPlan): number {
+  const paced = rate > 0 && mode !== 'consume' ? (rate * (warmupMs + durationMs)) / 1000 + batch : Infinity
+  return Math.min(callsMax * batch, paced) * storedBytesOf(sizeBytes)
+}
+
+/** Changes nothing. A check that the user has no permission for is left out. Throws `BrokerError`. */
+export async function checkCluster(admin: AdminClient, plan: BenchPlan): Promise<void> {
+  const { topic, group } = plan
+  const member = await tolerate('FORBIDDEN', admin.call('DescribeMember', {}))
+  if (member !== undefined && member.diskTotalBytes > 0 && bytesMaxOf(plan) > member.diskFreeBytes / 2) {
+    throw new UsageError(
+      `the run could write ${bytesText(bytesMaxOf(plan))}, more than half of the ${bytesText(member.diskFreeBytes)} that member ${member.id} has free: lower --max-bytes`,
+    )
+  }
+  if (plan.isTemporary) return
+  await tolerate(
+    'FORBIDDEN',
+    withTopicHint(admin, topic, () => admin.call('DescribeTopic', { name: topic })),
+  )
+  if (group === '') return
+  await tolerate(
+    'FORBIDDEN',
+    withGroupHint(admin, group, () => admin.call('DescribeGroup', { name: group })),
+  )
+}
+
+/** Throws `BrokerError`. The name is unique, so an existing resource comes from an attempt at another member. */
+export async function createResources(
+  admin: AdminClient,
+  { mode, topic, group, queues }: BenchPlan,
+): Promise<void> {
+  await tolerate('TOPIC_EXISTS', admin.call('CreateTopic', { name: topic, queueCount: queues }))
+  if (mode === 'produce') return
+  await tolerate('GROUP_EXISTS', admin.call('CreateGroup', { name: group, start: 'earliest' }))
+}
+
+/** Returns whether they are gone. The topic goes first, so that a late receive cannot create the group again. */
+export async function deleteResources(
+  admin: AdminClient,
+  { mode, topic, group }: BenchPlan,
+): Promise<boolean> {
+  try {
+    await tolerate('TOPIC_NOT_FOUND', admin.call('DeleteTopic', { name: topic }))
+    if (mode !== 'produce') await tolerate('GROUP_NOT_FOUND', admin.call('DeleteGroup', { name: group }))
+    return true
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error
+    return false
+  }
+}
+
+async function tolerate<T>(code: ErrorCode, call: Promise<T>): Promise<T | undefined> {
+  try {
+    return await call
+  } catch (error) {
+    if (!(error instanceof BrokerError) || error.code !== code) throw error
+    return undefined
+  }
+}
