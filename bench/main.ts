@@ -5,6 +5,11 @@ import { benchProgram } from './children.ts'
 
 const BENCHES: readonly (readonly [name: string, what: string])[] = [
   [
+    'compare',
+    'beside NATS and Apache RocketMQ (--peers nats,apache --nats FILE --jars DIR --out FILE --rounds 3)',
+  ],
+  ['chart', 'the chart and the table of docs/benchmarks.md, from docs/images/peers.json'],
+  [
     'send',
     'SendMessage against a no-op server: rate, latency, CPU (--seconds 5 --rounds 3 --through leader|all)',
   ],

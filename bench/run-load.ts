@@ -36,10 +36,24 @@ export interface Measured {
 }
 
 /** `measuring` is called when the warm-up is over. Rejects when the generator ends without a result. */
-export async function runLoad(
-  plan: LoadPlan,
+export function runLoad(plan: LoadPlan, pids: readonly number[], measuring?: () => void): Promise<Measured> {
+  const environment = plan.security && environmentWith(plan.security)
+  return runGenerator(
+    [benchProgram('load'), ...argumentsOf(plan)],
+    plan.batch ?? 1,
+    pids,
+    measuring,
+    environment,
+  )
+}
+
+/** Like `runLoad`, for any Node program that prints the same lines. `batch` is the number of messages in its calls. */
+export async function runGenerator(
+  args: readonly string[],
+  batch: number,
   pids: readonly number[],
   measuring: () => void = () => undefined,
+  environment?: NodeJS.ProcessEnv,
 ): Promise<Measured> {
   let before: number[] = []
   let load: LoadResult | undefined
@@ -54,11 +68,10 @@ export async function runLoad(
     load = said
     spent = pids.map((pid, n) => cpuMicros(pid) - (before[n] ?? 0))
   }
-  const environment = plan.security && environmentWith(plan.security)
-  const child = startRead([benchProgram('load'), ...argumentsOf(plan)], read, environment)
+  const child = startRead(args, read, environment)
   const code = await new Promise((resolve) => child.once('close', resolve))
   if (load === undefined) throw new Error(`the load generator ended with code ${String(code)} and no result`)
-  const messages = Math.max(1, load.calls * (plan.batch ?? 1))
+  const messages = Math.max(1, load.calls * batch)
   return { load, cpuMicrosPerMessage: spent.map((micros) => micros / messages) }
 }
 

@@ -1,4 +1,4 @@
-/** Apache RocketMQ on loopback: a name server with a DLedger group of three, or with one broker that syncs each send. */
+/** Apache RocketMQ on loopback: a name server with a DLedger group of three, or with one broker. */
 import type { ChildProcess } from 'node:child_process'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -11,7 +11,7 @@ const GROUP = 'broker-a'
 /** `DLedgerRequestCode`. DLedger's own port speaks Remoting too. */
 const LEADERSHIP_TRANSFER = 51_005
 /** The store maps and unmaps its files through JDK internals. */
-const OPENS = ['java.nio', 'java.lang', 'sun.nio.ch', 'jdk.internal.ref'].map(
+export const OPENS: readonly string[] = ['java.nio', 'java.lang', 'sun.nio.ch', 'jdk.internal.ref'].map(
   (name) => `--add-opens=java.base/${name}=ALL-UNNAMED`,
 )
 
@@ -25,7 +25,10 @@ export interface ApacheSetting {
 type Properties = Readonly<Record<string, string | number | boolean>>
 
 /** Starts the servers, and waits until all brokers are registered. */
-export async function startApache(mode: 'dledger' | 'sync-flush', setting: ApacheSetting): Promise<Subject> {
+export async function startApache(
+  mode: 'dledger' | 'sync-flush' | 'async-flush',
+  setting: ApacheSetting,
+): Promise<Subject> {
   const { classPath, folder, jvm } = setting
   const namePort = await serverPort()
   const nameServer = `127.0.0.1:${namePort}`
@@ -33,6 +36,7 @@ export async function startApache(mode: 'dledger' | 'sync-flush', setting: Apach
   const addresses = ports.map((port) => `127.0.0.1:${port}`)
   const peerPorts = await serverPorts(ports.length)
   const peers = peerPorts.map((port, node) => `n${node}-127.0.0.1:${port}`).join(';')
+  const flushDiskType = mode === 'sync-flush' ? 'SYNC_FLUSH' : 'ASYNC_FLUSH'
   const storeOf = (node: number): string => join(folder, `broker-${node}`, 'store')
 
   const launch = (name: string, options: readonly string[], main: string, keys: Properties): ChildProcess => {
@@ -57,7 +61,7 @@ export async function startApache(mode: 'dledger' | 'sync-flush', setting: Apach
       sendMessageThreadPoolNums: 16,
       ...(mode === 'dledger'
         ? { enableDLegerCommitLog: true, dLegerGroup: GROUP, dLegerPeers: peers, dLegerSelfId: `n${node}` }
-        : { flushDiskType: 'SYNC_FLUSH' }),
+        : { flushDiskType }),
     })
   const names = launch('namesrv', SMALL_JVM, 'org.apache.rocketmq.namesrv.NamesrvStartup', {
     listenPort: namePort,
@@ -74,7 +78,7 @@ export async function startApache(mode: 'dledger' | 'sync-flush', setting: Apach
     })
   await leader()
   return {
-    name: mode === 'dledger' ? 'Apache DLedger, 3 nodes' : 'Apache, 1 broker, SYNC_FLUSH',
+    name: mode === 'dledger' ? 'Apache DLedger, 3 nodes' : `Apache, 1 broker, ${flushDiskType}`,
     nameServer,
     processes: () => brokers,
     leader,

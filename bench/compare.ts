@@ -1,0 +1,104 @@
+/**
+ * dledger beside NATS JetStream and Apache RocketMQ in one run, in turns, with 1 KiB messages: single sends, batches and
+ * memory. `--out` writes the results that `chart` draws.
+ */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { availableParallelism, tmpdir, totalmem } from 'node:os'
+import { join } from 'node:path'
+import { parseArgs } from 'node:util'
+import { startCluster } from './cluster.ts'
+import { startApacheWithProxy } from './compare/apache.ts'
+import { startNats } from './compare/nats.ts'
+import { BATCH, type Results, type Round, tableOf } from './compare/results.ts'
+import { sendGrpc, type System, type Timing, TOPIC } from './compare/system.ts'
+import { positive } from './options.ts'
+import { PeakMemory } from './peak-memory.ts'
+import { type Aim, median, printAims, sum } from './report.ts'
+import { interleave, ratiosOf } from './rounds.ts'
+
+const NATS_RATIO_MIN = 1.3
+/** V8 needs this long to compile the hot paths. NATS gets the same load. */
+const FIRST_LOAD = { warm: 0, seconds: 5 }
+
+const { values } = parseArgs({
+  options: {
+    peers: { type: 'string', default: 'nats,apache' },
+    nats: { type: 'string', default: 'nats-server' },
+    jars: { type: 'string', default: '' },
+    seconds: { type: 'string', default: '2.5' },
+    warm: { type: 'string', default: '1' },
+    rounds: { type: 'string', default: '3' },
+    'apache-warm': { type: 'string', default: '75' },
+    folder: { type: 'string' },
+    out: { type: 'string' },
+  },
+})
+const peers = values.peers.split(',')
+const unknown = peers.find((name) => name !== 'nats' && name !== 'apache')
+if (unknown !== undefined) throw new Error(`--peers takes nats,apache, not ${unknown}`)
+const timing = { seconds: positive('seconds', values.seconds), warm: positive('warm', values.warm) }
+const rounds = positive('rounds', values.rounds)
+const apacheWarm = positive('apache-warm', values['apache-warm'])
+const folder = mkdtempSync(join(values.folder ?? tmpdir(), 'dledger-bench-'))
+
+const systems = [await startDledger(join(folder, 'dledger'))]
+if (peers.includes('nats')) systems.push(await startNats(values.nats, join(folder, 'nats')))
+for (const system of systems) await system.send(1, FIRST_LOAD)
+if (peers.includes('apache'))
+  systems.push(await startApacheWithProxy(values.jars, join(folder, 'apache'), apacheWarm))
+const single = await interleave(systems, rounds, (system) => measure(system, 1, timing))
+const batch = await interleave(systems, rounds, (system) => measure(system, BATCH, timing))
+await Promise.all(systems.map((system) => system.close()))
+if (values.folder === undefined) rmSync(folder, { recursive: true, force: true })
+
+const results: Results = {
+  machine: `${availableParallelism()} cores, ${Math.round(totalmem() / 2 ** 30)} GiB, Node ${process.versions.node}`,
+  seconds: timing.seconds,
+  systems: systems.map(({ name, setup }, n) => ({
+    name,
+    setup,
+    single: single[n] ?? [],
+    batch: batch[n] ?? [],
+  })),
+}
+if (values.out !== undefined) writeFileSync(values.out, `${JSON.stringify(results, undefined, 1)}\n`)
+console.log(tableOf(results))
+const failed = sum([...single, ...batch].flat().map((round) => round.failed))
+const aims: Aim[] = [{ what: 'failed sends', value: failed, rule: 'at most', bound: 0 }]
+if (peers.includes('nats')) {
+  const [ours = [], theirs = []] = single.map((runs) => runs.map((round) => round.perSecond))
+  const value = median(ratiosOf(ours, theirs))
+  aims.push({ what: 'single sends, ratio to NATS', value, rule: 'at least', bound: NATS_RATIO_MIN })
+}
+printAims(aims)
+
+async function startDledger(directory: string): Promise<System> {
+  const group = await startCluster(3, directory)
+  await group.createTopic(TOPIC)
+  return {
+    name: 'dledger',
+    setup: '3 nodes, fsync',
+    nodes: () => group.pids().map((pid) => [pid]),
+    send: async (size, times) => sendGrpc((await group.healthy()).clientAddress, size, times, group.pids()),
+    close: () => group.close(),
+  }
+}
+
+async function measure(system: System, size: number, times: Timing): Promise<Round> {
+  const watches = system.nodes().map((pids) => pids.map((pid) => new PeakMemory(() => [pid])))
+  const { load, cpuMicrosPerMessage } = await system.send(size, times)
+  const megabytes = Math.max(...watches.map((node) => sum(node.map((watch) => watch.stop()))))
+  const trouble = load.failed > 0 ? `, ${load.failed} FAILED: ${load.lastError}` : ''
+  console.log(`  ${system.name}: ${load.messagesPerSecond} messages/s${trouble}`)
+  const tenths = (value: number): number => Math.round(10 * value) / 10
+  return {
+    perSecond: load.messagesPerSecond,
+    p50Ms: load.latencyMs.p50,
+    serverCpuMicros: tenths(sum(cpuMicrosPerMessage)),
+    driverCpuMicros: tenths(
+      (load.cpuMicrosPerCall * load.callsPerSecond) / Math.max(1, load.messagesPerSecond),
+    ),
+    megabytes: Math.round(megabytes),
+    failed: load.failed,
+  }
+}

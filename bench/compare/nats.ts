@@ -1,0 +1,88 @@
+/** Three NATS servers on loopback with one JetStream stream of three replicas, which sync every write. */
+import { execFileSync, spawn } from 'node:child_process'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { benchProgram, killHard, track } from '../children.ts'
+import { serverPorts } from '../classic/ports.ts'
+import { eventually } from '../classic/subject.ts'
+import { runGenerator } from '../run-load.ts'
+import { openNats } from './nats-connection.ts'
+import { type System, TOPIC } from './system.ts'
+
+const NODES = 3
+const INFLIGHT_PER_CONNECTION = 64
+const REQUEST_MS_MAX = 1_000
+
+interface StreamInfo {
+  readonly error?: { readonly description: string }
+  readonly cluster?: {
+    readonly leader?: string
+    readonly replicas?: readonly { readonly current: boolean }[]
+  }
+}
+
+export async function startNats(program: string, folder: string): Promise<System> {
+  const version = versionOf(program)
+  const [ports, routePorts] = [await serverPorts(NODES), await serverPorts(NODES)]
+  mkdirSync(folder, { recursive: true })
+  const servers = ports.map((port, node) => {
+    const file = join(folder, `n${node}.conf`)
+    const routes = routePorts.map((other) => `nats://127.0.0.1:${other}`)
+    const config = {
+      server_name: `n${node}`,
+      listen: `127.0.0.1:${port}`,
+      log_file: join(folder, `n${node}.log`),
+      jetstream: { store_dir: join(folder, `n${node}`), sync_interval: 'always' },
+      cluster: { name: 'bench', listen: `127.0.0.1:${routePorts[node]}`, routes },
+    }
+    writeFileSync(file, JSON.stringify(config, undefined, 1))
+    return track(spawn(program, ['-c', file], { stdio: ['ignore', 'ignore', 'inherit'] }))
+  })
+  const pids = servers.map((server) => server.pid ?? 0)
+  const [first = 0] = ports
+  const stream = { name: TOPIC, subjects: [TOPIC], num_replicas: NODES, storage: 'file' }
+  await eventually(() => request(first, `$JS.API.STREAM.CREATE.${TOPIC}`, JSON.stringify(stream)))
+  const leaderPort = async (): Promise<number> => {
+    const { leader = '', replicas = [] } =
+      (await request(first, `$JS.API.STREAM.INFO.${TOPIC}`, '')).cluster ?? {}
+    const port = ports.find((_, node) => leader === `n${node}`)
+    if (port !== undefined && replicas.filter(({ current }) => current).length === NODES - 1) return port
+    throw new Error(`the stream has no leader with current replicas: see the logs in ${folder}`)
+  }
+  return {
+    name: `NATS JetStream ${version}`,
+    setup: '3 nodes, fsync',
+    nodes: () => pids.map((pid) => [pid]),
+    async send(batch, { seconds, warm }) {
+      const args = [await eventually(leaderPort), TOPIC, batch * INFLIGHT_PER_CONNECTION, warm, seconds]
+      return runGenerator([benchProgram('compare/nats-load'), ...args.map(String)], 1, pids)
+    },
+    close: async () => void (await Promise.all(servers.map(killHard))),
+  }
+}
+
+function versionOf(program: string): string {
+  try {
+    return /\d[\w.-]*/.exec(execFileSync(program, ['--version'], { encoding: 'utf8' }))?.[0] ?? ''
+  } catch (error) {
+    throw new Error(`cannot run ${program}: put nats-server on the PATH, or give --nats FILE`, {
+      cause: error,
+    })
+  }
+}
+
+/** One call of the JetStream API on a new connection. */
+async function request(port: number, subject: string, body: string): Promise<StreamInfo> {
+  const text = await new Promise<string>((resolve, reject) => {
+    const { socket, inbox } = openNats(port, (_token, payload) => {
+      resolve(payload)
+      socket.destroy()
+    })
+    socket.on('error', reject).on('close', () => reject(new Error(`no response to ${subject}`)))
+    socket.setTimeout(REQUEST_MS_MAX, () => socket.destroy())
+    socket.write(`PUB ${subject} ${inbox}.0 ${body.length}\r\n${body}\r\n`)
+  })
+  const info = JSON.parse(text) as StreamInfo
+  if (info.error !== undefined) throw new Error(`${subject}: ${info.error.description}`)
+  return info
+}
