@@ -27,6 +27,7 @@ const CONCURRENT = integration([
   'access',
   'apache-admin',
   'traffic-metrics',
+  'bench',
   'broker-conf',
   'cli-input',
   'cluster-administration',

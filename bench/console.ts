@@ -9,7 +9,7 @@ import { type Cluster, loopbackPlaces, startMembers } from './cluster.ts'
 import { type BenchOptions, withOptions } from './options.ts'
 import { fetchText, OpenOverview } from './overview-requests.ts'
 import { median, printAims, printTable, short, sum } from './report.ts'
-import { topicNames } from './request.ts'
+import { topicNames } from './topic-names.ts'
 import { interleave, ratiosOf, spreadOf } from './rounds.ts'
 import { type Measured, runLoad } from './run-load.ts'
 

@@ -9,7 +9,7 @@ import { withOptions } from './options.ts'
 import { type Aim, median, printAims, printTable, short, sum } from './report.ts'
 import { runFlow } from './run-flow.ts'
 import { runLoad } from './run-load.ts'
-import { topicNames } from './request.ts'
+import { topicNames } from './topic-names.ts'
 
 const QUEUES_PER_TOPIC = 64
 const TOPICS = 157

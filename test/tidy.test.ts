@@ -47,6 +47,7 @@ const LAYERS: Layers = {
   broker: ['base', 'config', 'dledger', 'broker/machine', 'ledger-service/machine'],
   namesrv: ['base', 'config', 'rpc'],
   client: ['base', 'store', 'rpc'],
+  load: ['base', 'config', 'rpc'],
 
   routing: ['base', 'config', 'observe', 'raft', 'dledger', ...BROKER],
   admin: [...FOUNDATIONS, 'raft', 'dledger', ...BROKER, 'client', 'routing'],
@@ -77,6 +78,7 @@ const LAYERS: Layers = {
     ...BROKER,
     'namesrv',
     'client',
+    'load',
     'admin',
     'remoting',
     'member',

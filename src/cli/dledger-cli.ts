@@ -1,6 +1,7 @@
 /** The program `dledger-cli`: operates a running cluster. */
 import { Command } from 'commander'
 import { addAclCommand } from './commands/acl-command.ts'
+import { addBenchCommand } from './bench/bench-command.ts'
 import { addClientCommand } from './commands/client-command.ts'
 import { addClusterCommand } from './cluster/cluster-command.ts'
 import { addImportCommand } from './classic/import-command.ts'
@@ -46,6 +47,7 @@ addStatusCommand(program)
 addEventsCommand(program)
 addDoctorCommand(program)
 addVerifyCommand(program)
+addBenchCommand(program)
 addTopicCommand(program)
 addGroupCommand(program)
 addOffsetCommand(program)

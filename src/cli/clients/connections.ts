@@ -28,6 +28,11 @@ export function configuredTls(): ClientTls | undefined {
   return security.tls
 }
 
+/** The credentials and TLS settings for a connection to a member that is not opened here. */
+export function memberSecurity(): ClientSecurity {
+  return { credentials: security.credentials, tls: security.tls ?? memberTls }
+}
+
 /** A client for one service at one address. */
 export function openCliClient<Calls extends CallTypes>(target: {
   readonly service: string
