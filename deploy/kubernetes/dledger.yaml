@@ -220,6 +220,8 @@ spec:
             failureThreshold: 3
           resources:
             requests: { cpu: '1', memory: 2Gi }
+            # The member sizes itself from this limit, which can be as low as 384Mi: docs/operating/capacity.md.
+            limits: { memory: 2Gi }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

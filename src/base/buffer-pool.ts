@@ -6,14 +6,14 @@
  * cannot tell when he is done, never releases them: then they are left to the collector as any buffer is.
  */
 import { assert } from './assert.ts'
+import { SPARE_BUFFER_BYTES_MAX } from './limits.ts'
 
 /** Sizes of memory for each doubling, so that at most a quarter is empty. */
 const SIZES_PER_DOUBLING = 4
-/** Memory that waits to be used again. Records have many sizes: with 8 MiB a busy leader made 60 MB a second anew. */
-const SPARE_BYTES_MAX = 32 * 1024 * 1024
 
 export class BufferPool {
-  readonly #spareBytesMax: number
+  /** A lower value takes effect at the next release. */
+  spareBytesMax: number
   /** How many hold it, of all memory that was made here. */
   readonly #holders = new WeakMap<ArrayBufferLike, number>()
   /** By size, the size used last behind the others. */
@@ -22,8 +22,8 @@ export class BufferPool {
   /** For tests: overwrites what nobody holds at once, so that who still reads it is found out. */
   overwrites = false
 
-  constructor(spareBytesMax = SPARE_BYTES_MAX) {
-    this.#spareBytesMax = spareBytesMax
+  constructor(spareBytesMax = SPARE_BUFFER_BYTES_MAX) {
+    this.spareBytesMax = spareBytesMax
   }
 
   /** Memory that nobody holds yet, with anything in it. */
@@ -66,8 +66,8 @@ export class BufferPool {
     same.push(memory)
     this.#spareBytes += size
     for (const [other, spares] of this.#spares) {
-      while (this.#spareBytes > this.#spareBytesMax && spares.pop() !== undefined) this.#spareBytes -= other
-      if (this.#spareBytes <= this.#spareBytesMax) return
+      while (this.#spareBytes > this.spareBytesMax && spares.pop() !== undefined) this.#spareBytes -= other
+      if (this.#spareBytes <= this.spareBytesMax) return
       this.#spares.delete(other)
     }
   }

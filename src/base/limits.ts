@@ -46,6 +46,8 @@ export const RECEIVERS_PARKED_MAX = 20_000
 export const CLIENT_MEMORY_BYTES_DEFAULT = 384 * MIB
 /** Room for a few of the largest requests. */
 export const CLIENT_MEMORY_BYTES_MIN = 64 * MIB
+/** The smallest memory limit under which a member withstands overload (`memory-plan.ts`). */
+export const MEMORY_LIMIT_BYTES_MIN = 384 * MIB
 
 // Filters
 /** Of one SQL filter: RocketMQ has no such limits; an expression that a person means is far below them. */
@@ -80,6 +82,10 @@ export const ENTRY_BYTES_MAX = REQUEST_BYTES_MAX + 1 * MIB
 export const ENTRY_BYTES_TARGET = 1 * MIB
 export const SEGMENT_BYTES = 256 * MIB
 export const TAIL_CACHE_BYTES_MAX = 24 * MIB
+/** Older records that were read recently. */
+export const READ_CACHE_BYTES_MAX = 32 * MIB
+/** Buffers that wait for reuse. Records have many sizes: with 8 MiB a busy leader allocates 60 MB a second. */
+export const SPARE_BUFFER_BYTES_MAX = 32 * MIB
 export const WRITE_BYTES_MAX = 32 * MIB
 /** A write that begins and ends with such a block need not pass the page cache. */
 export const BLOCK_BYTES = 4096
@@ -134,6 +140,8 @@ export const DELIVERY_ATTEMPTS_DEFAULT = 17
 /** Messages of which a repeat is known, a minute of the highest rate at least; fewer below level 3 of formats. */
 export const DEDUPE_IDS_MAX = 1 << 22
 export const DEDUPE_IDS_FIRST_MAX = 1 << 20
+/** The window is allocated and freed in blocks of up to this many messages. */
+export const DEDUPE_BLOCK_SLOTS_MAX = 1 << 20
 export const DEDUPE_MS = 120_000
 /** Answered requests that are known when a new leader proposes them again. */
 export const REQUEST_WINDOW_MAX = 1 << 17

@@ -1,4 +1,5 @@
 /** Finds mistakes in a member's configuration that its schema cannot rule out. */
+import { mebibytes, memoryFault } from '../base/memory-plan.ts'
 import { accessSync, constants, statSync } from 'node:fs'
 import { messageOf } from '../base/errors.ts'
 import { type AuthConfig, type BrokerConfig, splitEndpoint, type TlsFiles } from './config.ts'
@@ -61,4 +62,20 @@ export function secretFileWarnings({
   return [tls?.key, tls?.caKey, auth?.firstUserFile, auth?.recoveryUserFile].flatMap(
     (file) => (file === undefined ? undefined : exposedFileWarning(file)) ?? [],
   )
+}
+
+/** What is wrong with the memory settings, for a process whose cgroup limit is `detectedBytes`. */
+export function memoryWarnings(
+  { memory, clients }: Pick<BrokerConfig, 'memory' | 'clients'>,
+  detectedBytes: number | undefined,
+): string[] {
+  const limitBytes = memory?.limitBytes ?? 0
+  const fault = memoryFault(limitBytes, clients.memoryBytes)
+  const warnings = fault === undefined ? [] : [fault]
+  if (detectedBytes !== undefined && limitBytes > detectedBytes) {
+    warnings.push(
+      `memory.limitBytes (${mebibytes(limitBytes)}) exceeds the cgroup limit of ${mebibytes(detectedBytes)}, so load can get the member killed: remove the key, or raise the cgroup limit`,
+    )
+  }
+  return warnings
 }

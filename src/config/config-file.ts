@@ -7,6 +7,7 @@ import { dirname, resolve } from 'node:path'
 import { parseDocument, stringify } from 'yaml'
 import type { z } from 'zod'
 import { BrokerError } from '../base/errors.ts'
+import { planMemory } from '../base/memory-plan.ts'
 import { translateBrokerConf } from './broker-conf.ts'
 import type { BrokerConfig, NamesrvConfig } from './config.ts'
 import { configErrorText } from './config-errors.ts'
@@ -39,6 +40,8 @@ export interface ConfigSources {
   readonly env: Environment
   /** The argument of `-n`. */
   readonly nameServers?: string | undefined
+  /** The memory limit of the process, which is the default of `memory.limitBytes`. */
+  readonly memoryLimitBytes?: number | undefined
 }
 
 /** A valid configuration. */
@@ -56,8 +59,8 @@ export interface LoadedBroker extends Loaded<BrokerConfig> {
 }
 
 /** Reads a member's file and this process's environment. Throws `BrokerError` CONFIG_INVALID, one line for each fault. */
-export function loadBrokerConfig(file: string): BrokerConfig {
-  return resolveBrokerConfig(readConfigText(file), file, { env: process.env }).config
+export function loadBrokerConfig(file: string, memoryLimitBytes?: number): BrokerConfig {
+  return resolveBrokerConfig(readConfigText(file), file, { env: process.env, memoryLimitBytes }).config
 }
 
 /** The same for a name server. */
@@ -79,7 +82,7 @@ export function parseNamesrvConfig(text: string, file: string): NamesrvConfig {
 export function resolveBrokerConfig(
   text: string,
   file: string,
-  { env, nameServers }: ConfigSources,
+  { env, nameServers, memoryLimitBytes }: ConfigSources,
 ): LoadedBroker {
   const isBrokerConf = isProperties(text)
   const translation = isBrokerConf
@@ -97,7 +100,8 @@ export function resolveBrokerConfig(
     ...environmentOverrides(configKeys(brokerSchema), env),
     ...(nameServers === undefined ? [] : [{ path, value: nameServers, origin: 'option -n' }]),
   ]
-  const { values, warnings } = validate(brokerSchema, input, overrides, file, env)
+  const { values: parsed, warnings, written } = validate(brokerSchema, input, overrides, file, env)
+  const values = withMemoryDefaults(parsed, written, memoryLimitBytes)
   const { data, listen, remoting: classic, flushDiskType: _flush, brokerRole: _role, ...found } = values
   const own = found.members.find((one) => one.id === found.id)
   const client = listen.client ?? own?.client ?? ''
@@ -156,6 +160,19 @@ export function namesrvConfigText(config: NamesrvConfig): string {
   return stringify(config, { lineWidth: 0 })
 }
 
+/** Applies the defaults that depend on the memory limit. A key that is written keeps its value. */
+function withMemoryDefaults(
+  values: z.output<typeof brokerSchema>,
+  written: unknown,
+  detectedBytes: number | undefined,
+): z.output<typeof brokerSchema> {
+  const limitBytes = values.memory?.limitBytes ?? detectedBytes
+  if (limitBytes === undefined) return values
+  const isWritten = valueAt(written, ['clients', 'memoryBytes']) !== undefined
+  const clients = isWritten ? values.clients : { memoryBytes: planMemory(limitBytes).clientBytes }
+  return { ...values, memory: { limitBytes }, clients }
+}
+
 /** A line `remoting:` without keys is null in YAML. It enables the protocol with its defaults. */
 function withEmptyRemoting(input: unknown): unknown {
   return valueAt(input, ['remoting']) === null ? withValueAt(input, ['remoting'], {}) : input
@@ -190,7 +207,7 @@ function validate<Schema extends z.ZodType>(
   overrides: readonly Override[],
   file: string,
   env: Environment,
-): { values: z.output<Schema>; warnings: string[] } {
+): { values: z.output<Schema>; warnings: string[]; written: unknown } {
   const originOf = (path: readonly PropertyKey[]): string =>
     overrides.findLast((one) => one.path.every((step, index) => step === path[index]))?.origin ?? file
   let input = overrides.reduce((result, { path, value }) => withValueAt(result, path, value), written)
@@ -212,7 +229,7 @@ function validate<Schema extends z.ZodType>(
   }
   if (faults.length > 0) throw new BrokerError('CONFIG_INVALID', faults.join('\n'))
   const result = schema.safeParse(input, { reportInput: true })
-  if (result.success) return { values: result.data, warnings }
+  if (result.success) return { values: result.data, warnings, written: input }
   const lines = result.error.issues.flatMap((issue) =>
     configErrorText(issue, input, schema).map((fault) => `${originOf(issue.path)}: ${fault}`),
   )

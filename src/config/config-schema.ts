@@ -4,7 +4,7 @@
  */
 import { isIP } from 'node:net'
 import { z } from 'zod'
-import { CLIENT_MEMORY_BYTES_MIN, DELAY_MS_MAX } from '../base/limits.ts'
+import { CLIENT_MEMORY_BYTES_MIN, DELAY_MS_MAX, MEMORY_LIMIT_BYTES_MIN } from '../base/limits.ts'
 import { CONFIG_DEFAULTS as DEFAULTS, TRANSPORTS } from './config.ts'
 import { checkRemotingKeys, remoting } from './remoting-schema.ts'
 import {
@@ -207,10 +207,23 @@ export const brokerSchema = section({
         'How many topics, and how many pairs of consumer group and topic, have their own series in `/metrics`. 0 keeps all topic and group names off the page.',
       ),
   }).prefault({}),
+  memory: section({
+    limitBytes: size(0)
+      .refine((bytes) => bytes === 0 || bytes >= MEMORY_LIMIT_BYTES_MIN, {
+        error: `at least ${MEMORY_LIMIT_BYTES_MIN / MIB} MiB, which a member needs, or 0 for no limit`,
+      })
+      .optional()
+      .meta({
+        description: `The memory that the member sizes its caches and budgets for: at least ${MEMORY_LIMIT_BYTES_MIN / MIB} MiB, or 0 to ignore any limit.`,
+        defaultText: 'the cgroup limit',
+      }),
+  }).optional(),
   clients: section({
     memoryBytes: size(CLIENT_MEMORY_BYTES_MIN, 1024 * 1024 * MIB)
       .default(DEFAULTS.clients.memoryBytes)
-      .describe('The limit on bytes buffered for client calls, in both directions.'),
+      .describe(
+        'The limit on bytes buffered for client calls, in both directions. Under a memory limit, the default is at most an eighth of that limit, and at least 64 MiB.',
+      ),
   }).prefault({}),
   messages: section({
     delayMsMax: milliseconds(0, DELAY_MS_MAX)

@@ -233,6 +233,8 @@ export interface BrokerConfig {
   readonly remoting?: RemotingConfig | undefined
   readonly topics: { readonly autoCreate: boolean }
   readonly groups: { readonly autoCreate: boolean }
+  /** `limitBytes` is the configured limit or else the detected one. 0 and `undefined` mean no limit. */
+  readonly memory?: { readonly limitBytes?: number | undefined } | undefined
   /** `memoryBytes` bounds the bytes held for all client calls, inbound and outbound. */
   readonly clients: { readonly memoryBytes: number }
   /** How many topics, and how many subscriptions, have their own series. 0 keeps all names off the page. */

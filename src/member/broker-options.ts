@@ -27,10 +27,11 @@ export interface BrokerParts {
   readonly logger: Logger
   /** Asks a producer what became of a transaction. */
   readonly relay: BrokerOptions['relay']
+  readonly admit: NonNullable<BrokerOptions['admit']>
 }
 
 export function brokerOptions(parts: BrokerParts): BrokerOptions {
-  const { config, ownId, storage, link, raft, clock, logger, relay } = parts
+  const { config, ownId, storage, link, raft, clock, logger, relay, admit } = parts
   const { log, meta, machine, kv, disk } = storage
   const firstUserFile = config.auth?.firstUserFile
   const peers = (): NodeId[] => link.members.members.map(({ id }) => nodeId(id)).filter((id) => id !== ownId)
@@ -61,6 +62,7 @@ export function brokerOptions(parts: BrokerParts): BrokerOptions {
     transactions: config.transactions,
     labelSetsMax: config.metrics.labelSetsMax,
     relay,
+    admit,
     firstUser: () => (firstUserFile === undefined ? undefined : readCredentialsFile(firstUserFile)),
   }
 }

@@ -19,6 +19,7 @@ import type { MemberAdmin } from '../admin/member-admin.ts'
 import type { InternalCalls } from '../routing/internal-calls.ts'
 import { ledgerCluster } from '../ledger-service/forwarding.ts'
 import { membersHandlers } from '../admin/grpc/members-service.ts'
+import type { GroupMemory } from './memory/group-memory.ts'
 
 export interface MemberLedgersOptions {
   readonly view: LedgersView
@@ -27,6 +28,7 @@ export interface MemberLedgersOptions {
   readonly calls: InternalCalls
   readonly members: MemberAdmin
   readonly budget: ByteBudget
+  readonly memory: Pick<GroupMemory, 'admit'>
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -44,7 +46,11 @@ export function openLedgers(options: MemberLedgersOptions): MemberLedgers {
   const leaderPart = new LedgerLeader({
     ...shared,
     term: () => broker.ledger.role.term,
-    requireSpace: () => broker.groupSpace.requireSpace(),
+    requireSpace: () => {
+      broker.groupSpace.requireSpace()
+      const refusal = options.memory.admit(0)
+      if (refusal !== null) throw refusal
+    },
     room: broker.room,
   })
   broker.retention.moveLedgersBy(new EntryMover(shared))

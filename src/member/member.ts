@@ -47,6 +47,9 @@ import { addressOf, PeerLink } from '../routing/peer-link.ts'
 import type { Rebuilds } from '../dledger/tables/rebuilds.ts'
 import { registration } from '../admin/status/registration.ts'
 import { MemberRemoting } from './remoting.ts'
+import { MemberMemory } from './memory/member-memory.ts'
+import { PROCESS_MEMORY } from './memory/process-memory.ts'
+import { sentCount } from '../broker/machine/index.ts'
 import { MemberMonitor } from './monitor.ts'
 import type { Journal } from '../admin/monitor/journal.ts'
 import { MemberQueries } from './queries.ts'
@@ -143,6 +146,7 @@ class Member implements RunningMember {
   readonly #tls: MemberTls
   readonly #access: MemberAccess
   readonly #overload: Overload
+  readonly #memory: MemberMemory
   readonly #requests = new RequestMeter()
   readonly #broker: Broker
   readonly #cluster: GroupCluster
@@ -200,6 +204,16 @@ class Member implements RunningMember {
     this.#overload = new Overload(config.clients.memoryBytes, clock, logger.child({ part: 'overload' }))
     link.onCrowded = () => this.#overload.peerRefusals.add()
     const { calls } = link
+    this.#memory = new MemberMemory({
+      config,
+      machine: storage.machine,
+      process: PROCESS_MEMORY,
+      peers: () => link.members.members.map(({ id }) => id).filter((id) => id !== this.#ownId),
+      ask: (peer) => calls.memory(peer),
+      capacityRose: () => this.#broker.receivers.pumpAll(),
+      clock,
+      logger: logger.child({ part: 'memory' }),
+    })
     this.#broker = this.#openBroker()
     this.#connections = new ConnectionMonitor(this.#broker.ledger, clock)
     this.#founding = new FoundingGuard(
@@ -307,6 +321,7 @@ class Member implements RunningMember {
       cluster: this.#cluster,
       calls,
       members: this.#admin.members,
+      memory: this.#memory.group,
       budget: this.#overload.budget,
       clock,
       logger: logger.child({ part: 'ledger' }),
@@ -352,6 +367,7 @@ class Member implements RunningMember {
   }
 
   async start(): Promise<void> {
+    this.#memory.guard.start()
     this.#link.attach({
       onRaft: (from, body) => {
         if (this.#founding.admitsRaft()) this.#broker.ledger.received(from, body)
@@ -520,6 +536,8 @@ class Member implements RunningMember {
     await this.#queries?.close()
     const groupsClosed = this.#groups.close()
     await this.#broker.close()
+    this.#memory.group.stop()
+    this.#memory.guard.stop()
     await groupsClosed
     await this.#growth.stopped
     await this.#link.close()
@@ -559,6 +577,10 @@ class Member implements RunningMember {
         raft,
         clock: this.#clock,
         logger: this.#logger.child({ part: 'raft' }),
+        admit: (command) => {
+          const messages = sentCount(command)
+          return messages === 0 ? null : this.#memory.group.admit(messages)
+        },
         relay: {
           check: (topic, id, stored) => this.#remoting.checkRelay(this.#relay).check(topic, id, stored),
         },
@@ -572,6 +594,8 @@ class Member implements RunningMember {
         },
         leadingChanged: (leading) => {
           if (leading) this.#link.members.lead()
+          if (leading) this.#memory.group.start()
+          else this.#memory.group.stop()
           this.#changes.lead(leading)
           this.#cluster.changed()
           this.#groups.links.ownGroupChanged()
@@ -603,6 +627,7 @@ class Member implements RunningMember {
       waitApplied: (index, aborted) => this.#admin.broker.servingHere(index, aborted),
       clock: () => this.#clock.wall(),
       space: () => this.#broker.diskGuard.measuredSpace(),
+      memory: async () => this.#memory.report(),
       fetchLog: (first, bytesMax) => this.#storage.log.care.serve(first, bytesMax),
       stateCall: (from, request) => this.#broker.ledger.states.answer(from, request),
       check: async (topic, id, stored) => this.#proxy.commands.check(topic, id, stored),
@@ -660,6 +685,7 @@ class Member implements RunningMember {
       clients: () => this.#admin.clients.connectedHere(),
       ownFamilies: () => [
         ...memberMetrics(this.#facts()),
+        ...this.#memory.metrics(),
         ...this.#tls.metrics(),
         ...this.#access.metrics(),
         ...this.#remoting.metrics(),
@@ -692,6 +718,7 @@ class Member implements RunningMember {
       links: this.#groups.links,
       overload: this.#overload,
       refusalOf: (peer, isConnected) => this.#connections.refusalOf(peer, isConnected),
+      memoryProblems: this.#memory.problems(),
       foundingProblems: this.#founding.problems(),
       clientWarnings: this.#admin.clients.warnings,
       nameServerFailures: this.#nameServerFailures.current,

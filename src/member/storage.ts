@@ -9,6 +9,8 @@ import { join } from 'node:path'
 import { nodeId, type NodeId } from '../base/brand.ts'
 import type { BrokerConfig } from '../config/config.ts'
 import { BrokerError } from '../base/errors.ts'
+import { bufferPool } from '../base/buffer-pool.ts'
+import { planMemory } from '../base/memory-plan.ts'
 import type { Clock, Disk, Kv, Logger } from '../base/ports.ts'
 import type { BrokerMachine } from '../broker/machine/index.ts'
 import { IdentityStore } from '../dledger/membership/identity-store.ts'
@@ -82,6 +84,9 @@ export async function openStorage(
   const repair = link.repair()
   const { segmentBytes, catchUpBytesPerSecond } = config.log
   const options = { clock, create, onFailure, segmentBytes, term: meta.hardState.term, repair }
+  const plan = planMemory(config.memory?.limitBytes)
+  const caches = { tailCacheBytesMax: plan.tailCacheBytes, readCacheBytesMax: plan.readCacheBytes }
+  bufferPool.spareBytesMax = plan.spareBufferBytes
   const stateLogger = logger.child({ part: 'state' })
   const open = async (): Promise<LoadedMachine & { readonly kv: Kv; readonly log: LogStore }> => {
     const loaded = await recoverTables({
@@ -97,7 +102,11 @@ export async function openStorage(
     rebuilds.opened(clock.mono())
     const committedIndex = loaded.machine.appliedIndex
     try {
-      const log = await LogStore.open(disk, { ...options, committedIndex }, logger.child({ part: 'log' }))
+      const log = await LogStore.open(
+        disk,
+        { ...options, ...caches, committedIndex },
+        logger.child({ part: 'log' }),
+      )
       return { ...loaded, log }
     } catch (error) {
       await loaded.kv.close()

@@ -2,6 +2,7 @@
 import type { Command } from 'commander'
 import { BrokerError } from '../../base/errors.ts'
 import { loadBrokerConfig } from '../../config/config-file.ts'
+import { detectMemoryLimit } from '../../store/memory-limit.ts'
 import { defaultMemberTls } from '../clients/connections.ts'
 import { EXIT } from '../exit-codes.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
@@ -25,7 +26,7 @@ interface DoctorOptions extends CommonOptions {
 /** Adds the command. */
 export function addDoctorCommand(program: Command): void {
   withCommonOptions(program.command('doctor'))
-    .description('check ports, names, peers, clocks, the disk and the descriptor limit')
+    .description('check ports, names, peers, clocks, the disk, and the descriptor and memory limits')
     .option('-c, --config <FILE>', 'configuration file of the member on this host')
     .addHelpText('before', EXAMPLES)
     .action(doctor)
@@ -51,7 +52,7 @@ async function doctor(options: DoctorOptions): Promise<void> {
 async function checkFile(file: string): Promise<Finding[]> {
   const finding = about('config', file)
   try {
-    const config = loadBrokerConfig(file)
+    const config = loadBrokerConfig(file, detectMemoryLimit())
     const { mode = 'optional', ca, cert, key } = config.tls ?? {}
     if (mode !== 'optional')
       defaultMemberTls({ caPath: ca, ...(mode === 'mutual' ? { certPath: cert, keyPath: key } : {}) })

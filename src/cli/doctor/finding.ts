@@ -13,6 +13,7 @@ export type Check =
   | 'fsync'
   | 'space'
   | 'descriptors'
+  | 'memory'
 
 /** `failure`: the member will not work correctly. `warning`: it works with a risk, or the check was not possible. */
 export type Level = 'ok' | 'warning' | 'failure'

@@ -6,7 +6,7 @@ import { checkResolution, resolveAll } from './address-checks.ts'
 import { checkClocks } from './clock-check.ts'
 import { about, ACCESS_ADVICE, type Finding } from './finding.ts'
 import type { Probes } from './probes.ts'
-import { checkDescriptors, checkSpace } from './resource-checks.ts'
+import { checkDescriptors, checkMemory, checkSpace } from './resource-checks.ts'
 
 /** Runs every check that is possible from another host. */
 export async function checkGroup(endpoints: readonly string[], probes: Probes): Promise<Finding[]> {
@@ -64,6 +64,7 @@ function checkMember(endpoint: string, status: MemberStatus): Finding[] {
     status.descriptorLimit === undefined
       ? about('descriptors', name).warning('it does not report a limit', 'run doctor -c FILE on its host')
       : checkDescriptors(name, status.descriptorLimit),
+    ...(status.memoryLimitBytes === undefined ? [] : [checkMemory(name, status.memoryLimitBytes)]),
   ]
 }
 

@@ -4,7 +4,7 @@ import { checkNames, checkPorts, partsOf, resolveAll } from './address-checks.ts
 import { checkClocks } from './clock-check.ts'
 import { about, ACCESS_ADVICE, type Finding } from './finding.ts'
 import type { Failed, MemberAnswer, Probed, Probes } from './probes.ts'
-import { checkDescriptors, checkDisk } from './resource-checks.ts'
+import { checkDescriptors, checkDisk, checkMemory } from './resource-checks.ts'
 
 /** Runs every check. */
 export async function checkHost(config: BrokerConfig, probes: Probes): Promise<Finding[]> {
@@ -54,6 +54,9 @@ export async function checkHost(config: BrokerConfig, probes: Probes): Promise<F
     running?.descriptorLimit === undefined
       ? checkDescriptors('this shell', probes.descriptorLimit())
       : checkDescriptors(`member ${running.id}`, running.descriptorLimit),
+    running?.memoryLimitBytes === undefined
+      ? checkMemory('this shell', config.memory?.limitBytes ?? 0, config.clients.memoryBytes)
+      : checkMemory(`member ${running.id}`, running.memoryLimitBytes),
   ]
 }
 

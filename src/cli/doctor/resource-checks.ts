@@ -1,4 +1,6 @@
-/** The checks of a member's data directory and descriptor limit. */
+/** The checks of a member's data directory, descriptor limit and memory limit. */
+import { MEMORY_LIMIT_BYTES_MIN } from '../../base/limits.ts'
+import { mebibytes, memoryFault, planMemory, sendRateOf } from '../../base/memory-plan.ts'
 import type { BrokerConfig } from '../../config/config.ts'
 import { bytesText } from '../output/format.ts'
 import { about, type Finding } from './finding.ts'
@@ -56,6 +58,22 @@ export function checkDescriptors(subject: string, limit: number): Finding {
   const advice = `raise it to at least ${DESCRIPTORS_RECOMMENDED}: LimitNOFILE in the systemd unit, or ulimit -n`
   if (limit < DESCRIPTORS_MIN) return finding.failure(`${message}, too low for storage and clients`, advice)
   return finding.warning(`${message}, which restricts the number of clients`, advice)
+}
+
+/** `limitBytes` is 0 without a limit. `clientBytes` is `clients.memoryBytes`, if it is known. */
+export function checkMemory(subject: string, limitBytes: number, clientBytes = 0): Finding {
+  const finding = about('memory', subject)
+  if (limitBytes === 0) return finding.ok('memory is not limited')
+  const fault = memoryFault(limitBytes, clientBytes)
+  if (fault !== undefined) {
+    const report = limitBytes < MEMORY_LIMIT_BYTES_MIN ? finding.failure : finding.warning
+    return report(fault, 'see "Memory" in docs/operating/capacity.md')
+  }
+  const { dedupeIds, inFlightMessages } = planMemory(limitBytes)
+  const rate = Number.isFinite(dedupeIds) ? `${sendRateOf(dedupeIds)} sustained sends a second and ` : ''
+  return finding.ok(
+    `the limit of ${mebibytes(limitBytes)} allows ${rate}${inFlightMessages} messages in flight`,
+  )
 }
 
 async function checkSync(

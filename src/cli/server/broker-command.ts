@@ -2,9 +2,16 @@
 import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
 import { createPrivateFiles } from '../../store/private-files.ts'
+import { detectMemoryLimit } from '../../store/memory-limit.ts'
+import { planMemory } from '../../base/memory-plan.ts'
 import { RealClock } from '../../store/real-clock.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { certificateFaults, configWarnings, secretFileWarnings } from '../../config/config-checks.ts'
+import {
+  certificateFaults,
+  configWarnings,
+  memoryWarnings,
+  secretFileWarnings,
+} from '../../config/config-checks.ts'
 import { brokerConfigText, type LoadedBroker, resolveBrokerConfig } from '../../config/config-file.ts'
 import { configKeys } from '../../config/config-keys.ts'
 import { brokerSchema } from '../../config/config-schema.ts'
@@ -53,11 +60,17 @@ async function runBroker(options: BrokerOptions): Promise<void> {
   createPrivateFiles()
   const { config: file, nameServers } = options
   const read = configTextReader(file)
+  const memoryLimitBytes = detectMemoryLimit()
   const load = (): LoadedBroker => {
-    const loaded = resolveBrokerConfig(read(), file, { env: process.env, nameServers })
+    const loaded = resolveBrokerConfig(read(), file, { env: process.env, nameServers, memoryLimitBytes })
     return {
       ...loaded,
-      warnings: [...loaded.warnings, ...configWarnings(loaded.config), ...secretFileWarnings(loaded.config)],
+      warnings: [
+        ...loaded.warnings,
+        ...configWarnings(loaded.config),
+        ...secretFileWarnings(loaded.config),
+        ...memoryWarnings(loaded.config, memoryLimitBytes),
+      ],
     }
   }
   const started = load()
@@ -81,6 +94,11 @@ async function runBroker(options: BrokerOptions): Promise<void> {
       { clusterId: config.bootstrap },
       'the data directory is empty; a new group is founded once all members run',
     )
+  }
+  const plan = planMemory(config.memory?.limitBytes)
+  if (Number.isFinite(plan.limitBytes)) {
+    const source = plan.limitBytes === memoryLimitBytes ? 'cgroup' : 'configuration'
+    logger.info({ source, ...plan, clientBytes: config.clients.memoryBytes }, 'sized for the memory limit')
   }
   const clock = new RealClock()
   const reloader = new Reloader({ log, keys: configKeys(brokerSchema), started, load })

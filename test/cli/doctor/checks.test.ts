@@ -140,6 +140,11 @@ test("Debian's 127.0.1.1 is explained, and the ports are tried on all interfaces
   expect(bound).toEqual(['0.0.0.0:8081', '0.0.0.0:40911'])
 })
 
+test('a client budget that does not fit the memory limit is a warning', async () => {
+  const config: BrokerConfig = { ...CONFIG, memory: { limitBytes: GIB / 2 } }
+  expect(problemsOf(await checkHost(config, HEALTHY))).toBe('warning memory')
+})
+
 test('a peer listener on loopback fails in a group that spans machines', async () => {
   const config: BrokerConfig = { ...CONFIG, listen: { ...CONFIG.listen, peer: '127.0.0.1:40911' } }
   expect(problemsOf(await checkHost(config, HEALTHY))).toBe('failure port')
@@ -147,6 +152,8 @@ test('a peer listener on loopback fails in a group that spans machines', async (
 
 test.each<[string, Partial<Probes>, string]>([
   ['a good group', member2({}), ''],
+  ['a memory limit of 512 MiB', member2({ memoryLimitBytes: GIB / 2 }), ''],
+  ['a memory limit of 256 MiB', member2({ memoryLimitBytes: GIB / 4 }), 'failure memory'],
   ['a member is down', {}, 'failure member'],
   ['two members are cut off', member2({ peers: [{ id: 3, connected: false, refusal: '' }] }), 'failure peer'],
   [

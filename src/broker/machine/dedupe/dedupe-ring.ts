@@ -2,17 +2,25 @@
  * The ring of the window of repeats. It holds up to millions of slots, which few nodes ever need at once: so it is made
  * of blocks that come as they are filled and go when all in them is over.
  */
+import { DEDUPE_BLOCK_SLOTS_MAX } from '../../../base/limits.ts'
 import { DedupeBlock } from './dedupe-block.ts'
 import { PagedRing, SLOT_WORDS, SLOTS_PER_PAGE } from './slot-ring.ts'
 
-/** A slot takes 56 bytes of memory as soon as it is used. */
+/** Its words, and two places in each of two indexes. */
+const SLOT_BYTES = (SLOT_WORDS + 4) * 4
 const BLOCK_SLOTS_MIN = 2 ** 16
-const BLOCK_SLOTS_MAX = 2 ** 20
 
 /** Slots are named by their sequence numbers. */
 export class DedupeRing extends PagedRing {
   /** Oldest first. Rule: they follow each other without a gap, and hold all slots that are kept. */
   readonly blocks: DedupeBlock[] = []
+  /** A power of two. It affects only memory and speed, so members may differ. */
+  blockSlotsMax = DEDUPE_BLOCK_SLOTS_MAX
+
+  /** The size of all blocks, including the parts that are not resident yet. */
+  get allocatedBytes(): number {
+    return ((this.blocks.at(-1)?.end ?? 0) - (this.blocks[0]?.start ?? 0)) * SLOT_BYTES
+  }
 
   /** The block that holds a slot which is kept. */
   blockOf(sequence: number): DedupeBlock {
@@ -54,7 +62,7 @@ export class DedupeRing extends PagedRing {
   #grow(start: number, slots: number): void {
     const least = Math.min(BLOCK_SLOTS_MIN, Math.max(SLOTS_PER_PAGE, this.slotsMax))
     let size = least
-    while (size < slots && size < BLOCK_SLOTS_MAX) size *= 2
+    while (size < slots && size < this.blockSlotsMax) size *= 2
     this.blocks.push(new DedupeBlock(start, size))
   }
 }

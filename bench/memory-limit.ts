@@ -1,0 +1,197 @@
+/**
+ * Overloads one group whose members have a memory limit, in one way after another. During each overload it
+ * acknowledges a message and asks every member for its status; afterwards it times the first accepted send.
+ * With `--cgroup DIR`, each member runs in a new cgroup below DIR and must detect its limit. Otherwise
+ * `memory.limitBytes` is set, and nothing enforces it.
+ */
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { parseArgs } from 'node:util'
+import { type Client, connect } from '../src/client/index.ts'
+import { adminOf } from './admin.ts'
+import { freePort, sleep } from './children.ts'
+import { type Cluster, loopbackPlaces, startMembers } from './cluster.ts'
+import { createLedger } from './ledger-admin.ts'
+import { floodGrpc, floodRemoting, Tally } from './memory-floods.ts'
+import { positive } from './options.ts'
+import { printTable } from './report.ts'
+import { runLoad } from './run-load.ts'
+
+const MIB = 1024 * 1024
+const LARGE = Buffer.alloc(4 * MIB, 'x')
+const CONNECTIONS = 96
+const RECOVERY_MS = 15_000
+
+interface Target {
+  readonly cluster: Cluster
+  readonly leader: string
+  readonly remoting: readonly string[]
+  readonly untilMs: number
+  readonly tally: Tally
+}
+
+const OVERLOADS: Readonly<Record<string, (target: Target) => Promise<unknown>>> = {
+  small: async ({ leader, untilMs, tally }) => {
+    const plan = { addresses: [leader], topic: 'small', size: 16, batch: 64, inflight: 64 }
+    const { load } = await runLoad({ ...plan, warmSeconds: 0, seconds: (untilMs - Date.now()) / 1000 }, [])
+    tally.accepted = load.calls * plan.batch
+    if (load.failed > 0) tally.fail(load.lastError, load.failed)
+  },
+  // It receives what `small` has sent.
+  unacknowledged: ({ leader, untilMs, tally }) =>
+    floodGrpc([leader], 32, untilMs, tally, async (client, at) => {
+      const consumer = client.consumer({ topic: 'small', group: `hoard${at % 4}`, invisibleMs: 3_600_000 })
+      return (await consumer.receive({ batchSize: 32 })).length
+    }),
+  large: ({ cluster, untilMs, tally }) =>
+    floodGrpc(cluster.addresses(), CONNECTIONS, untilMs, tally, sendLarge),
+  remoting: ({ remoting, untilMs, tally }) =>
+    Promise.all(
+      Array.from({ length: CONNECTIONS }, (_, at) => {
+        const send = at < 6 ? { body: Buffer.alloc(16), inflight: 1_000 } : { body: LARGE, inflight: 1 }
+        return floodRemoting(
+          remoting[at % remoting.length] ?? '',
+          { topic: 'large', ...send },
+          untilMs,
+          tally,
+        )
+      }),
+    ),
+  ledger: ({ cluster, untilMs, tally }) =>
+    floodGrpc(cluster.addresses(), CONNECTIONS, untilMs, tally, async (client) => {
+      await client.ledger('bench').append([LARGE])
+      return 1
+    }),
+  // They receive what `large` and `remoting` have sent.
+  readers: ({ cluster, untilMs, tally }) =>
+    floodGrpc(cluster.addresses(), CONNECTIONS, untilMs, tally, async (client, at) => {
+      return (await client.consumer({ topic: 'large', group: `read${at}` }).receive({ batchSize: 32 })).length
+    }),
+  stalled: async ({ cluster, leader, untilMs, tally }) => {
+    const follower = cluster.members.find(({ clientAddress }) => clientAddress !== leader)
+    // After the checks in the middle of the overload, it catches up under load.
+    follower?.process.kill('SIGSTOP')
+    setTimeout(() => follower?.process.kill('SIGCONT'), 0.75 * (untilMs - Date.now()))
+    await floodGrpc([leader], CONNECTIONS, untilMs, tally, sendLarge)
+  },
+}
+
+const { values } = parseArgs({
+  options: {
+    megabytes: { type: 'string', default: '512' },
+    seconds: { type: 'string', default: '10' },
+    'small-seconds': { type: 'string', default: '150' },
+    only: { type: 'string', default: Object.keys(OVERLOADS).join() },
+    cgroup: { type: 'string' },
+    folder: { type: 'string', default: tmpdir() },
+  },
+})
+const limitBytes = Math.floor(positive('megabytes', values.megabytes) * MIB)
+const chosen = values.only.split(',').map((name) => {
+  const overload = OVERLOADS[name]
+  if (overload === undefined)
+    throw new Error(`--only takes ${Object.keys(OVERLOADS).join(', ')}, not ${name}`)
+  const option = name === 'small' ? 'small-seconds' : 'seconds'
+  return { name, overload, ms: 1000 * positive(option, values[option]) }
+})
+const folder = mkdtempSync(join(values.folder, 'dledger-bench-'))
+const cgroups: string[] = []
+const rows: string[][] = []
+let cluster: Cluster | undefined
+try {
+  const remotingPorts = [await freePort(), await freePort(), await freePort()]
+  const remoting = remotingPorts.map((port) => `127.0.0.1:${port}`)
+  const places = (await loopbackPlaces(3)).map((place) => ({ ...place, prefix: confine(place.id) }))
+  cluster = await startMembers(places, folder, {
+    config: values.cgroup === undefined ? { memory: { limitBytes } } : {},
+    configOf: ({ id }) => ({ remoting: { listen: remoting[id - 1], vip: false } }),
+  })
+  for (const topic of ['small', 'large', 'probe']) await cluster.createTopic(topic)
+  await createLedger((await cluster.healthy()).clientAddress, 'bench')
+  for (const { name, overload, ms } of chosen)
+    rows.push([name, ...(await measure(cluster, remoting, overload, ms))])
+} finally {
+  await cluster?.close()
+  for (const cgroup of cgroups) rmdirSync(cgroup)
+  printTable(
+    [
+      'overload',
+      'accepted',
+      'failed',
+      'anonymous MiB',
+      'resident MiB',
+      'ack ms',
+      'status answers',
+      'next send ms',
+    ],
+    rows,
+  )
+}
+rmSync(folder, { recursive: true })
+process.exit(0)
+
+async function sendLarge(client: Client): Promise<number> {
+  await client.send('large', { body: LARGE })
+  return 1
+}
+
+/** Creates the cgroup of a member, and returns the command that runs a program in it. */
+function confine(id: number): string[] {
+  if (values.cgroup === undefined) return []
+  const cgroup = join(values.cgroup, `dledger-bench-${process.pid}-${id}`)
+  mkdirSync(cgroup)
+  cgroups.push(cgroup)
+  const file = existsSync(join(cgroup, 'memory.max')) ? 'memory.max' : 'memory.limit_in_bytes'
+  writeFileSync(join(cgroup, file), String(limitBytes))
+  return ['sh', '-c', 'echo $$ > "$0/cgroup.procs" && exec "$@"', cgroup]
+}
+
+/** Rejects if a member has died, or if the acknowledgement or the send afterwards fails. */
+async function measure(
+  group: Cluster,
+  remoting: readonly string[],
+  overload: (target: Target) => Promise<unknown>,
+  ms: number,
+): Promise<string[]> {
+  const leader = (await group.healthy()).clientAddress
+  await using probe = await connect({ endpoints: [leader], timeoutMs: RECOVERY_MS })
+  await probe.send('probe', { body: 'before' })
+  const consumer = probe.consumer({ topic: 'probe', group: 'probe', invisibleMs: 3_600_000 })
+  const [held] = await consumer.receive({ batchSize: 1 })
+  if (held === undefined) throw new Error('the probe message was not delivered')
+  const peaks = { RssAnon: 0, VmRSS: 0 }
+  const watch = setInterval(() => {
+    for (const field of ['RssAnon', 'VmRSS'] as const)
+      peaks[field] = Math.max(peaks[field], ...group.pids().map((pid) => mebibytesOf(pid, field)))
+  }, 50)
+  const tally = new Tally()
+  const check = async (): Promise<string[]> => {
+    await sleep(ms / 3)
+    const statuses = Promise.all(group.addresses().map((address) => adminOf(address).describeMember()))
+    return [await timed(held.ack()), `${(await statuses).filter(Boolean).length} of 3`]
+  }
+  const [checks] = await Promise.all([
+    check(),
+    overload({ cluster: group, leader, remoting, untilMs: Date.now() + ms, tally }),
+  ])
+  const recovery = await timed(probe.send('probe', { body: 'after' }))
+  await group.healthy()
+  clearInterval(watch)
+  for (const [reason, count] of tally.reasons) console.log(`${count} × ${reason}`)
+  const failed = [...tally.reasons.values()].reduce((sum, count) => sum + count, 0)
+  return [...[tally.accepted, failed, peaks.RssAnon, peaks.VmRSS].map(String), ...checks, recovery]
+}
+
+async function timed(work: Promise<unknown>): Promise<string> {
+  const start = performance.now()
+  await work
+  return (performance.now() - start).toFixed(0)
+}
+
+/** 0 if the process is gone. */
+function mebibytesOf(pid: number, field: string): number {
+  const path = `/proc/${pid}/status`
+  const status = existsSync(path) ? readFileSync(path, 'latin1') : ''
+  return Math.round(Number(new RegExp(`^${field}:\\s+(\\d+)`, 'm').exec(status)?.[1] ?? 0) / 1024)
+}

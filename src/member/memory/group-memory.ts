@@ -1,0 +1,140 @@
+/**
+ * The leader's admission by memory. Every member holds the same replicated state, and a follower cannot refuse it, so
+ * the leader admits what fits the smallest limit in the group. Only sends and ledger appends are refused:
+ * acknowledgements, administration and background jobs free memory or need little.
+ */
+import { rethrowInvariant } from '../../base/assert.ts'
+import type { NodeId } from '../../base/brand.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { mebibytes, planMemory } from '../../base/memory-plan.ts'
+import type { Clock, Logger } from '../../base/ports.ts'
+import type { MemoryReport } from '../../routing/internal-calls.ts'
+import { RefusalLog } from '../../rpc/limits/refusal-log.ts'
+import { SendQuota } from './send-quota.ts'
+
+/** The interval at which the leader asks the other members. */
+export const ASK_EVERY_MS = 1_000
+/** The in-flight slots while memory is exhausted. Groups that acknowledge still make progress. */
+export const IN_FLIGHT_EXHAUSTED = 2_048
+
+/** What the admission needs. */
+export interface GroupMemoryOptions {
+  readonly ownId: NodeId
+  readonly own: () => MemoryReport
+  readonly peers: () => readonly NodeId[]
+  /** Rejects if the member does not answer, with NOT_IMPLEMENTED if its version is too old. */
+  readonly ask: (peer: NodeId) => Promise<MemoryReport>
+  /** The messages in the deduplication window. */
+  readonly dedupeIds: () => number
+  readonly setInFlightCapacity: (messages: number) => void
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+/** Started while the member leads. */
+export class GroupMemory {
+  /** Sends beyond the rate that the deduplication window allows. */
+  readonly throttled: RefusalLog
+  /** Sends and appends while a member's memory was exhausted. */
+  readonly refused: RefusalLog
+  readonly #options: GroupMemoryOptions
+  /** A silent member keeps its limit, because it will apply the same entries when it returns. */
+  readonly #limits = new Map<NodeId, number>()
+  #quota: { readonly bucket: SendQuota; readonly refusal: BrokerError } | undefined
+  #peerRefusal: BrokerError | null = null
+  #ownRefusal: BrokerError | undefined
+  /** Changes with leadership, so that a round of an earlier term has no effect. */
+  #epoch = 0
+  #cancelTimer: () => void = () => undefined
+
+  constructor(options: GroupMemoryOptions) {
+    const { clock, logger } = options
+    this.#options = options
+    this.throttled = new RefusalLog(
+      clock,
+      logger,
+      'send refused: the rate exceeds what the memory limit allows',
+    )
+    this.refused = new RefusalLog(clock, logger, 'send refused: the memory of a member is exhausted')
+  }
+
+  /** The sustained send rate that the leader allows; Infinity if it sets none. */
+  get messagesPerSecondMax(): number {
+    return this.#quota?.bucket.messagesPerSecond ?? Number.POSITIVE_INFINITY
+  }
+
+  /** Admits a write that adds `messages` to the deduplication window, or returns BUSY with outcome none. */
+  admit(messages: number): BrokerError | null {
+    const exhausted = this.#exhaustion()
+    if (exhausted !== null) {
+      this.refused.add({ reason: exhausted.message })
+      return exhausted
+    }
+    const quota = this.#quota
+    if (messages === 0 || quota === undefined) return null
+    if (quota.bucket.take(messages, this.#options.clock.mono())) return null
+    this.throttled.add({ messagesPerSecondMax: quota.bucket.messagesPerSecond })
+    return quota.refusal
+  }
+
+  start(): void {
+    this.stop()
+    this.#fit()
+    void this.#round(this.#epoch)
+  }
+
+  stop(): void {
+    this.#epoch++
+    this.#cancelTimer()
+    this.#quota = undefined
+    this.#peerRefusal = null
+  }
+
+  #exhaustion(): BrokerError | null {
+    const own = this.#options.own()
+    if (!own.isExhausted) return this.#peerRefusal
+    this.#ownRefusal ??= exhaustedError(this.#options.ownId, own)
+    return this.#ownRefusal
+  }
+
+  async #round(epoch: number): Promise<void> {
+    const { peers, ask, clock } = this.#options
+    const answers = await Promise.all(
+      peers().map(async (peer) => ({ peer, report: await ask(peer).catch(withoutAnswer) })),
+    )
+    if (epoch !== this.#epoch) return
+    this.#peerRefusal = null
+    for (const { peer, report } of answers) {
+      if (report === undefined) continue
+      this.#limits.set(peer, report.limitBytes)
+      if (report.isExhausted) this.#peerRefusal = exhaustedError(peer, report)
+    }
+    this.#fit()
+    this.#cancelTimer = clock.timer(ASK_EVERY_MS, () => void this.#round(epoch))
+  }
+
+  /** Applies the plan of the smallest limit among the current members. */
+  #fit(): void {
+    const { own, peers, dedupeIds, setInFlightCapacity, clock } = this.#options
+    const limits = peers().map((peer) => this.#limits.get(peer) ?? Number.POSITIVE_INFINITY)
+    const plan = planMemory(Math.min(own().limitBytes, ...limits))
+    setInFlightCapacity(this.#exhaustion() === null ? plan.inFlightMessages : IN_FLIGHT_EXHAUSTED)
+    if (!Number.isFinite(plan.dedupeIds)) this.#quota = undefined
+    else if (plan.dedupeIds !== this.#quota?.bucket.idsMax) {
+      const bucket = new SendQuota(plan.dedupeIds, dedupeIds(), clock.mono())
+      const text = `flow limit: a memory limit of ${mebibytes(plan.limitBytes)} allows this broker group ${bucket.messagesPerSecond} messages a second, try again later`
+      this.#quota = { bucket, refusal: new BrokerError('BUSY', text) }
+    }
+  }
+}
+
+function exhaustedError(member: NodeId, { limitBytes }: MemoryReport): BrokerError {
+  const text = `flow limit: member ${member} is near its memory limit of ${mebibytes(limitBytes)}, try again later`
+  return new BrokerError('BUSY', text)
+}
+
+function withoutAnswer(error: unknown): MemoryReport | undefined {
+  rethrowInvariant(error)
+  const isOlder = error instanceof BrokerError && error.code === 'NOT_IMPLEMENTED'
+  return isOlder ? { limitBytes: Number.POSITIVE_INFINITY, isExhausted: false } : undefined
+}

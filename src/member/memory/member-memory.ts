@@ -1,0 +1,118 @@
+/** The memory limit of one member: wires the plan, the guard and the leader's admission, and reports them. */
+import { nodeId, type NodeId } from '../../base/brand.ts'
+import { memoryFault, type MemoryPlan, planMemory } from '../../base/memory-plan.ts'
+import type { Clock, Logger } from '../../base/ports.ts'
+import type { BrokerMachine } from '../../broker/machine/index.ts'
+import type { BrokerConfig } from '../../config/config.ts'
+import type { Family } from '../../observe/prometheus.ts'
+import type { MemoryReport } from '../../routing/internal-calls.ts'
+import { GroupMemory } from './group-memory.ts'
+import { MemoryGuard } from './memory-guard.ts'
+import type { ProcessMemory } from './process-memory.ts'
+
+const PREFIX = 'rocketmq_dledger_memory_'
+
+/** What the memory of a member depends on. */
+export interface MemberMemoryOptions {
+  readonly config: Pick<BrokerConfig, 'id' | 'memory' | 'clients'>
+  readonly machine: BrokerMachine
+  readonly process: ProcessMemory
+  readonly peers: () => readonly NodeId[]
+  readonly ask: (peer: NodeId) => Promise<MemoryReport>
+  /** More messages may be in flight than before, so waiting receivers may be served. */
+  readonly capacityRose: () => void
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+/** One for each member. */
+export class MemberMemory {
+  readonly guard: MemoryGuard
+  readonly group: GroupMemory
+  readonly #plan: MemoryPlan
+  readonly #fault: string | undefined
+
+  constructor(options: MemberMemoryOptions) {
+    const { config, machine, process, clock } = options
+    const plan = planMemory(config.memory?.limitBytes)
+    this.#plan = plan
+    this.#fault = memoryFault(plan.limitBytes, config.clients.memoryBytes)
+    const { memory } = machine
+    memory.dedupe.ring.blockSlotsMax = plan.dedupeBlockSlots
+    this.guard = new MemoryGuard({
+      plan,
+      process,
+      dedupeBytes: () => memory.dedupe.ring.allocatedBytes,
+      clock,
+    })
+    this.group = new GroupMemory({
+      ...options,
+      ownId: nodeId(config.id),
+      own: () => this.report(),
+      dedupeIds: () => machine.dedupeWindow().ids,
+      setInFlightCapacity: (messages) => {
+        const rises = messages > memory.inFlightCrowd
+        memory.inFlightCrowd = messages
+        if (rises) options.capacityRose()
+      },
+    })
+  }
+
+  /** What the leader needs to know about this member. */
+  report(): MemoryReport {
+    return { limitBytes: this.#plan.limitBytes, isExhausted: this.guard.isExhausted }
+  }
+
+  /** A sentence with a remedy for a limit that is too small, and for each kind of refusal in the last minute. */
+  problems(): string[] {
+    const { throttled, refused } = this.group
+    const problems = this.#fault === undefined ? [] : [this.#fault]
+    if (throttled.isRecent) {
+      problems.push(
+        `sends exceeded the rate that the group's smallest memory limit allows in the last minute (${throttled.total} refused since the start): send less, or raise the limit`,
+      )
+    }
+    if (refused.isRecent) {
+      problems.push(
+        `sends were refused in the last minute because a member was near its memory limit (${refused.total} since the start): reduce the load, or raise the limit`,
+      )
+    }
+    return problems
+  }
+
+  metrics(): Family[] {
+    const { guard, group } = this
+    const gauge = (name: string, help: string, value: number): Family => ({
+      type: 'gauge',
+      name: `${PREFIX}${name}`,
+      help,
+      samples: [{ value: Number.isFinite(value) ? value : 0 }],
+    })
+    return [
+      gauge('limit_bytes', 'The memory limit of the member; 0 without one.', this.#plan.limitBytes),
+      gauge('working_bytes', 'The heap and buffers in use; 0 without a limit.', guard.workingBytes),
+      gauge('working_max_bytes', 'The budget for them; 0 without a limit.', this.#plan.workingBytes),
+      gauge('exhausted', '1 while the member is near its memory limit.', Number(guard.isExhausted)),
+      gauge(
+        'send_rate_max',
+        'The messages per second that this leader sustains under the smallest limit in its group; 0 without a bound.',
+        group.messagesPerSecondMax,
+      ),
+      {
+        type: 'counter',
+        name: `${PREFIX}collections_total`,
+        help: 'Full garbage collections that the memory limit forced.',
+        samples: [{ value: guard.collections }],
+      },
+      {
+        type: 'counter',
+        name: `${PREFIX}rejections_total`,
+        help: 'Sends and ledger appends that were refused because of a memory limit.',
+        samples: [
+          { labels: { reason: 'rate' }, value: group.throttled.total },
+          { labels: { reason: 'exhausted' }, value: group.refused.total },
+        ],
+      },
+    ]
+  }
+}

@@ -1,0 +1,111 @@
+/**
+ * Keeps the heap and the buffers of a limited member within its working memory. V8 fixes its heap limit before the
+ * configuration is read and does not bound buffers, so the guard runs the collector itself. It reports exhaustion
+ * while too much survives a collection.
+ *
+ * Rule: exhaustion ends when the load does. So it never depends on the level of resident memory, which the allocator
+ * may not return, nor on the deduplication window, which shrinks only as entries are applied.
+ */
+import type { MemoryPlan } from '../../base/memory-plan.ts'
+import type { Clock } from '../../base/ports.ts'
+import type { MemorySample, ProcessMemory } from './process-memory.ts'
+
+/** The interval between samples. */
+export const SAMPLE_MS = 25
+/** Memory is exhausted while more than this share of the working memory survives a collection. */
+const LIVE_SHARE = 3 / 4
+/** The share of V8's own heap limit that counts as full. */
+const HEAP_LIMIT_SHARE = 7 / 8
+/** While memory is exhausted, a collection at this interval finds out whether it still is. */
+export const RECHECK_MS = 1_000
+/** The pause after a collection, as a multiple of its duration. */
+const PAUSE_FACTOR = 3
+/** Above this share of the limit, each `GROWTH_BYTES` of further resident memory count as exhaustion for `RECHECK_MS`. */
+const RESIDENT_SHARE = 7 / 8
+const GROWTH_BYTES = 1024 * 1024
+
+/** What a guard needs. */
+export interface MemoryGuardOptions {
+  readonly plan: MemoryPlan
+  readonly process: ProcessMemory
+  /** The buffers of the deduplication window, which has its own budget. */
+  readonly dedupeBytes: () => number
+  readonly clock: Clock
+}
+
+/** Does nothing without a limit. */
+export class MemoryGuard {
+  readonly #options: MemoryGuardOptions
+  #collections = 0
+  #workingBytes = 0
+  #isFull = false
+  #collectedMono = Number.NEGATIVE_INFINITY
+  #pausedUntilMono = Number.NEGATIVE_INFINITY
+  #grewMono = Number.NEGATIVE_INFINITY
+  #residentPeakBytes = 0
+  #isExhausted = false
+  #cancelTimer: () => void = () => undefined
+
+  constructor(options: MemoryGuardOptions) {
+    this.#options = options
+  }
+
+  get isExhausted(): boolean {
+    return this.#isExhausted
+  }
+
+  /** The full collections that the guard has run. */
+  get collections(): number {
+    return this.#collections
+  }
+
+  /** The working memory in use at the last sample, garbage included. */
+  get workingBytes(): number {
+    return this.#workingBytes
+  }
+
+  start(): void {
+    if (!Number.isFinite(this.#options.plan.limitBytes)) return
+    this.#check()
+    this.#cancelTimer = this.#options.clock.timer(SAMPLE_MS, () => this.start())
+  }
+
+  stop(): void {
+    this.#cancelTimer()
+  }
+
+  #check(): void {
+    const { clock, process } = this.#options
+    const now = clock.mono()
+    const sample = process.sample()
+    const share = this.#shareOf(sample)
+    const grew = this.#grewNearLimit(sample.anonymousBytes)
+    if (grew) this.#grewMono = now
+    const isDue = share >= 1 || grew || (this.#isFull && now - this.#collectedMono >= RECHECK_MS)
+    if (isDue && now >= this.#pausedUntilMono) {
+      process.collect()
+      this.#collections++
+      this.#collectedMono = clock.mono()
+      this.#pausedUntilMono = this.#collectedMono + PAUSE_FACTOR * (this.#collectedMono - now)
+      this.#isFull = this.#shareOf(process.sample()) > LIVE_SHARE
+    } else if (share >= 1) this.#isFull = true
+    else if (share <= LIVE_SHARE) this.#isFull = false
+    this.#isExhausted = this.#isFull || now - this.#grewMono < RECHECK_MS
+  }
+
+  #shareOf({ heapBytes, heapLimitBytes, bufferBytes }: MemorySample): number {
+    const { plan, dedupeBytes } = this.#options
+    this.#workingBytes = heapBytes + Math.max(0, bufferBytes - dedupeBytes())
+    return Math.max(this.#workingBytes / plan.workingBytes, heapBytes / (HEAP_LIMIT_SHARE * heapLimitBytes))
+  }
+
+  #grewNearLimit(residentBytes: number): boolean {
+    if (residentBytes < RESIDENT_SHARE * this.#options.plan.limitBytes) {
+      this.#residentPeakBytes = 0
+      return false
+    }
+    if (residentBytes < this.#residentPeakBytes + GROWTH_BYTES) return false
+    this.#residentPeakBytes = residentBytes
+    return true
+  }
+}

@@ -1,0 +1,85 @@
+import { expect, test } from 'vitest'
+import { nodeId } from '../../../src/base/brand.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
+import { IN_FLIGHT_CROWD } from '../../../src/base/limits.ts'
+import { planMemory } from '../../../src/base/memory-plan.ts'
+import { ASK_EVERY_MS, GroupMemory, IN_FLIGHT_EXHAUSTED } from '../../../src/member/memory/group-memory.ts'
+import type { MemoryReport } from '../../../src/routing/internal-calls.ts'
+import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
+
+const LIMITED = { limitBytes: 512 * 1024 * 1024, isExhausted: false }
+const UNLIMITED = { limitBytes: Number.POSITIVE_INFINITY, isExhausted: false }
+const PLAN = planMemory(LIMITED.limitBytes)
+
+async function leading(own: MemoryReport, peer: MemoryReport | BrokerError) {
+  const clock = new ManualClock()
+  const world = { own, peer, peers: [nodeId(2)], capacity: 0 }
+  const memory = new GroupMemory({
+    ownId: nodeId(1),
+    own: () => world.own,
+    peers: () => world.peers,
+    ask: () => (world.peer instanceof BrokerError ? Promise.reject(world.peer) : Promise.resolve(world.peer)),
+    dedupeIds: () => 0,
+    setInFlightCapacity: (messages) => void (world.capacity = messages),
+    clock,
+    logger: new QuietLogger(),
+  })
+  memory.start()
+  await settle()
+  const nextRound = async (changes: Partial<typeof world>): Promise<void> => {
+    Object.assign(world, changes)
+    clock.advance(ASK_EVERY_MS)
+    await settle()
+  }
+  return { memory, world, clock, nextRound }
+}
+
+test('without a limit, and beside an older version, everything is admitted', async () => {
+  const { memory, world } = await leading(UNLIMITED, new BrokerError('NOT_IMPLEMENTED', 'older'))
+  expect([memory.admit(1e9), memory.admit(1e9)]).toEqual([null, null])
+  expect(world.capacity).toBe(IN_FLIGHT_CROWD)
+})
+
+test("a follower's limit bounds sends and messages in flight, but not ledger appends", async () => {
+  const { memory, world, nextRound } = await leading(UNLIMITED, LIMITED)
+  expect(world.capacity).toBe(PLAN.inFlightMessages)
+  expect(memory.admit(PLAN.dedupeIds / 4)).toBeNull()
+  expect(memory.admit(1)).toMatchObject({
+    code: 'BUSY',
+    outcome: 'none',
+    message: expect.stringMatching(/512 MiB/),
+  })
+  expect(memory.admit(0)).toBeNull()
+  expect(memory.throttled.total).toBe(1)
+  await nextRound({})
+  expect(memory.admit(memory.messagesPerSecondMax + 1)).toBeNull()
+  expect(memory.admit(1)?.code).toBe('BUSY')
+})
+
+test('a silent follower keeps its limit but not its exhaustion, and a removed one keeps neither', async () => {
+  const { memory, world, nextRound } = await leading(UNLIMITED, { ...LIMITED, isExhausted: true })
+  expect(memory.admit(0)?.message).toMatch(/member 2 is near its memory limit/)
+  expect(world.capacity).toBe(IN_FLIGHT_EXHAUSTED)
+  await nextRound({ peer: new BrokerError('TIMEOUT', 'stalled') })
+  expect(memory.admit(1)).toBeNull()
+  expect(world.capacity).toBe(PLAN.inFlightMessages)
+  await nextRound({ peers: [] })
+  expect(world.capacity).toBe(IN_FLIGHT_CROWD)
+  expect(memory.messagesPerSecondMax).toBe(Number.POSITIVE_INFINITY)
+})
+
+test("the leader's own exhaustion takes effect at once, and ends at once", async () => {
+  const { memory, world } = await leading(LIMITED, LIMITED)
+  world.own = { ...LIMITED, isExhausted: true }
+  expect(memory.admit(1)?.message).toMatch(/member 1 is near/)
+  world.own = LIMITED
+  expect(memory.admit(1)).toBeNull()
+})
+
+test('a round that is under way when leadership ends starts no other', async () => {
+  const { memory, clock } = await leading(LIMITED, LIMITED)
+  clock.advance(ASK_EVERY_MS)
+  memory.stop()
+  await settle()
+  expect(clock.timers).toBe(0)
+})

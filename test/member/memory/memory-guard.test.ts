@@ -1,0 +1,82 @@
+import { expect, test } from 'vitest'
+import { planMemory } from '../../../src/base/memory-plan.ts'
+import { MemoryGuard, RECHECK_MS, SAMPLE_MS } from '../../../src/member/memory/memory-guard.ts'
+import { PROCESS_MEMORY } from '../../../src/member/memory/process-memory.ts'
+import { ManualClock } from '../../support/manual-clock.ts'
+
+const MIB = 1024 * 1024
+
+/** The sizes in `used` are MiB. */
+function guarded(limitBytes = 512 * MIB) {
+  const clock = new ManualClock()
+  const used = { heap: 40, heapLimit: 4096, buffers: 0, garbage: 0, dedupe: 0, anonymous: 100 }
+  const process = {
+    sample: () => ({
+      heapBytes: used.heap * MIB,
+      heapLimitBytes: used.heapLimit * MIB,
+      bufferBytes: (used.buffers + used.garbage + used.dedupe) * MIB,
+      anonymousBytes: used.anonymous * MIB,
+    }),
+    collect: () => void (used.garbage = 0),
+  }
+  const guard = new MemoryGuard({
+    plan: planMemory(limitBytes),
+    process,
+    dedupeBytes: () => used.dedupe * MIB,
+    clock,
+  })
+  guard.start()
+  const after = (
+    changes: Partial<typeof used>,
+    ms = SAMPLE_MS,
+  ): [isExhausted: boolean, collections: number] => {
+    Object.assign(used, changes)
+    clock.advance(ms)
+    return [guard.isExhausted, guard.collections]
+  }
+  return { guard, clock, after }
+}
+
+test('garbage is collected when the working memory is full, and refuses nothing', () => {
+  const { after } = guarded()
+  expect(after({ garbage: 150 })).toEqual([false, 0])
+  expect(after({ garbage: 200 })).toEqual([false, 1])
+})
+
+test('memory that survives a collection is exhaustion, until a later collection frees it', () => {
+  const { after } = guarded()
+  expect(after({ buffers: 150, garbage: 50 })).toEqual([true, 1])
+  expect(after({ buffers: 0, garbage: 150 })).toEqual([true, 1])
+  expect(after({}, RECHECK_MS)).toEqual([false, 2])
+})
+
+test("a heap near V8's own limit is exhaustion, whatever the plan allows", () => {
+  expect(guarded().after({ heap: 120, heapLimit: 128 })).toEqual([true, 1])
+})
+
+test('the deduplication window is never exhaustion, because only further entries shrink it', () => {
+  expect(guarded().after({ dedupe: 235 })).toEqual([false, 0])
+})
+
+test('resident memory near the limit is exhaustion only while it grows', () => {
+  const { after } = guarded()
+  expect(after({ anonymous: 460 })).toEqual([true, 1])
+  expect(after({}, RECHECK_MS)).toEqual([false, 1])
+  expect(after({ anonymous: 465 })).toEqual([true, 2])
+})
+
+test('no timer runs without a limit, or after a stop', () => {
+  expect(guarded(0).clock.timers).toBe(0)
+  const { guard, clock } = guarded()
+  guard.stop()
+  expect(clock.timers).toBe(0)
+})
+
+test('a real collection frees buffers before it returns', () => {
+  const held = [Buffer.allocUnsafeSlow(64 * MIB)]
+  PROCESS_MEMORY.collect()
+  const before = PROCESS_MEMORY.sample().bufferBytes
+  held.length = 0
+  PROCESS_MEMORY.collect()
+  expect(before - PROCESS_MEMORY.sample().bufferBytes).toBeGreaterThan(60 * MIB)
+})
