@@ -14,7 +14,7 @@ import {
 
 const MIB = 1024 * 1024
 /** What V8 does not count: Node itself, the young generation, LevelDB and thread stacks. */
-const NATIVE_BYTES = 96 * MIB
+const NATIVE_BYTES = 112 * MIB
 /** Left for free memory in the allocator, socket buffers and the page cache. */
 const SLACK_SHARE = 1 / 8
 /** The deduplication window gets this share of what exceeds `DEDUPE_BASE_BYTES`. */

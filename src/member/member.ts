@@ -5,6 +5,8 @@
 import { nodeId, type NodeId } from '../base/brand.ts'
 import type { BrokerConfig, LogLevel } from '../config/config.ts'
 import type { EffectiveValue } from '../config/effective-config.ts'
+import { CLIENT_MEMORY_BYTES_DEFAULT } from '../base/limits.ts'
+import { planMemory } from '../base/memory-plan.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import { CatalogAdmin } from '../broker/catalog/catalog-admin.ts'
 import { Broker } from '../broker/broker.ts'
@@ -202,6 +204,7 @@ class Member implements RunningMember {
     this.#monitoring = monitoring
     this.#tls = tls
     this.#overload = new Overload(config.clients.memoryBytes, clock, logger.child({ part: 'overload' }))
+    this.#overload.budget.isScarce = planMemory(config.memory?.limitBytes).clientBytes < CLIENT_MEMORY_BYTES_DEFAULT
     link.onCrowded = () => this.#overload.peerRefusals.add()
     const { calls } = link
     this.#memory = new MemberMemory({

@@ -13,7 +13,7 @@ import type { MemorySample, ProcessMemory } from './process-memory.ts'
 /** The interval between samples. */
 export const SAMPLE_MS = 25
 /** Memory is exhausted while more than this share of the working memory survives a collection. */
-const LIVE_SHARE = 3 / 4
+const LIVE_SHARE = 7 / 8
 /** The share of V8's own heap limit that counts as full. */
 const HEAP_LIMIT_SHARE = 7 / 8
 /** While memory is exhausted, a collection at this interval finds out whether it still is. */

@@ -18,6 +18,10 @@ export const SMALL_CALL_BYTES_MAX = 128 * 1024
 const LARGE_SHARE = 7 / 8
 /** Large reads stop earlier still: they can wait, and their results must fit afterwards. */
 const READ_SHARE = 3 / 4
+/** In a scarce budget, an upload becomes large only below this share, so that those under way can finish. */
+const START_SHARE = 1 / 2
+/** In a scarce budget, a call that grows by this much has not stalled. */
+export const PROGRESS_BYTES = 256 * 1024
 /** A call whose bytes have waited this long for its client can be evicted. */
 export const STALLED_MS = 1_000
 /** A read that has waited this long for room is refused. */
@@ -40,6 +44,11 @@ interface WaitingRead {
 /** Rule: `usedBytes` exceeds `limitBytes` only through `overdraw`, and nothing is admitted while it does. */
 export class ByteBudget {
   readonly limitBytes: number
+  /**
+   * For a budget that ordinary load fills. It then favors the uploads under way over new ones; otherwise many large
+   * uploads displace each other and none completes.
+   */
+  isScarce = false
   /** Calls that were refused because their bytes did not fit. */
   readonly refused: RefusalLog
   /** Stalled calls that were ended to make room. */
@@ -69,8 +78,7 @@ export class ByteBudget {
 
   /** Charges `bytes`, or returns false and counts a refusal. `holder` is what the same call holds already. */
   acquire(bytes: number, holder?: ClientBytes): boolean {
-    const isSmall = bytes + (holder?.bytes ?? 0) <= SMALL_CALL_BYTES_MAX
-    if (this.#tryCharge(bytes, isSmall ? 1 : LARGE_SHARE, holder)) return true
+    if (this.#tryCharge(bytes, this.#shareOf(bytes, holder?.bytes ?? 0), holder)) return true
     this.refused.add({ usedBytes: this.#usedBytes, limitBytes: this.limitBytes })
     return false
   }
@@ -128,6 +136,13 @@ export class ByteBudget {
     holder.next.previous = holder.previous
     holder.next = holder
     holder.previous = holder
+  }
+
+  #shareOf(bytes: number, heldBytes: number): number {
+    if (bytes + heldBytes <= SMALL_CALL_BYTES_MAX) return 1
+    // An upload grows in small steps. A large response, whose work is done, is charged in one.
+    const becomesLarge = bytes <= SMALL_CALL_BYTES_MAX && heldBytes <= SMALL_CALL_BYTES_MAX
+    return this.isScarce && becomesLarge ? START_SHARE : LARGE_SHARE
   }
 
   /** Evicts stalled calls other than `spared` until the bytes fit into a share of the limit. */
@@ -210,7 +225,9 @@ export class ClientBytes {
     const growth = bytes - this.#bytes
     if (growth > 0 && !this.#budget.acquire(growth, this)) return false
     if (growth < 0) this.#budget.release(-growth)
+    const advanced = Math.floor(bytes / PROGRESS_BYTES) > Math.floor(this.#bytes / PROGRESS_BYTES)
     this.#set(bytes)
+    if (advanced && this.#budget.isScarce) this.progressed()
     return true
   }
 

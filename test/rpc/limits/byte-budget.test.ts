@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Aborter } from '../../../src/base/signal.ts'
-import { ByteBudget, ClientBytes, READ_WAIT_MS_MAX, STALLED_MS } from '../../../src/rpc/limits/byte-budget.ts'
+import { ByteBudget, ClientBytes, PROGRESS_BYTES, READ_WAIT_MS_MAX, STALLED_MS } from '../../../src/rpc/limits/byte-budget.ts'
 import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
 
 const MIB = 1024 * 1024
@@ -27,6 +27,38 @@ test('large calls leave the last eighth to small ones, also when they grow in sm
   for (let n = 0; n < 8; n++) expect(budget.acquire(MIB / 8)).toBe(true)
   expect(budget.acquire(1)).toBe(false)
   expect([budget.usedBytes, budget.refused.total]).toEqual([8 * MIB, 3])
+})
+
+test('in a scarce budget, slow uploads complete although many more compete and retry', () => {
+  const completedWith = (isScarce: boolean): number => {
+    const clock = new ManualClock()
+    const budget = new ByteBudget(64 * MIB, clock, new QuietLogger())
+    budget.isScarce = isScarce
+    const uploads = Array.from({ length: 96 }, () => new ClientBytes(budget, { evict: () => undefined }))
+    let completed = 0
+    // Each sends 4 MiB in 2 s, and starts again at once.
+    for (let step = 0; step < 640; step++) {
+      clock.advance(1000 / 32)
+      for (const upload of uploads) {
+        const fits = upload.resize(upload.bytes + MIB / 16)
+        if (upload.bytes === 4 * MIB) completed++
+        if (!fits || upload.bytes === 4 * MIB) upload.resize(0)
+      }
+    }
+    return completed
+  }
+  expect(completedWith(true)).toBeGreaterThan(Math.max(50, completedWith(false)))
+})
+
+test('in a scarce budget, a trickling upload is still evicted, and a large response uses the whole large share', () => {
+  const { clock, budget, evicted, holder } = world()
+  budget.isScarce = true
+  const trickling = holder('trickling', 5 * MIB)
+  holder('response', 2 * MIB).resize(0)
+  clock.advance(STALLED_MS)
+  trickling.resize(5 * MIB + PROGRESS_BYTES - 1)
+  expect(holder('upload', MIB / 8).resize(MIB / 4)).toBe(true)
+  expect(evicted).toEqual(['trickling'])
 })
 
 test('stalled calls are evicted oldest first, only as many as needed, and never the one that asks', () => {
