@@ -60,7 +60,13 @@ export function floodRemoting(
   let opaque = 0
   const write = (): void => {
     const fields = {
-      a: 'bench', b: send.topic, c: 'TBW102', d: '4', e: '0', f: '0', h: '0',
+      a: 'bench',
+      b: send.topic,
+      c: 'TBW102',
+      d: '4',
+      e: '0',
+      f: '0',
+      h: '0',
       g: String(Date.now()),
       i: `UNIQ_KEY\u0001${randomUUID()}`,
     }

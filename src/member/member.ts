@@ -204,7 +204,8 @@ class Member implements RunningMember {
     this.#monitoring = monitoring
     this.#tls = tls
     this.#overload = new Overload(config.clients.memoryBytes, clock, logger.child({ part: 'overload' }))
-    this.#overload.budget.isScarce = planMemory(config.memory?.limitBytes).clientBytes < CLIENT_MEMORY_BYTES_DEFAULT
+    this.#overload.budget.isScarce =
+      planMemory(config.memory?.limitBytes).clientBytes < CLIENT_MEMORY_BYTES_DEFAULT
     link.onCrowded = () => this.#overload.peerRefusals.add()
     const { calls } = link
     this.#memory = new MemberMemory({

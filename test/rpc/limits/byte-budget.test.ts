@@ -1,7 +1,13 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Aborter } from '../../../src/base/signal.ts'
-import { ByteBudget, ClientBytes, PROGRESS_BYTES, READ_WAIT_MS_MAX, STALLED_MS } from '../../../src/rpc/limits/byte-budget.ts'
+import {
+  ByteBudget,
+  ClientBytes,
+  PROGRESS_BYTES,
+  READ_WAIT_MS_MAX,
+  STALLED_MS,
+} from '../../../src/rpc/limits/byte-budget.ts'
 import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
 
 const MIB = 1024 * 1024
