@@ -60,6 +60,10 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
     'a new member gets the log under load, one that was away at full load: MB/s, memory (--megabytes 1024)',
   ],
   ['frozen', 'what a follower that is stopped for 30 seconds costs the others (--seconds 30)'],
+  [
+    'memory-limit',
+    'overloads of members with a memory limit (--megabytes 512 --cgroup DIR --seconds 10 --small-seconds 150 --only NAMES)',
+  ],
   ['idle', 'memory and CPU of idle nodes (--seconds 10)'],
   ['fifo', 'other message groups behind a million messages of a blocked one, CPU (--blocked N --others N)'],
   ['machine', 'commands that the state machine applies a second'],

@@ -4,6 +4,7 @@
  */
 import type { Millis, NodeId } from '../base/brand.ts'
 import { CONFIG_DEFAULTS, type RetentionConfig, type TransactionConfig } from '../config/config.ts'
+import type { BrokerError } from '../base/errors.ts'
 import type { JobHealth } from '../base/job-health.ts'
 import type { Clock, Disk, Kv, Logger } from '../base/ports.ts'
 import { clockInTurns, Turns } from '../base/turns.ts'
@@ -82,6 +83,8 @@ export interface BrokerOptions {
   readonly firstUser?: () => FirstUser | undefined
   /** How many topics, and how many subscriptions, have their own traffic counters. */
   readonly labelSetsMax?: number | undefined
+  /** The last check of a command before it is proposed; `null` admits it. */
+  readonly admit?: (command: EncodedCommand) => BrokerError | null
   readonly schedule?: (run: () => void) => void
 }
 
@@ -169,7 +172,11 @@ export class Broker {
         // Messages are to stay in the page cache: the index and consumers read each of them soon.
         return commands.every(isOfPart) ? paddedToBlock(entry, position) : entry
       },
-      refusalOf: (command) => this.activation.refusalOf(command) ?? this.groupSpace.refusalOf(command),
+      refusalOf: (command) =>
+        this.activation.refusalOf(command) ??
+        this.groupSpace.refusalOf(command) ??
+        options.admit?.(command) ??
+        null,
       hasRoom: () => this.diskGuard.hasRoom,
       spares: (peer) => this.groupSpace.spares(peer),
       events: {

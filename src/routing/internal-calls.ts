@@ -13,6 +13,7 @@
  *                   producer of the topic was asked on that member
  *  28 clock         answer: u64 milliseconds since 1970 by the member's clock
  *  29 space        answer: u64 free bytes of the disk under the member's data folder, u64 bytes that it keeps free
+ *  30 memory       answer: u64 the member's memory limit in bytes, 0 without one; u8 1 while its memory is exhausted
  *  35, 36           `GroupLinks.call` within the own group (routing/groups/link-codec.ts)
  *  16 ledger call   as in `ledger-service/leader-calls.ts`
  *  17, 18           Remoting requests for the leader (remoting/server/forward-codec.ts), and one frame for a member
@@ -42,9 +43,11 @@ const FETCH_LOG_CALL = 4
 const STATE_CALL = 5
 const CLOCK_CALL = 28
 const SPACE_CALL = 29
+const MEMORY_CALL = 30
 
 const CLOCK_MS_MAX = 1_000
 const SPACE_MS_MAX = 1_000
+const MEMORY_MS_MAX = 1_000
 
 /** Answered by the link itself, also before the member takes part. */
 export const MEMBERS_CALL = 8
@@ -70,6 +73,13 @@ export interface AdminCall {
   readonly request: unknown
 }
 
+/** What a member tells its leader about its memory. */
+export interface MemoryReport {
+  /** Infinity without a limit. */
+  readonly limitBytes: number
+  readonly isExhausted: boolean
+}
+
 /** What a member does for others. */
 export interface InternalHandlers {
   clientCall(head: CallHead, request: Uint8Array, signal: Signal): Promise<readonly Uint8Array[]>
@@ -80,6 +90,7 @@ export interface InternalHandlers {
   clock(): Millis
   /** The room on this member's disk. */
   space(): Promise<DiskSpace>
+  memory(): Promise<MemoryReport>
   stateCall(from: NodeId, request: Uint8Array): Promise<Uint8Array>
   /** The ledger service owns the format of the request and of the answer. */
   ledgerCall(request: Uint8Array): Promise<Uint8Array>
@@ -122,6 +133,11 @@ export async function answerCall(
         const { freeBytes, reserveBytes } = await handlers.space()
         const free = Math.min(freeBytes, Number.MAX_SAFE_INTEGER)
         return [new Writer(16).uint64(free).uint64(reserveBytes).done()]
+      }
+      case MEMORY_CALL: {
+        const { limitBytes, isExhausted } = await handlers.memory()
+        const limit = Number.isFinite(limitBytes) ? limitBytes : 0
+        return [new Writer(9).uint64(limit).uint8(Number(isExhausted)).done()]
       }
       case STATE_CALL:
         return [await handlers.stateCall(from, body)]
@@ -229,6 +245,12 @@ export class InternalCalls {
   async space(to: NodeId): Promise<DiskSpace> {
     const answer = new Reader(await this.#transport.call(to, SPACE_CALL, [], { timeoutMs: SPACE_MS_MAX }))
     return { freeBytes: answer.uint64(), reserveBytes: answer.uint64() }
+  }
+
+  /** The other member's memory limit, and whether it is near it. */
+  async memory(to: NodeId): Promise<MemoryReport> {
+    const answer = new Reader(await this.#transport.call(to, MEMORY_CALL, [], { timeoutMs: MEMORY_MS_MAX }))
+    return { limitBytes: answer.uint64() || Number.POSITIVE_INFINITY, isExhausted: answer.uint8() === 1 }
   }
 
   /** What the other member has of the log from `first` on. */

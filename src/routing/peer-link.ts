@@ -376,6 +376,7 @@ function recovering(serve: Serve | undefined, clock: Clock): InternalHandlers {
     fetchLog: serve ?? notYet,
     clock: () => clock.wall(),
     space: notYet,
+    memory: notYet,
     stateCall: notYet,
     ledgerCall: notYet,
     remotingAsLeader: notYet,

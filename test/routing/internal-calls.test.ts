@@ -51,6 +51,13 @@ test('a member tells the room on its disk, also before it has looked', async () 
   expect(told).toEqual({ freeBytes: Number.MAX_SAFE_INTEGER, reserveBytes: 0 })
 })
 
+test.each([
+  { limitBytes: 5_000_000_000, isExhausted: true },
+  { limitBytes: Number.POSITIVE_INFINITY, isExhausted: false },
+])('a member reports its memory: %o', async (report) => {
+  expect(await between({ memory: async () => report }).memory(nodeId(2))).toEqual(report)
+})
+
 test('only the answer to a receive is still taken after its client went: there may be messages to give back', async () => {
   const lingers: (number | undefined)[] = []
   const call = (

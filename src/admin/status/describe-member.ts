@@ -56,6 +56,8 @@ export interface MemberFacts {
   readonly connected: (peer: NodeId) => boolean
   /** Why a peer is refused or refuses this member; empty if neither. */
   readonly refusalOf: (peer: NodeId, isConnected: boolean) => string
+  /** A memory limit that is too small, or that has refused sends, in sentences. */
+  readonly memoryProblems: readonly string[]
   /** Why this member does not found its group yet, in sentences. */
   readonly foundingProblems: readonly string[]
   /** What is odd about the clients, in sentences: known on the leader only. */
@@ -121,6 +123,7 @@ export function describeMember(
     logTimeMs: broker.now(),
     wallTimeMs: clock.wall(),
     ...(Number.isFinite(descriptorLimit) ? { descriptorLimit } : {}),
+    memoryLimitBytes: config.memory?.limitBytes ?? 0,
     diskReserveBytes: config.log.diskReserveBytes,
     logTimeSkewMs: broker.time.skewMs,
     formatLevel: broker.machine.level,
@@ -188,7 +191,12 @@ function problemsOf(facts: MemberFacts): string[] {
   if (facts.broker.ledger.status.doubtTerm !== null) {
     problems.push('the end of the log was damaged: its vote counts only where all members vote')
   }
-  problems.push(...ownStanding(facts), ...facts.clientWarnings, ...facts.overload.problems())
+  problems.push(
+    ...ownStanding(facts),
+    ...facts.clientWarnings,
+    ...facts.overload.problems(),
+    ...facts.memoryProblems,
+  )
   const { lagging } = facts.broker.activation
   if (lagging !== null) problems.push(lagging)
   if (facts.broker.retention.isHeldByLedgers) {

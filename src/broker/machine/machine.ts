@@ -43,6 +43,7 @@ import { redrive } from './consume/redrive.ts'
 import { resetOffsets } from './consume/reset-offsets.ts'
 import { SET_BACK_LEVEL } from './levels.ts'
 import { setTimeBack } from './timer/time-set-back.ts'
+import type { Dedupe } from './dedupe/dedupe.ts'
 import { send } from './queue/send.ts'
 import type { RowLedger } from './rows/rows.ts'
 import { fire, moveTimers, recall } from './timer/timer-commands.ts'
@@ -137,6 +138,11 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
   /** Reports the changes of the entries that are applied from now on. */
   setObserver(observer: MachineObserver): void {
     this.#observer = observer
+  }
+
+  /** The sizes that follow this member's memory limit. Neither affects the replicated state. */
+  get memory(): { inFlightCrowd: number; readonly dedupe: Pick<Dedupe, 'ring'> } {
+    return this.state
   }
 
   apply(meta: EntryMeta, data: Uint8Array): readonly Reply[] {

@@ -72,7 +72,8 @@ export class MachineState {
   /** Messages that may be parked for a group in a topic. */
   readonly parkedMax: number
   readonly bulkStepCostMax: number
-  readonly #inFlightCrowd: number
+  /** Only planning depends on it, so members may differ. */
+  inFlightCrowd: number
 
   /** The lowest position that another machine in the same log still needs; `undefined`: none. */
   neededByPart: () => LogPosition | undefined = () => undefined
@@ -111,12 +112,12 @@ export class MachineState {
     this.ended = new EndedTransactions(this.rows, sizes.endedTransactionsMax)
     this.parkedMax = sizes.parkedMax ?? PARKED_PER_GROUP_TOPIC_MAX
     this.bulkStepCostMax = sizes.bulkStepCostMax ?? BULK_STEP_COST_MAX
-    this.#inFlightCrowd = sizes.inFlightCrowd ?? IN_FLIGHT_CROWD
+    this.inFlightCrowd = sizes.inFlightCrowd ?? IN_FLIGHT_CROWD
   }
 
   /** See `MachineView.inFlightMax`. `own`: what the group has in flight. */
   inFlightMax(own: number): number {
-    return inFlightMaxOf({ capacity: this.#inFlightCrowd, total: this.inFlight, own })
+    return inFlightMaxOf({ capacity: this.inFlightCrowd, total: this.inFlight, own })
   }
 
   /** The time against which ages are measured: log time, or 0 during a grace period. */

@@ -37,6 +37,7 @@ export interface LogStoreOptions {
   readonly segmentBytes?: number
   readonly recordBytesMax?: number
   readonly tailCacheBytesMax?: number
+  readonly readCacheBytesMax?: number
   readonly writeBytesMax?: number
 }
 

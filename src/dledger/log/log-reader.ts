@@ -11,12 +11,10 @@ import type { DiskFile } from '../../base/ports.ts'
 import { hasCode } from '../../store/has-code.ts'
 import { readFully } from '../../store/read-fully.ts'
 import type { RecordIndex } from './log-index.ts'
+import { READ_CACHE_BYTES_MAX } from '../../base/limits.ts'
 import { RecordCache } from './cache/record-cache.ts'
 import { checkRecord } from './files/record-codec.ts'
 import { type SegmentFiles, segmentPath } from './files/segment.ts'
-
-/** Bytes of old records kept in memory. */
-const CACHE_BYTES_MAX = 32 * 1024 * 1024
 
 /** A run of records inside one segment, whose file is pinned. */
 interface Run {
@@ -52,12 +50,18 @@ export class LogReader {
   readonly #files: SegmentFiles
   readonly #index: RecordIndex
   readonly #segmentBytes: number
-  readonly #cache = new RecordCache(CACHE_BYTES_MAX)
+  readonly #cache: RecordCache
   readonly #underWay = new Map<number, Reading>()
   #cutCount = 0
   #mend: Mend | undefined
 
-  constructor(files: SegmentFiles, index: RecordIndex, segmentBytes: number) {
+  constructor(
+    files: SegmentFiles,
+    index: RecordIndex,
+    segmentBytes: number,
+    cacheBytesMax = READ_CACHE_BYTES_MAX,
+  ) {
+    this.#cache = new RecordCache(cacheBytesMax)
     this.#files = files
     this.#index = index
     this.#segmentBytes = segmentBytes

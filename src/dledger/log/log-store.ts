@@ -78,7 +78,7 @@ export class LogStore {
     const { index, diskLog, files, shape, failStop } = opened
     this.#index = index
     this.#diskLog = diskLog
-    this.#reader = new LogReader(files, index, shape.segmentBytes)
+    this.#reader = new LogReader(files, index, shape.segmentBytes, options.readCacheBytesMax)
     this.#failStop = failStop
     this.#cache = new TailCache(options.tailCacheBytesMax ?? TAIL_CACHE_BYTES_MAX)
     this.#shape = shape

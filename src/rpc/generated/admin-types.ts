@@ -134,6 +134,8 @@ export interface MemberStatus {
   readonly wallTimeMs?: number
   /** The open file limit of the process. Absent if there is none, and from a member of an older version. */
   readonly descriptorLimit?: number
+  /** The memory limit that the member sizes itself for; 0 without one. Absent from a member of an older version. */
+  readonly memoryLimitBytes?: number
   /** The free space below which sends are refused. Absent from a member of an older version. */
   readonly diskReserveBytes?: number
   /** On the leader: log time minus the majority's time, or minus its own clock while no majority agrees. */
