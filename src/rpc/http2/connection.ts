@@ -91,6 +91,7 @@ export class Connection implements FrameSink, StreamHost {
     this.#outbox.frames.ping(payload, false)
     this.#outbox.flush()
     this.#outbox.shrink()
+    this.#decoder.shrink()
   }
 
   /** Resets the streams that wait for the client and have not moved since the last time. */

@@ -59,6 +59,11 @@ export class HpackDecoder {
     return new HeaderList(fields, bytes > this.#listBytesMax)
   }
 
+  /** Releases the remembered literals, which an idle connection does not need. */
+  shrink(): void {
+    this.#literals.length = 0
+  }
+
   #field(first: number, position: number): HeaderField {
     // Most fields of a call are an index of one byte.
     if (first > 0x80 && first < 0xff) {

@@ -210,6 +210,7 @@ describe('a literal that the previous block had at the same position', () => {
         for (const [padding, end] of values) {
           const text = 'p'.repeat(padding) + end
           expect(decoder.decode(literal(text)).get('x')).toBe(text)
+          if (end === 'ab') decoder.shrink()
         }
       }),
     )
