@@ -5,6 +5,7 @@
 import type { AccessControl } from '../auth/access-control.ts'
 import { RECEIVERS_PARKED_MAX, REQUEST_BYTES_WAITING_MAX, REQUESTS_WAITING_MAX } from '../base/limits.ts'
 import { broken } from '../base/assert.ts'
+import { bufferPool } from '../base/buffer-pool.ts'
 import type { Logger } from '../base/ports.ts'
 import type { CallContext, Method, NotTakenReply, ServerStreamMethod, UnaryMethod } from '../rpc/service.ts'
 import { readsLite } from '../broker/catalog/topic-rules.ts'
@@ -320,8 +321,15 @@ export class Proxy {
           abortable: false,
         })
       const groups = method === 'sendMessage' ? messageGroupsOf(request, caller.clientId) : []
-      if (groups.length === 0) return firstOf(await route(request))
-      return await this.#inOrder(groups, request, patience, async (all) => firstOf(await route(all)))
+      if (groups.length > 0) {
+        return await this.#inOrder(groups, request, patience, async (all) => firstOf(await route(all)))
+      }
+      // The transport joins a request of several frames in pooled memory. An answered send has been copied into the log.
+      const isRecycled = method === 'sendMessage' && this.joined === undefined
+      if (isRecycled) bufferPool.hold(request)
+      const reply = firstOf(await route(request))
+      if (isRecycled) bufferPool.release(request)
+      return reply
     } finally {
       patience.close()
     }

@@ -2,6 +2,7 @@
  * Brings calls to the leader, wherever it is, and stays with them through a change of leader: the same bytes
  * under the same request key, so that what had happened already does not happen again.
  */
+import { bufferPool } from '../base/buffer-pool.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { Clock } from '../base/ports.ts'
 import type { Signal } from '../base/signal.ts'
@@ -121,6 +122,8 @@ export class Router<
           attempts.unknown = false
           return reply
         } catch (error) {
+          // Never released, because the bytes of a failed try can still be queued on a connection.
+          if (call.request instanceof Uint8Array) bufferPool.hold(call.request)
           this.#judge(call, attempts, error)
         }
       }

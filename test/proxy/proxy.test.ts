@@ -8,6 +8,7 @@ import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { callsOf } from '../../src/rpc/protos.ts'
 import type { Method } from '../../src/rpc/service.ts'
 import { QuietLogger, settle } from '../support/manual-clock.ts'
+import { taken } from '../support/taken.ts'
 import { FakeStream } from './support/fake-stream.ts'
 import { receiveBytes } from './support/receive-world.ts'
 import {
@@ -302,5 +303,46 @@ describe('telemetry', () => {
     stream.halfClose()
     await ended
     await node.proxy.close()
+  })
+})
+
+describe('the pooled memory of a send', () => {
+  const bytes = sendBytes(draftMessage())
+  const OK = [v2('SendMessageResponse').encode({ status: { code: Code.OK } })]
+  const pooled = (): Buffer => Buffer.from(taken([bytes]).buffer, 0, bytes.length)
+
+  test('is reused after the answer, and not before', async () => {
+    const node = new Node('here')
+    let store = (): void => undefined
+    node.world.operations.onSend = () => new Promise((resolve) => (store = () => resolve([])))
+    const request = pooled()
+    const answer = node.call('SendMessage', request)
+    await settle()
+    expect(request.equals(bytes)).toBe(true)
+    store()
+    await settle()
+    expect(answer.code).toBe(Code.OK)
+    expect(request.equals(bytes)).toBe(false)
+  })
+
+  test('is not reused after a failed try, whose bytes can still be queued', async () => {
+    const node = new Node('elsewhere')
+    const request = pooled()
+    const answer = node.call('SendMessage', request)
+    await settle()
+    node.cluster.onCall = () => Promise.resolve(OK)
+    await node.pass(100)
+    expect([answer.code, node.cluster.calls.length]).toEqual([Code.OK, 2])
+    expect(request.equals(bytes)).toBe(true)
+  })
+
+  test('is not reused when the call times out before the send is stored', async () => {
+    const node = new Node('here')
+    node.world.operations.onSend = () => new Promise(() => undefined)
+    const request = pooled()
+    const answer = node.call('SendMessage', request)
+    await node.pass(3000)
+    expect(answer.code).toBe(Code.PROXY_TIMEOUT)
+    expect(request.equals(bytes)).toBe(true)
   })
 })
