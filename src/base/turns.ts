@@ -30,7 +30,11 @@ export class Turns {
 
   /** Whether this turn has time for more. What comes when it has none is for `later`. */
   get hasTime(): boolean {
-    if (this.#waiting.length > 0) return false
+    return this.#waiting.length === 0 && this.hasTimeToContinue
+  }
+
+  /** As `hasTime`, for the rest of a work that has already waited. It goes ahead of those that wait, so it must be bounded. */
+  get hasTimeToContinue(): boolean {
     if (this.#begunMono === undefined) this.#schedule(this.#turnOver)
     return this.#isShort()
   }
