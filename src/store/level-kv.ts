@@ -10,8 +10,8 @@ import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Kv, KvRows, KvSnapshot, KvWrite } from '../base/ports.ts'
 import { hasCode } from './has-code.ts'
 import { cutAtGap, syncLogs } from './level-log.ts'
-import { findDamagedTable } from './level-tables.ts'
 import { Semaphore } from './semaphore.ts'
+import { TableVerifier, type TableVerifierOptions } from './table-verifier.ts'
 
 /** Calls to LevelDB at the same time: each takes a thread of libuv. */
 const CALLS_MAX = 4
@@ -24,32 +24,41 @@ const LIST_ROWS_MAX = 4_096
 /** A part of a chained batch: more rows than a busy member changes in one turn, or each batch is larger than the last. */
 const BATCH_ROWS = 16_384
 
+/**
+ * The least that LevelDB takes: 64 table files and 10 others. It maps each open table file, of up to 2 MiB, and what it has
+ * read of them is resident memory. Its default of 1,000 lets that grow with the store up to 2 GiB.
+ */
+const OPEN_FILES_MAX = 74
+
 const BINARY = { keyEncoding: 'view', valueEncoding: 'view' } as const
 
 export class LevelKv implements Kv {
   readonly #path: string
   readonly #level: Level<Uint8Array, Uint8Array>
+  readonly #verifier: TableVerifier
   readonly #calls = new Semaphore(CALLS_MAX)
 
-  private constructor(path: string, level: Level<Uint8Array, Uint8Array>) {
+  private constructor(path: string, level: Level<Uint8Array, Uint8Array>, verifier: TableVerifier) {
     this.#path = path
+    this.#verifier = verifier
     this.#level = level
   }
 
   /**
    * Opens or makes the tables in the folder `path`. Throws FOLDER_REFUSED when another process has them open,
-   * DATA_DAMAGED when a file is damaged or missing, STORAGE_FAILED otherwise.
+   * DATA_DAMAGED when a file is damaged or missing, STORAGE_FAILED otherwise. With `eagerBytes`, damage of an older file
+   * may be found only later (table-verifier.ts): every call then throws DATA_DAMAGED.
    */
-  static async open(path: string): Promise<LevelKv> {
+  static async open(path: string, { eagerBytes, rest }: TableVerifierOptions = {}): Promise<LevelKv> {
     try {
       await mkdir(path, { recursive: true, mode: 0o700 })
-      const damaged = await findDamagedTable(path)
-      if (damaged !== undefined) throw new Error(`Corruption: table file ${damaged} is damaged or missing`)
+      const verifier = await TableVerifier.open(path, eagerBytes)
       await cutAtGap(path)
       // Made only now: it begins to open by itself.
-      const level = new Level<Uint8Array, Uint8Array>(path, BINARY)
+      const level = new Level<Uint8Array, Uint8Array>(path, { ...BINARY, maxOpenFiles: OPEN_FILES_MAX })
       await level.open()
-      return new LevelKv(path, level)
+      await verifier.start(rest)
+      return new LevelKv(path, level, verifier)
     } catch (error) {
       throw openError(path, error)
     }
@@ -73,6 +82,7 @@ export class LevelKv implements Kv {
   }
 
   async get(key: Uint8Array): Promise<Uint8Array | undefined> {
+    if (this.#verifier.hasDeferred) await this.#cover(key, key)
     return this.#call('read', () => this.#level.get(key, BINARY))
   }
 
@@ -132,6 +142,8 @@ export class LevelKv implements Kv {
       ...from,
     })
     try {
+      // The iterator is created first, so that its rows are those of this moment.
+      if (this.#verifier.hasDeferred) await this.#cover(start, end)
       for (;;) {
         const rows = await this.#call('read', () => iterator.nextv(SCAN_ROWS))
         if (rows.length === 0) return
@@ -144,19 +156,29 @@ export class LevelKv implements Kv {
 
   async close(): Promise<void> {
     await this.#level.close()
+    await this.#verifier.close()
+  }
+
+  #cover(first: Uint8Array, last: Uint8Array): Promise<void> {
+    return this.#verifier.cover(first, last).catch((error: unknown) => this.#fail('read', error))
   }
 
   async #call<T>(what: string, work: () => Promise<T>): Promise<T> {
     try {
+      this.#verifier.check()
       return await this.#calls.run(work)
     } catch (error) {
-      const message = `The tables could not be ${what}: ${messageOf(error)}`
-      const isDamaged = isCorrupt(error) || (what === 'read' && /Input\/output error/.test(messageOf(error)))
-      throw new BrokerError(isDamaged ? 'DATA_DAMAGED' : 'STORAGE_FAILED', message, {
-        outcome: 'unknown',
-        cause: error,
-      })
+      return this.#fail(what, error)
     }
+  }
+
+  #fail(what: string, error: unknown): never {
+    const message = `The tables could not be ${what}: ${messageOf(error)}`
+    const isDamaged = isCorrupt(error) || (what === 'read' && /Input\/output error/.test(messageOf(error)))
+    throw new BrokerError(isDamaged ? 'DATA_DAMAGED' : 'STORAGE_FAILED', message, {
+      outcome: 'unknown',
+      cause: error,
+    })
   }
 }
 

@@ -1,5 +1,5 @@
 /**
- * Verifies the block checksums of LevelDB's table files before LevelDB opens them. The binding never verifies them, and
+ * Verifies the block checksums of LevelDB's table files (table-verifier.ts says when). The binding never verifies them, and
  * LevelDB aborts the process on some damaged blocks, which would repeat at every start.
  *
  * The formats are those of `doc/table_format.md`, `doc/log_format.md` and `db/version_edit.cc` of LevelDB 1.20. A table ends
@@ -22,33 +22,45 @@ const EDIT_COMPACT_POINTER = 5
 const EDIT_DELETED_FILE = 6
 const EDIT_NEW_FILE = 7
 
-/** The name of a table file in use that is damaged; `undefined` when all verify. No process may have the store open. */
-export async function findDamagedTable(folder: string): Promise<string | undefined> {
-  for (const [number, size] of await liveTables(folder)) {
-    const name = `${String(number).padStart(6, '0')}.ldb`
-    try {
-      const table = await readFile(join(folder, name))
-      if (table.byteLength !== size) return name
-      verifyTable(table)
-    } catch (error) {
-      if (error instanceof BytesError || hasCode(error, 'EIO') || hasCode(error, 'ENOENT')) return name
-      throw error
-    }
+/** Behind the key of a row, LevelDB keeps its sequence number and type. */
+const KEY_TRAILER_BYTES = 8
+
+/** A table file in use. It holds no keys outside of `firstKey` to `lastKey`. */
+export interface TableFile {
+  readonly name: string
+  readonly size: number
+  readonly firstKey: Buffer
+  readonly lastKey: Buffer
+}
+
+/** Reads the whole file. */
+export async function verifyTableFile(
+  folder: string,
+  { name, size }: TableFile,
+): Promise<'intact' | 'damaged' | 'missing'> {
+  try {
+    const table = await readFile(join(folder, name))
+    if (table.byteLength !== size) return 'damaged'
+    verifyTable(table)
+    return 'intact'
+  } catch (error) {
+    if (error instanceof BytesError || hasCode(error, 'EIO')) return 'damaged'
+    if (hasCode(error, 'ENOENT')) return 'missing'
+    throw error
   }
-  return undefined
 }
 
 /**
- * The size of each table file in the manifest, by its number. Other files are leftovers of a crash and may be torn. A
+ * The table files in the manifest, the newest first. Other files are leftovers of a crash and may be torn. A
  * damaged manifest gives what precedes the damage: LevelDB does verify that file.
  */
-async function liveTables(folder: string): Promise<ReadonlyMap<number, number>> {
-  const sizes = new Map<number, number>()
+export async function liveTables(folder: string): Promise<TableFile[]> {
+  const files = new Map<number, TableFile>()
   const current = await readFile(join(folder, 'CURRENT'), 'latin1').catch((error: unknown) => {
     if (hasCode(error, 'ENOENT')) return ''
     throw error
   })
-  if (!/^MANIFEST-\d+\n$/.test(current)) return sizes
+  if (!/^MANIFEST-\d+\n$/.test(current)) return []
   for (const record of recordsOf(await readFile(join(folder, current.trim())))) {
     // An edit lists its deletions first, so a file that moves to another level stays.
     for (const edit = new Cursor(record); !edit.isAtEnd; ) {
@@ -57,14 +69,16 @@ async function liveTables(folder: string): Promise<ReadonlyMap<number, number>> 
       const first = edit.varint()
       if (tag === EDIT_COMPARATOR) edit.take(first)
       else if (tag === EDIT_COMPACT_POINTER) edit.take(edit.varint())
-      else if (tag === EDIT_DELETED_FILE) sizes.delete(edit.varint())
+      else if (tag === EDIT_DELETED_FILE) files.delete(edit.varint())
       else if (tag === EDIT_NEW_FILE) {
-        sizes.set(edit.varint(), edit.varint())
-        for (let keys = 0; keys < 2; keys++) edit.take(edit.varint())
+        const [number, size] = [edit.varint(), edit.varint()]
+        const firstKey = edit.take(edit.varint()).subarray(0, -KEY_TRAILER_BYTES)
+        const lastKey = edit.take(edit.varint()).subarray(0, -KEY_TRAILER_BYTES)
+        files.set(number, { name: `${String(number).padStart(6, '0')}.ldb`, size, firstKey, lastKey })
       }
     }
   }
-  return sizes
+  return [...files].sort(([one], [other]) => other - one).map(([, file]) => file)
 }
 
 /** Throws `BytesError`. */

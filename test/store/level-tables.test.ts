@@ -5,7 +5,7 @@ import { Level } from 'level'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Prng } from '../../src/base/prng.ts'
 import { LevelKv } from '../../src/store/level-kv.ts'
-import { findDamagedTable } from '../../src/store/level-tables.ts'
+import { liveTables, verifyTableFile } from '../../src/store/level-tables.ts'
 
 /** Behind the block handles, the footer has padding and a magic number, which LevelDB checks itself. */
 const FOOTER_BYTES = 48
@@ -30,6 +30,13 @@ async function writeTable(rowCount: number, prng = new Prng(1)): Promise<void> {
   await kv.batch(rows)
   await kv.close()
   await (await LevelKv.open(folder)).close()
+}
+
+async function findDamagedTable(path: string): Promise<string | undefined> {
+  for (const file of await liveTables(path)) {
+    if ((await verifyTableFile(path, file)) !== 'intact') return file.name
+  }
+  return undefined
 }
 
 function tableNames(): string[] {
