@@ -4,6 +4,7 @@ import type { LogIndex } from '../base/brand.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Kv, KvRows } from '../base/ports.ts'
 import { BrokerMachine, MACHINE_ROWS_END, MACHINE_ROWS_START, MachineDigester } from './machine/index.ts'
+import type { PageSummary } from './machine/queue/page-summaries.ts'
 import { TablesDamaged } from '../dledger/tables/tables-damaged.ts'
 import { LedgerMachine } from '../ledger-service/machine/index.ts'
 
@@ -51,13 +52,18 @@ export async function examineRows(
   return machine.digests().applied
 }
 
-async function machineOf(chunks: KvRows): Promise<LoadedMachine> {
+/** The machines of these rows. Each summary stands for pages that are not among them. */
+export async function machineOf(
+  chunks: KvRows,
+  summaries: readonly PageSummary[] = [],
+): Promise<LoadedMachine> {
   const parts: LedgerMachine[] = []
   const loader = BrokerMachine.loader({}, (rows) => {
     const made = new LedgerMachine(rows)
     parts.push(made)
     return made
   })
+  for (const summary of summaries) loader.addSummary(summary)
   let rowCount = 0
   for await (const rows of chunks) {
     for (const [key, value] of rows) loader.add(key, value)

@@ -27,6 +27,8 @@ export interface TableRecoveryOptions<Loaded> {
   readonly destroy: () => Promise<void>
   /** Builds the machine. Rejects with DATA_DAMAGED unless the rows are exactly those of one state. */
   readonly load: (kv: Kv) => Promise<Loaded>
+  /** A faster `load` that may leave damage to be found by a later read. Not used on tables that had damage. */
+  readonly resume?: ((kv: Kv) => Promise<Loaded>) | undefined
   /** Whether the group has other members to take a state from. */
   readonly hasPeers: () => boolean
   /** Damage found while the member last ran. The tables are then rebuilt even if they verify now. */
@@ -71,7 +73,8 @@ export async function recoverTables<Loaded extends WithMachine>(
     options.rebuilding?.()
     throw new RecordsGone(logIndex(Math.max(base.index, 1)))
   }
-  if (knownDamage !== undefined) return recoverTables({ ...options, knownDamage: undefined })
+  if (knownDamage !== undefined)
+    return recoverTables({ ...options, knownDamage: undefined, resume: undefined })
   throw new BrokerError(
     'DATA_DAMAGED',
     `The tables cannot be rebuilt, because ${CHECKPOINT_PATH} is missing or damaged and the group has no other member: restore a backup. ${reason}`,
@@ -80,7 +83,7 @@ export async function recoverTables<Loaded extends WithMachine>(
 
 /** Opens the tables, prepares them and loads the machine. Returns why they are unusable, with the store closed. */
 async function attempt<Loaded extends WithMachine>(
-  { disk, open, load }: TableRecoveryOptions<Loaded>,
+  { disk, open, load, resume = load }: TableRecoveryOptions<Loaded>,
   prepare: (kv: Kv) => Promise<void>,
 ): Promise<(Loaded & { readonly kv: Kv }) | string> {
   let kv: Kv | undefined
@@ -88,7 +91,7 @@ async function attempt<Loaded extends WithMachine>(
   try {
     kv = await open()
     await prepare(kv)
-    const loaded = await load(kv)
+    const loaded = await resume(kv)
     const { appliedIndex } = loaded.machine
     const base = await readLogBase(disk)
     if (appliedIndex >= base.index) return { ...loaded, kv }

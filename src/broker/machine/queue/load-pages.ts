@@ -7,6 +7,7 @@ import { POINTER_BYTES, QUEUE_PAGE_POINTERS } from '../../../base/limits.ts'
 import type { QueueNumber } from '../commands.ts'
 import { ORDER_HASH_BYTES, Page, PAGE_HEADER_BYTES, pageOf, type Queue } from './consume-queue.ts'
 import { DigestSum } from '../rows/digest.ts'
+import type { PageSummary } from './page-summaries.ts'
 import { PageSums } from './page-sums.ts'
 import type { MachineState } from '../state.ts'
 import { PAGE_ORDER_VERSION, pageRowKeys } from '../rows/tables.ts'
@@ -30,6 +31,8 @@ interface FoundPages {
 export class PageLoader {
   readonly #state: MachineState
   readonly #found = new Map<QueueNumber, FoundPages>()
+  /** The pages that are known from summaries, in runs of consecutive pages. */
+  readonly #summarized = new Map<QueueNumber, PageSums[]>()
 
   constructor(state: MachineState) {
     this.#state = state
@@ -60,9 +63,30 @@ export class PageLoader {
     if (isNewer) found.newest = copy(page)
   }
 
+  /** Takes a summary in place of its pages, which must not be added. */
+  addSummary({ queue, firstPage, sums }: PageSummary): void {
+    const runs = this.#summarized.get(queue) ?? []
+    this.#summarized.set(queue, runs)
+    let run = runs.at(-1)
+    if (run?.isNext(firstPage) !== true) runs.push((run = new PageSums()))
+    run.addEncoded(firstPage, sums)
+  }
+
   /** Gives each queue its newest page. Returns what is wrong. */
   finish(queues: ReadonlyMap<QueueNumber, Queue>): string[] {
     const problems: string[] = []
+    for (const [number, runs] of this.#summarized) {
+      const found = this.#found.get(number)
+      for (const run of runs) {
+        const { first = 0, count } = run
+        if (found === undefined || first + count > found.newest.number) {
+          problems.push('a page summary reaches the end of its queue')
+          continue
+        }
+        found.older.push(run)
+        found.first = Math.min(found.first, first)
+      }
+    }
     for (const [number, found] of this.#found) {
       const queue = queues.get(number)
       if (queue !== undefined && isWhole(queue, found)) {

@@ -1,5 +1,6 @@
 /** What each page of a queue adds to the digest, so that a page can be deleted without being read. */
 import { assert } from '../../../base/assert.ts'
+import { uint32At, type Writer } from '../../../base/bytes.ts'
 import { DigestSum } from '../rows/digest.ts'
 
 /** A page takes two words, one for each sum. */
@@ -37,10 +38,7 @@ export class PageSums {
 
   /** The next page is there now; the first one may have any number. */
   add(page: number, { a, b }: Pick<DigestSum, 'a' | 'b'> = { a: 0, b: 0 }): void {
-    assert(this.isNext(page), 'pages have no holes', { page })
-    if (this.count === 0) this.#first = this.#end = this.#base = page
-    if (this.#wordAt(page) === this.#words.length) this.#resize()
-    const at = this.#wordAt(this.#end++)
+    const at = this.#extend(page, 1)
     this.#words[at] = a
     this.#words[at + 1] = b
     this.total.move(a, b)
@@ -48,7 +46,29 @@ export class PageSums {
 
   /** Adds all pages of `other`, which follow those that are here. */
   addAll(other: PageSums): void {
-    for (let page = other.#first; page < other.#end; page++) this.add(page, other.#sums(page))
+    if (other.count === 0) return
+    const at = this.#extend(other.#first, other.count)
+    this.#words.set(other.#words.subarray(other.#wordAt(other.#first), other.#wordAt(other.#end)), at)
+    this.total.move(other.total.a, other.total.b)
+  }
+
+  /** Adds the next pages, from `first` on, as `write` encoded them. */
+  addEncoded(first: number, sums: Uint8Array): void {
+    const start = this.#extend(first, sums.byteLength / (4 * PAGE_WORDS))
+    const words = this.#words
+    let [a, b] = [0, 0]
+    for (let at = start, from = 0; from < sums.byteLength; at += PAGE_WORDS, from += 4 * PAGE_WORDS) {
+      a = (a + (words[at] = uint32At(sums, from))) | 0
+      b = (b + (words[at + 1] = uint32At(sums, from + 4))) | 0
+    }
+    this.total.move(a, b)
+  }
+
+  /** Encodes both sums of each of `count` pages. */
+  write(into: Writer, first: number, count: number): void {
+    assert(this.#has(first) && this.#has(first + count - 1), 'pages that are encoded are kept', { first })
+    for (const word of this.#words.subarray(this.#wordAt(first), this.#wordAt(first + count)))
+      into.uint32(word)
   }
 
   /** The part of a page in the digest changed. */
@@ -77,6 +97,15 @@ export class PageSums {
     return dropped
   }
 
+  /** Makes room for the next `count` pages, from `page` on. Returns where their words go. */
+  #extend(page: number, count: number): number {
+    assert(this.isNext(page), 'pages have no holes', { page })
+    if (this.count === 0) this.#first = this.#end = this.#base = page
+    if (this.#wordAt(page + count) > this.#words.length) this.#resize(count)
+    this.#end += count
+    return this.#wordAt(page)
+  }
+
   #has(page: number): boolean {
     return page >= this.#first && page < this.#end
   }
@@ -90,9 +119,9 @@ export class PageSums {
     return { a: this.#words[at] as number, b: this.#words[at + 1] as number }
   }
 
-  /** Moves the pages to the start of an array with room for twice as many. */
-  #resize(): void {
-    const words = new Uint32Array(Math.max(1, 2 * this.count) * PAGE_WORDS)
+  /** Moves the pages to the start of an array with room for twice as many, and at least for `more` others. */
+  #resize(more = 1): void {
+    const words = new Uint32Array((this.count + Math.max(more, this.count)) * PAGE_WORDS)
     words.set(this.#words.subarray(this.#wordAt(this.#first), this.#wordAt(this.#end)))
     this.#words = words
     this.#base = this.#first

@@ -24,6 +24,7 @@ import {
 import { readForwardRow } from '../forward/load-forwards.ts'
 import { finishLite, readLiteSubscription, readLiteTopic } from '../lite/load-lite.ts'
 import { PageLoader } from '../queue/load-pages.ts'
+import type { PageSummary } from '../queue/page-summaries.ts'
 import { readLossRow } from '../retention/losses.ts'
 import { Meta, type RingEnds, type SavedMeta } from './meta.ts'
 import { readEndedEnds, readTransaction } from '../transaction/load-transactions.ts'
@@ -142,6 +143,11 @@ export class StateLoader {
       else if (table === TABLE_TIMER_ENDS) this.#state.timers.restoreEnds(key, value)
       else this.#keep(table, { key: new Uint8Array(key), value: new Uint8Array(value) })
     })
+  }
+
+  /** Takes a summary in place of its pages. */
+  addSummary(summary: PageSummary): void {
+    this.#pages.addSummary(summary)
   }
 
   #keep(table: number, row: RawRow): void {
