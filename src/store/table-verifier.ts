@@ -15,7 +15,7 @@ import { liveTables, type TableFile, verifyTableFile } from './level-tables.ts'
 
 const MARKER = 'DEFER'
 /** After each file, the background verification rests so many times as long as the file took. */
-const REST_FACTOR = 4
+const REST_FACTOR = 9
 
 export interface TableVerifierOptions {
   /** The bytes of the newest files that are verified before LevelDB opens; all files if not given. */
