@@ -53,6 +53,10 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
     'scale',
     'a million timers and keys, a backlog of 10 million, minutes (--timers N --keys N --backlog N --folder PATH)',
   ],
+  [
+    'backlog',
+    'restart, consumption and memory at 100 against 10 million messages, 14 GB (--small N --large N --folder PATH)',
+  ],
   ['failover', 'kill -9 of the leader under load: time without an accepted send (--rounds 10)'],
   ['restart', 'time until a node with much log serves again after kill -9 (--rounds 3 --megabytes 1024)'],
   [

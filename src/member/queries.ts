@@ -9,6 +9,7 @@ import { MessageIndex } from '../broker/query/message-index.ts'
 import { Queries } from '../broker/query/queries.ts'
 import { WaitingMessages } from '../broker/query/waiting-messages.ts'
 import { LevelKv } from '../store/level-kv.ts'
+import { DEFER_OLDER_FILES } from '../store/table-verifier.ts'
 import { QueryAdmin } from '../admin/query-admin.ts'
 import type { Rebuilds } from '../dledger/tables/rebuilds.ts'
 
@@ -94,7 +95,7 @@ class IndexDirectory {
   }
 
   async open(): Promise<Kv> {
-    this.#kv = await LevelKv.open(this.#path)
+    this.#kv = await LevelKv.open(this.#path, DEFER_OLDER_FILES)
     return this.#kv
   }
 

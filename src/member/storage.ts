@@ -22,11 +22,13 @@ import { recoverTables } from '../dledger/tables/table-recovery.ts'
 import type { LedgerMachine } from '../ledger-service/machine/index.ts'
 import type { ConfigurationAt } from '../raft/types.ts'
 import { examineRows, type LoadedMachine, loadVerifiedMachine } from '../broker/load-machine.ts'
+import { resumeMachine, withPageSummaries } from '../broker/resume-machine.ts'
 import { Rebuilds } from '../dledger/tables/rebuilds.ts'
 import { FolderLock } from '../store/folder-lock.ts'
 import { LevelKv } from '../store/level-kv.ts'
 import { NodeDisk } from '../store/node-disk.ts'
 import { restrictDataDirectory } from '../store/private-files.ts'
+import { DEFER_OLDER_FILES } from '../store/table-verifier.ts'
 import { Scrub } from '../dledger/repair/scrub.ts'
 import { ScrubFile } from '../dledger/repair/scrub-file.ts'
 
@@ -91,9 +93,10 @@ export async function openStorage(
   const open = async (): Promise<LoadedMachine & { readonly kv: Kv; readonly log: LogStore }> => {
     const loaded = await recoverTables({
       disk,
-      open: () => LevelKv.open(tablesPath),
+      open: () => LevelKv.open(tablesPath, DEFER_OLDER_FILES),
       destroy: () => LevelKv.destroy(tablesPath),
       load: loadVerifiedMachine,
+      resume: resumeMachine,
       hasPeers: () => !create && repair.source.peers.length > 0,
       knownDamage: rebuilds.pendingDamage,
       rebuilding: () => rebuilds.tableCount++,
@@ -107,7 +110,7 @@ export async function openStorage(
         { ...options, ...caches, committedIndex },
         logger.child({ part: 'log' }),
       )
-      return { ...loaded, log }
+      return { ...loaded, kv: withPageSummaries(loaded.kv, loaded.machine), log }
     } catch (error) {
       await loaded.kv.close()
       throw error

@@ -44,6 +44,7 @@ import { resetOffsets } from './consume/reset-offsets.ts'
 import { SET_BACK_LEVEL } from './levels.ts'
 import { setTimeBack } from './timer/time-set-back.ts'
 import type { Dedupe } from './dedupe/dedupe.ts'
+import { PageSummaries, type PageSummary } from './queue/page-summaries.ts'
 import { send } from './queue/send.ts'
 import type { RowLedger } from './rows/rows.ts'
 import { fire, moveTimers, recall } from './timer/timer-commands.ts'
@@ -64,6 +65,8 @@ const NOTHING_CLAIMED: Reply = { type: 'claimed', messages: [] }
 export interface MachineLoader {
   /** Takes one row, in any order. What is kept is copied. Throws `UnknownVersionError`. */
   add(key: Uint8Array, value: Uint8Array): void
+  /** Takes a summary in place of its pages. */
+  addSummary(summary: PageSummary): void
   /** The machine, and what is wrong with the rows: nothing when it is exactly the one that was written. */
   finish(): { readonly machine: BrokerMachine; readonly problems: readonly string[] }
 }
@@ -71,6 +74,7 @@ export interface MachineLoader {
 /** The broker as a state machine, and the view of it that the shell reads. */
 export class BrokerMachine extends StateView implements StateMachine<Reply> {
   readonly audit: MachineAudit
+  readonly pageSummaries: PageSummaries
   readonly #meta: Meta
   readonly #part: MachinePart | null
   #savedIndex: number
@@ -89,6 +93,7 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
     this.#meta = meta
     this.#part = part
     this.audit = new MachineAudit(state, part)
+    this.pageSummaries = new PageSummaries(state.topics.queues)
     if (part !== null) {
       state.neededByPart = () => part.neededFrom()
       state.keptByPart = () => part.keptBytes
@@ -112,6 +117,7 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
     const loader = new StateLoader(sizes, makePart)
     return {
       add: (key, value) => loader.add(key, value),
+      addSummary: (summary) => loader.addSummary(summary),
       finish: () => {
         const { state, meta, part, problems } = loader.finish()
         return { machine: new BrokerMachine(state, meta, part), problems }

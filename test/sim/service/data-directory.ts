@@ -5,6 +5,7 @@ import type { BrokerError } from '../../../src/base/errors.ts'
 import type { Clock, Kv, Logger } from '../../../src/base/ports.ts'
 import type { Prng } from '../../../src/base/prng.ts'
 import { TABLE_PAGE } from '../../../src/broker/machine/rows/tables.ts'
+import { resumeMachine, withPageSummaries } from '../../../src/broker/resume-machine.ts'
 import { type LogRepair, LogStore } from '../../../src/dledger/log/log-store.ts'
 import { MetaStore } from '../../../src/dledger/log/files/meta-store.ts'
 import {
@@ -98,6 +99,7 @@ export class DataDirectory {
         open: async () => withBuffers(this.kv),
         destroy: async () => this.#deleteTables(),
         load: loadVerifiedMachine,
+        resume: resumeMachine,
         hasPeers: () => true,
         knownDamage: rebuilds.pendingDamage,
         rebuilding: () => assert(this.wasDamaged, 'only damaged tables are rebuilt'),
@@ -105,7 +107,8 @@ export class DataDirectory {
       })
       rebuilds.opened(clock.mono())
       const committedIndex = loaded.machine.appliedIndex
-      return { ...loaded, meta, log: await LogStore.open(disk, { ...options, committedIndex }, logger) }
+      const kv = withPageSummaries(loaded.kv, loaded.machine)
+      return { ...loaded, kv, meta, log: await LogStore.open(disk, { ...options, committedIndex }, logger) }
     }
     return openOrFetchState(open, () => ({ ...states, clock, log: options, logger, signal: repair.signal }))
   }
