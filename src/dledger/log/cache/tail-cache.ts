@@ -5,8 +5,6 @@
  * Until the disk holds a record it stays in the memory that it came in, which is being written and sent from. Then it
  * moves into slabs. All that memory is held here and used again (buffer-pool.ts), but for records that were cut off: the
  * disk may still be writing them.
- *
- * The limit follows demand: it starts small, doubles when a reader misses, and halves after a long run without a miss.
  */
 import { assert } from '../../../base/assert.ts'
 import { bufferPool } from '../../../base/buffer-pool.ts'
@@ -16,17 +14,9 @@ import { RecordSlabs } from './record-slabs.ts'
 /** How many dropped places may stand at the list's front before it is moved together. */
 const FRONT_MAX = 1024
 const SLAB_BYTES_MAX = 4 * 1024 * 1024
-/** Enough while all readers keep up. */
-export const TAIL_BYTES_MIN = 4 * 1024 * 1024
-/** The limit halves when this many bytes have been appended without a miss. */
-export const QUIET_BYTES = 1024 * 1024 * 1024
 
 export class TailCache {
   readonly #bytesMax: number
-  /** Rule: at most `#bytesMax`. */
-  #limitBytes: number
-  /** Appended since the last miss or halving. */
-  #quietBytes = 0
   /** Places in front of the oldest record are empty. */
   #records: (LogRecord | undefined)[] = []
   /** The place of the oldest record kept. */
@@ -38,7 +28,6 @@ export class TailCache {
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax
-    this.#limitBytes = Math.min(TAIL_BYTES_MIN, bytesMax)
     this.#slabs = new RecordSlabs(Math.min(SLAB_BYTES_MAX, Math.ceil(bytesMax / 4)))
   }
 
@@ -57,8 +46,7 @@ export class TailCache {
    */
   get(index: number): LogRecord | undefined {
     const first = this.#records[this.#front]
-    if (first === undefined) return undefined
-    if (index < first.index) return this.#missed()
+    if (first === undefined || index < first.index) return undefined
     return this.#records[this.#front + index - first.index]
   }
 
@@ -75,10 +63,6 @@ export class TailCache {
     bufferPool.hold(record.bytes)
     this.#records.push(record)
     this.#bytes += record.size
-    this.#quietBytes += record.size
-    if (this.#quietBytes < QUIET_BYTES) return
-    this.#quietBytes = 0
-    if (this.#limitBytes > TAIL_BYTES_MIN) this.#limitBytes = Math.max(TAIL_BYTES_MIN, this.#limitBytes / 2)
   }
 
   /** Drops `index` and everything behind it. */
@@ -95,7 +79,7 @@ export class TailCache {
   /** The disk holds everything below `safeEnd`. Drops the oldest records of that until the limit holds. */
   shrink(safeEnd: number): void {
     this.#move(safeEnd)
-    while (this.#bytes > this.#limitBytes) {
+    while (this.#bytes > this.#bytesMax) {
       const oldest = this.#records[this.#front]
       if (oldest === undefined || oldest.position + oldest.size > safeEnd) break
       this.#records[this.#front] = undefined
@@ -116,16 +100,9 @@ export class TailCache {
       else high = middle
     }
     const record = low > this.#front ? this.#records[low - 1] : undefined
-    if (record === undefined) return this.#missed()
+    if (record === undefined) return undefined
     const at = position - record.position
     return at + size <= record.size ? record.bytes.subarray(at, at + size) : undefined
-  }
-
-  /** Grows only a cache that is more than half full, so that one burst of misses counts once. */
-  #missed(): undefined {
-    this.#quietBytes = 0
-    if (this.#bytes > this.#limitBytes / 2) this.#limitBytes = Math.min(this.#bytesMax, 2 * this.#limitBytes)
-    return undefined
   }
 
   #move(safeEnd: number): void {

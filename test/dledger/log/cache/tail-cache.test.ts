@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { bufferPool } from '../../../../src/base/buffer-pool.ts'
 import { logIndex, logPosition, term } from '../../../../src/base/brand.ts'
 import type { LogRecord } from '../../../../src/dledger/log/files/record-codec.ts'
-import { QUIET_BYTES, TAIL_BYTES_MIN, TailCache } from '../../../../src/dledger/log/cache/tail-cache.ts'
+import { TailCache } from '../../../../src/dledger/log/cache/tail-cache.ts'
 
 function record(index: number, size = 100): LogRecord {
   const bytes = new Uint8Array(size).fill(index % 256)
@@ -161,23 +161,4 @@ test('what is kept and what was lent never changes, whatever is added, cut and l
       expect(lent.every(({ bytes, was }) => Buffer.compare(bytes, was) === 0)).toBe(true)
     }),
   )
-})
-
-test('its limit doubles once for a burst of misses, up to the maximum, and halves after a run without one', () => {
-  const size = TAIL_BYTES_MIN
-  const bytes = new Uint8Array(size)
-  const cache = new TailCache(3 * size)
-  let last = 0
-  const keptAfter = (records: number): number => {
-    for (let n = 0; n < records; n++) {
-      cache.push({ ...record(++last), position: logPosition((last - 1) * size), size, bytes })
-      cache.shrink(Number.MAX_SAFE_INTEGER)
-    }
-    return cache.count
-  }
-  expect(keptAfter(5)).toBe(1)
-  expect([cache.get(5)?.index, cache.get(6), keptAfter(5)]).toEqual([5, undefined, 1])
-  expect([cache.get(1), cache.get(1), keptAfter(5)]).toEqual([undefined, undefined, 2])
-  expect([cache.bytesAt(0, 1), keptAfter(5)]).toEqual([undefined, 3])
-  expect(keptAfter(QUIET_BYTES / size)).toBe(1)
 })
