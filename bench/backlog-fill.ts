@@ -27,7 +27,7 @@ import { LogStore } from '../src/dledger/log/log-store.ts'
 import { LevelKv } from '../src/store/level-kv.ts'
 import { NodeDisk } from '../src/store/node-disk.ts'
 import { RealClock } from '../src/store/real-clock.ts'
-import { field } from './request.ts'
+import { field } from '../src/load/frames.ts'
 
 const BODY_BYTES = 16
 const ENTRY_MESSAGES = 256
