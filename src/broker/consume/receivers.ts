@@ -304,7 +304,8 @@ export class Receivers {
     }
     room.loading = false
     room.fetched = fetched
-    this.#pump(room)
+    // Deferring now would discard what was read, and the next turn would read it again.
+    this.#pump(room, true)
     room.fetched = NOTHING_FETCHED
   }
 

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { COMMITS_MAX, SMALL_CLAIMS_MIN, SmallClaims } from '../../../src/broker/consume/small-claims.ts'
+import { parseFilter } from '../../../src/broker/filter/parse-filter.ts'
 import { bodyText, groupWish, message, SimBroker } from '../../support/sim-broker.ts'
 
 test.each([1, 100, 5_000])(
@@ -57,6 +58,17 @@ test('full replies are never deferred', async () => {
   const before = sim.broker.machine.appliedIndex
   await sim.finish(Promise.all(topics.map((topic) => sim.receive({ topic, messagesMax: 1 }))))
   expect(sim.broker.machine.appliedIndex).toBe(before + 1)
+})
+
+test('a claim whose messages were read from the disk for a filter is not deferred', async () => {
+  const { sim: before, topics } = await crowded()
+  await before.finish(before.broker.close())
+  const sim = await SimBroker.start({ after: before })
+  const filter = parseFilter('sql', 'color IS NULL')
+  const index = sim.broker.machine.appliedIndex
+  const replies = await sim.finish(Promise.all(topics.map((topic) => sim.receive({ topic, filter }))))
+  expect(replies.map((reply) => reply.length)).toEqual(topics.map(() => 1))
+  expect(sim.broker.machine.appliedIndex).toBe(index + 1)
 })
 
 test('a poll whose time ends while it is deferred gets its messages', async () => {
