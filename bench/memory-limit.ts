@@ -4,13 +4,14 @@
  * With `--cgroup DIR`, each member runs in a new cgroup below DIR and must detect its limit. Otherwise
  * `memory.limitBytes` is set, and nothing enforces it.
  */
+import { once } from 'node:events'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { type Client, connect } from '../src/client/index.ts'
+import { connect } from '../src/client/index.ts'
 import { adminOf } from './admin.ts'
-import { freePort, sleep } from './children.ts'
+import { benchProgram, freePort, sleep, startRead } from './children.ts'
 import { type Cluster, loopbackPlaces, startMembers } from './cluster.ts'
 import { createLedger } from './ledger-admin.ts'
 import { floodGrpc, floodRemoting, Tally } from './memory-floods.ts'
@@ -44,8 +45,7 @@ const OVERLOADS: Readonly<Record<string, (target: Target) => Promise<unknown>>> 
       const consumer = client.consumer({ topic: 'small', group: `hoard${at % 4}`, invisibleMs: 3_600_000 })
       return (await consumer.receive({ batchSize: 32 })).length
     }),
-  large: ({ cluster, untilMs, tally }) =>
-    floodGrpc(cluster.addresses(), CONNECTIONS, untilMs, tally, sendLarge),
+  large: (target) => floodLarge('send', target.cluster.addresses(), target),
   remoting: ({ remoting, untilMs, tally }) =>
     Promise.all(
       Array.from({ length: CONNECTIONS }, (_, at) => {
@@ -58,22 +58,19 @@ const OVERLOADS: Readonly<Record<string, (target: Target) => Promise<unknown>>> 
         )
       }),
     ),
-  ledger: ({ cluster, untilMs, tally }) =>
-    floodGrpc(cluster.addresses(), CONNECTIONS, untilMs, tally, async (client) => {
-      await client.ledger('bench').append([LARGE])
-      return 1
-    }),
+  ledger: (target) => floodLarge('ledger', target.cluster.addresses(), target),
   // They receive what `large` and `remoting` have sent.
   readers: ({ cluster, untilMs, tally }) =>
     floodGrpc(cluster.addresses(), CONNECTIONS, untilMs, tally, async (client, at) => {
       return (await client.consumer({ topic: 'large', group: `read${at}` }).receive({ batchSize: 32 })).length
     }),
-  stalled: async ({ cluster, leader, untilMs, tally }) => {
+  stalled: async (target) => {
+    const { cluster, leader, untilMs } = target
     const follower = cluster.members.find(({ clientAddress }) => clientAddress !== leader)
     // After the checks in the middle of the overload, it catches up under load.
     follower?.process.kill('SIGSTOP')
     setTimeout(() => follower?.process.kill('SIGCONT'), 0.75 * (untilMs - Date.now()))
-    await floodGrpc([leader], CONNECTIONS, untilMs, tally, sendLarge)
+    await floodLarge('send', [leader], target)
   },
 }
 
@@ -131,9 +128,19 @@ try {
 rmSync(folder, { recursive: true })
 process.exit(0)
 
-async function sendLarge(client: Client): Promise<number> {
-  await client.send('large', { body: LARGE })
-  return 1
+async function floodLarge(
+  kind: 'send' | 'ledger',
+  addresses: readonly string[],
+  { untilMs, tally }: Target,
+): Promise<void> {
+  const args = [benchProgram('memory-large-load'), kind, String(untilMs), String(CONNECTIONS), ...addresses]
+  const child = startRead(args, (line) => {
+    const { accepted, reasons } = JSON.parse(line) as { accepted: number; reasons: [string, number][] }
+    tally.accepted += accepted
+    for (const [reason, count] of reasons) tally.fail(reason, count)
+  })
+  const [code] = await once(child, 'close')
+  if (code !== 0) throw new Error(`the load generator ended with code ${code}`)
 }
 
 /** Creates the cgroup of a member, and returns the command that runs a program in it. */
