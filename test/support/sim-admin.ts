@@ -66,6 +66,7 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
     calls,
     members: administration.members,
     budget: new ByteBudget(CLIENT_MEMORY_BYTES_DEFAULT, clock, logger),
+    memory: { admit: () => null },
     clock,
     logger,
   })
