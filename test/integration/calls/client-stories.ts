@@ -33,11 +33,11 @@ export class Stream {
     })
   }
 
-  /** Waits for a command and takes it. */
+  /** Waits for a command and takes it. Of several that arrived together, the latest counts. */
   async next(name: string): Promise<Answer> {
     const isHere = (): boolean => this.commands.some(({ command }) => command === name)
     await until(`${name} comes`, 10_000, () => Promise.resolve(isHere()))
-    return this.commands.splice(0).find(({ command }) => command === name)[name]
+    return this.commands.splice(0).findLast(({ command }) => command === name)[name]
   }
 
   end(): void {
