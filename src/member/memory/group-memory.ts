@@ -79,7 +79,7 @@ export class GroupMemory {
 
   start(): void {
     this.stop()
-    this.#fit()
+    this.#applyPlan()
     void this.#round(this.#epoch)
   }
 
@@ -109,12 +109,12 @@ export class GroupMemory {
       this.#limits.set(peer, report.limitBytes)
       if (report.isExhausted) this.#peerRefusal = exhaustedError(peer, report)
     }
-    this.#fit()
+    this.#applyPlan()
     this.#cancelTimer = clock.timer(ASK_EVERY_MS, () => void this.#round(epoch))
   }
 
   /** Applies the plan of the smallest limit among the current members. */
-  #fit(): void {
+  #applyPlan(): void {
     const { own, peers, dedupeIds, setInFlightCapacity, clock } = this.#options
     const limits = peers().map((peer) => this.#limits.get(peer) ?? Number.POSITIVE_INFINITY)
     const plan = planMemory(Math.min(own().limitBytes, ...limits))
