@@ -67,6 +67,15 @@ interface Head {
 const NO_PEER = { host: '', port: 0 }
 /** A leader is given this much less time, so that its answer arrives before the entry member gives up. */
 const RESERVE_MS = 50
+/**
+ * When a batch times out, so do its requests with less time left than this. Forwarding the rest again for each deadline
+ * would multiply the load on a leader that is already too slow.
+ */
+const RETRY_MS_MIN = 300
+const EXPIRED_IN_LANE = new BrokerError(
+  'BUSY',
+  'flow limit: the request expired behind earlier requests of its connection, try again later',
+)
 
 export class GroupRequests implements Members {
   readonly ownId: NodeId
@@ -191,10 +200,17 @@ export class GroupRequests implements Members {
   #lanesOf(connection: object): OrderedLanes<Pending> {
     let lanes = this.#lanes.get(connection)
     if (lanes === undefined) {
-      lanes = new OrderedLanes((batch) => this.#run(batch, undefined))
+      lanes = new OrderedLanes((batch) => this.#run(this.#shedExpired(batch), undefined))
       this.#lanes.set(connection, lanes)
     }
     return lanes
+  }
+
+  /** Refuses the requests that expired while they waited behind earlier batches, and returns the others. */
+  #shedExpired(batch: readonly Pending[]): readonly Pending[] {
+    const now = this.#options.clock.mono()
+    for (const request of batch) if (request.call.dueMono <= now) finish(request, EXPIRED_IN_LANE)
+    return batch.filter(({ isSettled }) => !isSettled)
   }
 
   /** Settles every request. The batch has one timer, for the earliest deadline; the other requests go on after it. */
@@ -222,9 +238,10 @@ export class GroupRequests implements Members {
       } catch (error) {
         if (!(error instanceof BrokerError)) throw error
         const isTimeout = patience.over instanceof DeadlineExceeded
+        const lastDueMono = this.#options.clock.mono() + RETRY_MS_MIN
         for (const request of requests) {
           request.isUnknown ||= error.outcome === 'unknown'
-          if (!isTimeout || request.call.dueMono <= dueMono) finish(request, error)
+          if (!isTimeout || request.call.dueMono <= lastDueMono) finish(request, error)
         }
       } finally {
         this.#deadlines.delete(patience)

@@ -1,0 +1,80 @@
+/** Deadlines of forwarded requests, on a follower whose leader answers only when the test says so. */
+import { expect, test } from 'vitest'
+import { nodeId } from '../../../src/base/brand.ts'
+import { commandOf } from '../../../src/remoting/codec/command.ts'
+import { REQUEST_MS, RunningCall } from '../../../src/remoting/server/call.ts'
+import { decodeBatch, encodeResults } from '../../../src/remoting/server/forward-codec.ts'
+import { GroupRequests } from '../../../src/remoting/server/group-requests.ts'
+import { HandlerTable } from '../../../src/remoting/server/handler-table.ts'
+import { GivenClock } from '../../namesrv/given-clock.ts'
+
+function follower() {
+  const clock = new GivenClock()
+  const forwarded: { count: number; answer: () => void }[] = []
+  const group = new GroupRequests({
+    ownId: nodeId(1),
+    members: () => [nodeId(1), nodeId(2)],
+    leader: () => nodeId(2),
+    cluster: { leaderPlace: () => 'elsewhere', leaderChange: () => new Promise(() => undefined) },
+    calls: {
+      remotingToLeader: (_to, batch) =>
+        new Promise((resolve) => {
+          const { requests } = decodeBatch(Buffer.concat(batch))
+          const answer = () => resolve(Buffer.concat(encodeResults(requests.map(() => ({ code: 0 })))))
+          forwarded.push({ count: requests.length, answer })
+        }),
+      remotingToMember: () => Promise.reject(new Error('not expected')),
+    },
+    handlers: new HandlerTable().add([
+      { code: 10, at: 'leader', permissions: () => [], orderKey: () => 'queue', handle: () => ({ code: 0 }) },
+    ]),
+    access: undefined,
+    clock,
+  })
+  const connection = {}
+  const send = (timeoutMs: number): Promise<string> => {
+    const facts = {
+      peer: { host: '', port: 0 },
+      listener: 'main' as const,
+      requestKey: group.keys.next(),
+      caller: undefined,
+      isConfined: false,
+      dueMono: clock.mono() + timeoutMs,
+    }
+    return group.route(new RunningCall(facts, clock), commandOf({ code: 10 }), connection).then(
+      () => 'stored',
+      (error) => `${error.code} ${error.outcome}`,
+    )
+  }
+  return { clock, forwarded, send }
+}
+
+test('a batch that times out is not forwarded again for each of its deadlines', async () => {
+  const { clock, forwarded, send } = follower()
+  const results = Array.from({ length: 200 }, (_, n) => send(REQUEST_MS + n))
+  await clock.pass(REQUEST_MS)
+  for (let ms = 0; ms < 200; ms++) await clock.pass(1)
+  expect(new Set(await Promise.all(results))).toEqual(new Set(['TIMEOUT unknown']))
+  expect(forwarded.map(({ count }) => count)).toEqual([200])
+})
+
+test('a request with a much later deadline outlives the timeout of its batch', async () => {
+  const { clock, forwarded, send } = follower()
+  const results = [send(REQUEST_MS), send(2 * REQUEST_MS)]
+  await clock.pass(REQUEST_MS)
+  forwarded[1]?.answer()
+  expect(await Promise.all(results)).toEqual(['TIMEOUT unknown', 'stored'])
+})
+
+test('a request that expires behind an earlier batch is refused as busy, and is not forwarded', async () => {
+  const { clock, forwarded, send } = follower()
+  const first = send(2 * REQUEST_MS)
+  await clock.pass(0)
+  const results = [first, send(REQUEST_MS), send(2 * REQUEST_MS)]
+  await clock.pass(REQUEST_MS)
+  forwarded[0]?.answer()
+  await clock.pass(0)
+  expect(forwarded.map(({ count }) => count)).toEqual([1, 1])
+  forwarded[1]?.answer()
+  expect(await Promise.all(results)).toEqual(['stored', 'BUSY none', 'stored'])
+})
