@@ -53,6 +53,17 @@ export function decodeFrame(bytes: Buffer, start = 0, end = bytes.length): Comma
     : decodeBinary(bytes, headerStart, headerEnd, body)
 }
 
+/** The size of a frame up to its body, from its valid prefix. */
+export function headBytesOf(prefix: Buffer): number {
+  return PREFIX_BYTES + prefix.readUIntBE(5, 3)
+}
+
+/** Decodes a frame up to its body, as a command with an empty body. Changes `head`. Throws `BytesError`. */
+export function decodeHead(head: Buffer): Command {
+  head.writeUInt32BE(head.length - 4, 0)
+  return decodeFrame(head)
+}
+
 /** The frame up to its body, which is `chunksOf(request)`. */
 export function encodeHead(request: Request, opaque: number, flag: number, encoding: HeaderEncoding): Buffer {
   const head = encoding === 'json' ? jsonHead(request, opaque, flag) : binaryHead(request, opaque, flag)

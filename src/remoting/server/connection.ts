@@ -7,7 +7,7 @@ import type { Principal } from '../../auth/principal.ts'
 import { BytesError } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
-import { type ByteBudget, ClientBytes } from '../../rpc/limits/byte-budget.ts'
+import { BUDGET_EXHAUSTED, type ByteBudget, ClientBytes } from '../../rpc/limits/byte-budget.ts'
 import type { AcceptedConnection } from '../../rpc/transport/accepted-connection.ts'
 import type { Connection, ListenerName, PeerAddress } from '../api.ts'
 import {
@@ -43,7 +43,8 @@ export interface ConnectionHost {
   readonly clock: Clock
   readonly logger: Logger
   readonly budget: ByteBudget
-  received(connection: RemotingConnection, command: Command, frameBytes: number): void
+  /** `isTruncated`: the body did not fit into the budget, so the request must be refused. */
+  received(connection: RemotingConnection, command: Command, frameBytes: number, isTruncated: boolean): void
   closing(reason: CloseReason): void
 }
 
@@ -61,7 +62,9 @@ export class RemotingConnection implements Connection {
   principal: Principal | undefined
   readonly #socket: Socket
   readonly #host: ConnectionHost
-  readonly #reader = new FrameReader((command, frameBytes) => this.#onFrame(command, frameBytes))
+  readonly #reader = new FrameReader((command, bytes, isTruncated) =>
+    this.#onFrame(command, bytes, isTruncated),
+  )
   readonly #input: ClientBytes
   readonly #output: ClientBytes
   readonly #awaited = new Map<number, (result: Command | BrokerError) => void>()
@@ -220,24 +223,34 @@ export class RemotingConnection implements Connection {
   #onData(chunk: Buffer): void {
     try {
       this.#reader.push(chunk)
+      if (!this.#isClosed && !this.#chargeInput()) this.closeFor('memory')
     } catch (error) {
       if (!(error instanceof BytesError)) throw error
       return this.closeFor('malformed', error.message)
     }
     if (this.#isClosed) return
-    if (!this.#input.resize(this.#reader.heldBytes)) return this.closeFor('memory')
     this.gate.received()
     this.#regulate()
   }
 
-  #onFrame(command: Command, frameBytes: number): void {
+  /** Charges the incomplete frame, without its body if that does not fit. False if its header does not fit either. */
+  #chargeInput(): boolean {
+    if (this.#input.resize(this.#reader.heldBytes)) return true
+    this.#reader.discardBody()
+    return !this.#isClosed && this.#input.resize(this.#reader.heldBytes)
+  }
+
+  #onFrame(command: Command, frameBytes: number, isTruncated: boolean): void {
     if (this.#isClosed) return
     this.#sawFrame = true
     if (this.#input.bytes > 0) this.#input.resize(0)
-    if ((command.flag & RESPONSE_FLAG) !== 0) return this.#awaited.get(command.opaque)?.(command)
+    if ((command.flag & RESPONSE_FLAG) !== 0) {
+      const result = isTruncated ? new BrokerError('BUSY', BUDGET_EXHAUSTED, { outcome: 'unknown' }) : command
+      return this.#awaited.get(command.opaque)?.(result)
+    }
     this.#encoding = command.encoding
     this.#unanswered++
-    this.#host.received(this, command, frameBytes)
+    this.#host.received(this, command, frameBytes, isTruncated)
   }
 
   #regulate(): void {
@@ -255,7 +268,7 @@ export class RemotingConnection implements Connection {
     if (bytes > FRAME_BYTES_MAX) return false
     // A small response may acknowledge a write, so it is never refused. Backpressure bounds their number.
     if (bytes <= 1_024) this.#output.overdraw(bytes)
-    else if (!this.#output.resize(this.#output.bytes + bytes) || this.isClosed) return false
+    else if (!this.#output.resize(this.#output.bytes + bytes)) return false
     if (this.#outbox.length === 0) process.nextTick(this.#flush)
     this.#outbox.push(head)
     for (const chunk of chunksOf(request)) this.#outbox.push(chunk)

@@ -104,8 +104,8 @@ export class RemotingServer implements ConnectionHost {
     for (const cancel of this.#waiting) cancel()
   }
 
-  received(connection: RemotingConnection, command: Command, frameBytes: number): void {
-    void this.#serve(connection, command, frameBytes)
+  received(connection: RemotingConnection, command: Command, frameBytes: number, isTruncated: boolean): void {
+    void this.#serve(connection, command, frameBytes, isTruncated)
   }
 
   closing(reason: CloseReason): void {
@@ -151,7 +151,12 @@ export class RemotingServer implements ConnectionHost {
     ]
   }
 
-  async #serve(connection: RemotingConnection, command: Command, frameBytes: number): Promise<void> {
+  async #serve(
+    connection: RemotingConnection,
+    command: Command,
+    frameBytes: number,
+    isTruncated: boolean,
+  ): Promise<void> {
     const handler = this.#handlerOf(command.code)
     const code = handler === undefined ? UNSUPPORTED : command.code
     count(this.#requestCounts, code)
@@ -163,6 +168,7 @@ export class RemotingServer implements ConnectionHost {
       if (refusal !== undefined) throw new BrokerError('FORBIDDEN', refusal)
       if (handler === undefined) throw unsupported(command.code)
       if (this.#isStopping) throw stopping(command)
+      if (isTruncated) throw new BrokerError('BUSY', BUDGET_EXHAUSTED)
       reply = await this.#run(connection, handler, command, frameBytes)
     } catch (error) {
       const outcome = outcomeOf(error)

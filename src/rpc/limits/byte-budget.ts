@@ -206,6 +206,7 @@ export class ClientBytes {
   readonly #budget: ByteBudget
   readonly #call: Evictable
   #bytes = 0
+  #changes = 0
   // Owned by the budget. The list is intrusive because every call passes through it.
   previous: ClientBytes = this
   next: ClientBytes = this
@@ -220,10 +221,10 @@ export class ClientBytes {
     return this.#bytes
   }
 
-  /** Holds `bytes` in all from now on. False, and no change, when the growth does not fit. */
+  /** Holds `bytes` in all from now on. False, and no growth, when they do not fit or making room ended this call. */
   resize(bytes: number): boolean {
     const growth = bytes - this.#bytes
-    if (growth > 0 && !this.#budget.acquire(growth, this)) return false
+    if (growth > 0 && !this.#grow(growth)) return false
     if (growth < 0) this.#budget.release(-growth)
     const advanced = Math.floor(bytes / PROGRESS_BYTES) > Math.floor(this.#bytes / PROGRESS_BYTES)
     this.#set(bytes)
@@ -248,7 +249,17 @@ export class ClientBytes {
     this.resize(0)
   }
 
+  /** An eviction can close a connection that this call belongs to, which releases what the call holds. */
+  #grow(growth: number): boolean {
+    const changes = this.#changes
+    if (!this.#budget.acquire(growth, this)) return false
+    if (this.#changes === changes) return true
+    this.#budget.release(growth)
+    return false
+  }
+
   #set(bytes: number): void {
+    this.#changes++
     if (bytes === 0) this.#budget.untrack(this)
     else if (this.#bytes === 0) this.#budget.track(this)
     this.#bytes = bytes

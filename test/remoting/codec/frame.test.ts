@@ -44,6 +44,28 @@ function thrownBy(run: () => unknown): unknown {
   }
 }
 
+test('a body can be discarded at any point, and the frames after it are whole', () => {
+  fc.assert(
+    fc.property(commands, commands, fc.nat(), (first, second, cut) => {
+      const frame = frameOf(first)
+      const at = cut % frame.length
+      const found: [Command, number, boolean][] = []
+      const reader = new FrameReader((...all) => found.push(all))
+      reader.push(frame.subarray(0, at))
+      reader.discardBody()
+      const headBytes = frame.length - first.body.length
+      expect(reader.heldBytes).toBe(Math.min(at, headBytes))
+      reader.push(Buffer.concat([frame.subarray(at), frameOf(second)]))
+      const isTruncated = at >= headBytes
+      expect(found).toEqual([
+        [isTruncated ? { ...first, body: Buffer.alloc(0) } : first, frame.length, isTruncated],
+        [second, frameOf(second).length, false],
+      ])
+      expect(reader.heldBytes).toBe(0)
+    }),
+  )
+})
+
 test('frames survive any split of the stream', () => {
   fc.assert(
     fc.property(

@@ -4,7 +4,7 @@ import { Duplex } from 'node:stream'
 import { setImmediate as turn } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import type { Logger } from '../../../src/base/ports.ts'
-import { encodeHead } from '../../../src/remoting/codec/frame.ts'
+import { encodeFrame, encodeHead } from '../../../src/remoting/codec/frame.ts'
 import { type CloseReason, IDLE_MS_MAX, RemotingConnection } from '../../../src/remoting/server/connection.ts'
 import { ByteBudget, STALLED_MS } from '../../../src/rpc/limits/byte-budget.ts'
 import { GivenClock } from '../../namesrv/given-clock.ts'
@@ -81,4 +81,16 @@ test('a whole frame postpones the idle close, and a part of one does not', async
   await pass(1)
   expect(seen.closed).toEqual(['idle'])
   expect(budget.usedBytes).toBe(0)
+})
+
+test('an upload that evicts the unread responses of its own connection leaves nothing charged', async () => {
+  const { clock, budget, seen, send } = open(3 * MIB)
+  await send()
+  await clock.pass(STALLED_MS)
+  const upload = encodeFrame({ code: 11, body: Buffer.alloc(8 * MIB) }, 2, 0, 'json')
+  await send(upload.subarray(0, MIB))
+  budget.overdraw(9 * MIB)
+  await send(upload.subarray(MIB, 3 * MIB))
+  expect(seen.closed).toEqual(['memory'])
+  expect(budget.usedBytes).toBe(9 * MIB)
 })

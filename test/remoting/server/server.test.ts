@@ -12,6 +12,7 @@ import type { Handler, LeaderHandler } from '../../../src/remoting/api.ts'
 import { GroupRequests } from '../../../src/remoting/server/group-requests.ts'
 import { HandlerTable } from '../../../src/remoting/server/handler-table.ts'
 import { RemotingServer } from '../../../src/remoting/server/server.ts'
+import { BUDGET_EXHAUSTED } from '../../../src/rpc/limits/byte-budget.ts'
 import { sleepOn } from '../../../src/store/sleep.ts'
 import { keptCertificate } from '../../../src/rpc/tls/certificate.ts'
 import { startRpcServer } from '../../../src/rpc/transport/server.ts'
@@ -180,6 +181,22 @@ test('overload is 14, except for an offset query, which gets no response', async
   expect((await client.request({ code: 10 })).code).toBe(14)
   await expect(client.request({ code: 14 })).rejects.toThrow('closed')
 })
+
+test.each(['json', 'binary'] as const)(
+  'a %s upload that does not fit into client memory is refused as busy, and its connection stays',
+  async (encoding) => {
+    const { connect, server } = await start([echo])
+    using client = await connect({ encoding })
+    const taken = server.budget.limitBytes - 1_000_000
+    server.budget.overdraw(taken)
+    const large = { code: 10, body: Buffer.alloc(4_000_000) }
+    const [refused, small] = await Promise.all([client.request(large), client.request({ code: 10 })])
+    expect([refused.code, refused.remark, small.code]).toEqual([14, BUDGET_EXHAUSTED, 0])
+    server.budget.release(taken)
+    expect((await client.request(large)).code).toBe(0)
+    await vi.waitFor(() => expect(server.budget.usedBytes).toBe(0), WAIT)
+  },
+)
 
 test('a stopping member answers waiting pulls and sends newer clients away', async () => {
   let isWaiting = false
