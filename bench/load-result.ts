@@ -1,7 +1,7 @@
 /** What the load generator tells at the end of a run, as one JSON line. */
 import type { Latencies } from '../src/load/histogram.ts'
 
-/** Rates, counts and latencies are of the measured seconds; `failed` and `retried` of the whole run. */
+/** Rates, counts and latencies are of the measured seconds; `failed`, `busy` and `retried` of the whole run. */
 export interface LoadResult {
   readonly event: 'result'
   readonly seconds: number
@@ -10,6 +10,8 @@ export interface LoadResult {
   readonly messagesPerSecond: number
   /** Calls that the server refused or that got lost, and were not tried again. */
   readonly failed: number
+  /** Attempts that the server refused as busy. */
+  readonly busy: number
   /** Calls that were sent again. */
   readonly retried: number
   readonly latencyMs: Latencies

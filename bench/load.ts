@@ -24,6 +24,7 @@ const { values } = parseArgs({
     calls: { type: 'string', default: '0' },
     keyed: { type: 'string', default: '0' },
     due: { type: 'string', default: '0' },
+    backoff: { type: 'string', default: '0' },
     attempts: { type: 'string', default: '1' },
   },
 })
@@ -36,7 +37,7 @@ const [batch, connections, callsMax] = [
 const load = new Load({
   targets: values.addresses.split(',').map((address) => ({ address, ...securityOf(address) })),
   topics: topicNames(values.topic, Number(values.topics)),
-  backoffMs: 0,
+  backoffMs: Number(values.backoff),
   produce: {
     connections,
     inflight: connections * Number(values.inflight),
@@ -65,6 +66,7 @@ const result: LoadResult = {
   callsPerSecond: Math.round(calls / seconds),
   messagesPerSecond: Math.round(sent / seconds),
   failed: load.tally.abandoned,
+  busy: load.tally.busy,
   retried: load.tally.retried,
   latencyMs: sendLatencyMs,
   longestGapMs,

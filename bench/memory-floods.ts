@@ -8,14 +8,22 @@ import { FrameReader } from '../src/remoting/server/frame-reader.ts'
 import { sleep } from './children.ts'
 
 const CALL_MS = 5_000
-const RETRY_MS = 20
+/** The pause of a client after a refusal. */
+export const RETRY_MS = 20
+/** How members word a refusal for overload. */
+const BUSY = /flow limit|too many/
 
-/** `reasons` counts the failures by their text, without its numbers. */
+/** `reasons` counts the failures other than "busy" by their text, without its numbers. */
 export class Tally {
   accepted = 0
+  busy = 0
   readonly reasons = new Map<string, number>()
 
   fail(reason: string, count = 1): void {
+    if (BUSY.test(reason)) {
+      this.busy += count
+      return
+    }
     const text = reason.replace(/\d+/g, 'N').slice(0, 160)
     this.reasons.set(text, (this.reasons.get(text) ?? 0) + count)
   }

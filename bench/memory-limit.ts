@@ -14,14 +14,21 @@ import { adminOf } from './admin.ts'
 import { benchProgram, freePort, sleep, startRead } from './children.ts'
 import { type Cluster, loopbackPlaces, startMembers } from './cluster.ts'
 import { createLedger } from './ledger-admin.ts'
-import { floodGrpc, floodRemoting, Tally } from './memory-floods.ts'
+import { floodGrpc, floodRemoting, RETRY_MS, Tally } from './memory-floods.ts'
 import { positive } from './options.ts'
 import { printTable } from './report.ts'
-import { runLoad } from './run-load.ts'
+import { type LoadPlan, runLoad } from './run-load.ts'
 
 const MIB = 1024 * 1024
 const LARGE = Buffer.alloc(4 * MIB, 'x')
 const CONNECTIONS = 96
+const LARGE_SENDS = {
+  topic: 'large',
+  size: LARGE.length,
+  connections: CONNECTIONS,
+  inflight: 1,
+  backoffMs: RETRY_MS,
+}
 const RECOVERY_MS = 15_000
 
 interface Target {
@@ -33,19 +40,15 @@ interface Target {
 }
 
 const OVERLOADS: Readonly<Record<string, (target: Target) => Promise<unknown>>> = {
-  small: async ({ leader, untilMs, tally }) => {
-    const plan = { addresses: [leader], topic: 'small', size: 16, batch: 64, inflight: 64 }
-    const { load } = await runLoad({ ...plan, warmSeconds: 0, seconds: (untilMs - Date.now()) / 1000 }, [])
-    tally.accepted = load.calls * plan.batch
-    if (load.failed > 0) tally.fail(load.lastError, load.failed)
-  },
+  small: (target) =>
+    floodSends({ addresses: [target.leader], topic: 'small', size: 16, batch: 64, inflight: 64 }, target),
   // It receives what `small` has sent.
   unacknowledged: ({ leader, untilMs, tally }) =>
     floodGrpc([leader], 32, untilMs, tally, async (client, at) => {
       const consumer = client.consumer({ topic: 'small', group: `hoard${at % 4}`, invisibleMs: 3_600_000 })
       return (await consumer.receive({ batchSize: 32 })).length
     }),
-  large: (target) => floodLarge('send', target.cluster.addresses(), target),
+  large: (target) => floodSends({ ...LARGE_SENDS, addresses: target.cluster.addresses() }, target),
   remoting: ({ remoting, untilMs, tally }) =>
     Promise.all(
       Array.from({ length: CONNECTIONS }, (_, at) => {
@@ -58,7 +61,7 @@ const OVERLOADS: Readonly<Record<string, (target: Target) => Promise<unknown>>> 
         )
       }),
     ),
-  ledger: (target) => floodLarge('ledger', target.cluster.addresses(), target),
+  ledger: floodLedger,
   // They receive what `large` and `remoting` have sent.
   readers: ({ cluster, untilMs, tally }) =>
     floodGrpc(cluster.addresses(), CONNECTIONS, untilMs, tally, async (client, at) => {
@@ -70,7 +73,7 @@ const OVERLOADS: Readonly<Record<string, (target: Target) => Promise<unknown>>> 
     // After the checks in the middle of the overload, it catches up under load.
     follower?.process.kill('SIGSTOP')
     setTimeout(() => follower?.process.kill('SIGCONT'), 0.75 * (untilMs - Date.now()))
-    await floodLarge('send', [leader], target)
+    await floodSends({ ...LARGE_SENDS, addresses: [leader] }, target)
   },
 }
 
@@ -115,12 +118,14 @@ try {
     [
       'overload',
       'accepted',
+      'busy',
       'failed',
       'anonymous MiB',
       'resident MiB',
       'ack ms',
       'status answers',
       'next send ms',
+      'elections',
     ],
     rows,
   )
@@ -128,15 +133,32 @@ try {
 rmSync(folder, { recursive: true })
 process.exit(0)
 
-async function floodLarge(
-  kind: 'send' | 'ledger',
-  addresses: readonly string[],
+/** The generator does not retry, and gives each call 3 s. */
+async function floodSends(
+  plan: Omit<LoadPlan, 'seconds' | 'warmSeconds'>,
   { untilMs, tally }: Target,
 ): Promise<void> {
-  const args = [benchProgram('memory-large-load'), kind, String(untilMs), String(CONNECTIONS), ...addresses]
+  const { load } = await runLoad({ ...plan, warmSeconds: 0, seconds: (untilMs - Date.now()) / 1000 }, [])
+  tally.accepted += load.calls * (plan.batch ?? 1)
+  tally.busy += load.busy
+  if (load.failed > load.busy) tally.fail('gRPC: no answer in time, or an error', load.failed - load.busy)
+}
+
+async function floodLedger({ cluster, untilMs, tally }: Target): Promise<void> {
+  const args = [
+    benchProgram('memory-ledger-load'),
+    String(untilMs),
+    String(CONNECTIONS),
+    ...cluster.addresses(),
+  ]
   const child = startRead(args, (line) => {
-    const { accepted, reasons } = JSON.parse(line) as { accepted: number; reasons: [string, number][] }
+    const { accepted, busy, reasons } = JSON.parse(line) as {
+      accepted: number
+      busy: number
+      reasons: [string, number][]
+    }
     tally.accepted += accepted
+    tally.busy += busy
     for (const [reason, count] of reasons) tally.fail(reason, count)
   })
   const [code] = await once(child, 'close')
@@ -167,6 +189,9 @@ async function measure(
   const consumer = probe.consumer({ topic: 'probe', group: 'probe', invisibleMs: 3_600_000 })
   const [held] = await consumer.receive({ batchSize: 1 })
   if (held === undefined) throw new Error('the probe message was not delivered')
+  const term = async (): Promise<number> =>
+    (await adminOf((await group.healthy()).clientAddress).describeMember())?.term ?? Number.NaN
+  const firstTerm = await term()
   const peaks = { RssAnon: 0, VmRSS: 0 }
   const watch = setInterval(() => {
     for (const field of ['RssAnon', 'VmRSS'] as const)
@@ -183,11 +208,16 @@ async function measure(
     overload({ cluster: group, leader, remoting, untilMs: Date.now() + ms, tally }),
   ])
   const recovery = await timed(probe.send('probe', { body: 'after' }))
-  await group.healthy()
+  const elections = (await term()) - firstTerm
   clearInterval(watch)
   for (const [reason, count] of tally.reasons) console.log(`${count} × ${reason}`)
   const failed = [...tally.reasons.values()].reduce((sum, count) => sum + count, 0)
-  return [...[tally.accepted, failed, peaks.RssAnon, peaks.VmRSS].map(String), ...checks, recovery]
+  return [
+    ...[tally.accepted, tally.busy, failed, peaks.RssAnon, peaks.VmRSS].map(String),
+    ...checks,
+    recovery,
+    String(elections),
+  ]
 }
 
 async function timed(work: Promise<unknown>): Promise<string> {

@@ -15,7 +15,11 @@ export interface LoadPlan {
   readonly warmSeconds: number
   readonly batch?: number
   readonly ratePerSecond?: number
+  readonly connections?: number
+  /** For each connection. */
   readonly inflight?: number
+  /** How long a connection starts no call after a failed one. */
+  readonly backoffMs?: number
   readonly attempts?: number
   /** Bytes of a body. */
   readonly size?: number
@@ -84,7 +88,9 @@ function argumentsOf(plan: LoadPlan): string[] {
     warm: plan.warmSeconds,
     batch: plan.batch,
     rate: plan.ratePerSecond,
+    connections: plan.connections,
     inflight: plan.inflight,
+    backoff: plan.backoffMs,
     attempts: plan.attempts,
     size: plan.size,
     calls: plan.calls,

@@ -50,6 +50,7 @@ const result: LoadResult = {
   callsPerSecond: perSecond,
   messagesPerSecond: perSecond,
   failed,
+  busy: 0,
   retried: 0,
   latencyMs: interval.sendLatency.latencies(),
   longestGapMs: Math.round(gap.ms),
