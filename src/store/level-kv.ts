@@ -25,10 +25,12 @@ const LIST_ROWS_MAX = 4_096
 const BATCH_ROWS = 16_384
 
 /**
- * The least that LevelDB takes: 64 table files and 10 others. It maps each open table file, of up to 2 MiB, and what it has
- * read of them is resident memory. Its default of 1,000 lets that grow with the store up to 2 GiB.
+ * The least that LevelDB takes: 64 table files and 10 others. It maps each open table file, and what it has read of
+ * them is resident memory. With its defaults of 1,000 files of 2 MiB, that grows with the store up to 2 GiB.
  */
 const OPEN_FILES_MAX = 74
+/** Also the least that LevelDB takes. Larger files of an existing store stay until a compaction replaces them. */
+const TABLE_FILE_BYTES = 1024 * 1024
 
 const BINARY = { keyEncoding: 'view', valueEncoding: 'view' } as const
 
@@ -55,7 +57,11 @@ export class LevelKv implements Kv {
       const verifier = await TableVerifier.open(path, eagerBytes)
       await cutAtGap(path)
       // Made only now: it begins to open by itself.
-      const level = new Level<Uint8Array, Uint8Array>(path, { ...BINARY, maxOpenFiles: OPEN_FILES_MAX })
+      const level = new Level<Uint8Array, Uint8Array>(path, {
+        ...BINARY,
+        maxOpenFiles: OPEN_FILES_MAX,
+        maxFileSize: TABLE_FILE_BYTES,
+      })
       await level.open()
       await verifier.start(rest)
       return new LevelKv(path, level, verifier)
