@@ -178,6 +178,8 @@ export const PAGES_DROPPED_MAX = 1024
 export const BULK_STEP_COST_MAX = 4_096
 /** Pages of deleted queues that one write of the tables deletes. */
 export const DEFERRED_DELETES_MAX = 8_192
+/** Changed rows that may wait to be encoded. A digest or a table write encodes all of them in one turn of the event loop. */
+export const UNSETTLED_ROWS_MAX = 32_768
 /** Deleted topics that a consumer group remembers, to read them from the start should they be created again. */
 export const DELETED_TOPICS_PER_GROUP_MAX = 256
 /** Delayed messages that wait at a time: each takes some 6 bytes of memory. */

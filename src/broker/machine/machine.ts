@@ -163,7 +163,7 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
     if (meta.index % DIGEST_EVERY_ENTRIES === 0) {
       this.#settle()
       this.#meta.addCheckpoint(state)
-    }
+    } else state.rows.settleIfMany()
     return replies
   }
 

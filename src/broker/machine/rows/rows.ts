@@ -1,13 +1,13 @@
 /**
  * The rows of the machine: which of them changed, what each adds to the digest, and what the next drain
- * hands out. Rows are encoded only here, never while commands are applied.
+ * hands out. Rows are encoded only here, never within an entry.
  *
  * Promises: at most one write a key between two `take` calls; a row that came and went in between never
  * shows; the digest depends on the state alone and not on when `settle` or `take` were called.
  */
 import { Writer } from '../../../base/bytes.ts'
 import { crc32 } from '../../../base/crc32.ts'
-import { DEFERRED_DELETES_MAX } from '../../../base/limits.ts'
+import { DEFERRED_DELETES_MAX, UNSETTLED_ROWS_MAX } from '../../../base/limits.ts'
 import type { KvWrite } from '../../../base/ports.ts'
 import { DigestSum, laneA, laneB } from './digest.ts'
 
@@ -122,6 +122,11 @@ export class RowLedger {
       if (row.gone) this.#settleGone(row)
       else this.#settleValue(row)
     }
+  }
+
+  /** Settles if so many rows have changed that a later `settle` would stall the member. */
+  settleIfMany(): void {
+    if (this.#changed.length >= UNSETTLED_ROWS_MAX) this.settle()
   }
 
   /** Takes over a row that was read from a table. */

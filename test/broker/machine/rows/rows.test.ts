@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { Writer } from '../../../../src/base/bytes.ts'
+import { UNSETTLED_ROWS_MAX } from '../../../../src/base/limits.ts'
 import { DigestSum } from '../../../../src/broker/machine/rows/digest.ts'
 import { Row, RowLedger } from '../../../../src/broker/machine/rows/rows.ts'
 
@@ -133,4 +134,19 @@ test('many rows are deleted by their keys, and what waits among them is not writ
     [2, null],
   ])
   expect(ledger.digest.text()).toBe(alone.digest.text())
+})
+
+test('changed rows are encoded early once they are many, and are still written once with their last value', () => {
+  const ledger = new RowLedger()
+  const first = new Cell(1, 5)
+  ledger.touch(first)
+  for (let n = 2; n < UNSETTLED_ROWS_MAX; n++) ledger.touch(new Cell(2, n))
+  ledger.settleIfMany()
+  expect(first.encoded).toBe(0)
+  ledger.touch(new Cell(2, 0))
+  ledger.settleIfMany()
+  expect(first.encoded).toBe(1)
+  first.value = 6
+  ledger.touch(first)
+  expect(taken(ledger).filter(([name]) => name === 1)).toEqual([[1, 6]])
 })
