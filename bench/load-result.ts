@@ -20,6 +20,6 @@ export interface LoadResult {
   readonly gapBeganAtMs: number
   /** CPU time of the generator for each call, in microseconds. */
   readonly cpuMicrosPerCall: number
-  /** The last reason for a refused or lost call; empty when there was none. */
+  /** The last reason for a lost or failed call, or else for a busy one; empty when there was none. */
   readonly lastError: string
 }

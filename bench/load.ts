@@ -72,7 +72,7 @@ const result: LoadResult = {
   longestGapMs,
   gapBeganAtMs,
   cpuMicrosPerCall: Math.round((cpuMicros / Math.max(1, calls)) * 10) / 10,
-  lastError: load.tally.lastFailure?.message ?? '',
+  lastError: (load.tally.lastError ?? load.tally.lastBusy)?.message ?? '',
 }
 console.log(JSON.stringify(result))
 

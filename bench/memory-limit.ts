@@ -141,7 +141,8 @@ async function floodSends(
   const { load } = await runLoad({ ...plan, warmSeconds: 0, seconds: (untilMs - Date.now()) / 1000 }, [])
   tally.accepted += load.calls * (plan.batch ?? 1)
   tally.busy += load.busy
-  if (load.failed > load.busy) tally.fail('gRPC: no answer in time, or an error', load.failed - load.busy)
+  if (load.failed > load.busy)
+    tally.fail(`gRPC, the last of them: ${load.lastError}`, load.failed - load.busy)
 }
 
 async function floodLedger({ cluster, untilMs, tally }: Target): Promise<void> {

@@ -47,11 +47,19 @@ export class Tally {
   /** Sends that were repeated, and sends that were given up. */
   retried = 0
   abandoned = 0
+  /** The latest failure of either kind, and of each. */
   lastFailure: Failure | undefined
+  lastBusy: Failure | undefined
+  lastError: Failure | undefined
 
   failed(failure: Failure): void {
-    if (failure.code === Code.TOO_MANY_REQUESTS) this.busy += 1
-    else this.errors += 1
+    if (failure.code === Code.TOO_MANY_REQUESTS) {
+      this.busy += 1
+      this.lastBusy = failure
+    } else {
+      this.errors += 1
+      this.lastError = failure
+    }
     this.lastFailure = failure
   }
 }

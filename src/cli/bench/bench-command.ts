@@ -45,7 +45,11 @@ function addOptions(command: Command, mode: BenchMode): void {
     .option('--rate <N>', 'messages per second (default: as many as possible)', whole(1, rate))
     .option('--duration <DURATION>', 'how long to measure (default: 10s)', duration(1))
     .option('--batch <N>', 'messages in one send (default: 1)', whole(1, BATCH_MESSAGES_MAX))
-    .option('--inflight <N>', 'sends in flight over all connections (default: 256)', whole(1, inflight))
+    .option(
+      '--inflight <N>',
+      'sends in flight over all connections (default: 256, at most 32MiB of bodies)',
+      whole(1, inflight),
+    )
     .option('--connections <N>', 'connections, spread over the endpoints (default: 4)', whole(1, connections))
     .option(
       '--max-bytes <SIZE>',

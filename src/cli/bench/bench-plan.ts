@@ -8,7 +8,7 @@ import {
 } from '../../base/limits.ts'
 import { UsageError } from '../exit-codes.ts'
 import type { CommonOptions } from '../options/cli-options.ts'
-import { bytesText } from '../output/format.ts'
+import { binaryText } from '../output/format.ts'
 
 const MIB = 1024 * 1024
 const NAMESPACE = /^[|\w-]{1,64}$/
@@ -79,6 +79,11 @@ export function planOf(mode: BenchMode, options: BenchOptions): BenchPlan {
       `--connections exceeds the ${inflight} sends in flight: lower it, or raise --inflight`,
     )
   }
+  if (mode !== 'consume' && rate > 0 && 1000 * batch > rate * duration) {
+    throw new UsageError(
+      `at --rate ${rate}, a send of ${batch} messages is due less often than once in --duration: raise either, or lower --batch`,
+    )
+  }
   if (options.timeout !== undefined && options.timeout <= warmupMs + duration) {
     throw new UsageError('--timeout would end the run before it cleans up: raise it, or lower --duration')
   }
@@ -106,13 +111,13 @@ export function storedBytesOf(sizeBytes: number): number {
 function inflightOf(size: number, batch: number, given: number | undefined): number {
   const { callBytes, inflightBytes, inflightMessages } = BENCH_LIMITS
   if (size * batch > callBytes) {
-    throw new UsageError(`one send is limited to ${bytesText(callBytes)}: lower --size or --batch`)
+    throw new UsageError(`one send is limited to ${binaryText(callBytes)}: lower --size or --batch`)
   }
   const limit = Math.floor(Math.min(inflightBytes / (size * batch), inflightMessages / batch))
   if (given === undefined) return Math.min(256, Math.ceil((32 * MIB) / (size * batch)))
   if (given <= limit) return given
   throw new UsageError(
-    `at most ${bytesText(inflightBytes)} and ${inflightMessages} messages can be in flight: lower --inflight to ${limit}`,
+    `at most ${binaryText(inflightBytes)} and ${inflightMessages} messages can be in flight: lower --inflight to ${limit}`,
   )
 }
 
@@ -122,7 +127,7 @@ function callsMaxOf(mode: BenchMode, size: number, batch: number, options: Bench
   const wanted = Math.ceil((count ?? 100_000) / batch)
   if (allowed < (count === undefined ? 1 : wanted)) {
     const what = count === undefined ? 'one send' : `${count} messages`
-    throw new UsageError(`${what} would exceed --max-bytes, which is ${bytesText(maxBytes)}: raise it`)
+    throw new UsageError(`${what} would exceed --max-bytes, which is ${binaryText(maxBytes)}: raise it`)
   }
   return mode === 'consume' ? Math.min(allowed, wanted) : allowed
 }

@@ -2,7 +2,7 @@
 import type { Latencies } from '../../load/histogram.ts'
 import type { Measurement } from '../../load/load.ts'
 import type { Tally } from '../../load/tally.ts'
-import { bytesText } from '../output/format.ts'
+import { binaryText } from '../output/format.ts'
 import { tableText } from '../output/text-table.ts'
 import type { BenchMode, BenchPlan } from './bench-plan.ts'
 
@@ -39,17 +39,18 @@ export interface BenchReport {
     | null
   readonly consume: Throughput | null
   readonly endToEndLatencyMs: Latencies | null
-  /** These three cover the warm-up too. */
+  /** These four cover the warm-up too. */
   readonly errors: number
   readonly busy: number
   readonly lastError: string | null
+  readonly lastBusy: string | null
   readonly generator: { readonly cpuCores: number; readonly utilization: number; readonly cpuBound: boolean }
 }
 
 export function reportOf(
   plan: BenchPlan,
   measured: Measurement,
-  { errors, busy, lastFailure }: Pick<Tally, 'errors' | 'busy' | 'lastFailure'>,
+  { errors, busy, lastError, lastBusy }: Pick<Tally, 'errors' | 'busy' | 'lastError' | 'lastBusy'>,
   endedBy: Ending,
 ): BenchReport {
   const { mode, sizeBytes, rate, batch, inflight, connections, receivers } = plan
@@ -74,7 +75,8 @@ export function reportOf(
     endToEndLatencyMs: mode === 'both' ? measured.endToEndLatencyMs : null,
     errors,
     busy,
-    lastError: lastFailure?.message ?? null,
+    lastError: lastError?.message ?? null,
+    lastBusy: lastBusy?.message ?? null,
     generator: {
       cpuCores: rounded(measured.cpuMicros / 1e6 / seconds),
       utilization: rounded(utilization),
@@ -87,28 +89,30 @@ export function reportText(report: BenchReport): string {
   const { produce, consume, seconds } = report
   const throughput = ({ messages, messagesPerSecond }: Throughput): string =>
     `${messages} messages in ${seconds} s: ${messagesPerSecond} messages/s`
+  const withLast = (count: number, last: string | null): string =>
+    last === null ? String(count) : `${count} (last: ${last})`
   const lines = [
     ...(produce === null
       ? []
-      : [`Sent       ${throughput(produce)}, ${bytesText(produce.bytesPerSecond)}/s`]),
+      : [`Sent       ${throughput(produce)}, ${binaryText(produce.bytesPerSecond)}/s`]),
     ...(consume === null ? [] : [`Consumed   ${throughput(consume)}`]),
     ...(produce === null ? [] : [`Pause      ${produce.longestGapMs} ms at most between two accepted sends`]),
-    `Errors     ${report.errors}`,
-    `Busy       ${report.busy}`,
-    ...(report.lastError === null ? [] : [`Last error ${report.lastError}`]),
+    `Errors     ${withLast(report.errors, report.lastError)}`,
+    `Busy       ${withLast(report.busy, report.lastBusy)}`,
     `Generator  ${report.generator.cpuCores} cores`,
   ]
   return [lines.join('\n'), ...latencyTable(report)].join('\n\n')
 }
 
 /** What the reader must know to interpret the figures. */
-export function notesOf({ generator, endedBy, settings, produce, consume }: BenchReport): string[] {
+export function notesOf({ generator, busy, endedBy, settings, produce, consume }: BenchReport): string[] {
   const reached = (produce ?? consume)?.messagesPerSecond ?? 0
   const notes: readonly (readonly [boolean, string])[] = [
     [
-      generator.cpuBound,
+      generator.cpuBound && busy === 0,
       'the generator was CPU-bound, so the cluster may be faster than this: run several generators, or use another machine',
     ],
+    [busy > 0, 'the cluster refused calls as busy, so a longer run may show a lower rate'],
     [endedBy === 'maxBytes', 'the run ended early at --max-bytes'],
     [
       endedBy === 'duration' && reached < RATE_KEPT * settings.rate,

@@ -2,7 +2,7 @@
 import { BrokerError, type ErrorCode } from '../../base/errors.ts'
 import { type AdminClient, withGroupHint, withTopicHint } from '../clients/admin-client.ts'
 import { UsageError } from '../exit-codes.ts'
-import { bytesText } from '../output/format.ts'
+import { binaryText } from '../output/format.ts'
 import { type BenchPlan, storedBytesOf } from './bench-plan.ts'
 
 /** The most that the run adds to the log. */
@@ -25,7 +25,7 @@ export async function checkCluster(admin: AdminClient, plan: BenchPlan): Promise
   const member = await tolerate('FORBIDDEN', admin.call('DescribeMember', {}))
   if (member !== undefined && member.diskTotalBytes > 0 && bytesMaxOf(plan) > member.diskFreeBytes / 2) {
     throw new UsageError(
-      `the run could write ${bytesText(bytesMaxOf(plan))}, more than half of the ${bytesText(member.diskFreeBytes)} that member ${member.id} has free: lower --max-bytes`,
+      `the run could write ${binaryText(bytesMaxOf(plan))}, more than half of the ${binaryText(member.diskFreeBytes)} that member ${member.id} has free: lower --max-bytes`,
     )
   }
   if (plan.isTemporary) return

@@ -4,7 +4,7 @@ import { AdminClient } from '../clients/admin-client.ts'
 import { memberSecurity } from '../clients/connections.ts'
 import { EXIT } from '../exit-codes.ts'
 import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
-import { bytesText } from '../output/format.ts'
+import { binaryText } from '../output/format.ts'
 import { startProgress } from '../output/progress.ts'
 import { note, say } from '../output/terminal.ts'
 import { cliCommand } from '../program-path.ts'
@@ -57,17 +57,18 @@ async function measure(
   addresses: readonly string[],
   interrupted: AbortSignal,
 ): Promise<BenchReport> {
-  const writes = plan.callsMax === 0 ? '' : `, writing up to ${bytesText(bytesMaxOf(plan))}`
+  const writes = plan.callsMax === 0 ? '' : `, writing up to ${binaryText(bytesMaxOf(plan))}`
   note(`Using ${plan.isTemporary ? 'the temporary ' : ''}topic ${plan.topic}${writes}. Ctrl-C ends the run.`)
   using progress = startProgress()
   const targets = addresses.map((address) => ({ address, ...memberSecurity() }))
   return await runTraffic(plan, { targets, progress, interrupted })
 }
 
-function failureOf({ endedBy, produce, consume, lastError }: BenchReport): string | undefined {
-  if (endedBy === 'refused') return `the cluster refused the run: ${lastError ?? 'no send was accepted'}`
+function failureOf({ endedBy, produce, consume, lastError, lastBusy }: BenchReport): string | undefined {
+  const cause = lastError ?? lastBusy
+  if (endedBy === 'refused') return `the cluster refused the run: ${cause ?? 'no send was accepted'}`
   if (endedBy === 'interrupted' || (produce?.messages !== 0 && consume?.messages !== 0)) return undefined
-  return `no message was ${produce?.messages === 0 ? 'sent' : 'consumed'}${lastError === null ? '' : `: ${lastError}`}`
+  return `no message was ${produce?.messages === 0 ? 'sent' : 'consumed'}${cause === null ? '' : `: ${cause}`}`
 }
 
 async function cleanUp(admin: AdminClient, plan: BenchPlan): Promise<boolean> {

@@ -9,6 +9,11 @@ export function bytesText(bytes: number): string {
   return `${value >= 100 || unit === 0 ? Math.round(value) : value.toFixed(1)} ${UNITS[unit] ?? 'B'}`
 }
 
+/** As `bytesText`, in the units that options and the configuration take for the same size: `1536` is `1.5 KiB`. */
+export function binaryText(bytes: number): string {
+  return bytesText(bytes).replace(/([KMGTP])B$/, '$1iB')
+}
+
 /** `3_725_000` is `1h2m`, `61_000` is `1m1s`: the two largest units. */
 export function durationText(ms: number): string {
   const seconds = Math.floor(ms / 1_000)

@@ -3,6 +3,8 @@ import { expect, test } from 'vitest'
 import { type BenchMode, type BenchOptions, planOf } from '../../../src/cli/bench/bench-plan.ts'
 import { notesOf, reportOf, reportText } from '../../../src/cli/bench/bench-report.ts'
 import { bytesMaxOf } from '../../../src/cli/bench/bench-resources.ts'
+import { Tally } from '../../../src/load/tally.ts'
+import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 
 const MIB = 1024 * 1024
 
@@ -34,7 +36,8 @@ test.each<[BenchMode, BenchOptions, string]>([
   ['produce', { namespace: 'a%b' }, '--namespace takes'],
   ['produce', { topic: 't', queues: 4 }, '--queues applies to the temporary topic'],
   ['consume', { topic: 't', group: 'g', count: 5 }, '--count applies to the temporary topic'],
-  ['produce', { size: MIB, batch: 5 }, 'one send is limited to 4.0 MB'],
+  ['produce', { size: MIB, batch: 5 }, 'one send is limited to 4.0 MiB'],
+  ['produce', { rate: 10, batch: 100, duration: 3_000 }, 'is due less often than once in --duration'],
   ['produce', { size: MIB, inflight: 257 }, 'lower --inflight to 256'],
   ['produce', { inflight: 2, connections: 3 }, '--connections exceeds'],
   ['produce', { maxBytes: 100 }, 'one send would exceed --max-bytes'],
@@ -57,9 +60,9 @@ test('the report has rates and percentiles, and notes a busy generator and a mis
     cpuMicros: 1_900_000,
     utilization: 0.95,
   }
-  const counts = { errors: 0, busy: 3, lastFailure: undefined }
+  const counts = { errors: 0, busy: 0, lastError: undefined, lastBusy: undefined }
   const report = reportOf(planOf('both', { rate: 600 }), measured, counts, 'duration')
-  expect(reportText(report)).toContain('1000 messages in 2 s: 500 messages/s, 500 KB/s')
+  expect(reportText(report)).toContain('1000 messages in 2 s: 500 messages/s, 500 KiB/s')
   expect(reportText(report)).toMatch(/end to end +1.00 +2.00 +3.00 +4.00 +9.00/)
   expect(notesOf(report)).toEqual([
     expect.stringContaining('CPU-bound'),
@@ -67,4 +70,11 @@ test('the report has rates and percentiles, and notes a busy generator and a mis
   ])
   const idle = reportOf(planOf('both', { rate: 500 }), { ...measured, utilization: 0.2 }, counts, 'duration')
   expect(notesOf(idle)).toEqual([])
+
+  const tally = new Tally()
+  tally.failed({ code: 0, message: 'no response' })
+  tally.failed({ code: Code.TOO_MANY_REQUESTS, message: 'flow limit' })
+  const refused = reportOf(planOf('both', {}), measured, tally, 'duration')
+  expect(reportText(refused)).toContain('Errors     1 (last: no response)\nBusy       1 (last: flow limit)')
+  expect(notesOf(refused)).toEqual([expect.stringContaining('refused calls as busy')])
 })
