@@ -153,6 +153,7 @@ groups:
         expr: |
           sum by (cluster, group, peer_id) (rate(rocketmq_dledger_rejected_appends_total{reason="overload"}[5m])) > 0
           or sum by (cluster, group, peer_id) (rate(rocketmq_dledger_client_memory_rejections_total[5m])) > 0
+          or sum by (cluster, group, peer_id) (rate(rocketmq_dledger_memory_rejections_total[5m])) > 0
           or sum by (cluster, group, peer_id) (rate(rocketmq_dledger_refused_connections_total[5m])) > 0
         for: 10m
         labels: { severity: warning }

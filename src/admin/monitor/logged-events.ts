@@ -36,6 +36,8 @@ export const EVENT_OF_PHRASE: ReadonlyMap<string, EventType> = new Map([
   ['client connection refused', 'connectionsRefused'],
   ['call refused: client memory is exhausted', 'memoryExhausted'],
   ['stalled call evicted: client memory is exhausted', 'memoryExhausted'],
+  ['send refused: the rate exceeds what the memory limit allows', 'sendsOverMemoryRate'],
+  ['send refused: the memory of a member is exhausted', 'sendsNearMemoryLimit'],
   ['appends are slowed for members that are far behind', 'appendsThrottled'],
   ['appends are not slowed any more', 'appendsResumed'],
 ])
@@ -50,6 +52,8 @@ const BURSTS: ReadonlySet<EventType> = new Set([
   'retentionLoss',
   'connectionsRefused',
   'memoryExhausted',
+  'sendsOverMemoryRate',
+  'sendsNearMemoryLimit',
 ])
 const BURST_MS = 60_000
 

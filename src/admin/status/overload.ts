@@ -1,4 +1,5 @@
 /** The limits that protect a member from its clients, and how `status` and the metrics report them. */
+import { mebibytes } from '../../base/memory-plan.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { Family } from '../../observe/prometheus.ts'
 import { ByteBudget } from '../../rpc/limits/byte-budget.ts'
@@ -40,8 +41,11 @@ export class Overload {
       )
     }
     if (budget.refused.isRecent || budget.evicted.isRecent) {
+      const remedy = budget.evicted.isRecent
+        ? 'stop the clients that do not finish sending or reading'
+        : 'make fewer large calls at once'
       problems.push(
-        `client calls exceeded their ${budget.limitBytes} bytes of memory in the last minute (${budget.refused.total} refused and ${budget.evicted.total} stalled calls evicted since the start): stop the clients that do not finish sending or reading, or raise clients.memoryBytes`,
+        `client calls exceeded their ${mebibytes(budget.limitBytes)} of memory in the last minute (${budget.refused.total} refused and ${budget.evicted.total} stalled calls evicted since the start): ${remedy}, or raise clients.memoryBytes`,
       )
     }
     for (const [port, refusals] of [

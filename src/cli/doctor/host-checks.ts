@@ -55,8 +55,13 @@ export async function checkHost(config: BrokerConfig, probes: Probes): Promise<F
       ? checkDescriptors('this shell', probes.descriptorLimit())
       : checkDescriptors(`member ${running.id}`, running.descriptorLimit),
     running?.memoryLimitBytes === undefined
-      ? checkMemory('this shell', config.memory?.limitBytes ?? 0, config.clients.memoryBytes)
-      : checkMemory(`member ${running.id}`, running.memoryLimitBytes),
+      ? checkMemory(
+          'this shell',
+          config.memory?.limitBytes ?? 0,
+          config.clients.memoryBytes,
+          probes.memoryBytes(),
+        )
+      : checkMemory(`member ${running.id}`, running.memoryLimitBytes, 0, probes.memoryBytes()),
   ]
 }
 

@@ -4,6 +4,7 @@ import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 import { open, stat, statfs, unlink } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
+import { totalmem } from 'node:os'
 import { dirname, join } from 'node:path'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { type AccessFailure, accessFailureOf } from '../../client/access-failure.ts'
@@ -56,6 +57,8 @@ export interface Probes {
   syncTimes(directory: string): Promise<Probed<readonly number[]>>
   space(directory: string): Promise<Probed<DiskSpace & { readonly isInMemory: boolean }>>
   descriptorLimit(): number
+  /** The physical memory of this host. */
+  memoryBytes(): number
 }
 
 /** The probes of this host. */
@@ -78,6 +81,7 @@ export const SYSTEM_PROBES: Probes = {
       isInMemory: MEMORY_FILE_SYSTEMS.includes((await statfs(directory)).type),
     })),
   descriptorLimit: () => processDescriptors().limit,
+  memoryBytes: totalmem,
 }
 
 function bounded<T>(probe: (signal: AbortSignal) => Promise<T>): Promise<Probed<T>> {

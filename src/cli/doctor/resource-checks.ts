@@ -60,14 +60,25 @@ export function checkDescriptors(subject: string, limit: number): Finding {
   return finding.warning(`${message}, which restricts the number of clients`, advice)
 }
 
-/** `limitBytes` is 0 without a limit. `clientBytes` is `clients.memoryBytes`, if it is known. */
-export function checkMemory(subject: string, limitBytes: number, clientBytes = 0): Finding {
+/** `limitBytes` is 0 without a limit. `clientBytes` is `clients.memoryBytes` and `hostBytes` the physical memory, if known. */
+export function checkMemory(
+  subject: string,
+  limitBytes: number,
+  clientBytes = 0,
+  hostBytes = Number.POSITIVE_INFINITY,
+): Finding {
   const finding = about('memory', subject)
   if (limitBytes === 0) return finding.ok('memory is not limited')
   const fault = memoryFault(limitBytes, clientBytes)
   if (fault !== undefined) {
     const report = limitBytes < MEMORY_LIMIT_BYTES_MIN ? finding.failure : finding.warning
     return report(fault, 'see "Memory" in docs/operating/capacity.md')
+  }
+  if (limitBytes > hostBytes) {
+    return finding.warning(
+      `the limit of ${mebibytes(limitBytes)} exceeds the ${mebibytes(hostBytes)} of this host, so it does not protect the member`,
+      'lower "memory.limitBytes" or the limit of the cgroup',
+    )
   }
   const { dedupeIds, inFlightMessages } = planMemory(limitBytes)
   const rate = Number.isFinite(dedupeIds) ? `${sendRateOf(dedupeIds)} sustained sends a second and ` : ''

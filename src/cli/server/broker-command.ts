@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
 import { createPrivateFiles } from '../../store/private-files.ts'
 import { detectMemoryLimit } from '../../store/memory-limit.ts'
-import { planMemory } from '../../base/memory-plan.ts'
+import { planMemory, sendRateOf } from '../../base/memory-plan.ts'
 import { RealClock } from '../../store/real-clock.ts'
 import { BrokerError } from '../../base/errors.ts'
 import {
@@ -98,7 +98,11 @@ async function runBroker(options: BrokerOptions): Promise<void> {
   const plan = planMemory(config.memory?.limitBytes)
   if (Number.isFinite(plan.limitBytes)) {
     const source = plan.limitBytes === memoryLimitBytes ? 'cgroup' : 'configuration'
-    logger.info({ source, ...plan, clientBytes: config.clients.memoryBytes }, 'sized for the memory limit')
+    const messagesPerSecondMax = sendRateOf(plan.dedupeIds)
+    logger.info(
+      { source, ...plan, clientBytes: config.clients.memoryBytes, messagesPerSecondMax },
+      'sized for the memory limit',
+    )
   }
   const clock = new RealClock()
   const reloader = new Reloader({ log, keys: configKeys(brokerSchema), started, load })

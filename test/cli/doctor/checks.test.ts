@@ -58,6 +58,7 @@ const HEALTHY: Probes = {
   syncTimes: () => ok([1, 2, 3]),
   space: () => ok({ freeBytes: 50 * GIB, totalBytes: 100 * GIB, isInMemory: false }),
   descriptorLimit: () => 65_536,
+  memoryBytes: () => 16 * GIB,
 }
 
 /** The distinct levels and checks of what is not ok, each of which must have advice. */
@@ -138,6 +139,12 @@ test("Debian's 127.0.1.1 is explained, and the ports are tried on all interfaces
   expect(problemsOf(findings)).toBe('')
   expect(findings.find(({ subject }) => subject === 'vm1')?.message).toMatch(/127\.0\.1\.1.*Debian/)
   expect(bound).toEqual(['0.0.0.0:8081', '0.0.0.0:40911'])
+})
+
+test('a memory limit above the memory of the host is a warning', async () => {
+  const limited = (limitBytes: number): BrokerConfig => ({ ...CONFIG, memory: { limitBytes } })
+  expect(problemsOf(await checkHost(limited(16 * GIB), HEALTHY))).toBe('')
+  expect(problemsOf(await checkHost(limited(100 * GIB), HEALTHY))).toBe('warning memory')
 })
 
 test('a client budget that does not fit the memory limit is a warning', async () => {
