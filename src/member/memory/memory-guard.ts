@@ -23,6 +23,8 @@ const PAUSE_FACTOR = 3
 /** Above this share of the limit, each `GROWTH_BYTES` of further resident memory count as exhaustion for `RECHECK_MS`. */
 const RESIDENT_SHARE = 7 / 8
 const GROWTH_BYTES = 1024 * 1024
+/** Above `RESIDENT_SHARE`, allocating this share of the working memory ends the pause after a collection. */
+const URGENT_SHARE = 1 / 8
 
 /** What a guard needs. */
 export interface MemoryGuardOptions {
@@ -38,6 +40,7 @@ export class MemoryGuard {
   readonly #options: MemoryGuardOptions
   #collections = 0
   #workingBytes = 0
+  #survivingBytes = 0
   #isFull = false
   #collectedMono = Number.NEGATIVE_INFINITY
   #pausedUntilMono = Number.NEGATIVE_INFINITY
@@ -82,12 +85,13 @@ export class MemoryGuard {
     const grew = this.#grewNearLimit(sample.anonymousBytes)
     if (grew) this.#grewMono = now
     const isDue = share >= 1 || grew || (this.#isFull && now - this.#collectedMono >= RECHECK_MS)
-    if (isDue && now >= this.#pausedUntilMono) {
+    if (isDue && (now >= this.#pausedUntilMono || this.#isUrgent(sample))) {
       process.collect()
       this.#collections++
       this.#collectedMono = clock.mono()
       this.#pausedUntilMono = this.#collectedMono + PAUSE_FACTOR * (this.#collectedMono - now)
       this.#isFull = this.#shareOf(process.sample()) > LIVE_SHARE
+      this.#survivingBytes = this.#workingBytes
     } else if (share >= 1) this.#isFull = true
     else if (share <= LIVE_SHARE) this.#isFull = false
     this.#isExhausted = this.#isFull || now - this.#grewMono < RECHECK_MS
@@ -97,6 +101,13 @@ export class MemoryGuard {
     const { plan, dedupeBytes } = this.#options
     this.#workingBytes = heapBytes + Math.max(0, bufferBytes - dedupeBytes())
     return Math.max(this.#workingBytes / plan.workingBytes, heapBytes / (HEAP_LIMIT_SHARE * heapLimitBytes))
+  }
+
+  /** A flood allocates more during one pause than is left below the limit. */
+  #isUrgent({ anonymousBytes }: MemorySample): boolean {
+    const { limitBytes, workingBytes } = this.#options.plan
+    const allocatedBytes = this.#workingBytes - this.#survivingBytes
+    return anonymousBytes >= RESIDENT_SHARE * limitBytes && allocatedBytes >= URGENT_SHARE * workingBytes
   }
 
   #grewNearLimit(residentBytes: number): boolean {

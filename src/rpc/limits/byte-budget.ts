@@ -20,6 +20,9 @@ const LARGE_SHARE = 7 / 8
 const READ_SHARE = 3 / 4
 /** In a scarce budget, an upload becomes large only below this share, so that those under way can finish. */
 const START_SHARE = 1 / 2
+/** While a reply is built, it exists this many times. A scarce budget charges the copies, up to `COPIES_SHARE` of itself. */
+const READ_COPIES = 3
+const COPIES_SHARE = 1 / 8
 /** In a scarce budget, a call that grows by this much has not stalled. */
 export const PROGRESS_BYTES = 256 * 1024
 /** A call whose bytes have waited this long for its client can be evicted. */
@@ -46,7 +49,7 @@ export class ByteBudget {
   readonly limitBytes: number
   /**
    * For a budget that ordinary load fills. It then favors the uploads under way over new ones; otherwise many large
-   * uploads displace each other and none completes.
+   * uploads displace each other and none completes. It also charges reads for their copies, which no spare memory absorbs.
    */
   isScarce = false
   /** Calls that were refused because their bytes did not fit. */
@@ -112,8 +115,10 @@ export class ByteBudget {
       if (reserved > 0) this.release(reserved)
       reserved = 0
     }
-    const reserve = async (bytes: number): Promise<void> => {
+    const reserve = async (replyBytes: number): Promise<void> => {
       release()
+      const bytesMax = replyBytes + Math.floor(COPIES_SHARE * this.limitBytes)
+      const bytes = this.isScarce ? Math.min(READ_COPIES * replyBytes, bytesMax) : replyBytes
       if (!this.#tryRead(bytes)) await this.#waitToRead(bytes, signal)
       reserved = bytes
     }

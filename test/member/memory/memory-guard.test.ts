@@ -7,7 +7,7 @@ import { ManualClock } from '../../support/manual-clock.ts'
 const MIB = 1024 * 1024
 
 /** The sizes in `used` are MiB. */
-function guarded(limitBytes = 512 * MIB) {
+function guarded(limitBytes = 512 * MIB, collectionMs = 0) {
   const clock = new ManualClock()
   const used = { heap: 40, heapLimit: 4096, buffers: 0, garbage: 0, dedupe: 0, anonymous: 100 }
   const process = {
@@ -17,7 +17,10 @@ function guarded(limitBytes = 512 * MIB) {
       bufferBytes: (used.buffers + used.garbage + used.dedupe) * MIB,
       anonymousBytes: used.anonymous * MIB,
     }),
-    collect: () => void (used.garbage = 0),
+    collect: () => {
+      used.garbage = 0
+      if (collectionMs > 0) clock.advance(collectionMs)
+    },
   }
   const guard = new MemoryGuard({
     plan: planMemory(limitBytes),
@@ -63,6 +66,21 @@ test('resident memory near the limit is exhaustion only while it grows', () => {
   expect(after({ anonymous: 460 })).toEqual([true, 1])
   expect(after({}, RECHECK_MS)).toEqual([false, 1])
   expect(after({ anonymous: 465 })).toEqual([true, 2])
+})
+
+test('garbage waits for the pause after a collection, unless resident memory is near the limit', () => {
+  const collectionsWith = (anonymous: number): number[] => {
+    const { after } = guarded(512 * MIB, 100)
+    return [after({ anonymous, garbage: 200 }, 125)[1], after({ garbage: 200 }, 125)[1]]
+  }
+  expect(collectionsWith(300)).toEqual([1, 1])
+  expect(collectionsWith(460)).toEqual([1, 2])
+})
+
+test('near the limit, memory that has just survived a collection does not end the pause', () => {
+  const { after } = guarded(512 * MIB, 100)
+  expect(after({ anonymous: 460, buffers: 200 }, 125)).toEqual([true, 1])
+  expect(after({ garbage: 10 })).toEqual([true, 1])
 })
 
 test('no timer runs without a limit, or after a stop', () => {

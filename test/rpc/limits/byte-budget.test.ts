@@ -67,6 +67,17 @@ test('in a scarce budget, a trickling upload is still evicted, and a large respo
   expect(evicted).toEqual(['trickling'])
 })
 
+test('a scarce budget charges a read for its copies too, and the largest read still fits', async () => {
+  const budget = new ByteBudget(64 * MIB, new ManualClock(), new QuietLogger())
+  budget.isScarce = true
+  const largest = budget.replyMemory(new Aborter())
+  await largest.reserve(16 * MIB)
+  expect(budget.usedBytes).toBe(24 * MIB)
+  largest.release()
+  for (let n = 0; n < 12; n++) void budget.replyMemory(new Aborter()).reserve(4 * MIB)
+  expect([budget.usedBytes, budget.waitingReads]).toEqual([48 * MIB, 8])
+})
+
 test('stalled calls are evicted oldest first, only as many as needed, and never the one that asks', () => {
   const { clock, budget, evicted, holder } = world()
   const asker = holder('asker', MIB)
