@@ -47,7 +47,7 @@ function addOptions(command: Command, mode: BenchMode): void {
     .option('--batch <N>', 'messages in one send (default: 1)', whole(1, BATCH_MESSAGES_MAX))
     .option(
       '--inflight <N>',
-      'sends in flight over all connections (default: 256, at most 32MiB of bodies)',
+      'sends in flight over all connections (default: 256, or as many as hold 32MiB)',
       whole(1, inflight),
     )
     .option('--connections <N>', 'connections, spread over the endpoints (default: 4)', whole(1, connections))
