@@ -41,11 +41,8 @@ export class Overload {
       )
     }
     if (budget.refused.isRecent || budget.evicted.isRecent) {
-      const remedy = budget.evicted.isRecent
-        ? 'stop the clients that do not finish sending or reading'
-        : 'make fewer large calls at once'
       problems.push(
-        `client calls exceeded their ${mebibytes(budget.limitBytes)} of memory in the last minute (${budget.refused.total} refused and ${budget.evicted.total} stalled calls evicted since the start): ${remedy}, or raise clients.memoryBytes`,
+        `client calls exceeded their ${mebibytes(budget.limitBytes)} of memory in the last minute (${budget.refused.total} refused and ${budget.evicted.total} stalled calls evicted since the start): make fewer large calls at once, stop any clients that do not finish sending or reading, or raise clients.memoryBytes`,
       )
     }
     for (const [port, refusals] of [
