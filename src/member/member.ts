@@ -725,6 +725,7 @@ class Member implements RunningMember {
       memoryProblems: this.#memory.problems(),
       foundingProblems: this.#founding.problems(),
       clientWarnings: this.#admin.clients.warnings,
+      warnings: [],
       nameServerFailures: this.#nameServerFailures.current,
       securityModes: {
         peerTlsMode: this.#tls.peers.mode,

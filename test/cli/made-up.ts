@@ -36,6 +36,7 @@ export function state(id: number, changes: Partial<MemberStatus> = {}): MemberSt
     version: '0.1.0',
     processId: 100 + id,
     problems: [],
+    warnings: [],
     dedupeIds: 41,
     dedupeWindowMs: 120_000,
     dedupeConflicts: 0,

@@ -62,6 +62,8 @@ export interface MemberFacts {
   readonly foundingProblems: readonly string[]
   /** What is odd about the clients, in sentences: known on the leader only. */
   readonly clientWarnings: readonly string[]
+  /** Sentences about what needs attention but does not affect the verdict. */
+  readonly warnings: readonly string[]
   readonly nameServerFailures: readonly NameServerFailure[]
   /** The modes that are in effect, which a reload can change. */
   readonly securityModes: {
@@ -115,6 +117,7 @@ export function describeMember(
     version: PROGRAM_VERSION,
     processId: process.pid,
     problems: problemsOf(facts),
+    warnings: facts.warnings,
     dedupeIds: dedupe.ids,
     dedupeWindowMs: dedupe.reachMs,
     dedupeConflicts: dedupe.conflicts,

@@ -55,6 +55,7 @@ export function warningsOf(facts: GroupFacts): Finding[] {
     ...endpoints,
     ...fenced.map(supersededFinding),
     ...facts.members.flatMap(upgradeWarnings),
+    ...facts.members.flatMap(reportedWarnings),
   ]
 }
 
@@ -241,4 +242,8 @@ function upgradeWarnings(member: MemberFacts): Finding[] {
       reason: `${memberName(member)}: ${problem}`,
       advice: 'upgrade the remaining members, one at a time (docs/operating/upgrade.md)',
     }))
+}
+
+function reportedWarnings(member: MemberFacts): Finding[] {
+  return (member.status?.warnings ?? []).map((warning) => ({ reason: `${memberName(member)}: ${warning}` }))
 }

@@ -14,7 +14,7 @@ import { CLASSIC_KINDS } from './classic/classic-codec.ts'
 /** What every program knows. A group begins here. */
 export const FIRST_LEVEL = 1
 /** The highest level that this program knows: one more with each release that brings new kinds or versions. */
-export const NEWEST_LEVEL = 8
+export const NEWEST_LEVEL = 9
 
 /** From here on there are topics of type LITE. */
 export const LITE_LEVEL = 2
@@ -55,6 +55,9 @@ export const CLUSTER_LEVEL = 7
 
 /** From here on the log holds what clients of the Remoting protocol need (`classic/`). */
 export const CLASSIC_LEVEL = 8
+
+/** From here on `apply` follows the rules for retention, deletion and age that docs/reference/machine-formats.md lists. */
+export const INTEGRITY_LEVEL = 9
 
 /** The newest version of the kinds that have more than one. */
 export const NEWEST_VERSIONS: Readonly<Record<number, number>> = {

@@ -123,6 +123,8 @@ export interface MemberStatus {
   readonly processId: number
   /** Sentences about what is wrong with this member; empty when it is well. */
   readonly problems: readonly string[]
+  /** Sentences about what needs attention but does not affect the verdict of `status`, such as a nearly exhausted limit. */
+  readonly warnings: readonly string[]
   readonly dedupeIds: number
   /** A message that is sent again within this time is surely known. */
   readonly dedupeWindowMs: number
