@@ -10,6 +10,7 @@ import {
   MESSAGE_PROPERTIES_BYTES_MAX,
   MESSAGE_PROPERTIES_COUNT_MAX,
 } from '../base/limits.ts'
+import { allowedNames, isName, TOPIC_NAME } from '../base/request-rules.ts'
 import type { Draft } from '../rpc/draft.ts'
 import { durationOf } from '../rpc/durations.ts'
 import type {
@@ -46,7 +47,7 @@ export interface PreparedMessage {
   readonly priority?: number | undefined
 }
 
-const TOPIC = z.string().regex(/^[\w%|-]{1,127}$/, 'expected 1 to 127 letters, digits, _, -, % or |')
+const TOPIC = z.string().refine((name) => isName(TOPIC_NAME, name), `expected ${allowedNames(TOPIC_NAME)}`)
 
 const MESSAGE = z
   .strictObject({

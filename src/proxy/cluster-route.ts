@@ -4,6 +4,7 @@
  * official clients never update a route or drop their consumers of a queue that disappears from it.
  */
 import { BrokerError } from '../base/errors.ts'
+import { checkTopic } from '../base/request-rules.ts'
 import { topicMissing } from '../broker/catalog/name-resolver.ts'
 import { acceptedTypes } from '../broker/machine/index.ts'
 import { Deadline } from '../routing/deadline.ts'
@@ -13,7 +14,6 @@ import type { RoutedCall } from '../routing/router.ts'
 import { NO_CREATE } from './access/confinement.ts'
 import { routeRequests, routeResponses } from './codecs.ts'
 import type { LeaderContext } from './leader-context.ts'
-import { checkTopic } from './names.ts'
 import { brokerOf } from './query-route.ts'
 import { OK } from './status.ts'
 

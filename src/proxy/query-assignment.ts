@@ -3,6 +3,7 @@
  * group, and of a fifo group one for each queue, whoever asks; the pop lock keeps consumers apart.
  */
 import { BrokerError } from '../base/errors.ts'
+import { checkGroup, checkTopic } from '../base/request-rules.ts'
 import { acceptedTypes } from '../broker/machine/index.ts'
 import type { TopicView } from '../broker/machine/view.ts'
 import { topicMissing } from '../broker/catalog/name-resolver.ts'
@@ -11,7 +12,6 @@ import { Permission } from '../rpc/generated/apache-enums.ts'
 import type { QueryAssignmentRequest } from '../rpc/generated/apache-service.ts'
 import { assignmentRequests, assignmentResponses } from './codecs.ts'
 import type { LeaderContext, LeaderPart } from './leader-context.ts'
-import { checkGroup, checkTopic } from './names.ts'
 import { brokerOf, confirmedTopic } from './query-route.ts'
 import type { GroupCallHead } from '../routing/groups/api.ts'
 import type { RoutedCall } from '../routing/router.ts'

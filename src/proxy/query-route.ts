@@ -3,6 +3,7 @@
  * itself used. The answer is the same on every node and whoever leads, so that no client ever has to move.
  */
 import { BrokerError } from '../base/errors.ts'
+import { checkTopic } from '../base/request-rules.ts'
 import { acceptedTypes } from '../broker/machine/index.ts'
 import type { MachineView, TopicView } from '../broker/machine/view.ts'
 import { topicMissing } from '../broker/catalog/name-resolver.ts'
@@ -11,7 +12,6 @@ import type { QueryRouteRequest } from '../rpc/generated/apache-service.ts'
 import { NO_CREATE } from './access/confinement.ts'
 import { routeRequests, routeResponses } from './codecs.ts'
 import type { LeaderContext, LeaderPart } from './leader-context.ts'
-import { checkTopic } from './names.ts'
 import { OK } from './status.ts'
 
 /** The leader's part: only for topics that the client's node does not know. */

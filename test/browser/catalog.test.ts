@@ -28,7 +28,7 @@ test('a user creates a topic, sends a message to it and edits it', async () => {
   await field(page, 'Name').fill('pay ments')
   await field(page, 'Type').selectOption('FIFO')
   await submit(page, 'Create')
-  await page.getByRole('alert').getByText('is no name for a topic').waitFor()
+  await page.getByRole('alert').getByText('invalid topic name').waitFor()
   await field(page, 'Name').fill('payments')
   await screenshot(page, 'topic-create')
   await submit(page, 'Create')

@@ -5,15 +5,9 @@
 import { millis, type LogIndex, type Millis } from '../../base/brand.ts'
 import type { RetentionConfig } from '../../config/config.ts'
 import { BrokerError } from '../../base/errors.ts'
-import {
-  GROUP_NAME_LENGTH_MAX,
-  NAME_CHARACTERS,
-  QUEUES_PER_TOPIC_DEFAULT,
-  QUEUES_PER_TOPIC_MAX,
-  TOPIC_NAME_LENGTH_MAX,
-} from '../../base/limits.ts'
+import { QUEUES_PER_TOPIC_DEFAULT, QUEUES_PER_TOPIC_MAX } from '../../base/limits.ts'
 import { type NameSelector, selectByName } from '../../base/name-selector.ts'
-import { isSystemGroup, isSystemTopic, TRACE_TOPIC } from '../../base/system-names.ts'
+import { checkGroup, checkMillis, checkNewTopic } from '../../base/request-rules.ts'
 import { proposeInSteps } from '../bulk-driver.ts'
 import type { CreationTimes } from '../traffic/creation-times.ts'
 import { queueLag } from '../consume/group-lags.ts'
@@ -125,7 +119,7 @@ export class CatalogAdmin {
     queueCount: number,
     liteExpirationMs = 0,
   ): Promise<LogIndex> {
-    checkName(name, TOPIC_NAME_LENGTH_MAX, 'ILLEGAL_TOPIC', 'topic')
+    checkNewTopic(name)
     const type = messageType === 0 ? MESSAGE_TYPE_NORMAL : messageType
     if (!isTopicType(type)) throw new BrokerError('BAD_REQUEST', `there is no topic type ${type}`)
     if (type === MESSAGE_TYPE_LITE && this.#view.level < LITE_LEVEL) {
@@ -165,7 +159,7 @@ export class CatalogAdmin {
       name,
       queueCount: queueCount === 0 ? null : queueCount,
       permission: permission === 0 ? null : permission,
-      retentionMs: retentionMs === undefined ? null : millis(retentionMs),
+      retentionMs: retentionMs === undefined ? null : checkMillis('the retention', retentionMs),
       ...(liteExpirationMs !== undefined && expirationOf(liteExpirationMs)),
     } as const
     return this.#change(command, 'topic')
@@ -176,7 +170,7 @@ export class CatalogAdmin {
   }
 
   async createGroup({ name, start, startTimeMs, ...wish }: GroupWish): Promise<LogIndex> {
-    checkName(name, GROUP_NAME_LENGTH_MAX, 'ILLEGAL_GROUP', 'consumer group')
+    checkGroup(name)
     const policy = groupPolicy(wish)
     return this.#create(
       { type: 'createGroup', name, start: startPolicy(start, startTimeMs), ...policy },
@@ -315,24 +309,6 @@ export class CatalogAdmin {
   }
 }
 
-function checkName(
-  name: string,
-  lengthMax: number,
-  code: 'ILLEGAL_TOPIC' | 'ILLEGAL_GROUP',
-  what: string,
-): void {
-  if (!NAME_CHARACTERS.test(name) || name.length > lengthMax) {
-    const allowed = `1 to ${lengthMax} letters, digits, _, -, % or |`
-    throw new BrokerError(code, `"${name}" is no name for a ${what}: it takes ${allowed}`)
-  }
-  if (code === 'ILLEGAL_TOPIC' ? isSystemTopic(name) && name !== TRACE_TOPIC : isSystemGroup(name)) {
-    throw new BrokerError(
-      code,
-      `no client can use a ${what} of the name "${name}": RocketMQ keeps it for itself`,
-    )
-  }
-}
-
 /** A number that is too large for the log is refused by the machine like any that is too large. */
 function expirationOf(ms: number): { readonly liteExpirationMs: Millis } {
   return { liteExpirationMs: millis(Math.min(ms, Number.MAX_SAFE_INTEGER)) }
@@ -347,15 +323,8 @@ function startPolicy(start: string, timeMs: number): StartPolicy {
     case 'latest':
       return { from: start }
     case 'time':
-      return { from: 'time', time: startTime(timeMs) }
+      return { from: 'time', time: checkMillis('the start time', timeMs) }
     default:
       throw new BrokerError('BAD_REQUEST', `a group starts at default, earliest, latest or time: ${start}`)
   }
-}
-
-function startTime(timeMs: number): Millis {
-  if (!Number.isSafeInteger(timeMs) || timeMs < 0) {
-    throw new BrokerError('BAD_REQUEST', 'the start time is a number of milliseconds since 1970')
-  }
-  return millis(timeMs)
 }

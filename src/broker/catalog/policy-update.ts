@@ -4,9 +4,9 @@
  *
  * Pure.
  */
-import { millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { DELIVERY_ATTEMPTS_DEFAULT } from '../../base/limits.ts'
+import { checkMillis } from '../../base/request-rules.ts'
 import {
   attributesFault,
   attributesOf,
@@ -57,13 +57,13 @@ function backoffOf(wish: PolicyUpdate): RetryBackoff {
   if (exponential) {
     return {
       kind: 'exponential',
-      initialMs: millis(backoffInitialMs),
-      maxMs: millis(backoffMaxMs),
+      initialMs: checkMillis('a delay', backoffInitialMs),
+      maxMs: checkMillis('a delay', backoffMaxMs),
       multiplierThousandths: Math.round(backoffMultiplier * 1000),
     }
   }
   if (backoffDelaysMs.length === 0) return DEFAULT_BACKOFF
-  return { kind: 'list', delaysMs: backoffDelaysMs.map((delay) => millis(delay)) }
+  return { kind: 'list', delaysMs: backoffDelaysMs.map((delay) => checkMillis('a delay', delay)) }
 }
 
 /** What was asked for, from the policy that came of it. */

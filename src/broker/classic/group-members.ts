@@ -1,7 +1,7 @@
 /** Members and subscriptions of classic consumer groups. The log holds them; a heartbeat without news writes nothing. */
 import { isDeepStrictEqual } from 'node:util'
 import { BrokerError } from '../../base/errors.ts'
-import { CLIENT_ID_BYTES_MAX } from '../../base/limits.ts'
+import { checkClientId, checkInteger, checkText } from '../../base/request-rules.ts'
 import { RETRY_PREFIX } from '../machine/catalog/topics.ts'
 import { CLASSIC_SUBSCRIPTIONS_MAX } from '../machine/classic/classic-group.ts'
 import { supersedes } from '../machine/classic/membership.ts'
@@ -43,7 +43,7 @@ export class GroupMembers {
   }
 
   async unregister(name: string, clientId: string): Promise<void> {
-    requireClientId(clientId)
+    checkClientId(clientId)
     const group = this.#context.view.group(name)
     if (group !== undefined)
       await proposeClassic(this.#context, { type: 'leaveGroup', groupId: group.id, clientId })
@@ -81,18 +81,12 @@ export class GroupMembers {
   }
 }
 
-/** Throws BAD_REQUEST. */
-export function requireClientId(clientId: string): void {
-  if (clientId === '') throw new BrokerError('BAD_REQUEST', 'the client id is empty')
-  requireText('a client id', clientId, CLIENT_ID_BYTES_MAX)
-}
-
 function requireValid(member: ClassicMember, subscriptions: readonly ClassicSubscription[]): void {
-  requireClientId(member.clientId)
+  checkClientId(member.clientId)
   for (const text of [member.address, member.language, member.consumeType, member.consumeFromWhere]) {
-    requireText('a setting of a consumer', text, FIELD_BYTES_MAX)
+    checkText('a setting of a consumer', text, FIELD_BYTES_MAX)
   }
-  requireVersion(member.version, 0xffff_ffff)
+  checkInteger('a version', member.version, 0, 0xffff_ffff)
   if (subscriptions.length > CLASSIC_SUBSCRIPTIONS_MAX) {
     throw new BrokerError(
       'LIMIT_REACHED',
@@ -100,19 +94,9 @@ function requireValid(member: ClassicMember, subscriptions: readonly ClassicSubs
     )
   }
   for (const { topic, expressionType, expression, version } of subscriptions) {
-    requireText('a topic name', topic, FIELD_BYTES_MAX)
-    requireText('an expression type', expressionType, FIELD_BYTES_MAX)
-    requireText('a filter expression', expression, EXPRESSION_BYTES_MAX)
-    requireVersion(version, Number.MAX_SAFE_INTEGER)
+    checkText('a topic name', topic, FIELD_BYTES_MAX)
+    checkText('an expression type', expressionType, FIELD_BYTES_MAX)
+    checkText('a filter expression', expression, EXPRESSION_BYTES_MAX)
+    checkInteger('a version', version)
   }
-}
-
-function requireText(what: string, text: string, bytesMax: number): void {
-  if (Buffer.byteLength(text) > bytesMax)
-    throw new BrokerError('BAD_REQUEST', `${what} has at most ${bytesMax} bytes`)
-}
-
-function requireVersion(version: number, max: number): void {
-  if (Number.isInteger(version) && version >= 0 && version <= max) return
-  throw new BrokerError('BAD_REQUEST', `a version is a whole number from 0 to ${max}, not ${version}`)
 }

@@ -1,5 +1,6 @@
 /** Queue locks of orderly consumers. The log holds who has a lock; a renewal costs a read barrier and no entry. */
 import { BrokerError } from '../../base/errors.ts'
+import { checkClientId } from '../../base/request-rules.ts'
 import type { QueueName } from '../consume/offset-operations.ts'
 import { CLASSIC_LOCKS_MAX } from '../machine/classic/classic-group.ts'
 import type { GroupId, QueueNumber } from '../machine/commands.ts'
@@ -7,7 +8,6 @@ import type { GroupView } from '../machine/view.ts'
 import { readBarrier } from '../replicated-log.ts'
 import { type ClassicContext, proposeClassic } from './classic-context.ts'
 import type { LockRequest } from './classic-operations.ts'
-import { requireClientId } from './group-members.ts'
 import { Leases } from './leases.ts'
 
 /** RocketMQ: REBALANCE_LOCK_MAX_LIVE_TIME. A client trusts its lock for half as long. */
@@ -102,7 +102,7 @@ export class QueueLocks {
 }
 
 function requireValid({ clientId, queues }: LockRequest): void {
-  requireClientId(clientId)
+  checkClientId(clientId)
   if (queues.length <= CLASSIC_LOCKS_MAX) return
   throw new BrokerError('LIMIT_REACHED', `a request can name at most ${CLASSIC_LOCKS_MAX} queues`)
 }

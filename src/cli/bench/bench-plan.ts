@@ -1,11 +1,7 @@
 /** The defaults and limits of `bench`, and the rules that keep a run away from data that the user has not named. */
 import { randomBytes } from 'node:crypto'
-import {
-  GROUP_NAME_LENGTH_MAX,
-  MESSAGE_BODY_BYTES_MAX,
-  NAME_CHARACTERS,
-  TOPIC_NAME_LENGTH_MAX,
-} from '../../base/limits.ts'
+import { MESSAGE_BODY_BYTES_MAX } from '../../base/limits.ts'
+import { allowedNames, GROUP_NAME, isName, type NameRule, TOPIC_NAME } from '../../base/request-rules.ts'
 import { UsageError } from '../exit-codes.ts'
 import type { CommonOptions } from '../options/cli-options.ts'
 import { binaryText } from '../output/format.ts'
@@ -152,15 +148,14 @@ function namesOf(mode: BenchMode, options: BenchOptions): Pick<BenchPlan, 'topic
   if (unused !== undefined)
     throw new UsageError(`--${unused} applies to the temporary topic, so omit it or --topic`)
   return {
-    topic: checked('--topic', prefix, topic, TOPIC_NAME_LENGTH_MAX),
-    group: group === undefined ? '' : checked('--group', prefix, group, GROUP_NAME_LENGTH_MAX),
+    topic: checked('--topic', prefix, topic, TOPIC_NAME),
+    group: group === undefined ? '' : checked('--group', prefix, group, GROUP_NAME),
     isTemporary: false,
   }
 }
 
-function checked(flag: string, prefix: string, name: string, lengthMax: number): string {
-  if (NAME_CHARACTERS.test(name) && prefix.length + name.length <= lengthMax) return prefix + name
-  throw new UsageError(
-    `${flag} takes 1 to ${lengthMax - prefix.length} letters, digits, "_", "-", "|" and "%"`,
-  )
+function checked(flag: string, prefix: string, name: string, rule: NameRule): string {
+  const afterPrefix = { ...rule, lengthMax: rule.lengthMax - prefix.length }
+  if (isName(afterPrefix, name)) return prefix + name
+  throw new UsageError(`${flag} takes ${allowedNames(afterPrefix)}`)
 }

@@ -3,12 +3,8 @@ import { isDeepStrictEqual } from 'node:util'
 import { parseGroupConfig } from '../../admin/rocketmq/group-config.ts'
 import { parseTopicConfig } from '../../admin/rocketmq/topic-config.ts'
 import { BrokerError } from '../../base/errors.ts'
-import {
-  GROUP_NAME_LENGTH_MAX,
-  NAME_CHARACTERS,
-  QUEUES_PER_TOPIC_MAX,
-  TOPIC_NAME_LENGTH_MAX,
-} from '../../base/limits.ts'
+import { QUEUES_PER_TOPIC_MAX } from '../../base/limits.ts'
+import { checkGroup, checkNewTopic } from '../../base/request-rules.ts'
 import { isSystemGroup, isSystemTopic } from '../../base/system-names.ts'
 import { groupPolicy, policyUpdateOf } from '../../broker/catalog/policy-update.ts'
 import {
@@ -94,7 +90,7 @@ function planTopic(
 ): Planned {
   if (isSystemTopic(name)) return inert('skip', 'a system topic')
   if (holdsOldMessages(name)) return inert('skip', 'created on demand for its consumer group')
-  checkName(name, TOPIC_NAME_LENGTH_MAX)
+  checkNewTopic(name)
   const settings = parseTopicConfig(config)
   const { permission, messageType = TOPIC_TYPE_MIXED, liteExpirationMs = 0 } = settings
   const fault = expirationFault(messageType, liteExpirationMs)
@@ -144,7 +140,7 @@ function planGroup(
   brokerGroups: readonly string[],
 ): Planned {
   if (isSystemGroup(name)) return inert('skip', 'a system group')
-  checkName(name, GROUP_NAME_LENGTH_MAX)
+  checkGroup(name)
   const { policy, unsupported, forbidsBroadcast } = parseGroupConfig(config)
   const notes = [
     ...unsupported,
@@ -159,11 +155,6 @@ function planGroup(
   const mayBePartial = brokerGroups.length > 1 && existing.start === 'default'
   const calls = mayBePartial ? [update, create] : isEqual ? [] : [update]
   return { action: isEqual ? 'unchanged' : 'update', detail, notes, calls }
-}
-
-function checkName(name: string, lengthMax: number): void {
-  if (NAME_CHARACTERS.test(name) && name.length <= lengthMax) return
-  throw new BrokerError('BAD_REQUEST', `a name has 1 to ${lengthMax} letters, digits, _, -, % or |`)
 }
 
 function failSoftly(plan: () => Planned): Planned {

@@ -1,5 +1,6 @@
 /** `group create|list|describe|delete` for consumer groups. */
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type Command, Option } from 'commander'
+import { ATTEMPTS_MAX } from '../../base/limits.ts'
 import type { GroupDescription, GroupSummary } from '../../rpc/generated/admin-types.ts'
 import { withAdmin, withGroupHint } from '../clients/admin-client.ts'
 import { type BackoffWish, backoffOf, NO_BACKOFF, parseBackoff } from '../options/backoff-option.ts'
@@ -16,6 +17,7 @@ import { note, say, terminalWidth } from '../output/terminal.ts'
 import { lossLines } from '../output/retention-text.ts'
 import { type Column, tableText } from '../output/text-table.ts'
 import { emptyText, brokerGroupColumn } from '../clients/cluster-scope.ts'
+import { whole } from '../options/whole-option.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- group create billing
@@ -58,7 +60,7 @@ export function addGroupCommand(program: Command): void {
     )
     .addOption(
       new Option('--attempts <N>', 'delivery attempts before a message becomes a dead letter')
-        .argParser(attemptCount)
+        .argParser(whole(1, ATTEMPTS_MAX))
         .default(0, '17'),
     )
     .option('--fifo', 'deliver the messages of each message group in order', false)
@@ -72,7 +74,11 @@ export function addGroupCommand(program: Command): void {
     .action(create)
   withAttributeOptions(withCommonOptions(group.command('update <NAME>')))
     .description('change the delivery settings of a consumer group')
-    .option('--attempts <N>', 'delivery attempts before a message becomes a dead letter', attemptCount)
+    .option(
+      '--attempts <N>',
+      'delivery attempts before a message becomes a dead letter',
+      whole(1, ATTEMPTS_MAX),
+    )
     .option(
       '--backoff <DELAYS>',
       'retry delays: a list (1s,5s,30s) or exponential (1s..10m x2)',
@@ -94,12 +100,6 @@ export function parseStart(text: string): GroupStart {
   const start = text.toLowerCase()
   if (start === 'default' || start === 'earliest' || start === 'latest') return { start, startTimeMs: 0 }
   return { start: 'time', startTimeMs: timeMs(text, `earliest, latest or ${TIME_FORMS}`) }
-}
-
-function attemptCount(text: string): number {
-  const count = Number(text)
-  if (Number.isInteger(count) && count >= 1 && count <= 1_000) return count
-  throw new InvalidArgumentError('give a whole number from 1 to 1000.')
 }
 
 async function create(name: string, options: CreateOptions): Promise<void> {

@@ -1,5 +1,6 @@
 /** `message get|query|browse` and `trace`: finds messages and tells what became of them. */
 import { type Command, InvalidArgumentError } from 'commander'
+import { QUERY_MESSAGES_MAX } from '../../base/limits.ts'
 import type {
   MessagesResponse,
   StoredMessage,
@@ -75,8 +76,8 @@ function parseNumber(text: string): number {
 
 function parseLimit(text: string): number {
   const limit = Number(text)
-  if (Number.isInteger(limit) && limit >= 1 && limit <= 64) return limit
-  throw new InvalidArgumentError('give a whole number from 1 to 64.')
+  if (Number.isInteger(limit) && limit >= 1 && limit <= QUERY_MESSAGES_MAX) return limit
+  throw new InvalidArgumentError(`give a whole number from 1 to ${QUERY_MESSAGES_MAX}.`)
 }
 
 async function get(messageId: string, options: CommonOptions & { readonly topic: string }): Promise<void> {

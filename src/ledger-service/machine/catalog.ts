@@ -1,14 +1,8 @@
 /** Making, deleting, trimming and expiring ledgers. */
 import { unreachable } from '../../base/assert.ts'
 import type { Millis } from '../../base/brand.ts'
-import {
-  BULK_STEP_COST_MAX,
-  LEDGER_BYTES_MAX,
-  LEDGER_ENTRIES_MAX,
-  LEDGER_NAME_LENGTH_MAX,
-  LEDGERS_MAX,
-  NAME_CHARACTERS,
-} from '../../base/limits.ts'
+import { BULK_STEP_COST_MAX, LEDGER_BYTES_MAX, LEDGER_ENTRIES_MAX, LEDGERS_MAX } from '../../base/limits.ts'
+import { allowedNames, isName, LEDGER_NAME } from '../../base/request-rules.ts'
 import { BULK_LEVEL, COUNTER_LIMITS_LEVEL } from '../../broker/machine/levels.ts'
 import {
   type CreateLedger,
@@ -61,8 +55,8 @@ function expireLedgers(state: LedgerState): LedgerReply {
 /** Making a ledger that is there, with the same retention, answers the same. */
 function createLedger(state: LedgerState, command: CreateLedger, now: Millis): LedgerReply {
   const { name, retention } = command
-  if (!NAME_CHARACTERS.test(name) || name.length > LEDGER_NAME_LENGTH_MAX) {
-    const allowed = `1 to ${LEDGER_NAME_LENGTH_MAX} letters, digits, _, -, % or |`
+  if (!isName(LEDGER_NAME, name)) {
+    const allowed = allowedNames(LEDGER_NAME)
     return ledgerRefused('ILLEGAL_LEDGER', `"${name}" is no name for a ledger: it takes ${allowed}`)
   }
   if (!isRetention(retention)) {

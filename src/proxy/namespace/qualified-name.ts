@@ -4,7 +4,7 @@
  *
  * Pure.
  */
-import { NAME_CHARACTERS } from '../../base/limits.ts'
+import { isName, TOPIC_NAME } from '../../base/request-rules.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import { refuse } from '../refusal.ts'
 
@@ -18,7 +18,7 @@ export function checkNamespace(namespace: string): void {
   if (namespace.length > NAMESPACE_LENGTH_MAX) {
     refuse(Code.BAD_REQUEST, `a namespace has at most ${NAMESPACE_LENGTH_MAX} characters`)
   }
-  if (!NAME_CHARACTERS.test(namespace) || namespace.includes('%')) {
+  if (!isName(TOPIC_NAME, namespace) || namespace.includes('%')) {
     refuse(
       Code.BAD_REQUEST,
       `namespace ${JSON.stringify(namespace)} may contain only letters, digits and | _ -`,

@@ -2,13 +2,13 @@
  * ForwardMessageToDeadLetterQueue at the leader: a receiver gives a message up. Receivers ask
  * again until they hear that it is well, so a message that is over is well; one client sends no receipt handle.
  */
+import { checkGroup, checkTopic } from '../../base/request-rules.ts'
 import { readHandle } from './issued-handle.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import { forwardRequests } from '../codecs.ts'
 import { refuseHandle } from './invalid-handle.ts'
 import { isOfOtherTopic } from '../access/confinement.ts'
 import type { LeaderPart } from '../leader-context.ts'
-import { checkGroup, checkTopic } from '../names.ts'
 import { refuse } from '../refusal.ts'
 import { OK } from '../status.ts'
 import { statusReply } from '../status-reply.ts'

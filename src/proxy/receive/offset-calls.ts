@@ -3,6 +3,7 @@
  * and ends. An offset is the next message to read.
  */
 import { millis } from '../../base/brand.ts'
+import { checkGroup, checkTopic } from '../../base/request-rules.ts'
 import type { OffsetPolicy, QueueName } from '../../broker/consume/offset-operations.ts'
 import type { MessageQueue } from '../../rpc/generated/apache-definition.ts'
 import { Code, QueryOffsetPolicy } from '../../rpc/generated/apache-enums.ts'
@@ -17,7 +18,6 @@ import {
 import { durationMs } from '../../rpc/durations.ts'
 import { requireGroup, wouldCreateGroup } from '../access/confinement.ts'
 import type { LeaderPart } from '../leader-context.ts'
-import { checkGroup, checkTopic } from '../names.ts'
 import { refuse } from '../refusal.ts'
 import { OK } from '../status.ts'
 import { statusReply } from '../status-reply.ts'
@@ -49,7 +49,7 @@ export const queryOffset: LeaderPart = async ({ offsets }, _head, request) => {
   return [queryOffsetResponses.encode({ status: OK, offset })]
 }
 
-/** The queue that a request names. Throws `Refusal` ILLEGAL_TOPIC or BAD_REQUEST. */
+/** The queue that a request names. Throws ILLEGAL_TOPIC or BAD_REQUEST. */
 export function checkQueue(queue: MessageQueue | null): QueueName {
   const topic = checkTopic(queue?.topic?.name)
   const queueId = queue?.id ?? 0

@@ -3,6 +3,7 @@
  * The answer is a status, the messages, and the offset to go on from.
  */
 import { RECEIVE_MESSAGES_MAX } from '../../base/limits.ts'
+import { checkGroup } from '../../base/request-rules.ts'
 import type { PulledMessage, PullRequest } from '../../broker/consume/offset-operations.ts'
 import type { PullMessageRequest } from '../../rpc/generated/apache-service.ts'
 import { pullRequests, pullResponses } from '../codecs.ts'
@@ -10,7 +11,6 @@ import { deliverMessage } from './deliver-message.ts'
 import { filterOf } from './filter-expression.ts'
 import { requireGroup, wouldCreateGroup } from '../access/confinement.ts'
 import type { LeaderPart } from '../leader-context.ts'
-import { checkGroup } from '../names.ts'
 import { checkOffset, checkQueue } from './offset-calls.ts'
 import { NO_NEW_MESSAGE } from './receive-message.ts'
 import { hasCompressedBody, withPlainBodies } from './plain-bodies.ts'

@@ -1,15 +1,14 @@
 /** SyncLiteSubscription at the leader: which lite topics of a topic a client reads. */
 import { millis } from '../../base/brand.ts'
 import { LITE_SUBSCRIPTION_QUOTA_MAX, LITE_SUBSCRIPTION_SLACK } from '../../base/limits.ts'
+import { checkGroup, checkLiteTopic, checkTopic } from '../../base/request-rules.ts'
 import type { SyncLiteRequest } from '../../broker/lite/lite-operations.ts'
 import type { LiteAction } from '../../broker/machine/lite/lite-commands.ts'
 import type { OffsetOption } from '../../rpc/generated/apache-definition.ts'
 import { Code, LiteSubscriptionAction, OffsetOptionPolicy } from '../../rpc/generated/apache-enums.ts'
-import { checkLiteTopic } from '../send/check-message.ts'
 import { syncLiteRequests } from '../codecs.ts'
 import { requireGroup, wouldCreateGroup } from '../access/confinement.ts'
 import type { LeaderPart } from '../leader-context.ts'
-import { checkGroup, checkTopic } from '../names.ts'
 import { refuse } from '../refusal.ts'
 import { OK } from '../status.ts'
 import { statusReply } from '../status-reply.ts'
@@ -23,7 +22,7 @@ const ACTIONS: ReadonlyMap<number, LiteAction> = new Map([
   [LiteSubscriptionAction.COMPLETE_REMOVE, 'leave'],
 ])
 
-/** Throws `Refusal` ILLEGAL_LITE_TOPIC, LITE_SUBSCRIPTION_QUOTA_EXCEEDED and others. */
+/** Throws ILLEGAL_LITE_TOPIC, LITE_SUBSCRIPTION_QUOTA_EXCEEDED and others. */
 export const syncLite: LeaderPart = async (context, head, request) => {
   const wish = syncLiteRequests.decode(request)
   const { liteTopicSet, version = 0, offsetOption } = wish

@@ -5,7 +5,6 @@
  * Pure.
  */
 import {
-  LITE_TOPIC_NAME_BYTES_MAX,
   MESSAGE_BODY_BYTES_MAX,
   MESSAGE_ID_BYTES_MAX,
   MESSAGE_OVERHEAD_BYTES_MAX,
@@ -21,12 +20,12 @@ import { hasControl, hasPipe, isBlank } from './text-rules.ts'
 import { isReservedKey } from '../../broker/message/reserved-keys.ts'
 import { WireReader } from '../../base/wire.ts'
 import { utf8Text } from '../../base/bytes.ts'
+import { checkLiteTopic } from '../../base/request-rules.ts'
 
 const RECOVERY_MS_MAX = 3600_000
 const MESSAGE_GROUP_BYTES_MAX = 63
 /** At most 30,000 years: it can be added to a time. */
 const TIME_TO_LIVE = /^[1-9]\d{0,14}$/
-const LITE_TOPIC_ALLOWED = /^[a-zA-Z0-9_-]+$/
 
 /**
  * The type of the message. Throws `Refusal` with the code of the first rule that it breaks. `nowMs` is log
@@ -187,13 +186,6 @@ function checkTyped(message: MessageScan, nowMs: number, delayMsMax: number): vo
   if (liteTopic.end > liteTopic.start) {
     checkLiteTopic(utf8Text(bytes.subarray(liteTopic.start, liteTopic.end)))
   }
-}
-
-/** The name, when a lite topic may have it. Throws `Refusal` ILLEGAL_LITE_TOPIC. */
-export function checkLiteTopic(name: string): string {
-  if (name.length <= LITE_TOPIC_NAME_BYTES_MAX && LITE_TOPIC_ALLOWED.test(name)) return name
-  const allowed = `1 to ${LITE_TOPIC_NAME_BYTES_MAX} letters, digits, _ and -`
-  return refuse(Code.ILLEGAL_LITE_TOPIC, `a lite topic has a name of ${allowed}`)
 }
 
 function checkMessageGroup(bytes: Uint8Array, start: number, end: number): void {

@@ -6,8 +6,10 @@
  */
 import { utf8Text } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
+import { BrokerError } from '../../base/errors.ts'
 import { hash64 } from '../../base/hash64.ts'
 import { BATCH_BYTES_MAX, BATCH_MESSAGES_MAX, DELAY_MS_DEFAULT } from '../../base/limits.ts'
+import { checkTopic } from '../../base/request-rules.ts'
 import { smallBytes, smallCopy } from '../../base/small-bytes.ts'
 import type { SendRequest } from '../../broker/leader-port.ts'
 import {
@@ -19,10 +21,10 @@ import { tagHash } from '../../broker/filter/tag-filter.ts'
 import { Code, MessageType } from '../../rpc/generated/apache-enums.ts'
 import { checkMessage } from './check-message.ts'
 import { MessageIdentity } from './message-identity.ts'
-import { checkTopic } from '../names.ts'
 import { refuse } from '../refusal.ts'
 import { MessageScan } from './scan-message.ts'
 import { WIRE_BYTES, WireError, WireReader } from '../../base/wire.ts'
+import { statusOf } from '../status.ts'
 
 /** The messages of one request, ready to be stored in one piece. Their raw bytes are views of the request. */
 export interface CutRequest extends SendRequest {
@@ -67,9 +69,10 @@ export function sendTopicOf(request: Uint8Array): string {
   }
 }
 
-/** Throws `Refusal` for a `WireError`, and any other error as it is. */
+/** Throws `Refusal` for a `WireError` or an invalid name, and any other error as it is. */
 export function refuseMalformed(error: unknown): never {
   if (error instanceof WireError) refuse(Code.MESSAGE_CORRUPTED, `the message is malformed: ${error.message}`)
+  if (error instanceof BrokerError) refuse(statusOf(error).code, error.message)
   throw error
 }
 

@@ -3,11 +3,11 @@
  * time while it is open. A resolution that is not specified leaves it open: it is checked again when that is due.
  */
 import { groupOfHandle, withoutGroup } from '../../base/group-handle.ts'
+import { checkTopic } from '../../base/request-rules.ts'
 import { parseTransactionId } from '../../broker/machine/transaction/transaction-id.ts'
 import { Code, TransactionResolution } from '../../rpc/generated/apache-enums.ts'
 import { endTransactionRequests } from '../codecs.ts'
 import type { LeaderPart } from '../leader-context.ts'
-import { checkTopic } from '../names.ts'
 import { refuse } from '../refusal.ts'
 import { OK } from '../status.ts'
 import { statusReply } from '../status-reply.ts'

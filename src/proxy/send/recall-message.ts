@@ -1,10 +1,10 @@
 /** RecallMessage at the leader: takes a delayed message back that is not due yet. */
 import { utf8Text } from '../../base/bytes.ts'
 import { groupOfHandle, withoutGroup } from '../../base/group-handle.ts'
+import { checkTopic } from '../../base/request-rules.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import { recallRequests, recallResponses } from '../codecs.ts'
 import type { LeaderPart } from '../leader-context.ts'
-import { checkTopic } from '../names.ts'
 import { parseRecallHandle } from '../../broker/message/recall-handle.ts'
 import { refuse } from '../refusal.ts'
 import { OK } from '../status.ts'

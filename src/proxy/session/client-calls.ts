@@ -2,6 +2,7 @@
  * What clients tell of themselves, at the leader: heartbeats, what a telemetry stream announces, signs of
  * life, claims that never reached their client, and the end.
  */
+import { checkGroup } from '../../base/request-rules.ts'
 import type { Receipt } from '../../broker/machine/commands.ts'
 import { readHandle } from '../receive/issued-handle.ts'
 import type { MachineView } from '../../broker/machine/view.ts'
@@ -9,7 +10,6 @@ import type { AckMessageRequest } from '../../rpc/generated/apache-service.ts'
 import { ackRequests, heartbeatRequests, subscriptions, terminationRequests } from '../codecs.ts'
 import { requireGroup, wouldCreateGroup } from '../access/confinement.ts'
 import type { LeaderContext, LeaderPart } from '../leader-context.ts'
-import { checkGroup } from '../names.ts'
 import { OK } from '../status.ts'
 import { statusReply } from '../status-reply.ts'
 

@@ -1,7 +1,7 @@
 /** Sends (10, 310, 320): single and batch, to a topic or to the retry topic of a consumer group. */
 import { onGroup, onTopic, type Permission } from '../../auth/permission.ts'
 import { utf8Text } from '../../base/bytes.ts'
-import type { BrokerError } from '../../base/errors.ts'
+import { BrokerError } from '../../base/errors.ts'
 import type { ClassicSendResult } from '../../broker/classic/classic-operations.ts'
 import { timerToken } from '../../broker/classic/message-token.ts'
 import { RETRY_PREFIX } from '../../broker/machine/catalog/topics.ts'
@@ -12,7 +12,7 @@ import {
 } from '../../broker/machine/index.ts'
 import { readStoredHeader } from '../../broker/machine/queue/stored-message.ts'
 import type { TopicView } from '../../broker/machine/view.ts'
-import { NAME_CHARACTERS, TOPIC_NAME_LENGTH_MAX } from '../../base/limits.ts'
+import { isName, TOPIC_NAME } from '../../base/request-rules.ts'
 import type { Call, Command, Handler, Reply } from '../api.ts'
 import { textField } from '../codec/fields.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
@@ -111,7 +111,8 @@ class Sends {
       const results = await this.#options.broker.classic.send({ ...stored, queueId: header.queueId })
       return this.#reply(topic, stored, results)
     } catch (error) {
-      if (!(error instanceof IllegalMessage)) throw error
+      const isIllegalTopic = error instanceof BrokerError && error.code === 'ILLEGAL_TOPIC'
+      if (!(error instanceof IllegalMessage || isIllegalTopic)) throw error
       return { code: ResponseCode.MESSAGE_ILLEGAL, remark: error.message }
     }
   }
@@ -123,12 +124,11 @@ class Sends {
     const group = header.topic.slice(RETRY_PREFIX.length)
     if (call.isConfined) await broker.names.group(group)
     const firstTopic = new PropertyScan(Buffer.from(header.properties)).text('RETRY_TOPIC') ?? ''
-    const isName = firstTopic.length <= TOPIC_NAME_LENGTH_MAX && NAME_CHARACTERS.test(firstTopic)
     const converted = this.#convert(
       call,
       header,
       body,
-      isName ? firstTopic : header.topic,
+      isName(TOPIC_NAME, firstTopic) ? firstTopic : header.topic,
       MESSAGE_TYPE_NORMAL,
     )
     const stored = Buffer.concat(converted.messages)

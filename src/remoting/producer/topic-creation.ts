@@ -3,12 +3,11 @@ import type { GroupClients } from '../../admin/cluster/group-client.ts'
 import { createTopic } from '../../admin/cluster/topic-creation.ts'
 import { findTopic } from '../../admin/cluster/topics.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { NAME_CHARACTERS, TOPIC_NAME_LENGTH_MAX } from '../../base/limits.ts'
-import { isSystemTopic, TRACE_TOPIC } from '../../base/system-names.ts'
+import { checkNewTopic } from '../../base/request-rules.ts'
+import { TRACE_TOPIC } from '../../base/system-names.ts'
 import { expectReply } from '../../broker/catalog/name-resolver.ts'
 import { encodeCommand, isDeadLetterTopic, TOPIC_TYPE_MIXED } from '../../broker/machine/index.ts'
 import type { TopicView } from '../../broker/machine/view.ts'
-import { IllegalMessage } from '../message/illegal-message.ts'
 import type { ProducerOptions } from './options.ts'
 import type { SendHeader } from './send-header.ts'
 
@@ -26,14 +25,14 @@ export class TopicCreation {
 
   /**
    * Synchronous for a known topic. Sends that arrive during a creation share its promise, so they keep their order.
-   * Throws `IllegalMessage` or TOPIC_NOT_FOUND.
+   * Throws ILLEGAL_TOPIC or TOPIC_NOT_FOUND.
    */
   resolve(header: SendHeader, isConfined: boolean): TopicView | Promise<TopicView> {
     const { topic: name } = header
     const { machine, names } = this.#options.broker
     const found = this.#pending.get(name) ?? machine.topic(name)
     if (found !== undefined) return found
-    requireSendable(name)
+    checkNewTopic(name)
     const queueCount = this.#queuesToCreate(header, isConfined)
     if (queueCount === 0) return names.topic(name)
     const creation = this.#create(name, queueCount).finally(() => this.#pending.delete(name))
@@ -81,14 +80,5 @@ export class TopicCreation {
       }
     }
     return names.topic(name)
-  }
-}
-
-function requireSendable(name: string): void {
-  if (name.length > TOPIC_NAME_LENGTH_MAX || !NAME_CHARACTERS.test(name)) {
-    throw new IllegalMessage(`a topic name has 1 to ${TOPIC_NAME_LENGTH_MAX} letters, digits, _, -, % or |`)
-  }
-  if (isSystemTopic(name) && name !== TRACE_TOPIC) {
-    throw new IllegalMessage(`clients cannot send to the system topic ${name}`)
   }
 }

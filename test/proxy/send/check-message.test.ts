@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { checkMessage, messageTypeOf } from '../../../src/proxy/send/check-message.ts'
-import { Refusal } from '../../../src/proxy/refusal.ts'
 import { MessageScan } from '../../../src/proxy/send/scan-message.ts'
+import { statusOf } from '../../../src/proxy/status.ts'
 import type { Message } from '../../../src/rpc/generated/apache-definition.ts'
 import { Code, MessageType } from '../../../src/rpc/generated/apache-enums.ts'
 import { draftMessage, systemOf, v2 } from '../support/facade-world.ts'
@@ -23,8 +23,7 @@ function verdict(changes: Changes, delayMsMax = DAY_MS): string | undefined {
     checkMessage(scanOf(changes), NOW_MS, delayMsMax)
     return 'OK'
   } catch (error) {
-    if (!(error instanceof Refusal)) throw error
-    return Object.entries(Code).find(([, code]) => code === error.code)?.[0]
+    return Object.entries(Code).find(([, code]) => code === statusOf(error).code)?.[0]
   }
 }
 

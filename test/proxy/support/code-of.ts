@@ -1,5 +1,5 @@
 /** The code with which something is refused, for tests. */
-import { Refusal } from '../../../src/proxy/refusal.ts'
+import { statusOf } from '../../../src/proxy/status.ts'
 
 /** The `Code` of the refusal that `run` throws; 0 when it throws none. */
 export function codeOf(run: () => unknown): number {
@@ -7,7 +7,6 @@ export function codeOf(run: () => unknown): number {
     run()
     return 0
   } catch (error) {
-    if (error instanceof Refusal) return error.code
-    throw error
+    return statusOf(error).code
   }
 }

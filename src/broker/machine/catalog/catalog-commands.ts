@@ -10,6 +10,7 @@ import {
   TOPICS_MAX,
 } from '../../../base/limits.ts'
 import { unreachable } from '../../../base/assert.ts'
+import { GROUP_NAME, isName, TOPIC_NAME } from '../../../base/request-rules.ts'
 import type {
   Contact,
   CreateGroup,
@@ -43,8 +44,6 @@ import {
   type Topic,
 } from './topics.ts'
 
-/** RocketMQ: TopicValidator. Names of dead letter topics may be longer, by the prefix. */
-const NAME = /^[%|a-zA-Z0-9_-]+$/
 const NUMBERS_END = 2 ** 32 - QUEUES_PER_TOPIC_MAX
 /** Leaves room for the lite topics that one command opens, and for dead letter and retry topics, which are never refused. */
 const QUEUE_NUMBERS_END = 2 ** 32 - 2 ** 24
@@ -72,7 +71,7 @@ export function createTopic(state: MachineState, command: CreateTopic): Reply {
   const lengthMax = name.startsWith(DEAD_LETTER_PREFIX)
     ? DEAD_LETTER_PREFIX.length + GROUP_NAME_LENGTH_MAX
     : TOPIC_NAME_LENGTH_MAX
-  if (!NAME.test(name) || name.length > lengthMax)
+  if (!isName({ ...TOPIC_NAME, lengthMax }, name))
     return refused('ILLEGAL_TOPIC', 'the topic name is illegal')
   if (!isTopicType(messageType)) return refused('BAD_REQUEST', `there is no topic type ${messageType}`)
   if (queueCount < 1 || queueCount > QUEUES_PER_TOPIC_MAX) {
@@ -121,7 +120,7 @@ function addGroup(
   start: StartPolicy,
   policy: GroupPolicy,
 ): Group | Refused {
-  if (!NAME.test(name) || name.length > GROUP_NAME_LENGTH_MAX) {
+  if (!isName(GROUP_NAME, name)) {
     return refused('ILLEGAL_GROUP', 'the group name is illegal')
   }
   const fault = policyFault(policy)
