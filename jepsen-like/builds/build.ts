@@ -8,8 +8,9 @@ import { join } from 'node:path'
 import type { RunOptions } from '../options.ts'
 import { compileAt, copySources, mutated, type SourceEdit } from './sources.ts'
 
-/** The last released commit: a group must upgrade from it one member at a time. */
-export const RELEASED_COMMIT = 'f31595fe631f58eff3e87683b654d98d1bf2e3bb'
+/** The released commits and their format levels. A group must upgrade from each of them one member at a time. */
+export const FIRST_RELEASE = { commit: 'f31595fe631f58eff3e87683b654d98d1bf2e3bb', level: 4 } as const
+export const LAST_RELEASE = { commit: 'c1e02927a05f6f20ea9d34df3c2a390be24ae22b', level: 8 } as const
 
 /** The fault that needs an older build. */
 const UPGRADE = 'rolling-upgrade'

@@ -32,6 +32,8 @@ export interface GroupOptions {
   readonly dataFolder?: (id: number) => string
   /** Each member's client address, by id; 127.0.0.1 with a port of its own if not given. */
   readonly clientAddress?: (id: number) => string
+  /** The `dledger` executable that the members start with. Default: this build's. */
+  readonly program?: string | undefined
 }
 
 export class Member {
@@ -42,6 +44,8 @@ export class Member {
   readonly dataFolder: string
   readonly admin: Admin
   process: ChildProcess | null = null
+  /** The executable for the next start. */
+  program = PROGRAM
 
   constructor(id: number, endpoint: string, peerPort: number, folder: string, dataFolder: string) {
     this.id = id
@@ -67,7 +71,7 @@ export class Member {
   /** `openFilesMax` is the `ulimit -n` of the process. */
   start(openFilesMax?: number): void {
     const log = openSync(this.logFile, 'a')
-    const args = [PROGRAM, 'broker', '-c', this.configFile]
+    const args = [this.program, 'broker', '-c', this.configFile]
     const options: SpawnOptions = { stdio: ['ignore', log, log] }
     const child =
       openFilesMax === undefined
@@ -118,8 +122,9 @@ export class Group {
       members.push(new Member(id, endpoint, await freePort(), folder, dataFolder))
     }
     const group = new Group(members, folder)
-    for (const member of members) member.admin.user = options.user
     for (const member of members) {
+      member.admin.user = options.user
+      member.program = options.program ?? PROGRAM
       group.#writeConfig(member, { ...options.config, ...options.memberConfig?.(member.id) })
     }
     for (const member of members) member.start()

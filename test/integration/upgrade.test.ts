@@ -1,6 +1,6 @@
 /**
- * A rolling upgrade from the released commit to this build while the official Node client sends and consumes every kind
- * of message. The released build is compiled from the git history, so a shallow clone cannot run this test.
+ * A rolling upgrade from each released commit to this build while the official Node client sends and consumes every kind
+ * of message. The released builds are compiled from the git history, so a shallow clone cannot run this test.
  */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { projectFolder } from '../../bench/children.ts'
 import { type Cluster, loopbackPlaces, type Member, startMembers } from '../../bench/cluster.ts'
-import { buildCommit, RELEASED_COMMIT } from '../../jepsen-like/builds/build.ts'
+import { buildCommit, FIRST_RELEASE, LAST_RELEASE } from '../../jepsen-like/builds/build.ts'
 import { programOf } from '../../jepsen-like/cluster/programs.ts'
 import { checkDigests } from '../../jepsen-like/checkers/digests.ts'
 import { transferTo } from '../../jepsen-like/clients/admin.ts'
@@ -21,7 +21,7 @@ import { MessagingClient } from '../../src/client/messaging.ts'
 import { cli } from './programs.ts'
 import { openClient } from '../../src/rpc/client.ts'
 
-const RELEASED_LEVEL = 4
+const RELEASES = [FIRST_RELEASE, LAST_RELEASE]
 const SENDS_PER_SECOND = 100
 /** Messages of each kind that are sent, and that are consumed, in each step of the upgrade. */
 const MESSAGES_PER_STEP = 8
@@ -37,24 +37,23 @@ let cluster: Cluster
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'dledger-upgrade-'))
-  const released = join(folder, 'released')
-  buildCommit(projectFolder(), released, RELEASED_COMMIT)
-  cluster = await startMembers(await loopbackPlaces(3), join(folder, 'cluster'), {
-    config: { transactions: { checkAfterMs: 2_000, checkIntervalMs: 2_000, checksMax: 1_000 } },
-    program: (id) => [programOf(upgraded.has(id) ? projectFolder() : released)],
-  })
+  for (const { commit } of RELEASES) buildCommit(projectFolder(), join(folder, commit), commit)
 }, TEST_MS_MAX)
 
-afterAll(async () => {
-  await cluster.close()
-  rmSync(folder, { recursive: true, force: true })
-})
+afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
-test(
-  'the official client loses nothing in a rolling upgrade from the release, and mixed members agree',
-  async () => {
+test.for(RELEASES)(
+  'the official client loses nothing in a rolling upgrade from level $level, and mixed members agree',
+  { timeout: TEST_MS_MAX },
+  async ({ commit, level: releasedLevel }, { onTestFinished }) => {
+    upgraded.clear()
+    cluster = await startMembers(await loopbackPlaces(3), join(folder, `cluster-${releasedLevel}`), {
+      config: { transactions: { checkAfterMs: 2_000, checkIntervalMs: 2_000, checksMax: 1_000 } },
+      program: (id) => [programOf(upgraded.has(id) ? projectFolder() : join(folder, commit))],
+    })
+    onTestFinished(() => cluster.close())
     const [first, second, third] = cluster.members as readonly [Member, Member, Member]
-    await levelBecomes(RELEASED_LEVEL)
+    await levelBecomes(releasedLevel)
     const clients = await Promise.all(
       OFFICIAL_WORKLOADS.map(async ({ name, start }) => {
         const history = new History(() => performance.now())
@@ -69,11 +68,11 @@ test(
       expect((await statuses()).map(({ formatLevel }) => formatLevel)).toEqual([level, level, level])
     }
 
-    await serveUnder(third, RELEASED_LEVEL)
+    await serveUnder(third, releasedLevel)
     for (const member of [first, second]) {
       await upgrade(member)
-      await serveUnder(third, RELEASED_LEVEL)
-      await serveUnder(member, RELEASED_LEVEL)
+      await serveUnder(third, releasedLevel)
+      await serveUnder(member, releasedLevel)
     }
     await upgrade(third)
     await levelBecomes(NEWEST_LEVEL)
@@ -93,11 +92,10 @@ test(
     }
     await digestsAgree()
   },
-  TEST_MS_MAX,
 )
 
-test('a backup of a running member of the release says so when it lacks the log tail', async () => {
-  const released = programOf(join(folder, 'released'))
+test('a backup of a running member of the first release says so when it lacks the log tail', async () => {
+  const released = programOf(join(folder, FIRST_RELEASE.commit))
   const old = await startMembers(await loopbackPlaces(3), join(folder, 'old'), { program: () => [released] })
   try {
     const leader = await old.healthy()
@@ -120,7 +118,7 @@ test('a backup of a running member of the release says so when it lacks the log 
 
 /** Stops the member as a service manager does, and starts this build on its data. */
 async function upgrade(member: Member): Promise<void> {
-  expect((await statusOf(member)).formatLevelKnown).toBe(RELEASED_LEVEL)
+  expect((await statusOf(member)).formatLevelKnown).toBeLessThan(NEWEST_LEVEL)
   const exitCode = new Promise((resolve) => member.process.once('exit', resolve))
   member.process.kill('SIGTERM')
   expect(await exitCode).toBe(0)

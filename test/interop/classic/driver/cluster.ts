@@ -4,6 +4,9 @@ import { closeSync, cpSync, mkdtempSync, openSync, rmSync, writeFileSync } from 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { stringify } from 'yaml'
+import { projectFolder } from '../../../../bench/children.ts'
+import { buildCommit, LAST_RELEASE } from '../../../../jepsen-like/builds/build.ts'
+import { programOf } from '../../../../jepsen-like/cluster/programs.ts'
 import { TOPIC_TYPE_MIXED } from '../../../../src/broker/machine/catalog/topics.ts'
 import { keptCertificate } from '../../../../src/rpc/tls/certificate.ts'
 import { Caller } from '../../../integration/calls/caller.ts'
@@ -25,9 +28,19 @@ export interface Cluster {
   close(): Promise<void>
 }
 
-/** With `auth`, every request to a member needs credentials. Logs are written to the directory `logs`. */
-export async function startCluster(groupCount: number, auth: boolean, logs: string): Promise<Cluster> {
+export interface ClusterOptions {
+  readonly groups: number
+  /** Every request to a member needs credentials. */
+  readonly auth: boolean
+  /** The members start with the last release instead of this build. */
+  readonly upgrade: boolean
+}
+
+/** Logs are written to the directory `logs`. */
+export async function startCluster(options: ClusterOptions, logs: string): Promise<Cluster> {
+  const { groups: groupCount, auth } = options
   const directory = mkdtempSync(join(tmpdir(), 'dledger-classic-'))
+  const program = options.upgrade ? buildLastRelease(join(directory, 'release')) : PROGRAM
   await keptCertificate(directory, ['127.0.0.1'], Date.now())
   const tls = { cert: join(directory, 'server.crt'), key: join(directory, 'server.key') }
   const nameServer = `127.0.0.1:${await freePort()}`
@@ -45,7 +58,10 @@ export async function startCluster(groupCount: number, auth: boolean, logs: stri
     transactions: { checkAfterMs: 3_000, checkIntervalMs: 3_000 },
     ...(auth && { auth: { mode: 'enforce', firstUserFile } }),
   }
-  const groups = await JoinedGroups.start({ groups: groupCount, group: () => ({ count: 3, user, config }) })
+  const groups = await JoinedGroups.start({
+    groups: groupCount,
+    group: () => ({ count: 3, user, config, program }),
+  })
   const users = user && new Users(groups.member(0).endpoint, user)
   await users?.ready()
   const routing = new Caller(nameServer, 'operator')
@@ -76,6 +92,11 @@ export async function startCluster(groupCount: number, auth: boolean, logs: stri
       rmSync(directory, { recursive: true, force: true })
     },
   }
+}
+
+function buildLastRelease(directory: string): string {
+  buildCommit(projectFolder(), directory, LAST_RELEASE.commit)
+  return programOf(directory)
 }
 
 function startNameServer(configFile: string, logFile: string): ChildProcess {

@@ -6,7 +6,8 @@ import { chosen } from '../../driver/options.ts'
 import { Results } from '../../driver/results.ts'
 import { buildAll, inTurn } from '../../driver/steps.ts'
 import { CASES } from './cases.ts'
-import { CLIENTS } from './clients.ts'
+import { ROLLING_UPGRADE } from './cases/upgrade.ts'
+import { type Client, CLIENTS } from './clients.ts'
 import { startCluster } from './cluster.ts'
 import { runClient } from './runner.ts'
 
@@ -21,6 +22,7 @@ const USAGE = `npm run interop -- --classic [options]     the classic Remoting c
   --ci                 the cases that CI runs
   --groups 2           two joined broker groups, with every topic on both (1)
   --auth               access control enforced, with a least-privilege user for each client
+  --upgrade            instead of the cases, a rolling upgrade from the last release under each client's traffic
   --tls off|on|both    which connections the cases use (off)
   --list               print the cases as a Markdown table
 
@@ -62,6 +64,7 @@ function parseOptions(args: string[]) {
       classic: flag,
       ci: flag,
       auth: flag,
+      upgrade: flag,
       list: flag,
       help: flag,
       client: { type: 'string', default: 'all' },
@@ -85,7 +88,9 @@ function parseOptions(args: string[]) {
   if (values.groups !== '1' && values.groups !== '2')
     throw new Error(`--groups is 1 or 2, not ${values.groups}`)
   const excluded = values.auth ? 'open' : 'auth'
-  const cases = CASES.filter(({ name, when }) => names.includes(name) && when !== excluded)
+  const cases = values.upgrade
+    ? [ROLLING_UPGRADE]
+    : CASES.filter(({ name, when }) => names.includes(name) && when !== excluded)
   if (cases.length === 0) throw new Error(`these cases run only ${values.auth ? 'without' : 'with'} --auth`)
   return {
     ...values,
@@ -99,9 +104,23 @@ function parseOptions(args: string[]) {
 async function run(options: Options): Promise<number> {
   const results = new Results()
   const programs = [...buildAll(options.clients, results)]
+  // A cluster can be upgraded only once.
+  for (const sharing of options.upgrade ? programs.map((one) => [one]) : [programs]) {
+    await runOnNewCluster(options, sharing, results)
+  }
+  results.tell()
+  const missing = options.client === 'all' ? 0 : results.count('no toolchain')
+  return results.count('failed') + missing === 0 ? 0 : 1
+}
+
+async function runOnNewCluster(
+  options: Options,
+  programs: readonly (readonly [Client, readonly string[]])[],
+  results: Results,
+): Promise<void> {
   mkdirSync('interop-runs', { recursive: true })
   const logs = resolve(mkdtempSync(join('interop-runs', 'classic-')))
-  const cluster = await startCluster(options.groups, options.auth, logs)
+  const cluster = await startCluster(options, logs)
   try {
     for (const tls of options.tls) {
       const pass = {
@@ -121,8 +140,5 @@ async function run(options: Options): Promise<number> {
   } finally {
     await cluster.close()
   }
-  results.tell()
   console.log(`logs: ${logs}`)
-  const missing = options.client === 'all' ? 0 : results.count('no toolchain')
-  return results.count('failed') + missing === 0 ? 0 : 1
 }

@@ -76,7 +76,7 @@ export const CROSS_PROTOCOL: readonly Case[] = [
   },
 ]
 
-async function grpcConsumer(
+export async function grpcConsumer(
   s: Scenario,
   topic: string,
   group: string,
