@@ -169,6 +169,13 @@ groups:
           summary: Member {{ $labels.peer_id }} of {{ $labels.group }} keeps failing the job {{ $labels.job_name }}.
           runbook_url: docs/operating/runbook.md#background-job-failing
 
+      - alert: DledgerInternalErrors
+        expr: increase(rocketmq_dledger_internal_errors_total[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: Member {{ $labels.peer_id }} of {{ $labels.group }} failed requests with internal errors.
+          runbook_url: docs/operating/runbook.md#internal-errors
+
       - alert: DledgerCertificateExpiring
         expr: rocketmq_dledger_tls_expiry_timestamp_seconds - time() < 14 * 86400
         for: 10m

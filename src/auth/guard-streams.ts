@@ -1,5 +1,6 @@
 /** The guard around methods that stay open: long polls, response streams and bidirectional streams. */
-import { InvariantError } from '../base/assert.ts'
+import { asBrokerError } from '../base/defects.ts'
+import { GrpcFailure } from '../rpc/service.ts'
 import type { BidiMethod, BidiStream, FlowMethod, ServerStreamMethod } from '../rpc/service.ts'
 import { failureOfRefusal, type MethodGate } from './method-gate.ts'
 import { OpenCall, type OpenCalls } from './open-calls.ts'
@@ -22,7 +23,7 @@ export function guardServerStream(
     await untilRefused(call, open, replying)
     call.review()
     if (call.refusal === undefined) return replying
-    void replying.then((reply) => reply.onLost?.(0), ignoreExpected)
+    void replying.then((reply) => reply.onLost?.(0), reportDefect)
     return { items: [gate.reply(call.refusal, request, true)] }
   }
   // A long poll ends by itself, so one that began with access control off need not be tracked.
@@ -62,7 +63,7 @@ export function guardBidi(gate: MethodGate, open: OpenCalls, handle: BidiMethod)
     checked.stopReading()
     const isDrained = await new Promise<boolean>((resolve) => {
       const cancel = gate.control.clock.timer(DRAIN_MS, () => resolve(false))
-      void running.catch(ignoreExpected).finally(() => {
+      void running.catch(reportDefect).finally(() => {
         cancel()
         resolve(true)
       })
@@ -82,15 +83,16 @@ async function untilRefused(
   open.add(call)
   await new Promise<void>((resolve) => {
     call.onRefused = resolve
-    void running.catch(ignoreExpected).then(() => resolve())
+    void running.catch(reportDefect).then(() => resolve())
     if (call.refusal !== undefined) resolve()
   })
   open.remove(call)
   return call.refusal
 }
 
-function ignoreExpected(error: unknown): void {
-  if (error instanceof InvariantError) throw error
+/** Nobody may await a refused call any more, so a defect in it is reported here. */
+function reportDefect(error: unknown): void {
+  if (!(error instanceof GrpcFailure)) asBrokerError(error)
 }
 
 /** To its handler, a refused stream looks like one whose client has stopped sending. */

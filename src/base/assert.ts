@@ -1,9 +1,10 @@
 /**
- * Assertions for our own mistakes. They are always on, and nobody catches what they throw: the process
- * exits. Bytes from a peer, a disk or a client are never asserted, they are parsed and may be refused.
+ * Assertions for our own mistakes. They are always on. In Raft, storage, `apply` and background jobs a violation ends the
+ * process; while a request is handled it fails that request (defects.ts).
+ * Bytes from a peer, a disk or a client are never asserted, they are parsed and may be refused.
  */
 
-/** A rule of ours does not hold. Never caught: the process exits with its own code. */
+/** A rule of ours does not hold. If it ends the process, the exit code says so. */
 export class InvariantError extends Error {
   readonly facts: Readonly<Record<string, unknown>>
 
@@ -14,7 +15,7 @@ export class InvariantError extends Error {
   }
 }
 
-/** Ends the process's trust in itself: throws `InvariantError` with the rule that is broken. */
+/** Throws `InvariantError` with the rule that is broken. */
 export function broken(rule: string, facts?: Readonly<Record<string, unknown>>): never {
   throw new InvariantError(rule, facts)
 }

@@ -49,6 +49,8 @@ export type ErrorCode =
   | 'FOLDER_REFUSED'
   | 'PEER_REFUSED'
   | 'CONFIG_INVALID'
+  // A defect of this program (defects.ts). Its outcome is always unknown, and the request is never repeated.
+  | 'INTERNAL'
 
 /** `none`: nothing happened and nothing will. `unknown`: it may have happened or may still commit. */
 export type Outcome = 'none' | 'unknown'
@@ -62,8 +64,15 @@ export class BrokerError extends Error {
     super(message, options.cause === undefined ? undefined : { cause: options.cause })
     this.name = 'BrokerError'
     this.code = code
-    this.outcome = options.outcome ?? 'none'
+    this.outcome = code === 'INTERNAL' ? 'unknown' : (options.outcome ?? 'none')
   }
+}
+
+const OUTCOME_UNKNOWN = 'outcome unknown: '
+
+/** The message of an error for a client of any protocol. It says so if the operation may have taken effect. */
+export function clientMessageOf({ outcome, message }: BrokerError): string {
+  return outcome === 'none' || message.startsWith(OUTCOME_UNKNOWN) ? message : OUTCOME_UNKNOWN + message
 }
 
 /** The text of anything that was thrown. */

@@ -1,7 +1,7 @@
 /** What the broker needs of the replicated log under it. */
 import type { LogIndex } from '../base/brand.ts'
 import type { Signal } from '../base/signal.ts'
-import type { LogBytes } from '../dledger/log/log-bytes.ts'
+import type { LogReads } from '../dledger/fail-stop-boundary.ts'
 import type { RaftRequests } from '../dledger/replication/raft-requests.ts'
 import type { TableRows } from '../dledger/tables/table-store.ts'
 import type { Applied, EncodedCommand } from '../dledger/replication/proposals.ts'
@@ -19,7 +19,7 @@ export interface ReplicatedLog {
   waitApplied(index: LogIndex, signal: Signal): Promise<void>
   readonly requests: Pick<RaftRequests, 'readIndex'>
   /** What stands inside of the log's records. */
-  readonly bytes: Pick<LogBytes, 'cached' | 'glance' | 'read' | 'skim'>
+  readonly bytes: LogReads
   /** A table row that is in memory; `null` when it is known not to exist. */
   cachedRow(key: Uint8Array): Uint8Array | null | undefined
   readRow(key: Uint8Array): Promise<Uint8Array | null>

@@ -19,7 +19,7 @@ import { decodeIncoming } from './replication/incoming.ts'
 import { RetainedLog } from './log/retained-log.ts'
 import { type BatchPayload, LogChanges } from './log/log-changes.ts'
 import { LogMetrics } from './log-metrics.ts'
-import type { LogBytes } from './log/log-bytes.ts'
+import { FailStopBoundary, type LogReads } from './fail-stop-boundary.ts'
 import type { LogChange, LogStore } from './log/log-store.ts'
 import { CommitObserver } from './replication/commit-observer.ts'
 import { SYNCS_PER_SAVE } from './log/files/meta-store.ts'
@@ -36,6 +36,9 @@ export type { RaftCore, RoleChange }
 
 export class DLedgerServer<Reply> {
   readonly requests = new RaftRequests((input) => this.#input(input))
+  /** Every call into storage on behalf of a request goes through it. */
+  readonly boundary = new FailStopBoundary((error) => this.#fail(error))
+  readonly bytes: LogReads
   readonly #options: DLedgerOptions<Reply>
   readonly #raft: RaftCore
   readonly #log: LogStore
@@ -71,6 +74,7 @@ export class DLedgerServer<Reply> {
     this.#options = options
     this.#raft = options.raft
     this.#log = options.log
+    this.bytes = this.boundary.reads(options.log.bytes)
     this.#logWatch = new CommitObserver(options, (error) => this.#fail(error))
     this.#schedule = options.schedule ?? ((run) => void setImmediate(run))
     const status = options.raft.status()
@@ -167,7 +171,11 @@ export class DLedgerServer<Reply> {
   }
 
   /** Puts a command into the log. Throws NOT_LEADER, BUSY or its refusal; resolves when it was applied here. */
-  propose(command: EncodedCommand): Promise<Applied<Reply>> {
+  readonly propose = this.boundary.guard((command: EncodedCommand) => this.#propose(command))
+  readonly cachedRow = this.boundary.guard((key: Uint8Array) => this.#tables.cached(key))
+  readonly readRow = this.boundary.guard((key: Uint8Array) => this.#tables.get(key))
+
+  #propose(command: EncodedCommand): Promise<Applied<Reply>> {
     if (!this.#leading || this.#stopped || this.#refusal !== null) {
       this.metrics.refusedNotLeader.add()
       return Promise.reject(new BrokerError('NOT_LEADER', 'this member does not lead'))
@@ -183,20 +191,8 @@ export class DLedgerServer<Reply> {
     return applied
   }
 
-  get bytes(): LogBytes {
-    return this.#log.bytes
-  }
-
-  cachedRow(key: Uint8Array): Uint8Array | null | undefined {
-    return this.#tables.cached(key)
-  }
-
-  readRow(key: Uint8Array): Promise<Uint8Array | null> {
-    return this.#tables.get(key)
-  }
-
   scanRows(start: Uint8Array, end: Uint8Array): TableRows {
-    return this.#tables.scan(start, end)
+    return this.boundary.iterate(this.#tables.scan(start, end))
   }
 
   /** Resolves when this member has applied the entry at `index`; rejects when the signal aborts. */

@@ -123,7 +123,7 @@ export interface SignIn {
 }
 
 /** UNAUTHENTICATED (status 401) means that there is no valid session, or that a sign-in has wrong credentials. */
-export type ApiErrorCode = ErrorCode | 'UNAUTHENTICATED' | 'INTERNAL'
+export type ApiErrorCode = ErrorCode | 'UNAUTHENTICATED'
 
 /** The body of every failed request. */
 export interface ErrorBody {

@@ -7,6 +7,7 @@
  * not; what has a key and an unknown outcome, also when what is unknown behind it was asked of the same leader in
  * the same term. Requests for a ledger of another broker group are sent one command at a time.
  */
+import { asBrokerError } from '../base/defects.ts'
 import { bufferPool } from '../base/buffer-pool.ts'
 import { BrokerError } from '../base/errors.ts'
 import { ENTRY_BYTES_TARGET, LEDGER_APPEND_ENTRIES_MAX } from '../base/limits.ts'
@@ -127,8 +128,8 @@ export class AppendStream {
       this.#options.enter(bytes.byteLength)
       bufferPool.hold(bytes)
       return { cut: { ...cut, ledger: this.#ledger }, dueMono, outcome: undefined }
-    } catch (error) {
-      if (!(error instanceof BrokerError)) throw error
+    } catch (thrown) {
+      const error = asBrokerError(thrown)
       return { cut: null, dueMono, outcome: error }
     }
   }
@@ -170,8 +171,8 @@ export class AppendStream {
     try {
       const cuts = requests.flatMap(({ cut }) => cut ?? [])
       this.#answered(group, await remote.append(cuts, requests[0]?.dueMono ?? 0))
-    } catch (error) {
-      if (!(error instanceof BrokerError)) throw error
+    } catch (thrown) {
+      const error = asBrokerError(thrown)
       // Some of the requests may fit although all of them together do not.
       const isSplit = requests.length > 1 && error.code === 'LIMIT_REACHED' && error.outcome === 'none'
       for (const request of requests) {
@@ -235,8 +236,8 @@ export class AppendStream {
       const ledger = cuts[0]?.ledger ?? ''
       const request = { type: 'append', byteLength: body.size, ledger, body } as const
       this.#answered(group, await this.#options.askOnce(request, due - this.#options.mono(), group.term))
-    } catch (error) {
-      if (!(error instanceof BrokerError)) throw error
+    } catch (thrown) {
+      const error = asBrokerError(thrown)
       this.#failed(group, error)
     }
     this.#later()
@@ -315,8 +316,8 @@ export class AppendStream {
       try {
         const ask = { type: 'append', byteLength: body.size, ledger: cut.ledger, body } as const
         request.outcome = await this.#options.askOnce(ask, remainingMs, 0)
-      } catch (error) {
-        if (!(error instanceof BrokerError)) throw error
+      } catch (thrown) {
+        const error = asBrokerError(thrown)
         const mayRepeat = error.outcome === 'none' || cut.key !== null
         const isOver = this.#options.mono() >= dueMono
         if (isOver || !mayRepeat || !(error.code === 'BUSY' || isPassing(error))) request.outcome = error

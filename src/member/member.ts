@@ -117,8 +117,8 @@ export async function openMember(
   access: AccessSetup,
   journal: Journal,
 ): Promise<RunningMember> {
-  const link = new PeerLink(config, clock, logger, () => tls.peers.current)
   const failed = (error: unknown): void => events.failed(error)
+  const link = new PeerLink(config, clock, logger, () => tls.peers.current, failed)
   const storage = await openStorage(config, clock, logger, failed, link, rebuilds).catch(
     async (error: unknown) => {
       await link.close()
@@ -505,7 +505,7 @@ class Member implements RunningMember {
           ...this.#monitor.methods,
           ...clusterWideApache(this.#apacheAdmin(queries).methods(), (context) => clusterOf(scope, context)),
           ...snapshotMethods({
-            freeze: () => this.#broker.ledger.states.freeze(),
+            freeze: this.#broker.ledger.boundary.guard(() => this.#broker.ledger.states.freeze()),
             log: this.#storage.log,
             identity: this.#storage.identity.identity,
             members: () => this.#link.members.members.map(({ id }) => id),
@@ -690,6 +690,7 @@ class Member implements RunningMember {
       ownFamilies: () => [
         ...memberMetrics(this.#facts()),
         ...this.#memory.metrics(),
+        ...this.#monitoring.defects.metrics(),
         ...this.#tls.metrics(),
         ...this.#access.metrics(),
         ...this.#remoting.metrics(),
@@ -725,7 +726,7 @@ class Member implements RunningMember {
       memoryProblems: this.#memory.problems(),
       foundingProblems: this.#founding.problems(),
       clientWarnings: this.#admin.clients.warnings,
-      warnings: [],
+      warnings: [...this.#monitoring.defects.warnings()],
       nameServerFailures: this.#nameServerFailures.current,
       securityModes: {
         peerTlsMode: this.#tls.peers.mode,

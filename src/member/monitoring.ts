@@ -2,6 +2,9 @@
  * The HTTP listener of a member process. It opens before storage does and stays open while the member recovers or
  * is reopened, so that a liveness probe does not kill a long recovery.
  */
+import { onDefect } from '../base/defects.ts'
+import type { Clock, Logger } from '../base/ports.ts'
+import { DefectLog } from '../observe/defect-log.ts'
 import type { ConsoleEntry } from '../http/console/entry.ts'
 import type { ConsoleBackend } from '../http/console/options.ts'
 import type { HttpListener } from '../http/listener/http-listener.ts'
@@ -20,10 +23,18 @@ export interface Monitored extends ConsoleBackend {
 }
 
 export class Monitoring {
+  /** It outlasts a reopened member, so that its counter is never reset. */
+  readonly defects: DefectLog
+  readonly #unsubscribe: () => void
   /** The open member, or the reason why there is none. */
   #source: Monitored | string = 'the member is starting: it recovers its log and tables'
   #endpoint: HttpListener | undefined
   #console: ConsoleEntry | undefined
+
+  constructor(clock: Clock, logger: Logger) {
+    this.defects = new DefectLog(clock, logger)
+    this.#unsubscribe = onDefect(this.defects.record)
+  }
 
   /** Listens on `listen.metrics`, if that is set. Rejects with CONFIG_INVALID when the address cannot be used. */
   async listen(parts: ProcessParts): Promise<void> {
@@ -53,5 +64,6 @@ export class Monitoring {
   async close(): Promise<void> {
     await this.#endpoint?.close()
     this.#console?.close()
+    this.#unsubscribe()
   }
 }

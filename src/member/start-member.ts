@@ -29,7 +29,7 @@ export async function startMember(
   const journal = new Journal(randomUUID(), clock)
   journal.addEvent('memberStarted', { version: PROGRAM_VERSION })
   const rebuilds = new Rebuilds()
-  const monitoring = new Monitoring()
+  const monitoring = new Monitoring(clock, logger)
   await monitoring.listen({ config, tls, access, clock, logger })
   const lives = new MemberLives(config, monitoring, async (current, reopen) => {
     const failed = (error: unknown): void => {

@@ -2,8 +2,9 @@
  * The one table from what went wrong to the status that a client is told, in the body of the response. The
  * codes are those of `apache.rocketmq.v2.Code`. Pure.
  */
+import { asBrokerError } from '../base/defects.ts'
 import { BytesError } from '../base/bytes.ts'
-import { BrokerError, type ErrorCode } from '../base/errors.ts'
+import { type ErrorCode, clientMessageOf } from '../base/errors.ts'
 import { Code } from '../rpc/generated/apache-enums.ts'
 import type { NotTakenReason } from '../rpc/service.ts'
 import { Refusal } from './refusal.ts'
@@ -59,20 +60,19 @@ const CODES: Readonly<Record<ErrorCode, number>> = {
   FOLDER_REFUSED: Code.INTERNAL_SERVER_ERROR,
   PEER_REFUSED: Code.INTERNAL_SERVER_ERROR,
   CONFIG_INVALID: Code.INTERNAL_SERVER_ERROR,
+  INTERNAL: Code.INTERNAL_SERVER_ERROR,
 }
 
 /**
  * The status for what was thrown. An outcome that is unknown is always PROXY_TIMEOUT: never a failure.
- * Anything that is no refusal of ours is thrown again.
+ * Anything that is not a refusal is reported as a defect.
  */
 export function statusOf(error: unknown): ClientStatus {
   if (error instanceof Refusal) return { code: error.code, message: error.message }
   if (error instanceof BytesError) return { code: Code.BAD_REQUEST, message: error.message }
-  if (!(error instanceof BrokerError)) throw error
-  if (error.outcome === 'unknown') {
-    return { code: Code.PROXY_TIMEOUT, message: `outcome unknown: ${error.message}` }
-  }
-  return { code: CODES[error.code], message: error.message }
+  const failure = asBrokerError(error)
+  const code = failure.outcome === 'unknown' ? Code.PROXY_TIMEOUT : CODES[failure.code]
+  return { code, message: clientMessageOf(failure) }
 }
 
 /** The status for a request that the server did not take: surely nothing of it was done. */

@@ -1,5 +1,5 @@
 /** Owns what the facade does beside answering calls, so that no promise floats. */
-import { BrokerError } from '../base/errors.ts'
+import { asBrokerError } from '../base/defects.ts'
 import type { Logger } from '../base/ports.ts'
 
 /** Holds each promise until it is settled. */
@@ -19,8 +19,8 @@ export class Tasks {
   add(work: Promise<unknown>, phrase: string): void {
     const task = work.then(
       () => undefined,
-      (error: unknown) => {
-        if (!(error instanceof BrokerError)) throw error
+      (thrown: unknown) => {
+        const error = asBrokerError(thrown)
         this.#logger.debug({ code: error.code, outcome: error.outcome, error: error.message }, phrase)
       },
     )

@@ -101,6 +101,11 @@ export interface InternalHandlers {
   check(topic: string, transactionId: string, stored: Uint8Array): Promise<boolean>
 }
 
+/** Whether a call is served by Raft or storage, which are fail-stop. The others are requests, which can fail alone. */
+export function isReplicationCall(kind: number): boolean {
+  return kind === FETCH_LOG_CALL || kind === STATE_CALL || kind === MEMBERS_CALL
+}
+
 /** Runs a call that came in from another member. */
 export async function answerCall(
   handlers: InternalHandlers,

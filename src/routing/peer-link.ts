@@ -5,6 +5,7 @@
  * their log are answered.
  */
 import { randomInt, randomUUID } from 'node:crypto'
+import { FailStopBoundary } from '../dledger/fail-stop-boundary.ts'
 import { assert, rethrowInvariant } from '../base/assert.ts'
 import { type LogIndex, nodeId, type NodeId } from '../base/brand.ts'
 import { BytesError } from '../base/bytes.ts'
@@ -36,6 +37,7 @@ import {
   type InternalHandlers,
   MEMBERS_CALL,
   REMOTING_LEADER_CALL,
+  isReplicationCall,
 } from './internal-calls.ts'
 import { OverriddenAddresses } from '../dledger/membership/overridden-addresses.ts'
 import { PeerAdmission } from '../dledger/membership/peer-admission.ts'
@@ -77,6 +79,7 @@ export class PeerLink {
   /** The members as the configuration file lists them. */
   readonly #file: readonly MemberAddresses[]
   readonly #overridden: OverriddenAddresses
+  readonly #boundary: FailStopBoundary
   readonly #stop = new AbortController()
   /** The last thing that happened to the connections of each peer before there was a member to hear it. */
   readonly #missed = new Map<NodeId, ConnectionEvent>()
@@ -91,8 +94,15 @@ export class PeerLink {
   #starting: Promise<void> | undefined
   #serve: Serve | undefined
 
-  /** `tls` gives the current settings; call `transport.tlsChanged` when they change. */
-  constructor(config: BrokerConfig, clock: Clock, logger: Logger, tls: () => PeerTls | undefined) {
+  /** `tls` gives the current settings; call `transport.tlsChanged` when they change. `failed` ends the process. */
+  constructor(
+    config: BrokerConfig,
+    clock: Clock,
+    logger: Logger,
+    tls: () => PeerTls | undefined,
+    failed: (error: unknown) => void,
+  ) {
+    this.#boundary = new FailStopBoundary(failed)
     this.#tls = tls
     this.#config = config
     this.#clock = clock
@@ -109,18 +119,21 @@ export class PeerLink {
     const judge = new PeerAdmission(identity, own, members, () => this.#user?.groupLevel() ?? 0)
     const onCrowded = (): void => this.onCrowded()
     const parts = { identity, own, onCrowded, tls: this.#tls }
+    const answer: PeerHandlers['onCall'] = (from, kind, body, signal) => {
+      if (kind === MEMBERS_CALL) return this.#told(from, body)
+      const isGroupCall = kind === LinkCall.toLeader || kind === LinkCall.toMember
+      if (isGroupCall && this.#user !== null) return this.#user.groupCall(kind, body, signal)
+      const handlers = this.#user?.calls ?? recovering(this.#serve, this.#clock)
+      return answerCall(handlers, from, kind, body, signal)
+    }
+    const failStop = this.#boundary.guard(answer)
     const transport = openTransport(this.#config, parts, this.#clock, this.#logger, {
       judgePeer: (greeting) => judge.judge(greeting),
       onRaft: (from, body) => {
         if (this.#reach.has(from)) this.#user?.onRaft(from, body)
       },
-      onCall: (from, kind, body, signal) => {
-        if (kind === MEMBERS_CALL) return this.#told(from, body)
-        const isGroupCall = kind === LinkCall.toLeader || kind === LinkCall.toMember
-        if (isGroupCall && this.#user !== null) return this.#user.groupCall(kind, body, signal)
-        const handlers = this.#user?.calls ?? recovering(this.#serve, this.#clock)
-        return answerCall(handlers, from, kind, body, signal)
-      },
+      onCall: (from, kind, body, signal) =>
+        (isReplicationCall(kind) ? failStop : answer)(from, kind, body, signal),
       holdReply: (kind, reply) =>
         kind === REMOTING_LEADER_CALL
           ? this.#user?.chargeReply?.(reply.reduce((bytes, chunk) => bytes + chunk.byteLength, 0))

@@ -18,7 +18,8 @@ const MOMENTARY: ReadonlySet<ErrorCode> = new Set([
 
 /** Whether the request may be tried again, at another leader or later, before its client is answered. */
 export function isPassing(error: unknown): error is BrokerError {
-  return error instanceof BrokerError && (error.outcome === 'unknown' || PASSING.has(error.code))
+  if (!(error instanceof BrokerError) || error.code === 'INTERNAL') return false
+  return error.outcome === 'unknown' || PASSING.has(error.code)
 }
 
 /** Whether the request was refused only for what the leader takes at this moment. */

@@ -2,6 +2,7 @@
  * Brings calls to the leader, wherever it is, and stays with them through a change of leader: the same bytes
  * under the same request key, so that what had happened already does not happen again.
  */
+import { asBrokerError } from '../base/defects.ts'
 import { bufferPool } from '../base/buffer-pool.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { Clock } from '../base/ports.ts'
@@ -100,7 +101,7 @@ export class Router<
       const reply = await attempts.running
       unheard?.(reply)
     } catch (error) {
-      if (isLost(error)) unheard?.(undefined)
+      if (isLost(asBrokerError(error))) unheard?.(undefined)
     } finally {
       admission.leave(request.byteLength)
     }
@@ -206,8 +207,8 @@ export class Router<
 }
 
 /** Whether an answer may have been on its way. A leader that was told in time that nobody waits takes back what it did. */
-function isLost(error: unknown): boolean {
-  return error instanceof BrokerError && error.outcome === 'unknown' && error.code !== 'CANCELLED'
+function isLost(error: BrokerError): boolean {
+  return error.outcome === 'unknown' && error.code !== 'CANCELLED'
 }
 
 /** A refusal of the last try says nothing about the one before it. */

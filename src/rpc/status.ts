@@ -52,6 +52,7 @@ const GRPC_CODES: Readonly<Record<ErrorCode, GrpcCode>> = {
   FOLDER_REFUSED: GrpcCode.FAILED_PRECONDITION,
   PEER_REFUSED: GrpcCode.FAILED_PRECONDITION,
   CONFIG_INVALID: GrpcCode.FAILED_PRECONDITION,
+  INTERNAL: GrpcCode.INTERNAL,
 }
 
 /** What a status means when the trailers do not name an error: no member of ours has answered. */

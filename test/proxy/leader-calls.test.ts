@@ -52,10 +52,11 @@ describe('at the leader', () => {
     })
   })
 
-  test('a broken rule of our own is not answered', async () => {
+  test('a defect is answered with a response, which a follower of any version passes on without repeating the call', async () => {
     const at = world()
     at.operations.onSend = () => Promise.reject(new InvariantError('a rule'))
-    await expect(run(at, 'sendMessage', sendBytes(draftMessage()))).rejects.toThrow(InvariantError)
+    const replies = await run(at, 'sendMessage', sendBytes(draftMessage()))
+    expect(replies.map((reply) => statuses.decode(reply).status.code)).toEqual([Code.PROXY_TIMEOUT])
   })
 
   test('every call shows that its client lives, except its goodbye', async () => {

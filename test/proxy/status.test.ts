@@ -36,8 +36,11 @@ describe('a client is told', () => {
     expect(statusOf(new BytesError('short')).code).toBe(Code.BAD_REQUEST)
   })
 
-  test('nothing of our own mistakes', () => {
-    expect(() => statusOf(new InvariantError('a rule'))).toThrow(InvariantError)
+  test('of a defect only that the outcome is unknown', () => {
+    expect(statusOf(new InvariantError('a rule'))).toEqual({
+      code: Code.PROXY_TIMEOUT,
+      message: "outcome unknown: the request failed with an internal error; see the server's log",
+    })
   })
 })
 

@@ -14,6 +14,7 @@ import { setTimeout as wait } from 'node:timers/promises'
 import { deflateSync, gzipSync } from 'node:zlib'
 import { ChannelCredentials, status } from '@grpc/grpc-js'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { InvariantError } from '../../src/base/assert.ts'
 import { TRANSPORTS } from '../../src/config/config.ts'
 import { GrpcCode, GrpcFailure, type Method, type UnaryMethod } from '../../src/rpc/service.ts'
 import { keptCertificate } from '../../src/rpc/tls/certificate.ts'
@@ -144,7 +145,9 @@ describe.each(TRANSPORTS)('transport %s', (name) => {
   test('a failure keeps its status, message and metadata, and any other error is INTERNAL', async () => {
     const failure = new GrpcFailure(GrpcCode.NOT_FOUND, 'no é \ud800', { metadata: { 'x-why': 'gone' } })
     const server = await start([
-      unaryOf((_, request) => Promise.reject(request.byteLength > 0 ? failure : new Error('secret'))),
+      unaryOf((_, request) =>
+        Promise.reject(request.byteLength > 0 ? failure : new InvariantError('secret')),
+      ),
     ])
     expect((await call(server, framed(hello))).fields).toMatchObject({
       'grpc-status': '5',
@@ -153,6 +156,8 @@ describe.each(TRANSPORTS)('transport %s', (name) => {
     })
     expect((await call(server, framed(Buffer.alloc(0)))).fields).toMatchObject({
       'grpc-status': '13',
+      'dledger-code': 'INTERNAL',
+      'dledger-outcome': 'unknown',
       'grpc-message': expect.not.stringContaining('secret'),
     })
     expect((await call(server, framed(hello), { ':path': '/no/Such' })).code).toBe(status.UNIMPLEMENTED)

@@ -1,5 +1,7 @@
 /** `namesrv`: runs one name server until it is told to stop. */
 import type { Command } from 'commander'
+import { onDefect } from '../../base/defects.ts'
+import { DefectLog } from '../../observe/defect-log.ts'
 import { RealClock } from '../../store/real-clock.ts'
 import type { NamesrvConfig } from '../../config/config.ts'
 import { secretFileWarnings } from '../../config/config-checks.ts'
@@ -62,6 +64,7 @@ async function runNamesrv(options: NamesrvOptions): Promise<void> {
   logWarnings(started.warnings, logger, config.logFile)
   const clock = new RealClock()
   const reloader = new Reloader({ log, keys: configKeys(namesrvSchema), started, load })
+  onDefect(new DefectLog(clock, log.logger).record)
   await runServer(log, reloader, async () => {
     const server = await startNameServer(config, { clock, logger, remoting: nameFrontEnd })
     await reloader.add((next) => server.prepareReload(next))

@@ -59,6 +59,7 @@ const CODES: Readonly<Record<ErrorCode, true>> = {
   FOLDER_REFUSED: true,
   PEER_REFUSED: true,
   CONFIG_INVALID: true,
+  INTERNAL: true,
 }
 
 export function callHead(number: number, kind: number): Uint8Array {

@@ -2,12 +2,11 @@
  * The calls that run for one incoming connection: bounded by count and bytes, cancelled by their caller or by
  * the end of the connection. What a cancelled call answers is dropped.
  */
-import { InvariantError } from '../../base/assert.ts'
+import { asBrokerError } from '../../base/defects.ts'
 import type { NodeId } from '../../base/brand.ts'
-import { BrokerError, messageOf } from '../../base/errors.ts'
+import { BrokerError } from '../../base/errors.ts'
 import { REQUESTS_WAITING_MAX } from '../../base/limits.ts'
 import { NumberMap } from '../../base/number-map.ts'
-import type { Logger } from '../../base/ports.ts'
 import { Aborter, type Signal } from '../../base/signal.ts'
 import type { PeerHandlers } from './api.ts'
 import { errorBody, numberHead, readCall, readCancel } from './call-codec.ts'
@@ -23,7 +22,6 @@ export class CallServer {
   readonly #peer: NodeId
   readonly #connection: Connection
   readonly #handlers: CallHandlers
-  readonly #logger: Logger
   /** The calls that somebody still waits for. */
   readonly #running = new NumberMap<number, Aborter>()
   /** One for each held reply that is not written yet. */
@@ -32,11 +30,10 @@ export class CallServer {
   #count = 0
   #bytes = 0
 
-  constructor(peer: NodeId, connection: Connection, handlers: CallHandlers, logger: Logger) {
+  constructor(peer: NodeId, connection: Connection, handlers: CallHandlers) {
     this.#peer = peer
     this.#connection = connection
     this.#handlers = handlers
-    this.#logger = logger
   }
 
   /** A frame of the connection. Throws `FrameError` when it may not come here. */
@@ -74,10 +71,10 @@ export class CallServer {
       this.#running.take(number)
       this.#send(FrameKind.callReply, [numberHead(number), ...reply], this.#hold(kind, reply))
     } catch (error) {
-      if (error instanceof InvariantError) throw error
+      const failure = asBrokerError(error, { peer: this.#peer, kind })
       if (signal.aborted) return
       this.#running.take(number)
-      this.#answerError(number, this.#asBrokerError(error, kind))
+      this.#answerError(number, failure)
     } finally {
       this.#count--
       this.#bytes -= request.byteLength
@@ -92,12 +89,6 @@ export class CallServer {
     }
     this.#releases.add(release)
     return release
-  }
-
-  #asBrokerError(error: unknown, kind: number): BrokerError {
-    if (error instanceof BrokerError) return error
-    this.#logger.error({ peer: this.#peer, kind, error: messageOf(error) }, 'peer call failed')
-    return new BrokerError('CLOSED', 'the call failed inside the other member', { outcome: 'unknown' })
   }
 
   #answerError(number: number, error: BrokerError): void {

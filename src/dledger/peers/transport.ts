@@ -273,7 +273,7 @@ export class PeerTransport {
   }
 
   #callUser(peer: NodeId, channel: PeerChannel, connection: Connection): ConnectionUser {
-    const server = new CallServer(peer, connection, this.#handlers, this.#options.logger)
+    const server = new CallServer(peer, connection, this.#handlers)
     return {
       frame: (kind, body) => server.frame(kind, body),
       ended: (ending, reason) => {

@@ -1,6 +1,7 @@
 /** The errors of the console's API, and their HTTP statuses. */
 import type { ContentfulStatusCode } from 'hono/utils/http-status'
-import { BrokerError, type Outcome } from '../../base/errors.ts'
+import { asBrokerError } from '../../base/defects.ts'
+import { type Outcome } from '../../base/errors.ts'
 import { GrpcCode } from '../../rpc/service.ts'
 import { failureOf } from '../../rpc/status.ts'
 import type { ApiErrorCode, ErrorBody } from '../api.ts'
@@ -32,9 +33,9 @@ export class ApiError extends Error {
   }
 }
 
-/** The response to an expected error; `undefined` for any other. */
-export function apiErrorOf(error: unknown): ApiError | undefined {
-  if (error instanceof ApiError) return error
-  if (!(error instanceof BrokerError)) return undefined
+/** The response to anything that was thrown while `path` was served. */
+export function apiErrorOf(thrown: unknown, path: string): ApiError {
+  if (thrown instanceof ApiError) return thrown
+  const error = asBrokerError(thrown, { path })
   return new ApiError(STATUSES[failureOf(error).code] ?? 500, error.code, error.message, error.outcome)
 }

@@ -2,8 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { getRequestListener, type HttpBindings } from '@hono/node-server'
 import { type Context, Hono } from 'hono'
-import { InvariantError } from '../../base/assert.ts'
-import { BrokerError, messageOf } from '../../base/errors.ts'
+import { BrokerError } from '../../base/errors.ts'
 import { joinEndpoint } from '../../config/config.ts'
 import type { View } from '../api.ts'
 import { NOT_FOUND_TEXT } from '../metrics-endpoint.ts'
@@ -69,7 +68,7 @@ export function createApp(options: ConsoleOptions, views: readonly View[] = VIEW
   })
   app.get('*', async (c) => (await files.respond(c.req.path, c.env.incoming.headers)) ?? c.notFound())
   app.notFound((c) => c.text(NOT_FOUND_TEXT, 404))
-  app.onError((error, c) => failure(c, error, options))
+  app.onError((error, c) => failure(c, error))
 
   return {
     handle: getRequestListener(app.fetch, { overrideGlobalObjects: false }),
@@ -184,17 +183,7 @@ function unknownRoute(): ApiError {
   return new ApiError(404, 'NOT_IMPLEMENTED', 'the console of this member has no such call or view')
 }
 
-function failure(c: Context<Env>, error: Error, { logger }: ConsoleOptions): Response {
-  // A broken invariant must end the process, as it does on the client port.
-  if (error instanceof InvariantError) {
-    process.nextTick(() => {
-      throw error
-    })
-  }
-  const known = apiErrorOf(error)
-  if (known === undefined)
-    logger.error({ path: c.req.path, error: messageOf(error) }, 'a console request failed unexpectedly')
-  const { status, body } =
-    known ?? new ApiError(500, 'INTERNAL', "the request failed unexpectedly; see the member's log", 'unknown')
+function failure(c: Context<Env>, error: Error): Response {
+  const { status, body } = apiErrorOf(error, c.req.path)
   return c.json(body, status)
 }

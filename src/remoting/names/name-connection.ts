@@ -3,6 +3,7 @@
  * client does not read, so a connection holds at most one request and one answer beyond its socket buffers.
  */
 import type { Socket } from 'node:net'
+import { asBrokerError } from '../../base/defects.ts'
 import { BytesError } from '../../base/bytes.ts'
 import type { OtherConnection } from '../../rpc/transport/server.ts'
 import { type Command, ONE_WAY_FLAG, type Reply, RESPONSE_FLAG } from '../codec/command.ts'
@@ -36,7 +37,7 @@ export function serveNameConnection(socket: Socket, answer: (command: Command) =
       else if (socket.writable && answerNext()) setImmediate(serve)
       else socket.resume()
     } catch (error) {
-      if (!(error instanceof BytesError)) throw error
+      if (!(error instanceof BytesError)) asBrokerError(error)
       socket.destroy()
     }
   }

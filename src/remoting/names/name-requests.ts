@@ -2,7 +2,7 @@
  * What a name server answers to each Remoting request. No request changes it: routes follow only the registrations of
  * members, so the port needs no credentials. Pure.
  */
-import { BrokerError } from '../../base/errors.ts'
+import { asBrokerError } from '../../base/defects.ts'
 import { type Command, type Reply, RemotingError } from '../codec/command.ts'
 import { encodeFastjson } from '../codec/fastjson.ts'
 import { textField } from '../codec/fields.ts'
@@ -46,8 +46,10 @@ export function answerNameRequest(facts: NameFacts, command: Command): Reply {
     return answer(facts, command)
   } catch (error) {
     if (error instanceof RemotingError) return { code: error.code, remark: error.message }
-    if (error instanceof BrokerError) return { code: ResponseCode.SYSTEM_ERROR, remark: error.message }
-    throw error
+    return {
+      code: ResponseCode.SYSTEM_ERROR,
+      remark: asBrokerError(error, { request: command.code }).message,
+    }
   }
 }
 

@@ -3,6 +3,7 @@
  * backpressure. A malformed frame, a client that does not read and a long silence each close this connection only.
  */
 import type { Socket } from 'node:net'
+import { asBrokerError } from '../../base/defects.ts'
 import type { Principal } from '../../auth/principal.ts'
 import { BytesError } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -225,8 +226,7 @@ export class RemotingConnection implements Connection {
       this.#reader.push(chunk)
       if (!this.#isClosed && !this.#chargeInput()) this.closeFor('memory')
     } catch (error) {
-      if (!(error instanceof BytesError)) throw error
-      return this.closeFor('malformed', error.message)
+      return this.closeFor('malformed', (error instanceof BytesError ? error : asBrokerError(error)).message)
     }
     if (this.#isClosed) return
     this.gate.received()

@@ -7,8 +7,9 @@
  *
  * Pure.
  */
+import { asBrokerError } from '../../base/defects.ts'
 import { Reader, Writer } from '../../base/bytes.ts'
-import { BrokerError, type ErrorCode } from '../../base/errors.ts'
+import { BrokerError, type ErrorCode, clientMessageOf } from '../../base/errors.ts'
 import { REQUEST_KEY_BYTES } from '../../routing/call-head.ts'
 import { bodyOf, type Command, type Reply, type Request } from '../codec/command.ts'
 import { bodyBytesOf, chunksOf, decodeFrame, encodeHead } from '../codec/frame.ts'
@@ -28,25 +29,40 @@ export interface Forwarded extends Omit<CallFacts, 'caller' | 'dueMono'> {
 /** The result of one request. */
 export type Result = Reply | BrokerError
 
-export function encodeBatch(
+interface Outgoing {
+  readonly call: CallFacts
+  readonly command: Command
+}
+
+/** A request that cannot be encoded is left out, and passed to `failed`. */
+export function encodeBatch<One extends Outgoing>(
   remainingMs: number,
-  requests: readonly { readonly call: CallFacts; readonly command: Command }[],
+  requests: readonly One[],
+  failed: (request: One, error: BrokerError) => void,
 ): Uint8Array[] {
   const chunks = [new Writer(4).uint32(remainingMs).done()]
-  for (const { call, command } of requests) {
-    const identity = call.caller?.principal?.identity
-    const flags =
-      (call.isConfined ? CONFINED : 0) |
-      (call.listener === 'alias' ? ALIAS : 0) |
-      (call.caller ? HAS_CALLER : 0)
-    const writer = new Writer(512)
-      .raw(call.requestKey)
-      .uint8(flags)
-      .uint16(call.peer.port)
-      .text16(call.peer.host)
-    pushFrame(chunks, writer.text16(identity?.user ?? '').text16(identity?.proof ?? ''), command, command)
+  for (const request of requests) {
+    try {
+      pushRequest(chunks, request)
+    } catch (error) {
+      failed(request, asBrokerError(error, { request: request.command.code }))
+    }
   }
   return chunks
+}
+
+function pushRequest(chunks: Uint8Array[], { call, command }: Outgoing): void {
+  const identity = call.caller?.principal?.identity
+  const flags =
+    (call.isConfined ? CONFINED : 0) |
+    (call.listener === 'alias' ? ALIAS : 0) |
+    (call.caller ? HAS_CALLER : 0)
+  const writer = new Writer(512)
+    .raw(call.requestKey)
+    .uint8(flags)
+    .uint16(call.peer.port)
+    .text16(call.peer.host)
+  pushFrame(chunks, writer.text16(identity?.user ?? '').text16(identity?.proof ?? ''), command, command)
 }
 
 /** Throws `BytesError`. */
@@ -74,17 +90,29 @@ export function decodeBatch(bytes: Uint8Array): {
   return { remainingMs, requests }
 }
 
+/** A reply that cannot be encoded becomes an error, and the other results are not affected. */
 export function encodeResults(results: readonly Result[]): Uint8Array[] {
   const chunks: Uint8Array[] = []
   for (const result of results) {
-    if (result instanceof BrokerError) {
-      const writer = new Writer(128).uint8(result.outcome === 'none' ? 1 : 2).text16(result.code)
-      chunks.push(writer.text16(result.message.slice(0, MESSAGE_LENGTH_MAX)).done())
-    } else {
-      pushFrame(chunks, new Writer(256).uint8(0), result, { opaque: 0, flag: 0 })
+    try {
+      if (result instanceof BrokerError) chunks.push(errorBytes(result))
+      else pushFrame(chunks, new Writer(256).uint8(0), result, { opaque: 0, flag: 0 })
+    } catch (error) {
+      chunks.push(errorBytes(asBrokerError(error)))
     }
   }
   return chunks
+}
+
+/**
+ * A member that does not know INTERNAL would repeat a result of kind 2. So it travels as kind 1, with the outcome in its
+ * message, which is where a classic client reads it. For other members the code implies the outcome.
+ */
+function errorBytes(error: BrokerError): Uint8Array {
+  const isFinal = error.code === 'INTERNAL'
+  const message = isFinal ? clientMessageOf(error) : error.message
+  const writer = new Writer(128).uint8(isFinal || error.outcome === 'none' ? 1 : 2).text16(error.code)
+  return writer.text16(message.slice(0, MESSAGE_LENGTH_MAX)).done()
 }
 
 /** Throws `BytesError`. */

@@ -2,6 +2,7 @@
  * Runs Remoting requests within the broker group: `leader` handlers on the leader, through elections and under the same
  * request key, and `member` handlers on any member. It is both the calling and the answering side.
  */
+import { asBrokerError } from '../../base/defects.ts'
 import type { AccessControl } from '../../auth/access-control.ts'
 import type { NodeId } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -235,8 +236,8 @@ export class GroupRequests implements Members {
           repeatable: true,
           abortable: false,
         })
-      } catch (error) {
-        if (!(error instanceof BrokerError)) throw error
+      } catch (thrown) {
+        const error = asBrokerError(thrown)
         const isTimeout = patience.over instanceof DeadlineExceeded
         const lastDueMono = this.#options.clock.mono() + RETRY_MS_MIN
         for (const request of requests) {
@@ -253,10 +254,15 @@ export class GroupRequests implements Members {
   async #forward({ remainingMs }: Head, batch: Batch, signal: Signal): Promise<void> {
     const leader = this.#options.leader()
     if (leader === 0 || leader === this.ownId) throw new BrokerError('NO_LEADER', 'the group has no leader')
+    const chunks = encodeBatch(
+      remainingMs,
+      batch.requests.filter(({ isSettled }) => !isSettled),
+      finish,
+    )
     const open = batch.requests.filter(({ isSettled }) => !isSettled)
     let answer: Uint8Array
     try {
-      answer = await this.#options.calls.remotingToLeader(leader, encodeBatch(remainingMs, open), signal)
+      answer = await this.#options.calls.remotingToLeader(leader, chunks, signal)
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error
       if (error.outcome === 'unknown') for (const request of open) request.isUnknown = true

@@ -2,6 +2,7 @@
  * Serves the Remoting protocol on sockets that a port has accepted: it admits, authorizes and dispatches each request, and
  * answers it exactly once. Listening, TLS and the connection limit belong to the port (rpc/transport/server.ts).
  */
+import { asBrokerError } from '../../base/defects.ts'
 import type { AccessControl } from '../../auth/access-control.ts'
 import { AccessRefusal } from '../../auth/refusal.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -105,7 +106,10 @@ export class RemotingServer implements ConnectionHost {
   }
 
   received(connection: RemotingConnection, command: Command, frameBytes: number, isTruncated: boolean): void {
-    void this.#serve(connection, command, frameBytes, isTruncated)
+    this.#serve(connection, command, frameBytes, isTruncated).catch((error: unknown) => {
+      // The response could not be written, so closing is the only answer left.
+      connection.closeFor('unavailable', asBrokerError(error, { request: command.code }).message)
+    })
   }
 
   closing(reason: CloseReason): void {

@@ -1,6 +1,7 @@
 /** The one table from an error to the response that a classic client gets. Pure. */
+import { asBrokerError } from '../../base/defects.ts'
 import { BytesError } from '../../base/bytes.ts'
-import { BrokerError, type ErrorCode } from '../../base/errors.ts'
+import { BrokerError, type ErrorCode, clientMessageOf } from '../../base/errors.ts'
 import { RemotingError, type Reply } from '../codec/command.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
 
@@ -41,15 +42,14 @@ export function refusalOf(error: BrokerError, requestCode: number): Reply | 'clo
   if (requestCode === RequestCode.QUERY_CONSUMER_OFFSET && isTransient) return 'close'
   return {
     code,
-    remark: `${isUnknown ? 'outcome unknown: ' : ''}${error.message}`.slice(0, REMARK_LENGTH_MAX),
+    remark: clientMessageOf(error).slice(0, REMARK_LENGTH_MAX),
   }
 }
 
-/** What a handler threw, as its reply or as a `BrokerError`. Anything else is a bug, and is thrown again. */
+/** What a handler threw, as its reply or as a `BrokerError`. Anything else is reported as a defect. */
 export function outcomeOf(error: unknown): Reply | BrokerError {
   if (error instanceof RemotingError)
     return { code: error.code, remark: error.message.slice(0, REMARK_LENGTH_MAX) }
   if (error instanceof BytesError) return new BrokerError('BAD_REQUEST', error.message, { cause: error })
-  if (error instanceof BrokerError) return error
-  throw error
+  return asBrokerError(error)
 }

@@ -10,7 +10,7 @@ import {
   status as Status,
   type StatusObject,
 } from '@grpc/grpc-js'
-import { InvariantError, unreachable } from '../../base/assert.ts'
+import { unreachable } from '../../base/assert.ts'
 import { BrokerError, type Outcome } from '../../base/errors.ts'
 import { Aborter, type Signal } from '../../base/signal.ts'
 import { BUDGET_EXHAUSTED, ClientBytes, type Evictable, SMALL_CALL_BYTES_MAX } from '../limits/byte-budget.ts'
@@ -25,7 +25,7 @@ import {
 } from '../service.ts'
 import { failureOf } from '../status.ts'
 import { PENDING_BYTES_MAX } from '../transport/bidi-call.ts'
-import { deadlinePassed, draining, evicted, stalled, unexpected } from '../transport/call-errors.ts'
+import { deadlinePassed, draining, evicted, stalled, failureOfThrown } from '../transport/call-errors.ts'
 import { type Ends, STREAM_REQUEST_BYTES_MAX } from '../transport/call.ts'
 import { HEAD_BYTES } from '../transport/framing.ts'
 import { MESSAGE_LENGTH_MAX, percentEncoded, TIMEOUT_MS_MAX } from '../transport/headers.ts'
@@ -344,9 +344,9 @@ export class GrpcJsCall implements CallContext, Evictable {
     this.#end({ code: Status.OK, details: '' })
   }
 
-  /** Ends the call with anything that was thrown. An `InvariantError` ends the process. */
+  /** Ends the call with anything that was thrown. */
   #fail(error: unknown): void {
-    if (error instanceof InvariantError) throw error
+    const failure = failureOfThrown(error, this)
     if (this.#isOver) return
     const notTaken = 'notTaken' in this.#method ? this.#method.notTaken : undefined
     if (notTaken !== undefined && error instanceof RequestRefused) {
@@ -354,7 +354,7 @@ export class GrpcJsCall implements CallContext, Evictable {
       this.#finish()
       return
     }
-    this.#end(statusOf(error instanceof GrpcFailure ? error : unexpected(error, this, this.#options.logger)))
+    this.#end(statusOf(failure))
   }
 
   /** Ends the call and tells its handler why. */

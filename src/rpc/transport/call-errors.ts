@@ -1,8 +1,9 @@
 /** The errors with which the server itself ends a call. They are the same on every transport. */
-import { BrokerError, messageOf, type Outcome } from '../../base/errors.ts'
-import type { Logger } from '../../base/ports.ts'
+import { asBrokerError } from '../../base/defects.ts'
+import { failureOf } from '../status.ts'
+import { BrokerError, type Outcome } from '../../base/errors.ts'
 import { BUDGET_EXHAUSTED } from '../limits/byte-budget.ts'
-import { type CallContext, GrpcCode, GrpcFailure } from '../service.ts'
+import { type CallContext, GrpcFailure } from '../service.ts'
 
 /** DEADLINE_EXCEEDED: `grpc-timeout` has elapsed. */
 export function deadlinePassed(outcome: Outcome): BrokerError {
@@ -26,11 +27,8 @@ export function draining(): BrokerError {
   return new BrokerError('CLOSED', 'the member stops; go on at another one')
 }
 
-/** INTERNAL: logs what a handler threw, and keeps the details from the client. */
-export function unexpected(error: unknown, call: CallContext, logger: Logger): GrpcFailure {
-  logger.error(
-    { path: call.metadata(':path'), peer: call.peer, error: messageOf(error) },
-    'a call failed unexpectedly',
-  )
-  return new GrpcFailure(GrpcCode.INTERNAL, 'the call failed unexpectedly')
+/** The status for anything that was thrown during a call. */
+export function failureOfThrown(error: unknown, call: CallContext): GrpcFailure {
+  if (error instanceof GrpcFailure) return error
+  return failureOf(asBrokerError(error, { path: call.metadata(':path'), peer: call.peer }))
 }

@@ -3,7 +3,6 @@
  * client. Nothing is made before it is asked for: the usual call costs two objects.
  */
 import type { X509Certificate } from 'node:crypto'
-import { InvariantError } from '../../base/assert.ts'
 import { BrokerError, type Outcome } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { Aborter, type Signal } from '../../base/signal.ts'
@@ -17,7 +16,7 @@ import {
   type Evictable,
   SMALL_CALL_BYTES_MAX,
 } from '../limits/byte-budget.ts'
-import { deadlinePassed, evicted, stalled, unexpected } from './call-errors.ts'
+import { deadlinePassed, evicted, failureOfThrown, stalled } from './call-errors.ts'
 import { inflate } from './compression.ts'
 import { apart, framed, HEAD_BYTES, type Inflater, MessageReader, onlyMessage } from './framing.ts'
 import {
@@ -229,11 +228,10 @@ export abstract class Call implements CallContext, StreamUser, Evictable, Inflat
     this.stream.end(OK_TRAILERS)
   }
 
-  /** Ends the call with anything that was thrown. A broken rule of ours ends the process. */
+  /** Ends the call with anything that was thrown. */
   protected fail(error: unknown): void {
-    if (error instanceof InvariantError) throw error
+    const failure = failureOfThrown(error, this)
     if (this.ended) return
-    const failure = error instanceof GrpcFailure ? error : unexpected(error, this, this.host.logger)
     const trailers = failureTrailers(failure)
     this.#ended = true
     this.stream.resume()

@@ -4,7 +4,7 @@ import type { Signal } from '../../../src/base/signal.ts'
 import { callHead, numberHead, readError, readReply } from '../../../src/dledger/peers/call-codec.ts'
 import { CALL_BYTES_RUNNING_MAX, CallServer } from '../../../src/dledger/peers/call-server.ts'
 import { FrameKind } from '../../../src/dledger/peers/frame-codec.ts'
-import { Pair, quiet, until } from './harness.ts'
+import { Pair, until } from './harness.ts'
 
 interface Run {
   readonly kind: number
@@ -15,15 +15,10 @@ interface Run {
 /** A server on the right side whose handlers wait for the test; the test plays the client on the left. */
 function serverOf(pair: Pair): { server: CallServer; runs: Run[] } {
   const runs: Run[] = []
-  const server = new CallServer(
-    nodeId(1),
-    pair.right,
-    {
-      onCall: (_from, kind, _body, signal) =>
-        new Promise((resolve) => runs.push({ kind, signal, answer: resolve })),
-    },
-    quiet,
-  )
+  const server = new CallServer(nodeId(1), pair.right, {
+    onCall: (_from, kind, _body, signal) =>
+      new Promise((resolve) => runs.push({ kind, signal, answer: resolve })),
+  })
   pair.onRight = (kind, body) => server.frame(kind, body)
   return { server, runs }
 }
@@ -52,23 +47,18 @@ describe('calls that run', () => {
   test.each(['is written', 'loses its connection'])('a reply is held until it %s', async (end) => {
     await using pair = await Pair.make()
     const events: string[] = []
-    const server: CallServer = new CallServer(
-      nodeId(1),
-      pair.right,
-      {
-        onCall: async () => [new Uint8Array(5)],
-        holdReply: (kind, reply) => {
-          events.push(`hold ${kind} ${reply[0]?.length}`)
-          if (end === 'loses its connection')
-            queueMicrotask(() => {
-              pair.right.end('broken', 'the test ends it')
-              server.ended()
-            })
-          return () => events.push('release')
-        },
+    const server: CallServer = new CallServer(nodeId(1), pair.right, {
+      onCall: async () => [new Uint8Array(5)],
+      holdReply: (kind, reply) => {
+        events.push(`hold ${kind} ${reply[0]?.length}`)
+        if (end === 'loses its connection')
+          queueMicrotask(() => {
+            pair.right.end('broken', 'the test ends it')
+            server.ended()
+          })
+        return () => events.push('release')
       },
-      quiet,
-    )
+    })
     pair.onRight = (kind, body) => server.frame(kind, body)
     call(pair, 7)
     await until(() => events.length === 2, 'it is released')

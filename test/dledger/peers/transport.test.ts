@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { InvariantError } from '../../../src/base/assert.ts'
 import { crc32 } from '../../../src/base/crc32.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { A, B, C, identityOf, Net, SILENCE_MS, until } from './harness.ts'
@@ -289,10 +290,10 @@ describe('calls', () => {
       message: 'no topic "t"',
     })
     b.answer = async () => {
-      throw new Error('surprise')
+      throw new InvariantError('surprise')
     }
     await expect(a.transport.call(B, 1, [], { timeoutMs: 5000 })).rejects.toMatchObject({
-      code: 'CLOSED',
+      code: 'INTERNAL',
       outcome: 'unknown',
     })
   })

@@ -1,5 +1,6 @@
 import { gunzipSync } from 'node:zlib'
 import { describe, expect, test, vi } from 'vitest'
+import { InvariantError } from '../../../src/base/assert.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import {
   BODY_BYTES_MAX,
@@ -151,7 +152,7 @@ describe('the gateway', () => {
     expect((await world.call('DeleteTopic', {})).json).toEqual({
       error: { code: 'NO_LEADER', message: 'lost', outcome: 'unknown' },
     })
-    world.handle = () => Promise.reject(new Error('a detail'))
+    world.handle = () => Promise.reject(new InvariantError('a detail'))
     const reply = await world.call('DeleteTopic', {})
     expect(reply).toMatchObject({ status: 500, json: { error: { code: 'INTERNAL', outcome: 'unknown' } } })
     expect(reply.text).not.toContain('a detail')

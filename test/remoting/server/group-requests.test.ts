@@ -1,9 +1,11 @@
 /** Deadlines of forwarded requests, on a follower whose leader answers only when the test says so. */
 import { expect, test } from 'vitest'
+import { BrokerError } from '../../../src/base/errors.ts'
+import { Reader } from '../../../src/base/bytes.ts'
 import { nodeId } from '../../../src/base/brand.ts'
 import { commandOf } from '../../../src/remoting/codec/command.ts'
 import { REQUEST_MS, RunningCall } from '../../../src/remoting/server/call.ts'
-import { decodeBatch, encodeResults } from '../../../src/remoting/server/forward-codec.ts'
+import { decodeBatch, encodeResults, decodeResults } from '../../../src/remoting/server/forward-codec.ts'
 import { GroupRequests } from '../../../src/remoting/server/group-requests.ts'
 import { HandlerTable } from '../../../src/remoting/server/handler-table.ts'
 import { GivenClock } from '../../namesrv/given-clock.ts'
@@ -77,4 +79,15 @@ test('a request that expires behind an earlier batch is refused as busy, and is 
   expect(forwarded.map(({ count }) => count)).toEqual([1, 1])
   forwarded[1]?.answer()
   expect(await Promise.all(results)).toEqual(['stored', 'BUSY none', 'stored'])
+})
+
+test('a defect travels as a final result, which a member that does not know its code does not repeat', () => {
+  const bytes = Buffer.concat(encodeResults([new BrokerError('INTERNAL', 'a defect')]))
+  const reader = new Reader(bytes)
+  expect([reader.uint8(), reader.text16(), reader.text16()]).toEqual([
+    1,
+    'INTERNAL',
+    'outcome unknown: a defect',
+  ])
+  expect(decodeResults(bytes)).toMatchObject([{ code: 'INTERNAL', outcome: 'unknown' }])
 })

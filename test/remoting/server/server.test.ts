@@ -1,5 +1,7 @@
 /** A Remoting server on loopback, whose member leads or forwards to a second one in the same process. */
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { broken } from '../../../src/base/assert.ts'
+import { recordDefects } from '../../support/defects.ts'
 import { AccessControl } from '../../../src/auth/access-control.ts'
 import { AuditLog } from '../../../src/auth/audit-log.ts'
 import { onTopic } from '../../../src/auth/permission.ts'
@@ -171,6 +173,44 @@ test.each([true, false])(
     expect([...stored.values()]).toEqual(numbers)
   },
 )
+
+test.each([true, false])(
+  'a defect fails only its request of a batch, and is not repeated (forwarded: %s)',
+  async (forwards) => {
+    const defects = recordDefects()
+    const handled: string[] = []
+    const handle: LeaderHandler['handle'] = (_call, { body }) => {
+      handled.push(String(body))
+      return String(body) === 'bad' ? broken('a rule') : { code: 0 }
+    }
+    const { connect } = await start([onLeader(10, handle, { orderKey: () => 'queue' })], { forwards })
+    using client = await connect()
+    const bodies = ['a', 'bad', 'c']
+    const replies = await Promise.all(
+      bodies.map((text) => client.request({ code: 10, body: Buffer.from(text) })),
+    )
+    expect(replies.map(({ code }) => code === 0)).toEqual([true, false, true])
+    expect(replies[1]?.remark).toMatch(/^outcome unknown: the request failed with an internal error/)
+    expect([handled, defects]).toEqual([bodies, ['a rule']])
+  },
+)
+
+test('a defect in an entry or a member handler fails its request', async () => {
+  const defects = recordDefects()
+  const { connect, group } = await start([
+    echo,
+    { code: 11, at: 'entry', permissions: () => [], handle: () => broken('entry') },
+    { code: 11, at: 'member', handle: () => broken('member') },
+  ])
+  using client = await connect()
+  expect((await client.request({ code: 11 })).remark).toMatch(/^outcome unknown: /)
+  await expect(group.toMember(nodeId(2), { code: 11 })).rejects.toMatchObject({
+    code: 'INTERNAL',
+    outcome: 'unknown',
+  })
+  expect((await client.request({ code: 10 })).code).toBe(0)
+  expect(defects).toEqual(['entry', 'member'])
+})
 
 test('overload is 14, except for an offset query, which gets no response', async () => {
   const busy = (): never => {

@@ -1,9 +1,11 @@
 import { randomBytes } from 'node:crypto'
 import { status } from '@grpc/grpc-js'
 import { expect, test } from 'vitest'
+import { InvariantError } from '../../../src/base/assert.ts'
+import { recordDefects } from '../../support/defects.ts'
 import { REQUEST_BYTES_MAX } from '../../../src/base/limits.ts'
 import { type CallContext, GrpcCode, GrpcFailure, type Method } from '../../../src/rpc/service.ts'
-import { grpcClient, keepingLogger, serve, unary } from '../support/rpc-world.ts'
+import { grpcClient, serve, unary } from '../support/rpc-world.ts'
 
 const echo: Method = {
   type: 'unary',
@@ -61,27 +63,23 @@ test('a failure brings code, message and metadata', async () => {
   client.close()
 })
 
-test('anything else that is thrown is INTERNAL, logged, and not told', async () => {
-  const logger = keepingLogger()
+test('anything else that is thrown is INTERNAL, reported, and not told', async () => {
+  const defects = recordDefects()
   const thrown = [
     () => Promise.reject(new Error('secret')),
     () => {
-      throw new Error('secret')
+      throw new InvariantError('secret')
     },
   ]
-  await using server = await serve(
-    [answering(() => (thrown.shift() ?? (() => Promise.resolve(Buffer.alloc(0))))())],
-    { logger },
-  )
+  await using server = await serve([
+    answering(() => (thrown.shift() ?? (() => Promise.resolve(Buffer.alloc(0))))()),
+  ])
   const client = grpcClient(server.port)
   for (let at = 0; at < 2; at++) {
     const error = await unary(client, '/t.T/Call', Buffer.alloc(0)).catch((got: unknown) => got)
     expect(error).toMatchObject({ code: status.INTERNAL, details: expect.not.stringContaining('secret') })
   }
-  expect(logger.lines.filter((line) => line.level === 'error').map((line) => line.facts['error'])).toEqual([
-    'secret',
-    'secret',
-  ])
+  expect(defects).toEqual(['secret', 'secret'])
   expect(await unary(client, '/t.T/Call', Buffer.alloc(0))).toEqual(Buffer.alloc(0))
   client.close()
 })

@@ -1,0 +1,55 @@
+/**
+ * The boundary between requests and the replicated log. Raft and `apply` run only in their own loop, which stops the
+ * member on any error. Storage also runs on a request's stack, where a front end would catch a violated invariant and
+ * go on. So every such call passes through here, and the member is stopped before the caller sees the error.
+ */
+import { InvariantError } from '../base/assert.ts'
+import type { LogBytes } from './log/log-bytes.ts'
+
+/** The reads of message bytes that requests may make. */
+export type LogReads = Pick<LogBytes, 'cached' | 'glance' | 'read' | 'skim'>
+
+export class FailStopBoundary {
+  readonly #stop: (error: InvariantError) => void
+
+  /** `stop` must end the process. */
+  constructor(stop: (error: InvariantError) => void) {
+    this.#stop = stop
+  }
+
+  /** Wraps a function of the log, synchronous or not. It adds no step between a promise and its caller. */
+  guard<Args extends readonly unknown[], Result>(run: (...args: Args) => Result): (...args: Args) => Result {
+    return (...args) => {
+      try {
+        const result = run(...args)
+        if (result instanceof Promise) result.catch(this.#observe)
+        return result
+      } catch (error) {
+        this.#observe(error)
+        throw error
+      }
+    }
+  }
+
+  reads(bytes: LogReads): LogReads {
+    return {
+      cached: this.guard((position, size) => bytes.cached(position, size)),
+      glance: this.guard((position, size) => bytes.glance(position, size)),
+      read: this.guard((position, size) => bytes.read(position, size)),
+      skim: this.guard((position, size) => bytes.skim(position, size)),
+    }
+  }
+
+  async *iterate<Item>(items: AsyncIterable<Item>): AsyncGenerator<Item> {
+    try {
+      yield* items
+    } catch (error) {
+      this.#observe(error)
+      throw error
+    }
+  }
+
+  readonly #observe = (error: unknown): void => {
+    if (error instanceof InvariantError) this.#stop(error)
+  }
+}
