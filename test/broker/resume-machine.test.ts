@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import type { QueueOffset } from '../../src/base/brand.ts'
+import { logPosition, type QueueOffset } from '../../src/base/brand.ts'
 import { DEFERRED_DELETES_MAX, QUEUE_PAGE_POINTERS } from '../../src/base/limits.ts'
 import type { Kv, KvWrite } from '../../src/base/ports.ts'
 import { Prng } from '../../src/base/prng.ts'
@@ -18,6 +18,8 @@ import { SimKv } from '../support/sim-kv.ts'
 import { fillQueue } from './machine/support/aged.ts'
 import { Scene } from './machine/support/scene.ts'
 
+const ANYWHERE = logPosition(2 ** 50)
+
 /** A machine with the queues 1 and 2, and its tables. */
 class Member {
   readonly scene = new Scene({ queues: 2 })
@@ -25,8 +27,8 @@ class Member {
   /** Writes as a version does that knows no summaries. */
   isOlder = false
 
-  async append(queue: number, pages: number): Promise<void> {
-    fillQueue(this.scene.machine, queue, pages)
+  async append(queue: number, pages: number, sinceSeconds = 0): Promise<void> {
+    fillQueue(this.scene.machine, queue, pages, sinceSeconds)
     this.scene.later(1)
     await this.flush()
   }
@@ -79,6 +81,7 @@ async function pagesRead(kv: Kv): Promise<number> {
   })
   expect(machine.digests()).toEqual(whole.digests())
   expect(machine.faults()).toEqual([])
+  expect(machine.latePages(1, ANYWHERE)).toEqual(whole.latePages(1, ANYWHERE))
   const differing = (await allRows(kv)).filter(
     ([key, value]) =>
       key[1] === TABLE_PAGE && machine.audit.check(key, value) !== whole.audit.check(key, value),
@@ -217,12 +220,47 @@ test.each(['changed', 'missing'])('a summarized page that is %s is never used', 
   })
 })
 
-test('a summary of version 1 is written and read as it always was', async () => {
-  const bytes = new Uint8Array(readFileSync(new URL('../formats/page-summary-1.bin', import.meta.url)))
-  const [key, value] = [bytes.slice(0, 15), bytes.slice(15)]
+/** 65 pages, of which the second and third have late pointers. */
+async function withLatePages(isOlder: boolean): Promise<Member> {
+  const member = Object.assign(new Member(), { isOlder })
+  await member.append(1, 1)
+  await member.append(1, 2, 7)
+  await member.append(1, 62)
+  return member
+}
+
+function summaryFixture(version: number): KvWrite & { readonly value: Uint8Array } {
+  const bytes = new Uint8Array(
+    readFileSync(new URL(`../formats/page-summary-${version}.bin`, import.meta.url)),
+  )
+  return { key: bytes.slice(0, 15), value: bytes.slice(15) }
+}
+
+test('a start knows the late pointers of pages that it does not read', async () => {
+  const member = await withLatePages(false)
+  const late = [
+    { page: 1, position: QUEUE_PAGE_POINTERS + 1 },
+    { page: 2, position: 1 },
+  ]
+  expect(member.scene.machine.latePages(1, ANYWHERE)).toEqual(late)
+  expect(await pagesRead(member.kv)).toBe(1)
+  const { machine } = await resumeMachine(member.kv)
+  expect(machine.latePages(1, ANYWHERE)).toEqual(late)
+  expect(machine.latePages(1, logPosition(QUEUE_PAGE_POINTERS + 1))).toEqual(late.slice(1))
+})
+
+test('a summary of version 1, which lacks the late pointers, is replaced at the first start', async () => {
   const older = Object.assign(new Member(), { isOlder: true })
   await older.append(1, 65)
-  await older.kv.batch([{ key, value }])
+  await older.kv.batch([summaryFixture(1)])
+  expect(await pagesRead(older.kv)).toBe(65)
   expect(await pagesRead(older.kv)).toBe(1)
-  expect(await summariesIn((await filled(65)).kv)).toEqual([[Buffer.from(key), value]])
+})
+
+test('a summary of version 2 is written and read as it always was', async () => {
+  const { key, value } = summaryFixture(2)
+  const { kv } = await withLatePages(true)
+  await kv.batch([{ key, value }])
+  expect(await pagesRead(kv)).toBe(1)
+  expect(await summariesIn((await withLatePages(false)).kv)).toEqual([[Buffer.from(key), value]])
 })

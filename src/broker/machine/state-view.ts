@@ -19,6 +19,7 @@ import type {
 } from './commands.ts'
 import type { DedupeWindow } from './dedupe/dedupe.ts'
 import { entryInPage, pageOf, pointerInPage } from './queue/consume-queue.ts'
+import type { LatePage } from './queue/late-pages.ts'
 import type { Claim, ClientClaims } from './consume/consumer.ts'
 import type { UserTable } from './access/users.ts'
 import type { DirectoryView } from './cluster/directory.ts'
@@ -372,6 +373,21 @@ export class StateView implements MachineView {
 
   movedPointer(queue: QueueNumber, offset: QueueOffset): Pointer | undefined {
     return this.state.topics.queues.get(queue)?.moved.get(offset)?.pointer()
+  }
+
+  movedBelow(number: QueueNumber, position: LogPosition): readonly QueueOffset[] {
+    const queue = this.state.topics.queues.get(number)
+    if (queue === undefined) return []
+    const offsets: QueueOffset[] = []
+    for (const moved of queue.moved.values()) {
+      if (moved.position < position && moved.offset >= queue.minOffset) offsets.push(moved.offset)
+    }
+    return offsets
+  }
+
+  latePages(number: QueueNumber, position: LogPosition): readonly LatePage[] {
+    const queue = this.state.topics.queues.get(number)
+    return queue?.late?.find(pageOf(queue.minOffset), Number.POSITIVE_INFINITY, position) ?? []
   }
 
   pointerInMemory(queue: QueueNumber, offset: QueueOffset): Pointer | undefined {

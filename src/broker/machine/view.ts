@@ -26,6 +26,7 @@ import type { Grace } from './retention/grace.ts'
 import type { Losses } from './retention/losses.ts'
 import type { DedupeWindow } from './dedupe/dedupe.ts'
 import type { GroupPolicy } from './catalog/group-policy.ts'
+import type { LatePage } from './queue/late-pages.ts'
 import type { QueuePlace } from './fifo/parked.ts'
 import type { TransactionNumber } from './transaction/transaction-commands.ts'
 import type { ClassicGroupView } from './classic/classic-group.ts'
@@ -297,6 +298,10 @@ export interface MachineView {
   stranded(since?: Millis, groupId?: GroupId): Iterable<QueuePlace>
   /** The new place of a message that was moved up. */
   movedPointer(queue: QueueNumber, offset: QueueOffset): Pointer | undefined
+  /** The offsets from the queue's minimum on whose messages were moved to a place below `position`. */
+  movedBelow(queue: QueueNumber, position: LogPosition): readonly QueueOffset[]
+  /** The pages from the queue's minimum on with a late pointer below `position`, even if its message was moved since. */
+  latePages(queue: QueueNumber, position: LogPosition): readonly LatePage[]
   /** The pointer of a message that was moved up or whose page is in memory (the newest page always is). */
   pointerInMemory(queue: QueueNumber, offset: QueueOffset): Pointer | undefined
   /** The table key of the page that holds this pointer. */

@@ -12,7 +12,7 @@
  *  16       pointers
  *
  * `since` is when the message came into the queue, in seconds of log time, if its bytes are older: a dead letter, a
- * delayed message that is due. For a message that came as it was sent it is 0.
+ * delayed message that is due. For a message that came as it was sent it is 0. A pointer with a `since` is *late*.
  *
  * A page that holds a FIFO message has version 2: after the pointers follows a u32 order hash for each of them
  * (`orderHashOf`), 0 for a message of another type.
@@ -25,6 +25,7 @@ import { putUint32, putUint64, uint32At, uint64At, type Writer } from '../../../
 import { POINTER_BYTES, QUEUE_PAGE_POINTERS } from '../../../base/limits.ts'
 import type { Pointer, QueueEntry, QueueNumber, TopicId } from '../commands.ts'
 import type { Moved } from '../retention/moved.ts'
+import { LatePages } from './late-pages.ts'
 import { PageSums } from './page-sums.ts'
 import { Row, type RowLedger } from '../rows/rows.ts'
 import {
@@ -141,6 +142,8 @@ export class Queue extends Row implements QueueView {
   readonly pages = new PageSums()
   /** Messages that stand at another place than their page says. */
   readonly moved = new Map<QueueOffset, Moved>()
+  /** `undefined` until the queue has a late pointer. */
+  late: LatePages | undefined
 
   constructor(queue: QueueNumber, topicId: TopicId, queueId: number) {
     super()
@@ -173,10 +176,17 @@ export class Queue extends Row implements QueueView {
     }
     assert(page.number * QUEUE_PAGE_POINTERS + page.count === offset, 'pages have no holes')
     page.add(position, size, tagHash, sinceSeconds, orderHash)
+    if (sinceSeconds > 0) this.addLate(page.number, position)
     this.nextOffset = (offset + 1) as QueueOffset
     rows.touch(page)
     rows.touch(this)
     return offset
+  }
+
+  /** Records that a page has a late pointer to this position. */
+  addLate(page: number, position: number): void {
+    this.late ??= new LatePages()
+    this.late.add(page, position)
   }
 
   #keepFull(page: Page | undefined): void {
@@ -225,6 +235,7 @@ export class Queue extends Row implements QueueView {
     const inMemory = [...(this.full?.values() ?? []), ...(this.page === undefined ? [] : [this.page])]
     const dropped = inMemory.filter(({ number }) => number < endPage)
     for (const { number } of dropped) this.full?.delete(number)
+    this.late?.dropBelow(endPage)
     rows.removeMany(this.pages.dropBelow(endPage), dropped, keys)
   }
 
@@ -255,6 +266,18 @@ export function entryInPage(page: Uint8Array, offset: number): QueueEntry | unde
   const at = PAGE_HEADER_BYTES + slot * POINTER_BYTES
   const orderHash = page[0] === ROW_VERSION ? 0 : uint32At(page, orderHashAt(page, slot))
   return readEntry(page, at, orderHash)
+}
+
+/** The lowest position among the late pointers of a page row of valid length; `undefined` without one. */
+export function lowestLatePosition(page: Uint8Array): number | undefined {
+  let lowest: number | undefined
+  const end = PAGE_HEADER_BYTES + countOf(page) * POINTER_BYTES
+  for (let at = PAGE_HEADER_BYTES; at < end; at += POINTER_BYTES) {
+    if (uint32At(page, at + 16) === 0) continue
+    const position = uint64At(page, at)
+    if (lowest === undefined || position < lowest) lowest = position
+  }
+  return lowest
 }
 
 /** How many messages a page holds. */

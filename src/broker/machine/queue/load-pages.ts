@@ -5,8 +5,16 @@
 import { BytesError, Reader, viewOf } from '../../../base/bytes.ts'
 import { POINTER_BYTES, QUEUE_PAGE_POINTERS } from '../../../base/limits.ts'
 import type { QueueNumber } from '../commands.ts'
-import { ORDER_HASH_BYTES, Page, PAGE_HEADER_BYTES, pageOf, type Queue } from './consume-queue.ts'
+import {
+  lowestLatePosition,
+  ORDER_HASH_BYTES,
+  Page,
+  PAGE_HEADER_BYTES,
+  pageOf,
+  type Queue,
+} from './consume-queue.ts'
 import { DigestSum } from '../rows/digest.ts'
+import type { LatePage } from './late-pages.ts'
 import type { PageSummary } from './page-summaries.ts'
 import { PageSums } from './page-sums.ts'
 import type { MachineState } from '../state.ts'
@@ -33,6 +41,7 @@ export class PageLoader {
   readonly #found = new Map<QueueNumber, FoundPages>()
   /** The pages that are known from summaries, in runs of consecutive pages. */
   readonly #summarized = new Map<QueueNumber, PageSums[]>()
+  readonly #late = new Map<QueueNumber, LatePage[]>()
 
   constructor(state: MachineState) {
     this.#state = state
@@ -45,6 +54,8 @@ export class PageLoader {
     const page: FoundPage = { number: reader.uint64(), key, value }
     reader.end()
     checkPage(page)
+    const position = lowestLatePosition(value)
+    if (position !== undefined) this.#addLate(queue, { page: page.number, position })
     const found = this.#found.get(queue)
     if (found === undefined) {
       const { number } = page
@@ -64,12 +75,19 @@ export class PageLoader {
   }
 
   /** Takes a summary in place of its pages, which must not be added. */
-  addSummary({ queue, firstPage, sums }: PageSummary): void {
+  addSummary({ queue, firstPage, sums, late }: PageSummary): void {
     const runs = this.#summarized.get(queue) ?? []
     this.#summarized.set(queue, runs)
     let run = runs.at(-1)
     if (run?.isNext(firstPage) !== true) runs.push((run = new PageSums()))
     run.addEncoded(firstPage, sums)
+    for (const page of late) this.#addLate(queue, page)
+  }
+
+  #addLate(queue: QueueNumber, page: LatePage): void {
+    const pages = this.#late.get(queue)
+    if (pages === undefined) this.#late.set(queue, [page])
+    else pages.push(page)
   }
 
   /** Gives each queue its newest page. Returns what is wrong. */
@@ -116,6 +134,8 @@ export class PageLoader {
       this.#state.rows.restoreSum(run.total)
     }
     queue.pages.add(newest.number)
+    const late = this.#late.get(queue.queue)?.sort((one, other) => one.page - other.page) ?? []
+    for (const { page: number, position } of late) queue.addLate(number, position)
     this.#state.rows.restore(page, newest.key, newest.value)
   }
 }

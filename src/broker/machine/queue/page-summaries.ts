@@ -1,9 +1,13 @@
 /**
- * A page summary holds what 64 consecutive full pages of a queue add to the digest, so that a start does not have to read
- * them. Summaries are local to a member: they are stored with the tables, outside the rows that are replicated.
+ * A page summary holds what 64 consecutive full pages of a queue add to the digest, and which of them have late pointers,
+ * so that a start does not have to read them. Summaries are local to a member: they are stored with the tables, outside
+ * the rows that are replicated.
  *
  *   key    u8 0xff, u8 0xff, u8 1, u32 queue number, u64 number of the first page, a multiple of 64
- *   value  u8 version, 1; for each page u32 and u32: its two sums; u32 CRC-32 of the key and all before
+ *   value  u8 version, 2; for each page u32 and u32: its two sums; for each page with late pointers u8 its index among the
+ *          64 and u64 their lowest position; u32 CRC-32 of the key and all before
+ *
+ * Version 1 lacked the late pointers, so it is ignored and replaced.
  *
  * A full page never changes, so a summary holds for as long as its first page exists. The newest page of a queue is never
  * in a summary, because the machine needs its pointers.
@@ -14,31 +18,40 @@ import type { QueueNumber } from '../commands.ts'
 import { rowCrc } from '../rows/digest.ts'
 import { TABLE_PAGE } from '../rows/tables.ts'
 import type { Queue } from './consume-queue.ts'
+import type { LatePage } from './late-pages.ts'
 
 export const SUMMARY_PAGES = 64
 /** All summaries have keys with `SUMMARIES_START <= key < SUMMARIES_END`. */
 export const SUMMARIES_START = Uint8Array.of(0xff, 0xff, 1)
 export const SUMMARIES_END = Uint8Array.of(0xff, 0xff, 2)
 
-const VERSION = 1
+const VERSION = 2
 const KEY_BYTES = 15
-const CRC_AT = 1 + 8 * SUMMARY_PAGES
-const VALUE_BYTES = CRC_AT + 4
+const LATE_AT = 1 + 8 * SUMMARY_PAGES
+const LATE_PAGE_BYTES = 9
+const CRC_BYTES = 4
 
 export interface PageSummary {
   readonly queue: QueueNumber
   readonly firstPage: number
   /** Two big-endian u32 for each page. */
   readonly sums: Uint8Array
+  readonly late: readonly LatePage[]
 }
 
 /** `undefined` for a summary that is damaged or of another version. `sums` is a view of `value`. */
 export function readPageSummary(key: Uint8Array, value: Uint8Array): PageSummary | undefined {
-  if (key.byteLength !== KEY_BYTES || value.byteLength !== VALUE_BYTES || value[0] !== VERSION)
-    return undefined
-  if (uint32At(value, CRC_AT) !== rowCrc(key, value.subarray(0, CRC_AT))) return undefined
+  const crcAt = value.byteLength - CRC_BYTES
+  const isWhole = crcAt >= LATE_AT && (crcAt - LATE_AT) % LATE_PAGE_BYTES === 0
+  if (key.byteLength !== KEY_BYTES || !isWhole || value[0] !== VERSION) return undefined
+  if (uint32At(value, crcAt) !== rowCrc(key, value.subarray(0, crcAt))) return undefined
   const reader = new Reader(key, SUMMARIES_START.byteLength)
-  return { queue: reader.uint32(), firstPage: reader.uint64(), sums: value.subarray(1, CRC_AT) }
+  const [queue, firstPage] = [reader.uint32(), reader.uint64()]
+  const late: LatePage[] = []
+  for (let at = LATE_AT; at < crcAt; at += LATE_PAGE_BYTES) {
+    late.push({ page: firstPage + (value[at] as number), position: uint64At(value, at + 1) })
+  }
+  return { queue, firstPage, sums: value.subarray(1, LATE_AT), late }
 }
 
 /** Derives summaries from the queues of a machine. Rule: the machine is drained, or was just loaded. */
@@ -84,7 +97,9 @@ function summaryKey(queue: QueueNumber, firstPage: number): Uint8Array {
 
 function summaryOf(queue: Queue, firstPage: number): KvWrite {
   const key = summaryKey(queue.queue, firstPage)
-  const value = new Writer(VALUE_BYTES).uint8(VERSION)
+  const late = queue.late?.find(firstPage, firstPage + SUMMARY_PAGES) ?? []
+  const value = new Writer(LATE_AT + late.length * LATE_PAGE_BYTES + CRC_BYTES).uint8(VERSION)
   queue.pages.write(value, firstPage, SUMMARY_PAGES)
+  for (const { page, position } of late) value.uint8(page - firstPage).uint64(position)
   return { key, value: value.uint32(rowCrc(key, value.done())).done() }
 }

@@ -30,9 +30,10 @@ export function age(harness: Harness, boundary: number): void {
   }
 }
 
-/** Appends full pages to an empty queue. */
-export function fillQueue(machine: BrokerMachine, queue: number, pages: number): void {
+/** Appends full pages to an empty queue. With `sinceSeconds` the pointers are late, and their positions descend to 1. */
+export function fillQueue(machine: BrokerMachine, queue: number, pages: number, sinceSeconds = 0): void {
   const { topics, rows } = stateOf(machine)
   const found = topics.queues.get(queue)
-  for (let left = pages * QUEUE_PAGE_POINTERS; left > 0; left--) found?.append(rows, 1, 1, 0)
+  for (let left = pages * QUEUE_PAGE_POINTERS; left > 0; left--)
+    found?.append(rows, sinceSeconds > 0 ? left : 1, 1, 0, sinceSeconds)
 }
