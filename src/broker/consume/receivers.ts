@@ -313,7 +313,8 @@ export class Receivers {
   async #fetch({ queue, offset, pointer }: Missing, into: Map<number, Uint8Array>): Promise<void> {
     const { reader } = this.#options
     const stored = pointer === undefined ? undefined : await reader.read(queue, offset, pointer)
-    if (pointer === undefined) await reader.pointer(queue, offset)
+    // The page itself: ordered plans need it even for a message that was moved.
+    if (pointer === undefined) await reader.entry(queue, offset)
     else if (stored !== undefined) into.set(pointer.position, stored)
   }
 

@@ -9,7 +9,6 @@ import { type Chosen, Draft, type Wish } from '../consume/claim-planner.ts'
 import { FilterReads, type MessageLookup, type Missing } from '../filter/filter-reads.ts'
 import type { ClaimInOrder, NextMessage, Pointer, QueueEntry, QueueNumber } from '../machine/commands.ts'
 import { laneKeyOf } from '../machine/index.ts'
-import { holdsOldMessages } from '../machine/catalog/topics.ts'
 import type { GroupView, LaneView, MachineView, TopicView } from '../machine/view.ts'
 
 /** New messages that one plan looks at before it claims what it has. */
@@ -21,11 +20,6 @@ interface PointerReader {
   cachedEntry(queue: QueueNumber, offset: QueueOffset): QueueEntry | undefined
 }
 
-/** What stands at a cursor. */
-interface Head extends Pointer {
-  readonly orderHash: number
-}
-
 /** A queue as the receivers planned before in this turn have left it. */
 interface Tentative {
   readonly queue: QueueNumber
@@ -34,8 +28,8 @@ interface Tentative {
   readonly begin: QueueOffset
   cursor: QueueOffset
   inFlight: number
-  /** What stands at the cursor; `undefined` before it was looked up. */
-  head: Head | undefined
+  /** The page's entry at the cursor, whose position gives the order even after a move; `undefined` before the lookup. */
+  head: QueueEntry | undefined
 }
 
 /** What one receiver gets. */
@@ -66,18 +60,15 @@ export class OrderPlanner {
   readonly #queues: Tentative[]
   /** Lanes that were touched in this turn, with the only receiver that may get more of them, if any. */
   readonly #owners = new Map<number, Draft | null>()
-  readonly #readsPages: boolean
   readonly #reads: FilterReads
   readonly #inFlightMax: number
   #parkedRoom: number
   #lanesRoom: number
 
   constructor(options: OrderPlannerOptions) {
-    const { view, group, topic } = options
+    const { view, group, topic, reader } = options
     this.#options = options
-    this.#reads = new FilterReads(view, (queue, cursor) => this.#head({ queue, cursor }), options.stored)
-    // Dead letters may have been moved away from where their pages say, and none of them has a message group.
-    this.#readsPages = !holdsOldMessages(topic.name)
+    this.#reads = new FilterReads(view, (queue, offset) => reader.cachedEntry(queue, offset), options.stored)
     this.#queues = topic.queues.flatMap((queue) => {
       const consumer = view.consumer(group.id, queue)
       const end = view.queue(queue)?.nextOffset
@@ -164,19 +155,12 @@ export class OrderPlanner {
     let found = true
     for (const tentative of this.#queues) {
       if (tentative.head !== undefined || tentative.cursor >= tentative.end) continue
-      tentative.head = this.#head(tentative)
+      tentative.head = this.#options.reader.cachedEntry(tentative.queue, tentative.cursor)
       if (tentative.head !== undefined) continue
       draft.missing.push({ queue: tentative.queue, offset: tentative.cursor, pointer: undefined })
       found = false
     }
     return found
-  }
-
-  #head({ queue, cursor }: Pick<Tentative, 'queue' | 'cursor'>): Head | undefined {
-    const { reader } = this.#options
-    if (this.#readsPages) return reader.cachedEntry(queue, cursor)
-    const pointer = reader.cachedPointer(queue, cursor)
-    return pointer && { ...pointer, orderHash: 0 }
   }
 
   #earliest(): Tentative | undefined {
@@ -190,7 +174,7 @@ export class OrderPlanner {
   }
 
   /** Hands a message out or parks it. False when there is no room for either. */
-  #take(draft: Draft, into: NextMessage[], from: Tentative, head: Head): boolean {
+  #take(draft: Draft, into: NextMessage[], from: Tentative, head: QueueEntry): boolean {
     const { queue, cursor: offset } = from
     const { orderHash } = head
     const key = laneKeyOf(orderHash, queue)
