@@ -46,11 +46,9 @@ const BUGS: readonly Bug[] = [
     2,
     'broker/retention/message-mover.ts',
     'trims a queue of young messages instead of moving a due message in it',
-    'await this.#moveRange({ queue, start, end })',
-    `for (let offset = queueOffset(start); offset < end; offset = queueOffset(offset + 1)) {
-            if (((await this.#reader.pointer(queue, offset))?.position ?? Infinity) >= this.#floor.position) continue
-            await this.#log.propose(encodeCommand({ type: 'trim', queues: [{ queue, minOffset: queueOffset(offset + 1) }] }))
-          }`,
+    'if (offset < (expiredEnds.get(queue) ?? 0)) continue',
+    `if (offset < (expiredEnds.get(queue) ?? 0)) continue
+        await this.#log.propose(encodeCommand({ type: 'trim', queues: [{ queue, minOffset: queueOffset(offset + 1) }] }))`,
   ],
   [
     2,

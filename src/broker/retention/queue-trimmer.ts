@@ -3,9 +3,9 @@ import { millis, queueOffset, type LogPosition, type Millis, type QueueOffset } 
 import { QUEUE_PAGE_POINTERS } from '../../base/limits.ts'
 import type { Logger } from '../../base/ports.ts'
 import { proposeUntilFinished } from '../bulk-driver.ts'
-import type { QueueEntry, Trim } from '../machine/commands.ts'
+import type { QueueEntry, QueueNumber, Trim } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
-import { holdsOldMessages } from '../machine/catalog/topics.ts'
+import { ownerGroupOf } from '../machine/retention/needed-messages.ts'
 import type { MachineView, QueueView, TopicView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
@@ -22,6 +22,14 @@ export interface FloorMark {
   readonly stampMs: Millis
 }
 
+/** The expired dead letters or retries `[start, end)` that a queue keeps for a consumer group, if they get move budget. */
+export interface ExpiredRange {
+  readonly group: string
+  readonly queue: QueueNumber
+  readonly start: number
+  readonly end: number
+}
+
 export class QueueTrimmer {
   readonly #view: MachineView
   readonly #log: ReplicatedLog
@@ -36,18 +44,45 @@ export class QueueTrimmer {
   }
 
   /**
-   * Lets every queue begin with the first message that entered it after `floor`, and a dead letter or retry topic with
-   * the first that entered it at `deadSince` or later.
+   * Lets every queue begin with the first message that entered it after `floor`. A group's dead letter and retry topics
+   * begin with the first that entered at `deadSince` or later; returns the expired messages that they keep.
    */
-  async trim(floor: FloorMark, deadSince: Millis): Promise<void> {
+  async trim(floor: FloorMark, deadSince: Millis): Promise<ExpiredRange[]> {
     const queues: Trim['queues'][number][] = []
+    const kept: ExpiredRange[] = []
     for (const [topic, queue] of this.#queues()) {
-      const minOffset = holdsOldMessages(topic.name)
-        ? await offsetByTime(this.#reader, queue, deadSince)
-        : await firstAfterFloor(this.#reader, queue, floor)
-      if (minOffset > queue.minOffset) queues.push({ queue: queue.queue, minOffset })
+      const end = await this.#firstAfterFloor(queue, floor)
+      const group = ownerGroupOf(topic.name)
+      let start = end
+      if (group !== undefined) {
+        start = await offsetByTime(this.#reader, queue, deadSince)
+        if (start < end) kept.push({ group, queue: queue.queue, start, end })
+      }
+      if (start > queue.minOffset) queues.push({ queue: queue.queue, minOffset: start })
     }
     await this.trimTo(queues)
+    return kept
+  }
+
+  /**
+   * The offset of the first message that entered the queue after the floor; every message before it entered earlier.
+   * A message is compared by its position if it entered when it was sent, and otherwise by the time at which it entered.
+   * Rule: from the result on, only late pointers lead below the floor.
+   */
+  async #firstAfterFloor(queue: QueueView, floor: FloorMark): Promise<QueueOffset> {
+    let first = await binarySearch(queue.minOffset, queue.nextOffset, async (offset) => {
+      const entry = await this.#reader.entry(queue.queue, offset)
+      if (entry === undefined) return false
+      return entry.sinceSeconds > 0 ? cameSince(entry, floor.stampMs) : entry.position >= floor.position
+    })
+    // Times are whole seconds and can be set back, so the search can stop at a late pointer that precedes expired messages.
+    const afterFloorMs = millis(floor.stampMs + this.#view.setBackMs + 1000)
+    for (let at: number = first; at < queue.nextOffset; at++) {
+      const entry = await this.#reader.entry(queue.queue, queueOffset(at))
+      if (entry === undefined || entry.position >= floor.position || cameSince(entry, afterFloorMs)) break
+      if (entry.sinceSeconds === 0) first = queueOffset(at + 1)
+    }
+    return first
   }
 
   /** Lets the queues of topics with a retention of their own begin with what was stored within it. */
@@ -122,22 +157,6 @@ export class QueueTrimmer {
     }
     return found
   }
-}
-
-/**
- * The offset of the first message that entered the queue after the floor; every message before it entered earlier.
- * A message is compared by its position if it entered when it was sent, and otherwise by the time at which it entered.
- */
-export function firstAfterFloor(
-  reader: MessageReader,
-  queue: QueueView,
-  floor: FloorMark,
-): Promise<QueueOffset> {
-  return binarySearch(queue.minOffset, queue.nextOffset, async (offset) => {
-    const entry = await reader.entry(queue.queue, offset)
-    if (entry === undefined) return false
-    return entry.sinceSeconds > 0 ? cameSince(entry, floor.stampMs) : entry.position >= floor.position
-  })
 }
 
 /** Whether a message whose bytes are older came at or after a time; one of the same second did. */

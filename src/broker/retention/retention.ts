@@ -23,6 +23,7 @@ import type { GroupId } from '../machine/commands.ts'
 import { ALL_GROUPS, type Losses, NO_LOSSES } from '../machine/retention/losses.ts'
 import type { MachineView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
+import { LatePointers } from './late-pointers.ts'
 import { MessageMover } from './message-mover.ts'
 import { QueueTrimmer } from './queue-trimmer.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
@@ -54,6 +55,7 @@ export interface PartMover {
 export class Retention {
   readonly #options: RetentionOptions
   readonly #rounds: LeaderJob
+  readonly #late: LatePointers
   #ledgers: PartMover | null = null
   #isHeldByLedgers = false
   /** The floor moves up a step, and there may be more to go behind it. */
@@ -62,6 +64,7 @@ export class Retention {
 
   constructor(options: RetentionOptions) {
     this.#options = options
+    this.#late = new LatePointers(options.view, options.reader)
     const { clock, logger } = options
     const round = async (): Promise<void> => {
       const before = options.view.losses()
@@ -129,13 +132,12 @@ export class Retention {
         stampMs: await earliestStamp(this.#options.kept.bodiesFrom(target), view),
       }
       const budget = { bytes: this.#budgetBytes, count: STRANDED_MAX }
-      const mover = new MessageMover(view, log, reader, mark)
       // Before the floor rises, since from then on nothing fires from below.
       await new TimerMover(view, log, reader).move(target)
       await log.propose(encodeCommand({ type: 'floor', rising: target, position: floor }))
-      await trimmer.trim(mark, since)
+      const mover = new MessageMover(view, log, reader, target, await trimmer.trim(mark, since))
       this.#sayLeft(since)
-      await mover.moveUnexpired()
+      await mover.moveUnexpired(this.#late)
       await mover.moveNeeded(since, budget, trimmer)
       await transactions.moveAll(target)
       const missed = view.missedInAll

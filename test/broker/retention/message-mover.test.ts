@@ -29,14 +29,14 @@ async function move(sim: SimBroker, minimums: number[], room: number, count = 10
   await sim.finish(
     trimmer.trimTo(minimums.map((min, at) => ({ queue: at + 1, minOffset: queueOffset(min) }))),
   )
-  const floor = { position: ledger.kept.span.end, stampMs: machine.now }
-  const mover = new MessageMover(machine, ledger, reader, floor)
+  const floor = ledger.kept.span.end
+  const mover = new MessageMover(machine, ledger, reader, floor, [])
   await sim.finish(mover.moveNeeded(millis(0), { bytes: room * MESSAGE_BYTES, count }, trimmer))
   return [1, 2].map((queue) => {
     const positions = BODIES.map(
       (_, offset) => machine.movedPointer(queue, queueOffset(offset))?.position ?? 0,
     )
-    return positions.filter((position) => position >= floor.position).length
+    return positions.filter((position) => position >= floor).length
   })
 }
 

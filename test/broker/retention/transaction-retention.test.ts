@@ -11,6 +11,7 @@ import {
   writeStoredHeader,
 } from '../../../src/broker/machine/queue/stored-message.ts'
 import type { Resolution } from '../../../src/broker/machine/transaction/transaction-commands.ts'
+import { LatePointers } from '../../../src/broker/retention/late-pointers.ts'
 import { MessageMover } from '../../../src/broker/retention/message-mover.ts'
 import { MessageReader } from '../../../src/broker/queue/message-reader.ts'
 import { bodyText, groupWish, half, message, SimBroker } from '../../support/sim-broker.ts'
@@ -104,7 +105,7 @@ test('of a topic of transactions only the beginning is looked at when the floor 
   expect(machine.queue(machine.topic('t')?.queues[0] ?? 0)?.nextOffset).toBe(21)
   const reader = new CountingReader(machine, ledger)
   await sim.finish(
-    new MessageMover(machine, ledger, reader, { position: target, stampMs: machine.now }).moveUnexpired(),
+    new MessageMover(machine, ledger, reader, target, []).moveUnexpired(new LatePointers(machine, reader)),
   )
   expect(reader.looks).toBeLessThan(5)
 })
