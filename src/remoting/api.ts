@@ -5,7 +5,6 @@
 import type { Permission } from '../auth/permission.ts'
 import type { Principal } from '../auth/principal.ts'
 import type { NodeId } from '../base/brand.ts'
-import type { BrokerError } from '../base/errors.ts'
 import type { Signal } from '../base/signal.ts'
 import type { Command, Reply, Request } from './codec/command.ts'
 
@@ -76,8 +75,6 @@ interface ClientHandler {
   readonly code: number
   /** The time for the request, including the wait for a leader. The default is `REQUEST_MS`. */
   readonly timeoutMs?: (command: Command) => number
-  /** Overrides the table of server/status.ts where it returns a value. `close` closes the connection instead of answering. */
-  readonly refusal?: (error: BrokerError, command: Command) => Reply | 'close' | undefined
   /** Has the request audited as a change, and names what it acts on. It must not return a secret. */
   readonly change?: (command: Command) => string
   /** The request reports this member's status, and is served while its users may be outdated. */
@@ -103,9 +100,9 @@ export interface LeaderHandler extends ClientHandler {
   readonly orderKey?: (command: Command) => string
   /**
    * Marks a long poll, and gives its empty answer. The entry member answers with it when it stops or when the time is
-   * over, and the leader's `signal` aborts when the client is gone.
+   * over, and the leader's `signal` aborts when the client is gone. `undefined`: this request did not ask to wait.
    */
-  readonly emptyPoll?: (command: Command) => Reply
+  readonly emptyPoll?: (command: Command) => Reply | undefined
   handle(call: Call, command: Command): Reply | Promise<Reply>
 }
 

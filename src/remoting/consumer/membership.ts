@@ -151,7 +151,7 @@ export class Membership {
     return OK
   }
 
-  /** A client keeps its queues after an error, and would release them all after an empty list. */
+  /** A client would release all its queues after an empty list. */
   async #list(group: string): Promise<Reply> {
     const { names, classic } = this.#context.broker
     await names.confirm()

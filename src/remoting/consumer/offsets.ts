@@ -1,7 +1,6 @@
 /** The offsets of consumer groups, and the offsets of a queue by position and by time. */
 import { onGroup, onTopic, type Permission } from '../../auth/permission.ts'
 import { millis, queueOffset } from '../../base/brand.ts'
-import type { BrokerError, ErrorCode } from '../../base/errors.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { readStoredHeader } from '../../broker/machine/queue/stored-message.ts'
 import type { Call, Command, Handler, Reply } from '../api.ts'
@@ -9,10 +8,6 @@ import { booleanField, integerField, textField } from '../codec/fields.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
 import { type ConsumerContext, consumes, queueNameOf, queueViewOf, requireMayUseGroup } from './context.ts'
 import { startOffset } from './start-offset.ts'
-
-/** Longer than any client waits, so that a client without a leader gets no answer. See `closeUnlessFinal`. */
-const GET_OFFSET_MS = 30_000
-const FINAL_ERRORS: ReadonlySet<ErrorCode> = new Set(['BAD_REQUEST', 'TOPIC_NOT_FOUND', 'FORBIDDEN'])
 
 export function offsetHandlers({ broker }: ConsumerContext): Handler[] {
   const ofQueue = (code: number, handle: (command: Command) => Promise<Reply>): Handler => ({
@@ -31,8 +26,6 @@ export function offsetHandlers({ broker }: ConsumerContext): Handler[] {
         readsTopic(command),
         onGroup(textField(command, 'consumerGroup'), 'Sub', 'Get'),
       ],
-      timeoutMs: () => GET_OFFSET_MS,
-      refusal: closeUnlessFinal,
       handle: (_, command) => groupOffset(broker, command),
     },
     {
@@ -46,11 +39,6 @@ export function offsetHandlers({ broker }: ConsumerContext): Handler[] {
     ofQueue(RequestCode.SEARCH_OFFSET_BY_TIMESTAMP, (command) => offsetAtTime(broker, command)),
     ofQueue(RequestCode.GET_EARLIEST_MSG_STORETIME, (command) => oldestTime(broker, command)),
   ]
-}
-
-/** A 4.9 client takes every error answer as "no offset is stored", and skips to the end of the queue. */
-function closeUnlessFinal({ code }: BrokerError): 'close' | undefined {
-  return FINAL_ERRORS.has(code) ? undefined : 'close'
 }
 
 async function groupOffset(broker: Broker, command: Command): Promise<Reply> {

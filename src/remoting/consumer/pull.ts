@@ -36,7 +36,9 @@ export function pullHandlers(context: ConsumerContext): Handler[] {
     at: 'leader',
     permissions: consumes,
     timeoutMs: (command) => waitMsOf(command) + ANSWER_MS,
-    emptyPoll: (command) => pulls.unread(ResponseCode.PULL_NOT_FOUND, command),
+    // A reader that does not wait would take "no new message" for the end of the queue.
+    emptyPoll: (command) =>
+      waitMsOf(command) > 0 ? pulls.unread(ResponseCode.PULL_NOT_FOUND, command) : undefined,
     handle: (call: Call, command: Command) => pulls.pull(call, command),
   }))
 }

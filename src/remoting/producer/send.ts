@@ -38,7 +38,6 @@ export function sendHandlers(options: ProducerOptions): Handler[] {
       code,
       at: 'entry',
       permissions: sendPermissions,
-      refusal: sendRefusal,
       handle(call, command) {
         const names = fieldNames(command)
         options.clients.noteSend(
@@ -54,7 +53,6 @@ export function sendHandlers(options: ProducerOptions): Handler[] {
       code,
       at: 'leader',
       permissions: 'internal',
-      refusal: sendRefusal,
       orderKey(command) {
         const names = fieldNames(command)
         return `${command.fields[names.queueId]} ${command.fields[names.topic]}`
@@ -69,20 +67,6 @@ function sendPermissions(command: Command): Permission[] {
   return [
     topic.startsWith(RETRY_PREFIX) ? onGroup(topic.slice(RETRY_PREFIX.length), 'Sub') : onTopic(topic, 'Pub'),
   ]
-}
-
-/**
- * Clients try another broker group after every code here but MESSAGE_ILLEGAL. Version 4.9 does not after SYSTEM_BUSY, and
- * the codes 10 to 12 would report an unknown outcome as stored.
- */
-export function sendRefusal({ code, message: remark }: BrokerError): Reply {
-  if (code === 'WRONG_MESSAGE_TYPE') return { code: ResponseCode.MESSAGE_ILLEGAL, remark }
-  if (code === 'TOPIC_NOT_FOUND') return { code: ResponseCode.TOPIC_NOT_EXIST, remark }
-  if (code === 'GROUP_NOT_FOUND') return { code: ResponseCode.SYSTEM_ERROR, remark }
-  if (code === 'FORBIDDEN') return { code: ResponseCode.NO_PERMISSION, remark }
-  // Such as a queue id that only this broker group lacks.
-  if (code === 'BAD_REQUEST') return { code: ResponseCode.SYSTEM_ERROR, remark }
-  return { code: ResponseCode.SERVICE_NOT_AVAILABLE, remark }
 }
 
 class Sends {

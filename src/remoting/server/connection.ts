@@ -15,13 +15,13 @@ import {
   type Command,
   type HeaderEncoding,
   ONE_WAY_FLAG,
-  type Reply,
   type Request,
   RESPONSE_FLAG,
 } from '../codec/command.ts'
 import { bodyBytesOf, chunksOf, encodeHead, FRAME_BYTES_MAX } from '../codec/frame.ts'
 import { ResponseCode } from '../codes.ts'
 import { FrameReader } from './frame-reader.ts'
+import { type Answer, answerOf } from './status.ts'
 
 /** A connection that completes no frame for this long is closed. Clients send heartbeats every 30 s. */
 export const IDLE_MS_MAX = 120_000
@@ -157,13 +157,20 @@ export class RemotingConnection implements Connection {
   }
 
   /** Ends a request. Call it once for each, also for a one-way request, which gets no response. */
-  answer({ opaque, flag, encoding }: Command, reply: Reply): void {
+  answer(command: Command, answer: Answer): void {
     this.#unanswered--
-    if ((flag & ONE_WAY_FLAG) !== 0) return this.#endIfDrained()
-    if (this.#write(reply, opaque, RESPONSE_FLAG, encoding)) return
+    if (this.#respond(command, answer)) return
     const remark = `the response exceeds ${FRAME_BYTES_MAX} bytes or the free client memory (clients.memoryBytes)`
-    const refusal = { code: ResponseCode.SYSTEM_ERROR, remark }
-    if (!this.#write(refusal, opaque, RESPONSE_FLAG, encoding)) this.closeFor('memory')
+    const refusal = answerOf(command, { code: ResponseCode.SYSTEM_ERROR, remark })
+    if (!this.#respond(command, refusal)) this.closeFor('memory')
+  }
+
+  /** Returns false if the response could not be written. */
+  #respond({ opaque, flag, encoding }: Command, answer: Answer): boolean {
+    if (answer !== 'silence' && (flag & ONE_WAY_FLAG) === 0)
+      return this.#write(answer, opaque, RESPONSE_FLAG, encoding)
+    this.#endIfDrained()
+    return true
   }
 
   /** The port's budgets for unauthenticated connections, which may have begun a drain, no longer apply. */

@@ -1,8 +1,9 @@
 /** Classifies Remoting requests and responses for the request metrics. */
 import type { Processor, RequestMeter, RequestTimer } from '../../observe/request-meter.ts'
-import type { Command, Reply } from '../api.ts'
+import type { Command } from '../api.ts'
 import { ONE_WAY_FLAG } from '../codec/command.ts'
 import { RequestCode, requestName, ResponseCode } from '../codes.ts'
+import type { Answer } from './status.ts'
 
 /** Stands for every request code without a handler, so that clients cannot create series. */
 export const UNSUPPORTED = -1
@@ -57,9 +58,8 @@ export class RequestTimers {
     return timer
   }
 
-  /** `close`: the member closes the connection instead of answering. */
-  end(timer: RequestTimer, command: Command, reply: Reply | 'close', elapsedMs: number): void {
-    if (reply === 'close') return timer.end('process_request_failed', 'NONE', elapsedMs)
+  end(timer: RequestTimer, command: Command, reply: Answer, elapsedMs: number): void {
+    if (reply === 'silence') return timer.end('process_request_failed', 'NONE', elapsedMs)
     const result = (command.flag & ONE_WAY_FLAG) === 0 ? 'success' : 'oneway'
     timer.end(result, RESPONSE_NAMES.get(reply.code) ?? 'UNKNOWN', elapsedMs)
   }

@@ -28,7 +28,7 @@ import { CLOSE_REASONS, type CloseReason, type ConnectionHost, RemotingConnectio
 import type { GroupRequests } from './group-requests.ts'
 import { type HandlerTable, unsupported } from './handler-table.ts'
 import { RequestTimers, UNSUPPORTED } from './request-timers.ts'
-import { outcomeOf, refusalOf } from './status.ts'
+import { answerOf, outcomeOf } from './status.ts'
 
 /** Idle connections and revoked credentials are looked for at this interval. */
 const SWEEP_MS = 1_000
@@ -166,22 +166,23 @@ export class RemotingServer implements ConnectionHost {
     count(this.#requestCounts, code)
     const timer = this.#timers.begin(code)
     const startMono = this.clock.mono()
-    let reply: Reply | 'close'
+    let outcome: Reply | BrokerError
     try {
       const refusal = connection.gate.admitRequest(this.#options.access === undefined)
       if (refusal !== undefined) throw new BrokerError('FORBIDDEN', refusal)
       if (handler === undefined) throw unsupported(command.code)
       if (this.#isStopping) throw stopping(command)
       if (isTruncated) throw new BrokerError('BUSY', BUDGET_EXHAUSTED)
-      reply = await this.#run(connection, handler, command, frameBytes)
+      outcome = await this.#run(connection, handler, command, frameBytes)
     } catch (error) {
-      const outcome = outcomeOf(error)
-      reply = outcome instanceof BrokerError ? this.#refusal(handler, outcome, command) : outcome
+      outcome = orEmptyPoll(handler, command, outcomeOf(error))
     }
-    this.#timers.end(timer, command, reply, this.clock.mono() - startMono)
-    if (reply === 'close') return connection.closeFor('unavailable')
-    count(this.#responseCounts, reply.code)
-    connection.answer(command, reply)
+    const answer = answerOf(command, outcome)
+    this.#timers.end(timer, command, answer, this.clock.mono() - startMono)
+    if (answer !== 'silence') count(this.#responseCounts, answer.code)
+    else
+      this.logger.debug({ request: requestName(code), peer: connection.peer }, 'failed request not answered')
+    connection.answer(command, answer)
   }
 
   #handlerOf(code: number): ClientHandler | undefined {
@@ -277,17 +278,6 @@ export class RemotingServer implements ConnectionHost {
     return access.untilCurrent(dueMono, wait.signal).finally(() => wait.finish())
   }
 
-  #refusal(handler: ClientHandler | undefined, error: BrokerError, command: Command): Reply | 'close' {
-    const isOver = error.code === 'CANCELLED' || error.code === 'TIMEOUT' || error.code === 'NO_LEADER'
-    try {
-      const empty = isOver && handler?.at === 'leader' ? handler.emptyPoll?.(command) : undefined
-      return handler?.refusal?.(error, command) ?? empty ?? refusalOf(error, command.code)
-    } catch (malformed) {
-      outcomeOf(malformed)
-      return refusalOf(error, command.code)
-    }
-  }
-
   #sweep(): void {
     this.#cancelSweep = this.clock.timer(SWEEP_MS, () => this.#sweep())
     const { access } = this.#options
@@ -333,6 +323,20 @@ class ClientCall extends RunningCall implements EntryCall {
       this.#waiting.delete(cancel)
       this.connection.offClose(cancel)
     }
+  }
+}
+
+/** A long poll that ends without a result has its empty answer. */
+function orEmptyPoll(
+  handler: ClientHandler | undefined,
+  command: Command,
+  outcome: Reply | BrokerError,
+): Reply | BrokerError {
+  const isOver = outcome.code === 'CANCELLED' || outcome.code === 'TIMEOUT' || outcome.code === 'NO_LEADER'
+  try {
+    return (isOver && handler?.at === 'leader' ? handler.emptyPoll?.(command) : undefined) ?? outcome
+  } catch (malformed) {
+    return outcomeOf(malformed)
   }
 }
 

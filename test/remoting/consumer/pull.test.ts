@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import { BrokerError } from '../../../src/base/errors.ts'
 import { localCopy } from '../../../src/broker/consume/cluster-start.ts'
 import type { Command, Request } from '../../../src/remoting/api.ts'
 import { commandOf } from '../../../src/remoting/codec/command.ts'
@@ -137,13 +136,12 @@ test('a broker group that is added later starts a group at the time of its start
   expect(reply.fields['offset']).toBe('3')
 })
 
-test('a request for an offset is never answered with a passing error', async () => {
-  const { handlers } = (await ConsumerHarness.start()).member(1)
-  const handler = handlers.find(({ code }) => code === GET_OFFSET.code)
-  const refusal = handler?.at === 'leader' ? handler.refusal : undefined
-  for (const code of ['BUSY', 'NO_LEADER', 'TIMEOUT', 'CLOSED', 'NOT_IMPLEMENTED'] as const) {
-    expect(refusal?.(new BrokerError(code, ''), commandOf(GET_OFFSET))).toBe('close')
-  }
+test('only a pull that waits gets "no new message" when its time is over, and keeps its offset', async () => {
+  const handler = (await withMessages()).member(1).handlers.find(({ code }) => code === pull().code)
+  const emptyPoll = handler?.at === 'leader' ? handler.emptyPoll : undefined
+  const waiting = pull({ queueOffset: 1, sysFlag: 2, suspendTimeoutMillis: 1_000 })
+  expect(emptyPoll?.(commandOf(waiting))).toMatchObject({ code: 19, fields: { nextBeginOffset: 1 } })
+  expect(emptyPoll?.(commandOf(pull()))).toBeUndefined()
 })
 
 test('a message that is sent back returns through the retry topic, and then becomes a dead letter', async () => {

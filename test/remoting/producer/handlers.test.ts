@@ -11,7 +11,6 @@ import { commandOf } from '../../../src/remoting/codec/command.ts'
 import { addressBytes } from '../../../src/remoting/message/address.ts'
 import { producerHandlers } from '../../../src/remoting/producer/handlers.ts'
 import type { ProducerOptions } from '../../../src/remoting/producer/options.ts'
-import { sendRefusal } from '../../../src/remoting/producer/send.ts'
 import { classicCheckRelay } from '../../../src/remoting/producer/transactions.ts'
 import type { CreateTopicRequest } from '../../../src/rpc/generated/admin-types.ts'
 import { knownGroup } from '../../broker/machine/support/cluster.ts'
@@ -250,10 +249,3 @@ test('a reply reaches a requester that is connected to another broker group', as
   const fields = { topic: 'east_REPLY_TOPIC', bornHost: '10.1.2.3:40000', storeHost: '192.0.2.1:10911' }
   expect(b.pushed).toMatchObject([{ code: 326, fields, body: Buffer.from('body') }])
 })
-
-test.each(['BUSY', 'NO_LEADER', 'TIMEOUT', 'DISK_FULL', 'WRONG_BROKER_GROUP', 'NOT_IMPLEMENTED'] as const)(
-  'after %s every client tries another broker group',
-  (code) => {
-    expect(sendRefusal(new BrokerError(code, 'why'))).toEqual({ code: 14, remark: 'why' })
-  },
-)

@@ -212,14 +212,16 @@ test('a defect in an entry or a member handler fails its request', async () => {
   expect(defects).toEqual(['entry', 'member'])
 })
 
-test('overload is 14, except for an offset query, which gets no response', async () => {
+test('overload is 14, and a request that must not be answered leaves its connection open', async () => {
   const busy = (): never => {
     throw new BrokerError('BUSY', 'busy')
   }
   const { connect } = await start([onLeader(10, busy), onLeader(14, busy)])
   using client = await connect()
-  expect((await client.request({ code: 10 })).code).toBe(14)
-  await expect(client.request({ code: 14 })).rejects.toThrow('closed')
+  const query = client.request({ code: 14, version: 409 })
+  for (let n = 0; n < 2; n++) expect((await client.request({ code: 10 })).code).toBe(14)
+  client.close()
+  await expect(query).rejects.toThrow('closed')
 })
 
 test.each(['json', 'binary'] as const)(
