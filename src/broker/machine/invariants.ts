@@ -108,8 +108,8 @@ function groupFaults(state: MachineState, group: Group, faults: string[]): void 
   rule(faults, places === group.consumers.size, 'a group has no other places')
   for (const consumer of group.consumers.values()) consumerFaults(state, consumer, faults)
   for (const [number, { offset }] of group.pullOffsets) {
-    const end = state.topics.queues.get(number)?.nextOffset ?? -1
-    rule(faults, offset <= end, 'a stored offset is in a queue that exists')
+    const end = state.topics.queues.get(number)?.nextOffset ?? offset
+    rule(faults, offset <= end, 'a stored offset is not past the end')
   }
   for (const book of group.books()) faults.push(...bookFaults(state, group, book))
 }

@@ -235,22 +235,27 @@ export function readMoved({ state }: RowSink, row: FoundRow): void {
   state.rows.restore(moved, row.key, row.value)
 }
 
-/** Reads the row of an offset that a group keeps itself. All groups and queues are read. */
+/**
+ * Reads the row of an offset that a group keeps itself. All groups and queues are read. Below `INTEGRITY_LEVEL` an offset can
+ * outlive its lite topic; it is loaded like any other, because members that did not restart still hold it.
+ */
 export function readPullOffset({ state }: RowSink, row: FoundRow): void {
   const key = new Reader(row.key, KEY_START)
   const value = new Reader(row.value, VALUE_START)
   const group = state.groups.byId.get(key.uint32())
-  const queue = state.topics.queues.get(key.uint32())
+  const queue = key.uint32()
   const offset = value.uint64() as QueueOffset
   const storedAt = value.uint64() as Millis
   const hasReset = row.value[0] !== ROW_VERSION
   const reset = hasReset ? RESET_STAGES[value.uint8()] : undefined
   if (hasReset && reset === undefined) throw new BytesError('the stage of a reset is not known')
-  if (group === undefined || queue === undefined) throw new BytesError('an offset lacks its group or queue')
-  check(key, value, offset <= queue.nextOffset, 'a stored offset is past the end')
-  const stored = new PullOffset(group.id, queue.queue, offset, storedAt)
+  if (group === undefined || queue >= state.nextQueue)
+    throw new BytesError('an offset lacks its group or queue')
+  const end = state.topics.queues.get(queue)?.nextOffset ?? offset
+  check(key, value, offset <= end, 'a stored offset is past the end')
+  const stored = new PullOffset(group.id, queue, offset, storedAt)
   stored.reset = reset
-  group.pullOffsets.set(queue.queue, stored)
+  group.pullOffsets.set(queue, stored)
   state.rows.restore(stored, row.key, row.value)
 }
 
