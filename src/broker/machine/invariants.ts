@@ -2,6 +2,7 @@
 import { ATTEMPTS_MAX, IN_FLIGHT_PER_GROUP_QUEUE_MAX, QUEUE_PAGE_POINTERS } from '../../base/limits.ts'
 import { pageOf, type Queue } from './queue/consume-queue.ts'
 import type { Claim, ClaimBatch, Consumer } from './consume/consumer.ts'
+import { danglingFaults } from './catalog/dangling.ts'
 import type { Group } from './catalog/groups.ts'
 import { bookFaults } from './fifo/lane-invariants.ts'
 import { liteFaults } from './lite/lite-invariants.ts'
@@ -12,6 +13,7 @@ import type { Topic } from './catalog/topics.ts'
 export function stateFaults(state: MachineState): string[] {
   const faults = [...state.dedupe.faults(), ...state.requests.faults(), ...transactionFaults(state)]
   rule(faults, state.floor <= state.rising, 'the floor is not above the rising one')
+  faults.push(...danglingFaults(state))
   let parked = 0
   for (const group of state.groups.byId.values()) for (const book of group.books()) parked += book.parked
   rule(faults, parked === state.parked, 'what is parked is counted')

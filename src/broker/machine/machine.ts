@@ -12,6 +12,7 @@ import { applyAccess } from './access/apply-access.ts'
 import { bulkStep, interceptForBulk } from './bulk/bulk-operation.ts'
 import { contact, createGroup, createTopic, deleteGroup, deleteTopic } from './catalog/catalog-commands.ts'
 import { leaveTopic, updateGroup, updateTopic } from './catalog/catalog-updates.ts'
+import { removeDangling } from './catalog/dangling.ts'
 import { applyCluster } from './cluster/apply-cluster.ts'
 import { decodeCommand } from './codec/command-decode.ts'
 import { COMMAND_HEADER_BYTES, COMMAND_KINDS, isKnownKind } from './codec/command-encode.ts'
@@ -228,6 +229,7 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
       replies.push(this.#applyCommand(view, at, end, position))
       at = end
     }
+    removeDangling(state)
     return replies
   }
 
@@ -301,6 +303,7 @@ function applyCommand(state: MachineState, command: Command, position: number): 
       return deadLetter(state, command)
     case 'activate':
       state.raiseLevel(command.level)
+      state.mayDangle = true
       return { type: 'done' }
     case 'advance':
       return { type: 'done' }

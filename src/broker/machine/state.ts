@@ -80,6 +80,9 @@ export class MachineState {
   /** How many bytes it needs. */
   keptByPart: () => number = () => 0
 
+  /** The current entry has deleted a queue or a group, or raised the level (`dangling.ts`). */
+  mayDangle = false
+
   /** Set while an entry is applied whose changes are to be reported. */
   observer: MachineObserver | undefined
 

@@ -173,6 +173,7 @@ export function deleteGroup(state: MachineState, command: DeleteGroup): Reply {
   state.deletedTopics.forgetGroup(group.id)
   state.groups.remove(group)
   state.rows.remove(group)
+  state.mayDangle = true
   state.catalogMoved()
   return DONE
 }

@@ -54,6 +54,7 @@ export function removeTopic(state: MachineState, topic: Topic): void {
   removePlacement(state.rows, topic)
   state.topics.remove(topic)
   state.rows.remove(topic)
+  state.mayDangle = true
   state.catalogMoved()
 }
 

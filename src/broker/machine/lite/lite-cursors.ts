@@ -75,6 +75,7 @@ export function endLiteTopic(state: MachineState, lite: LiteTopic): void {
   state.topics.queues.delete(lite.queue)
   state.lite.remove(lite)
   state.rows.remove(lite)
+  state.mayDangle = true
 }
 
 /** The client reads no lite topics any more; the places of its group stay. */
