@@ -7,6 +7,7 @@ import { smallBytes } from './small-bytes.ts'
 
 const TWO_32 = 0x1_0000_0000
 const utf8Decoder = new TextDecoder('utf-8', { fatal: false })
+const exactDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 const utf8Encoder = new TextEncoder()
 
 /** Bytes end before the layout does, or hold a number that no layout allows. The bytes are refused. */
@@ -136,9 +137,14 @@ export class Reader {
     this.#take(length)
   }
 
-  /** Text with a 16-bit length before it. */
+  /** Text with a 16-bit length before it. `Writer.text16` turns the result into the same bytes; invalid UTF-8 is refused. */
   text16(): string {
-    return utf8Text(this.take(this.uint16()))
+    const bytes = this.take(this.uint16())
+    try {
+      return exactDecoder.decode(bytes)
+    } catch {
+      throw new BytesError('a text is not valid UTF-8')
+    }
   }
 
   /** Bytes with a 32-bit length before them: a view, not a copy. */

@@ -258,7 +258,7 @@ function applyBytes(
 ): Reply {
   let command: Command
   try {
-    command = decodeCommand(kind, version, body)
+    command = decodeCommand(kind, version, body, state.level)
   } catch (error) {
     if (error instanceof BytesError) return refused('BAD_REQUEST', error.message)
     throw error

@@ -10,9 +10,11 @@
  *  69 moveEntries    see `move-codec.ts`
  */
 import { unreachable } from '../../base/assert.ts'
-import { BytesError, Reader, viewOf, Writer } from '../../base/bytes.ts'
+import { BytesError, type Reader, viewOf, Writer } from '../../base/bytes.ts'
 import { COMMAND_HEADER_BYTES, type EncodedCommand } from '../../broker/machine/codec/command-encode.ts'
 import type { LedgerCommand } from './commands.ts'
+import { commandReader } from '../../broker/machine/codec/command-reader.ts'
+import { NEWEST_LEVEL } from '../../broker/machine/levels.ts'
 
 /** The number of each kind of command in the log. Numbers are never given to another kind. */
 export const LEDGER_KINDS = {
@@ -58,8 +60,8 @@ function writeBody(into: Writer, command: LedgerCommand): void {
 }
 
 /** Reads the body of a command that is no append. Throws `BytesError`. */
-export function decodeLedgerCommand(kind: number, body: Uint8Array): LedgerCommand {
-  const reader = new Reader(body)
+export function decodeLedgerCommand(kind: number, body: Uint8Array, level = NEWEST_LEVEL): LedgerCommand {
+  const reader = commandReader(body, level)
   const command = readBody(kind, reader)
   reader.end()
   return command

@@ -64,7 +64,7 @@ export class LedgerMachine implements MachinePart, LedgersView {
     try {
       const body = new Uint8Array(entry.buffer, entry.byteOffset + start, end - start)
       if (kind === LEDGER_KINDS.moveEntries) return moveEntries(state, body, position + start)
-      command = decodeLedgerCommand(kind, body)
+      command = decodeLedgerCommand(kind, body, state.level)
     } catch (error) {
       if (error instanceof BytesError) return ledgerRefused('BAD_REQUEST', error.message)
       throw error

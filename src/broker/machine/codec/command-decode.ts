@@ -13,7 +13,7 @@ import {
   readUpdateGroup,
   readUpdateTopic,
 } from '../catalog/catalog-codec.ts'
-import { BytesError, Reader } from '../../../base/bytes.ts'
+import { BytesError, type Reader } from '../../../base/bytes.ts'
 import { UnknownVersionError } from '../../../base/state-machine.ts'
 import { CLIENT_HASH_BYTES, COMMAND_KINDS, MOVED_ITEM_BYTES, REQUEST_KEY_BYTES } from './command-encode.ts'
 import type { Claim, ClaimInOrder, ClaimPart, Command, Contact, DeadLetter } from '../commands.ts'
@@ -29,10 +29,17 @@ import {
   readMoveTransactions,
 } from '../transaction/transaction-codec.ts'
 import { readClassic } from '../classic/classic-codec.ts'
+import { NEWEST_LEVEL } from '../levels.ts'
+import { commandReader } from './command-reader.ts'
 
 /** Decodes the body of a command. Its byte arrays are views of `body`, not copies. */
-export function decodeCommand(kind: number, version: number, body: Uint8Array): Command {
-  const reader = new Reader(body)
+export function decodeCommand(
+  kind: number,
+  version: number,
+  body: Uint8Array,
+  level = NEWEST_LEVEL,
+): Command {
+  const reader = commandReader(body, level)
   const command = readCommand(kind, version, reader)
   reader.end()
   return command
