@@ -82,5 +82,7 @@ export function endLiteTopic(state: MachineState, lite: LiteTopic): void {
 export function endSubscription(state: MachineState, subscription: LiteSubscription): void {
   changeQueues(state, subscription, new Set())
   state.lite.removeSubscription(subscription, keyText(subscription.client))
+  // The client may subscribe again before the deletion is written.
+  state.rows.expectKeysAgain()
   state.rows.remove(subscription)
 }

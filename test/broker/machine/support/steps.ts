@@ -213,7 +213,7 @@ export class Actor {
       const id = random.chance(0.05) ? timer.id + 1000 : timer.id
       return { type: 'recall', request: this.#request(random), timer: { ...timer, id } }
     }
-    const stored = delayedMessage(1, timer.dueMs, '.'.repeat(timer.size - TYPED_HEADER_BYTES))
+    const stored = delayedMessage(1, timer.dueMs, '.'.repeat(Math.max(0, timer.size - TYPED_HEADER_BYTES)))
     return { type: 'moveTimers', items: [{ timer, stored }] }
   }
 

@@ -1,0 +1,227 @@
+/** Random commands of every kind, aimed at what exists in a machine, whether or not a leader would propose them. */
+import type { LogPosition, Millis, QueueOffset } from '../../../../src/base/brand.ts'
+import { utf8 } from '../../../../src/base/bytes.ts'
+import { hash64 } from '../../../../src/base/hash64.ts'
+import type { Prng } from '../../../../src/base/prng.ts'
+import { plainPolicy } from '../../../../src/broker/machine/catalog/group-policy.ts'
+import type { Command, Reply } from '../../../../src/broker/machine/commands.ts'
+import type { BrokerMachine } from '../../../../src/broker/machine/machine.ts'
+import { clientHash, requestKey, sendOf, storedMessage } from './messages.ts'
+import { SAMPLES } from './samples.ts'
+import { Actor } from './steps.ts'
+
+/** Texts that a lossy codec changes or merges: byte order marks and lone surrogates. */
+const TEXTS = [
+  'a',
+  'z',
+  '\uFEFF',
+  '\uFEFFa',
+  '\uFEFF\uFEFF',
+  '\uFEFF\uFEFFa',
+  'a\uD800',
+  'a\uDC00',
+  'a\uFFFD',
+]
+const GROUPS = ['g', 'h', 'i']
+const TOPICS = ['a', 'b', 'lite', 'lite', 'lite2', '%RETRY%g', '%DLQ%h']
+
+/** What the next command is aimed at. The queue is not always one of the topic. */
+interface Target {
+  readonly random: Prng
+  readonly machine: BrokerMachine
+  readonly request: Uint8Array
+  readonly group: string
+  readonly groupId: number
+  readonly topic: string
+  readonly topicId: number
+  readonly queue: number
+  readonly offset: QueueOffset
+  readonly text: string
+}
+
+/** Draws commands, and remembers the receipts in their replies. */
+export class AnyCommands {
+  readonly #actor = new Actor('all')
+  readonly #random: Prng
+  #requests = 1 << 20
+
+  constructor(random: Prng) {
+    this.#random = random
+  }
+
+  next(machine: BrokerMachine): Command[] {
+    const random = this.#random
+    if (random.chance(0.35)) {
+      return this.#actor.commandsOf({ laterMs: 0, commands: 2, seed: random.below(2 ** 30) }, machine)
+    }
+    const target = this.#target(machine)
+    if (machine.bulkOperation !== undefined && random.chance(0.4)) {
+      return [{ type: 'bulkStep', operation: machine.bulkOperation, items: machine.bulkItems() }]
+    }
+    if (random.chance(0.6)) return random.pick(AIMED)(target)
+    const sample = random.pick(SAMPLES)
+    return sample.type === 'floor' ? [floor(target)] : [retargeted(sample, target)]
+  }
+
+  learn(commands: readonly Command[], replies: readonly Reply[]): void {
+    const claims = commands.map((one) =>
+      one.type === 'claimInOrder' ? { ...one, type: 'claim' as const, parts: [] } : one,
+    )
+    this.#actor.learn(claims, replies)
+  }
+
+  #target(machine: BrokerMachine): Target {
+    const random = this.#random
+    const topics = [...machine.topics()]
+    const queuesOf = (id: number): number[] => [
+      ...(machine.topicById(id)?.queues ?? []),
+      ...Array.from(machine.liteTopics(id), ({ queue }) => queue),
+    ]
+    const topic = topics.length === 0 ? undefined : random.pick(topics)
+    const topicId = topic?.id ?? 1
+    const queues = random.chance(0.8) ? queuesOf(topicId) : topics.flatMap(({ id }) => queuesOf(id))
+    const queue = queues.length === 0 ? 1 : random.pick(queues)
+    const group = random.pick(GROUPS)
+    return {
+      random,
+      machine,
+      request: requestKey(this.#requests++),
+      group,
+      groupId: machine.group(group)?.id ?? 1,
+      topic: topic?.name ?? 'a',
+      topicId,
+      queue,
+      offset: random.below((machine.queue(queue)?.nextOffset ?? 0) + 2) as QueueOffset,
+      text: random.pick(TEXTS),
+    }
+  }
+}
+
+/** A sample with its references replaced, so that a new kind of command is drawn as soon as it has a sample. */
+function retargeted(sample: Command, target: Target): Command {
+  const { request, groupId, topicId, queue, offset, text, group, topic, random } = target
+  const name = sample.type.endsWith('Topic')
+    ? topic
+    : /^(create|update|delete)Group$/.test(sample.type) && group
+  const fields: Record<string, unknown> = {
+    ...{
+      request,
+      groupId,
+      topicId,
+      queue,
+      offset,
+      topic,
+      minOffset: offset,
+      clientId: text,
+      expression: text,
+    },
+    ...(name !== false && { name }),
+    ...('to' in sample && { from: topicId, to: random.below(topicId + 2) }),
+    ...(sample.type !== 'setBrokerGroup' && { group }),
+    secret: `${text}secret-of-some-length`,
+    queueId: random.below(2),
+  }
+  const replaced = (value: unknown): unknown => {
+    if (Array.isArray(value)) return value.map(replaced)
+    if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value
+    return Object.fromEntries(Object.entries(value).map(([key, old]) => [key, fields[key] ?? replaced(old)]))
+  }
+  return replaced(sample) as Command
+}
+
+function floor({ random, machine }: Target): Command {
+  const rising = (machine.floors.rising + random.below(2000)) as LogPosition
+  return { type: 'floor', rising, position: machine.floors.rising }
+}
+
+function claimInOrder({ random, machine, request, groupId, topicId, queue }: Target): Command {
+  const start = machine.consumer(groupId, queue)?.cursor ?? (0 as QueueOffset)
+  const end = Math.max(start, Math.min(start + 4, machine.queue(queue)?.nextOffset ?? 0)) as QueueOffset
+  const messages = Array.from({ length: end - start }, (_, at) => ({
+    queue,
+    offset: (start + at) as QueueOffset,
+    // Pointers in a LITE topic have no order hash.
+    orderHash: machine.topicById(topicId)?.messageType === 5 ? 0 : random.below(2),
+    handedOut: random.chance(0.5),
+  }))
+  const head = { request, groupId, topicId, client: clientHash(1), invisibleMs: 5000 as Millis }
+  return {
+    type: 'claimInOrder',
+    ...head,
+    autoRenew: false,
+    lanes: [],
+    cursors: [{ queue, start, end }],
+    messages,
+  }
+}
+
+function syncLite({ random, machine, request, group, groupId }: Target): Command[] {
+  const topicId = machine.topic('lite')?.id ?? 1
+  const queues = Array.from(machine.liteTopics(topicId), ({ queue }) => queue).filter(() =>
+    random.chance(0.6),
+  )
+  const action = random.pick(['add', 'add', 'remove', 'replace', 'leave'] as const)
+  const start = random.pick([null, { from: 'min' }] as const)
+  const client = clientHash(random.below(2))
+  return [
+    { type: 'contact', group, topicId, timeOffsets: [] },
+    { type: 'syncLite', request, groupId, topicId, client, version: 0, queues, action, start },
+  ]
+}
+
+/** Commands that a retargeted sample would seldom get accepted. */
+const AIMED: readonly ((target: Target) => Command[])[] = [
+  ({ random }) => {
+    const name = random.pick(TOPICS)
+    const messageType = name.startsWith('lite') ? 5 : random.pick([1, 2, 127])
+    return [{ type: 'createTopic', name, messageType, queueCount: 1 + random.below(2) }]
+  },
+  ({ group }) => [
+    { type: 'createGroup', name: group, start: { from: 'earliest' }, ...plainPolicy(1), fifo: true },
+  ],
+  ({ group, topicId, random }) => [
+    { type: 'contact', group, topicId: random.chance(0.3) ? null : topicId, timeOffsets: [] },
+  ],
+  ({ machine, text, random }) => {
+    const topicId = machine.topic('lite')?.id ?? 1
+    const message = storedMessage(random.below(2 ** 30), 'x', { messageType: 5, hash: hash64(utf8(text)) })
+    return [{ type: 'openLite', topicId, names: [text] }, sendOf(topicId, [message])]
+  },
+  syncLite,
+  syncLite,
+  ({ machine, queue }) => [{ type: 'dropLite', leases: [...machine.liteSubscriptions()], queues: [queue] }],
+  ({ topicId, random }) => [
+    { type: 'startForward', from: topicId, to: random.below(topicId + 3), start: 'earliest' },
+  ],
+  (target) => [claimInOrder(target)],
+  ({ request, groupId, queue, offset }) => [
+    { type: 'resetOffsets', request, groupId, queues: [{ queue, offset }] },
+  ],
+  ({ request, groupId, queue, offset }) => [
+    { type: 'commitOffset', request, groupId, queue, offset, event: 'commit' },
+  ],
+  ({ groupId, random }) => [{ type: 'setProtocol', groupId, isClassic: random.chance(0.6) }],
+  ({ groupId, text, queue }) => [{ type: 'setLocks', groupId, clientId: text, queues: [queue] }],
+  ({ random, machine, request, groupId, topicId, queue, offset }) => [
+    {
+      type: 'requeue',
+      ...{
+        groupId,
+        topicId,
+        stored: storedMessage(1),
+        dueMs: (machine.now + random.pick([0, 9000])) as Millis,
+      },
+      source: random.pick([
+        { kind: 'request', request },
+        { kind: 'claim', queue, offset },
+        { kind: 'next', queue, offset },
+      ] as const),
+      target: random.pick(['retry', 'dead', 'topicRetry'] as const),
+    },
+  ],
+  ({ queue, offset }) => [
+    { type: 'moveUp', items: [{ queue, offset, position: 0 as LogPosition, stored: storedMessage(1) }] },
+  ],
+  ({ queue, offset }) => [{ type: 'trim', queues: [{ queue, minOffset: offset }] }],
+  ({ topic, random }) => (random.chance(0.4) ? [{ type: 'deleteTopic', name: topic }] : []),
+]
