@@ -49,6 +49,18 @@ export interface WatchedGroupDirectory extends GroupDirectory {
   onChange(listener: () => void): () => void
 }
 
+/**
+ * Whether a joined group's record of itself has another cluster id than the group, as after a restore or a recovery. Its
+ * users, placements and forwards may then be older than those of its cluster.
+ */
+export function isOutdatedRecord(
+  recorded: Pick<KnownGroup, 'clusterId'> | undefined,
+  groupCount: number,
+  clusterId: string,
+): boolean {
+  return recorded !== undefined && groupCount > 1 && recorded.clusterId !== clusterId
+}
+
 /** Broker groups in one cluster. */
 export const BROKER_GROUPS_MAX = 256
 /** Characters of a broker group's name, of its cluster id and of a member's address. */

@@ -59,6 +59,8 @@ import { GroupProtocols } from './classic/group-protocols.ts'
 
 export interface BrokerOptions {
   readonly id: NodeId
+  /** Tells a restored or recovered group from the one that its directory records. */
+  readonly clusterId?: string | undefined
   readonly raft: RaftCore
   readonly log: LogStore
   readonly meta: MetaStore
@@ -153,7 +155,7 @@ export class Broker {
     const { machine, clock, logger } = options
     this.machine = machine
     this.users = new UserWatch(machine.users)
-    this.brokerGroups = new DirectoryWatch(machine.brokerGroups)
+    this.brokerGroups = new DirectoryWatch(machine.brokerGroups, options.clusterId)
     this.#clock = clock
     this.clientClock = clockInTurns(clock, new Turns(() => clock.mono(), options.schedule ?? setImmediate))
     this.#events = events
@@ -302,6 +304,7 @@ export class Broker {
     this.room = new RetainedBudget(machine, () => (options.retention.bytes ?? this.diskGuard.totalBytes) / 2)
     const delays = new MessageRecall({ view: machine, log, metrics: this.timerMetrics, time: this.time })
     this.operations = new Operations({
+      directory: this.brokerGroups,
       view: machine,
       log,
       names,

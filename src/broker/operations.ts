@@ -31,6 +31,7 @@ import {
   MESSAGE_TYPE_TRANSACTION,
 } from './machine/index.ts'
 import { expectReply, type NameResolver } from './catalog/name-resolver.ts'
+import type { DirectoryWatch } from './groups/directory-watch.ts'
 import type { LiteOperations } from './lite/lite-operations.ts'
 import type { MachineView, TopicView } from './machine/view.ts'
 import type { Receivers } from './consume/receivers.ts'
@@ -41,6 +42,7 @@ import type { GroupProtocols } from './classic/group-protocols.ts'
 
 export interface OperationsOptions {
   readonly view: MachineView
+  readonly directory: Pick<DirectoryWatch, 'rejoinReason'>
   readonly log: ReplicatedLog
   readonly names: NameResolver
   /** Brings half messages into the reach of their commits. */
@@ -87,6 +89,8 @@ export class Operations implements LeaderOperations {
     const { view } = this.#options
     const { own } = view.brokerGroups
     if (own === undefined) return
+    const { rejoinReason } = this.#options.directory
+    if (rejoinReason !== undefined) throw new BrokerError('WRONG_BROKER_GROUP', rejoinReason)
     const opensLite = [...(request.liteTopics ?? [])].some(
       (name) => view.liteTopic(topic.id, name) === undefined,
     )

@@ -37,6 +37,7 @@ export function brokerOptions(parts: BrokerParts): BrokerOptions {
   const peers = (): NodeId[] => link.members.members.map(({ id }) => nodeId(id)).filter((id) => id !== ownId)
   return {
     id: ownId,
+    clusterId: storage.identity.identity.clusterId,
     raft,
     log,
     meta,

@@ -8,6 +8,7 @@ import type { MemberFacts } from '../admin/status/describe-member.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { Broker } from '../broker/broker.ts'
 import type { CatalogAdmin } from '../broker/catalog/catalog-admin.ts'
+import { readRestoredStateTime } from '../dledger/membership/restore-record.ts'
 import type { PeerTls } from '../dledger/peers/index.ts'
 import type { LedgersView } from '../ledger-service/machine/view.ts'
 import type { Links } from '../routing/groups/links.ts'
@@ -31,7 +32,7 @@ export interface MemberGrowth {
   readonly stopped: Promise<void>
 }
 
-/** Starts to answer the other groups, and to watch for the removal of the own one. */
+/** Starts to answer the other groups, and to watch for the removal of the own one and for new topics. */
 export function openGrowth(options: GrowthOptions, stop: AbortSignal): MemberGrowth {
   const { broker, facts, catalog, ledgers, links, peerTls, clock, logger } = options
   const { ownGroup } = links
@@ -42,6 +43,7 @@ export function openGrowth(options: GrowthOptions, stop: AbortSignal): MemberGro
     changes: broker.clusterChanges,
     progress: broker.placementProgress,
     facts: () => groupFacts(facts(), ledgers),
+    restoredStateMs: () => readRestoredStateTime(facts().storage.disk),
   })
   const probePeer = (group: string, address: string): Promise<string | undefined> =>
     probePeerPort(group, address, peerTls())
@@ -54,9 +56,13 @@ export function openGrowth(options: GrowthOptions, stop: AbortSignal): MemberGro
     clock,
     logger,
   }
+  const admin = new GrowthAdmin({ ownGroup, steps, links, clock, probePeer })
+  const forwards = { view: broker.machine, now: () => broker.now(), isLeading: watch.isLeading, logger }
   return {
-    methods: clusterMethods(new GrowthAdmin({ ownGroup, steps, links, clock, probePeer })),
-    stopped: watchRemoval(watch, stop),
+    methods: clusterMethods(admin),
+    stopped: Promise.all([watchRemoval(watch, stop), admin.watchForwards(forwards, stop)]).then(
+      () => undefined,
+    ),
   }
 }
 

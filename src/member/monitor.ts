@@ -43,7 +43,13 @@ export class MemberMonitor {
     this.#options = options
     const codec = codecOf<MemberStatus>('dledger.v1.MemberStatus')
     const usersOnly = (): CatalogSummary =>
-      catalogSummary({ topics: () => [], groups: () => [], users: broker.machine.users })
+      catalogSummary({
+        topics: () => [],
+        topicById: () => undefined,
+        forwards: () => [],
+        groups: () => [],
+        users: broker.machine.users,
+      })
     this.#monitor = new Monitor({
       members: () => this.#members(),
       links,

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { stringify } from 'yaml'
 import { createAuthority, issueCertificate } from '../../src/rpc/tls/authority.ts'
 import { Group, type Member } from './group.ts'
-import { cli, type Ended } from './programs.ts'
+import { cli, editConfig, type Ended } from './programs.ts'
 
 const WAIT = { timeout: 30_000, interval: 250 }
 const folder = mkdtempSync(join(tmpdir(), 'dledger-growth-'))
@@ -70,6 +70,32 @@ test("a group with its own first user joins with that user's profile, and gets t
   expect(await run([c, b], joining('c'))).toEqual(ended(0, 'consists of a, b and c'))
   expect(await run([c], 'topic extend t')).toEqual(ended(0, 'create topic t in b, c'))
 })
+
+test('a restored and a recovered group rejoin with one command, and a deleted user stays deleted', async () => {
+  const backup = join(folder, 'b.dls')
+  const succeeds = async (ending: Promise<Ended>): Promise<void> =>
+    expect(await ending).toMatchObject({ code: 0 })
+  await succeeds(run([a], 'topic create f --type FIFO'))
+  await succeeds(run([a], 'user create bob'))
+  await succeeds(run([b], `snapshot save ${backup}`))
+  await succeeds(run([a], 'user delete bob'))
+  await Promise.all([b.signal('SIGKILL'), c.signal('SIGKILL')])
+  rmSync(b.dataFolder, { recursive: true })
+  editConfig(b, { bootstrap: 'b-2' })
+  await succeeds(cli('snapshot', 'restore', backup, '-c', b.configFile))
+  await succeeds(cli('member', 'recover', '-c', c.configFile, '--accept-data-loss'))
+  for (const member of [b, c]) member.start()
+  await Promise.all(groups.map((group) => group.leader()))
+  for (const status of await Promise.all([a, b, c].map((member) => run([member], 'status')))) {
+    expect(status).toEqual({
+      code: expect.toSatisfy((code) => code !== 0),
+      text: expect.stringMatching(/cluster\s+join/),
+    })
+  }
+  expect(await run([b, c, a], 'cluster join')).toEqual(ended(0, 'delete user bob in b'))
+  await succeeds(run([b], 'status --wait healthy'))
+  expect((await run([b], 'user list')).text).not.toContain('bob')
+}, 120_000)
 
 test('a drained group is removed, even through its own member', async () => {
   expect(await run([c], 'cluster remove c')).toEqual(ended(1, 'it is not drained'))

@@ -59,7 +59,8 @@ export interface SimBrokerOptions {
   /** Hears why the member stopped. Without it that is thrown. */
   readonly failed?: (error: unknown) => void
   /** Goes on with what this one has on its disk and in its tables. */
-  readonly after?: SimBroker
+  readonly after?: Pick<SimBroker, 'clock' | 'disk' | 'kv'>
+  readonly clusterId?: string
 }
 
 export class SimBroker {
@@ -93,6 +94,7 @@ export class SimBroker {
       throw error
     },
     after,
+    clusterId,
   }: SimBrokerOptions = {}): Promise<SimBroker> {
     const clock = after?.clock ?? new ManualClock()
     const disk = after?.disk ?? new SimDisk()
@@ -139,6 +141,7 @@ export class SimBroker {
     const broker = new Broker(
       {
         id: nodeId(1),
+        clusterId,
         raft,
         log,
         meta,

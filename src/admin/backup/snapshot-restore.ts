@@ -21,6 +21,7 @@ import {
 } from '../../dledger/log/files/segment.ts'
 import { type SnapshotFrame, type SnapshotManifest, tailOf } from '../../dledger/snapshot/snapshot-frames.ts'
 import { SyncedMark } from '../../dledger/log/files/synced-mark.ts'
+import { writeRestoreRecord } from '../../dledger/membership/restore-record.ts'
 import { loadMachine } from '../../broker/load-machine.ts'
 import { checkedFrames, rowsError } from './snapshot-check.ts'
 
@@ -61,8 +62,9 @@ export async function restoreSnapshot(
   }
   if (manifest === undefined) throw damaged('it does not say what it is')
   await kv.sync()
-  await checkTables(kv, manifest)
+  const stateTimeMs = await checkTables(kv, manifest)
   await finishLog(folder, manifest)
+  await writeRestoreRecord(disk, stateTimeMs)
   return manifest
 }
 
@@ -97,13 +99,14 @@ class LogWriter {
   }
 }
 
-async function checkTables(kv: Kv, manifest: SnapshotManifest): Promise<void> {
+/** Returns the log time of the state. */
+async function checkTables(kv: Kv, manifest: SnapshotManifest): Promise<number> {
   const { machine, problems } = await loadMachine(kv).catch((error: unknown) =>
     Promise.reject(rowsError(error)),
   )
   if (problems.length > 0) throw damaged(problems[0] ?? '')
   const { index, digest } = machine.digests().applied
-  if (index === manifest.appliedIndex && digest === manifest.digest) return
+  if (index === manifest.appliedIndex && digest === manifest.digest) return machine.now
   throw damaged(
     `its tables give digest ${digest} at entry ${index}, not ${manifest.digest} at ${manifest.appliedIndex}`,
   )

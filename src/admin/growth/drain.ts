@@ -3,6 +3,7 @@ import type { GroupState } from '../../base/broker-groups.ts'
 import type { DrainGroupRequest, DrainGroupResponse } from '../../rpc/generated/cluster-types.ts'
 import { changePlacement, type PlacementPort } from '../placement/change-placement.ts'
 import { backlogPhrases } from './backlog.ts'
+import { namesText } from './catalog-copy.ts'
 import {
   type ClusterAccess,
   type ClusterTopic,
@@ -20,7 +21,6 @@ import {
   takeSurvey,
   topicsOf,
 } from './survey.ts'
-import { namesText } from './sync.ts'
 
 /** Does what is not done yet, so a repeat resumes the drain and shows its progress. */
 export async function drainGroup(

@@ -1,14 +1,10 @@
-/** Extends topics to further groups: first the consumer groups, then the topic, then the placement of ordered keys. */
+/** Extends topics to further groups: first the consumer groups, then the topic and its forwards, then the placement of ordered keys. */
 import { BrokerError } from '../../base/errors.ts'
 import { topicMissing } from '../../broker/catalog/name-resolver.ts'
-import { messageTypeName, PERMISSION_READ } from '../../broker/machine/index.ts'
-import type {
-  ClusterChanges,
-  ExtendTopicsRequest,
-  TopicInventory,
-} from '../../rpc/generated/cluster-types.ts'
-import { changePlacement, type PlacementPort, syncPlacement } from '../placement/change-placement.ts'
-import { mergeReaders } from './backlog.ts'
+import { messageTypeName } from '../../broker/machine/index.ts'
+import type { ClusterChanges, ExtendTopicsRequest } from '../../rpc/generated/cluster-types.ts'
+import { changePlacement } from '../placement/change-placement.ts'
+import { copyConsumerGroups, namesText } from './catalog-copy.ts'
 import {
   type ClusterAccess,
   type ClusterTopic,
@@ -19,7 +15,6 @@ import {
   ownersOf,
   partialResult,
   placementsIn,
-  readersOf,
   recordOf,
   refusal,
   requireComplete,
@@ -27,7 +22,7 @@ import {
   takeSurvey,
   topicsOf,
 } from './survey.ts'
-import { copyConsumerGroups, namesText } from './sync.ts'
+import { forwardsFrom, forwardsIn, TopicCopier } from './topic-copy.ts'
 
 /** Throws TOPIC_NOT_FOUND, BAD_REQUEST and ILLEGAL_OPERATION. Topics that were extended before a failure stay so. */
 export async function extendTopics(
@@ -41,17 +36,16 @@ export async function extendTopics(
   const targets = targetsOf(survey, request.brokerGroups)
   const topics = chosenTopics(survey, request)
   const changes = await spreadConsumerGroups(access, survey, targets, request.dryRun)
-  const readers = mergeReaders(await readersOf(access, survey))
+  const copier = new TopicCopier(access, survey, request.dryRun)
+  for (const topic of topics) changes.push(...(await copier.copyTopic(topic, targets)))
+  const forwards = forwardsFrom(
+    topics.map(({ newest }) => newest.name),
+    forwardsIn(survey.inventories.values()),
+  )
+  const { changes: forwarded, warnings } = await copier.copyForwards(forwards, targets)
+  changes.push(...forwarded)
   const port = placementsIn(access, survey.records.keys())
   // A refused change of placement must not keep the other topics from being extended.
-  for (const topic of topics) {
-    const { name } = topic.newest
-    const template = templateOf(topic)
-    const missing = targets.filter((group) => isMissing(topic.copies.get(group), template))
-    if (missing.length === 0) continue
-    changes.push(`create topic ${name} in ${missing.join(', ')}`)
-    if (!request.dryRun) await addTopic(access, port, template, missing, [...(readers.get(name) ?? [])])
-  }
   const failures: string[] = []
   for (const topic of topics.filter(({ newest }) => isOrdered(newest))) {
     const { name } = topic.newest
@@ -70,21 +64,7 @@ export async function extendTopics(
     }
   }
   if (failures.length > 0) throw refusal('move all ordered keys, although the topics are created', failures)
-  return { changes, warnings: [] }
-}
-
-/** The placement is stored before the topic exists elsewhere, because without one the first group by name has the keys. */
-async function addTopic(
-  access: ClusterAccess,
-  port: PlacementPort,
-  topic: TopicInventory,
-  groups: readonly string[],
-  readers: readonly string[],
-): Promise<void> {
-  const placement = isOrdered(topic) ? await syncPlacement(port, topic.name) : undefined
-  await onEach(groups, `creating topic "${topic.name}"`, (group) =>
-    access.at(group).addTopic({ topic, placement, readers }),
-  )
+  return { changes, warnings }
 }
 
 function targetsOf(survey: Survey, names: readonly string[]): string[] {
@@ -97,9 +77,11 @@ function targetsOf(survey: Survey, names: readonly string[]): string[] {
   )
 }
 
+/** A forward stays within a broker group, so its target is extended with its source. */
 function chosenTopics(survey: Survey, { all, topics: names }: ExtendTopicsRequest): ClusterTopic[] {
   const known = topicsOf(survey)
-  const topics = (all ? [...known.keys()] : [...new Set(names)]).map((name) => {
+  const reached = forwardsFrom(names, forwardsIn(survey.inventories.values())).map(({ to }) => to)
+  const topics = (all ? [...known.keys()] : [...new Set([...names, ...reached])]).map((name) => {
     const topic = known.get(name)
     if (topic === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(name))
     return topic
@@ -138,22 +120,6 @@ async function spreadConsumerGroups(
     return copied
   })
   return [...changes.values()].flat()
-}
-
-/** A new copy is read-only until its readers have subscribed, so a read-only copy may be an unfinished one. */
-function isMissing(copy: TopicInventory | undefined, template: TopicInventory): boolean {
-  return (
-    copy === undefined ||
-    (copy.permission === PERMISSION_READ && template.permission !== PERMISSION_READ && !copy.used)
-  )
-}
-
-/** The copy whose settings new copies get. */
-function templateOf({ newest, copies }: ClusterTopic): TopicInventory {
-  const all = [...copies.values()]
-  return (
-    all.find(({ used }) => used) ?? all.find(({ permission }) => permission !== PERMISSION_READ) ?? newest
-  )
 }
 
 function union(one: readonly string[], other: readonly string[]): string[] {

@@ -18,6 +18,7 @@ import type {
 } from '../../rpc/generated/cluster-types.ts'
 import { drainGroup } from './drain.ts'
 import { extendTopics } from './extend.ts'
+import { type ForwardWatchOptions, watchForwards } from './forward-watch.ts'
 import { removeGroup } from './remove.ts'
 import { type GroupSteps, type StepCall, stepsThrough } from './steps.ts'
 import { type ClusterAccess, knownGroup, takeSurvey } from './survey.ts'
@@ -80,8 +81,8 @@ export class GrowthAdmin {
     return (await Promise.all(probes)).flat()
   }
 
-  async record(groups: readonly GroupRecord[]): Promise<void> {
-    await this.#own.record({ groups: checkedGroups(groups) })
+  async record(groups: readonly GroupRecord[], replace = false): Promise<void> {
+    await this.#own[replace ? 'replaceGroups' : 'record']({ groups: checkedGroups(groups) })
   }
 
   /** Ends a cluster that consists of this group alone. */
@@ -121,6 +122,11 @@ export class GrowthAdmin {
 
   remove(request: RemoveBrokerGroupRequest, signal: Signal): Promise<RemoveBrokerGroupResponse> {
     return removeGroup(this.#access(signal), request)
+  }
+
+  /** Runs `watchForwards` until the signal aborts. */
+  watchForwards(options: Omit<ForwardWatchOptions, 'access'>, signal: Signal): Promise<void> {
+    return watchForwards({ ...options, access: this.#access(signal) })
   }
 
   #access(signal: Signal): ClusterAccess {

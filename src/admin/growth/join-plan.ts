@@ -1,13 +1,18 @@
 /** Decides from their inventories whether groups can join, and what the join does. It makes no calls. */
+import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
 import { CLUSTER_LEVEL, messageTypeName } from '../../broker/machine/index.ts'
 import type { GroupInventory, GroupRecord } from '../../rpc/generated/cluster-types.ts'
-import { isOrdered, ownOf } from './survey.ts'
+import { isOrdered, isOutdated, lists, ownOf } from './survey.ts'
 
 export interface JoinPlan {
-  /** The group whose users and consumer groups prevail: the first one that has joined, or else the first one. */
+  /** The group whose users and consumer groups prevail (`referenceOf`). */
   readonly reference: GroupInventory
   /** The groups that the reference does not list yet. */
   readonly joining: readonly GroupInventory[]
+  /** The restored and recovered groups that catch up with the reference. */
+  readonly rejoining: readonly GroupInventory[]
+  /** Whether the groups replace their lists, because a cluster id has changed. Rule: then none is `joining`. */
+  readonly isRejoin: boolean
   /** All groups after the join. */
   readonly records: readonly GroupRecord[]
   /** One sentence for each reason against the join. */
@@ -15,13 +20,39 @@ export interface JoinPlan {
   readonly warnings: readonly string[]
 }
 
-/** The group whose cluster the others join. A group that lists only itself has no cluster to defend. */
+/**
+ * The group whose cluster the others join: a current one, or else the outdated one with the newest state. A group that
+ * lists only itself has no cluster to defend, except against the groups that return to it.
+ */
 export function referenceOf(groups: readonly [GroupInventory, ...GroupInventory[]]): GroupInventory {
-  return groups.find((group) => group.groups.length > 1) ?? groups[0]
+  const outdated = groups.filter(
+    (group) => isOutdated(group) || groups.some((other) => isRemovedCopy(group, other)),
+  )
+  const current = groups.filter((group) => !outdated.includes(group) && group.groups.length > 0)
+  return (
+    current.find((group) => group.groups.length > 1) ??
+    current.find((group) => outdated.some((other) => recordOfName(other, group) !== undefined)) ??
+    outdated.toSorted((a, b) => stateTimeOf(b) - stateTimeOf(a))[0] ??
+    groups[0]
+  )
+}
+
+/** Whether `group` comes from a backup or a recovery of a group that is, or was, in the cluster of `reference`. */
+export function isReturning(reference: GroupInventory, group: GroupInventory): boolean {
+  if (group === reference) return false
+  const record = recordOfName(reference, group)
+  if (isOutdated(group)) return record !== undefined || recordOfName(group, reference) !== undefined
+  if (record === undefined) return isRemovedCopy(group, reference)
+  // A backup from before the join has no record of the cluster.
+  const { clusterId } = ownOf(group)
+  const isCopy = group.restoredStateMs > 0 || supersedes(clusterId, record.clusterId)
+  return isCopy && group.groups.length < 2 && record.clusterId !== clusterId
 }
 
 /** Rule: `groups` has one inventory for each cluster id, taken with one salt, and covers all that `reference` lists. */
 export function planJoin(reference: GroupInventory, groups: readonly GroupInventory[]): JoinPlan {
+  const rejoining = groups.filter((group) => isReturning(reference, group))
+  if (rejoining.length > 0 || isOutdated(reference)) return planRejoin(reference, groups, rejoining)
   const members = groups.filter((group) => group === reference || lists(reference, group))
   const joining = groups.filter((group) => !members.includes(group))
   const refusals = groups.flatMap((group) => [...levelFaults(group), ...settingFaults(reference, group)])
@@ -44,7 +75,61 @@ export function planJoin(reference: GroupInventory, groups: readonly GroupInvent
     ...ownOf(group),
     ...(joining.includes(group) && { state: 'active' }),
   }))
-  return { reference, joining, records, refusals, warnings }
+  return { reference, joining, rejoining, isRejoin: false, records, refusals, warnings }
+}
+
+function planRejoin(
+  reference: GroupInventory,
+  groups: readonly GroupInventory[],
+  rejoining: readonly GroupInventory[],
+): JoinPlan {
+  const refusals = groups.flatMap((group, at) => {
+    const name = nameOf(group)
+    const faults = [...levelFaults(group), ...settingFaults(reference, group)]
+    if (!group.reportsForwards)
+      faults.push(`${name} runs a version that cannot take part in a rejoin: upgrade its members`)
+    if (group !== reference && !rejoining.includes(group) && !lists(reference, group))
+      faults.push(
+        `${name} is not in the cluster of ${nameOf(reference)}: repeat the command without it, and join it afterwards`,
+      )
+    for (const other of groups.slice(0, at)) {
+      if (nameOf(other) === name) faults.push(nameConflict(other, group))
+      else if (rejoining.includes(group) || rejoining.includes(other))
+        faults.push(...ledgerConflicts(other, group))
+    }
+    return faults
+  })
+  const records = groups.map((group) => ({
+    ...ownOf(group),
+    ...(rejoining.includes(group) && { state: recordOfName(reference, group)?.state ?? 'active' }),
+  }))
+  const warnings = rejoining
+    .filter((group) => recordOfName(reference, group) === undefined)
+    .map(
+      (group) =>
+        `${nameOf(group)} had been removed: its unconsumed ordered messages are delivered after later ones`,
+    )
+  if (isOutdated(reference))
+    warnings.push(
+      `no group has survived, so the users, placements and forwards of ${nameOf(reference)} prevail: its state is the newest`,
+    )
+  return { reference, joining: [], rejoining, isRejoin: true, records, refusals, warnings }
+}
+
+/** Whether `group` was restored from a backup, and the cluster of `other` has removed it. */
+function isRemovedCopy(group: GroupInventory, other: GroupInventory): boolean {
+  const isForgotten = other.groups.length > 0 && recordOfName(other, group) === undefined
+  return group.restoredStateMs > 0 && lists(group, other) && isForgotten
+}
+
+/** A recovered group lacks only its last entries, so it counts as newer than any backup. */
+function stateTimeOf(group: GroupInventory): number {
+  const isRecovered = supersedes(ownOf(group).clusterId, recordOfName(group, group)?.clusterId ?? '')
+  return isRecovered ? Number.MAX_SAFE_INTEGER : group.restoredStateMs
+}
+
+function recordOfName(group: GroupInventory, other: GroupInventory): GroupRecord | undefined {
+  return group.groups.find(({ name }) => name === nameOf(other))
 }
 
 function levelFaults(group: GroupInventory): string[] {
@@ -85,10 +170,7 @@ function clusterFaults(reference: GroupInventory, group: GroupInventory): string
 
 function conflicts(one: GroupInventory, other: GroupInventory): string[] {
   const [a, b] = [nameOf(one), nameOf(other)]
-  if (a === b) {
-    const ids = `${ownOf(one).clusterId} and ${ownOf(other).clusterId}`
-    return [`two groups are named ${a} (cluster ids ${ids}): each group needs its own "group" setting`]
-  }
+  if (a === b) return [nameConflict(one, other)]
   const topics = pairs(one.topics, other.topics).flatMap(([mine, theirs]) => {
     const [type, otherType] = [messageTypeName(mine.messageType), messageTypeName(theirs.messageType)]
     if (type !== otherType)
@@ -98,19 +180,27 @@ function conflicts(one: GroupInventory, other: GroupInventory): string[] {
       `${type} topic "${mine.name}" is in both ${a} and ${b}, which ordered its messages separately: consume and delete one of them, then use "topic extend" after the join`,
     ]
   })
-  const ledgers = one.ledgers
-    .filter((name) => other.ledgers.includes(name))
-    .map(
-      (name) =>
-        `ledger "${name}" is in both ${a} and ${b}, but a ledger lives in one group: delete one of them`,
-    )
   const consumerGroups = pairs(one.consumerGroups, other.consumerGroups)
     .filter(([mine, theirs]) => mine.fifo !== theirs.fifo)
     .map(
       ([{ name, fifo }]) =>
         `consumer group "${name}" is FIFO in ${fifo ? a : b} but not in ${fifo ? b : a}: update one of them`,
     )
-  return [...topics, ...ledgers, ...consumerGroups]
+  return [...topics, ...ledgerConflicts(one, other), ...consumerGroups]
+}
+
+function nameConflict(one: GroupInventory, other: GroupInventory): string {
+  const ids = `${ownOf(one).clusterId} and ${ownOf(other).clusterId}`
+  return `two groups are named ${nameOf(one)} (cluster ids ${ids}): each group needs its own "group" setting`
+}
+
+function ledgerConflicts(one: GroupInventory, other: GroupInventory): string[] {
+  return one.ledgers
+    .filter((name) => other.ledgers.includes(name))
+    .map(
+      (name) =>
+        `ledger "${name}" is in both ${nameOf(one)} and ${nameOf(other)}, but a ledger lives in one group: delete one of them`,
+    )
 }
 
 /** The only user of a group is the first user that its installation generated, and gives way to the cluster's. */
@@ -154,11 +244,6 @@ function pairs<Item extends { readonly name: string }>(
     const match = byName.get(item.name)
     return match === undefined ? [] : [[item, match] as const]
   })
-}
-
-function lists(group: GroupInventory, other: GroupInventory): boolean {
-  const { name, clusterId } = ownOf(other)
-  return group.groups.some((record) => record.name === name && record.clusterId === clusterId)
 }
 
 function nameOf(group: GroupInventory): string {

@@ -1,5 +1,5 @@
 /** Runs the steps of cluster-wide changes on this member, which must be the leader of its group. */
-import { createHash } from 'node:crypto'
+import { createHash, randomBytes } from 'node:crypto'
 import type { User } from '../../base/access.ts'
 import { queueOffset } from '../../base/brand.ts'
 import type { GroupState, KnownGroup } from '../../base/broker-groups.ts'
@@ -8,14 +8,26 @@ import type { CatalogAdmin, GroupWish } from '../../broker/catalog/catalog-admin
 import { expectReply } from '../../broker/catalog/name-resolver.ts'
 import { policyUpdateOf } from '../../broker/catalog/policy-update.ts'
 import { allQueuesOf } from '../../broker/catalog/topic-queues.ts'
+import { ForwardAdmin } from '../../broker/forward/forward-admin.ts'
 import type { ClusterChanges } from '../../broker/groups/cluster-changes.ts'
 import type { PlacementProgress } from '../../broker/groups/placement-progress.ts'
 import { holdsOldMessages } from '../../broker/machine/catalog/topics.ts'
+import { REQUEST_KEY_BYTES } from '../../broker/machine/codec/command-encode.ts'
 import type { Command, Reply } from '../../broker/machine/commands.ts'
-import { encodeCommand, PERMISSION_READ } from '../../broker/machine/index.ts'
+import {
+  clusterCommandFault,
+  encodeCommand,
+  isDeadLetterTopic,
+  PERMISSION_READ,
+} from '../../broker/machine/index.ts'
 import type { MachineView, TopicView } from '../../broker/machine/view.ts'
 import { readBarrier, type ReplicatedLog } from '../../broker/replicated-log.ts'
-import type { GroupBacklog, GroupInventory, TopicInventory } from '../../rpc/generated/cluster-types.ts'
+import type {
+  ForwardInventory,
+  GroupBacklog,
+  GroupInventory,
+  TopicInventory,
+} from '../../rpc/generated/cluster-types.ts'
 import { backlogOf, readersIn } from './backlog.ts'
 import type { GroupSteps, NewTopic, TopicReaders } from './steps.ts'
 import { isOrdered } from './survey.ts'
@@ -34,17 +46,22 @@ export interface LeaderStepsOptions {
   readonly changes: ClusterChanges
   readonly progress: PlacementProgress
   readonly facts: () => GroupFacts
+  /** As `GroupInventory.restoredStateMs`. */
+  readonly restoredStateMs: () => Promise<number>
 }
 
 /** Every step throws NOT_LEADER on a follower, and reads are linearizable. */
 export class LeaderSteps implements GroupSteps {
   readonly #options: LeaderStepsOptions
+  readonly #forwards: ForwardAdmin
 
   constructor(options: LeaderStepsOptions) {
     this.#options = options
+    this.#forwards = new ForwardAdmin(options.view, options.log)
   }
 
   async inventory({ salt }: { readonly salt: string }): Promise<GroupInventory> {
+    const restoredStateMs = await this.#options.restoredStateMs()
     const view = await this.#read()
     const { own, ...facts } = this.#options.facts()
     const { groups } = view.brokerGroups
@@ -64,6 +81,10 @@ export class LeaderSteps implements GroupSteps {
           .digest('base64url'),
       })),
       users: view.users.list().map((user) => ({ name: user.name, digest: userDigest(user, salt, view.now) })),
+      reportsForwards: true,
+      forwards: this.#listForwards(),
+      deadLetterTopics: Array.from(view.topics(), ({ name }) => name).filter(isDeadLetterTopic),
+      restoredStateMs,
     }
   }
 
@@ -102,6 +123,24 @@ export class LeaderSteps implements GroupSteps {
     ])
   }
 
+  async replaceGroups({ groups }: { readonly groups: readonly KnownGroup[] }): Promise<void> {
+    const recorded = (await this.#read()).brokerGroups.groups
+    const { changes, facts } = this.#options
+    const { name } = facts().own
+    const own = groups.find((group) => group.name === name)
+    if (own === undefined) throw new BrokerError('BAD_REQUEST', `the list must include this group: ${name}`)
+    // One invalid record must not leave the list half replaced.
+    const fault = groups
+      .map((group) => clusterCommandFault({ type: 'setBrokerGroup', group, isOwn: false }))
+      .find(Boolean)
+    if (fault !== undefined) throw new BrokerError('BAD_REQUEST', fault)
+    const removed = [...recorded.keys()].filter((known) => groups.every((group) => group.name !== known))
+    await Promise.all([
+      ...removed.map((known) => changes.forgetGroup(known)),
+      ...[own, ...groups.filter((group) => group !== own)].map((group) => changes.setGroup(group, name)),
+    ])
+  }
+
   async setState({ name, state }: { readonly name: string; readonly state: GroupState }): Promise<void> {
     const known = (await this.#read()).brokerGroups.groups.get(name)
     if (known !== undefined && known.state !== state)
@@ -130,6 +169,17 @@ export class LeaderSteps implements GroupSteps {
     const commands = users.flatMap((user) => commandsToCopy(user, view.users.user(user.name), view.now))
     // Commands that are proposed together share an entry, so clients see no intermediate secret.
     await Promise.all(commands.map((command) => this.#propose(command, 'done')))
+  }
+
+  async deleteUsers({ names }: { readonly names: readonly string[] }): Promise<void> {
+    const view = await this.#read()
+    await Promise.all(
+      names
+        .filter((name) => view.users.user(name) !== undefined)
+        .map((name) =>
+          this.#propose({ type: 'deleteUser', request: randomBytes(REQUEST_KEY_BYTES), name }, 'done'),
+        ),
+    )
   }
 
   async exportConsumerGroups({
@@ -173,7 +223,38 @@ export class LeaderSteps implements GroupSteps {
       await changes.setPlacement(name, 0, request.placement)
     }
     await Promise.all(request.readers.map((reader) => this.#subscribe(reader, name)))
-    await catalog.updateTopic({ name, queueCount: 0, permission, retentionMs })
+    const topic = view.topic(name)
+    await catalog.updateTopic({
+      name,
+      queueCount: queueCount > (topic?.queues.length ?? 0) ? queueCount : 0,
+      permission,
+      retentionMs,
+      ...(liteExpirationMs !== topic?.liteExpirationMs && { liteExpirationMs }),
+    })
+  }
+
+  async deleteTopic({ name }: { readonly name: string }): Promise<void> {
+    if ((await this.#read()).topic(name) !== undefined) await this.#options.catalog.deleteTopic(name)
+  }
+
+  async forwards(): ReturnType<GroupSteps['forwards']> {
+    await this.#read()
+    return { forwards: this.#listForwards() }
+  }
+
+  async startForward({ from, to }: ForwardInventory): Promise<void> {
+    await this.#read()
+    await this.#forwards.start({ from, to, start: 'earliest' })
+  }
+
+  async stopForward(forward: ForwardInventory): Promise<void> {
+    await this.#read()
+    if (this.#listForwards().some(({ from, to }) => from === forward.from && to === forward.to))
+      await this.#forwards.stop(forward)
+  }
+
+  #listForwards(): ForwardInventory[] {
+    return this.#forwards.list().map(({ from, to }) => ({ from, to }))
   }
 
   /** Until it meets other groups, this group has taken every ordered message of its topics. */
@@ -222,5 +303,6 @@ function topicInventory(view: MachineView, topic: TopicView): TopicInventory {
     placementEpoch: placement?.epoch ?? 0,
     used: [...allQueuesOf(view, topic)].some((queue) => (view.queue(queue)?.nextOffset ?? 0) > 0),
     moving: placement?.next !== undefined,
+    nextPlacement: placement?.next ?? [],
   }
 }

@@ -1,8 +1,8 @@
 /** Stops sends to a group that was removed while it was down, once it hears of that from the other groups. */
-import type { GroupDirectory } from '../../base/broker-groups.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { ClusterChanges } from '../../broker/groups/cluster-changes.ts'
+import type { DirectoryWatch } from '../../broker/groups/directory-watch.ts'
 import { GROUP_REMOVED } from '../../dledger/peers/cluster-channel.ts'
 import type { GroupReachability } from '../../routing/groups/api.ts'
 
@@ -10,7 +10,7 @@ const CHECK_MS = 250
 
 export interface RemovalWatchOptions {
   readonly ownGroup: string
-  readonly directory: GroupDirectory
+  readonly directory: Pick<DirectoryWatch, 'groups' | 'rejoinReason'>
   readonly isLeading: () => boolean
   readonly reachability: () => readonly Pick<GroupReachability, 'leaderId' | 'cause'>[]
   readonly changes: Pick<ClusterChanges, 'updateGroup'>
@@ -20,9 +20,14 @@ export interface RemovalWatchOptions {
 
 /** Resolves after the signal has aborted. */
 export async function watchRemoval(options: RemovalWatchOptions, signal: AbortSignal): Promise<void> {
+  let isOutdatedLogged = false
   while (!signal.aborted) {
     try {
       await options.clock.sleep(CHECK_MS, signal)
+      const { rejoinReason: reason } = options.directory
+      if (reason !== undefined && !isOutdatedLogged)
+        options.logger.error({ reason }, 'this broker group must rejoin its cluster')
+      isOutdatedLogged = reason !== undefined
       await drainIfRemoved(options)
     } catch (error) {
       // A proposal that failed is made again in the next round.
@@ -35,6 +40,8 @@ export async function watchRemoval(options: RemovalWatchOptions, signal: AbortSi
 export async function drainIfRemoved(options: Omit<RemovalWatchOptions, 'clock'>): Promise<void> {
   const own = options.directory.groups.get(options.ownGroup)
   if (own?.state !== 'active' || !options.isLeading()) return
+  // The others refuse an outdated group until it rejoins, and it refuses sends already.
+  if (options.directory.rejoinReason !== undefined) return
   const others = options.reachability()
   const refusing = others.find(({ cause }) => cause.includes(GROUP_REMOVED))
   if (refusing === undefined || others.some(({ leaderId }) => leaderId !== 0)) return

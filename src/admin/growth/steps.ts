@@ -2,7 +2,12 @@
 import type { User } from '../../base/access.ts'
 import type { GroupState, KnownGroup, Placement, ShardProgress } from '../../base/broker-groups.ts'
 import type { GroupWish } from '../../broker/catalog/catalog-admin.ts'
-import type { GroupBacklog, GroupInventory, TopicInventory } from '../../rpc/generated/cluster-types.ts'
+import type {
+  ForwardInventory,
+  GroupBacklog,
+  GroupInventory,
+  TopicInventory,
+} from '../../rpc/generated/cluster-types.ts'
 
 /** The consumer groups that read one topic. */
 export interface TopicReaders {
@@ -26,6 +31,8 @@ export interface GroupSteps {
   backlog(request: { readonly readers: readonly TopicReaders[] }): Promise<GroupBacklog>
   /** Adds the groups that are missing. */
   record(request: { readonly groups: readonly KnownGroup[] }): Promise<void>
+  /** Makes the list equal to `groups`, cluster ids included. */
+  replaceGroups(request: { readonly groups: readonly KnownGroup[] }): Promise<void>
   setState(request: { readonly name: string; readonly state: GroupState }): Promise<void>
   forget(request: { readonly names: readonly string[] }): Promise<void>
   /** As `PlacementPort.read`. */
@@ -39,10 +46,16 @@ export interface GroupSteps {
   /** Unknown names are left out. */
   exportUsers(request: { readonly names: readonly string[] }): Promise<readonly User[]>
   importUsers(request: { readonly users: readonly User[] }): Promise<void>
+  deleteUsers(request: { readonly names: readonly string[] }): Promise<void>
   exportConsumerGroups(request: { readonly names: readonly string[] }): Promise<readonly GroupWish[]>
   importConsumerGroups(request: { readonly groups: readonly GroupWish[] }): Promise<void>
-  /** Creates a topic, which takes no message before its readers have subscribed. */
+  /** Creates a topic, which takes no message before its readers have subscribed, or updates its settings. */
   addTopic(request: NewTopic): Promise<void>
+  deleteTopic(request: { readonly name: string }): Promise<void>
+  forwards(): Promise<Pick<GroupInventory, 'forwards'>>
+  /** From the first offset. */
+  startForward(request: ForwardInventory): Promise<void>
+  stopForward(request: ForwardInventory): Promise<void>
 }
 
 /** One step on its way to a leader. */
@@ -58,18 +71,38 @@ export function stepsThrough(send: (call: StepCall) => Promise<unknown>): GroupS
     async (request: unknown = {}): Promise<Result> =>
       (await send({ step, request })) as Result
   return {
-    inventory: through('inventory'),
+    inventory: async (request) => withDefaults(await through<GroupInventory>('inventory')(request)),
     readers: through('readers'),
     backlog: through('backlog'),
     record: through('record'),
+    replaceGroups: through('replaceGroups'),
     setState: through('setState'),
     forget: through('forget'),
     progress: through('progress'),
     place: through('place'),
     exportUsers: through('exportUsers'),
     importUsers: through('importUsers'),
+    deleteUsers: through('deleteUsers'),
     exportConsumerGroups: through('exportConsumerGroups'),
     importConsumerGroups: through('importConsumerGroups'),
     addTopic: through('addTopic'),
+    deleteTopic: through('deleteTopic'),
+    forwards: through('forwards'),
+    startForward: through('startForward'),
+    stopForward: through('stopForward'),
+  }
+}
+
+/** Adds the fields that a leader of an earlier version omits. */
+function withDefaults(inventory: GroupInventory): GroupInventory {
+  if (inventory.reportsForwards) return inventory
+  const topics = inventory.topics.map((topic) => ({ ...topic, nextPlacement: [] }))
+  return {
+    ...inventory,
+    topics,
+    reportsForwards: false,
+    forwards: [],
+    deadLetterTopics: [],
+    restoredStateMs: 0,
   }
 }

@@ -1,6 +1,6 @@
 /** What the groups of a cluster hold at the start of a cluster-wide change. */
 import { randomUUID } from 'node:crypto'
-import type { GroupDirectory, KnownGroup } from '../../base/broker-groups.ts'
+import { type GroupDirectory, isOutdatedRecord, type KnownGroup } from '../../base/broker-groups.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_LITE, TOPIC_TYPE_MIXED } from '../../broker/machine/index.ts'
 import type { GroupInventory, GroupRecord, TopicInventory } from '../../rpc/generated/cluster-types.ts'
@@ -100,8 +100,38 @@ export function refusal(what: string, reasons: readonly string[]): BrokerError {
 /** A gRPC status message travels in a header, whose size is limited. */
 const REASONS_MAX = 5
 
-/** Throws unless the own group has joined a cluster and all groups but `except` have answered. */
-export function requireComplete({ own, failures }: Survey, what: string, except?: string): void {
+/** Throws unless the own group has joined a cluster and all groups but `except` have answered and are current. */
+export function requireComplete(survey: Survey, what: string, except?: string): void {
+  for (const [name, group] of survey.inventories) if (name !== except) requireCurrent(group, what)
+  requireAnswers(survey, what, except)
+}
+
+/** Throws for a group whose state must not be acted on or spread. */
+export function requireCurrent(group: GroupInventory, what: string): void {
+  if (!isOutdated(group)) return
+  throw refusal(what, [
+    `${ownOf(group).name} was restored or recovered and has not rejoined (use "cluster join")`,
+  ])
+}
+
+/** Whether a group was restored or recovered, and has not caught up with its cluster. */
+export function isOutdated(group: GroupInventory): boolean {
+  const { name, clusterId } = ownOf(group)
+  return isOutdatedRecord(
+    group.groups.find((record) => record.name === name),
+    group.groups.length,
+    clusterId,
+  )
+}
+
+/** Whether `group` records `other` under its present cluster id. */
+export function lists(group: GroupInventory, other: GroupInventory): boolean {
+  const { name, clusterId } = ownOf(other)
+  return group.groups.some((record) => record.name === name && record.clusterId === clusterId)
+}
+
+/** As `requireComplete`, but accepts outdated groups. */
+export function requireAnswers({ own, failures }: Survey, what: string, except?: string): void {
   requireJoined(own, what)
   const others = new Map([...failures].filter(([name]) => name !== except))
   if (others.size > 0) throw refusal(what, [`no answer from ${failuresText(others)}`])
@@ -161,7 +191,10 @@ export function placementsIn({ at, clock }: ClusterAccess, groups: Iterable<stri
 }
 
 /** The readers of every topic in the groups that answered. */
-export async function readersOf({ at }: ClusterAccess, survey: Survey): Promise<TopicReaders[]> {
+export async function readersOf(
+  { at }: ClusterAccess,
+  survey: Pick<Survey, 'inventories'>,
+): Promise<TopicReaders[]> {
   const lists = await onEach([...survey.inventories.keys()], 'listing subscriptions', (group) =>
     at(group).readers(),
   )

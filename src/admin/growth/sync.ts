@@ -1,31 +1,25 @@
-/** Repairs differences between groups by copying from the own group. It never deletes a user or a consumer group. */
-import type { User } from '../../base/access.ts'
-import { isAdministrator } from '../../broker/machine/access/users.ts'
+/** Repairs differences between groups by copying from the own group. It deletes only in groups that are rejoining. */
 import type { ClusterChanges, GroupInventory, SyncGroupsRequest } from '../../rpc/generated/cluster-types.ts'
 import { syncPlacement } from '../placement/change-placement.ts'
+import { copyCatalog, namesText, namesToCopy } from './catalog-copy.ts'
+import { catchUp } from './catch-up.ts'
 import {
   type ClusterAccess,
   isOrdered,
+  isOutdated,
   ownOf,
   partialResult,
   placementsIn,
   recordOf,
+  requireAnswers,
+  requireCurrent,
   requireJoined,
   settle,
   type Survey,
   takeSurvey,
   topicsOf,
 } from './survey.ts'
-
-/** So many users with the largest policies fit a peer frame. */
-const USERS_PER_CALL = 4
-const CONSUMER_GROUPS_PER_CALL = 256
-const NAMES_SHOWN_MAX = 5
-
-interface Named {
-  readonly name: string
-  readonly digest: string
-}
+import { forwardsIn, TopicCopier } from './topic-copy.ts'
 
 /** Groups that answer are repaired even if others do not; that is then reported as a partial result. */
 export async function syncGroups(
@@ -33,8 +27,18 @@ export async function syncGroups(
   { importFrom, dryRun }: SyncGroupsRequest,
 ): Promise<ClusterChanges> {
   const changes: string[] = []
+  const warnings: string[] = []
   let survey = await takeSurvey(access)
   requireJoined(survey.own, 'synchronize')
+  requireCurrent(survey.own, 'synchronize')
+  if ([...survey.inventories.values()].some(isOutdated)) {
+    requireAnswers(survey, 'synchronize')
+    const caughtUp = await catchUp(access, survey, dryRun)
+    if (dryRun) return caughtUp
+    changes.push(...caughtUp.changes)
+    warnings.push(...caughtUp.warnings)
+    survey = await takeSurvey(access)
+  }
   for (const name of importFrom) {
     const source = survey.inventories.get(recordOf(survey, name).name)
     if (source === undefined) throw partialResult('synchronizing', [], survey.failures)
@@ -53,49 +57,12 @@ export async function syncGroups(
   const failed = new Map([...survey.failures, ...failures])
   if (failed.size > 0) throw partialResult('synchronizing', [...results.keys()], failed)
   changes.push(...[...results.values()].flat(), ...(await settlePlacements(access, survey, dryRun)))
-  return { changes, warnings: remainingDifferences(survey) }
-}
-
-/** Copies users and consumer groups that `target` lacks or, without `onlyMissing`, has with other settings. */
-export async function copyCatalog(
-  access: ClusterAccess,
-  source: GroupInventory,
-  target: GroupInventory,
-  { onlyMissing, dryRun }: { readonly onlyMissing: boolean; readonly dryRun: boolean },
-): Promise<string[]> {
-  const [from, to] = [ownOf(source).name, ownOf(target).name]
-  const names = namesToCopy(source.users, target.users, onlyMissing)
-  if (!dryRun) {
-    const users: User[] = []
-    for (const batch of batches(names, USERS_PER_CALL))
-      users.push(...(await access.at(from).exportUsers({ names: batch })))
-    // A group must have an enabled super user from its first user on.
-    users.sort((a, b) => Number(isAdministrator(b)) - Number(isAdministrator(a)))
-    for (const batch of batches(users, USERS_PER_CALL)) await access.at(to).importUsers({ users: batch })
+  const copier = new TopicCopier(access, survey, dryRun)
+  const forwarded = await copier.copyForwards(forwardsIn(inventories.values()), [...inventories.keys()])
+  return {
+    changes: [...changes, ...forwarded.changes],
+    warnings: [...warnings, ...forwarded.warnings, ...remainingDifferences(survey)],
   }
-  const groups = namesToCopy(source.consumerGroups, target.consumerGroups, onlyMissing)
-  if (!dryRun) await copyConsumerGroups(access, from, to, groups)
-  return [
-    ...(names.length === 0 ? [] : [`copy ${namesText('user', names)} from ${from} to ${to}`]),
-    ...(groups.length === 0 ? [] : [`copy ${namesText('consumer group', groups)} from ${from} to ${to}`]),
-  ]
-}
-
-export async function copyConsumerGroups(
-  { at }: ClusterAccess,
-  from: string,
-  to: string,
-  names: readonly string[],
-): Promise<void> {
-  for (const batch of batches(names, CONSUMER_GROUPS_PER_CALL)) {
-    await at(to).importConsumerGroups({ groups: await at(from).exportConsumerGroups({ names: batch }) })
-  }
-}
-
-/** `user a`, `users a, b`, or `users a, b, c, d, e and 7 more`. */
-export function namesText(what: string, names: readonly string[]): string {
-  const more = names.length > NAMES_SHOWN_MAX ? ` and ${names.length - NAMES_SHOWN_MAX} more` : ''
-  return `${what}${names.length === 1 ? '' : 's'} ${names.slice(0, NAMES_SHOWN_MAX).join(', ')}${more}`
 }
 
 /** Only groups that answer are spread, so that an interrupted removal is not undone. */
@@ -163,15 +130,4 @@ function remainingDifferences(survey: Survey): string[] {
     }
   }
   return warnings
-}
-
-function namesToCopy(source: readonly Named[], target: readonly Named[], onlyMissing: boolean): string[] {
-  const digests = new Map(target.map(({ name, digest }) => [name, digest]))
-  return source
-    .filter(({ name, digest }) => (onlyMissing ? !digests.has(name) : digests.get(name) !== digest))
-    .map(({ name }) => name)
-}
-
-function* batches<Item>(items: readonly Item[], size: number): Generator<readonly Item[]> {
-  for (let start = 0; start < items.length; start += size) yield items.slice(start, start + size)
 }

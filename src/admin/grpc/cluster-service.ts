@@ -11,8 +11,8 @@ export function clusterMethods(growth: GrowthAdmin): readonly Method[] {
   return typedService<ClusterCalls>('dledger.v1.Cluster', {
     Inventory: (_context, { salt }) => growth.inventory(salt),
     Probe: async (_context, { groups }) => ({ faults: await growth.probe(groups) }),
-    Record: async (_context, { groups, dissolve }) => {
-      await (dissolve ? growth.dissolve() : growth.record(groups))
+    Record: async (_context, { groups, dissolve, replace }) => {
+      await (dissolve ? growth.dissolve() : growth.record(groups, replace))
       return {}
     },
     List: ({ signal }) => growth.list(signal),
@@ -36,7 +36,7 @@ export function clusterRules(): AccessRules {
     Probe: { requires: 'superUser' },
     Record: {
       requires: 'superUser',
-      change: ({ groups }) => `BrokerGroup:${groups.map(({ name }) => name).join(',')}`,
+      change: (request) => `BrokerGroup:${request.groups.map(({ name }) => name).join(',')}${flags(request)}`,
     },
     List: { requires: () => [onCluster('List', 'Get')] },
     Sync: { requires: 'superUser', change: (request) => `BrokerGroup:*${flags(request)}` },

@@ -33,6 +33,7 @@ export function driftOnly(catalogs: readonly GroupCatalog[]): CatalogLists[] {
 function isSame(a: TopicPlacementSummary, b: TopicPlacementSummary): boolean {
   return (
     a.messageType === b.messageType &&
+    a.forwards?.topics.join() === b.forwards?.topics.join() &&
     a.placementEpoch === b.placementEpoch &&
     a.placement.length === b.placement.length &&
     a.placement.every((group, at) => group === b.placement[at])

@@ -1,5 +1,10 @@
 /** Compares the joined broker groups with each other: missing groups, broken links between groups, and drift. Pure. */
-import type { CatalogSummary, MemberStatus, TopicPlacementSummary } from '../../rpc/generated/admin-types.ts'
+import type {
+  CatalogSummary,
+  MemberStatus,
+  RecordedGroup,
+  TopicPlacementSummary,
+} from '../../rpc/generated/admin-types.ts'
 import { type Finding, type GroupVerdict, runbook } from './status-facts.ts'
 
 /** Findings of one kind beyond this number are only counted. */
@@ -55,6 +60,7 @@ export function clusterFindings(
       ...linkFindings(group, all),
       ...limited(directoryFindings(group, state, all, cli)),
       ...(catalog == null ? [] : limited(topicFindings(catalog, catalogs))),
+      ...(catalog == null ? [] : limited(forwardFindings(catalog, catalogs, cli))),
     ],
     warnings: [
       ...(isDraining ? [draining] : []),
@@ -69,7 +75,7 @@ function downFindings({ group, members }: GroupVerdict, cli: string): Finding[] 
     {
       reason:
         'the cluster records this group: its messages, ordered keys and ledgers are unavailable until it returns',
-      advice: `if the group is lost for good, remove it: ${cli} cluster remove ${group} --force --accept-data-loss (${runbook('broker-group-down')})`,
+      advice: `if the group was restored from a backup, run "${cli} cluster join -e" with one member of each group; if it is lost for good, remove it: ${cli} cluster remove ${group} --force --accept-data-loss (${runbook('broker-group-down')})`,
     },
   ]
 }
@@ -108,7 +114,8 @@ function directoryFindings(
     if (other === group || theirs === undefined) return []
     const record = own.get(other.group)
     if (!recorders.includes(other)) {
-      if (record?.clusterId !== other.clusterId) return []
+      if (record === undefined) return []
+      if (record.clusterId !== other.clusterId) return replacedFindings(record, other, all, cli)
       return [{ reason: `this group records group ${other.group}, which does not record it`, advice }]
     }
     return theirs.flatMap(({ name, clusterId, state: theirState }) => {
@@ -128,6 +135,22 @@ function directoryFindings(
       }
     })
   })
+}
+
+/** While the recorded group is among `all`, the other one merely has its name. */
+function replacedFindings(
+  { name, clusterId }: RecordedGroup,
+  other: GroupVerdict,
+  all: readonly GroupVerdict[],
+  cli: string,
+): Finding[] {
+  if (all.some((one) => one !== other && one.group === name)) return []
+  return [
+    {
+      reason: `this group records group ${name} with the cluster id "${clusterId}", but it now has "${other.clusterId}"`,
+      advice: `if ${name} was restored or recovered, run "${cli} cluster join -e" with one member of each group (${runbook('drift-between-groups')})`,
+    },
+  ]
 }
 
 interface NamedCatalog {
@@ -165,6 +188,20 @@ function topicFindings(own: CatalogSummary, others: readonly NamedCatalog[]): Fi
     }
   }
   return findings
+}
+
+/** Reported for the group that lacks the forward, once however many others have it. */
+function forwardFindings(own: CatalogSummary, others: readonly NamedCatalog[], cli: string): Finding[] {
+  const advice = `run "${cli} cluster sync" to start the forward there, or stop it in all groups (${runbook('drift-between-groups')})`
+  const ours = new Map(own.topics.map(({ name, forwards }) => [name, forwards?.topics]))
+  const reasons = others.flatMap(({ catalog }) =>
+    catalog.topics.flatMap(({ name, forwards }) =>
+      (forwards?.topics ?? [])
+        .filter((target) => ours.get(name)?.includes(target) === false)
+        .map((target) => `topic "${name}" is forwarded to "${target}" in other groups, but not in this one`),
+    ),
+  )
+  return Array.from(new Set(reasons), (reason) => ({ reason, advice }))
 }
 
 function placementText({ placement, placementEpoch }: TopicPlacementSummary): string {

@@ -23,18 +23,24 @@ export function recordedGroups(links: LinkState): RecordedGroup[] {
 }
 
 /** What must agree between groups. Secrets are left out, because a digest would allow offline guessing. */
-export function catalogSummary(view: Pick<MachineView, 'topics' | 'groups' | 'users'>): CatalogSummary {
+export function catalogSummary(
+  view: Pick<MachineView, 'topics' | 'topicById' | 'forwards' | 'groups' | 'users'>,
+): CatalogSummary {
+  const targets = new Map<number, string[]>()
+  for (const { from, to } of view.forwards())
+    targets.set(from, [...(targets.get(from) ?? []), view.topicById(to)?.name ?? ''].sort())
   const users = view.users
     .list()
     .toSorted((a, b) => (a.name < b.name ? -1 : 1))
     .map(({ name, type, isEnabled, entries }) => [name, type, isEnabled, entries.map(digestOf).sort()])
   return {
-    topics: [...view.topics()].map(({ name, messageType, placement }) => ({
+    topics: [...view.topics()].map(({ id, name, messageType, placement }) => ({
       name,
       messageType,
       placementEpoch: placement?.epoch ?? 0,
       placement: placement?.groups ?? [],
       nextPlacement: placement?.next ?? [],
+      forwards: { topics: targets.get(id) ?? [] },
     })),
     consumerGroups: [...view.groups()].map(({ name, policy }) => ({ name, digest: digestOf(policy) })),
     usersDigest: digestOf(users),
@@ -65,8 +71,8 @@ function digestOf(value: unknown): string {
   return createHash('sha256').update(JSON.stringify(value, sorted)).digest('hex').slice(0, DIGEST_DIGITS)
 }
 
-/** One sample for each recorded group. */
-export function clusterFamilies(links: LinkState): Family[] {
+/** No samples unless the group has joined. */
+export function clusterFamilies(links: LinkState, isOutdated: boolean): Family[] {
   const groups = recordedGroups(links)
   const gauge = (name: string, help: string, holds: (group: RecordedGroup) => boolean): Family => ({
     type: 'gauge',
@@ -81,5 +87,11 @@ export function clusterFamilies(links: LinkState): Family[] {
       ({ available }) => available,
     ),
     gauge('draining', 'Whether a broker group is draining.', ({ state }) => state === 'draining'),
+    {
+      type: 'gauge',
+      name: 'rocketmq_dledger_rejoin_pending',
+      help: 'Whether this broker group was restored or recovered and has not rejoined its cluster.',
+      samples: groups.length === 0 ? [] : [{ labels: {}, value: Number(isOutdated) }],
+    },
   ]
 }

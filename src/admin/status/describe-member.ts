@@ -2,7 +2,7 @@
 import type { NodeId } from '../../base/brand.ts'
 import type { AuthMode, BrokerConfig, PeerTlsMode, TlsMode } from '../../config/config.ts'
 import type { JobHealth } from '../../base/job-health.ts'
-import type { Clock } from '../../base/ports.ts'
+import type { Clock, Disk } from '../../base/ports.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { NEWEST_LEVEL } from '../../broker/machine/index.ts'
 import { unaskedTopics } from '../../broker/transaction/transaction-checker.ts'
@@ -42,7 +42,12 @@ export interface MemberFacts {
   /** Absent unless the member listens for classic clients. */
   readonly classic?: ClassicFacts | undefined
   readonly config: BrokerConfig
-  readonly storage: { readonly identity: IdentityStore; readonly log: LogStore; readonly rebuilds: Rebuilds }
+  readonly storage: {
+    readonly disk: Disk
+    readonly identity: IdentityStore
+    readonly log: LogStore
+    readonly rebuilds: Rebuilds
+  }
   readonly broker: Broker
   readonly clock: Clock
   readonly startedMono: number
@@ -188,6 +193,7 @@ function problemsOf(facts: MemberFacts): string[] {
   }
   const { refusal } = facts.broker.ledger
   problems.push(...(refusal === null ? facts.foundingProblems : [refusal]))
+  const { rejoinReason } = facts.broker.brokerGroups
   const { open } = facts.storage.log.care.damage
   if (open > 0)
     problems.push(`${open} records of the log are damaged and no other member could give them yet`)
@@ -196,6 +202,7 @@ function problemsOf(facts: MemberFacts): string[] {
   }
   problems.push(
     ...ownStanding(facts),
+    ...(rejoinReason === undefined ? [] : [rejoinReason]),
     ...facts.clientWarnings,
     ...facts.overload.problems(),
     ...facts.memoryProblems,

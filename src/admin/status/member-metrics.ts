@@ -12,7 +12,7 @@ export function memberMetrics(facts: MemberFacts): readonly Family[] {
   return [
     ...raftGauges(facts),
     ...peerGauges(facts),
-    ...clusterFamilies(facts.links),
+    ...clusterFamilies(facts.links, facts.broker.brokerGroups.rejoinReason !== undefined),
     ...logFamilies(facts),
     ...queueGauges(facts),
     ...conditionFamilies(facts),

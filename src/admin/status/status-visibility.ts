@@ -1,5 +1,5 @@
 /** Removes from a member's status the names of topics and consumer groups that a caller may not list. Pure. */
-import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
+import type { MemberStatus, TopicPlacementSummary } from '../../rpc/generated/admin-types.ts'
 
 export interface Visibility {
   seesTopic(name: string): boolean
@@ -23,10 +23,17 @@ export function visibleStatus(status: MemberStatus, caller: Visibility): MemberS
     },
     catalog: catalog && {
       ...catalog,
-      topics: catalog.topics.filter(({ name }) => caller.seesTopic(name)),
+      topics: catalog.topics
+        .filter(({ name }) => caller.seesTopic(name))
+        .map((topic) => visibleTopic(topic, caller)),
       consumerGroups: catalog.consumerGroups.filter(({ name }) => caller.seesGroup(name)),
     },
   }
+}
+
+function visibleTopic(topic: TopicPlacementSummary, caller: Visibility): TopicPlacementSummary {
+  if (topic.forwards === undefined) return topic
+  return { ...topic, forwards: { topics: topic.forwards.topics.filter((name) => caller.seesTopic(name)) } }
 }
 
 function visibleProblem(problem: string, caller: Visibility): string {

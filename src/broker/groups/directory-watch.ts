@@ -1,12 +1,16 @@
 /** The broker groups in this member's applied state, with a signal after each batch of entries that changed them. */
-import type { GroupDirectory, KnownGroup, WatchedGroupDirectory } from '../../base/broker-groups.ts'
+import { isOutdatedRecord, type KnownGroup, type WatchedGroupDirectory } from '../../base/broker-groups.ts'
+import type { DirectoryView } from '../machine/cluster/directory.ts'
 
 export class DirectoryWatch implements WatchedGroupDirectory {
-  readonly #directory: GroupDirectory
+  readonly #directory: DirectoryView
+  readonly #clusterId: string | undefined
   readonly #listeners = new Set<() => void>()
   #reportedVersion: number
 
-  constructor(directory: GroupDirectory) {
+  /** `clusterId` is that of the member's identity. Without one, the group is never outdated. */
+  constructor(directory: DirectoryView, clusterId?: string) {
+    this.#clusterId = clusterId
     this.#directory = directory
     this.#reportedVersion = directory.version
   }
@@ -17,6 +21,14 @@ export class DirectoryWatch implements WatchedGroupDirectory {
 
   get version(): number {
     return this.#directory.version
+  }
+
+  /** Why the group refuses sends until it has rejoined its cluster; `undefined` if it is not outdated. */
+  get rejoinReason(): string | undefined {
+    const { own, groups } = this.#directory
+    if (this.#clusterId === undefined || !isOutdatedRecord(own, groups.size, this.#clusterId))
+      return undefined
+    return `broker group ${own?.name} was restored or recovered, and refuses sends until it has rejoined its cluster: run "dledger-cli cluster join -e" with one member of each group`
   }
 
   onChange(listener: () => void): () => void {

@@ -17,6 +17,17 @@ export interface GroupAccess {
   readonly security?: ClientSecurity | undefined
 }
 
+/** `callCluster` for one group. */
+export type ClusterCall = <Name extends keyof ClusterCalls>(
+  name: Name,
+  request: Draft<ClusterCalls[Name]['request']>,
+) => Promise<ClusterCalls[Name]['response']>
+
+/** Binds `callCluster` to a group. */
+export function clusterCall(group: GroupAccess): ClusterCall {
+  return (name, request) => callCluster(group, name, request)
+}
+
 /** One call, on the first member that answers. */
 export async function callCluster<Name extends keyof ClusterCalls>(
   { addresses, security }: GroupAccess,

@@ -18,6 +18,7 @@ import { joinGroups } from './join.ts'
 const EXAMPLES = `Examples:
   dledger-cli cluster join -e vm1:8081,vm4:8081          join the groups of these members
   dledger-cli cluster join broker-0 broker-1 -n vm1:9876
+  dledger-cli cluster join -e vm1:8081,vm7:8081          bring back a restored or recovered group
   dledger-cli topic extend --all                         spread all topics over all groups
   dledger-cli cluster list
   dledger-cli cluster drain broker-1                     stop sends to a group and wait for its backlog

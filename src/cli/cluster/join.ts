@@ -1,18 +1,21 @@
 /** Joins broker groups. Each group is checked and told through its own client port, by one of its own super users. */
 import { randomUUID } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
-import { type JoinPlan, planJoin, referenceOf } from '../../admin/growth/join-plan.ts'
-import { onEach, ownOf } from '../../admin/growth/survey.ts'
+import { isReturning, type JoinPlan, planJoin, referenceOf } from '../../admin/growth/join-plan.ts'
+import { isOutdated, onEach, ownOf, settle } from '../../admin/growth/survey.ts'
+import { broken } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { accessFailureOf } from '../../client/access-failure.ts'
 import type { ClientSecurity } from '../../rpc/client-security.ts'
 import type { ClusterChanges, GroupInventory, GroupRecord } from '../../rpc/generated/cluster-types.ts'
 import { UsageError } from '../exit-codes.ts'
-import { callCluster, type GroupAccess } from './cluster-client.ts'
+import { type ClusterCall, clusterCall, type GroupAccess } from './cluster-client.ts'
 
 /** How long groups that have recorded each other get to connect. */
 const CONNECT_MS_MAX = 20_000
 const CONNECT_POLL_MS = 100
+/** A rejoining group records itself under this cluster id until it has caught up, which keeps it outdated. */
+const REJOINING_ID = '(rejoining)'
 
 export interface JoinRequest {
   /** Lists of client addresses. Each list belongs to one group, and several can belong to the same. */
@@ -20,6 +23,8 @@ export interface JoinRequest {
   /** For groups that refuse the credentials of the command. */
   readonly otherSecurity?: ClientSecurity | undefined
   readonly dryRun?: boolean
+  /** The way to a group. The default is its client port. */
+  readonly connect?: (group: GroupAccess) => ClusterCall
 }
 
 export interface JoinResult extends ClusterChanges {
@@ -27,9 +32,15 @@ export interface JoinResult extends ClusterChanges {
   readonly groups: readonly string[]
   /** Those that were not in it before. */
   readonly joined: readonly string[]
+  /** Those that have returned from a restore or a recovery. */
+  readonly rejoined: readonly string[]
 }
 
-interface Contact extends GroupAccess {
+interface Contact {
+  /** With the credentials that the group has accepted. */
+  readonly call: ClusterCall
+  /** With the credentials of the command. */
+  readonly callAsCommand: ClusterCall
   readonly inventory: GroupInventory
 }
 
@@ -41,15 +52,21 @@ export async function joinGroups(request: JoinRequest): Promise<JoinResult> {
     contacts.map(({ inventory }) => inventory),
   )
   refuse(plan.refusals)
+  refuse(await runningOriginals(plan, reference))
   refuse(await peerFaults(plan, contacts))
   const groups = plan.records.map(({ name }) => name).sort()
   const joined = plan.joining.map((group) => ownOf(group).name)
+  const rejoined = plan.rejoining.map((group) => ownOf(group).name)
   if (request.dryRun === true)
-    return { groups, joined, changes: plannedChanges(plan), warnings: plan.warnings }
+    return { groups, joined, rejoined, changes: plannedChanges(plan), warnings: plan.warnings }
+  if (plan.isRejoin) {
+    const { changes, warnings } = await rejoin(plan, contacts, reference)
+    return { groups, joined, rejoined, changes, warnings: [...plan.warnings, ...warnings] }
+  }
   // The cluster records a new group before that group records the cluster, which tells it from a removed group.
   const isNew = ({ inventory }: Contact): boolean => plan.joining.includes(inventory)
   for (const lone of contacts.filter((one) => isNew(one) && one.inventory.groups.length === 1)) {
-    await callCluster(lone, 'Record', { dissolve: true })
+    await lone.call('Record', { dissolve: true })
   }
   for (const part of [
     [reference],
@@ -58,29 +75,62 @@ export async function joinGroups(request: JoinRequest): Promise<JoinResult> {
   ]) {
     const byName = new Map(part.map((contact) => [nameOf(contact), contact]))
     await onEach([...byName.keys()], 'recording the groups', (name) =>
-      callCluster(byName.get(name) ?? reference, 'Record', { groups: plan.records }),
+      (byName.get(name) ?? reference).call('Record', { groups: plan.records }),
     )
   }
-  await awaitLinks(reference)
+  await awaitLinks(reference.call)
   const importFrom = named.filter((contact) => contact !== reference).map(nameOf)
-  const { changes, warnings } = await callCluster(reference, 'Sync', { importFrom })
+  const { changes, warnings } = await reference.call('Sync', { importFrom })
   // Once a group's first user is replaced, the credentials of the command are valid there too.
-  await Promise.all(contacts.filter(isNew).map(({ addresses }) => awaitLinks({ addresses })))
+  await Promise.all(contacts.filter(isNew).map(({ callAsCommand }) => awaitLinks(callAsCommand)))
   return {
     groups,
     joined,
+    rejoined,
     changes: [...joined.map((name) => `add ${name} to the cluster`), ...changes],
     warnings: [...plan.warnings, ...warnings],
   }
 }
 
+/** The returning groups record the cluster first, because a group that they refuse would take that for its own removal. */
+async function rejoin(
+  plan: JoinPlan,
+  contacts: readonly Contact[],
+  reference: Contact,
+): Promise<ClusterChanges> {
+  const isRejoining = ({ inventory }: Contact): boolean => plan.rejoining.includes(inventory)
+  for (const part of [contacts.filter(isRejoining), contacts.filter((one) => !isRejoining(one))]) {
+    await onEach(part.map(nameOf), 'recording the groups', (name) => {
+      const target = part.find((one) => nameOf(one) === name) ?? reference
+      const groups = plan.records.map((record) =>
+        record.name === name && isRejoining(target) ? { ...record, clusterId: REJOINING_ID } : record,
+      )
+      return target.call('Record', { groups, replace: true })
+    })
+  }
+  await awaitLinks(reference.call)
+  const result = await reference.call('Sync', {})
+  await Promise.all(contacts.filter(isRejoining).map(({ callAsCommand }) => awaitLinks(callAsCommand)))
+  return result
+}
+
+/** A copy that was restored for a test must not displace a group that still serves the cluster. */
+async function runningOriginals({ rejoining }: JoinPlan, reference: Contact): Promise<string[]> {
+  if (rejoining.length === 0) return []
+  const { groups } = await reference.call('List', {})
+  return rejoining.map(ownOf).flatMap(({ name, clusterId }) => {
+    const running = groups.find(({ group, error }) => error === '' && group?.name === name)?.group
+    if (running == null || running.clusterId === clusterId) return []
+    return `${name} still runs with cluster id ${running.clusterId}: stop its members for good before ${clusterId} replaces it`
+  })
+}
+
 /** The named groups, and the other groups of the cluster that they join. */
-async function findGroups({
-  targets,
-  otherSecurity,
-}: JoinRequest): Promise<{ contacts: Contact[]; named: Contact[]; reference: Contact }> {
+async function findGroups(
+  request: JoinRequest,
+): Promise<{ contacts: Contact[]; named: Contact[]; reference: Contact }> {
   const salt = randomUUID()
-  const answers = await Promise.all(targets.map((addresses) => contact(addresses, salt, otherSecurity)))
+  const answers = await Promise.all(request.targets.map((addresses) => contact(addresses, salt, request)))
   const named = answers.filter(
     (one, at) => answers.findIndex((other) => isGroup(other, ownOf(one.inventory))) === at,
   )
@@ -89,46 +139,70 @@ async function findGroups({
     const found = first === undefined ? '' : `all addresses belong to ${nameOf(first)}: `
     throw new UsageError(`${found}name a member of each group with -e, or the groups with -n`)
   }
-  const chosen = referenceOf([first.inventory, ...rest.map(({ inventory }) => inventory)])
-  const reference = named.find(({ inventory }) => inventory === chosen) ?? first
-  const unnamed = chosen.groups.filter((record) => !named.some((one) => isGroup(one, record)))
-  const others = await Promise.all(
-    unnamed.map(async (record) => {
+  const contacts: [Contact, ...Contact[]] = [first, ...rest]
+  for (;;) {
+    const chosen = referenceOf([first.inventory, ...contacts.slice(1).map(({ inventory }) => inventory)])
+    const reference = contacts.find(({ inventory }) => inventory === chosen) ?? first
+    const isFound = (record: GroupRecord): boolean =>
+      contacts.some((one) => standsFor(one, record, reference))
+    const missing = new Map(
+      chosen.groups.filter((record) => !isFound(record)).map((record) => [record.name, record]),
+    )
+    if (missing.size === 0) return { contacts, named, reference }
+    const { results, failures } = await settle([...missing.keys()], async (name) => {
+      const record = missing.get(name) ?? broken('a missing group has a record')
       const found = await contact(
         record.members.map(({ client }) => client),
         salt,
-        otherSecurity,
+        request,
       ).catch((cause: unknown) => {
         if (!(cause instanceof BrokerError)) throw cause
-        const message = `cannot join: ${record.name} is in the cluster and must take part, or be removed first: ${cause.message}`
+        const message = `cannot join: ${name} is in the cluster of ${nameOf(reference)} and must take part, or be removed there first: ${cause.message}`
         throw new BrokerError(cause.code, message, { cause })
       })
-      if (!isGroup(found, record))
+      // The list of an outdated group may predate the restore of another group.
+      const isLater = isOutdated(chosen) && nameOf(found) === name && isReturning(found.inventory, chosen)
+      if (!standsFor(found, record, reference) && !isLater)
         refuse([
-          `another group now runs at the addresses of ${record.name} (cluster id ${record.clusterId}): use "cluster remove ${record.name} --force" first`,
+          `another group now runs at the addresses of ${name} (cluster id ${record.clusterId}): use "cluster remove ${name} --force" first`,
         ])
       return found
-    }),
-  )
-  return { contacts: [...named, ...others], named, reference }
+    })
+    // A group that was found may be a better reference, whose list no longer has those that failed.
+    const added = [...results.values()].filter(
+      (one) => !contacts.some((other) => isGroup(other, ownOf(one.inventory))),
+    )
+    if (added.length === 0)
+      throw (
+        [...failures.values()][0] ??
+        new BrokerError(
+          'ILLEGAL_OPERATION',
+          `cannot join: ${nameOf(reference)} records other groups named ${[...missing.keys()].join(', ')}`,
+        )
+      )
+    contacts.push(...added)
+  }
+}
+
+/** Whether a contact is the recorded group, or takes its place. */
+function standsFor(one: Contact, record: GroupRecord, reference: Contact): boolean {
+  if (isGroup(one, record)) return true
+  return nameOf(one) === record.name && (one === reference || isReturning(reference.inventory, one.inventory))
 }
 
 async function contact(
   addresses: readonly string[],
   salt: string,
-  otherSecurity: ClientSecurity | undefined,
+  { otherSecurity, connect = clusterCall }: Pick<JoinRequest, 'otherSecurity' | 'connect'>,
   security?: ClientSecurity,
 ): Promise<Contact> {
   try {
-    return {
-      addresses,
-      security,
-      inventory: await callCluster({ addresses, security }, 'Inventory', { salt }),
-    }
+    const call = connect({ addresses, security })
+    return { call, callAsCommand: connect({ addresses }), inventory: await call('Inventory', { salt }) }
   } catch (cause) {
     if (!(cause instanceof BrokerError)) throw cause
     const isRefused = accessFailureOf(cause) !== undefined
-    if (isRefused && otherSecurity !== undefined) return contact(addresses, salt, undefined, otherSecurity)
+    if (isRefused && otherSecurity !== undefined) return contact(addresses, salt, { connect }, otherSecurity)
     const at = addresses.join(', ')
     if (cause.code === 'NOT_IMPLEMENTED') {
       refuse([
@@ -148,19 +222,23 @@ async function contact(
 }
 
 /** Tries the peer ports in both directions between each joining group and each other group. */
-async function peerFaults({ joining, records }: JoinPlan, contacts: readonly Contact[]): Promise<string[]> {
-  const isNew = (name: string): boolean => joining.some((group) => ownOf(group).name === name)
+async function peerFaults(
+  { joining, rejoining, records }: JoinPlan,
+  contacts: readonly Contact[],
+): Promise<string[]> {
+  const isNew = (name: string): boolean =>
+    [...joining, ...rejoining].some((group) => ownOf(group).name === name)
   const faults = contacts.map(async (from) => {
     const groups = records.filter(({ name }) => name !== nameOf(from) && (isNew(name) || isNew(nameOf(from))))
-    return (await callCluster(from, 'Probe', { groups })).faults
+    return (await from.call('Probe', { groups })).faults
   })
   return (await Promise.all(faults)).flat()
 }
 
-async function awaitLinks(group: GroupAccess): Promise<void> {
+async function awaitLinks(call: ClusterCall): Promise<void> {
   const deadline = performance.now() + CONNECT_MS_MAX
   for (;;) {
-    const fault = await linkFault(group)
+    const fault = await linkFault(call)
     if (fault === undefined) return
     if (performance.now() > deadline) {
       throw new BrokerError(
@@ -172,9 +250,9 @@ async function awaitLinks(group: GroupAccess): Promise<void> {
   }
 }
 
-async function linkFault(group: GroupAccess): Promise<string | undefined> {
+async function linkFault(call: ClusterCall): Promise<string | undefined> {
   try {
-    const silent = (await callCluster(group, 'List', {})).groups.find(({ error }) => error !== '')
+    const silent = (await call('List', {})).groups.find(({ error }) => error !== '')
     return silent && `${silent.group?.name}: ${silent.error}`
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error
@@ -182,7 +260,13 @@ async function linkFault(group: GroupAccess): Promise<string | undefined> {
   }
 }
 
-function plannedChanges({ reference, joining }: JoinPlan): string[] {
+function plannedChanges({ reference, joining, rejoining, isRejoin }: JoinPlan): string[] {
+  if (isRejoin) {
+    return rejoining.map(
+      (group) =>
+        `rejoin ${ownOf(group).name}, and replace its users, placements and forwards with those of ${ownOf(reference).name}`,
+    )
+  }
   const counts = ({ users, consumerGroups }: GroupInventory): string =>
     `users (${users.length}) and consumer groups (${consumerGroups.length})`
   return [

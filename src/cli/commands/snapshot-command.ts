@@ -194,7 +194,10 @@ async function restore(
     }
   })
   tell('Restored', manifest, options)
-  if (options.json !== true) say(`It is member ${config.id} of the new cluster ${clusterId}: start it.`)
+  if (options.json !== true)
+    say(
+      `It is member ${config.id} of the new cluster ${clusterId}: start it. If the group had joined other broker groups, then run "cluster join" with one member of each.`,
+    )
 }
 
 /** Members of the saved group must never meet those of the new one: a restored group is another cluster. */

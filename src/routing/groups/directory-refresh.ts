@@ -72,7 +72,11 @@ export class DirectoryRefresh {
         known.name === links.ownGroup ? this.#options.ownReport() : links.leaderReport(known.name)
       if (report === undefined) continue
       const { clusterId, state, members } = report
-      const isSuccessor = supersedes(clusterId, known.clusterId)
+      // The own cluster id is corrected by the rejoin, unless there is no other group to catch up with.
+      const isSuccessor =
+        known.name === links.ownGroup
+          ? clusterId !== known.clusterId && links.directory.groups.size === 1
+          : supersedes(clusterId, known.clusterId)
       const hasMoved = textOf(members) !== textOf(known.members)
       if (!isSuccessor && (clusterId !== known.clusterId || (!hasMoved && state === known.state))) continue
       outdated.add(known)

@@ -195,6 +195,12 @@ export interface TopicPlacementSummary {
   /** The broker groups that take ordered messages, and those that will once a change is complete. */
   readonly placement: readonly string[]
   readonly nextPlacement: readonly string[]
+  /** The topics to which this one is forwarded. Absent from a version that does not report them. */
+  readonly forwards?: ForwardTargets
+}
+
+export interface ForwardTargets {
+  readonly topics: readonly string[]
 }
 
 export interface ConsumerGroupSummary {

@@ -8,7 +8,8 @@
  *
  * Errors are reported as in dledger.v1.Admin. ILLEGAL_OPERATION is a refusal, and its message gives the reasons.
  *
- * To join groups, call Inventory and Probe on each of them, then Record on each, then Sync on one.
+ * To join groups, call Inventory and Probe on each of them, then Record on each, then Sync on one. To bring back a
+ * restored group, call Record with `replace` on it and then on the others, and then Sync on one of the others.
  */
 export type ClusterCalls = {
   /** What this group holds, for the checks before a join. Linearizable. */
@@ -20,8 +21,8 @@ export type ClusterCalls = {
   /** The groups of the cluster. A group that has not joined lists only itself. */
   readonly List: { readonly request: ListBrokerGroupsRequest; readonly response: BrokerGroupList }
   /**
-   * Copies this group's list of groups, users, policies and consumer groups to the other groups. It deletes no user or
-   * consumer group.
+   * Copies this group's list of groups, users, policies and consumer groups to the other groups, and starts missing
+   * forwards. It deletes only in outdated groups, which get the cluster's users, placements and forwards.
    */
   readonly Sync: { readonly request: SyncGroupsRequest; readonly response: ClusterChanges }
   /** Creates topics on further groups, and adds those groups to the placements of ordered topics. */
@@ -68,6 +69,13 @@ export interface TopicInventory {
   readonly moving: boolean
   /** It has stored a message. */
   readonly used: boolean
+  /** While `moving`: the groups after the change. */
+  readonly nextPlacement: readonly string[]
+}
+
+export interface ForwardInventory {
+  readonly from: string
+  readonly to: string
 }
 
 export interface ConsumerGroupInventory {
@@ -100,6 +108,12 @@ export interface GroupInventory {
   readonly consumerGroups: readonly ConsumerGroupInventory[]
   readonly users: readonly UserInventory[]
   readonly ledgers: readonly string[]
+  /** False from a version that has none of the following fields, and that cannot take part in a rejoin. */
+  readonly reportsForwards: boolean
+  readonly forwards: readonly ForwardInventory[]
+  readonly deadLetterTopics: readonly string[]
+  /** The log time of the backup from which the leader's data directory was restored; 0 if it was not. */
+  readonly restoredStateMs: number
 }
 
 export interface ProbeGroupsRequest {
@@ -118,6 +132,11 @@ export interface RecordGroupsRequest {
    * take its refusals for their own removal.
    */
   readonly dissolve: boolean
+  /**
+   * Replace the whole list, cluster ids included. If the record of this group has another cluster id than the group
+   * itself, the group is outdated: it refuses sends until a Sync has brought it up to date.
+   */
+  readonly replace: boolean
 }
 
 export type RecordGroupsResponse = Readonly<Record<string, never>>

@@ -12,7 +12,7 @@ function record(name: string, clusterId = `${name}-1`): GroupRecord {
 }
 
 function topic(name: string, messageType: number): TopicInventory {
-  const placement = { placement: [], placementEpoch: 0, moving: false, used: false }
+  const placement = { placement: [], placementEpoch: 0, moving: false, nextPlacement: [], used: false }
   return {
     name,
     messageType,
@@ -40,6 +40,10 @@ function group(name: string, more: Partial<GroupInventory> = {}): GroupInventory
     consumerGroups: [],
     users: [],
     ledgers: [],
+    reportsForwards: true,
+    forwards: [],
+    deadLetterTopics: [],
+    restoredStateMs: 0,
     ...more,
   }
 }

@@ -3,8 +3,16 @@ import { GrowthAdmin } from '../../../src/admin/growth/growth-admin.ts'
 import { LeaderSteps } from '../../../src/admin/growth/leader-steps.ts'
 import { ownOf } from '../../../src/admin/growth/survey.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
+import type { ClusterCall, GroupAccess } from '../../../src/cli/cluster/cluster-client.ts'
+import { type JoinResult, joinGroups } from '../../../src/cli/cluster/join.ts'
+import { supersedes } from '../../../src/dledger/membership/cluster-lineage.ts'
 import type { GroupLinks } from '../../../src/routing/groups/api.ts'
-import type { GroupInventory } from '../../../src/rpc/generated/cluster-types.ts'
+import type {
+  GroupInventory,
+  RecordGroupsRequest,
+  SyncGroupsRequest,
+} from '../../../src/rpc/generated/cluster-types.ts'
+import { ManualClock } from '../../support/manual-clock.ts'
 import { SimBroker } from '../../support/sim-broker.ts'
 
 export const SALT = 'sixteen-characters'
@@ -13,7 +21,21 @@ export const NEVER = new AbortController().signal
 export interface SimGroup {
   readonly sim: SimBroker
   readonly admin: GrowthAdmin
+  readonly steps: LeaderSteps
   readonly ledgers: string[]
+  readonly clusterId: string
+}
+
+export interface Backup extends Pick<SimBroker, 'disk' | 'kv'> {
+  readonly name: string
+  readonly stateMs: number
+}
+
+interface Incarnation {
+  readonly clusterId: string
+  /** The key in the world, and the host of the group's addresses. */
+  readonly host: string
+  readonly backup?: Backup
 }
 
 export class World {
@@ -26,7 +48,7 @@ export class World {
   /** Each group has the first user `root` with a secret of its own. */
   static async start(...names: readonly string[]): Promise<World> {
     const world = new World()
-    for (const name of names) await world.#add(name)
+    for (const name of names) await world.#add(name, { clusterId: `${name}-1`, host: name })
     return world
   }
 
@@ -54,19 +76,72 @@ export class World {
     for (const name of names) await this.finish(this.at(name).admin.record(records))
   }
 
-  async #add(name: string): Promise<void> {
+  /** Runs `cluster join` with one address of each of these groups. */
+  join(hosts: readonly string[], dryRun = false): Promise<JoinResult> {
+    const targets = hosts.map((host) => [`${host}:2`])
+    return this.finish(joinGroups({ targets, dryRun, connect: (group) => this.#connect(group) }))
+  }
+
+  async backUp(name: string): Promise<Backup> {
+    const { sim } = this.at(name)
+    await this.finish(sim.clock.sleep(100, NEVER))
+    return { name, disk: sim.disk.copy(), kv: sim.kv.durable(), stateMs: sim.broker.machine.now }
+  }
+
+  /** Starts a group from a backup. At its own host it replaces the original; at another one it runs beside it. */
+  async restore(backup: Backup, clusterId = `${backup.name}-2`, host = backup.name): Promise<void> {
+    const lost = this.#groups.get(host)
+    if (lost !== undefined) await this.finish(lost.sim.broker.close())
+    await this.#add(backup.name, { clusterId, host, backup })
+  }
+
+  #connect({ addresses: [address = ''] }: GroupAccess): ClusterCall {
+    const [host = ''] = address.split(':')
+    const call = async (name: string, request: RecordGroupsRequest & SyncGroupsRequest): Promise<unknown> => {
+      if (this.down.has(host)) throw new BrokerError('NO_LEADER', 'down')
+      const { admin } = this.at(host)
+      if (name === 'Inventory') return admin.inventory(SALT)
+      if (name === 'Probe') return { faults: [] }
+      if (name === 'Record')
+        return request.dissolve ? admin.dissolve() : admin.record(request.groups, request.replace)
+      if (name === 'Sync') return admin.sync({ importFrom: request.importFrom ?? [], dryRun: false }, NEVER)
+      // The command polls this call in real time, so it is never interrupted.
+      const { callsLeft } = this
+      this.callsLeft = Infinity
+      return admin.list(NEVER).finally(() => (this.callsLeft = callsLeft))
+    }
+    return call as ClusterCall
+  }
+
+  /** The host that answers a call between groups, which need each other's record as on the peer port. */
+  #hostOf(caller: SimGroup, from: string, to: string): string | undefined {
+    const admits = (one: SimGroup, name: string, { clusterId }: SimGroup): boolean => {
+      const recorded = one.sim.broker.brokerGroups.groups.get(name)?.clusterId ?? ''
+      return clusterId === recorded || supersedes(clusterId, recorded)
+    }
+    return [...this.#groups].find(([, group]) =>
+      from === to ? group === caller : admits(caller, to, group) && admits(group, from, caller),
+    )?.[0]
+  }
+
+  async #add(name: string, { clusterId, host, backup }: Incarnation): Promise<void> {
+    const now = new ManualClock()
+    now.advance(Math.max(0, ...Array.from(this.#groups.values(), ({ sim }) => sim.clock.mono() - now.mono())))
     const sim = await SimBroker.start({
+      clusterId,
+      ...(backup && { after: { clock: now, disk: backup.disk.copy(), kv: backup.kv.durable() } }),
       firstUser: () => ({ accessKey: 'root', secretKey: `secret-of-${name}` }),
     })
     const { broker, clock } = sim
     const ledgers: string[] = []
-    const own = { name, clusterId: `${name}-1`, members: [{ id: 1, peer: `${name}:1`, client: `${name}:2` }] }
+    const own = { name, clusterId, members: [{ id: 1, peer: `${host}:1`, client: `${host}:2` }] }
     const steps = new LeaderSteps({
       view: broker.machine,
       log: broker.ledger,
       catalog: sim.admin,
       changes: broker.clusterChanges,
       progress: broker.placementProgress,
+      restoredStateMs: () => Promise.resolve(backup?.stateMs ?? 0),
       facts: () => ({
         own,
         ledgers,
@@ -77,18 +152,24 @@ export class World {
       }),
     })
     const links: Pick<GroupLinks, 'call' | 'answer' | 'isAvailable'> = {
-      isAvailable: (group) => !this.down.has(group),
-      answer: (_kind, handler) => void this.#handlers.set(name, handler),
+      isAvailable: (group) => {
+        const target = this.#hostOf(this.at(host), name, group)
+        return target !== undefined && !this.down.has(target)
+      },
+      answer: (_kind, handler) => void this.#handlers.set(host, handler),
       call: async (group, _kind, request) => {
-        const handler = this.#handlers.get(group)
+        const target = this.#hostOf(this.at(host), name, group) ?? ''
+        const handler = this.#handlers.get(target)
         if (this.callsLeft-- <= 0) throw new BrokerError('TIMEOUT', 'interrupted')
-        if (handler === undefined || this.down.has(group)) throw new BrokerError('NO_LEADER', 'down')
+        if (handler === undefined || this.down.has(target)) throw new BrokerError('NO_LEADER', 'down')
         return Buffer.concat(await handler(name, Buffer.concat(request), NEVER))
       },
     }
     const probePeer = (): Promise<undefined> => Promise.resolve(undefined)
-    this.#groups.set(name, {
+    this.#groups.set(host, {
+      clusterId,
       sim,
+      steps,
       ledgers,
       admin: new GrowthAdmin({ ownGroup: name, steps, links, clock, probePeer }),
     })

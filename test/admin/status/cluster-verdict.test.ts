@@ -85,6 +85,29 @@ test('one member leads to all groups of its cluster', async () => {
   expect(verdicts(groups)).toEqual(['a healthy', 'b healthy'])
 })
 
+test('a group that lacks a forward of one of its topics is degraded, unless its version reports none', async () => {
+  const forwarding = member('a', [a, b], topic({ forwards: { topics: ['u'] } }))
+  const groups = await status('a:1', [forwarding, member('b', [a, b], topic({ forwards: { topics: [] } }))])
+  expect(verdicts(groups)).toEqual(['a healthy', 'b degraded'])
+  expect(groups[1]?.advice).toEqual([expect.stringContaining('cluster sync')])
+  expect(verdicts(await status('a:1', [forwarding, member('b', [a, b], topic())]))).toEqual([
+    'a healthy',
+    'b healthy',
+  ])
+})
+
+test('a recorded group that runs under another cluster id is reported with the command that rejoins it', async () => {
+  const running = [member('a', [a, b]), { ...member('b', []), clusterId: 'restored' }]
+  for (const entry of ['a:1', NAME_SERVER]) {
+    const groups = await status(entry, running, [
+      registered('a', [a, b]),
+      { ...registered('b', []), clusterId: 'restored' },
+    ])
+    const faulty = groups.filter(({ verdict }) => verdict !== 'healthy')
+    expect(faulty.flatMap(({ advice }) => advice)).toContainEqual(expect.stringContaining('cluster join'))
+  }
+})
+
 test('a dead group is reported after its registration has expired, and its links are not blamed', async () => {
   const groups = await status(
     NAME_SERVER,

@@ -1,0 +1,73 @@
+/** Copies users and consumer groups from one group to another. */
+import type { User } from '../../base/access.ts'
+import { isAdministrator } from '../../broker/machine/access/users.ts'
+import type { GroupInventory } from '../../rpc/generated/cluster-types.ts'
+import { type ClusterAccess, ownOf } from './survey.ts'
+
+/** So many users with the largest policies fit a peer frame. */
+const USERS_PER_CALL = 4
+const CONSUMER_GROUPS_PER_CALL = 256
+const NAMES_SHOWN_MAX = 5
+
+interface Named {
+  readonly name: string
+  readonly digest: string
+}
+
+/** Copies users and consumer groups that `target` lacks or, without `onlyMissing`, has with other settings. */
+export async function copyCatalog(
+  access: ClusterAccess,
+  source: GroupInventory,
+  target: GroupInventory,
+  { onlyMissing, dryRun }: { readonly onlyMissing: boolean; readonly dryRun: boolean },
+): Promise<string[]> {
+  const [from, to] = [ownOf(source).name, ownOf(target).name]
+  const names = namesToCopy(source.users, target.users, onlyMissing)
+  if (!dryRun) {
+    const users: User[] = []
+    for (const batch of batches(names, USERS_PER_CALL))
+      users.push(...(await access.at(from).exportUsers({ names: batch })))
+    // A group must have an enabled super user from its first user on.
+    users.sort((a, b) => Number(isAdministrator(b)) - Number(isAdministrator(a)))
+    for (const batch of batches(users, USERS_PER_CALL)) await access.at(to).importUsers({ users: batch })
+  }
+  const groups = namesToCopy(source.consumerGroups, target.consumerGroups, onlyMissing)
+  if (!dryRun) await copyConsumerGroups(access, from, to, groups)
+  return [
+    ...(names.length === 0 ? [] : [`copy ${namesText('user', names)} from ${from} to ${to}`]),
+    ...(groups.length === 0 ? [] : [`copy ${namesText('consumer group', groups)} from ${from} to ${to}`]),
+  ]
+}
+
+export async function copyConsumerGroups(
+  { at }: ClusterAccess,
+  from: string,
+  to: string,
+  names: readonly string[],
+): Promise<void> {
+  for (const batch of batches(names, CONSUMER_GROUPS_PER_CALL)) {
+    await at(to).importConsumerGroups({ groups: await at(from).exportConsumerGroups({ names: batch }) })
+  }
+}
+
+/** `user a`, `users a, b`, or `users a, b, c, d, e and 7 more`. */
+export function namesText(what: string, names: readonly string[]): string {
+  const more = names.length > NAMES_SHOWN_MAX ? ` and ${names.length - NAMES_SHOWN_MAX} more` : ''
+  return `${what}${names.length === 1 ? '' : 's'} ${names.slice(0, NAMES_SHOWN_MAX).join(', ')}${more}`
+}
+
+/** The names that `target` lacks or, without `onlyMissing`, has with another digest. */
+export function namesToCopy(
+  source: readonly Named[],
+  target: readonly Named[],
+  onlyMissing: boolean,
+): string[] {
+  const digests = new Map(target.map(({ name, digest }) => [name, digest]))
+  return source
+    .filter(({ name, digest }) => (onlyMissing ? !digests.has(name) : digests.get(name) !== digest))
+    .map(({ name }) => name)
+}
+
+function* batches<Item>(items: readonly Item[], size: number): Generator<readonly Item[]> {
+  for (let start = 0; start < items.length; start += size) yield items.slice(start, start + size)
+}

@@ -1,0 +1,166 @@
+/**
+ * Brings restored and recovered groups up to the state of the cluster. Nothing is copied from them. A group's record of
+ * itself is corrected last, so it refuses sends until all else is done and a repeat finds it again.
+ */
+import type { Placement } from '../../base/broker-groups.ts'
+import { isSamePlacement } from '../../base/placement.ts'
+import type { ClusterChanges, GroupInventory, TopicInventory } from '../../rpc/generated/cluster-types.ts'
+import { mergeReaders } from './backlog.ts'
+import { copyCatalog, namesText, namesToCopy } from './catalog-copy.ts'
+import {
+  type ClusterAccess,
+  type ClusterTopic,
+  isOrdered,
+  isOutdated,
+  knownGroup,
+  lists,
+  onEach,
+  ownersOf,
+  ownOf,
+  readersOf,
+  refusal,
+  type Survey,
+  topicsOf,
+} from './survey.ts'
+import { forwardsIn, hasForward, namesOfTopics, templateOf } from './topic-copy.ts'
+
+/** Rule: the own group is current, and all groups have answered. Missing forwards are left to the caller. */
+export async function catchUp(
+  access: ClusterAccess,
+  survey: Survey,
+  dryRun: boolean,
+): Promise<ClusterChanges> {
+  const outdated = new Map([...survey.inventories].filter(([, group]) => isOutdated(group)))
+  const current = new Map([...survey.inventories].filter(([name]) => !outdated.has(name)))
+  for (const [name, group] of outdated) {
+    if ([...current.values()].every((other) => lists(other, group))) continue
+    throw refusal('synchronize', [`not all groups have recorded ${name} (use "cluster join")`])
+  }
+  const run = new CatchUp(access, survey, current, dryRun)
+  for (const group of outdated.values()) await run.replaceUsers(group)
+  const readers = mergeReaders(await readersOf(access, { inventories: current }))
+  for (const [name, topic] of topicsOf(survey)) await run.updateTopic(topic, [...(readers.get(name) ?? [])])
+  for (const group of outdated.values()) await run.stopForwards(group)
+  const groups = [...survey.records.values()].map(knownGroup)
+  for (const name of outdated.keys())
+    await run.step(name, `let ${name} take sends again`, () => access.at(name).replaceGroups({ groups }))
+  return { changes: run.changes, warnings: run.warnings }
+}
+
+class CatchUp {
+  readonly changes: string[] = []
+  readonly warnings: string[] = []
+  readonly #access: ClusterAccess
+  readonly #survey: Survey
+  readonly #current: Survey['inventories']
+  readonly #currentTopics: ReadonlyMap<string, ClusterTopic>
+  readonly #dryRun: boolean
+
+  constructor(access: ClusterAccess, survey: Survey, current: Survey['inventories'], dryRun: boolean) {
+    this.#access = access
+    this.#survey = survey
+    this.#current = current
+    this.#currentTopics = topicsOf({ inventories: current })
+    this.#dryRun = dryRun
+  }
+
+  /** Reports a change and, unless this is a dry run, makes it. */
+  async step(group: string, change: string, make: () => Promise<void>): Promise<void> {
+    this.changes.push(change)
+    if (!this.#dryRun) await onEach([group], change, make)
+  }
+
+  /** Also copies the consumer groups. One that only the outdated group has is kept, because it may hold positions. */
+  async replaceUsers(group: GroupInventory): Promise<void> {
+    const [{ own }, { name }] = [this.#survey, ownOf(group)]
+    const options = { onlyMissing: false, dryRun: this.#dryRun }
+    this.changes.push(...(await copyCatalog(this.#access, own, group, options)))
+    const names = namesToCopy(group.users, own.users, true)
+    // A group cannot lose its last super user.
+    if (names.length === 0 || own.users.length === 0) return
+    await this.step(name, `delete ${namesText('user', names)} in ${name}`, () =>
+      this.#access.at(name).deleteUsers({ names }),
+    )
+  }
+
+  /** The current groups' copies decide the type, the settings and the placement; without any, the newest copy does. */
+  async updateTopic(topic: ClusterTopic, readers: readonly string[]): Promise<void> {
+    const { name } = topic.newest
+    const { at } = this.#access
+    const source = this.#currentTopics.get(name) ?? topic
+    const template = templateOf(source)
+    const copies = new Map(topic.copies)
+    for (const [group, { messageType }] of topic.copies) {
+      if (this.#current.has(group) || messageType === template.messageType) continue
+      const change = `delete topic ${name} in ${group}, because the cluster has created it again with another type`
+      await this.step(group, change, () => at(group).deleteTopic({ name }))
+      copies.delete(group)
+    }
+    const placement = isOrdered(template) ? this.#placementOf(source, copies) : undefined
+    const owners = [...(placement?.groups ?? []), ...(placement?.next ?? [])]
+    for (const group of this.#survey.inventories.keys()) {
+      const copy = copies.get(group)
+      const isWanted = !this.#current.has(group) && (topic.copies.has(group) || owners.includes(group))
+      if (isWanted && (copy === undefined || (source !== topic && settingsDiffer(copy, template)))) {
+        const change = `${copy === undefined ? 'create' : 'update the settings of'} topic ${name} in ${group}`
+        await this.step(group, change, () => at(group).addTopic({ topic: template, placement, readers }))
+      }
+      if (placement === undefined || copy === undefined || isSamePlacement(placementIn(copy), placement))
+        continue
+      await this.step(group, `store the placement of topic ${name} in ${group}`, () =>
+        at(group).place({ topic: name, expectedEpoch: null, placement }),
+      )
+    }
+    if (source !== topic) return
+    this.warnings.push(
+      `topic ${name} is only in ${[...copies.keys()].join(', ')}: if it was deleted after the backup, delete it again`,
+    )
+  }
+
+  /** Stops the forwards that the current copies of their source do not have. */
+  async stopForwards(group: GroupInventory): Promise<void> {
+    const { name } = ownOf(group)
+    const current = [...this.#current.values()].filter(({ reportsForwards }) => reportsForwards)
+    for (const forward of forwardsIn([group])) {
+      const holders = current.filter((other) => namesOfTopics(other).includes(forward.from))
+      if (holders.length === 0 || holders.some((other) => hasForward(other, forward))) continue
+      await this.step(name, `stop forwarding topic ${forward.from} to ${forward.to} in ${name}`, () =>
+        this.#access.at(name).stopForward(forward),
+      )
+    }
+  }
+
+  /**
+   * The placement of `source`, under an epoch that all copies accept. An outdated copy can have a higher epoch if the topic
+   * was created again, and can name groups that have since been removed or have deleted the topic.
+   */
+  #placementOf(source: ClusterTopic, copies: ClusterTopic['copies']): Placement {
+    const { name, placementEpoch, moving, nextPlacement } = source.newest
+    const canOwn = (group: string): boolean =>
+      this.#currentTopics.has(name) || (this.#survey.records.has(group) && !this.#current.has(group))
+    const remaining = (groups: readonly string[]): readonly string[] =>
+      groups.some(canOwn) ? groups.filter(canOwn) : [...copies.keys()]
+    const wanted = {
+      epoch: Math.max(1, placementEpoch),
+      groups: remaining(ownersOf(source)),
+      next: moving ? remaining(nextPlacement) : undefined,
+    }
+    const rivals = [...copies.values()].filter(
+      (copy) => copy.placementEpoch >= wanted.epoch && !isSamePlacement(placementIn(copy), wanted),
+    )
+    return { ...wanted, epoch: Math.max(wanted.epoch, ...rivals.map((copy) => copy.placementEpoch + 1)) }
+  }
+}
+
+function placementIn({ placementEpoch, placement, moving, nextPlacement }: TopicInventory): Placement {
+  return { epoch: placementEpoch, groups: placement, next: moving ? nextPlacement : undefined }
+}
+
+function settingsDiffer(copy: TopicInventory, template: TopicInventory): boolean {
+  return (
+    copy.queueCount < template.queueCount ||
+    copy.permission !== template.permission ||
+    copy.retentionMs !== template.retentionMs ||
+    copy.liteExpirationMs !== template.liteExpirationMs
+  )
+}

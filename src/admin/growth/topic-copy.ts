@@ -1,0 +1,141 @@
+/** Gives a group a copy of a topic, and the forwards of the topics that it holds. */
+import type {
+  ClusterChanges,
+  ForwardInventory,
+  GroupInventory,
+  TopicInventory,
+} from '../../rpc/generated/cluster-types.ts'
+import { PERMISSION_READ } from '../../broker/machine/index.ts'
+import { syncPlacement } from '../placement/change-placement.ts'
+import { mergeReaders } from './backlog.ts'
+import {
+  type ClusterAccess,
+  type ClusterTopic,
+  isOrdered,
+  onEach,
+  placementsIn,
+  readersOf,
+  type Survey,
+  topicsOf,
+} from './survey.ts'
+
+/** Makes the copies of one command. Its methods report what they did, or with `dryRun` what they would do. */
+export class TopicCopier {
+  readonly #access: ClusterAccess
+  readonly #survey: Survey
+  readonly #dryRun: boolean
+  /** The topics that this copier has created, by group. */
+  readonly #created = new Map<string, Set<string>>()
+  #readers: Map<string, Set<string>> | undefined
+
+  constructor(access: ClusterAccess, survey: Survey, dryRun: boolean) {
+    this.#access = access
+    this.#survey = survey
+    this.#dryRun = dryRun
+  }
+
+  /** The placement is stored before the topic exists elsewhere, because without one the first group by name has the keys. */
+  async copyTopic(source: ClusterTopic, targets: readonly string[]): Promise<string[]> {
+    const topic = templateOf(source)
+    const { name } = topic
+    const groups = targets.filter(
+      (group) => isMissing(source.copies.get(group), topic) && this.#created.get(group)?.has(name) !== true,
+    )
+    if (groups.length === 0) return []
+    for (const group of groups)
+      this.#created.set(group, (this.#created.get(group) ?? new Set<string>()).add(name))
+    if (!this.#dryRun) {
+      const [access, survey] = [this.#access, this.#survey]
+      this.#readers ??= mergeReaders(await readersOf(access, survey))
+      const readers = [...(this.#readers.get(name) ?? [])]
+      const port = placementsIn(access, survey.records.keys())
+      const placement = isOrdered(topic) ? await syncPlacement(port, name) : undefined
+      await onEach(groups, `creating topic "${name}"`, (group) =>
+        access.at(group).addTopic({ topic, placement, readers }),
+      )
+    }
+    return [`create topic ${name} in ${groups.join(', ')}`]
+  }
+
+  /**
+   * Starts each of `forwards` in those of `groups` that hold its source and lack it, and creates its target there. A
+   * forward starts at the first offset, so it also copies what the group stored without it.
+   */
+  async copyForwards(
+    forwards: readonly ForwardInventory[],
+    groups: readonly string[],
+  ): Promise<ClusterChanges> {
+    const topics = topicsOf(this.#survey)
+    const changes: string[] = []
+    const warnings: string[] = []
+    for (const [group, inventory] of this.#survey.inventories) {
+      if (!groups.includes(group)) continue
+      const held = [...namesOfTopics(inventory), ...(this.#created.get(group) ?? [])]
+      for (const forward of forwardsFrom(held, forwards)) {
+        const { from, to } = forward
+        const target = topics.get(to)
+        if (target === undefined || hasForward(inventory, forward)) continue
+        if (!inventory.reportsForwards) {
+          warnings.push(
+            `${group} runs an earlier version and may lack the forward from ${from} to ${to}: run "cluster sync" after its upgrade`,
+          )
+          continue
+        }
+        changes.push(...(await this.copyTopic(target, [group])), `forward topic ${from} to ${to} in ${group}`)
+        if (this.#dryRun) continue
+        await onEach([group], `forwarding topic "${from}" to "${to}"`, () =>
+          this.#access.at(group).startForward(forward),
+        )
+      }
+    }
+    return { changes, warnings }
+  }
+}
+
+/** Every forward that one of the groups has, once. */
+export function forwardsIn(inventories: Iterable<Pick<GroupInventory, 'forwards'>>): ForwardInventory[] {
+  const all = [...inventories].flatMap(({ forwards }) => forwards)
+  return [...new Map(all.map((forward) => [`${forward.from} ${forward.to}`, forward])).values()]
+}
+
+/** The forwards that messages of these topics pass through. Each follows one that leads to its source. */
+export function forwardsFrom(
+  topics: readonly string[],
+  forwards: readonly ForwardInventory[],
+): ForwardInventory[] {
+  const reached = new Set(topics)
+  const found: ForwardInventory[] = []
+  for (const topic of reached) {
+    for (const forward of forwards.filter(({ from }) => from === topic)) {
+      found.push(forward)
+      reached.add(forward.to)
+    }
+  }
+  return found
+}
+
+/** Whether the group forwards between these two topics. */
+export function hasForward({ forwards }: GroupInventory, { from, to }: ForwardInventory): boolean {
+  return forwards.some((forward) => forward.from === from && forward.to === to)
+}
+
+/** All topics of a group that can be the source of a forward. */
+export function namesOfTopics({ topics, deadLetterTopics }: GroupInventory): string[] {
+  return [...topics.map(({ name }) => name), ...deadLetterTopics]
+}
+
+/** The copy whose settings new copies get. */
+export function templateOf({ newest, copies }: ClusterTopic): TopicInventory {
+  const all = [...copies.values()]
+  return (
+    all.find(({ used }) => used) ?? all.find(({ permission }) => permission !== PERMISSION_READ) ?? newest
+  )
+}
+
+/** A new copy is read-only until its readers have subscribed, so a read-only copy may be an unfinished one. */
+function isMissing(copy: TopicInventory | undefined, template: TopicInventory): boolean {
+  return (
+    copy === undefined ||
+    (copy.permission === PERMISSION_READ && template.permission !== PERMISSION_READ && !copy.used)
+  )
+}

@@ -1,0 +1,209 @@
+/** Restored and recovered groups rejoin through `cluster join`. */
+import { expect, test } from 'vitest'
+import { type ChangeRequest, commandOf } from '../../../src/admin/access/access-changes.ts'
+import { drainIfRemoved } from '../../../src/admin/growth/removal-watch.ts'
+import { encodeCommand, MESSAGE_TYPE_FIFO, MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/index.ts'
+import { GROUP_REMOVED } from '../../../src/dledger/peers/cluster-channel.ts'
+import { NEVER, World } from './world.ts'
+
+const CHANGE = { fenceMs: 200, dryRun: false }
+
+const machine = (world: World, name: string) => world.at(name).sim.broker.machine
+const extend = (world: World, topic: string, ...brokerGroups: readonly string[]) =>
+  world.finish(world.at('a').admin.extend({ topics: [topic], all: false, brokerGroups, ...CHANGE }, NEVER))
+const create = (world: World, topic: string, type: number, group = 'a') =>
+  world.finish(world.at(group).sim.admin.createTopic(topic, type, 1))
+
+async function changeUser(world: World, groups: string, request: object): Promise<void> {
+  const command = encodeCommand(commandOf({ requestId: '', type: '', ...request } as ChangeRequest))
+  for (const name of groups) await world.finish(world.at(name).sim.broker.ledger.propose(command))
+}
+
+/** What must be equal in all groups. */
+async function shared(world: World, name: string): Promise<object> {
+  const { groups, users, topics, forwards } = await world.inventory(name)
+  const placements = topics.map((topic) => [
+    topic.name,
+    topic.messageType,
+    topic.placement,
+    topic.placementEpoch,
+    topic.retentionMs,
+  ])
+  return { groups, users, forwards, placements: placements.sort((x, y) => (String(x) < String(y) ? -1 : 1)) }
+}
+
+/** `a` and `b` are joined, and share the topics `t` and `f` (FIFO) and the users `ann` and `bob`. */
+async function start(...others: readonly string[]): Promise<World> {
+  const world = await World.start('a', 'b', ...others)
+  await create(world, 't', MESSAGE_TYPE_NORMAL)
+  await create(world, 'f', MESSAGE_TYPE_FIFO)
+  for (const name of ['ann', 'bob'])
+    await changeUser(world, 'a', { change: 'createUser', name, secretKey: `first-of-${name}` })
+  await world.join(['a', 'b'])
+  for (const topic of ['t', 'f']) await extend(world, topic)
+  await world.at('b').sim.send('t', ['saved'])
+  return world
+}
+
+async function revoke(world: World): Promise<void> {
+  await changeUser(world, 'ab', { change: 'deleteUser', name: 'bob' })
+  await changeUser(world, 'ab', { change: 'updateUser', name: 'ann', secretKey: 'second-of-ann', graceMs: 0 })
+}
+
+function expectRevoked(world: World, groups: string): void {
+  for (const name of groups) {
+    expect(machine(world, name).users.user('bob')).toBeUndefined()
+    expect(machine(world, name).users.user('ann')).toMatchObject({
+      secret: 'second-of-ann',
+      previousSecret: undefined,
+    })
+  }
+}
+
+test.each([
+  ['restored', 'b-2'],
+  ['recovered', 'b-1.r1-0123abcd'],
+])('a %s group refuses sends and spreads nothing until it has rejoined', async (_how, clusterId) => {
+  const world = await start()
+  const backup = await world.backUp('b')
+  await revoke(world)
+  await world.restore(backup, clusterId)
+  const { sim, admin } = world.at('b')
+  await expect(sim.send('t', ['early'])).rejects.toThrow('cluster join')
+  await expect(world.finish(admin.sync({ importFrom: [], dryRun: false }, NEVER))).rejects.toThrow(
+    'has not rejoined',
+  )
+  await expect(extend(world, 'f')).rejects.toThrow('cannot extend')
+  const { brokerGroups: directory, clusterChanges: changes } = sim.broker
+  const reachability = () => [{ leaderId: 0, cause: GROUP_REMOVED }]
+  await world.finish(
+    drainIfRemoved({
+      ownGroup: 'b',
+      directory,
+      changes,
+      reachability,
+      isLeading: () => true,
+      logger: sim.logger,
+    }),
+  )
+  expect(directory.groups.get('b')?.state).toBe('active')
+  expect(await world.join(['b', 'a'], true)).toMatchObject({ rejoined: ['b'] })
+  expect(machine(world, 'b').users.user('bob')).toBeDefined()
+
+  expect(await world.join(['b', 'a'])).toMatchObject({ joined: [], rejoined: ['b'] })
+  expectRevoked(world, 'ab')
+  expect(await shared(world, 'b')).toEqual(await shared(world, 'a'))
+  expect(machine(world, 'b').topic('f')?.placement).toMatchObject({ groups: ['a', 'b'] })
+  await sim.send('t', ['late'])
+  expect(sim.admin.describeTopic('t').summary.messageCount).toBe(2)
+  expect(await world.join(['b', 'a'])).toMatchObject({ rejoined: [], changes: [] })
+})
+
+test('a rejoin that is interrupted at any call is finished by a repeat, and keeps every later change', async () => {
+  const world = await start('c')
+  await create(world, 'old', MESSAGE_TYPE_NORMAL)
+  await extend(world, 'old')
+  for (const name of 'ab') await world.finish(world.at(name).steps.startForward({ from: 't', to: 'old' }))
+  const backup = await world.backUp('b')
+  await revoke(world)
+  await world.join(['a', 'c'])
+  for (const name of 'ab') {
+    await world.finish(world.at(name).steps.stopForward({ from: 't', to: 'old' }))
+    await world.finish(
+      world
+        .at(name)
+        .sim.admin.updateTopic({ name: 't', queueCount: 0, permission: 0, retentionMs: 3_600_000 }),
+    )
+  }
+  await create(world, 'new', MESSAGE_TYPE_FIFO)
+  await world.finish(world.at('a').steps.startForward({ from: 'f', to: 'new' }))
+  for (const topic of ['t', 'f', 'old']) await extend(world, topic)
+  const before = await shared(world, 'a')
+  for (let calls = 0, isDone = false; !isDone; calls += 3) {
+    const clusterId = `b-${calls + 2}`
+    await world.restore(backup, clusterId)
+    world.callsLeft = calls
+    isDone = await world.join(['b']).then(
+      () => true,
+      () => false,
+    )
+    world.callsLeft = Infinity
+    await world.join(['b', 'c'])
+    const groups = ['a-1', clusterId, 'c-1'].map((id) => expect.objectContaining({ clusterId: id }))
+    for (const name of 'abc') expect(await shared(world, name)).toEqual({ ...before, groups })
+  }
+}, 60_000)
+
+test('when all groups are restored, the newest backup prevails in any order', async () => {
+  const world = await start()
+  const older = await world.backUp('a')
+  await world.at('b').sim.run(5_000, 100)
+  await revoke(world)
+  await world.finish(world.at('b').admin.drain({ group: 'a', cancel: false, ...CHANGE }, NEVER))
+  const newer = await world.backUp('b')
+  for (const backup of [older, newer]) await world.restore(backup)
+  expect(await world.join(['a', 'b'])).toMatchObject({
+    rejoined: ['a'],
+    warnings: [expect.stringContaining('of b prevail')],
+  })
+  expectRevoked(world, 'ab')
+  expect(await shared(world, 'a')).toEqual(await shared(world, 'b'))
+  expect(machine(world, 'a').topic('f')?.placement?.groups).toEqual(['b'])
+  await expect(world.at('a').sim.send('t', ['x'])).rejects.toThrow('is draining')
+  await world.at('b').sim.send('t', ['x'])
+})
+
+test('a copy does not displace a group that runs, and replaces it at new addresses once it has stopped', async () => {
+  const world = await start()
+  await world.restore(await world.backUp('b'), 'b-2', 'elsewhere')
+  await expect(world.join(['a', 'elsewhere'])).rejects.toThrow('b still runs with cluster id b-1')
+  world.down.add('b')
+  await world.join(['a', 'elsewhere'])
+  expect(machine(world, 'a').brokerGroups.groups.get('b')).toMatchObject({
+    clusterId: 'b-2',
+    members: [{ peer: 'elsewhere:1' }],
+  })
+  world.down.clear()
+  await expect(world.join(['a', 'b'])).rejects.toThrow('two groups are named b')
+})
+
+test('a backup from before the join rejoins with the users and the ordered topics of the cluster', async () => {
+  const world = await World.start('a', 'b')
+  const backup = await world.backUp('b')
+  await create(world, 'f', MESSAGE_TYPE_FIFO)
+  await world.join(['a', 'b'])
+  await extend(world, 'f')
+  await world.restore(backup)
+  await world.join(['b', 'a'])
+  expect(await shared(world, 'b')).toEqual(await shared(world, 'a'))
+})
+
+test('a restored group returns after a forced removal without its ordered keys', async () => {
+  const world = await start()
+  await world.restore(await world.backUp('b'))
+  for (let round = 0; round < 2; round++) {
+    await world.finish(world.at('a').admin.remove({ group: 'b', force: true, dryRun: false }, NEVER))
+    expect((await world.join(['b', 'a'])).warnings).toEqual([expect.stringContaining('b had been removed')])
+    expect(await shared(world, 'b')).toEqual(await shared(world, 'a'))
+    expect(machine(world, 'b').topic('f')?.placement?.groups).toEqual(['a'])
+  }
+})
+
+test('topics that were deleted or created again after the backup end with one type and one placement', async () => {
+  const world = await start()
+  await create(world, 'gone', MESSAGE_TYPE_FIFO)
+  await extend(world, 'gone')
+  const backup = await world.backUp('b')
+  for (const topic of ['t', 'f', 'gone']) await world.finish(world.at('a').sim.admin.deleteTopic(topic))
+  for (const topic of ['t', 'f']) await create(world, topic, MESSAGE_TYPE_FIFO)
+  await world.restore(backup)
+  expect((await world.join(['a', 'b'])).warnings).toEqual([
+    expect.stringContaining('topic gone is only in b'),
+  ])
+  for (const topic of ['t', 'f']) {
+    const { messageType, placement } = machine(world, 'b').topic(topic) ?? {}
+    expect([messageType, placement?.groups]).toEqual([MESSAGE_TYPE_FIFO, ['a']])
+    expect(machine(world, 'a').topic(topic)?.placement).toEqual(placement)
+  }
+  expect(machine(world, 'b').topic('gone')?.placement?.groups).toEqual(['b'])
+})
