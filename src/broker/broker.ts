@@ -41,6 +41,7 @@ import { type BrokerMachine, isOfPart } from './machine/index.ts'
 import type { Reply } from './machine/commands.ts'
 import type { LiteTaken } from './machine/view.ts'
 import { MessageReader } from './queue/message-reader.ts'
+import { UnreadableMessages } from './queue/unreadable-messages.ts'
 import { QueueReads } from './consume/offset-operations.ts'
 import { OffsetReset } from './consume/offset-reset.ts'
 import { Operations } from './operations.ts'
@@ -138,6 +139,7 @@ export class Broker {
   readonly traffic: Traffic
   readonly creationTimes: CreationTimes
   readonly reader: MessageReader
+  readonly unreadable: UnreadableMessages
   /** For what clients wait for: many of them may be over at once. */
   readonly clientClock: Clock
   readonly #clock: Clock
@@ -200,7 +202,8 @@ export class Broker {
       this.#timers.poke()
     }
     this.time = new LeaderClock({ view: machine, log, clocks: this.clocks, clock, logger, stepped })
-    const reader = new MessageReader(machine, log)
+    this.unreadable = new UnreadableMessages(machine, logger)
+    const reader = new MessageReader(machine, log, this.unreadable)
     this.reader = reader
     const now = (): Millis => this.now()
     this.diskGuard = new DiskGuard(options.disk, options.diskReserveBytes, clock, logger)

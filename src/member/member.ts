@@ -726,7 +726,7 @@ class Member implements RunningMember {
       memoryProblems: this.#memory.problems(),
       foundingProblems: this.#founding.problems(),
       clientWarnings: this.#admin.clients.warnings,
-      warnings: [...this.#monitoring.defects.warnings()],
+      warnings: [...this.#broker.unreadable.warnings, ...this.#monitoring.defects.warnings()],
       nameServerFailures: this.#nameServerFailures.current,
       securityModes: {
         peerTlsMode: this.#tls.peers.mode,

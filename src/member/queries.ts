@@ -4,7 +4,7 @@ import type { LogIndex } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { Clock, Kv, Logger } from '../base/ports.ts'
 import type { Broker } from '../broker/broker.ts'
-import { MessageReader } from '../broker/queue/message-reader.ts'
+import type { MessageReader } from '../broker/queue/message-reader.ts'
 import { MessageIndex } from '../broker/query/message-index.ts'
 import { Queries } from '../broker/query/queries.ts'
 import { WaitingMessages } from '../broker/query/waiting-messages.ts'
@@ -60,7 +60,7 @@ export class MemberQueries {
   static async open(options: MemberQueriesOptions): Promise<MemberQueries> {
     const { broker, clock, logger } = options
     const directory = new IndexDirectory(options)
-    const reader = new MessageReader(broker.machine, broker.ledger)
+    const { reader } = broker
     const applied = (): LogIndex => broker.machine.appliedIndex
     const recreate = (reason: string): Promise<Kv> => directory.recreate(reason)
     const openOn = (kv: Kv): Promise<MessageIndex> =>

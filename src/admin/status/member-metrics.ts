@@ -230,6 +230,11 @@ function consumeFamilies({ broker }: MemberFacts): readonly Family[] {
       'Messages in flight or parked that retention had no room to move up.',
       broker.retention.givenUp,
     ),
+    counter(
+      'unreadable_messages_total',
+      'Messages that were skipped because their bytes were deleted before they expired.',
+      broker.unreadable.count,
+    ),
     {
       type: 'counter',
       name: `${PREFIX}retention_lost_messages_total`,

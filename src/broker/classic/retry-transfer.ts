@@ -4,6 +4,7 @@
  */
 import { millis, queueOffset } from '../../base/brand.ts'
 import { MOVED_BYTES_TARGET } from '../../base/limits.ts'
+import { dropUnreadableClaims, trimUnreadable } from '../consume/skip-unreadable.ts'
 import { isRetryTopic, RETRY_PREFIX } from '../machine/catalog/topics.ts'
 import type { Requeue } from '../machine/classic/classic-commands.ts'
 import type { QueueNumber } from '../machine/commands.ts'
@@ -39,7 +40,10 @@ async function* toClassic(
     for (const queue of topic.queues) {
       for (const { offset, attempt, visibleAt } of view.claimsIn(groupId, queue, BATCH_MESSAGES_MAX)) {
         const read = await reader.read(queue, offset)
-        if (read === undefined) continue
+        if (read === undefined) {
+          await dropUnreadableClaims(context, [{ groupId, queue, offset }])
+          continue
+        }
         const stored = retryMessage(read, attemptOf(attempt))
         yield { ...common, source: { kind: 'claim', queue, offset }, dueMs: visibleAt, stored }
       }
@@ -65,15 +69,19 @@ async function* toGrpc(context: ClassicContext, { id: groupId, name }: GroupView
 
 /** The messages of a queue from `start` on; none without a start. */
 async function* backlog(
-  { view, reader }: ClassicContext,
+  { view, log, reader }: ClassicContext,
   queue: QueueNumber,
   start: number | undefined,
 ): AsyncGenerator<Pick<Requeue, 'source' | 'stored'>> {
   const { minOffset = 0, nextOffset = 0 } = view.queue(queue) ?? {}
-  for (let at = Math.max(start ?? nextOffset, minOffset); at < nextOffset; at++) {
+  const first = Math.max(start ?? nextOffset, minOffset)
+  for (let at = first; at < nextOffset; at++) {
     const offset = queueOffset(at)
     const stored = await reader.read(queue, offset)
-    if (stored === undefined) return
+    if (stored === undefined) {
+      if (at === first) await trimUnreadable(log, queue, offset)
+      return
+    }
     yield { source: { kind: 'next', queue, offset }, stored }
   }
 }

@@ -1,9 +1,10 @@
 /** Dead letters on the leader: messages that receivers give up, and giving dead letters back to their groups. */
-import { queueOffset, type LogPosition } from '../../base/brand.ts'
+import { queueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { clientHash } from './client-liveness.ts'
+import { NO_POINTER, trimUnreadable } from './skip-unreadable.ts'
 import { expectReply, type NameResolver } from '../catalog/name-resolver.ts'
-import type { Pointer, QueueNumber, Receipt, RedriveItem } from '../machine/commands.ts'
+import type { QueueNumber, Receipt, RedriveItem } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
 import { DEAD_LETTER_PREFIX, isRetryTopic } from '../machine/catalog/topics.ts'
 import type { GroupView, MachineView } from '../machine/view.ts'
@@ -16,8 +17,6 @@ const LOOKED_THROUGH_MAX = 2_048
 const RECENT_DEAD_MAX = 256
 /** Dead letters of one command. */
 const REDRIVEN_PER_COMMAND = 64
-/** Stands for a pointer that is not needed, since nothing is in flight. */
-const NO_POINTER: Pointer = { position: 0 as LogPosition, size: 0, tagHash: 0 }
 
 export interface ForwardRequest {
   readonly requestKey: Uint8Array
@@ -66,7 +65,7 @@ export class DeadLetters {
     if (receipt === undefined) return this.#isRecentlyDead(group, request.messageId)
     const { nextOffset = 0 } = view.queue(receipt.queue) ?? {}
     if (receipt.offset >= nextOffset) return false
-    const pointer = (await reader.pointer(receipt.queue, receipt.offset)) ?? NO_POINTER
+    const pointer = (await reader.readablePointer(receipt.queue, receipt.offset)) ?? NO_POINTER
     const { reply } = await log.propose(
       encodeCommand({ type: 'forwardDead', request: request.requestKey, receipt, pointer }),
     )
@@ -113,17 +112,20 @@ export class DeadLetters {
     to: string,
   ): Promise<Redriven & { readonly isOver: boolean }> {
     const { view, log } = this.#options
-    const start = view.queue(queue)?.minOffset ?? queueOffset(0)
-    if (start >= end) return { moved: 0, reason: '', isOver: true }
+    const start = view.queue(queue)?.minOffset
+    if (start === undefined || start >= end) return { moved: 0, reason: '', isOver: true }
     const items: RedriveItem[] = []
     let reason = ''
     for (let at: number = start; at < end && items.length < REDRIVEN_PER_COMMAND; at++) {
       const item = await this.#item(queue, at, to)
       if (typeof item === 'string') reason = item
-      if (typeof item === 'string') break
+      if (typeof item !== 'object') break
       items.push(item)
     }
-    if (items.length === 0) return { moved: 0, reason, isOver: true }
+    if (items.length === 0) {
+      if (reason === '') await trimUnreadable(log, queue, start)
+      return { moved: 0, reason, isOver: false }
+    }
     const { reply } = await log.propose(
       encodeCommand({ type: 'redrive', groupId: group.id, queue, start, items }),
     )
@@ -132,13 +134,18 @@ export class DeadLetters {
     return { moved: count, reason: count === items.length ? '' : reason, isOver: false }
   }
 
-  /** The dead letter, or why the group cannot get it. */
-  async #item(queue: QueueNumber, at: number, to: string): Promise<RedriveItem | string> {
+  /** The dead letter, or why the group cannot get it; `undefined` if it cannot be read. */
+  async #item(queue: QueueNumber, at: number, to: string): Promise<RedriveItem | string | undefined> {
     const { view, reader } = this.#options
     const offset = queueOffset(at)
-    const pointer = view.movedPointer(queue, offset) ?? (await reader.pointer(queue, offset))
-    if (pointer === undefined) return 'retention took a dead letter meanwhile, try again'
-    const name = to === '' ? topicOf(await reader.message(pointer)) : to
+    const pointer = await reader.readablePointer(queue, offset)
+    if (pointer === undefined) return undefined
+    let name: string | undefined = to
+    if (to === '') {
+      const stored = await reader.read(queue, offset, pointer)
+      if (stored === undefined) return undefined
+      name = topicOf(stored)
+    }
     const topic = view.topic(name ?? '')
     if (topic === undefined)
       return `dead letter ${at}: topic "${name}" does not exist; name another with --to`

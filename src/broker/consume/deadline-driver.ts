@@ -9,6 +9,7 @@ import { JobHealth } from '../../base/job-health.ts'
 import { RENEW_BELOW_MS, RENEW_MS } from '../../base/limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { ClientLiveness } from './client-liveness.ts'
+import { dropUnreadableClaims } from './skip-unreadable.ts'
 import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
 import type { DeadLetter, GroupId, QueueNumber } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
@@ -139,21 +140,23 @@ export class DeadlineDriver {
       if (list === undefined) byQueue.set(key, [claim])
       else list.push(claim)
     }
+    const unreadable: ClaimView[] = []
     let proposed = false
     for (const claims of byQueue.values()) {
       const { groupId, queue } = claims[0] as { groupId: GroupId; queue: QueueNumber }
       const items: DeadLetter['items'][number][] = []
-      for (const { offset } of claims) {
-        const pointer = await reader.pointer(queue, offset)
+      for (const claim of claims) {
+        const { offset } = claim
+        const pointer = await reader.readablePointer(queue, offset)
+        if (pointer === undefined) unreadable.push(claim)
         // What stands below the rising floor is moved up first; `poke` comes after that.
-        if (pointer !== undefined && pointer.position >= view.floors.rising)
-          items.push({ offset, ...pointer })
+        else if (pointer.position >= view.floors.rising) items.push({ offset, ...pointer })
       }
       if (items.length === 0) continue
       await log.propose(encodeCommand({ type: 'deadLetter', groupId, queue, items }))
       proposed = true
     }
-    return proposed
+    return (await dropUnreadableClaims(this.#options, unreadable)) || proposed
   }
 
   /** Extends the claims of clients that live, in one command. */

@@ -16,9 +16,10 @@ import type { Clock } from '../../base/ports.ts'
 import { type Chosen, Draft } from './claim-planner.ts'
 import { EarlyClaimPlanner } from './early-claims.ts'
 import { type PendingMessages, PendingSends } from './pending-sends.ts'
+import { dropUnreadableClaims } from './skip-unreadable.ts'
 import { SmallClaims } from './small-claims.ts'
 import { ALL_MESSAGES } from '../filter/tag-filter.ts'
-import type { MessageLookup, Missing } from '../filter/filter-reads.ts'
+import { type MessageLookup, type Missing, UNREADABLE } from '../filter/filter-reads.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import type { ReceivedMessage, ReceiveRequest } from '../leader-port.ts'
 import { LiteTurns } from '../lite/lite-planner.ts'
@@ -30,9 +31,11 @@ import type {
   GroupId,
   Pointer,
   QueueNumber,
+  Receipt,
   TopicId,
 } from '../machine/commands.ts'
 import { encodeCommand, MESSAGE_TYPE_LITE } from '../machine/index.ts'
+import { INTEGRITY_LEVEL } from '../machine/levels.ts'
 import { isDeadLetterTopic, isRetryTopic } from '../machine/catalog/topics.ts'
 import type { MachineView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
@@ -309,13 +312,12 @@ export class Receivers {
     room.fetched = NOTHING_FETCHED
   }
 
-  /** What retention has taken meanwhile is not there any more: the cursor has moved, too. */
+  /** Rule: the next plan does not lack the same again. */
   async #fetch({ queue, offset, pointer }: Missing, into: Map<number, Uint8Array>): Promise<void> {
     const { reader } = this.#options
-    const stored = pointer === undefined ? undefined : await reader.read(queue, offset, pointer)
     // The page itself: ordered plans need it even for a message that was moved.
     if (pointer === undefined) await reader.entry(queue, offset)
-    else if (stored !== undefined) into.set(pointer.position, stored)
+    else into.set(pointer.position, (await reader.read(queue, offset, pointer)) ?? UNREADABLE)
   }
 
   /** Proposes the claims of one round; the queues are busy until all of them were applied. */
@@ -405,12 +407,15 @@ export class Receivers {
       const messages: ReceivedMessage[] = []
       const passedOver: ReceivedMessage[] = []
       const expired: ReceivedMessage[] = []
+      const unreadable: Receipt[] = []
       const { view } = this.#options
       const now = this.#options.now()
       for (const message of claimed) {
         const received = await readClaimed(this.#options, room, message, pointerOf(chosen, message))
-        // Retention ended the claim meanwhile.
-        if (received === undefined) continue
+        if (received === undefined) {
+          unreadable.push({ groupId: room.groupId, ...message })
+          continue
+        }
         const matches = waiting.request.filter.matches(received.stored)
         // What came back to the group stands in another topic, and somebody wanted it to be consumed after all.
         const wasDead = received.deadLetter || view.queue(message.queue)?.topicId !== room.topicId
@@ -418,7 +423,8 @@ export class Receivers {
         else (matches ? messages : passedOver).push(received)
       }
       if (expired.length > 0) this.#expire(expired)
-      if (passedOver.length > 0) this.#passOver(passedOver)
+      if (passedOver.length > 0) this.#passOver(passedOver.map(({ receipt }) => receipt))
+      if (unreadable.length > 0) this.#drop(unreadable)
       if (waiting.request.signal.aborted) throw new BrokerError('CANCELLED', 'the receiver is gone')
       waiting.claiming = false
       this.#options.traffic.received(room.groupId, room.topicId, messages)
@@ -433,9 +439,14 @@ export class Receivers {
   }
 
   /** A tag whose hash equals another's: the message counts as consumed, as any that does not match. */
-  #passOver(messages: readonly ReceivedMessage[]): void {
-    const receipts = messages.map((message) => message.receipt)
+  #passOver(receipts: readonly Receipt[]): void {
     this.#proposeQuietly(encodeCommand({ type: 'ack', request: randomBytes(16), receipts }))
+  }
+
+  /** Ends the claims on messages that cannot be read. If that fails, they are claimed and dropped again. */
+  #drop(receipts: readonly Receipt[]): void {
+    if (this.#options.view.level < INTEGRITY_LEVEL) this.#passOver(receipts)
+    else dropUnreadableClaims(this.#options, receipts).catch(rethrowInvariant)
   }
 
   /** Their time to live is over: they count as consumed. */
@@ -445,7 +456,7 @@ export class Receivers {
     // A group with an older program does not know the command yet.
     this.#options.log.propose(encodeCommand({ type: 'expire', receipts })).catch((error: unknown) => {
       rethrowInvariant(error)
-      this.#passOver(messages)
+      this.#passOver(receipts)
     })
   }
 
@@ -525,7 +536,7 @@ interface ClaimSource {
 }
 
 /**
- * Reads a claimed message for its receiver; `undefined` when retention ended the claim meanwhile. `known`: the
+ * Reads a claimed message for its receiver; `undefined` when its bytes are below the floor. `known`: the
  * message's pointer, if the caller has it.
  */
 async function readClaimed(

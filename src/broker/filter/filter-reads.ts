@@ -21,8 +21,11 @@ export interface Missing {
 }
 
 export type PointerLookup = (queue: QueueNumber, offset: QueueOffset) => Pointer | undefined
-/** The stored message, if it is in memory. */
+/** The stored message, if it is in memory, or `UNREADABLE`. */
 export type MessageLookup = (pointer: Pointer) => Uint8Array | undefined
+
+/** Stands for a message that could not be read. Every filter takes it, so it is claimed, and the claim is dropped as a loss. */
+export const UNREADABLE = new Uint8Array(0)
 
 export class FilterReads {
   readonly #view: MachineView
@@ -49,7 +52,7 @@ export class FilterReads {
     if (!filter.mayMatch(pointer.tagHash)) return false
     if (!filter.readsMessage) return true
     const stored = this.read(queue, offset, pointer, missing)
-    return stored && filter.matches(stored)
+    return stored && (stored === UNREADABLE || filter.matches(stored))
   }
 
   /** The stored message; `undefined` as with `matches`. */

@@ -4,12 +4,15 @@ import { BrokerError } from '../../base/errors.ts'
 import type { Pointer, QueueEntry, QueueNumber } from '../machine/commands.ts'
 import type { MachineView } from '../machine/view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
+import type { UnreadableMessages } from './unreadable-messages.ts'
 
 export class MessageReader {
   readonly #view: MachineView
   readonly #log: ReplicatedLog
+  readonly #unreadable: UnreadableMessages | undefined
 
-  constructor(view: MachineView, log: ReplicatedLog) {
+  constructor(view: MachineView, log: ReplicatedLog, unreadable?: UnreadableMessages) {
+    this.#unreadable = unreadable
     this.#view = view
     this.#log = log
   }
@@ -53,6 +56,11 @@ export class MessageReader {
     return inMemory ?? this.#found(queue, offset, page && this.#view.pointerInPage(page, offset))
   }
 
+  /** As `pointer`, but also `undefined` when the bytes are below the floor. */
+  async readablePointer(queue: QueueNumber, offset: QueueOffset): Promise<Pointer | undefined> {
+    return this.#aboveFloor(queue, offset, await this.pointer(queue, offset))
+  }
+
   /** What the page holds of a message, if it is in memory. */
   cachedEntry(queue: QueueNumber, offset: QueueOffset): QueueEntry | undefined {
     const inMachine = this.#view.entryInMemory(queue, offset)
@@ -82,7 +90,7 @@ export class MessageReader {
   }
 
   /**
-   * The stored message of an offset, whose pointer may be known; `undefined` when retention has taken it away.
+   * The stored message of an offset, whose pointer may be known; `undefined` when its bytes are below the floor.
    * A message that is moved up while it is read is read at its new place.
    */
   read(queue: QueueNumber, offset: QueueOffset, known?: Pointer): Promise<Uint8Array | undefined> {
@@ -101,15 +109,27 @@ export class MessageReader {
     offset: QueueOffset,
     known?: Pointer,
   ): Promise<Uint8Array | undefined> {
-    const pointer = this.#view.movedPointer(queue, offset) ?? known ?? (await this.pointer(queue, offset))
-    if (pointer === undefined) return undefined
-    try {
-      return await message(pointer)
-    } catch (error) {
-      if (pointer.position >= this.#view.floors.position) throw error
-      const moved = this.#view.movedPointer(queue, offset)
-      return moved === undefined || moved.position === pointer.position ? undefined : message(moved)
+    let pointer = this.#aboveFloor(queue, offset, known ?? (await this.pointer(queue, offset)))
+    while (pointer !== undefined) {
+      try {
+        return await message(pointer)
+      } catch (error) {
+        if (pointer.position >= this.#view.floors.position) throw error
+        pointer = this.#aboveFloor(queue, offset, pointer)
+      }
     }
+    return undefined
+  }
+
+  /**
+   * Where the message is now; `undefined` if that is below the floor. Before the queue's minimum that is ordinary expiry,
+   * which the machine counts. From the minimum on it is a loss, and this is the one place that records it.
+   */
+  #aboveFloor(queue: QueueNumber, offset: QueueOffset, known: Pointer | undefined): Pointer | undefined {
+    const pointer = this.#view.movedPointer(queue, offset) ?? known
+    if (pointer === undefined || pointer.position >= this.#view.floors.position) return pointer
+    if (offset >= (this.#view.queue(queue)?.minOffset ?? Infinity)) this.#unreadable?.add(queue, offset)
+    return undefined
   }
 
   #found<T extends Pointer>(

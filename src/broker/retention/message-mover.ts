@@ -64,7 +64,7 @@ export class MessageMover {
     for (const queue of Array.from(this.#view.queues(), (one) => one.queue)) {
       for await (const offset of late.below(queue, this.#floor)) {
         if (offset < (expiredEnds.get(queue) ?? 0)) continue
-        const pointer = await this.#reader.pointer(queue, offset)
+        const pointer = await this.#reader.readablePointer(queue, offset)
         if (pointer !== undefined) await this.#move({ queue, offset }, pointer)
       }
     }
@@ -110,7 +110,7 @@ export class MessageMover {
         const granted = this.#granted.get(place.queue) ?? new Set()
         const pointer = granted.has(place.offset)
           ? undefined
-          : await this.#reader.pointer(place.queue, place.offset)
+          : await this.#reader.readablePointer(place.queue, place.offset)
         if (pointer !== undefined) {
           const fits = used.bytes + pointer.size <= share.bytes && used.count + 1 <= share.count
           if (!fits) return { used, isSatisfied: false }

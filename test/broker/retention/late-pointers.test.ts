@@ -21,6 +21,8 @@ test.each(Object.entries(TYPES).flatMap(([name, type]) => KINDS.map((kind) => [k
     await world.fillTo(4)
     await world.retain()
     expect([world.machine.level, world.machine.floor]).toEqual([8, SEGMENT_BYTES])
+    // The log's cache can still hold deleted bytes.
+    await world.restart({ retention, ...AT_LEVEL_8 })
     expect(await world.consume()).toEqual(numbered('m', 3))
   },
 )

@@ -6,6 +6,8 @@ import type { Claim } from './consumer.ts'
 import type { Group } from '../catalog/groups.ts'
 import { endClaim } from './claim-ownership.ts'
 import { deadLetterTopic } from '../catalog/topic-lifecycle.ts'
+import { INTEGRITY_LEVEL } from '../levels.ts'
+import { countLoss } from '../retention/losses.ts'
 import { heldDelivery, isOfNow } from './pop.ts'
 import { type MachineState, refused } from '../state.ts'
 
@@ -13,7 +15,8 @@ const DONE: Reply = { type: 'done' }
 
 /**
  * Moves what is visible and exhausted; anything else in the list is passed over. So is what stands below the
- * rising floor: it is moved up before, and then its new place counts and not the one in the list.
+ * rising floor: it is moved up before, and then its new place counts and not the one in the list. A claim on bytes
+ * below the floor itself ends as a loss, whatever its state.
  */
 export function deadLetter(state: MachineState, command: DeadLetter): Reply {
   const group = state.groups.byId.get(command.groupId)
@@ -22,10 +25,12 @@ export function deadLetter(state: MachineState, command: DeadLetter): Reply {
   for (const item of command.items) {
     const { offset } = item
     const held = consumer?.inFlight.get(offset)
-    if (held === undefined || held.visibleAt > state.ledNow || !held.exhausted) continue
+    if (held === undefined) continue
+    const { position, size, tagHash } = held.consumer.queue.moved.get(offset) ?? item
+    if (endIfUnreadable(state, held, position)) continue
+    if (held.visibleAt > state.ledNow || !held.exhausted) continue
     // In a lane those before it come first.
     if (held.lane !== undefined && held.lane.open[0] !== held) continue
-    const { position, size, tagHash } = held.consumer.queue.moved.get(offset) ?? item
     if (position < state.rising) continue
     bury(state, group, held, { position, size, tagHash })
   }
@@ -50,12 +55,22 @@ export function forwardDead(state: MachineState, command: ForwardDead): Reply {
     valid = held !== undefined || (isOver && isOfNow(consumer, receipt))
     if (held !== undefined) {
       const pointer = consumer.queue.moved.get(receipt.offset)?.pointer() ?? command.pointer
-      if (pointer.position < state.rising) return refused('BUSY', 'the message is being moved; try again')
-      bury(state, group, held, pointer)
+      if (pointer.position >= state.rising) bury(state, group, held, pointer)
+      else if (!endIfUnreadable(state, held, pointer.position)) {
+        return refused('BUSY', 'the message is being moved; try again')
+      }
     }
   }
   state.requests.rememberDone(request, kind, state.ledNow, valid)
   return { type: 'acked', valid: [valid] }
+}
+
+/** A message whose bytes are below the floor can be neither delivered nor moved, so its claim would never end. */
+function endIfUnreadable(state: MachineState, held: Claim, position: number): boolean {
+  if (state.level < INTEGRITY_LEVEL || position >= state.floor) return false
+  if (!held.acked) countLoss(state, held.consumer.groupId, 'unacknowledged', 1)
+  endClaim(state, held)
+  return true
 }
 
 function bury(state: MachineState, group: Group, held: Claim, { position, size, tagHash }: Pointer): void {

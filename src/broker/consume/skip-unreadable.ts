@@ -1,0 +1,40 @@
+/** The commands that take a consumer group past messages that `MessageReader` cannot read. */
+import { logPosition, queueOffset, type QueueOffset } from '../../base/brand.ts'
+import { proposeUntilFinished } from '../bulk-driver.ts'
+import type { Delivery, Pointer, QueueNumber } from '../machine/commands.ts'
+import { encodeCommand } from '../machine/index.ts'
+import { INTEGRITY_LEVEL } from '../machine/levels.ts'
+import type { MachineView } from '../machine/view.ts'
+import type { ReplicatedLog } from '../replicated-log.ts'
+
+/** Stands in a command for the pointer of a message that cannot be read. It is below every floor. */
+export const NO_POINTER: Pointer = { position: logPosition(0), size: 0, tagHash: 0 }
+
+/**
+ * Ends claims on unreadable messages, and counts them as losses of their groups. The commands are proposed before this
+ * returns its promise. False if there was nothing to propose, or the format level has no such command yet.
+ */
+export async function dropUnreadableClaims(
+  { view, log }: { readonly view: MachineView; readonly log: ReplicatedLog },
+  claims: readonly Pick<Delivery, 'groupId' | 'queue' | 'offset'>[],
+): Promise<boolean> {
+  if (claims.length === 0 || view.level < INTEGRITY_LEVEL) return false
+  await Promise.all(
+    claims.map(({ groupId, queue, offset }) =>
+      log.propose(encodeCommand({ type: 'deadLetter', groupId, queue, items: [{ offset, ...NO_POINTER }] })),
+    ),
+  )
+  return true
+}
+
+/**
+ * Lets a group's own dead letter or retry queue begin after an unreadable message, which counts as a loss. Rule: the group
+ * has taken every message before it.
+ */
+export async function trimUnreadable(
+  log: ReplicatedLog,
+  queue: QueueNumber,
+  offset: QueueOffset,
+): Promise<void> {
+  await proposeUntilFinished(log, { type: 'trim', queues: [{ queue, minOffset: queueOffset(offset + 1) }] })
+}

@@ -1,0 +1,58 @@
+/**
+ * The record of offsets that their queue still lists although their bytes are below the retention floor. Retention leaves
+ * none, but earlier versions did. `MessageReader` reports each one here, whoever reads it, and the reader skips it.
+ */
+import type { QueueOffset } from '../../base/brand.ts'
+import type { Logger } from '../../base/ports.ts'
+import type { QueueNumber } from '../machine/commands.ts'
+import type { MachineView } from '../machine/view.ts'
+
+const WORD_BITS = 32
+
+/** The unreadable offsets of one queue. */
+interface Found {
+  count: number
+  /** A sparse bit set: the bits of 32 offsets by the number of their word. */
+  readonly words: Map<number, number>
+}
+
+export class UnreadableMessages {
+  readonly #view: MachineView
+  readonly #logger: Logger
+  readonly #byQueue = new Map<QueueNumber, Found>()
+  #count = 0
+
+  constructor(view: MachineView, logger: Logger) {
+    this.#view = view
+    this.#logger = logger
+  }
+
+  /** Distinct messages since the start of this member. */
+  get count(): number {
+    return this.#count
+  }
+
+  /** For `status`. It names no topic, because the caller may not be allowed to list it. */
+  get warnings(): string[] {
+    if (this.#count === 0) return []
+    return [
+      `unreadable messages found since this member started: ${this.#count}; their bytes were deleted before they expired, so consumers skip them; the member's log names the queues`,
+    ]
+  }
+
+  /** Counts an offset once. Logs the 1st, 2nd, 4th, 8th and so on of each queue. */
+  add(queue: QueueNumber, offset: QueueOffset): void {
+    const found = this.#byQueue.get(queue) ?? { count: 0, words: new Map<number, number>() }
+    this.#byQueue.set(queue, found)
+    const word = Math.floor(offset / WORD_BITS)
+    const before = found.words.get(word) ?? 0
+    const after = before | (1 << (offset % WORD_BITS))
+    if (after === before) return
+    found.words.set(word, after)
+    this.#count++
+    if (!Number.isInteger(Math.log2(++found.count))) return
+    const { topicId = 0, queueId } = this.#view.queue(queue) ?? {}
+    const facts = { topic: this.#view.topicById(topicId)?.name, queueId, offset, inQueue: found.count }
+    this.#logger.warn(facts, 'a message is lost: its bytes are below the retention floor')
+  }
+}
