@@ -5,6 +5,7 @@ import type { Logger } from '../../base/ports.ts'
 import { proposeUntilFinished } from '../bulk-driver.ts'
 import type { QueueEntry, QueueNumber, Trim } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
+import { isRetryTopic } from '../machine/catalog/topics.ts'
 import { ownerGroupOf } from '../machine/retention/needed-messages.ts'
 import type { MachineView, QueueView, TopicView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
@@ -45,7 +46,8 @@ export class QueueTrimmer {
 
   /**
    * Lets every queue begin with the first message that entered it after `floor`. A group's dead letter and retry topics
-   * begin with the first that entered at `deadSince` or later; returns the expired messages that they keep.
+   * begin with the first that entered at `deadSince` or later, but not with expired retries that the group has taken.
+   * Returns the expired messages that they keep.
    */
   async trim(floor: FloorMark, deadSince: Millis): Promise<ExpiredRange[]> {
     const queues: Trim['queues'][number][] = []
@@ -56,6 +58,8 @@ export class QueueTrimmer {
       let start = end
       if (group !== undefined) {
         start = await offsetByTime(this.#reader, queue, deadSince)
+        if (isRetryTopic(topic.name))
+          start = queueOffset(Math.max(start, Math.min(end, this.#takenEnd(group, queue))))
         if (start < end) kept.push({ group, queue: queue.queue, start, end })
       }
       if (start > queue.minOffset) queues.push({ queue: queue.queue, minOffset: start })
@@ -83,6 +87,13 @@ export class QueueTrimmer {
       if (entry.sinceSeconds === 0) first = queueOffset(at + 1)
     }
     return first
+  }
+
+  /** The offset before which a group has taken every message. What it still has in flight is moved on that account. */
+  #takenEnd(group: string, { queue }: QueueView): number {
+    const id = this.#view.group(group)?.id
+    if (id === undefined) return 0
+    return this.#view.consumer(id, queue)?.cursor ?? this.#view.pullOffset(id, queue)?.offset ?? 0
   }
 
   /** Lets the queues of topics with a retention of their own begin with what was stored within it. */

@@ -62,8 +62,9 @@ export class RetentionWorld {
     this.sim = await SimBroker.start({ segmentBytes: SEGMENT_BYTES, ...options, after: this.sim })
   }
 
-  async propose(command: Command): Promise<void> {
-    await this.sim.finish(this.sim.broker.ledger.propose(encodeCommand(command)))
+  async propose(...commands: Command[]): Promise<void> {
+    const { ledger } = this.sim.broker
+    await this.sim.finish(Promise.all(commands.map((command) => ledger.propose(encodeCommand(command)))))
   }
 
   /** Sends as a classic producer, to which a topic's type means nothing. Returns the ids of transactions. */
