@@ -7,6 +7,7 @@ import { endsOf, largest, liteBacklogs, readersByTopic, topicBacklogs } from './
 export interface DrainProgress {
   /** Unfinished messages, once for each consumer group, or once if nobody reads them. */
   readonly messages: number
+  /** Pending delayed messages. Those of a deleted topic will never be delivered, so they do not count. */
   readonly timers: number
   /** Open transactions, parked ones included. */
   readonly transactions: number
@@ -29,7 +30,7 @@ export function drainProgress(view: MachineView): DrainProgress {
   const consumed = all.filter(({ forwardTo }) => forwardTo === undefined)
   const counts = {
     messages: total(consumed.filter(({ topic }) => !isDeadLetterTopic(topic))),
-    timers: view.timers.count,
+    timers: [...view.topics()].reduce((sum, { id }) => sum + (view.timersByTopic.get(id) ?? 0), 0),
     transactions: view.transactionCounts.open,
     deadLetters: total(consumed.filter(({ topic }) => isDeadLetterTopic(topic))),
     forwards: total(all) - total(consumed),

@@ -33,6 +33,15 @@ test('timers, open transactions and forwards are counted', () => {
   expect(drainProgress(scene.machine)).toEqual({ ...counts, largest: [], isEmpty: false })
 })
 
+test('timers and open transactions of a deleted topic do not block a drain', () => {
+  const scene = new Scene({ messageType: 127 })
+  const half = storedMessage(11, 'half', { messageType: 4, value: 0 })
+  scene.apply([sendOf(1, [delayedMessage(10, scene.nowMs + 86_400_000), half])])
+  scene.one({ type: 'deleteTopic', name: 'orders' })
+  scene.one({ type: 'createTopic', name: 'orders', messageType: 127, queueCount: 1 })
+  expect(drainProgress(scene.machine)).toMatchObject({ timers: 0, transactions: 0, isEmpty: true })
+})
+
 test('an unread dead letter is counted apart from messages', () => {
   const scene = new OrderScene({ attemptsMax: 1 })
   scene.send('a1')
