@@ -9,14 +9,18 @@ const FAILING_MS_MIN = 5_000
 /** A job that keeps failing is logged at most this often. */
 const LOG_EVERY_MS = 60_000
 
-/** The member stopped leading or is shutting down: the job was interrupted and did not fail. */
-const INTERRUPTIONS: ReadonlySet<ErrorCode> = new Set(['NOT_LEADER', 'CLOSED', 'CANCELLED'])
+/** Only this member's own log and leader operations raise it in a job, so it proves that the member stopped leading. */
+const DEPOSED: ReadonlySet<ErrorCode> = new Set(['NOT_LEADER'])
+/** A shutdown raises these, but so do a read of deleted records and a broken connection. */
+const ABORTED: ReadonlySet<ErrorCode> = new Set(['CLOSED', 'CANCELLED'])
 /** Backpressure is routine, so it is logged only once it makes the job count as failing. */
 const BACKPRESSURE: ReadonlySet<ErrorCode> = new Set(['BUSY', 'DISK_FULL'])
 
 export interface JobHealthOptions {
   readonly clock: Pick<Clock, 'mono'>
   readonly logger: Logger
+  /** Whether the job's owner has stopped it. Only then is an aborted run an interruption rather than a failure. */
+  readonly isStopped?: () => boolean
 }
 
 interface FailureStreak {
@@ -62,7 +66,8 @@ export class JobHealth {
   /** Records a failed run. Throws an `InvariantError` again, which ends the process. */
   failed(error: unknown, facts: Readonly<Record<string, unknown>> = {}): void {
     rethrowInvariant(error)
-    if (hasCodeIn(error, INTERRUPTIONS)) return
+    if (hasCodeIn(error, DEPOSED)) return
+    if (hasCodeIn(error, ABORTED) && this.#options.isStopped?.() === true) return
     const mono = this.#options.clock.mono()
     this.#failuresTotal++
     this.#streak ??= { firstMono: mono, lastMono: mono, loggedMono: -Infinity, count: 0, error: '' }

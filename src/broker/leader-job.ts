@@ -23,7 +23,7 @@ export class LeaderJob {
 
   constructor(options: LeaderJobOptions) {
     this.#options = options
-    this.health = new JobHealth(options.name, options.phrase, options)
+    this.health = new JobHealth(options.name, options.phrase, { ...options, isStopped: () => !this.#running })
   }
 
   /** This member leads from now on. */

@@ -26,7 +26,10 @@ export class Sweeper {
 
   constructor(options: SweeperOptions) {
     this.#options = options
-    this.health = new JobHealth('ledger_sweeper', 'ledgers were not swept', options)
+    this.health = new JobHealth('ledger_sweeper', 'ledgers were not swept', {
+      ...options,
+      isStopped: () => this.#stopped,
+    })
   }
 
   /** Looks once and then every second. */

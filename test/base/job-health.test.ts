@@ -4,10 +4,10 @@ import { BrokerError } from '../../src/base/errors.ts'
 import { JobHealth } from '../../src/base/job-health.ts'
 import { ManualClock, QuietLogger } from '../support/manual-clock.ts'
 
-function open() {
+function open(isStopped = () => false) {
   const clock = new ManualClock()
   const logger = new QuietLogger()
-  const health = new JobHealth('retention', 'retention failed', { clock, logger })
+  const health = new JobHealth('retention', 'retention failed', { clock, logger, isStopped })
   const fail = (times: number, everyMs: number, error = new Error('EIO')): void => {
     for (let i = 0; i < times; i++) {
       clock.advance(everyMs)
@@ -55,6 +55,15 @@ test('backpressure is logged only when it lasts', () => {
 test('a lost leadership is not a failure', () => {
   const { health, logger, fail } = open()
   fail(5, 10_000, new BrokerError('NOT_LEADER', 'deposed'))
+  expect([health.problem, health.failuresTotal, logger.phrases]).toEqual([undefined, 0, []])
+})
+
+test.each(['CLOSED', 'CANCELLED'] as const)('%s is a failure unless the job was stopped', (code) => {
+  const running = open()
+  running.fail(3, 10_000, new BrokerError(code, 'position 7 is gone'))
+  expect(running.health.problem).toContain('position 7 is gone')
+  const { health, logger, fail } = open(() => true)
+  fail(3, 10_000, new BrokerError(code, 'the member stops'))
   expect([health.problem, health.failuresTotal, logger.phrases]).toEqual([undefined, 0, []])
 })
 

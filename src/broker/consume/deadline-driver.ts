@@ -48,7 +48,10 @@ export class DeadlineDriver {
 
   constructor(options: DeadlineDriverOptions) {
     this.#options = options
-    this.health = new JobHealth('deadlines', 'deadlines could not be worked off', options)
+    this.health = new JobHealth('deadlines', 'deadlines could not be worked off', {
+      ...options,
+      isStopped: () => !this.#running,
+    })
   }
 
   /** This member leads from now on. */

@@ -39,7 +39,10 @@ export class Forwarder {
 
   constructor(options: ForwarderOptions) {
     this.#options = options
-    this.health = new JobHealth('forwards', 'topics could not be forwarded', options)
+    this.health = new JobHealth('forwards', 'topics could not be forwarded', {
+      ...options,
+      isStopped: () => !this.#running,
+    })
   }
 
   /** This member leads from now on. */

@@ -49,7 +49,10 @@ export class TimerDriver {
 
   constructor(options: TimerDriverOptions) {
     this.#options = options
-    this.health = new JobHealth('timers', 'timers could not be worked off', options)
+    this.health = new JobHealth('timers', 'timers could not be worked off', {
+      ...options,
+      isStopped: () => !this.#running,
+    })
   }
 
   /** How long the earliest timer that is not being fired has been due; 0 if none is. */
