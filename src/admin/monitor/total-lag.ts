@@ -1,5 +1,5 @@
 /** The lag of all consumer groups together, summed in slices so that a large catalog never blocks the event loop. */
-import { queueLag } from '../../broker/consume/group-lags.ts'
+import { queueLag, topicsReadBy } from '../../broker/consume/group-lags.ts'
 import type { MachineView } from '../../broker/machine/view.ts'
 
 /** Pairs of a consumer group and a queue that one slice reads. */
@@ -44,17 +44,11 @@ export class TotalLag {
 function* sumOfLags(view: MachineView): Generator<void, number> {
   let [total, steps] = [0, 0]
   for (const group of view.groups()) {
-    const pulled = new Set(view.pullQueues(group.id))
-    for (const topic of group.topics) {
-      for (const queue of view.topicById(topic)?.queues ?? []) {
-        pulled.delete(queue)
+    for (const topic of topicsReadBy(view, group)) {
+      for (const queue of topic.queues) {
         total += queueLag(view, group.id, queue) ?? 0
         if (++steps % SLICE_QUEUES === 0) yield
       }
-    }
-    for (const queue of pulled) {
-      total += queueLag(view, group.id, queue) ?? 0
-      if (++steps % SLICE_QUEUES === 0) yield
     }
     if (++steps % SLICE_QUEUES === 0) yield
   }

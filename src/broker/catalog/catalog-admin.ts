@@ -10,7 +10,7 @@ import { type NameSelector, selectByName } from '../../base/name-selector.ts'
 import { checkGroup, checkMillis, checkNewTopic } from '../../base/request-rules.ts'
 import { proposeInSteps } from '../bulk-driver.ts'
 import type { CreationTimes } from '../traffic/creation-times.ts'
-import { queueLag } from '../consume/group-lags.ts'
+import { queueLag, topicsReadBy } from '../consume/group-lags.ts'
 import { groupPolicy, type PolicyUpdate, policyUpdateOf } from './policy-update.ts'
 import type { Command, QueueNumber, Reply, StartPolicy } from '../machine/commands.ts'
 import { isTopicType, LITE_LEVEL, MESSAGE_TYPE_LITE, MESSAGE_TYPE_NORMAL } from '../machine/index.ts'
@@ -199,11 +199,8 @@ export class CatalogAdmin {
   describeTopic(name: string): TopicDescription {
     const topic = this.#view.topic(name)
     if (topic === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(name))
-    // Classic and pull consumers are known only by their offsets.
-    const groups = [...this.#view.groups()].filter(
-      ({ id, topics }) =>
-        topics.includes(topic.id) ||
-        topic.queues.some((queue) => this.#view.pullOffset(id, queue) !== undefined),
+    const groups = [...this.#view.groups()].filter((group) =>
+      [...topicsReadBy(this.#view, group)].some(({ id }) => id === topic.id),
     )
     return {
       summary: this.#topicSummary(topic),
@@ -259,15 +256,11 @@ export class CatalogAdmin {
     return { name, messageType, queueCount, messageCount, createdMs: createdAt, ...rules }
   }
 
-  /** Where the group receives, and where it keeps an offset itself. */
   #groupQueues(group: GroupView): GroupQueueStatus[] {
-    const numbers = new Set<QueueNumber>()
-    for (const topicId of group.topics) {
-      const topic = this.#view.topicById(topicId)
-      for (const number of topic === undefined ? [] : allQueuesOf(this.#view, topic)) numbers.add(number)
-    }
-    for (const number of this.#view.pullQueues(group.id)) numbers.add(number)
-    return [...numbers].flatMap((number) => this.#groupQueue(group, number) ?? [])
+    const numbers = [...topicsReadBy(this.#view, group)].flatMap((topic) => [
+      ...allQueuesOf(this.#view, topic),
+    ])
+    return numbers.flatMap((number) => this.#groupQueue(group, number) ?? [])
   }
 
   #groupQueue(group: GroupView, number: QueueNumber): GroupQueueStatus | undefined {
@@ -275,8 +268,9 @@ export class CatalogAdmin {
     const topic = this.#view.topicById(queue?.topicId ?? 0)
     const consumer = this.#view.consumer(group.id, number)
     const stored = this.#view.pullOffset(group.id, number)
-    const cursor = consumer?.cursor ?? stored?.offset
-    if (queue === undefined || topic === undefined || cursor === undefined) return undefined
+    const lag = queueLag(this.#view, group.id, number)
+    if (queue === undefined || topic === undefined || lag === undefined) return undefined
+    const cursor = consumer?.cursor ?? stored?.offset ?? queue.minOffset
     const inFlight = consumer?.inFlight ?? 0
     const { queueId, nextOffset, minOffset } = queue
     const liteTopic = this.#view.liteTopicOf(number)?.name
@@ -287,7 +281,7 @@ export class CatalogAdmin {
       cursor,
       nextOffset,
       inFlight,
-      lag: queueLag(this.#view, group.id, number) ?? 0,
+      lag,
       minOffset,
       missed: this.#view.missed(group.id, number),
       ...(stored !== undefined && { storedOffset: stored.offset, storedAtMs: stored.storedAt }),

@@ -1,9 +1,10 @@
 /** How far a consumer group is behind in a queue, and which topics it reads. */
 import { type QueueOffset, queueOffset } from '../../base/brand.ts'
+import type { ClassicSubscription } from '../machine/classic/classic-commands.ts'
 import type { GroupId, QueueNumber } from '../machine/commands.ts'
-import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
+import type { GroupView, MachineView, QueueView, TopicView } from '../machine/view.ts'
 
-/** Messages of a queue that a group has not consumed; `undefined` when it has no place there. */
+/** Messages of a queue that a group has not consumed; `undefined` when it does not read the queue. */
 export function queueLag(view: MachineView, group: GroupId, number: QueueNumber): number | undefined {
   const backlog = queueBacklog(view, group, number)
   return backlog && backlog.ready + backlog.inFlight
@@ -20,7 +21,7 @@ export interface QueueBacklog {
   readonly held: number
 }
 
-/** `undefined` when the group has no place in the queue. */
+/** `undefined` when the group does not read the queue. Until a classic group commits, all retained messages count. */
 export function queueBacklog(
   view: MachineView,
   group: GroupId,
@@ -29,7 +30,8 @@ export function queueBacklog(
   const queue = view.queue(number)
   const consumer = view.consumer(group, number)
   const pulled = view.pullOffset(group, number)?.offset
-  if (queue === undefined || (consumer === undefined && pulled === undefined)) return undefined
+  if (queue === undefined) return undefined
+  if (consumer === undefined && pulled === undefined && !isSubscribed(view, group, queue)) return undefined
   const { cursor = 0, inFlight = 0, parked = 0 } = consumer ?? {}
   const held = inFlight + parked
   // A pull consumer that announces its subscription also gets a cursor, which never moves.
@@ -37,12 +39,29 @@ export function queueBacklog(
   return { ready: Math.max(0, queue.nextOffset - next) + parked, inFlight, next, held }
 }
 
-/** The topics that a group receives from or stores offsets in, each once. */
+/** The topics that a group receives from, stores offsets in or subscribes to as a classic group, each once. */
 export function* topicsReadBy(view: MachineView, group: GroupView): Generator<TopicView> {
   const ids = new Set(group.topics)
   for (const queue of view.pullQueues(group.id)) ids.add(view.queue(queue)?.topicId ?? 0)
+  for (const { topic } of sharedSubscriptions(group)) ids.add(view.topic(topic)?.id ?? 0)
   for (const id of ids) {
     const topic = view.topicById(id)
     if (topic !== undefined) yield topic
   }
+}
+
+function isSubscribed(view: MachineView, groupId: GroupId, { queue, queueId, topicId }: QueueView): boolean {
+  const topic = view.topicById(topicId)
+  // The queue of a lite topic is not among its parent's, and classic clients cannot read it.
+  if (topic?.queues[queueId] !== queue) return false
+  return sharedSubscriptions(view.groupById(groupId)).some((one) => one.topic === topic.name)
+}
+
+/** Broadcasting consumers commit nothing, so their subscriptions are no lag. Those of a stopped group stay. */
+function sharedSubscriptions(group: GroupView | undefined): readonly ClassicSubscription[] {
+  const classic = group?.classic
+  if (classic === undefined) return []
+  return (classic.members.length === 0 ? classic.isClassic : classic.hasClusteringMembers)
+    ? classic.subscriptions
+    : []
 }

@@ -1,18 +1,17 @@
 /** Who reads a topic in this broker group, and what each reader has not finished. Reads only memory. */
 import { BACKLOGS_LISTED_MAX, type TopicBacklog } from '../../base/broker-groups.ts'
-import { queueLag } from '../consume/group-lags.ts'
+import { queueLag, topicsReadBy } from '../consume/group-lags.ts'
 import type { GroupId, QueueNumber, TopicId } from '../machine/commands.ts'
 import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
 
 /** For each queue, the offset before which messages count. A queue that is missing has none that count. */
 export type QueueEnds = ReadonlyMap<QueueNumber, number>
 
-/** The consumer groups of each topic: those that receive from it, and those that store pull offsets in it. */
+/** The consumer groups of each topic. */
 export function readersByTopic(view: MachineView): ReadonlyMap<TopicId, ReadonlySet<GroupView>> {
   const readers = new Map<TopicId, Set<GroupView>>()
   for (const group of view.groups()) {
-    const pulled = [...view.pullQueues(group.id)].flatMap((queue) => view.queue(queue)?.topicId ?? [])
-    for (const id of [...group.topics, ...pulled]) readers.set(id, (readers.get(id) ?? new Set()).add(group))
+    for (const { id } of topicsReadBy(view, group)) readers.set(id, (readers.get(id) ?? new Set()).add(group))
   }
   return readers
 }

@@ -1,16 +1,17 @@
 /** The offsets of topics and consumer groups, their rates, and resets. */
 import { onGroup, onSome, onTopic } from '../../auth/permission.ts'
 import { queueOffset } from '../../base/brand.ts'
+import { topicsReadBy } from '../../broker/consume/group-lags.ts'
 import type { QueueNumber } from '../../broker/machine/commands.ts'
 import { readStoredHeader } from '../../broker/machine/queue/stored-message.ts'
-import type { GroupView, MachineView, TopicView } from '../../broker/machine/view.ts'
+import type { GroupView, TopicView } from '../../broker/machine/view.ts'
 import type { Call, Command, Handler, Reply } from '../api.ts'
 import { RemotingError } from '../codec/command.ts'
 import { integerField, textField } from '../codec/fields.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
 import { isUnusedRetryTopic } from './catalog.ts'
 import { type AdminContext, adminHandler, caughtUp, jsonReply } from './context.ts'
-import { consumedOffset, queuesOfGroup } from './rates.ts'
+import { consumedOffset } from './rates.ts'
 
 const topicOf = (command: Command): string => textField(command, 'topic')
 
@@ -25,7 +26,7 @@ export function progressHandlers(context: AdminContext): Handler[] {
       await caughtUp(context)
       const topic = topicOf(command)
       const stored = [...view.groups()].filter((group) =>
-        topicsOf(view, group).some(({ name }) => name === topic),
+        [...topicsReadBy(view, group)].some(({ name }) => name === topic),
       )
       const connected = (await context.clients.list())
         .flatMap(({ consumers }) => consumers)
@@ -44,7 +45,9 @@ export function progressHandlers(context: AdminContext): Handler[] {
         const group = call.listener === 'alias' ? undefined : view.group(textField(command, 'consumerGroup'))
         if (group === undefined) return jsonReply({ consumeTps: 0, offsetTable: {} })
         const wanted = (textField(command, 'topicList', '') || textField(command, 'topic', '')).split(';')
-        const topics = topicsOf(view, group).filter(({ name }) => wanted[0] === '' || wanted.includes(name))
+        const topics = [...topicsReadBy(view, group)].filter(
+          ({ name }) => wanted[0] === '' || wanted.includes(name),
+        )
         return jsonReply(await consumeStats(context, group, topics))
       },
     ),
@@ -116,7 +119,7 @@ async function allConsumeStats(context: AdminContext, call: Call): Promise<Reply
   let totalDiff = 0
   let totalInflightDiff = 0
   for (const group of [...view.groups()].filter(({ name }) => call.may(onGroup(name, 'Get')))) {
-    const stats = await consumeStats(context, group, topicsOf(view, group))
+    const stats = await consumeStats(context, group, [...topicsReadBy(view, group)])
     for (const { brokerOffset, consumerOffset, pullOffset } of stats.offsetTable.values()) {
       totalDiff += brokerOffset - consumerOffset
       totalInflightDiff += pullOffset - consumerOffset
@@ -158,11 +161,6 @@ function statsData({ rates }: AdminContext, call: Call, command: Command): Reply
   const item = (window: 'minute' | 'hour' | 'day'): object =>
     call.listener === 'alias' ? { sum: 0, tps: 0 } : rates.over(window, key)
   return jsonReply({ statsMinute: item('minute'), statsHour: item('hour'), statsDay: item('day') })
-}
-
-function topicsOf(view: MachineView, group: GroupView): TopicView[] {
-  const ids = new Set([...queuesOfGroup(view, group)].map((queue) => view.queue(queue)?.topicId ?? 0))
-  return [...ids].flatMap((id) => view.topicById(id) ?? [])
 }
 
 /** 0 if there is no such message. */

@@ -4,6 +4,7 @@
  */
 import { rethrowInvariant } from '../../base/assert.ts'
 import type { Clock } from '../../base/ports.ts'
+import { topicsReadBy } from '../../broker/consume/group-lags.ts'
 import type { QueueNumber } from '../../broker/machine/commands.ts'
 import type { GroupView, MachineView } from '../../broker/machine/view.ts'
 
@@ -106,25 +107,18 @@ export class Rates {
       for (const queue of queues) add([name, ALL_PUTS], queue, view.queue(queue)?.nextOffset ?? 0, 0)
     }
     for (const group of view.groups()) {
-      for (const queue of queuesOfGroup(view, group)) {
-        const topic = view.topicById(view.queue(queue)?.topicId ?? 0)
-        const offset = consumedOffset(view, group, queue)
-        // A group can start anywhere, so its first offset counts as nothing.
-        if (topic && offset !== undefined)
-          add([`${topic.name}@${group.name}`, ALL_GETS], `${group.id}:${queue}`, offset, offset)
+      for (const { name, queues } of topicsReadBy(view, group)) {
+        for (const queue of queues) {
+          const offset = consumedOffset(view, group, queue)
+          // A group can start anywhere, so its first offset counts as nothing.
+          if (offset !== undefined)
+            add([`${name}@${group.name}`, ALL_GETS], `${group.id}:${queue}`, offset, offset)
+        }
       }
     }
     this.#offsets = offsets
     this.#counts = counts
   }
-}
-
-/** The queues in which a group has a position, through either protocol. */
-export function queuesOfGroup(view: MachineView, group: GroupView): ReadonlySet<QueueNumber> {
-  return new Set([
-    ...group.topics.flatMap((id) => view.topicById(id)?.queues ?? []),
-    ...view.pullQueues(group.id),
-  ])
 }
 
 /** RocketMQ's consumer offset: everything before it is consumed. */

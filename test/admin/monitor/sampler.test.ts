@@ -16,11 +16,11 @@ function catalog(queueCount: number) {
     topicById: () => ({ queues }),
     pullQueues: () => [0],
     pullOffset: () => undefined,
-    consumer: () => ({ cursor: 7 }),
-    queue: () => {
+    consumer: () => {
       view.reads++
-      return { minOffset: 0, nextOffset: 10 }
+      return { cursor: 7 }
     },
+    queue: () => ({ topicId: 1, minOffset: 0, nextOffset: 10 }),
   }
   return { view, lag: new TotalLag(view as unknown as ConstructorParameters<typeof TotalLag>[0]) }
 }
