@@ -57,6 +57,8 @@ import { CreationTimes } from './traffic/creation-times.ts'
 import { Traffic } from './traffic/traffic.ts'
 import { ClassicBroker } from './classic/classic-broker.ts'
 import { GroupProtocols } from './classic/group-protocols.ts'
+import { readRestorePoint } from './classic/restore-point.ts'
+import { Leases } from './lease/leases.ts'
 
 export interface BrokerOptions {
   readonly id: NodeId
@@ -73,6 +75,8 @@ export interface BrokerOptions {
   readonly logger: Logger
   readonly tickMs: number
   readonly autoCreateGroups: boolean
+  /** The last index of the backup from which the group was restored. */
+  readonly foundedAt?: number | undefined
   readonly diskReserveBytes: number
   readonly peerClocks: PeerClocks
   readonly peerLevels: PeerLevels
@@ -114,6 +118,7 @@ export class Broker {
   readonly ledger: DLedgerServer<Reply>
   readonly operations: Operations
   readonly classic: ClassicBroker
+  readonly leases: Leases
   readonly diskGuard: DiskGuard
   readonly groupSpace: GroupDiskSpace
   readonly receivers: Receivers
@@ -215,7 +220,16 @@ export class Broker {
       clock,
     })
     const { groupSpace } = this
-    this.receivers = new Receivers({ view: machine, log, reader, traffic, clock: this.clientClock, now })
+    const protocols = new GroupProtocols({ view: machine, log, clock })
+    this.receivers = new Receivers({
+      view: machine,
+      log,
+      reader,
+      protocols,
+      traffic,
+      clock: this.clientClock,
+      now,
+    })
     this.#driver = new DeadlineDriver({
       view: machine,
       log,
@@ -287,7 +301,6 @@ export class Broker {
     const { autoCreateGroups } = options
     const names = new NameResolver({ view: machine, log, reader, autoCreateGroups, now })
     this.names = names
-    const protocols = new GroupProtocols({ view: machine, log, clock })
     this.arrivals = new Arrivals(clock)
     this.queueReads = new QueueReads({
       view: machine,
@@ -321,7 +334,13 @@ export class Broker {
       room: this.room,
       protocols,
     })
+    const ledNow = (): number => this.time.ledNow()
+    const canWrite = (): boolean => !groupSpace.isAtEnd
+    this.leases = new Leases({ view: machine, log, ledNow, canWrite, clock, logger })
     this.classic = new ClassicBroker({
+      leases: this.leases,
+      ledNow,
+      restorePoint: () => readRestorePoint(options.log, options.foundedAt ?? 0),
       view: machine,
       log,
       reader,
@@ -352,6 +371,7 @@ export class Broker {
       this.#bulk,
       this.activation,
       this.#userMaintenance,
+      this.leases,
       this.classic,
       this.diskGuard,
       this.ledger.kept,
@@ -392,6 +412,7 @@ export class Broker {
     this.#bulk.stop()
     this.activation.stop()
     this.#userMaintenance.stop()
+    this.leases.stop()
     this.classic.stop()
     this.groupSpace.stop()
     this.diskGuard.stop()
@@ -417,6 +438,7 @@ export class Broker {
       this.#bulk.start()
       this.activation.start()
       this.#userMaintenance.start()
+      this.leases.start()
       this.classic.start()
       this.groupSpace.start()
       this.receivers.pumpAll()
@@ -432,6 +454,7 @@ export class Broker {
       this.#bulk.stop()
       this.activation.stop()
       this.#userMaintenance.stop()
+      this.leases.stop()
       this.classic.stop()
       this.groupSpace.stop()
       this.receivers.leadershipLost()

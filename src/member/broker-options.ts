@@ -48,6 +48,7 @@ export function brokerOptions(parts: BrokerParts): BrokerOptions {
     clock,
     logger,
     tickMs: config.raft.tickMs,
+    foundedAt: storage.identity.identity.foundedAt,
     autoCreateGroups: config.groups.autoCreate,
     diskReserveBytes: config.log.diskReserveBytes,
     peerClocks: { peers, ask: (peer) => link.calls.clock(peer) },

@@ -55,6 +55,8 @@ export interface SimBrokerOptions {
   readonly diskReserveBytes?: number
   readonly labelSetsMax?: number
   readonly relay?: CheckRelay
+  /** The last index of the backup that the group was restored from. */
+  readonly foundedAt?: number
   readonly firstUser?: BrokerOptions['firstUser']
   /** Hears why the member stopped. Without it that is thrown. */
   readonly failed?: (error: unknown) => void
@@ -88,6 +90,7 @@ export class SimBroker {
     transactions = CONFIG_DEFAULTS.transactions,
     diskReserveBytes = 0,
     labelSetsMax,
+    foundedAt,
     relay = { check: () => Promise.resolve(false) },
     firstUser = () => undefined,
     failed = (error) => {
@@ -153,6 +156,7 @@ export class SimBroker {
         logger,
         tickMs: TICK_MS,
         autoCreateGroups: true,
+        foundedAt,
         diskReserveBytes,
         labelSetsMax,
         peerClocks,

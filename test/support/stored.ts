@@ -7,11 +7,12 @@ import { codecOf } from '../../src/rpc/protos.ts'
 
 const requests = codecOf<SendMessageRequest>('apache.rocketmq.v2.SendMessageRequest')
 
-/** A message of topic `orders` with these system and user properties, stored at 1,790,000,000,000. */
+/** A message of topic `orders` with these system and user properties. */
 export function storedFor(
   system: Draft<SystemProperties>,
   userProperties: Readonly<Record<string, string>> = {},
   body = 'body',
+  storedAtMs = 1_790_000_000_000,
 ): Uint8Array {
   const request = requests.encode({
     messages: [
@@ -23,5 +24,5 @@ export function storedFor(
       },
     ],
   })
-  return Buffer.concat(cutSendRequest(request, 'client', 1_790_000_000_000).messages)
+  return Buffer.concat(cutSendRequest(request, 'client', storedAtMs).messages)
 }

@@ -64,8 +64,6 @@ export class ClassicBroker implements ClassicOperations {
   /** This member leads from now on. */
   start(): void {
     this.#context.protocols.start()
-    this.#locks.start()
-    this.#members.start()
     this.#job.start()
   }
 
@@ -164,6 +162,11 @@ export class ClassicBroker implements ClassicOperations {
     await this.#members.unregister(group, clientId)
   }
 
+  silentMs(group: string, clientId: string): number {
+    const id = this.#context.view.group(group)?.id
+    return id === undefined ? 0 : this.#members.silentMs(id, clientId)
+  }
+
   consumers(group: string): ClassicConsumers | undefined {
     return this.#context.view.group(group)?.classic
   }
@@ -184,8 +187,7 @@ export class ClassicBroker implements ClassicOperations {
   async #round(): Promise<void> {
     const { view, log, space, protocols } = this.#context
     protocols.sweep()
-    this.#locks.sweep()
-    this.#members.sweep()
+    this.#offsets.sweep()
     const failures: unknown[] = []
     for (const group of [...view.groups()].filter(({ classic }) => classic !== undefined)) {
       if (!log.leading || space.isAtEnd) break

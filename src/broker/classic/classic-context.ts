@@ -5,6 +5,7 @@ import type { Clock, Logger } from '../../base/ports.ts'
 import { expectReply, type NameResolver } from '../catalog/name-resolver.ts'
 import type { OffsetOperations } from '../consume/offset-operations.ts'
 import type { LeaderOperations } from '../leader-port.ts'
+import type { Leases } from '../lease/leases.ts'
 import type { ClassicCommand } from '../machine/classic/classic-commands.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
@@ -15,6 +16,7 @@ import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
 import type { RetainedBudget } from '../retention/retained-budget.ts'
 import type { MessageRecall } from '../timer/recall.ts'
 import type { GroupProtocols } from './group-protocols.ts'
+import type { RestorePoint } from './restore-point.ts'
 
 export interface ClassicContext {
   readonly view: MachineView
@@ -22,6 +24,7 @@ export interface ClassicContext {
   readonly reader: MessageReader
   readonly names: NameResolver
   readonly protocols: GroupProtocols
+  readonly leases: Leases
   readonly operations: Pick<LeaderOperations, 'endTransaction'>
   readonly reads: Pick<OffsetOperations, 'pull'>
   readonly delays: MessageRecall
@@ -31,6 +34,9 @@ export interface ClassicContext {
   readonly logger: Logger
   /** Log time now. */
   readonly now: () => Millis
+  /** Time with a leader now. */
+  readonly ledNow: () => number
+  readonly restorePoint: () => Promise<RestorePoint | undefined>
 }
 
 /** Resolves when the command is applied. A refusal becomes a `BrokerError`. */

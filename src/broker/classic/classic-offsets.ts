@@ -14,49 +14,59 @@ import type {
   CommitRequest,
 } from './classic-operations.ts'
 import { queueToken, requireTokenRange } from './message-token.ts'
+import { OffsetFences } from './offset-fences.ts'
 
 /** Confirming a reset is idempotent, so it needs no request key. */
 const NO_REQUEST = new Uint8Array(16)
 
 export class ClassicOffsets {
   readonly #context: ClassicContext
+  readonly #fences: OffsetFences
   /** How many commits are in the log and not applied, by group id and queue number. */
   readonly #committing = new Map<string, number>()
 
   constructor(context: ClassicContext) {
     this.#context = context
+    this.#fences = new OffsetFences(context)
+  }
+
+  sweep(): void {
+    this.#fences.sweep()
   }
 
   async pull(request: ClassicPullRequest): Promise<ClassicPullResult> {
     const { view, log, reads } = this.#context
     const queue = await this.#queue(request)
     requireTokenRange(queue)
-    if (!Number.isSafeInteger(request.offset) || request.offset < 0) {
-      return this.#result('moved', queue, view.queue(queue)?.minOffset ?? 0)
-    }
     const group = request.isDetached === true ? undefined : await this.#admit(request.group)
     const reset = group && this.#pendingReset(group, queue)
     if (group !== undefined && reset !== undefined) {
       if (reset !== request.offset) return this.#result('moved', queue, reset)
       await this.#confirmReset(group, queue, reset, 'pulled')
     }
-    if (request.offset > this.#end(queue)) {
+    const reader = group ?? (request.connection === undefined ? undefined : view.group(request.group))
+    const fence = reader && (await this.#fences.of(reader.id, queue, request.connection))
+    const isForeign = (): boolean =>
+      request.offset < 0 || request.offset > Math.min(this.#end(queue), fence?.highestOffset ?? Infinity)
+    if (isForeign()) {
       // The client overwrites its offset with the answer, which therefore must not come from a deposed leader.
       await readBarrier(log)
-      if (request.offset > this.#end(queue)) return this.#result('moved', queue, this.#end(queue))
+      if (isForeign())
+        return this.#result('moved', queue, fence?.safeOffset ?? this.#safeOffset(group, queue))
     }
     const { messages, nextOffset } = await reads.pull(request)
     const resetMeanwhile = group && this.#pendingReset(group, queue)
     if (resetMeanwhile !== undefined && resetMeanwhile !== request.offset) {
       return this.#result('moved', queue, resetMeanwhile)
     }
+    if (fence !== undefined) fence.highestOffset = Math.max(fence.highestOffset, nextOffset)
     const withTokens = messages.map(({ stored, queueId, offset, topic, deadLetter }) => {
       return { stored, queueId, offset, topic, deadLetter, token: queueToken(queue, offset) }
     })
     return this.#result('read', queue, nextOffset, withTokens)
   }
 
-  /** Answers even while gRPC consumers own the group, because a 4.9 client takes any error as "no offset" and skips. */
+  /** Answers even while gRPC consumers own the group: the client's pull reports that. */
   async get(name: string, queueName: QueueName): Promise<number | undefined> {
     const { view, log, protocols } = this.#context
     await readBarrier(log)
@@ -81,6 +91,11 @@ export class ClassicOffsets {
     }
     const queue = await this.#queue(queueName)
     const group = await this.#admit(name)
+    const fence = await this.#fences.of(group.id, queue)
+    if (fence !== undefined && offset > fence.highestOffset) {
+      const text = `offset ${offset} may be from before topic "${queueName.topic}" was created again or restored; to move the group, reset it`
+      throw new BrokerError('ILLEGAL_OFFSET', text)
+    }
     const key = `${group.id}/${queue}`
     const running = this.#committing.get(key) ?? 0
     if (running === 0 && this.#changesNothing(group, queue, offset)) return
@@ -99,6 +114,12 @@ export class ClassicOffsets {
       if (left === 0) this.#committing.delete(key)
       else this.#committing.set(key, left)
     }
+  }
+
+  /** Never the end of the queue, which would skip what the client has not seen. */
+  #safeOffset(group: GroupView | undefined, queue: QueueNumber): number {
+    const { view } = this.#context
+    return (group && view.pullOffset(group.id, queue)?.offset) ?? view.queue(queue)?.minOffset ?? 0
   }
 
   #changesNothing(group: GroupView, queue: QueueNumber, offset: number): boolean {

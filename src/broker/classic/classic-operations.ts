@@ -20,7 +20,10 @@ export interface ClassicSendResult extends SendResult {
 }
 
 /** Set `isDetached` for a broadcasting consumer or a tool. */
-export type ClassicPullRequest = PullRequest
+export interface ClassicPullRequest extends PullRequest {
+  /** Identifies the connection of a broadcasting consumer. */
+  readonly connection?: string | undefined
+}
 
 export interface ClassicMessage extends PulledMessage {
   /** The i64 that the record carries as its physical offset (`message-token.ts`). */
@@ -28,7 +31,7 @@ export interface ClassicMessage extends PulledMessage {
 }
 
 export interface ClassicPullResult {
-  /** `moved` is response code 21: the offset is past the end, or the group was reset. Otherwise `messages` may be empty. */
+  /** `moved` is response code 21: the offset does not belong to the queue, or the group was reset. Otherwise `messages` may be empty. */
   readonly status: 'read' | 'moved'
   readonly messages: readonly ClassicMessage[]
   readonly nextOffset: number
@@ -109,20 +112,25 @@ export interface ClassicOperations {
   pull(request: ClassicPullRequest): Promise<ClassicPullResult>
   /** Where the group continues, whichever protocol it used before; `undefined` if it has no offset or does not exist. */
   getOffset(group: string, queue: QueueName): Promise<number | undefined>
-  /** Writes nothing if the offset is unchanged, or if the group was reset and its client has not pulled from there yet. */
+  /**
+   * Writes nothing if the offset is unchanged, or if the group was reset and its client has not pulled from there yet.
+   * Throws ILLEGAL_OFFSET for an offset that does not belong to the queue (`offset-fences.ts`).
+   */
   commitOffset(request: CommitRequest): Promise<void>
   /** Schedules a retry in `%RETRY%group` or stores a dead letter. Throws OFFSET_NOT_FOUND if the message is gone. */
   sendBack(request: SendBackRequest): Promise<'retry' | 'dead'>
   /** As `sendBack`. It is also a dead letter if the group holds a queue lock, because an orderly consumer gave up. */
   sendRetry(request: SendRetryRequest): Promise<'retry' | 'dead'>
-  /** Takes or renews locks for 60 s and returns the granted part of `queues`. A new leader grants every holder a full lease. */
+  /** Takes or renews locks for 60 s and returns the granted part of `queues`. */
   lock(request: LockRequest): Promise<readonly QueueName[]>
   unlock(request: LockRequest): Promise<void>
   /**
    * A consumer's heartbeat. Creates the group and `%RETRY%group`, and writes only what changed. A member that is silent
-   * for 120 s under one leader is removed.
+   * for 120 s is removed.
    */
   register(group: string, member: ClassicMember, subscriptions: readonly ClassicSubscription[]): Promise<void>
+  /** For at least how long a member has sent no heartbeat. Time without a leader does not count. */
+  silentMs(group: string, clientId: string): number
   /** Removes a member. Its locks stay until they are released or expire. */
   unregister(group: string, clientId: string): Promise<void>
   /** Reads this member's applied state, on any member. `undefined` for a group that never had a classic client. */

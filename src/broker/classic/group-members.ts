@@ -1,33 +1,27 @@
-/** Members and subscriptions of classic consumer groups. The log holds them; a heartbeat without news writes nothing. */
+/** Members and subscriptions of classic consumer groups. The log holds them, and a lease for each member. */
 import { isDeepStrictEqual } from 'node:util'
 import { BrokerError } from '../../base/errors.ts'
 import { checkClientId, checkInteger, checkText } from '../../base/request-rules.ts'
+import type { LeaseTerms } from '../lease/leases.ts'
 import { RETRY_PREFIX } from '../machine/catalog/topics.ts'
 import { CLASSIC_SUBSCRIPTIONS_MAX } from '../machine/classic/classic-group.ts'
 import { supersedes } from '../machine/classic/membership.ts'
+import type { GroupId } from '../machine/commands.ts'
 import type { GroupView } from '../machine/view.ts'
 import { type ClassicContext, proposeClassic } from './classic-context.ts'
 import type { ClassicMember, ClassicSubscription } from './classic-operations.ts'
-import { Leases } from './leases.ts'
 
 /** RocketMQ: channelExpiredTimeout. Clients send a heartbeat every 30 s. */
-export const MEMBER_LEASE_MS = 120_000
+const MEMBER_LEASE: LeaseTerms = { ttlMs: 120_000, slackMs: 5_000 }
 /** Of an address, a topic name and the names of a member's settings. */
 const FIELD_BYTES_MAX = 512
 const EXPRESSION_BYTES_MAX = 65_535
 
 export class GroupMembers {
   readonly #context: ClassicContext
-  readonly #leases: Leases<string>
 
   constructor(context: ClassicContext) {
     this.#context = context
-    this.#leases = new Leases(context.clock, MEMBER_LEASE_MS)
-  }
-
-  /** This member leads from now on. */
-  start(): void {
-    this.#leases.clear()
   }
 
   async register(
@@ -37,9 +31,13 @@ export class GroupMembers {
   ): Promise<void> {
     requireValid(member, subscriptions)
     const group = await this.#context.names.contact(name, null)
-    this.#leases.renew(group.id, member.clientId)
+    const renew = (): Promise<void> =>
+      this.#context.leases.renew([leaseOf(group.id, member.clientId)], MEMBER_LEASE)
+    // A member stays although its changes are refused, and a client that cannot join gets no lease.
+    if (group.classic?.members.some(({ clientId }) => clientId === member.clientId) === true) await renew()
     if (this.#isKnown(group, member, subscriptions)) return
     await proposeClassic(this.#context, { type: 'joinGroup', groupId: group.id, member, subscriptions })
+    await renew()
   }
 
   async unregister(name: string, clientId: string): Promise<void> {
@@ -51,18 +49,16 @@ export class GroupMembers {
 
   /** Removes the group's silent members from the log. */
   async expire({ id: groupId, classic }: GroupView): Promise<void> {
-    const silent = classic?.members.filter(({ clientId }) => this.#leases.isExpired(groupId, clientId)) ?? []
+    const silent =
+      classic?.members.filter(({ clientId }) => this.silentMs(groupId, clientId) > MEMBER_LEASE.ttlMs) ?? []
     await Promise.all(
       silent.map(({ clientId }) => proposeClassic(this.#context, { type: 'leaveGroup', groupId, clientId })),
     )
   }
 
-  sweep(): void {
-    const { view } = this.#context
-    this.#leases.sweep(
-      (id, client) =>
-        view.groupById(id)?.classic?.members.some(({ clientId }) => clientId === client) === true,
-    )
+  /** For at least how long a member has sent no heartbeat, in time with a leader. */
+  silentMs(groupId: GroupId, clientId: string): number {
+    return MEMBER_LEASE.ttlMs - this.#context.leases.remainingMs(leaseOf(groupId, clientId), MEMBER_LEASE)
   }
 
   /** Whether a `joinGroup` would change nothing but the address: a client has a connection to each member. */
@@ -99,4 +95,8 @@ function requireValid(member: ClassicMember, subscriptions: readonly ClassicSubs
     checkText('a filter expression', expression, EXPRESSION_BYTES_MAX)
     checkInteger('a version', version)
   }
+}
+
+function leaseOf(groupId: GroupId, clientId: string): string {
+  return `member/${groupId}/${clientId}`
 }

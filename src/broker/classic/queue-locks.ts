@@ -1,36 +1,29 @@
-/** Queue locks of orderly consumers. The log holds who has a lock; a renewal costs a read barrier and no entry. */
+/** Queue locks of orderly consumers. The log holds who has a lock, and a lease for each. */
 import { BrokerError } from '../../base/errors.ts'
 import { checkClientId } from '../../base/request-rules.ts'
 import type { QueueName } from '../consume/offset-operations.ts'
+import type { LeaseTerms } from '../lease/leases.ts'
 import { CLASSIC_LOCKS_MAX } from '../machine/classic/classic-group.ts'
 import type { GroupId, QueueNumber } from '../machine/commands.ts'
 import type { GroupView } from '../machine/view.ts'
 import { readBarrier } from '../replicated-log.ts'
 import { type ClassicContext, proposeClassic } from './classic-context.ts'
 import type { LockRequest } from './classic-operations.ts'
-import { Leases } from './leases.ts'
 
 /** RocketMQ: REBALANCE_LOCK_MAX_LIVE_TIME. A client trusts its lock for half as long. */
-export const LOCK_LEASE_MS = 60_000
+const LOCK_LEASE: LeaseTerms = { ttlMs: 60_000, slackMs: 2_000 }
 
 export class QueueLocks {
   readonly #context: ClassicContext
-  readonly #leases: Leases<QueueNumber>
   /** The last step of each group. Steps run one at a time, so each decides on what the one before has written. */
   readonly #steps = new Map<GroupId, Promise<unknown>>()
 
   constructor(context: ClassicContext) {
     this.#context = context
-    this.#leases = new Leases(context.clock, LOCK_LEASE_MS)
-  }
-
-  /** This member leads from now on. */
-  start(): void {
-    this.#leases.clear()
   }
 
   async lock(request: LockRequest): Promise<readonly QueueName[]> {
-    const { log, names, protocols } = this.#context
+    const { log, names, protocols, leases } = this.#context
     const { clientId } = request
     requireValid(request)
     // A deposed leader must not renew what its successor may give away.
@@ -40,7 +33,7 @@ export class QueueLocks {
     return this.#inTurn(group, async () => {
       const holderOf = (queue: QueueNumber): string | undefined => group.classic?.locks.get(queue)
       const granted = [...this.#known(request)].filter(
-        ([queue]) => (holderOf(queue) ?? clientId) === clientId || this.#leases.isExpired(group.id, queue),
+        ([queue]) => (holderOf(queue) ?? clientId) === clientId || this.#isExpired(group, queue),
       )
       const queues = granted.map(([queue]) => queue)
       await this.#set(
@@ -48,7 +41,8 @@ export class QueueLocks {
         clientId,
         queues.filter((queue) => holderOf(queue) !== clientId),
       )
-      for (const queue of queues) this.#leases.renew(group.id, queue)
+      const renewed = queues.map((queue) => leaseOf(group, queue))
+      await leases.renew(renewed, LOCK_LEASE)
       return granted.map(([, name]) => name)
     })
   }
@@ -67,12 +61,12 @@ export class QueueLocks {
   /** Removes the group's expired locks from the log. */
   async expire(group: GroupView): Promise<void> {
     const expired = (): QueueNumber[] =>
-      [...(group.classic?.locks.keys() ?? [])].filter((queue) => this.#leases.isExpired(group.id, queue))
+      [...(group.classic?.locks.keys() ?? [])].filter((queue) => this.#isExpired(group, queue))
     if (expired().length > 0) await this.#inTurn(group, () => this.#set(group, '', expired()))
   }
 
-  sweep(): void {
-    this.#leases.sweep((id, queue) => this.#context.view.groupById(id)?.classic?.locks.has(queue) === true)
+  #isExpired(group: GroupView, queue: QueueNumber): boolean {
+    return this.#context.leases.remainingMs(leaseOf(group, queue), LOCK_LEASE) < 0
   }
 
   /** The requested queues that exist. */
@@ -99,6 +93,10 @@ export class QueueLocks {
       if (this.#steps.get(id) === turn) this.#steps.delete(id)
     }
   }
+}
+
+function leaseOf({ id }: GroupView, queue: QueueNumber): string {
+  return `lock/${id}/${queue}`
 }
 
 function requireValid({ clientId, queues }: LockRequest): void {

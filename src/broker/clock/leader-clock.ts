@@ -75,6 +75,11 @@ export class LeaderClock {
     return millis(Math.max(view.now - unappliedSetBackMs, time))
   }
 
+  /** Log time now without the time in which nobody led. */
+  ledNow(): number {
+    return this.now() + this.setBackMs - this.pausedMs
+  }
+
   /** How much of the latest `now()` nobody led. A new leader knows this before the log does. */
   get pausedMs(): number {
     const { view, log } = this.#options

@@ -46,7 +46,7 @@ import { isExpired } from './time-to-live.ts'
 import { isReadable } from '../catalog/topic-rules.ts'
 import { attemptOf } from '../machine/consume/delivery-number.ts'
 import type { Traffic } from '../traffic/traffic.ts'
-import { Watchers } from './watchers.ts'
+import { Watchers, type WatchersOptions } from './watchers.ts'
 
 /**
  * So long a room waits when its claims came back empty twice. The first time something has changed since they were
@@ -68,6 +68,7 @@ export interface ReceiversOptions {
   readonly view: MachineView
   readonly log: ReplicatedLog
   readonly reader: MessageReader
+  readonly protocols: WatchersOptions['protocols']
   readonly traffic: Traffic
   readonly clock: Clock
   /** Log time now. */

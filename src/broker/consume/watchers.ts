@@ -10,6 +10,7 @@ import { BrokerError } from '../../base/errors.ts'
 import { RECEIVERS_PARKED_MAX } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'
 import { isReadable } from '../catalog/topic-rules.ts'
+import type { GroupProtocols } from '../classic/group-protocols.ts'
 import type { MessageLookup } from '../filter/filter-reads.ts'
 import type { ReceiveRequest } from '../leader-port.ts'
 import { LiteLongPolls } from '../lite/lite-long-poll.ts'
@@ -38,6 +39,7 @@ export interface WatchersOptions {
   readonly view: MachineView
   readonly log: Pick<ReplicatedLog, 'leading'>
   readonly reader: MessageReader
+  readonly protocols: Pick<GroupProtocols, 'receiveStarted' | 'receiveEnded'>
   readonly clock: Clock
   /** Log time now. */
   readonly now: () => Millis
@@ -81,11 +83,13 @@ export class Watchers {
 
   /** Writes nothing to the log. Throws BUSY and NOT_LEADER, both with outcome `none`. */
   async watch(request: ReceiveRequest): Promise<Readiness> {
-    const { view, log, clock } = this.#options
+    const { view, log, clock, protocols } = this.#options
     if (!log.leading) throw notLeader()
     if (this.#count >= RECEIVERS_PARKED_MAX) throw new BrokerError('BUSY', 'too many receivers are waiting')
     const [group, topic] = [view.group(request.group), view.topic(request.topic)]
     if (group === undefined || topic === undefined || !group.topics.includes(topic.id)) return 'ready'
+    // Only a receive takes the group over from classic consumers, and with it their pending retries.
+    if (group.classic?.isClassic === true) return 'ready'
     if (view.claimsOfRequest(request.requestKey).length > 0) return 'held'
     if (request.signal.aborted) return 'idle'
     const list = this.#open(group.id, topic.id, topic.messageType === MESSAGE_TYPE_LITE)
@@ -96,6 +100,7 @@ export class Watchers {
         receiver: receiverOf(request),
         end: (result) => {
           if (!this.#remove(list, watcher)) return
+          protocols.receiveEnded(group.id)
           cancelTimer()
           request.signal.removeEventListener('abort', giveUp)
           if (result instanceof BrokerError) reject(result)
@@ -107,6 +112,7 @@ export class Watchers {
       request.signal.addEventListener('abort', giveUp, { once: true })
       list.watchers.add(watcher)
       list.lite?.add(watcher)
+      protocols.receiveStarted(group.id)
       this.#count++
       this.#check(list, watcher)
       if (leftMs <= 0) giveUp()

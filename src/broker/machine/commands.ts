@@ -24,6 +24,7 @@ import type { ClusterCommand } from './cluster/cluster-commands.ts'
 import type { ConsumeCommand, QueuePlace } from './consume/consume-commands.ts'
 import type { ForwardCommand } from './forward/forward-commands.ts'
 import type { GroupPolicy } from './catalog/group-policy.ts'
+import type { SetLeases } from './lease/leases.ts'
 import type { SetGrace } from './retention/grace.ts'
 import type { LiteCommand } from './lite/lite-commands.ts'
 import type { EndReply, TransactionCommand, TransactionNumber } from './transaction/transaction-commands.ts'
@@ -323,6 +324,7 @@ export type Command =
   | MoveUp
   | DropPages
   | SetGrace
+  | SetLeases
   | Fire
   | Recall
   | MoveTimers

@@ -97,6 +97,8 @@ const LEVELS: Readonly<Record<number, readonly number[]>> = {
   [LITE_KINDS.syncLite]: [2],
   [LITE_KINDS.dropLite]: [2],
   [BULK_KINDS.bulkStep]: [BULK_LEVEL],
+  // setLeases.
+  94: [INTEGRITY_LEVEL],
   // setGrace.
   58: [RETENTION_LEVEL],
   ...Object.fromEntries(Object.values(ACCESS_KINDS).map((kind) => [kind, [ACCESS_LEVEL]])),

@@ -313,6 +313,9 @@ function applyCommand(state: MachineState, command: Command, position: number): 
       return trim(state, command)
     case 'moveUp':
       return moveUp(state, command, position)
+    case 'setLeases':
+      state.leases.set(command, state.ledNow)
+      return { type: 'done' }
     case 'setGrace':
       state.grace.set(state.rows, command)
       return { type: 'done' }

@@ -24,6 +24,7 @@ import type { Claim, ClientClaims } from './consume/consumer.ts'
 import type { UserTable } from './access/users.ts'
 import type { DirectoryView } from './cluster/directory.ts'
 import { fenceOf } from './cluster/send-fence.ts'
+import type { LeaseView } from './lease/leases.ts'
 import type { Grace } from './retention/grace.ts'
 import { groupRoom } from './consume/group-limits.ts'
 import type { Losses } from './retention/losses.ts'
@@ -99,6 +100,14 @@ export class StateView implements MachineView {
 
   fenceOf(topic: TopicView, messages: DataView): Refused | undefined {
     return fenceOf(this.state, topic, messages, 0, messages.byteLength)
+  }
+
+  get ledNow(): number {
+    return this.state.ledNow
+  }
+
+  get leases(): LeaseView {
+    return this.state.leases.byName
   }
 
   get grace(): Grace {

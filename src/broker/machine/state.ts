@@ -16,6 +16,7 @@ import { Dedupe } from './dedupe/dedupe.ts'
 import { DeletedTopics } from './catalog/deleted-topics.ts'
 import { EndedTransactions } from './transaction/ended-transactions.ts'
 import { Forwards } from './forward/forwards.ts'
+import { LeaseTable } from './lease/leases.ts'
 import { GraceRow, isExpirySuspended } from './retention/grace.ts'
 import { inFlightMaxOf } from './consume/group-limits.ts'
 import { Groups } from './catalog/groups.ts'
@@ -61,6 +62,7 @@ export class MachineState {
   readonly lite = new LiteTopics()
   readonly forwards = new Forwards()
   readonly deletedTopics = new DeletedTopics(this.rows)
+  readonly leases = new LeaseTable(this.rows)
   readonly users = new Users(this.rows)
   readonly brokerGroups = new Directory(this.rows)
   /** The bulk operation that is running. */

@@ -22,6 +22,7 @@ import type {
 } from './commands.ts'
 import type { UserTable } from './access/users.ts'
 import type { DirectoryView } from './cluster/directory.ts'
+import type { LeaseView } from './lease/leases.ts'
 import type { Grace } from './retention/grace.ts'
 import type { Losses } from './retention/losses.ts'
 import type { DedupeWindow } from './dedupe/dedupe.ts'
@@ -204,6 +205,10 @@ export interface MachineView {
   readonly brokerGroups: DirectoryView
   /** Why a send of these stored messages would be refused now (`send-fence.ts`); `undefined` if it would pass. */
   fenceOf(topic: TopicView, messages: DataView): Refused | undefined
+  /** Log time without the time in which nobody led. It never goes back. */
+  readonly ledNow: number
+  /** The recorded leases, with their deadlines in `ledNow`. */
+  readonly leases: LeaseView
   /** The recorded grace period. */
   readonly grace: Grace
   /** A snapshot of what retention removed unconsumed, by group id, and in total under `ALL_GROUPS`. */

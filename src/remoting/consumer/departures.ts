@@ -11,6 +11,8 @@ import type { ConsumerContext } from './context.ts'
 
 /** How long a consumer without any connection stays in its group. Clients send a heartbeat every 30 s. */
 export const UNCONNECTED_MS_MAX = 40_000
+/** Every leader counts the time without a connection afresh, but knows the age of the last heartbeat. */
+const UNCONNECTED_SILENT_MS_MAX = UNCONNECTED_MS_MAX + 30_000
 const MEMBER_MS = 1_000
 
 export class Departures {
@@ -51,7 +53,7 @@ export class Departures {
     for (const connected of this.#surveys) connected.add(key)
   }
 
-  /** Removes the consumers that have had no connection for `UNCONNECTED_MS_MAX` under this leader. */
+  /** Removes the consumers that have had no connection for `UNCONNECTED_MS_MAX`. */
   async sweep(): Promise<void> {
     const { broker, clock } = this.#context
     const consumers = (broker.ledger.leading ? [...broker.machine.groups()] : []).flatMap(({ name }) =>
@@ -67,7 +69,8 @@ export class Departures {
         if (connected.has(key)) continue
         const since = before.get(key) ?? clock.mono()
         this.#unconnectedSince.set(key, since)
-        if (clock.mono() - since >= UNCONNECTED_MS_MAX)
+        const isSilent = broker.classic.silentMs(group, clientId) >= UNCONNECTED_SILENT_MS_MAX
+        if (isSilent || clock.mono() - since >= UNCONNECTED_MS_MAX)
           removals.push(broker.classic.unregister(group, clientId))
       }
       await Promise.all(removals)

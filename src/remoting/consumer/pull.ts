@@ -11,6 +11,7 @@ import { bigintField, integerField, textField } from '../codec/fields.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
 import { encodeRecord } from '../message/record.ts'
 import { subscriptionVersion } from '../session/bodies.ts'
+import { addressText } from '../session/registrations.ts'
 import { type ConsumerContext, consumes, queueNameOf, queueViewOf, requireMayUseGroup } from './context.ts'
 import { classicFilter } from './filters.ts'
 
@@ -82,6 +83,7 @@ class Pulls {
         signal,
         memory,
         isDetached,
+        connection: isDetached && group !== TOOLS_GROUP ? addressText(call.peer) : undefined,
       }
       const result = await broker.classic.pull(request)
       // What the old filter passed over while the pull waited may be what the new one selects.

@@ -10,6 +10,10 @@ import { GRPC_IDLE_MS } from '../../../src/broker/classic/group-protocols.ts'
 import { reconsumeTimesOf } from '../../../src/broker/classic/retry-message.ts'
 import { groupLags } from '../../../src/admin/metrics/group-lag-families.ts'
 import { measureLags } from '../../../src/admin/metrics/lag-families.ts'
+import { TotalLag } from '../../../src/admin/monitor/total-lag.ts'
+import type { Readiness } from '../../../src/broker/consume/watchers.ts'
+import { drainProgress } from '../../../src/broker/groups/drain-progress.ts'
+import { STALE_OFFSETS_MS } from '../../../src/broker/machine/classic/subscriptions.ts'
 import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
 import type { SendRequest } from '../../../src/broker/leader-port.ts'
 import type { Command } from '../../../src/broker/machine/commands.ts'
@@ -61,10 +65,25 @@ class World {
     await this.sim.finish(this.sim.broker.ledger.propose(encodeCommand(command)))
   }
 
-  async restart(): Promise<void> {
+  /** A new term, after `outageMs` without a leader. */
+  async restart(options: SimBrokerOptions = {}, outageMs = 0): Promise<void> {
     expect(this.sim.broker.machine.faults()).toEqual([])
     this.sim.crash(new Prng(1))
-    this.sim = await SimBroker.start({ after: this.sim })
+    this.sim.clock.advance(outageMs)
+    this.sim = await SimBroker.start({ ...options, after: this.sim })
+  }
+
+  /** Continues as a group that was restored from a backup of the present state. Returns the options of its starts. */
+  async restore(): Promise<SimBrokerOptions> {
+    await this.wait(1_500)
+    const options = { foundedAt: this.sim.log.lastIndex }
+    await this.restart(options, 3_600_000)
+    return options
+  }
+
+  async recreate(): Promise<void> {
+    await this.propose({ type: 'deleteTopic', name: 'orders' })
+    await this.propose({ type: 'createTopic', name: 'orders', messageType: 1, queueCount: 2 })
   }
 
   wait(ms: number): Promise<void> {
@@ -80,13 +99,16 @@ class World {
   /** Messages that name their topic, as those of clients do. */
   async fill(...bodies: string[]): Promise<void> {
     for (const body of bodies) {
-      const stored = storedFor({ messageId: body }, {}, body)
+      const stored = storedFor({ messageId: body }, {}, body, this.sim.broker.storeTime())
       await this.send({ ...message('orders', body), messages: [stored], bytes: stored.byteLength })
     }
   }
 
-  pull(offset: number, topic = 'orders', queueId = 0): Promise<ClassicPullResult> {
+  /** With a `connection`, as a broadcasting consumer. */
+  pull(offset: number, topic = 'orders', queueId = 0, connection?: string): Promise<ClassicPullResult> {
     const rest = {
+      connection,
+      isDetached: connection !== undefined,
       filter: ALL_MESSAGES,
       messagesMax: 32,
       pollUntilMono: 0,
@@ -116,9 +138,11 @@ class World {
     return this.sim.finish(this.classic.sendBack({ requestKey: key, group: 'g', token, delayLevel, ...rest }))
   }
 
-  join(clientId = 'a', expression = '*', version = 1): Promise<void> {
+  join(clientId = 'a', expression = '*', version = 1, isBroadcasting = false): Promise<void> {
     const subscription = { topic: 'orders', expressionType: 'TAG', expression, version }
-    return this.sim.finish(this.classic.register('g', memberOf(clientId), [subscription]))
+    return this.sim.finish(
+      this.classic.register('g', { ...memberOf(clientId), isBroadcasting }, [subscription]),
+    )
   }
 
   leave(clientId = 'a'): Promise<void> {
@@ -134,6 +158,14 @@ class World {
   async reset(value: number): Promise<void> {
     const wish = { requestKey: requestKey(), group: 'g', topic: 'orders', to: 'offset', value, queueId: 0 }
     await this.sim.finish(this.sim.broker.offsetReset.reset(wish))
+  }
+
+  watch(ms: number): Promise<Readiness> {
+    const { broker, clock } = this.sim
+    const terms = { invisibleMs: 30_000, autoRenew: false, messagesMax: 32, filter: ALL_MESSAGES }
+    const caller = { requestKey: requestKey(), clientId: 'client', signal: new AbortController().signal }
+    const request = { group: 'g', topic: 'orders', pollUntilMono: clock.mono() + ms, ...terms, ...caller }
+    return broker.receivers.watchers.watch(request)
   }
 
   receive(messagesMax = 32): ReturnType<SimBroker['receive']> {
@@ -265,7 +297,7 @@ describe('send-back', () => {
 })
 
 describe('offsets', () => {
-  test('an unchanged commit writes nothing, and a pull past the end is moved there', async () => {
+  test('an unchanged commit writes nothing, and a pull outside the queue is moved to the stored offset', async () => {
     const world = await World.start()
     await world.fill('a', 'b')
     expect(await world.offset()).toBeUndefined()
@@ -273,7 +305,10 @@ describe('offsets', () => {
     const { index } = world
     await world.commit(1)
     expect([world.index, await world.offset(), await world.lag()]).toEqual([index, 1, 1])
-    expect(await world.pull(9)).toMatchObject({ status: 'moved', nextOffset: 2, maxOffset: 2 })
+    for (const offset of [9, -1]) {
+      expect(await world.pull(offset)).toMatchObject({ status: 'moved', nextOffset: 1, maxOffset: 2 })
+    }
+    expect(await world.pull(9, 'orders', 0, 'host:1')).toMatchObject({ status: 'moved', nextOffset: 0 })
   })
 
   test('the commits of a live client do not undo a reset, even after a restart', async () => {
@@ -302,15 +337,199 @@ describe('offsets', () => {
   })
 })
 
+describe('offsets from before a break', () => {
+  const NEW = ['n0', 'n1', 'n2', 'n3', 'n4']
+
+  test('a consumer of a topic that is created again gets every new message, even if the queue has outgrown its offset', async () => {
+    const world = await World.start()
+    await world.fill('a', 'b', 'c')
+    await world.join()
+    await world.commit(3)
+    await world.recreate()
+    await world.fill(...NEW)
+    await world.restart()
+    await expect(world.commit(3)).rejects.toMatchObject({ code: 'ILLEGAL_OFFSET' })
+    expect([await world.pull(3), await world.lag()]).toMatchObject([{ status: 'moved', nextOffset: 0 }, 5])
+    expect(bodiesOf((await world.pull(0)).messages)).toEqual(NEW)
+    await world.commit(4)
+    await world.restart()
+    expect(bodiesOf((await world.pull(4)).messages)).toEqual(['n4'])
+  })
+
+  test('a consumer of a restored group returns to the offset of the backup', async () => {
+    const world = await World.start()
+    await world.fill('a', 'b')
+    await world.join()
+    await world.commit(1)
+    const restored = await world.restore()
+    await world.fill(...NEW)
+    await world.restart(restored)
+    await expect(world.commit(4)).rejects.toMatchObject({ code: 'ILLEGAL_OFFSET' })
+    expect(await world.pull(4)).toMatchObject({ status: 'moved', nextOffset: 1 })
+    expect(bodiesOf((await world.pull(2)).messages)).toEqual(NEW)
+    await world.commit(5)
+    await world.restart(restored)
+    expect((await world.pull(6)).status).toBe('read')
+  })
+
+  test('a group that is not in the backup continues at the first message after it', async () => {
+    const world = await World.start()
+    await world.fill('a', 'b')
+    await world.restore()
+    await world.fill(...NEW)
+    await expect(world.commit(4)).rejects.toMatchObject({ code: 'ILLEGAL_OFFSET' })
+    expect(await world.pull(4)).toMatchObject({ status: 'moved', nextOffset: 2 })
+  })
+
+  test.each([
+    ['recreate', 0],
+    ['restore', 2],
+  ] as const)('each broadcasting consumer is corrected by itself after %s', async (how, firstNew) => {
+    const world = await World.start()
+    await world.fill('a', 'b')
+    await world.join('a', '*', 1, true)
+    await world[how]()
+    await world.fill(...NEW)
+    for (const connection of ['host:1', 'host:2']) {
+      const pull = (offset: number): Promise<ClassicPullResult> => world.pull(offset, 'orders', 0, connection)
+      expect(await pull(4)).toMatchObject({ status: 'moved', nextOffset: firstNew })
+      expect(bodiesOf((await pull(firstNew)).messages)).toEqual(NEW)
+      expect((await pull(firstNew + NEW.length)).status).toBe('read')
+    }
+  })
+
+  test('any offset is accepted again when the consumers have had time to return', async () => {
+    const world = await World.start()
+    await world.join()
+    await world.restore()
+    await world.recreate()
+    await world.fill(...NEW)
+    await world.sim.run(STALE_OFFSETS_MS + 5_000, 5_000)
+    expect(bodiesOf((await world.pull(4)).messages)).toEqual(['n4'])
+  })
+})
+
+describe('lag', () => {
+  /** As the metrics, the CLI, the console and a drain see it. */
+  async function lagsOf(world: World): Promise<unknown[]> {
+    const { machine } = world.sim.broker
+    const total = new TotalLag(machine)
+    total.begin()
+    total.advance()
+    const drained = drainProgress(machine).largest.find(({ consumerGroup }) => consumerGroup === 'g')
+    return [
+      await world.lag(),
+      world.sim.admin.describeGroup('g').summary.lag,
+      total.value,
+      drained?.messages ?? 0,
+    ]
+  }
+
+  test('counts a subscribed queue without a commit, until the group leaves the topic', async () => {
+    const world = await World.start()
+    await world.fill('a', 'b')
+    await world.send(message('orders', 'c'), 1)
+    await world.join()
+    expect(await lagsOf(world)).toEqual([3, 3, 3, 3])
+    await world.commit(1)
+    await world.leave()
+    expect(await lagsOf(world)).toEqual([2, 2, 2, 2])
+    await world.propose({ type: 'leaveTopic', group: 'g', topic: 'orders' })
+    expect(await lagsOf(world)).toEqual([0, 0, 0, 0])
+  })
+
+  test('does not count the subscriptions of broadcasting consumers', async () => {
+    const world = await World.start()
+    await world.fill('a')
+    await world.join('a', '*', 1, true)
+    expect(await lagsOf(world)).toEqual([0, 0, 0, 0])
+    await world.leave()
+    expect(await lagsOf(world)).toEqual([0, 0, 0, 0])
+  })
+})
+
 describe('locks and members', () => {
-  test('a lock excludes others through a restart, renews without a write, and expires', async () => {
+  test.each([4_000, 45_000])(
+    'those of a dead consumer expire on time with a new leader every %i ms',
+    async (termMs) => {
+      const world = await World.start()
+      await world.join()
+      await world.lock('a', 0)
+      const { clock } = world.sim
+      const diedMono = clock.mono()
+      const seconds = { lock: 0, member: 0 }
+      for (let ledMs = 1_000; ledMs < 200_000; ledMs += 1_000) {
+        await world.sim.run(1_000, 250)
+        if (ledMs % termMs === 0) await world.restart()
+        const { locks, members } = world.sim.broker.machine.group('g')?.classic ?? {}
+        if (locks?.size === 1) seconds.lock = (clock.mono() - diedMono) / 1_000
+        if (members?.length !== 1) break
+        seconds.member = (clock.mono() - diedMono) / 1_000
+      }
+      // The time from the last entry of a term to the next term counts as an outage.
+      expect(seconds.lock).toSatisfy((value: number) => value >= 59 && value < 75)
+      expect(seconds.member).toSatisfy((value: number) => value >= 119 && value < 150)
+    },
+  )
+
+  test('those of a live consumer outlast an outage', async () => {
+    const world = await World.start()
+    await world.join()
+    await world.lock('a', 0)
+    await world.wait(20_000)
+    await world.restart({}, 3_600_000)
+    await world.wait(35_000)
+    expect([await world.lock('b', 0), world.classic.consumers('g')?.members.length]).toEqual([[], 1])
+  })
+
+  test('frequent renewals write nothing, and a recorded one reaches the next leader', async () => {
+    const world = await World.start()
+    await world.wait(50_000)
+    await world.lock('a', 0)
+    await world.wait(40_000)
+    await Promise.all([world.join(), world.lock('a', 0)])
+    const { index } = world
+    for (let n = 0; n < 5; n++) await Promise.all([world.join(), world.lock('a', 0)])
+    expect(world.index).toBe(index)
+    await world.restart()
+    await world.wait(55_000)
+    expect(await world.lock('b', 0)).toEqual([])
+  })
+
+  test('the log forgets expired leases and then falls idle', async () => {
+    const world = await World.start()
+    await world.join()
+    await world.lock('a', 0)
+    await world.sim.run(200_000, 1_000)
+    const { index } = world
+    await world.wait(10_000)
+    expect(world.index).toBe(index)
+    await world.restart()
+    expect(world.sim.broker.machine.leases.size).toBe(0)
+  })
+
+  test('a lock from before the upgrade expires, under one leader or after the upgrade', async () => {
+    const older = { peerLevels: { peers: () => [nodeId(2)], levelOf: () => 8 } }
+    const world = await World.start(older)
+    await world.lock('a', 0)
+    await world.wait(55_000)
+    expect(await world.lock('b', 0)).toEqual([])
+    await world.wait(10_000)
+    expect([await world.lock('b', 0), world.sim.broker.machine.leases.size]).toEqual([[0], 0])
+    for (let term = 0; term < 2; term++) {
+      await world.restart()
+      await world.wait(40_000)
+    }
+    expect(await world.lock('c', 0)).toEqual([0])
+  })
+
+  test('a lock excludes others through a restart, and expires unless it is renewed', async () => {
     const world = await World.start()
     expect(await world.lock('a', 0, 7)).toEqual([0])
     await world.restart()
     expect(await world.lock('b', 0, 1)).toEqual([1])
     await world.wait(40_000)
-    const { index } = world
-    expect([await world.lock('b', 0, 1), world.index]).toEqual([[1], index])
+    expect(await world.lock('b', 0, 1)).toEqual([1])
     await world.wait(25_000)
     expect(await world.lock('c', 0, 1)).toEqual([0])
   })
@@ -336,9 +555,8 @@ describe('locks and members', () => {
     const changed: string[] = []
     world.classic.watchConsumers((group) => changed.push(group))
     await world.wait(70_000)
-    const { index } = world
     await world.join('a', 'old', 1)
-    expect([world.index, world.classic.consumers('g')?.members.length]).toEqual([index, 2])
+    expect(world.classic.consumers('g')?.members.length).toBe(2)
     await world.wait(60_000)
     expect(changed).toEqual(['g'])
     expect(world.classic.consumers('g')).toMatchObject({
@@ -400,6 +618,34 @@ describe('a change of protocol', () => {
     await world.commit(1, RETRY)
     await world.restart()
     expect(await world.lag()).toBe(0)
+  })
+
+  test('a receive that only watches this broker group, as in a cluster, gets the pending retries', async () => {
+    const world = await World.start()
+    await world.receive()
+    await world.wait(GRPC_IDLE_MS + 500)
+    await world.fill('failed')
+    await world.join()
+    await world.sendBack(await world.first(0), 1)
+    await world.commit(1)
+    await world.leave()
+    const received: string[] = []
+    for (let poll = 0; poll < 3; poll++) {
+      if ((await world.sim.finish(world.watch(2_000))) === 'ready')
+        received.push(...bodiesOf(await world.receive()))
+    }
+    expect(received).toEqual(['failed'])
+  })
+
+  test('gRPC consumers that only watch keep the group', async () => {
+    const world = await World.start()
+    await world.receive()
+    const watching = world.watch(20_000)
+    await world.wait(GRPC_IDLE_MS + 500)
+    await expect(world.pull(0)).rejects.toThrow('in use by gRPC consumers')
+    await world.sim.finish(watching, 500)
+    await world.wait(GRPC_IDLE_MS + 500)
+    expect((await world.pull(0)).status).toBe('read')
   })
 
   test('a FIFO group goes back to its oldest unacknowledged message', async () => {

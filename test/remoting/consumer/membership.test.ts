@@ -59,6 +59,18 @@ test('the consumers of a stopped member stay until they have had time to registe
   expect(await listed(group)).toEqual(['a'])
 })
 
+test('a consumer without a connection leaves on the age of its heartbeat, whichever leader received it', async () => {
+  const group = await ConsumerHarness.start()
+  await group.heartbeat(new FakeConnection(2), 'a')
+  await group.heartbeat(new FakeConnection(1), 'b')
+  await group.sim.run(55_000, 500)
+  group.kill(2)
+  await group.sim.run(10_000, 500)
+  expect(await listed(group)).toEqual(['a', 'b'])
+  await group.sim.run(20_000, 500)
+  expect(await listed(group)).toEqual(['b'])
+})
+
 test('a malformed heartbeat is refused with the place of the fault', async () => {
   const group = await ConsumerHarness.start()
   const body = encodeFastjson({ clientID: 'a', consumerDataSet: [{ groupName: 7 }] })

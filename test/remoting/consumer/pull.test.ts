@@ -78,7 +78,10 @@ test('empty answers tell the end of the queue, no match and an offset past the e
   const fields = { nextBeginOffset: '3' }
   expect(await group.ask(pull({ queueOffset: 3 }))).toMatchObject({ code: 19, fields })
   expect(await group.ask(pull())).toMatchObject({ code: 20, fields })
-  expect(await group.ask(pull({ queueOffset: 9 }))).toMatchObject({ code: 21, fields })
+  expect(await group.ask(pull({ queueOffset: 9 }))).toMatchObject({
+    code: 21,
+    fields: { nextBeginOffset: '0' },
+  })
 })
 
 test('a reply that is cut by bytes holds one message and continues after it', async () => {

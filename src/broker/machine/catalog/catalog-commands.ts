@@ -22,6 +22,7 @@ import type {
   StartPolicy,
 } from '../commands.ts'
 import type { Queue } from '../queue/consume-queue.ts'
+import { topicCreated } from '../classic/subscriptions.ts'
 import { Consumer } from '../consume/consumer.ts'
 import { attributesFault, withoutDefaults } from './group-attributes.ts'
 import { backoffFault, type GroupPolicy, isSamePolicy, plainPolicy } from './group-policy.ts'
@@ -82,6 +83,7 @@ export function createTopic(state: MachineState, command: CreateTopic): Reply {
     return refused('LIMIT_REACHED', 'all queue numbers of this broker group are used up')
   const topic = addTopic(state, name, messageType, queueCount)
   topic.liteExpirationMs = liteExpirationMs
+  topicCreated(state, topic)
   return { type: 'topic', topicId: topic.id }
 }
 

@@ -2,6 +2,7 @@
  * Commands that change topics and groups that are in use: more queues, who may send and receive, how long
  * messages stay, how often and after what time they are delivered again.
  */
+import { topicLeft } from '../classic/subscriptions.ts'
 import type { QueueOffset } from '../../../base/brand.ts'
 import { QUEUES_PER_TOPIC_MAX } from '../../../base/limits.ts'
 import { boundTopic, isRoomForQueues, policyFault, policyOf } from './catalog-commands.ts'
@@ -107,6 +108,7 @@ export function leaveTopic(state: MachineState, command: LeaveTopic): Reply {
   state.rows.expectKeysAgain()
   forgetTopic(state, group, topic)
   state.deletedTopics.take(group.id, topic.name)
+  topicLeft(state, group, topic)
   state.catalogMoved()
   return { type: 'done' }
 }

@@ -117,6 +117,8 @@ function readCommand(kind: number, version: number, body: Reader): Command {
       }
     case COMMAND_KINDS.moveUp:
       return readMoveUp(body)
+    case COMMAND_KINDS.setLeases:
+      return { type: 'setLeases', ttlMs: body.uint32(), names: readList(body, 2, (item) => item.text16()) }
     case COMMAND_KINDS.setGrace:
       return { type: 'setGrace', reviewedPausedMs: body.uint64(), endsAt: body.uint64() }
     case COMMAND_KINDS.dropPages:

@@ -42,6 +42,7 @@
  *  59 to 63            of users and policies: see `access-codec.ts`
  *  71 to 74            of broker groups and placements: see `cluster-codec.ts`
  *  80 to 87            of classic clients: see `classic-codec.ts`
+ *  94 setLeases        u32 ttl ms, u32 count, a name each
  *
  * delivery: u32 group id, u32 queue, u64 offset, u32 attempt. receipt: a delivery, u64 deadline.
  */
@@ -132,6 +133,7 @@ export const COMMAND_KINDS = {
   checkTransactions: 35,
   moveTransactions: 36,
   setGrace: 58,
+  setLeases: 94,
   ...CONSUME_KINDS,
   ...LITE_KINDS,
   ...FORWARD_KINDS,
@@ -359,6 +361,10 @@ function writeBody(
     case 'trim':
       into.uint32(command.queues.length)
       for (const { queue, minOffset } of command.queues) into.uint32(queue).uint64(minOffset)
+      return
+    case 'setLeases':
+      into.uint32(command.ttlMs).uint32(command.names.length)
+      for (const name of command.names) into.text16(name)
       return
     case 'setGrace':
       into.uint64(command.reviewedPausedMs).uint64(command.endsAt)

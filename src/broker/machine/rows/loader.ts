@@ -46,6 +46,7 @@ import {
   TABLE_FORWARD,
   TABLE_GRACE,
   TABLE_GROUP,
+  TABLE_LEASE,
   TABLE_LITE_SUBSCRIPTION,
   TABLE_LITE_TOPIC,
   TABLE_LOSS,
@@ -67,6 +68,7 @@ import {
 const TABLES: ReadonlySet<number> = new Set([
   TABLE_META,
   TABLE_GRACE,
+  TABLE_LEASE,
   TABLE_LOSS,
   TABLE_TOPIC,
   TABLE_GROUP,
@@ -190,6 +192,7 @@ export class StateLoader {
       state.rows.restore(state.bulk, key, value)
     })
     this.#each(TABLE_GRACE, ({ key, value }) => state.grace.restore(state.rows, key, value))
+    this.#each(TABLE_LEASE, ({ key, value }) => state.leases.restore(key, value))
     this.#each(TABLE_LOSS, ({ key, value }) => readLossRow(state, key, value))
     this.#each(TABLE_USER, ({ key, value }) => state.users.restore(key, value))
     this.#each(TABLE_BROKER_GROUP, ({ key, value }) => state.brokerGroups.restore(key, value))

@@ -3,7 +3,8 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type LogPosition, millis, queueOffset } from '../../../../src/base/brand.ts'
 import type { Command, Timer } from '../../../../src/broker/machine/commands.ts'
-import { CLASSIC_LEVEL, plainPolicy, readTimer } from '../../../../src/broker/machine/index.ts'
+import { plainPolicy, readTimer } from '../../../../src/broker/machine/index.ts'
+import { CLASSIC_LEVEL, INTEGRITY_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { TABLE_TIMER } from '../../../../src/broker/machine/rows/tables.ts'
 import { Harness } from '../support/harness.ts'
 import { clientHash, delayedMessage, requestKey, storedMessage } from '../support/messages.ts'
@@ -101,6 +102,9 @@ const STEPS: readonly [(draw: Draw) => Command, ...((draw: Draw) => Command)[]] 
     groupId,
     queues: [{ queue, offset: queueOffset(b % 3) }],
   }),
+  ({ a, b }) => ({ type: 'setLeases', ttlMs: 150 * (b % 2), names: [`é${a % 2}`, `é${a % 3}`] }),
+  ({ a }) => ({ type: 'createTopic', name: `t${a}`, messageType: 1, queueCount: 1 }),
+  ({ a }) => ({ type: 'leaveTopic', group: 'g', topic: `t${a}` }),
   ({ b, queue }) => ({ type: 'trim', queues: [{ queue, minOffset: queueOffset(b % 2) }] }),
   () => ({ type: 'contact', group: 'g', topicId: 1, timeOffsets: [] }),
   () => ({ type: 'contact', group: 'g', topicId: 1, timeOffsets: [] }),
@@ -118,9 +122,10 @@ const STEPS: readonly [(draw: Draw) => Command, ...((draw: Draw) => Command)[]] 
 
 test('a machine that restarts gives the replies and the digest of one that replays the whole log', () => {
   const step = fc.tuple(fc.nat(STEPS.length - 1), fc.nat(11), fc.nat(5), fc.nat(9))
-  const property = fc.property(fc.array(step, { minLength: 40, maxLength: 80 }), (steps) => {
+  const levels = fc.constantFrom(CLASSIC_LEVEL, INTEGRITY_LEVEL)
+  const property = fc.property(levels, fc.array(step, { minLength: 40, maxLength: 80 }), (level, steps) => {
     const [harness, whole] = [new Harness(), new Harness()]
-    const setup: Command[] = [{ type: 'activate', level: CLASSIC_LEVEL }, TOPIC, GROUP]
+    const setup: Command[] = [{ type: 'activate', level }, TOPIC, GROUP]
     expect(harness.apply(setup)).toEqual(whole.apply(setup))
     for (const [n, [kind, a, b, restart]] of steps.entries()) {
       const groupId = harness.machine.group('g')?.id ?? 0

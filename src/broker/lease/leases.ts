@@ -1,0 +1,121 @@
+/**
+ * Leases on the leader, for any protocol. The log records their deadlines, so a lease keeps its age through a leader change
+ * and does not age while nobody leads. Below `INTEGRITY_LEVEL` only the leader knows them, and a new one starts them afresh.
+ *
+ * Log traffic: at most one command per lease and `slackMs`, and an `advance` while the log is otherwise idle.
+ */
+import type { JobHealth } from '../../base/job-health.ts'
+import type { Clock, Logger } from '../../base/ports.ts'
+import { expectReply } from '../catalog/name-resolver.ts'
+import { LeaderJob } from '../leader-job.ts'
+import type { Command } from '../machine/commands.ts'
+import { encodeCommand } from '../machine/index.ts'
+import { INTEGRITY_LEVEL } from '../machine/levels.ts'
+import type { MachineView } from '../machine/view.ts'
+import type { ReplicatedLog } from '../replicated-log.ts'
+
+/** A lease expires between `ttlMs` and `ttlMs + slackMs` after its last renewal. */
+export interface LeaseTerms {
+  readonly ttlMs: number
+  /** Renewals within this time after a recorded one write nothing. */
+  readonly slackMs: number
+}
+
+export interface LeasesOptions {
+  readonly view: MachineView
+  readonly log: Pick<ReplicatedLog, 'leading' | 'propose'>
+  /** The leader's reading of `MachineView.ledNow`. */
+  readonly ledNow: () => number
+  /** False while the disks are too full for anything but freeing space. */
+  readonly canWrite: () => boolean
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+const ROUND_EVERY_MS = 1_000
+/** An expired lease is kept this long, so that its feature sees the expiry. */
+const EXPIRED_KEPT_MS = 60_000
+const NAMES_PER_COMMAND_MAX = 1_024
+/** A new leader counts the time since the last entry as an outage, so a term loses at most this much of a lease's age. */
+const UNSTAMPED_MS_MAX = 5_000
+const UNSTAMPED_SHARE_MAX = 0.1
+
+export class Leases {
+  readonly #options: LeasesOptions
+  readonly #job: LeaderJob
+  /** The deadlines that this leader has granted, also those that it could not record. */
+  readonly #granted = new Map<string, number>()
+  /** Leases that were taken before the log could record them. */
+  readonly #unrecorded = new Map<string, LeaseTerms>()
+  #leadingSinceMono = 0
+
+  constructor(options: LeasesOptions) {
+    this.#options = options
+    const { clock, logger } = options
+    const job = { name: 'leases', phrase: 'leases could not be maintained', everyMs: ROUND_EVERY_MS }
+    this.#job = new LeaderJob({ ...job, round: () => this.#round(), clock, logger })
+  }
+
+  get health(): JobHealth {
+    return this.#job.health
+  }
+
+  /** This member leads from now on. */
+  start(): void {
+    this.#granted.clear()
+    this.#unrecorded.clear()
+    this.#leadingSinceMono = this.#options.clock.mono()
+    this.#job.start()
+  }
+
+  stop(): void {
+    this.#job.stop()
+  }
+
+  /** Counts on this leader at once, and on every later one when it resolves. Do not answer the holder before that. */
+  async renew(names: readonly string[], { ttlMs, slackMs }: LeaseTerms): Promise<void> {
+    const { view, ledNow } = this.#options
+    const expiresAt = ledNow() + ttlMs
+    for (const name of names) this.#granted.set(name, expiresAt)
+    if (view.level < INTEGRITY_LEVEL) return
+    const outdated = names.filter((name) => (view.leases.get(name)?.expiresAt ?? 0) < expiresAt)
+    if (outdated.length > 0)
+      await this.#propose({ type: 'setLeases', ttlMs: ttlMs + slackMs, names: outdated })
+  }
+
+  /** For a name that is known to be held; negative once it has expired. A lease that nobody knows of starts now. */
+  remainingMs(name: string, terms: LeaseTerms): number {
+    const now = this.#options.ledNow()
+    const recorded = this.#options.view.leases.get(name)?.expiresAt
+    if (recorded !== undefined) return Math.max(recorded, this.#granted.get(name) ?? 0) - now
+    const granted = this.#granted.get(name) ?? now + terms.ttlMs
+    this.#granted.set(name, granted)
+    if (granted >= now) this.#unrecorded.set(name, terms)
+    return granted - now
+  }
+
+  async #round(): Promise<void> {
+    const { view, log, ledNow, canWrite, clock } = this.#options
+    if (!log.leading) return
+    const now = ledNow()
+    for (const [name, expiresAt] of this.#granted) {
+      if (now - expiresAt > EXPIRED_KEPT_MS) this.#granted.delete(name)
+    }
+    const unrecorded = [...this.#unrecorded].slice(0, NAMES_PER_COMMAND_MAX)
+    this.#unrecorded.clear()
+    if (view.level < INTEGRITY_LEVEL || !canWrite()) return
+    await Promise.all(unrecorded.map(([name, terms]) => this.renew([name], terms)))
+    const obsolete: string[] = []
+    for (const [name, { expiresAt }] of view.leases) {
+      if (now - expiresAt > EXPIRED_KEPT_MS && obsolete.push(name) >= NAMES_PER_COMMAND_MAX) break
+    }
+    if (obsolete.length > 0) await this.#propose({ type: 'setLeases', ttlMs: 0, names: obsolete })
+    const termMs = clock.mono() - this.#leadingSinceMono
+    const isStampDue = now - view.ledNow >= Math.min(UNSTAMPED_MS_MAX, termMs * UNSTAMPED_SHARE_MAX)
+    if (view.leases.size > 0 && isStampDue) await this.#propose({ type: 'advance' })
+  }
+
+  async #propose(command: Command): Promise<void> {
+    expectReply((await this.#options.log.propose(encodeCommand(command))).reply, 'done')
+  }
+}

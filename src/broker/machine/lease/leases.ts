@@ -1,0 +1,83 @@
+/**
+ * Named deadlines in time with a leader (`MachineState.ledNow`), which neither a leader change restarts nor an outage uses
+ * up. A name means nothing here and refers to no other row: its feature decides what an expiry ends.
+ *
+ * Command 94 setLeases: u32 ttl ms, list of names. Lease row, under its name: u8 version, u64 expires at.
+ */
+import { Reader, type Writer } from '../../../base/bytes.ts'
+import { Row, type RowLedger } from '../rows/rows.ts'
+import { ROW_VERSION, startKey, TABLE_LEASE } from '../rows/tables.ts'
+
+/** Makes leases last for at least `ttlMs` from now. With 0 it deletes those of them that have expired. */
+export interface SetLeases {
+  readonly type: 'setLeases'
+  readonly ttlMs: number
+  readonly names: readonly string[]
+}
+
+export type LeaseView = ReadonlyMap<string, { readonly expiresAt: number }>
+
+export class LeaseTable {
+  readonly byName = new Map<string, LeaseRow>()
+  readonly #rows: RowLedger
+
+  constructor(rows: RowLedger) {
+    this.#rows = rows
+  }
+
+  /** Applies `setLeases`. Rule: it never shortens a lease. */
+  set({ ttlMs, names }: Omit<SetLeases, 'type'>, ledNow: number): void {
+    for (const name of names) {
+      if (ttlMs === 0) this.#dropIfExpired(name, ledNow)
+      else this.#extend(name, ledNow + ttlMs)
+    }
+  }
+
+  /** Loads a row. Throws `BytesError`. */
+  restore(key: Uint8Array, value: Uint8Array): void {
+    const [keyReader, reader] = [new Reader(key, 2), new Reader(value, 1)]
+    const row = new LeaseRow(keyReader.text16(), reader.uint64())
+    keyReader.end()
+    reader.end()
+    this.byName.set(row.name, row)
+    this.#rows.restore(row, key, value)
+  }
+
+  #extend(name: string, expiresAt: number): void {
+    const row = this.byName.get(name) ?? new LeaseRow(name, expiresAt)
+    row.expiresAt = Math.max(row.expiresAt, expiresAt)
+    this.byName.set(name, row)
+    this.#rows.touch(row)
+  }
+
+  #dropIfExpired(name: string, ledNow: number): void {
+    const row = this.byName.get(name)
+    if (row === undefined || row.expiresAt >= ledNow) return
+    this.byName.delete(name)
+    this.#rows.expectKeysAgain()
+    this.#rows.remove(row)
+  }
+}
+
+class LeaseRow extends Row {
+  readonly name: string
+  expiresAt: number
+
+  constructor(name: string, expiresAt: number) {
+    super()
+    this.name = name
+    this.expiresAt = expiresAt
+  }
+
+  override sizeHint(): number {
+    return 13 + this.name.length
+  }
+
+  override writeKey(into: Writer): void {
+    startKey(into, TABLE_LEASE).text16(this.name)
+  }
+
+  override writeValue(into: Writer): void {
+    into.uint8(ROW_VERSION).uint64(this.expiresAt)
+  }
+}
