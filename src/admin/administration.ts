@@ -48,6 +48,7 @@ export class Administration {
     const atLeader = new AdminRouter({
       cluster,
       calls,
+      clock,
       leader: () => ledger.role.leader,
       run: (call) => this.run(call),
     })

@@ -159,8 +159,8 @@ export class BrokerAdmin {
   }
 
   /** How far a read must see that begins now, as the leader says (thesis 6.4). */
-  readIndex(): Promise<LogIndex> {
-    return this.#atLeader({ method: 'readIndex', request: {} })
+  async readIndex(): Promise<LogIndex> {
+    return (await this.#options.atLeader.read({ method: 'readIndex', request: {} })) as LogIndex
   }
 
   /** Resolves once this member holds all that was acknowledged before the call. */

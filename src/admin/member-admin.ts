@@ -37,7 +37,7 @@ export class MemberAdmin {
     if (facts.broker.ledger.role.leader === 0) return memberList(facts)
     try {
       const call = { method: `${PREFIX}list`, request: {} }
-      return (await this.#options.atLeader.call(call)) as Draft<MemberList>
+      return (await this.#options.atLeader.read(call)) as Draft<MemberList>
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error
       return memberList(facts)

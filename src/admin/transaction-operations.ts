@@ -29,22 +29,22 @@ export class TransactionOperations {
   }
 
   async list(request: ListTransactionsRequest): Promise<TransactionList> {
-    return (await this.#ask('list', request)) as TransactionList
+    return (await this.#read('list', request)) as TransactionList
   }
 
   /** An open transaction with its stored half message. */
   async show(request: TransactionRequest): Promise<HalfMessage> {
-    const { transaction, stored } = (await this.#ask('show', request)) as ShownTransaction
+    const { transaction, stored } = (await this.#read('show', request)) as ShownTransaction
     return { transaction, stored: Buffer.from(stored, 'base64') }
   }
 
   /** Commits or rolls back an open transaction. */
   async end(request: EndOpenTransactionRequest): Promise<void> {
-    await this.#ask('end', request)
+    await this.#atLeader.call({ method: `${PREFIX}end`, request })
   }
 
-  #ask(name: string, request: unknown): Promise<unknown> {
-    return this.#atLeader.call({ method: `${PREFIX}${name}`, request })
+  #read(name: string, request: unknown): Promise<unknown> {
+    return this.#atLeader.read({ method: `${PREFIX}${name}`, request })
   }
 
   /** Does `run` know the call? */

@@ -9,6 +9,11 @@ import type { LogLevel } from '../config/config.ts'
 import type { Logger } from '../base/ports.ts'
 
 const STANDARD_ERROR = 2
+/**
+ * What JSON leaves unescaped although it can forge or hide text in a terminal: DEL, the C1 controls, the bidirectional
+ * controls and the Unicode line separators. They can occur only inside strings, so escaping keeps a line valid JSON.
+ */
+const TERMINAL_CONTROLS = /[\u007f-\u009f\p{Bidi_Control}\u2028\u2029]/gu
 
 /** Where the lines go and which. */
 export interface LoggerOptions {
@@ -56,7 +61,7 @@ export function openLogger(options: LoggerOptions): OpenLogger {
       serializers: { err: stdSerializers.err, error: errorText },
       formatters: { level: (label) => ({ level: label }) },
     },
-    { write: (line) => void target.write(line) },
+    { write: (line) => void target.write(line.replace(TERMINAL_CONTROLS, escaped)) },
   )
   const setLevel = (to: LogLevel): void => {
     least = LEVELS[to]
@@ -90,4 +95,8 @@ function descriptorOf(file: string | undefined): number {
 /** Errors in the field `error` keep their stack; texts stay texts. */
 function errorText(error: unknown): unknown {
   return error instanceof Error ? stdSerializers.err(error) : error
+}
+
+function escaped(character: string): string {
+  return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
 }

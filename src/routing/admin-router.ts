@@ -1,15 +1,20 @@
 /** The way of an administration call to the leader, wherever it is; waits while there is none. */
 import type { NodeId } from '../base/brand.ts'
-import { BrokerError } from '../base/errors.ts'
-import type { GroupCluster } from './group-cluster.ts'
+import { BrokerError, type Outcome } from '../base/errors.ts'
+import type { Clock } from '../base/ports.ts'
+import type { Cluster } from './cluster.ts'
+import { Deadline } from './deadline.ts'
 import type { AdminCall, InternalCalls } from './internal-calls.ts'
+import { isMomentary, mayHaveWorked } from './retry.ts'
 
-/** A change waits this long for a leader, and for its answer. */
-const CHANGE_MS_MAX = 10_000
+/** A call waits this long for a leader, and for its answer. */
+const CALL_MS_MAX = 10_000
+const RETRY_MS = 100
 
 export interface AdminRouterOptions {
-  readonly cluster: GroupCluster
-  readonly calls: InternalCalls
+  readonly cluster: Pick<Cluster, 'leaderPlace' | 'leaderChange'>
+  readonly calls: Pick<InternalCalls, 'adminCall'>
+  readonly clock: Clock
   /** The member that leads, as far as is known; 0: nobody. */
   readonly leader: () => NodeId | 0
   /** Runs a call on this member, which must lead. */
@@ -24,39 +29,49 @@ export class AdminRouter {
   }
 
   /**
-   * Runs the call at the leader. A repeat after an unknown outcome must be safe; `settle` may tell what an error of a
-   * repeat means, `undefined` when it is one.
+   * Runs a change at the leader. A repeat after an unknown outcome must be safe; `settle` may tell what an error of such
+   * a repeat means, `undefined` when it is one.
    */
   async call(call: AdminCall, settle: (error: BrokerError) => unknown = () => undefined): Promise<unknown> {
-    const { cluster, calls, leader, run } = this.#options
-    const signal = AbortSignal.timeout(CHANGE_MS_MAX)
-    let repeated = false
-    for (;;) {
+    const { cluster, calls, leader, run, clock } = this.#options
+    const dueMono = clock.mono() + CALL_MS_MAX
+    let outcome: Outcome = 'none'
+    do {
       const place = cluster.leaderPlace()
-      if (place === 'never') {
-        const outcome = repeated ? 'unknown' : 'none'
+      if (place === 'never')
         throw new BrokerError('NO_LEADER', 'the group does not take this member', { outcome })
-      }
       try {
         if (place === 'here') return await run(call)
-        if (place === 'elsewhere') return await calls.adminCall(leader() as NodeId, call, CHANGE_MS_MAX)
+        if (place === 'elsewhere') return await calls.adminCall(leader() as NodeId, call, CALL_MS_MAX)
       } catch (error) {
         if (!(error instanceof BrokerError)) throw error
-        const settled = repeated ? settle(error) : undefined
+        const settled = outcome === 'unknown' ? settle(error) : undefined
         if (settled !== undefined) return settled
+        if (outcome === 'unknown' && isMomentary(error)) throw mayHaveWorked(call.method, error)
         if (!isAboutLeadership(error)) throw error
-        repeated = true
+        if (error.outcome === 'unknown') outcome = 'unknown'
       }
-      await this.#leaderChange(signal)
+      await this.#pause()
+    } while (clock.mono() < dueMono)
+    throw new BrokerError('NO_LEADER', 'no leader answered in time', { outcome })
+  }
+
+  /** Runs a call that changes nothing, so its outcome is never unknown. */
+  async read(call: AdminCall): Promise<unknown> {
+    try {
+      return await this.call(call)
+    } catch (error) {
+      if (!(error instanceof BrokerError) || error.outcome === 'none') throw error
+      throw new BrokerError(error.code, error.message, { cause: error })
     }
   }
 
-  async #leaderChange(signal: AbortSignal): Promise<void> {
-    const soon = AbortSignal.any([signal, AbortSignal.timeout(100)])
-    await this.#options.cluster.leaderChange(soon).catch(() => undefined)
-    if (signal.aborted) {
-      throw new BrokerError('NO_LEADER', 'no leader took the change in time', { outcome: 'unknown' })
-    }
+  /** Waits for a change of leadership, at most `RETRY_MS`. */
+  async #pause(): Promise<void> {
+    const { cluster, clock } = this.#options
+    const pause = new Deadline(clock, clock.mono() + RETRY_MS)
+    await cluster.leaderChange(pause.signal).catch(() => undefined)
+    pause.close()
   }
 }
 

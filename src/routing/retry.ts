@@ -26,3 +26,9 @@ export function isPassing(error: unknown): error is BrokerError {
 export function isMomentary(error: unknown): error is BrokerError {
   return error instanceof BrokerError && MOMENTARY.has(error.code)
 }
+
+/** A refusal of the last try says nothing about the one before it. */
+export function mayHaveWorked(method: string, refusal: BrokerError): BrokerError {
+  const message = `${method}: an earlier try was not confirmed, and now: ${refusal.message}`
+  return new BrokerError(refusal.code, message, { outcome: 'unknown', cause: refusal })
+}

@@ -11,7 +11,7 @@ import type { Admission } from './admission.ts'
 import type { CallHead } from './call-head.ts'
 import type { Cluster } from './cluster.ts'
 import { DeadlineExceeded, type Deadline } from './deadline.ts'
-import { isMomentary, isPassing } from './retry.ts'
+import { isMomentary, isPassing, mayHaveWorked } from './retry.ts'
 
 /** Runs a call's leader part on this node. */
 export type RunHere<Head = CallHead, Request = Uint8Array, Reply = readonly Uint8Array[]> = (
@@ -209,12 +209,6 @@ export class Router<
 /** Whether an answer may have been on its way. A leader that was told in time that nobody waits takes back what it did. */
 function isLost(error: BrokerError): boolean {
   return error.outcome === 'unknown' && error.code !== 'CANCELLED'
-}
-
-/** A refusal of the last try says nothing about the one before it. */
-function mayHaveWorked(method: string, refusal: BrokerError): BrokerError {
-  const message = `${method}: an earlier try was not confirmed, and now: ${refusal.message}`
-  return new BrokerError(refusal.code, message, { outcome: 'unknown', cause: refusal })
 }
 
 /** Its client does better to ask another node at once than to wait here. */

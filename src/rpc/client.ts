@@ -163,7 +163,7 @@ class GrpcServiceClient<Calls extends CallTypes> implements StreamingClient<Call
           () => stream.resume(),
           (error: unknown) => {
             stream.cancel()
-            fail(new BrokerError('CANCELLED', messageOf(error), { cause: error }))
+            fail(new BrokerError('CANCELLED', messageOf(error), { outcome: 'unknown', cause: error }))
           },
         )
       })

@@ -55,16 +55,23 @@ const GRPC_CODES: Readonly<Record<ErrorCode, GrpcCode>> = {
   INTERNAL: GrpcCode.INTERNAL,
 }
 
-/** What a status means when the trailers do not name an error: no member of ours has answered. */
-const FOREIGN: Readonly<Record<number, readonly [code: ErrorCode, outcome: Outcome]>> = {
-  [GrpcCode.CANCELLED]: ['CANCELLED', 'unknown'],
-  [GrpcCode.INVALID_ARGUMENT]: ['BAD_REQUEST', 'none'],
-  [GrpcCode.DEADLINE_EXCEEDED]: ['TIMEOUT', 'unknown'],
-  [GrpcCode.PERMISSION_DENIED]: ['FORBIDDEN', 'none'],
-  [GrpcCode.RESOURCE_EXHAUSTED]: ['BUSY', 'none'],
-  [GrpcCode.UNIMPLEMENTED]: ['NOT_IMPLEMENTED', 'none'],
-  [GrpcCode.UNAUTHENTICATED]: ['FORBIDDEN', 'none'],
+/** What a status means when the trailers do not name an error. */
+const FOREIGN: Readonly<Record<number, ErrorCode>> = {
+  [GrpcCode.CANCELLED]: 'CANCELLED',
+  [GrpcCode.INVALID_ARGUMENT]: 'BAD_REQUEST',
+  [GrpcCode.DEADLINE_EXCEEDED]: 'TIMEOUT',
+  [GrpcCode.PERMISSION_DENIED]: 'FORBIDDEN',
+  [GrpcCode.RESOURCE_EXHAUSTED]: 'BUSY',
+  [GrpcCode.UNIMPLEMENTED]: 'NOT_IMPLEMENTED',
+  [GrpcCode.UNAUTHENTICATED]: 'FORBIDDEN',
 }
+
+/** The statuses with which a server refuses a call. A client library also makes them up, for a call that was under way. */
+const REFUSALS: ReadonlySet<number> = new Set([
+  GrpcCode.PERMISSION_DENIED,
+  GrpcCode.UNIMPLEMENTED,
+  GrpcCode.UNAUTHENTICATED,
+])
 
 /** How a call ends with a `BrokerError`. */
 export function failureOf(error: BrokerError): GrpcFailure {
@@ -73,8 +80,8 @@ export function failureOf(error: BrokerError): GrpcFailure {
 }
 
 /**
- * The error that a failed call stands for. `metadata` looks a trailer up. Without our trailers nothing is
- * known about a call that was under way, so the outcome is `unknown` unless the status excludes it.
+ * The error that a failed call stands for. `metadata` looks a trailer up. The outcome is `none` only if
+ * the server said so: in our trailers, or by refusing the call.
  */
 export function brokerErrorOf(
   code: number,
@@ -87,8 +94,11 @@ export function brokerErrorOf(
     const outcome = metadata(OUTCOME_KEY) === 'none' ? 'none' : 'unknown'
     return new BrokerError(named, message, { outcome, cause })
   }
-  const [foreign, outcome] = FOREIGN[code] ?? ['CLOSED', 'unknown']
-  return new BrokerError(foreign, message, { outcome, cause })
+  // No library produces INVALID_ARGUMENT. Only a server's trailers-only response has a content type among its trailers.
+  const isRefused =
+    code === GrpcCode.INVALID_ARGUMENT || (REFUSALS.has(code) && metadata('content-type') !== undefined)
+  const outcome: Outcome = isRefused ? 'none' : 'unknown'
+  return new BrokerError(FOREIGN[code] ?? 'CLOSED', message, { outcome, cause })
 }
 
 function isErrorCode(name: string): name is ErrorCode {

@@ -61,3 +61,10 @@ test('the level is changed while it runs, for children that were made before as 
   // A flush does not wait for a write that is under way, so the order is open.
   expect(new Set(lines.map(({ msg }) => msg))).toEqual(new Set(['seen', 'last']))
 })
+
+test('controls that a terminal would obey are escaped, and the line still decodes to the same text', async () => {
+  const text = 'a\u001b\u007f\u0085\u009b\u061c\u200f\u2028\u202e\u2066\u2069 \u00e9'
+  const lines = await linesOf(1, (logger) => logger.info({ [text]: text }, text))
+  expect(lines).toMatchObject([{ [text]: text, msg: text }])
+  expect(readFileSync(join(folder, 'deep', 'n1.log'), 'utf8')).toMatch(/^[ -~\u00e9]+\n$/)
+})

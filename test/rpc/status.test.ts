@@ -35,10 +35,23 @@ test.each([
   [GrpcCode.INTERNAL, 'CLOSED', 'unknown'],
   [GrpcCode.DEADLINE_EXCEEDED, 'TIMEOUT', 'unknown'],
   [GrpcCode.CANCELLED, 'CANCELLED', 'unknown'],
-  [GrpcCode.UNIMPLEMENTED, 'NOT_IMPLEMENTED', 'none'],
+  [GrpcCode.UNIMPLEMENTED, 'NOT_IMPLEMENTED', 'unknown'],
+  [GrpcCode.RESOURCE_EXHAUSTED, 'BUSY', 'unknown'],
+  [GrpcCode.PERMISSION_DENIED, 'FORBIDDEN', 'unknown'],
+  [GrpcCode.INVALID_ARGUMENT, 'BAD_REQUEST', 'none'],
   [99, 'CLOSED', 'unknown'],
 ])('the status %i without our trailers is %s, %s', (grpcCode, code, outcome) => {
   expect(brokerErrorOf(grpcCode, 'x', () => undefined)).toMatchObject({ code, outcome })
+})
+
+test.each([
+  [GrpcCode.UNIMPLEMENTED, 'none'],
+  [GrpcCode.PERMISSION_DENIED, 'none'],
+  [GrpcCode.UNAUTHENTICATED, 'none'],
+  [GrpcCode.RESOURCE_EXHAUSTED, 'unknown'],
+])('the status %i from a server without our trailers has the outcome %s', (grpcCode, outcome) => {
+  const trailer = (name: string) => (name === 'content-type' ? 'application/grpc' : undefined)
+  expect(brokerErrorOf(grpcCode, 'x', trailer).outcome).toBe(outcome)
 })
 
 test('a code that is not ours and an outcome that is missing are not trusted', () => {

@@ -3,6 +3,7 @@
  * held to one message a round, the send whose turn it is takes those right behind it along: their requests, one after the
  * other, are the bytes of one request, which is stored whole or not at all.
  */
+import { Code } from '../../rpc/generated/apache-enums.ts'
 import { BATCH_MESSAGES_MAX, ENTRY_BYTES_TARGET } from '../../base/limits.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { WIRE_BYTES, WireReader } from '../../base/wire.ts'
@@ -15,6 +16,7 @@ import { isPassing } from '../../routing/retry.ts'
 const MESSAGES = 1
 const STATUS = 1
 const ENTRIES = 2
+const STATUS_CODE = 1
 
 /** A send that waits for its turn. */
 interface Waiting {
@@ -64,11 +66,11 @@ export class SendBatcher {
           throw new BrokerError('TIMEOUT', message, { outcome: 'unknown' })
         }
         const others = own.request === undefined ? [] : this.#behind(groups[0] ?? '', request)
-        return (await sendTogether(request, others, send)) ?? (await send(request))
+        return (await sendTogether(own, request, others, send)) ?? (await send(request))
       })
     } catch (error) {
       if (!own.taken || !(error instanceof BrokerError) || error.outcome === 'unknown') throw error
-      const message = 'sendMessage: the time was over while it was sent together with others'
+      const message = `sendMessage: it was sent together with others and not confirmed, and now: ${error.message}`
       throw new BrokerError(error.code, message, { outcome: 'unknown', cause: error })
     } finally {
       this.#leave(groups, own)
@@ -106,6 +108,7 @@ export class SendBatcher {
 
 /** The answer to `request`; `undefined` when it has to be sent alone. The others find theirs when it is their turn. */
 async function sendTogether(
+  own: Waiting,
   request: Uint8Array,
   others: readonly Waiting[],
   send: (request: Uint8Array) => Promise<Uint8Array>,
@@ -123,10 +126,25 @@ async function sendTogether(
     if (!isUndone || isPassing(error)) throw error
   })
   const answers = answer && cutAnswer(answer, requests.map(countOf))
-  // Refused: something of one of them is wrong, or the leader does not take so much, and nothing was stored this time.
-  if (answers === undefined) restore()
+  if (answer !== undefined && answers === undefined && isUnknown(answer)) {
+    // One of them met a defect, perhaps after they were stored. Sent alone, only that one fails.
+    own.taken = true
+  } else if (answers === undefined) {
+    // Refused: something of one of them is wrong, or the leader does not take so much, and nothing was stored this time.
+    restore()
+  }
   for (const [i, one] of others.entries()) one.answer = answers?.[i + 1]
   return answers?.[0]
+}
+
+function isUnknown(answer: Uint8Array): boolean {
+  const response = new WireReader(answer)
+  while (response.next()) {
+    if (response.field !== STATUS) continue
+    const status = new WireReader(answer.subarray(response.valueStart, response.valueEnd))
+    return status.next() && status.field === STATUS_CODE && status.low === Code.PROXY_TIMEOUT
+  }
+  return false
 }
 
 /** Cuts a `SendMessageResponse` into one for each request; `undefined` when it has not an entry for each message. */

@@ -3,6 +3,7 @@
  * comes in, and limits on what a client can make this side keep or do. It never pushes and has no priorities.
  */
 import type { Socket } from 'node:net'
+import { asBrokerError } from '../../base/defects.ts'
 import { NumberMap } from '../../base/number-map.ts'
 import type { ConnectionOptions, ConnectionUser } from './connection-user.ts'
 import { EndedEarly } from './ended-early.ts'
@@ -19,10 +20,10 @@ import { Stream, type StreamHost } from './stream.ts'
 import { TokenBucket } from './token-bucket.ts'
 
 /**
- * Streams that a client may reset, or make this side reset, at once, and how many more each second (rapid
- * reset, CVE-2023-44487 and CVE-2025-8671).
+ * A client may cancel all its calls at once. These are the further streams that it may reset, or make this side reset,
+ * and how many more each second (rapid reset, CVE-2023-44487 and CVE-2025-8671).
  */
-const RESETS_AT_ONCE = 1000
+const RESETS_SPARE = 1000
 const RESETS_PER_SECOND = 100
 /** SETTINGS that a client may send at once, and how many more each second: each is work for every stream. */
 const SETTINGS_AT_ONCE = 100
@@ -68,7 +69,7 @@ export class Connection implements FrameSink, StreamHost {
     this.#user = user
     this.#decoder = new HpackDecoder(options.headersBytesMax)
     this.#outbox = new Outbox(socket)
-    this.#resets = new TokenBucket(RESETS_AT_ONCE, RESETS_PER_SECOND, options.mono)
+    this.#resets = new TokenBucket(options.streamsMax + RESETS_SPARE, RESETS_PER_SECOND, options.mono)
     this.#settingsChanges = new TokenBucket(SETTINGS_AT_ONCE, SETTINGS_PER_SECOND, options.mono)
     this.#receiveWindow = options.connectionWindowBytes
     this.#outbox.frames.settings([
@@ -230,8 +231,8 @@ export class Connection implements FrameSink, StreamHost {
     try {
       this.#parser.push(chunk)
     } catch (error) {
-      if (!(error instanceof ConnectionError)) throw error
-      this.#fail(error.code, error.message)
+      if (error instanceof ConnectionError) this.#fail(error.code, error.message)
+      else this.#fail(Http2Code.internalError, asBrokerError(error).message)
     }
   }
 

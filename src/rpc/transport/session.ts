@@ -2,6 +2,7 @@
  * One connection of a client: an HTTP/2 connection and the calls on it.
  */
 import type { Socket } from 'node:net'
+import { CODE_KEY, OUTCOME_KEY } from '../status.ts'
 import { unreachable } from '../../base/assert.ts'
 import type { Turns } from '../../base/turns.ts'
 import { Connection } from '../http2/connection.ts'
@@ -197,5 +198,8 @@ function unknownPath(path: string): GrpcFailure {
 }
 
 function tooLarge(): GrpcFailure {
-  return new GrpcFailure(GrpcCode.RESOURCE_EXHAUSTED, `metadata is larger than ${HEADERS_BYTES_MAX} bytes`)
+  const metadata = { [CODE_KEY]: 'BAD_REQUEST', [OUTCOME_KEY]: 'none' }
+  return new GrpcFailure(GrpcCode.RESOURCE_EXHAUSTED, `metadata is larger than ${HEADERS_BYTES_MAX} bytes`, {
+    metadata,
+  })
 }

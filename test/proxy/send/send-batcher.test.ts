@@ -1,5 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import { statusOf } from '../../../src/proxy/status.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { SendBatcher } from '../../../src/proxy/send/send-batcher.ts'
 import { Deadline } from '../../../src/routing/deadline.ts'
@@ -24,7 +25,7 @@ const answered = (answer: Uint8Array) => responses.decode(answer).entries.map(({
 /** A leader that takes one call after the other when the test says so. */
 class Leader {
   readonly calls: string[][] = []
-  #answer: (how: 'well' | 'refused' | BrokerError) => void = () => undefined
+  #answer: (how: 'well' | 'refused' | 'defect' | BrokerError) => void = () => undefined
 
   readonly send = (request: Uint8Array): Promise<Uint8Array> => {
     const ids = idsOf(request)
@@ -33,12 +34,13 @@ class Leader {
       this.#answer = (how) => {
         if (how === 'well') resolve(answerOf(ids))
         else if (how === 'refused') resolve(responses.encode({ status: { code: 40_002, message: 'no' } }))
+        else if (how === 'defect') resolve(responses.encode({ status: statusOf(new TypeError('x')) }))
         else reject(how)
       }
     })
   }
 
-  async answer(how: 'well' | 'refused' | BrokerError = 'well'): Promise<void> {
+  async answer(how: 'well' | 'refused' | 'defect' | BrokerError = 'well'): Promise<void> {
     await settled()
     this.#answer(how)
     await settled()
@@ -74,6 +76,19 @@ describe('sends to one message group', () => {
     await leader.answer()
     expect(leader.calls).toEqual([['1'], ['2', '3'], ['2'], ['3']])
     expect(await Promise.all(all)).toEqual([['1'], [], ['3']])
+  })
+
+  test('are sent alone after a defect, and no later refusal says that they were not stored', async () => {
+    const { leader, run } = setUp()
+    const all = [run(['a'], ['1']), run(['a'], ['2']), run(['a'], ['3'])]
+    const unknown = expect(all[1]).rejects.toMatchObject({ code: 'BUSY', outcome: 'unknown' })
+    await leader.answer()
+    await leader.answer('defect')
+    await leader.answer(new BrokerError('BUSY', 'later'))
+    await leader.answer()
+    await unknown
+    expect(leader.calls).toEqual([['1'], ['2', '3'], ['2'], ['3']])
+    expect(await all[2]).toEqual(['3'])
   })
 
   test('are sent again in their turn when nobody knows what became of them', async () => {

@@ -21,6 +21,7 @@ beforeEach(async () => {
   const { broker, clock } = sim
   const atLeader = {
     call: (call: AdminCall): Promise<unknown> => (access.knows(call) ? access : admin).run(call),
+    read: (call: AdminCall): Promise<unknown> => admin.run(call),
   }
   const options = { ownId: 1, members: () => [1], broker, catalog: sim.admin, atLeader }
   const admin = new BrokerAdmin({

@@ -34,21 +34,28 @@ describe('streams', () => {
 
   test('that are opened and reset again and again end the connection', async () => {
     const world = await World.opened()
-    const rounds = Array.from({ length: 1001 }, (_, at) => [
+    const rounds = Array.from({ length: 1101 }, (_, at) => [
       request(2 * at + 1),
       resetStream(2 * at + 1),
     ]).flat()
-    expect(await world.told(...rounds)).toEqual([calm(2001)])
+    expect(await world.told(...rounds)).toEqual([calm(2201)])
     expect(world.calls.every((call) => call.events.at(-1) === 'closed')).toBe(true)
+  })
+
+  test('can all be cancelled at once, however many the connection allows', async () => {
+    const world = await World.opened({ streamsMax: 2048 })
+    const ids = Array.from({ length: 2048 }, (_, at) => 2 * at + 1)
+    await world.send(...ids.map((id) => request(id)))
+    expect(await world.told(...ids.map((id) => resetStream(id)), ping())).toEqual(['ping 0 ack'])
   })
 
   test('that the client makes this side reset count the same', async () => {
     const world = await World.opened()
-    const rounds = Array.from({ length: 1001 }, (_, at) => [
+    const rounds = Array.from({ length: 1101 }, (_, at) => [
       request(2 * at + 1),
       windowUpdate(2 * at + 1, 0),
     ]).flat()
-    expect((await world.told(...rounds)).at(-1)).toEqual(calm(2001))
+    expect((await world.told(...rounds)).at(-1)).toEqual(calm(2201))
   })
 
   test('that are reset over a longer time do not', async () => {
