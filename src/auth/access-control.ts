@@ -9,7 +9,7 @@ import type { Signal } from '../base/signal.ts'
 import type { ForwardedCaller } from '../rpc/service.ts'
 import type { AuditLog } from './audit-log.ts'
 import type { Credentials } from './credentials.ts'
-import { type Permission, permissionText, resourceText } from './permission.ts'
+import { type Permission, permissionText, resourceText, lists } from './permission.ts'
 import { Principal } from './principal.ts'
 import { AccessRefusal } from './refusal.ts'
 import { isProofOf, secretProof } from './secret-proof.ts'
@@ -198,6 +198,21 @@ export class AccessControl {
     return new AccessRefusal('unauthenticated', REVOKED, principal.name)
   }
 
+  /** Whether a caller has a permission under the current users, however long ago it was authenticated. */
+  may(principal: Principal | undefined, ...needs: readonly Permission[]): boolean {
+    if (this.#mode !== 'enforce') return true
+    const current = principal && this.refresh(principal)
+    return current instanceof Principal && needs.every((permission) => current.may(permission))
+  }
+
+  /**
+   * The check before anything is pushed to a client: a check-back, a reply, a notification or a command. A member that
+   * may have missed a revocation pushes nothing.
+   */
+  mayReceive(principal: Principal | undefined, ...needs: readonly Permission[]): boolean {
+    return !this.isBehind && this.may(principal, ...needs)
+  }
+
   /** Refuses while this member does not have the current users of its group. Only status calls may skip this check. */
   checkReady(principal: Principal): AccessRefusal | undefined {
     const message = this.#unready()
@@ -215,7 +230,8 @@ export class AccessControl {
     }
     for (const permission of needs) {
       if (principal.may(permission)) continue
-      const message = `user "${name}" lacks the permission ${permissionText(permission)}`
+      const isHidden = permission.isLookedUp === true && !principal.may(lists(permission.resource))
+      const message = `user "${name}" lacks the permission ${permissionText(permission, isHidden)}`
       return this.#refusal(new AccessRefusal('denied', message, name, resourceText(permission.resource)))
     }
     return undefined

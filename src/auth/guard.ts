@@ -1,4 +1,6 @@
 /** Puts access control around the methods of a gRPC server. A method without a rule is refused. */
+import { lists } from './permission.ts'
+import { hideNames } from '../base/hidden-names.ts'
 import { unreachable } from '../base/assert.ts'
 import { BrokerError } from '../base/errors.ts'
 import { type CallContext, GrpcFailure, type Method, type UnaryMethod } from '../rpc/service.ts'
@@ -89,10 +91,20 @@ async function runObserved(
     return isFiltered && rule?.filter !== undefined ? rule.filter(response, caller, request) : response
   } catch (error) {
     result = resultOf(error)
-    throw error
+    const isHidden = control.mode === 'enforce' && caller !== undefined && error instanceof GrpcFailure
+    throw isHidden ? withoutHiddenNames(error, caller, request) : error
   } finally {
     gate.auditChange(context, caller?.name, request, result)
   }
+}
+
+/** A change can fail because of a topic or group that its request does not name. */
+function withoutHiddenNames(failure: GrpcFailure, caller: Principal, request: Buffer): GrpcFailure {
+  const sees = (type: 'Topic' | 'Group') => (name: string) =>
+    request.includes(name) || caller.may(lists({ type, name }))
+  const message = hideNames(failure.message, { seesTopic: sees('Topic'), seesGroup: sees('Group') })
+  if (message === failure.message) return failure
+  return new GrpcFailure(failure.code, message, { metadata: failure.metadata, cause: failure })
 }
 
 /** Only the code: the message of an error can quote the request. */

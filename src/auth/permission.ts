@@ -17,6 +17,8 @@ export interface Resource {
 export interface Permission {
   readonly actions: readonly Action[]
   readonly resource: Resource
+  /** The server found the resource, from a token or an id. A refusal names it only to a caller who may list it. */
+  readonly isLookedUp?: true
 }
 
 /** A permission on the cluster that this member belongs to. */
@@ -49,6 +51,16 @@ export function onSome(type: 'Topic' | 'Group' | 'Ledger', ...actions: Action[])
   return { actions, resource: { type, name: undefined, isSome: true } }
 }
 
+/** The permission to learn that a resource exists. */
+export function lists(resource: Resource): Permission {
+  return { actions: ['List', 'Get'], resource }
+}
+
+/** See `Permission.isLookedUp`. */
+export function lookedUp(permission: Permission): Permission {
+  return { ...permission, isLookedUp: true }
+}
+
 /** A name in a request is not validated yet, so errors and audit records show only this much of it. */
 const SHOWN_NAME_LENGTH_MAX = 256
 
@@ -59,6 +71,7 @@ export function resourceText({ type, name, isSome }: Resource): string {
 }
 
 /** For example `Pub or Sub on Topic:orders`. */
-export function permissionText({ actions, resource }: Permission): string {
-  return `${actions.join(' or ')} on ${resourceText(resource)}`
+export function permissionText({ actions, resource }: Permission, isHidden = false): string {
+  const subject = isHidden ? `the ${resource.type.toLowerCase()} of this request` : resourceText(resource)
+  return `${actions.join(' or ')} on ${subject}`
 }

@@ -82,7 +82,7 @@ export class MemberRemoting {
     })
     this.clients = new ClassicClients({
       members: this.group,
-      isEnforcing: () => access.mode === 'enforce',
+      access,
       clock,
     })
   }

@@ -3,6 +3,7 @@
  * point. The route ignores which groups are up or draining: the member chooses the group of each send, and several
  * official clients never update a route or drop their consumers of a queue that disappears from it.
  */
+import { autoTopicRefusal } from '../broker/catalog/auto-creation.ts'
 import { BrokerError } from '../base/errors.ts'
 import { checkTopic } from '../base/request-rules.ts'
 import { topicMissing } from '../broker/catalog/name-resolver.ts'
@@ -11,7 +12,6 @@ import { Deadline } from '../routing/deadline.ts'
 import type { GroupCallHead, TopicRoute } from '../routing/groups/api.ts'
 import type { GroupRouters } from '../routing/groups/group-routers.ts'
 import type { RoutedCall } from '../routing/router.ts'
-import { NO_CREATE } from './access/confinement.ts'
 import { routeRequests, routeResponses } from './codecs.ts'
 import type { LeaderContext } from './leader-context.ts'
 import { brokerOf } from './query-route.ts'
@@ -56,9 +56,9 @@ async function create(
   name: string,
   call: RoutedCall<GroupCallHead>,
 ): Promise<TopicRoute> {
-  if (createTopic === null) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(name))
-  if (call.head.isConfined === true)
-    throw new BrokerError('TOPIC_NOT_FOUND', `${NO_CREATE}: ${topicMissing(name)}`)
+  const use = { name, isEnabled: createTopic !== null, isConfined: call.head.isConfined === true }
+  const refusal = autoTopicRefusal({ ...use, isDraining: false })
+  if (refusal !== undefined) throw refusal
   const dueMono = clock.mono() + call.patience.remainingMs() * CREATE_SHARE
   const createIn = async (group: string): Promise<BrokerError | undefined> => {
     const patience = new Deadline(clock, dueMono)

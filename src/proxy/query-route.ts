@@ -2,6 +2,7 @@
  * QueryRoute: all queues of a topic, at exactly the address that the client
  * itself used. The answer is the same on every node and whoever leads, so that no client ever has to move.
  */
+import { autoTopicRefusal, isDraining } from '../broker/catalog/auto-creation.ts'
 import { BrokerError } from '../base/errors.ts'
 import { checkTopic } from '../base/request-rules.ts'
 import { acceptedTypes } from '../broker/machine/index.ts'
@@ -9,7 +10,6 @@ import type { MachineView, TopicView } from '../broker/machine/view.ts'
 import { topicMissing } from '../broker/catalog/name-resolver.ts'
 import type { Broker, Endpoints } from '../rpc/generated/apache-definition.ts'
 import type { QueryRouteRequest } from '../rpc/generated/apache-service.ts'
-import { NO_CREATE } from './access/confinement.ts'
 import { routeRequests, routeResponses } from './codecs.ts'
 import type { LeaderContext, LeaderPart } from './leader-context.ts'
 import { OK } from './status.ts'
@@ -32,9 +32,9 @@ export function routeHere(context: LeaderContext, request: Uint8Array): Uint8Arr
 async function topicAtLeader(context: LeaderContext, name: string, isConfined: boolean): Promise<TopicView> {
   const known = context.view.topic(name) ?? (await confirmedTopic(context, name))
   if (known !== undefined) return known
-  if (context.createTopic !== null && isConfined) {
-    throw new BrokerError('TOPIC_NOT_FOUND', `${NO_CREATE}: ${topicMissing(name)}`)
-  }
+  const isEnabled = context.createTopic !== null
+  const refusal = autoTopicRefusal({ name, isEnabled, isConfined, isDraining: isDraining(context.view) })
+  if (refusal !== undefined) throw refusal
   if (context.createTopic !== null) await createOnce(context.createTopic, name)
   const made = context.view.topic(name)
   if (made === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(name))

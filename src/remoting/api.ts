@@ -43,7 +43,7 @@ export interface Call {
   readonly requestKey: Uint8Array
   /** Absent if access control is off, or only logs and the caller is not authenticated. */
   readonly principal: Principal | undefined
-  /** The caller lacks Create on a topic or group that `permissions` named, so none may be created automatically. */
+  /** The caller lacks Create on what the request could create automatically (broker/catalog/auto-creation.ts). */
   readonly isConfined: boolean
   /** Whether the caller has a permission; always true unless access control is enforced. Not audited: for filters. */
   may(permission: Permission): boolean

@@ -129,3 +129,12 @@ test('closing a client ends its connection', async () => {
   const { socket } = await plainSocket(server.port)
   socket.destroy()
 })
+
+test('a call that the server does not have did not happen', async () => {
+  await using server = await serve([])
+  await using client = open(server.port)
+  await expect(client.call('Heartbeat', {}, { timeoutMs: 5000 })).rejects.toMatchObject({
+    code: 'NOT_IMPLEMENTED',
+    outcome: 'none',
+  })
+})

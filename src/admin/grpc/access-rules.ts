@@ -1,5 +1,13 @@
 /** Who may call the administration services of `dledger.v1`. docs/reference/permissions.md has the same table. */
-import { onCluster, onEvery, onGroup, onSome, onTopic, type Permission } from '../../auth/permission.ts'
+import {
+  onCluster,
+  onEvery,
+  onGroup,
+  onSome,
+  onTopic,
+  type Permission,
+  lookedUp,
+} from '../../auth/permission.ts'
 import type { Principal } from '../../auth/principal.ts'
 import { type AccessRules, typedRules } from '../../auth/rule.ts'
 import { userNameFault } from '../../base/access-limits.ts'
@@ -163,7 +171,7 @@ function transactionsRules(view: Pick<MachineView, 'topicById'>): AccessRules {
     if (groupOfHandle(transactionId) !== undefined) return onSome('Topic', ...actions)
     const id = parseTransactionId(transactionId)
     const topic = id && view.topicById(id.topicId)?.name
-    return topic === undefined ? onEvery('Topic', ...actions) : onTopic(topic, ...actions)
+    return topic === undefined ? onEvery('Topic', ...actions) : lookedUp(onTopic(topic, ...actions))
   }
   return typedRules<TransactionsCalls>('dledger.v1.Transactions', {
     List: { requires: ({ topic }) => [topic === '' ? onEvery('Topic', 'Get') : onTopic(topic, 'Get')] },

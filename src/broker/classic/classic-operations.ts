@@ -76,6 +76,8 @@ export interface SendRetryRequest {
 export interface LockRequest {
   readonly group: string
   readonly clientId: string
+  /** Who presents the id; absent if the caller is not authenticated. */
+  readonly user?: string | undefined
   readonly queues: readonly QueueName[]
 }
 

@@ -1,4 +1,6 @@
 /** Queue locks of orderly consumers. The log holds who has a lock, and a lease for each. */
+import { ownedClientId } from '../../base/client-id.ts'
+import { INTEGRITY_LEVEL } from '../machine/levels.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { checkClientId } from '../../base/request-rules.ts'
 import type { QueueName } from '../consume/offset-operations.ts'
@@ -24,7 +26,7 @@ export class QueueLocks {
 
   async lock(request: LockRequest): Promise<readonly QueueName[]> {
     const { log, names, protocols, leases } = this.#context
-    const { clientId } = request
+    const clientId = this.#holderOf(request)
     requireValid(request)
     // A deposed leader must not renew what its successor may give away.
     await readBarrier(log)
@@ -33,7 +35,7 @@ export class QueueLocks {
     return this.#inTurn(group, async () => {
       const holderOf = (queue: QueueNumber): string | undefined => group.classic?.locks.get(queue)
       const granted = [...this.#known(request)].filter(
-        ([queue]) => (holderOf(queue) ?? clientId) === clientId || this.#isExpired(group, queue),
+        ([queue]) => this.#isHolder(request, holderOf(queue) ?? clientId) || this.#isExpired(group, queue),
       )
       const queues = granted.map(([queue]) => queue)
       await this.#set(
@@ -53,7 +55,7 @@ export class QueueLocks {
     const group = this.#context.view.group(request.group)
     if (group === undefined) return
     await this.#inTurn(group, () => {
-      const isOwn = (queue: QueueNumber): boolean => group.classic?.locks.get(queue) === request.clientId
+      const isOwn = (queue: QueueNumber): boolean => this.#isHolder(request, group.classic?.locks.get(queue))
       return this.#set(group, '', [...this.#known(request).keys()].filter(isOwn))
     })
   }
@@ -67,6 +69,16 @@ export class QueueLocks {
 
   #isExpired(group: GroupView, queue: QueueNumber): boolean {
     return this.#context.leases.remainingMs(leaseOf(group, queue), LOCK_LEASE) < 0
+  }
+
+  /** The owned id, once no leader of an older version can take it for another client's. */
+  #holderOf({ user, clientId }: LockRequest): string {
+    return this.#context.view.level >= INTEGRITY_LEVEL ? ownedClientId(user, clientId) : clientId
+  }
+
+  /** A lock that was taken without a user passes to the first user who renews it. An owned id contains a slash. */
+  #isHolder(request: LockRequest, holder: string | undefined): boolean {
+    return holder === this.#holderOf(request) || (holder === request.clientId && !holder.includes('/'))
   }
 
   /** The requested queues that exist. */

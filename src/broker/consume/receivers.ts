@@ -280,7 +280,14 @@ export class Receivers {
     const missing = new Map<string, Missing>()
     for (const waiting of room.lite?.due(round, room.waiting) ?? room.waiting) {
       if (waiting.claiming) continue
-      const plan = planFor(waiting.receiver, room.rotation)
+      let plan: Planned['plan']
+      try {
+        plan = planFor(waiting.receiver, room.rotation)
+      } catch (error) {
+        // Planning runs the receiver's filter, often right after `apply`, where an error would stop the member.
+        this.#fail(room, waiting, error)
+        continue
+      }
       if (plan.missing.length + plan.queues.length > 0) room.lite?.lookAgain(waiting)
       for (const one of plan.missing) missing.set(`${one.queue}:${one.offset}`, one)
       if (plan.queues.length > 0) {

@@ -1,4 +1,5 @@
 /** What the proxy needs of access control after the guard has allowed a call: whose call it is, and what else it may do. */
+import { ownedClientId } from '../../base/client-id.ts'
 import type { AccessControl } from '../../auth/access-control.ts'
 import { authenticateCall } from '../../auth/grpc-caller.ts'
 import { onGroup, onTopic, type Permission } from '../../auth/permission.ts'
@@ -52,8 +53,8 @@ export class CallerAccess {
   }
 
   /**
-   * The caller. A client chooses its id freely, so the id of an authenticated client becomes `user/id`; a user name has no
-   * slash. Claims, lite subscriptions, telemetry sessions and deduplication are thereby separate for each user, on
+   * The caller. An authenticated client has its owned id (base/client-id.ts).
+   * Claims, lite subscriptions, telemetry sessions and deduplication are thereby separate for each user, on
    * every member. Throws `Refusal`.
    */
   identify(context: CallContext): Caller {
@@ -75,15 +76,18 @@ export class CallerAccess {
       return control.mode === 'enforce' ? refuse(Code.UNAUTHORIZED, principal.message) : caller
     }
     const { clientId, language, clientVersion, userAgent } = caller
-    return { clientId: `${principal.name}/${clientId}`, language, clientVersion, userAgent, principal }
+    return {
+      clientId: ownedClientId(principal.name, clientId),
+      language,
+      clientVersion,
+      userAgent,
+      principal,
+    }
   }
 
-  /** Decides under the current users, however long ago the caller was identified. */
-  may({ principal }: Caller, permission: Permission): boolean {
-    const control = this.#control
-    if (control?.mode !== 'enforce') return true
-    const current = principal && control.refresh(principal)
-    return current !== undefined && !(current instanceof AccessRefusal) && current.may(permission)
+  /** See `AccessControl.mayReceive`. */
+  mayReceive({ principal }: Caller, ...needs: readonly Permission[]): boolean {
+    return this.#control?.mayReceive(principal, ...needs) ?? true
   }
 
   /** The head, marked as confined if the leader has to restrict the call (`confinement.ts`). */
@@ -91,7 +95,9 @@ export class CallerAccess {
     if (this.#control?.mode !== 'enforce' || caller.principal?.isSuper === true) return head
     const create = CREATES[head.method]
     const isConfined =
-      create === undefined ? WITH_RECEIPT_HANDLES.has(head.method) : !this.may(caller, create(request))
+      create === undefined
+        ? WITH_RECEIPT_HANDLES.has(head.method)
+        : !this.#control.may(caller.principal, create(request))
     return isConfined ? { ...head, isConfined } : head
   }
 }

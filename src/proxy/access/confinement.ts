@@ -2,28 +2,17 @@
  * The leader's checks for a confined call (`CallHead.isConfined`). The client's member authorizes the names in a request.
  * Whether those names exist, and which topic a receipt handle belongs to, is decided here, because that member may lag.
  */
-import { BrokerError } from '../../base/errors.ts'
-import { groupMissing } from '../../broker/catalog/name-resolver.ts'
+import { confirmGroup } from '../../broker/catalog/auto-creation.ts'
 import { isRetryTopic } from '../../broker/machine/catalog/topics.ts'
 import type { Receipt } from '../../broker/machine/commands.ts'
 import type { MachineView } from '../../broker/machine/view.ts'
 import type { CallHead } from '../../routing/call-head.ts'
 import type { LeaderContext } from '../leader-context.ts'
 
-/** True if the call would create the group automatically although it is confined. */
-export function wouldCreateGroup(view: MachineView, head: CallHead, group: string): boolean {
-  return head.isConfined === true && view.group(group) === undefined
-}
-
 /** Throws GROUP_NOT_FOUND unless the group appears after a read barrier. A deposed leader throws NOT_LEADER. */
-export async function requireGroup({ operations, view }: LeaderContext, group: string): Promise<void> {
-  await operations.confirmAbsent()
-  if (view.group(group) !== undefined) return
-  throw new BrokerError('GROUP_NOT_FOUND', `${NO_CREATE}: ${groupMissing(group)}`)
+export function requireGroup({ operations, view }: LeaderContext, group: string): Promise<void> {
+  return confirmGroup(view, operations.confirmAbsent(), group)
 }
-
-/** Prefix of the error for a topic or group that a confined call does not create. */
-export const NO_CREATE = 'this user has no Create permission'
 
 /**
  * True if a confined call presents a handle of a topic other than the one that it names. Handles carry no signature, so

@@ -2,6 +2,7 @@
  * UpdateOffset, GetOffset and QueryOffset at the leader: offsets that a group keeps itself, and where a queue begins
  * and ends. An offset is the next message to read.
  */
+import { wouldCreateGroup } from '../../broker/catalog/auto-creation.ts'
 import { millis } from '../../base/brand.ts'
 import { checkGroup, checkTopic } from '../../base/request-rules.ts'
 import type { OffsetPolicy, QueueName } from '../../broker/consume/offset-operations.ts'
@@ -16,7 +17,7 @@ import {
   updateOffsetRequests,
 } from '../codecs.ts'
 import { durationMs } from '../../rpc/durations.ts'
-import { requireGroup, wouldCreateGroup } from '../access/confinement.ts'
+import { requireGroup } from '../access/confinement.ts'
 import type { LeaderPart } from '../leader-context.ts'
 import { refuse } from '../refusal.ts'
 import { OK } from '../status.ts'

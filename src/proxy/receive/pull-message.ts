@@ -2,6 +2,7 @@
  * PullMessage at the leader: messages of one queue from an offset on, which stay where they are.
  * The answer is a status, the messages, and the offset to go on from.
  */
+import { wouldCreateGroup } from '../../broker/catalog/auto-creation.ts'
 import { RECEIVE_MESSAGES_MAX } from '../../base/limits.ts'
 import { checkGroup } from '../../base/request-rules.ts'
 import type { PulledMessage, PullRequest } from '../../broker/consume/offset-operations.ts'
@@ -9,7 +10,7 @@ import type { PullMessageRequest } from '../../rpc/generated/apache-service.ts'
 import { pullRequests, pullResponses } from '../codecs.ts'
 import { deliverMessage } from './deliver-message.ts'
 import { filterOf } from './filter-expression.ts'
-import { requireGroup, wouldCreateGroup } from '../access/confinement.ts'
+import { requireGroup } from '../access/confinement.ts'
 import type { LeaderPart } from '../leader-context.ts'
 import { checkOffset, checkQueue } from './offset-calls.ts'
 import { NO_NEW_MESSAGE } from './receive-message.ts'

@@ -2,13 +2,14 @@
  * What clients tell of themselves, at the leader: heartbeats, what a telemetry stream announces, signs of
  * life, claims that never reached their client, and the end.
  */
+import { wouldCreateGroup } from '../../broker/catalog/auto-creation.ts'
 import { checkGroup } from '../../base/request-rules.ts'
 import type { Receipt } from '../../broker/machine/commands.ts'
 import { readHandle } from '../receive/issued-handle.ts'
 import type { MachineView } from '../../broker/machine/view.ts'
 import type { AckMessageRequest } from '../../rpc/generated/apache-service.ts'
 import { ackRequests, heartbeatRequests, subscriptions, terminationRequests } from '../codecs.ts'
-import { requireGroup, wouldCreateGroup } from '../access/confinement.ts'
+import { requireGroup } from '../access/confinement.ts'
 import type { LeaderContext, LeaderPart } from '../leader-context.ts'
 import { OK } from '../status.ts'
 import { statusReply } from '../status-reply.ts'

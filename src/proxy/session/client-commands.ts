@@ -3,7 +3,7 @@
  * where a client's threads are, what it does with a message, to connect anew. Answers carry the number of their
  * question, and count only from the client that was asked.
  */
-import { onTopic } from '../../auth/permission.ts'
+import { onTopic, onGroup, type Permission } from '../../auth/permission.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
@@ -29,6 +29,7 @@ const VERIFY_MESSAGE = 7
 export interface ShownMessage {
   /** The stored message, header and raw bytes. */
   readonly stored: Uint8Array
+  readonly topic?: string | undefined
   readonly queueId: number
   readonly offset: number
 }
@@ -72,7 +73,14 @@ export class ClientCommands {
     const command = new WireWriter().bytes(1, message).text(2, transactionId)
     const bytes = commandBytes(RECOVER_ORPHANED_TRANSACTION, command)
     const publish = onTopic(topic, 'Pub')
-    return producers.some(({ caller, stream }) => this.#access.may(caller, publish) && stream.send(bytes))
+    return producers.some((session) => this.push(session, bytes, publish))
+  }
+
+  /** Sends what the client has not asked for, if its user may receive it now. False if it was not sent. */
+  push({ caller, stream, settings }: Session, bytes: Uint8Array, ...needs: readonly Permission[]): boolean {
+    const group = settings.subscription?.group?.name
+    const all = group === undefined ? needs : [onGroup(group, 'Sub'), ...needs]
+    return this.#access.mayReceive(caller, ...all) && stream.send(bytes)
   }
 
   /** The text of a client's threads. Throws CLIENT_NOT_FOUND when the client has no stream here, and TIMEOUT. */
@@ -89,8 +97,11 @@ export class ClientCommands {
 
   /** Has a client try a message, and says what came of it. Throws as `stack`. */
   async verify(clientId: string, message: ShownMessage): Promise<VerifyAnswer> {
-    const answer = await this.#ask(clientId, (nonce) =>
-      commandBytes(VERIFY_MESSAGE, new WireWriter().text(1, nonce).bytes(2, this.#messageBytes(message))),
+    const answer = await this.#ask(
+      clientId,
+      (nonce) =>
+        commandBytes(VERIFY_MESSAGE, new WireWriter().text(1, nonce).bytes(2, this.#messageBytes(message))),
+      ...(message.topic === undefined ? [] : [onTopic(message.topic, 'Sub')]),
     )
     return { code: answer.status?.code ?? Code.OK, message: answer.status?.message ?? '' }
   }
@@ -98,7 +109,8 @@ export class ClientCommands {
   /** Tells a client to connect anew. It answers nothing. Throws CLIENT_NOT_FOUND. */
   reconnect(clientId: string): void {
     const nonce = this.#nextNonce()
-    const sent = this.#sessionOf(clientId).stream.send(
+    const sent = this.push(
+      this.#sessionOf(clientId),
       telemetryCommands.encode({
         status: OK,
         command: 'reconnectEndpointsCommand',
@@ -110,7 +122,10 @@ export class ClientCommands {
 
   /** Tells a client that it reads a lite topic no more. It answers nothing. */
   unsubscribeLite(clientId: string, liteTopic: string): void {
-    this.#sessions.ofClient(clientId)?.stream.send(
+    const session = this.#sessions.ofClient(clientId)
+    if (session === undefined) return
+    this.push(
+      session,
       telemetryCommands.encode({
         status: OK,
         command: 'notifyUnsubscribeLiteCommand',
@@ -131,8 +146,12 @@ export class ClientCommands {
     question.answer(command)
   }
 
-  async #ask(clientId: string, encode: (nonce: string) => Uint8Array): Promise<TelemetryCommand> {
-    const { stream } = this.#sessionOf(clientId)
+  async #ask(
+    clientId: string,
+    encode: (nonce: string) => Uint8Array,
+    ...needs: readonly Permission[]
+  ): Promise<TelemetryCommand> {
+    const session = this.#sessionOf(clientId)
     if (this.#questions.size >= QUESTIONS_MAX)
       throw new BrokerError('BUSY', 'too many clients are asked at once')
     const nonce = this.#nextNonce()
@@ -148,7 +167,7 @@ export class ClientCommands {
           resolve(command)
         },
       })
-      if (stream.send(encode(nonce))) return
+      if (this.push(session, encode(nonce), ...needs)) return
       cancelTimer()
       this.#questions.delete(nonce)
       reject(notHere(clientId))
@@ -186,5 +205,8 @@ function commandBytes(field: number, command: WireWriter): Uint8Array {
 const OK_BYTES = statusBytes(OK)
 
 function notHere(clientId: string): BrokerError {
-  return new BrokerError('CLIENT_NOT_FOUND', `client ${clientId} has no stream on this member`)
+  return new BrokerError(
+    'CLIENT_NOT_FOUND',
+    `client ${clientId} has no stream on this member that may receive this`,
+  )
 }

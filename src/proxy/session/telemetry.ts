@@ -65,7 +65,9 @@ export class Telemetry {
   /** Pushes settings to the clients whose group has changed since they were told. */
   groupsChanged(): void {
     for (const session of this.sessions.all()) {
-      if (this.#policy(session.settings) !== session.policy) this.#answer(session)
+      const policy = this.#policy(session.settings)
+      if (policy === session.policy) continue
+      if (this.commands.push(session, settingsCommand(session, policy))) session.policy = policy
     }
   }
 
@@ -136,8 +138,7 @@ export class Telemetry {
 
   #answer(session: Session): void {
     session.policy = this.#policy(session.settings)
-    const settings = mergeSettings(session.settings, session.policy)
-    session.stream.send(telemetryCommands.encode({ status: OK, command: 'settings', settings }))
+    session.stream.send(settingsCommand(session, session.policy))
   }
 
   #policy(settings: Settings): GroupPolicy | undefined {
@@ -145,6 +146,14 @@ export class Telemetry {
     if (name === undefined) return undefined
     return this.#options.group(name)?.policy ?? this.#options.remote?.()?.cachedPolicy(name)
   }
+}
+
+function settingsCommand(session: Session, policy: GroupPolicy | undefined): Buffer {
+  return telemetryCommands.encode({
+    status: OK,
+    command: 'settings',
+    settings: mergeSettings(session.settings, policy),
+  })
 }
 
 function decoded(bytes: Uint8Array): TelemetryCommand {

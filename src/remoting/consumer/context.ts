@@ -1,11 +1,10 @@
 /** What the handlers of classic consumers work with, and the checks that they share. */
+import { confirmGroup, wouldCreateGroup } from '../../broker/catalog/auto-creation.ts'
 import { onGroup, onTopic, type Permission } from '../../auth/permission.ts'
-import { BrokerError } from '../../base/errors.ts'
 import type { ReplyMemory } from '../../base/memory-port.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
 import type { Broker } from '../../broker/broker.ts'
-import { groupMissing } from '../../broker/catalog/name-resolver.ts'
 import type { QueueName } from '../../broker/consume/offset-operations.ts'
 import type { QueueView } from '../../broker/machine/view.ts'
 import type { Call, Command, Members } from '../api.ts'
@@ -44,8 +43,6 @@ export function consumes(command: Command): Permission[] {
 
 /** Throws GROUP_NOT_FOUND if the call would create the group although its user lacks Create. */
 export async function requireMayUseGroup(broker: Broker, call: Call, group: string): Promise<void> {
-  if (!call.isConfined || broker.machine.group(group) !== undefined) return
-  await broker.names.confirm()
-  if (broker.machine.group(group) !== undefined) return
-  throw new BrokerError('GROUP_NOT_FOUND', `this user has no Create permission: ${groupMissing(group)}`)
+  if (wouldCreateGroup(broker.machine, call, group))
+    await confirmGroup(broker.machine, broker.names.confirm(), group)
 }

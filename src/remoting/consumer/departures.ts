@@ -34,7 +34,7 @@ export class Departures {
         at: 'member',
         handle: (_, { fields: { group, clientId } }) => {
           if (group === undefined) return withJson(ResponseCode.SUCCESS, local.consumerIds())
-          const isConnected = local.connections({ consumerGroup: group, clientId }).length > 0
+          const isConnected = local.list({ consumerGroup: group, clientId }).length > 0
           return withJson(ResponseCode.SUCCESS, isConnected ? [[group, [clientId]]] : [])
         },
       },

@@ -19,7 +19,7 @@ export function lockHandlers({ broker }: ConsumerContext): Handler[] {
       code: RequestCode.UNLOCK_BATCH_MQ,
       at: 'leader',
       permissions,
-      handle: (_, command) => unlock(broker, command),
+      handle: (call, command) => unlock(broker, call, command),
     },
   ]
 }
@@ -27,15 +27,15 @@ export function lockHandlers({ broker }: ConsumerContext): Handler[] {
 async function lock(broker: Broker, call: Call, command: Command): Promise<Reply> {
   const { consumerGroup: group, clientId, mqSet } = lockRequestOf(command)
   await requireMayUseGroup(broker, call, group)
-  const granted = await broker.classic.lock({ group, clientId, queues: mqSet })
+  const granted = await broker.classic.lock({ group, clientId, user: call.principal?.name, queues: mqSet })
   const keys = new Set(granted.map(({ topic, queueId }) => `${queueId}/${topic}`))
   const lockOKMQSet = mqSet.filter(({ topic, queueId }) => keys.has(`${queueId}/${topic}`))
   return { code: ResponseCode.SUCCESS, body: encodeFastjson({ lockOKMQSet }) }
 }
 
-async function unlock(broker: Broker, command: Command): Promise<Reply> {
+async function unlock(broker: Broker, call: Call, command: Command): Promise<Reply> {
   const { consumerGroup: group, clientId, mqSet } = lockRequestOf(command)
-  await broker.classic.unlock({ group, clientId, queues: mqSet })
+  await broker.classic.unlock({ group, clientId, user: call.principal?.name, queues: mqSet })
   return { code: ResponseCode.SUCCESS }
 }
 

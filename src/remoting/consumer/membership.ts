@@ -139,10 +139,13 @@ export class Membership {
     )
   }
 
-  #unregister(call: EntryCall, command: Command): Reply | Promise<Reply> {
-    const { producerGroup, consumerGroup } = command.fields
-    this.#context.clients.local.unregister(call.connection, { producerGroup, consumerGroup })
-    return consumerGroup ? call.toLeader(command) : OK
+  async #unregister(call: EntryCall, command: Command): Promise<Reply> {
+    const { clients } = this.#context
+    const { producerGroup, consumerGroup, clientID: clientId } = command.fields
+    clients.local.unregister(call.connection, { producerGroup, consumerGroup })
+    // Clients look for their own bare id in the group's list, so it stays there while another user presents it.
+    if (!consumerGroup || (await clients.isPresentedByOther({ consumerGroup, clientId }, call))) return OK
+    return call.toLeader(command)
   }
 
   async #leave(command: Command): Promise<Reply> {

@@ -14,7 +14,7 @@ export interface ProducerOptions {
     readonly classic: ClassicOperations
     readonly machine: MachineView
     readonly ledger: Pick<ReplicatedLog, 'propose'>
-    readonly names: Pick<NameResolver, 'topic' | 'group'>
+    readonly names: Pick<NameResolver, 'topic' | 'confirm'>
     storeTime(): number
   }
   readonly clients: Pick<ClassicClients, 'noteSend' | 'send' | 'request'>

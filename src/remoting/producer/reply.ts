@@ -6,7 +6,8 @@
  *   request   u32 length and JSON of `Push`, the body
  *   response  u8 1 if the requester took the reply, 0 if it is not connected there
  */
-import { onTopic } from '../../auth/permission.ts'
+import { ownedClientId, splitClientId } from '../../base/client-id.ts'
+import { onTopic, onSome } from '../../auth/permission.ts'
 import { Reader, utf8Text, Writer } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { MESSAGE_BODY_BYTES_MAX } from '../../base/limits.ts'
@@ -26,6 +27,20 @@ const PUSH_REPLY_CALL = 44
 /** A responder waits 3 s by default. */
 const PUSH_MS = 2_000
 const REPLY_SUFFIX = '_REPLY_TOPIC'
+
+/** Marks a REPLY_TO_CLIENT that holds an owned client id. Clients begin their ids with an address or a host name. */
+const OWNED = 'user:'
+/** Where the value of REPLY_TO_CLIENT begins in a message's properties, unless it is owned already. */
+const BARE_REQUESTER = new RegExp(`(?<=(?:^|\u0002)REPLY_TO_CLIENT\u0001)(?!${OWNED})`, 'g')
+
+/**
+ * Writes the sender's user into the return address of a request. The responder copies the address, so the reply can reach
+ * only that user, whoever else presents the client id.
+ */
+export function withOwnedRequester(properties: string, user: string): string {
+  if (!properties.includes('REPLY_TO_CLIENT')) return properties
+  return properties.replace(BARE_REQUESTER, () => OWNED + ownedClientId(user, ''))
+}
 
 interface Push {
   readonly clientId: string
@@ -93,7 +108,10 @@ async function pushHere(
 ): Promise<boolean> {
   try {
     const request = { code: RequestCode.PUSH_REPLY_MESSAGE_TO_CLIENT, fields, body }
-    const { code, remark } = await clients.request({ clientId }, request, PUSH_MS)
+    const requester = clientId.startsWith(OWNED) ? splitClientId(clientId.slice(OWNED.length)) : { clientId }
+    // A reply does not name the topic of its request, but whoever sent one may publish somewhere.
+    const query = { ...requester, permission: onSome('Topic', 'Pub') }
+    const { code, remark } = await clients.request(query, request, PUSH_MS)
     if (code === ResponseCode.SUCCESS) return true
     throw new BrokerError('BAD_REQUEST', `the requester refused the reply with code ${code}: ${remark}`)
   } catch (error) {

@@ -1,4 +1,7 @@
 /** Sends (10, 310, 320): single and batch, to a topic or to the retry topic of a consumer group. */
+import { confirmGroup, wouldCreateGroup } from '../../broker/catalog/auto-creation.ts'
+import { INTEGRITY_LEVEL } from '../../broker/machine/levels.ts'
+import { withOwnedRequester } from './reply.ts'
 import { onGroup, onTopic, type Permission } from '../../auth/permission.ts'
 import { utf8Text } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -106,7 +109,8 @@ class Sends {
     if (header.batch) throw new IllegalMessage('a batch cannot be sent to a retry topic')
     const { broker } = this.#options
     const group = header.topic.slice(RETRY_PREFIX.length)
-    if (call.isConfined) await broker.names.group(group)
+    if (wouldCreateGroup(broker.machine, call, group))
+      await confirmGroup(broker.machine, broker.names.confirm(), group)
     const firstTopic = new PropertyScan(Buffer.from(header.properties)).text('RETRY_TOPIC') ?? ''
     const converted = this.#convert(
       call,
@@ -137,6 +141,8 @@ class Sends {
     if (host !== this.#born.peerHost || port !== this.#born.port) {
       this.#born = { peerHost: host, port, host: plainHost(host), address: addressBytes(host, port) }
     }
+    // Members of an older version cannot deliver to an owned id.
+    const user = broker.machine.level >= INTEGRITY_LEVEL ? call.principal?.name : undefined
     return storeMessages({
       requestKey: call.requestKey,
       topic,
@@ -149,7 +155,9 @@ class Sends {
       bornMs: header.bornTimestamp,
       bornHost: this.#born.host,
       bornAddress: this.#born.address,
-      properties: Buffer.from(header.properties),
+      properties: Buffer.from(
+        user === undefined ? header.properties : withOwnedRequester(header.properties, user),
+      ),
       isBatch: header.batch,
       body,
       nowMs: broker.storeTime(),

@@ -1,19 +1,17 @@
 /** Finds the topic of a send on the leader, and creates it where a RocketMQ broker would. */
+import { autoQueueCount, autoTopicRefusal, isDraining } from '../../broker/catalog/auto-creation.ts'
 import type { GroupClients } from '../../admin/cluster/group-client.ts'
 import { createTopic } from '../../admin/cluster/topic-creation.ts'
 import { findTopic } from '../../admin/cluster/topics.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { checkNewTopic } from '../../base/request-rules.ts'
-import { TRACE_TOPIC } from '../../base/system-names.ts'
 import { expectReply } from '../../broker/catalog/name-resolver.ts'
-import { encodeCommand, isDeadLetterTopic, TOPIC_TYPE_MIXED } from '../../broker/machine/index.ts'
+import { encodeCommand, TOPIC_TYPE_MIXED } from '../../broker/machine/index.ts'
 import type { TopicView } from '../../broker/machine/view.ts'
 import type { ProducerOptions } from './options.ts'
 import type { SendHeader } from './send-header.ts'
 
 const DEFAULT_TOPIC = 'TBW102'
-/** As many as the route of the default topic has. */
-const CREATED_QUEUES_MAX = 8
 
 export class TopicCreation {
   readonly #options: ProducerOptions
@@ -33,21 +31,14 @@ export class TopicCreation {
     const found = this.#pending.get(name) ?? machine.topic(name)
     if (found !== undefined) return found
     checkNewTopic(name)
-    const queueCount = this.#queuesToCreate(header, isConfined)
-    if (queueCount === 0) return names.topic(name)
+    const isEnabled = this.#options.autoCreateTopics && header.defaultTopic === DEFAULT_TOPIC
+    const refusal = autoTopicRefusal({ name, isEnabled, isConfined, isDraining: isDraining(machine) })
+    if (refusal !== undefined)
+      return names.confirm().then(() => machine.topic(name) ?? Promise.reject(refusal))
+    const queueCount = autoQueueCount(name, header.defaultTopicQueueNums)
     const creation = this.#create(name, queueCount).finally(() => this.#pending.delete(name))
     this.#pending.set(name, creation)
     return creation
-  }
-
-  /** 0 if the topic may not be created. */
-  #queuesToCreate({ topic, defaultTopic, defaultTopicQueueNums }: SendHeader, isConfined: boolean): number {
-    const { broker, autoCreateTopics } = this.#options
-    if ((broker.machine.brokerGroups.own?.state ?? 'active') !== 'active') return 0
-    if (topic === TRACE_TOPIC) return 1
-    if (!autoCreateTopics || isConfined || defaultTopic !== DEFAULT_TOPIC || isDeadLetterTopic(topic))
-      return 0
-    return Math.min(Math.max(1, defaultTopicQueueNums), CREATED_QUEUES_MAX)
   }
 
   async #create(name: string, queueCount: number): Promise<TopicView> {

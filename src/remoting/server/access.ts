@@ -1,6 +1,6 @@
 /** Applies access control to Remoting requests: authenticates each one, decides and audits. The mode `log` refuses nothing. */
 import type { AccessControl } from '../../auth/access-control.ts'
-import type { Permission } from '../../auth/permission.ts'
+import { lookedUp, type Permission } from '../../auth/permission.ts'
 import type { Principal } from '../../auth/principal.ts'
 import { AccessRefusal } from '../../auth/refusal.ts'
 import { remotingCredentials } from '../../auth/remoting-signature.ts'
@@ -48,15 +48,13 @@ export class Caller {
     return this.#control.mode === 'enforce'
   }
 
-  /** Whether the caller lacks Create on a topic or group that the request names. */
+  /** Whether the caller lacks Create on what the request could create: its groups, or else its topics. */
   get isConfined(): boolean {
-    if (this.#needs === 'superUser') return false
-    return this.#needs.some(
-      ({ resource }) =>
-        (resource.type === 'Topic' || resource.type === 'Group') &&
-        // A group's retry and dead-letter topics exist with the group.
-        !resource.name?.startsWith('%') &&
-        !this.may({ actions: ['Create'], resource }),
+    const needs = this.#needs
+    if (needs === 'superUser') return false
+    const type = needs.some(({ resource }) => resource.type === 'Group') ? 'Group' : 'Topic'
+    return needs.some(
+      ({ resource }) => resource.type === type && !this.may({ actions: ['Create'], resource }),
     )
   }
 
@@ -92,7 +90,9 @@ export class Caller {
   require(permission: Permission): void {
     const identity = this.#identity
     this.#refuse(
-      identity instanceof AccessRefusal ? identity : this.#control.authorize(identity, [permission]),
+      identity instanceof AccessRefusal
+        ? identity
+        : this.#control.authorize(identity, [lookedUp(permission)]),
     )
   }
 

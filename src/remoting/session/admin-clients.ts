@@ -1,4 +1,6 @@
 /** The classic connections of this member, as administration lists and queries them. */
+import { onTopic, type Permission } from '../../auth/permission.ts'
+import { soleOwner } from '../../base/client-id.ts'
 import type { ClientSource } from '../../admin/client-admin.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { Code, FilterType } from '../../rpc/generated/apache-enums.ts'
@@ -40,7 +42,7 @@ export function adminClients({
       const place = { topic, queueId, queueOffset: offset, commitLogOffset: -1n }
       const source: RecordSource = { ...place, stored, cluster, storeAddress: storeAddress() }
       const request = { code: RequestCode.CONSUME_MESSAGE_DIRECTLY, fields, body: encodeRecord(source) }
-      return verdictOf(await ask(local, clientId, request))
+      return verdictOf(await ask(local, clientId, request, onTopic(topic, 'Sub')))
     },
     reconnect: (clientId) => {
       requireClient(local, clientId)
@@ -75,7 +77,7 @@ function rolesOf(client: ClassicClient): ConnectedClient[] {
 }
 
 function requireClient(local: Registrations, clientId: string): ClassicClient {
-  const [client] = local.list({ clientId })
+  const [client] = local.list({ clientId, user: soleOwner(local.list({ clientId })) })
   if (client === undefined) throw notConnected(clientId)
   return client
 }
@@ -91,8 +93,13 @@ function groupOf(local: Registrations, clientId: string, topic: string | undefin
   throw new BrokerError('BAD_REQUEST', `the classic client ${clientId} ${lack}`)
 }
 
-async function ask(local: Registrations, clientId: string, request: Request): Promise<Buffer> {
-  const [connection] = local.connections({ clientId })
+async function ask(
+  local: Registrations,
+  clientId: string,
+  request: Request,
+  permission?: Permission,
+): Promise<Buffer> {
+  const [connection] = local.connections({ clientId, user: requireClient(local, clientId).user, permission })
   if (connection === undefined) throw notConnected(clientId)
   const { code, remark, body } = await connection.request(request, CLIENT_MS)
   if (code === ResponseCode.SUCCESS) return body

@@ -2,14 +2,19 @@
 import type { Clock } from '../../base/ports.ts'
 import type { Command, Handler, Members, Request } from '../api.ts'
 import { ClientRelay } from './client-relay.ts'
-import { type ClassicClient, type ClientQuery, type Registrant, Registrations } from './registrations.ts'
+import {
+  type ClassicClient,
+  type ClientQuery,
+  type Registrant,
+  Registrations,
+  type RegistrationsOptions,
+} from './registrations.ts'
 
 export type { ClassicClient, ClientQuery }
 
 export interface ClassicClientsOptions {
   readonly members: Members
-  /** Whether access control is enforced now. */
-  readonly isEnforcing: () => boolean
+  readonly access?: RegistrationsOptions['access']
   readonly clock: Clock
 }
 
@@ -19,9 +24,9 @@ export class ClassicClients {
   readonly local: Registrations
   readonly #relay: ClientRelay
 
-  constructor({ members, isEnforcing, clock }: ClassicClientsOptions) {
-    this.local = new Registrations({ memberId: members.ownId, isEnforcing, clock })
-    this.#relay = new ClientRelay(this.local, members)
+  constructor({ members, access, clock }: ClassicClientsOptions) {
+    this.local = new Registrations({ memberId: members.ownId, access, clock })
+    this.#relay = new ClientRelay(this.local, members, () => access?.mode === 'enforce')
   }
 
   /** For the requests between members. Heartbeats are handled by the consumer feature. */
@@ -39,12 +44,17 @@ export class ClassicClients {
     return this.#relay.list(query)
   }
 
+  /** Whether a user other than the caller has a matching client. */
+  isPresentedByOther(query: ClientQuery, { principal }: Pick<Registrant, 'principal'>): Promise<boolean> {
+    return this.#relay.isPresentedByOther(query, principal?.name)
+  }
+
   /** Sends a one-way request to one matching client. False if none is connected. */
   send(query: ClientQuery, request: Request): Promise<boolean> {
     return this.#relay.send(query, request)
   }
 
-  /** Sends a request to one matching client and returns its response. Throws CLIENT_NOT_FOUND, TIMEOUT, BUSY, CLOSED. */
+  /** Sends a request to one matching client and returns its response. Throws as `ClientRelay.request`. */
   request(query: ClientQuery, request: Request, timeoutMs: number): Promise<Command> {
     return this.#relay.request(query, request, timeoutMs)
   }

@@ -1,4 +1,5 @@
 /** Finds classic clients on any member of the broker group, and relays requests to them. */
+import { ownedClientId, soleOwner } from '../../base/client-id.ts'
 import type { NodeId } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Command, Handler, Members, Reply, Request } from '../api.ts'
@@ -21,8 +22,10 @@ interface Envelope {
 export class ClientRelay {
   readonly #local: Registrations
   readonly #members: Members
+  readonly #isEnforcing: () => boolean
 
-  constructor(local: Registrations, members: Members) {
+  constructor(local: Registrations, members: Members, isEnforcing: () => boolean) {
+    this.#isEnforcing = isEnforcing
     this.#local = local
     this.#members = members
   }
@@ -42,7 +45,9 @@ export class ClientRelay {
   /** The matching clients of all reachable members, sorted by id. Each appears once, by its most recent connection. */
   async list(query: ClientQuery = {}): Promise<ClassicClient[]> {
     const found = await this.#find(query)
-    const latest = new Map(found.reverse().map(({ client }) => [client.clientId, client]))
+    const latest = new Map(
+      found.reverse().map(({ client }) => [ownedClientId(client.user, client.clientId), client]),
+    )
     return [...latest.values()].sort((one, other) => (one.clientId < other.clientId ? -1 : 1))
   }
 
@@ -52,8 +57,17 @@ export class ClientRelay {
     return (await this.#relay(query, request, undefined)) !== undefined
   }
 
-  /** Sends a request to one matching client and returns its response. Throws CLIENT_NOT_FOUND, TIMEOUT, BUSY, CLOSED. */
-  async request(query: ClientQuery, request: Request, timeoutMs: number): Promise<Command> {
+  async isPresentedByOther(query: ClientQuery, caller: string | undefined): Promise<boolean> {
+    return this.#isEnforcing() && (await this.list(query)).some(({ user = caller }) => user !== caller)
+  }
+
+  /**
+   * Sends a request to one matching client and returns its response. Throws CLIENT_NOT_FOUND, TIMEOUT, BUSY, CLOSED, and
+   * FORBIDDEN if the query names no user and clients of several users match.
+   */
+  async request(asked: ClientQuery, request: Request, timeoutMs: number): Promise<Command> {
+    const lacksOwner = asked.user === undefined && this.#isEnforcing()
+    const query = lacksOwner ? { ...asked, user: soleOwner(await this.list(asked)) } : asked
     const [connection] = this.#local.connections(query)
     if (connection !== undefined) return connection.request(request, timeoutMs)
     const response = await this.#relay(query, request, timeoutMs)

@@ -1,5 +1,6 @@
 /** The producers and consumers that the classic connections of this member have registered. */
-import type { Permission } from '../../auth/permission.ts'
+import type { AccessControl } from '../../auth/access-control.ts'
+import { onGroup, type Permission } from '../../auth/permission.ts'
 import type { Principal } from '../../auth/principal.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
@@ -16,6 +17,8 @@ import {
 export interface ClassicClient {
   /** The address, until the first heartbeat names the client. */
   readonly clientId: string
+  /** Who presents the id. Absent unless access control is enforced. */
+  readonly user?: string | undefined
   /** `host:port`. */
   readonly address: string
   readonly language: string
@@ -32,9 +35,11 @@ export interface ClassicClient {
 /** Selects the clients that meet every given condition. */
 export interface ClientQuery {
   readonly clientId?: string | undefined
+  /** Ignored unless access control is enforced. */
+  readonly user?: string | undefined
   readonly producerGroup?: string | undefined
   readonly consumerGroup?: string | undefined
-  /** While access control is enforced, the client's user must have this permission. */
+  /** While access control is enforced, the client's user must have this permission now. */
   readonly permission?: Permission | undefined
 }
 
@@ -58,7 +63,8 @@ interface Session {
 export interface RegistrationsOptions {
   readonly memberId: number
   readonly clock: Clock
-  readonly isEnforcing: () => boolean
+  /** Absent: nothing is restricted. */
+  readonly access?: Pick<AccessControl, 'mode' | 'mayReceive'> | undefined
 }
 
 export class Registrations {
@@ -124,9 +130,11 @@ export class Registrations {
     return Array.from(this.#byConsumerGroup, ([group, sessions]) => [group, Array.from(sessions, idOf)])
   }
 
-  /** The matching connections, the most recently heard first. */
+  /** The matching connections that may receive a request now, the most recently heard first. */
   connections(query: ClientQuery): Connection[] {
+    const needs = query.consumerGroup === undefined ? [] : [onGroup(query.consumerGroup, 'Sub')]
     return this.#select(query)
+      .filter((session) => this.#mayReceive(session, ...needs))
       .sort((one, other) => other.heardMono - one.heardMono)
       .map(({ connection }) => connection)
   }
@@ -135,6 +143,7 @@ export class Registrations {
     const { memberId, clock } = this.#options
     return this.#select(query).map((session) => ({
       clientId: idOf(session),
+      user: this.#userOf(session),
       address: addressText(session.connection.peer),
       ...session.library,
       memberId,
@@ -146,17 +155,25 @@ export class Registrations {
     }))
   }
 
-  #select({ clientId, producerGroup, consumerGroup, permission }: ClientQuery): Session[] {
+  #select({ clientId, user, producerGroup, consumerGroup, permission }: ClientQuery): Session[] {
     const sessions =
       consumerGroup === undefined ? this.#sessions.values() : (this.#byConsumerGroup.get(consumerGroup) ?? [])
-    const required = this.#options.isEnforcing() ? permission : undefined
     return [...sessions].filter(
       (session) =>
         session.producers.size + session.consumers.size > 0 &&
         (clientId === undefined || idOf(session) === clientId) &&
         (producerGroup === undefined || session.producers.has(producerGroup)) &&
-        (required === undefined || session.principal?.may(required) === true),
+        (user === undefined || (this.#userOf(session) ?? user) === user) &&
+        (permission === undefined || this.#mayReceive(session, permission)),
     )
+  }
+
+  #mayReceive({ principal }: Session, ...needs: readonly Permission[]): boolean {
+    return this.#options.access?.mayReceive(principal, ...needs) ?? true
+  }
+
+  #userOf({ principal }: Session): string | undefined {
+    return this.#options.access?.mode === 'enforce' ? principal?.name : undefined
   }
 
   #touch({ connection, principal }: Registrant, library: Library): Session | undefined {

@@ -291,13 +291,18 @@ describe('joined groups', () => {
       'members of consumer group open differ in what they subscribe to: c1: secret *; c2: other *',
     ]
     const retention = { graceRemainingMs: 0, losses: null, groups: ['secret', 'open'] }
-    network.node(2).status = { ...network.node(2).status, problems, retention }
+    problems.push(
+      'background job "timers" failed 3 times in a row (topic secret has no such queue): fix that',
+    )
+    const warnings = ['consumer group "secret" is abandoned: dledger-cli group delete secret']
+    const securityNotes = ['clients of different namespaces share topic "secret" ("secret-tenant" and none)']
+    network.node(2).status = { ...network.node(2).status, problems, warnings, securityNotes, retention }
     expect(JSON.stringify(await network.status(1))).toContain('secret')
     const isOpen = (name: string): boolean => name !== 'secret'
     const caller = { seesTopic: isOpen, seesGroup: isOpen, seesEveryTopic: false }
     const status = await network.node(1).monitor.status((one) => visibleStatus(one, caller))
     expect(JSON.stringify(status)).not.toContain('secret')
-    expect(status.groups[1]?.reasons).toHaveLength(3)
+    expect(status.groups[1]?.reasons).toHaveLength(4)
     expect(status.groups[1]?.members[0]?.status?.retention?.groups).toEqual(['open'])
   })
 

@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest'
+import { broken } from '../../../src/base/assert.ts'
 import { nodeId } from '../../../src/base/brand.ts'
 import { IN_FLIGHT_PER_GROUP_QUEUE_MAX } from '../../../src/base/limits.ts'
 import type { SendRequest } from '../../../src/broker/leader-port.ts'
@@ -103,4 +104,18 @@ test('what receivers cost that come together grows with the messages that wait, 
   looks.mockClear()
   expect((await receiveAll()).reduce((sum, got) => sum + got)).toBe(messages)
   expect(looks.mock.calls.length).toBeLessThan(20 * messages)
+})
+
+test('a defect in planning for a waiting receiver fails that receiver alone', async () => {
+  const sim = await SimBroker.start()
+  await sim.finish(sim.admin.createTopic('t', 0, 1))
+  const pollUntilMono = sim.clock.mono() + MINUTE_MS
+  const filter = { readsMessage: true, mayMatch: () => broken('a rule'), matches: () => true }
+  const failed = sim.receive({ filter, pollUntilMono }).catch((error: unknown) => error)
+  await sim.run(500)
+  const served = sim.receive({ pollUntilMono })
+  await sim.run(500)
+  await sim.send('t', ['a'])
+  expect(await sim.finish(failed)).toMatchObject({ name: 'InvariantError' })
+  expect(await sim.finish(served)).toHaveLength(1)
 })

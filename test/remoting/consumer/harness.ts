@@ -157,7 +157,7 @@ export class ConsumerHarness {
         return replies
       },
     }
-    const clients = new ClassicClients({ members, isEnforcing: () => false, clock })
+    const clients = new ClassicClients({ members, clock })
     const feature = consumerFeature({
       broker,
       clients,

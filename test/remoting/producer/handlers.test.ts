@@ -1,5 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { expect, test } from 'vitest'
+import { encodeRecord } from '../../../src/remoting/message/record.ts'
+import { onSome, onTopic, type Permission } from '../../../src/auth/permission.ts'
 import type { GroupClients } from '../../../src/admin/cluster/group-client.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { encodeTransactionId, TOPIC_TYPE_MIXED } from '../../../src/broker/machine/index.ts'
@@ -12,6 +14,7 @@ import { addressBytes } from '../../../src/remoting/message/address.ts'
 import { producerHandlers } from '../../../src/remoting/producer/handlers.ts'
 import type { ProducerOptions } from '../../../src/remoting/producer/options.ts'
 import { classicCheckRelay } from '../../../src/remoting/producer/transactions.ts'
+import type { ClientQuery } from '../../../src/remoting/session/classic-clients.ts'
 import type { CreateTopicRequest } from '../../../src/rpc/generated/admin-types.ts'
 import { knownGroup } from '../../broker/machine/support/cluster.ts'
 import { SimBroker } from '../../support/sim-broker.ts'
@@ -24,6 +27,10 @@ const signal = new AbortController().signal
 /** One broker group on a simulated broker. `links` connects the groups of a test. */
 class Group {
   readonly pushed: Command[] = []
+  readonly queries: ClientQuery[] = []
+  /** Who makes the calls, and what they required beyond their request. */
+  user: string | undefined
+  readonly required: Permission[] = []
   readonly clientIds = new Set<string>()
   cluster: GroupClients | undefined
   readonly sim: SimBroker
@@ -41,8 +48,13 @@ class Group {
       broker: sim.broker,
       clients: {
         noteSend: () => undefined,
-        send: async (_query, request) => this.pushed.push(commandOf(request)) > 0,
-        request: async ({ clientId = '' }, request) => {
+        send: async (query, request) => {
+          this.queries.push(query)
+          return this.pushed.push(commandOf(request)) > 0
+        },
+        request: async (query, request) => {
+          const { clientId = '' } = query
+          this.queries.push(query)
           if (!this.clientIds.has(clientId)) throw new BrokerError('CLIENT_NOT_FOUND', clientId)
           this.pushed.push(commandOf(request))
           return commandOf({ code: 0 })
@@ -83,7 +95,8 @@ class Group {
       peer: { host: '10.1.2.3', port: 40_000 },
       requestKey: randomBytes(16),
       isConfined,
-      require: () => undefined,
+      principal: this.user === undefined ? undefined : { name: this.user },
+      require: (permission: Permission) => this.required.push(permission),
       toLeader: (forwarded: Request) => run(call, 'leader', commandOf(forwarded)),
     } as unknown as EntryCall
     return run(call, 'entry', commandOf(request))
@@ -222,6 +235,9 @@ test('a transaction is checked with, and ended by, its own producer group only',
   expect(group.pushed).toMatchObject([{ code: 39, fields: { commitLogOffset: String(kept), msgId: 'A' } }])
   expect(group.pushed.map(({ body }) => decodeRecord(body).properties['PGROUP'])).toEqual(['shop'])
 
+  expect(group.queries).toEqual([{ producerGroup: 'shop', permission: onTopic('orders', 'Pub') }])
+  expect(group.required).toEqual([onTopic('orders', 'Pub')])
+
   await end(kept, 0)
   await end(dropped, 12)
   expect(await group.ids()).toEqual([])
@@ -248,4 +264,44 @@ test('a reply reaches a requester that is connected to another broker group', as
   expect((await a.ask(reply)).code).toBe(0)
   const fields = { topic: 'east_REPLY_TOPIC', bornHost: '10.1.2.3:40000', storeHost: '192.0.2.1:10911' }
   expect(b.pushed).toMatchObject([{ code: 326, fields, body: Buffer.from('body') }])
+})
+
+test('a request carries its user in the return address, and the reply is for that user alone', async () => {
+  const group = await Group.start()
+  await group.sim.run(2_000)
+  group.user = 'ann'
+  await group.ask(send({ REPLY_TO_CLIENT: 'client@1/a', NOTE: 'REPLY_TO_CLIENT' }))
+  group.user = 'relay'
+  await group.ask(send({ REPLY_TO_CLIENT: 'user:ann/client@1/a' }))
+  const pull = { group: 'reader', isDetached: true, topic: 'orders', queueId: 2, offset: 0, messagesMax: 2 }
+  const { messages } = await group.sim.finish(
+    group.sim.broker.classic.pull({ ...pull, filter: ALL_MESSAGES, pollUntilMono: 0, signal }),
+  )
+  const place = {
+    topic: 'orders',
+    queueId: 2,
+    queueOffset: 0,
+    commitLogOffset: 0n,
+    cluster: 'east',
+    storeAddress: group.options.storeAddress(),
+  }
+  const addresses = messages.map(
+    ({ stored }) => decodeRecord(encodeRecord({ ...place, stored })).properties['REPLY_TO_CLIENT'],
+  )
+  expect(addresses).toEqual(['user:ann/client@1/a', 'user:ann/client@1/a'])
+
+  await group.ask(send({ REPLY_TO_CLIENT: 'user:ann/client@1/a' }, { b: 'east_REPLY_TOPIC' }, 325))
+  expect(group.queries).toEqual([{ user: 'ann', clientId: 'client@1/a', permission: onSome('Topic', 'Pub') }])
+})
+
+test('Pub on an ordinary topic does not allow a reply', async () => {
+  const group = await Group.start()
+  group.clientIds.add('client@1')
+  expect((await group.ask(send({ REPLY_TO_CLIENT: 'client@1' }, {}, 325))).code).toBe(13)
+})
+
+test('a confined send to a retry topic does not create its group', async () => {
+  const group = await Group.start()
+  const retry = send({ RETRY_TOPIC: 'orders' }, { b: '%RETRY%billing', e: 0 })
+  await expect(group.ask(retry, true)).rejects.toMatchObject({ code: 'GROUP_NOT_FOUND' })
 })

@@ -28,7 +28,7 @@ import { attributesFault, withoutDefaults } from './group-attributes.ts'
 import { backoffFault, type GroupPolicy, isSamePolicy, plainPolicy } from './group-policy.ts'
 import { Group } from './groups.ts'
 import { endConsumer } from '../consume/claim-ownership.ts'
-import { COUNTER_LIMITS_LEVEL, LITE_RETURN_LEVEL } from '../levels.ts'
+import { COUNTER_LIMITS_LEVEL, LITE_RETURN_LEVEL, INTEGRITY_LEVEL } from '../levels.ts'
 import { endLitePlaces } from '../lite/lite-cursors.ts'
 import { addTopic, removeTopic } from './topic-lifecycle.ts'
 import { forgetPullOffset } from '../consume/pull-offset-commands.ts'
@@ -221,7 +221,7 @@ function bindingFault(state: MachineState, group: Group | undefined, topic: Topi
   if (first?.messageType === MESSAGE_TYPE_LITE) {
     return refused(
       'ILLEGAL_TOPIC',
-      `group ${group.name} reads the lite topics of ${first.name} and no other topic`,
+      `group ${group.name} reads the lite topics of ${state.level >= INTEGRITY_LEVEL ? 'another topic' : first.name} and no other topic`,
     )
   }
   // What came back to a group that has left its topic is still there, in order or not.
