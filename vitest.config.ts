@@ -12,7 +12,7 @@ const SLOW = [
   'broker/consume/arrivals',
   'broker/fifo/order-model',
   'broker/lite/lite',
-  'broker/machine/{machine,model,classic/replay,timer/timer-sums}',
+  'broker/machine/{machine,model,classic/replay,rows/loadable,timer/timer-sums}',
   'broker/retention/{retention,retention-isolation,retention-grace,timer-retention,transaction-retention}',
   'dledger/{server,log/log-recovery,repair/bit-flips,tables/checkpoint-keeper}',
   'fuzz/*',

@@ -233,7 +233,7 @@ export const BROKEN: readonly Broken[] = [
     mutants: changes([
       'dledger/tables/checkpoint-keeper.ts',
       'if (this.#index >= index) return',
-      'if (index >= 0) return',
+      'if (index >= 0) return void (this.#provenIndex = index)',
     ]),
     workload: 'queue',
     nemesis: 'tables-deleted-all',

@@ -1,10 +1,11 @@
 /** The machines of a member from its tables: the broker, and the ledgers as its part. */
 import { assert } from '../base/assert.ts'
-import type { LogIndex } from '../base/brand.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Kv, KvRows } from '../base/ports.ts'
+import type { IndexedDigest } from '../base/row-audit.ts'
 import { BrokerMachine, MACHINE_ROWS_END, MACHINE_ROWS_START, MachineDigester } from './machine/index.ts'
 import type { PageSummary } from './machine/queue/page-summaries.ts'
+import { StateLoader } from './machine/rows/loader.ts'
 import { TablesDamaged } from '../dledger/tables/tables-damaged.ts'
 import { LedgerMachine } from '../ledger-service/machine/index.ts'
 
@@ -43,13 +44,22 @@ async function addUpToDigest(kv: Kv): Promise<boolean> {
   return digester.digest() !== undefined
 }
 
-/** What a machine of these rows would be. Rejects with DATA_DAMAGED when they are none. */
-export async function examineRows(
-  rows: KvRows,
-): Promise<{ readonly index: LogIndex; readonly digest: string }> {
-  const { machine, problems } = await machineOf(rows)
+/**
+ * The index and digest of the machine that these rows load to, from a dry run of the loader. Rejects with DATA_DAMAGED when
+ * they do not load. `pause` is awaited between steps of the work.
+ */
+export async function examineRows(chunks: KvRows, pause?: () => Promise<void>): Promise<IndexedDigest> {
+  const loader = new StateLoader({}, (rows) => new LedgerMachine(rows), true)
+  for await (const rows of chunks) for (const [key, value] of rows) loader.add(key, value)
+  const steps = loader.build()
+  let step = steps.next()
+  for (; step.done !== true; step = steps.next()) await pause?.()
+  const { state, problems } = step.value
   if (problems.length > 0) throw new BrokerError('DATA_DAMAGED', `The rows are damaged: ${problems[0] ?? ''}`)
-  return machine.digests().applied
+  // An empty machine has no rows, yet its meta row counts for its digest.
+  return state.appliedIndex === 0
+    ? new BrokerMachine().digests().applied
+    : { index: state.appliedIndex, digest: state.rows.digest.text() }
 }
 
 /** The machines of these rows. Each summary stands for pages that are not among them. */

@@ -116,6 +116,7 @@ export class DLedgerServer<Reply> {
     this.kept = new RetainedLog({
       ...options,
       disk: options.states.disk,
+      examine: options.states.examine,
       tables: this.#tables,
       peers: () => options.raft.status().peers,
       failed: (error) => this.#fail(error),

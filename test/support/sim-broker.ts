@@ -25,7 +25,7 @@ import { LogStore } from '../../src/dledger/log/log-store.ts'
 import { MetaStore } from '../../src/dledger/log/files/meta-store.ts'
 import { EntryMover } from '../../src/ledger-service/entry-mover.ts'
 import type { LedgerMachine } from '../../src/ledger-service/machine/index.ts'
-import { loadMachine } from '../../src/broker/load-machine.ts'
+import { examineRows, loadMachine } from '../../src/broker/load-machine.ts'
 import { Raft } from '../../src/raft/index.ts'
 import { ManualClock, QuietLogger, settle } from './manual-clock.ts'
 import { SimDisk } from './sim-disk.ts'
@@ -45,6 +45,7 @@ const ALONE: PeerClocks = {
 }
 
 export interface SimBrokerOptions {
+  readonly examine?: typeof examineRows
   readonly segmentBytes?: number
   readonly retention?: RetentionConfig
   /** Clocks of others, who are there for nothing else. */
@@ -98,6 +99,7 @@ export class SimBroker {
     },
     after,
     clusterId,
+    examine = examineRows,
   }: SimBrokerOptions = {}): Promise<SimBroker> {
     const clock = after?.clock ?? new ManualClock()
     const disk = after?.disk ?? new SimDisk()
@@ -170,7 +172,7 @@ export class SimBroker {
           disk,
           source: { peers: [], fetch: () => Promise.reject(new Error('there are no others')) },
           link: { call: () => Promise.reject(new Error('there are no others')) },
-          examine: () => Promise.reject(new Error('there are no others')),
+          examine,
           bytesPerSecond: 1,
         },
       },

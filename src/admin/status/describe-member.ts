@@ -185,7 +185,12 @@ export function peerStates(facts: MemberFacts): PeerStatus[] {
 
 function problemsOf(facts: MemberFacts): string[] {
   const problems: string[] = []
-  const { failure } = facts.broker.ledger.kept.checkpoint
+  const { failure, loadFailure } = facts.broker.ledger.kept.checkpoint
+  if (loadFailure !== null) {
+    problems.push(
+      `the state of this member does not load (${loadFailure}), so it keeps its log and its disk fills: report this defect, and do not delete its log`,
+    )
+  }
   if (failure !== null) {
     problems.push(
       `no checkpoint could be written (${failure}), so this member cannot rebuild its tables from its own log: free space on its disk; it is retried automatically`,

@@ -25,9 +25,10 @@ export const TAKEN_PATH = `${LOG_FOLDER}/state.taken`
 /** What is received needs no cache: nobody reads it before it is in use. */
 const TAIL_CACHE_BYTES = 4 * 1024 * 1024
 
-/** Makes a machine of rows and tells what it is, without keeping it. Rejects with DATA_DAMAGED. */
+/** Makes a machine of rows and tells what it is, without keeping it. Rejects with DATA_DAMAGED. Long work awaits `pause`. */
 export type ExamineRows = (
   rows: AsyncIterable<readonly Row[]>,
+  pause?: () => Promise<void>,
 ) => Promise<{ readonly index: LogIndex; readonly digest: string }>
 
 export interface IncomingStateOptions {

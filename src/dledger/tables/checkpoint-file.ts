@@ -42,13 +42,15 @@ const SYNC_EVERY_BYTES = 16 * 1024 * 1024
 
 /**
  * Replaces the checkpoint durably and returns its size. `beforeWrite` is told the size of each write and may reject to
- * cancel. After any rejection the previous checkpoint is still in place.
+ * cancel, as may `beforeReplace`, which is given the rows of the new file. After any rejection the previous checkpoint is
+ * still in place.
  */
 export async function writeCheckpoint(
   disk: Disk,
   index: LogIndex,
   rows: KvRows,
   beforeWrite: (bytes: number) => Promise<void> = () => Promise.resolve(),
+  beforeReplace: (written: KvRows) => Promise<void> = () => Promise.resolve(),
 ): Promise<number> {
   const path = `${LOG_FOLDER}/${NEW_NAME}`
   const file = await disk.open(path, { create: true })
@@ -73,6 +75,7 @@ export async function writeCheckpoint(
       syncedSize = size
     }
     await file.sync()
+    await beforeReplace(rowsOf(file))
   } catch (error) {
     await file.close()
     await disk.remove(path)
@@ -99,20 +102,7 @@ export async function readCheckpointIndex(disk: Disk): Promise<LogIndex | undefi
 export async function* readCheckpointRows(disk: Disk): AsyncGenerator<readonly Row[]> {
   const file = await disk.open(CHECKPOINT_PATH, { create: false })
   try {
-    let chain = (await readHeader(file))?.crc
-    if (chain === undefined) throw damaged(0)
-    for (let at = HEADER_BYTES; ; ) {
-      const frame = new Reader(await readExactly(file, FRAME_HEADER_BYTES, at))
-      const length = frame.uint32()
-      if (length > PAGE_BYTES_MAX) throw damaged(at)
-      const bytes = await readExactly(file, length, at + FRAME_HEADER_BYTES)
-      chain = chained(bytes, chain)
-      if (frame.uint32() !== chain) throw damaged(at)
-      const page = decoded(bytes, at)
-      yield page.rows
-      if (page.isLast) return
-      at += FRAME_HEADER_BYTES + length
-    }
+    yield* rowsOf(file)
   } finally {
     await file.close()
   }
@@ -122,6 +112,23 @@ export async function* readCheckpointRows(disk: Disk): AsyncGenerator<readonly R
 export async function removeCheckpoint(disk: Disk): Promise<void> {
   for (const name of await disk.list(LOG_FOLDER)) {
     if (name === NAME || name === NEW_NAME) await disk.remove(`${LOG_FOLDER}/${name}`)
+  }
+}
+
+async function* rowsOf(file: DiskFile): AsyncGenerator<readonly Row[]> {
+  let chain = (await readHeader(file))?.crc
+  if (chain === undefined) throw damaged(0)
+  for (let at = HEADER_BYTES; ; ) {
+    const frame = new Reader(await readExactly(file, FRAME_HEADER_BYTES, at))
+    const length = frame.uint32()
+    if (length > PAGE_BYTES_MAX) throw damaged(at)
+    const bytes = await readExactly(file, length, at + FRAME_HEADER_BYTES)
+    chain = chained(bytes, chain)
+    if (frame.uint32() !== chain) throw damaged(at)
+    const page = decoded(bytes, at)
+    yield page.rows
+    if (page.isLast) return
+    at += FRAME_HEADER_BYTES + length
   }
 }
 

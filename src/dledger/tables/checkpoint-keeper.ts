@@ -1,12 +1,14 @@
 /**
  * Keeps a checkpoint from which the retained log can be replayed, and scrubs it and the tables. A checkpoint is taken at
  * the applied index, so the next one is needed only when retention reaches that index: one per retention window.
+ * A checkpoint counts only after the machine's loader has accepted it.
  */
 import { rethrowInvariant } from '../../base/assert.ts'
 import type { LogIndex } from '../../base/brand.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { JobHealth } from '../../base/job-health.ts'
 import type { Clock, Disk, KvRows, Logger } from '../../base/ports.ts'
+import type { IndexedDigest } from '../../base/row-audit.ts'
 import type { StateMachine } from '../../base/state-machine.ts'
 import {
   readCheckpointIndex,
@@ -15,6 +17,7 @@ import {
   writeCheckpoint,
 } from './checkpoint-file.ts'
 import type { LogStore } from '../log/log-store.ts'
+import type { ExamineRows } from '../snapshot/incoming-state.ts'
 import { ALL_ROWS_END, ALL_ROWS_START } from '../snapshot/row-pages.ts'
 import type { TableStore } from './table-store.ts'
 import { isCorruption } from './tables-damaged.ts'
@@ -30,9 +33,13 @@ export interface CheckpointKeeperOptions {
   readonly log: LogStore
   readonly tables: TableStore
   readonly machine: Pick<StateMachine<unknown>, 'digests'>
+  readonly examine: ExamineRows
   readonly clock: Clock
   readonly logger: Logger
 }
+
+/** Rows that were read without error are not a state that the loader accepts. */
+class Unloadable extends Error {}
 
 export class CheckpointKeeper {
   readonly writeHealth: JobHealth
@@ -40,7 +47,9 @@ export class CheckpointKeeper {
   readonly #options: CheckpointKeeperOptions
   /** The index of the checkpoint on disk, 0 without one; `undefined` until the file was looked at. */
   #index: number | undefined
+  #provenIndex = 0
   #failure: string | null = null
+  #loadFailure: string | null = null
   #retryMono = 0
   #scrubMono: number
   /** The end of the queue of all work on the file. Never rejects. */
@@ -66,10 +75,17 @@ export class CheckpointKeeper {
     return this.index < this.#options.log.base.index ? this.#failure : null
   }
 
-  /**
-   * Writes a checkpoint unless there is one at `index` or later. Never rejects: retention goes on without a checkpoint,
-   * because it may be the only way to free the disk, and `tick` tries again.
-   */
+  /** The latest index whose rows are known to load. It exceeds `index` when there was no room for the file. */
+  get provenIndex(): number {
+    return this.#provenIndex
+  }
+
+  /** Why the latest rows did not load; `null` if they did. */
+  get loadFailure(): string | null {
+    return this.#loadFailure
+  }
+
+  /** Writes a checkpoint unless there is one at `index` or later. Never rejects: `index` and `provenIndex` show the result. */
   cover(index: LogIndex): Promise<void> {
     this.#working = this.#working.then(() => this.#cover(index))
     return this.#working
@@ -106,35 +122,88 @@ export class CheckpointKeeper {
   async #cover(index: LogIndex): Promise<void> {
     const { disk, log, clock } = this.#options
     const began = clock.mono()
+    if (this.#loadFailure !== null && began < this.#retryMono) return
     try {
       this.#throwIfStopped()
-      this.#index ??= (await readCheckpointIndex(disk)) ?? 0
+      this.#index ??= await this.#proveExisting()
       if (this.#index >= index) return
       // One that the log does not continue only takes space.
-      if (this.#index < log.base.index) await removeCheckpoint(disk)
+      if (((await readCheckpointIndex(disk)) ?? 0) < log.base.index) await removeCheckpoint(disk)
       await this.#write()
       this.#failure = null
       this.writeHealth.clear()
     } catch (error) {
       rethrowInvariant(error)
       if (this.#isStopped) return
-      this.#failure = messageOf(error)
+      if (error instanceof Unloadable) this.#loadFailure = error.message
+      else this.#failure = messageOf(error)
       this.#retryMono = this.#afterPause(began, RETRY_MS)
       this.writeHealth.failed(error)
     }
   }
 
+  /** The index of the file that an earlier process left, which may not have proven it; 0 unless it loads. */
+  async #proveExisting(): Promise<number> {
+    const { disk, log, logger } = this.#options
+    const index = await readCheckpointIndex(disk)
+    if (index === undefined || index < log.base.index) return 0
+    try {
+      await this.#prove(readCheckpointRows(disk), { index })
+      return index
+    } catch (error) {
+      if (!(error instanceof Unloadable) && !isCorruption(error)) throw error
+      logger.warn({ index, error: error.message }, 'checkpoint damaged')
+      return 0
+    }
+  }
+
   async #write(): Promise<void> {
     const { disk, tables, machine, logger } = this.#options
-    const { told: index, rows } = await tables.freeze(() => machine.digests().applied.index)
+    const { told: state, rows } = await tables.freeze(() => machine.digests().applied)
+    const { index } = state
+    const all = (): KvRows => rows.scan(ALL_ROWS_START, ALL_ROWS_END)
     try {
-      const all = rows.scan(ALL_ROWS_START, ALL_ROWS_END)
-      const bytes = await writeCheckpoint(disk, index, all, (size) => this.#requireSpace(size))
+      const prove = (written: KvRows): Promise<void> => this.#prove(written, state)
+      const bytes = await writeCheckpoint(disk, index, all(), (size) => this.#requireSpace(size), prove)
       this.#index = index
       logger.info({ index, bytes }, 'checkpoint written')
+    } catch (error) {
+      // Retention may be the only way to free the disk. It goes on without a file, provided that the tables load.
+      if (!(error instanceof Unloadable) && !this.#isStopped) await this.#prove(all(), state)
+      throw error
     } finally {
       await rows.close()
     }
+  }
+
+  /** Rejects with `Unloadable` unless the rows load to the expected state, or with the error that reading them gave. */
+  async #prove(chunks: KvRows, expected: Partial<IndexedDigest>): Promise<void> {
+    const { examine, clock } = this.#options
+    let readError: unknown
+    const read = async function* (check: () => void): KvRows {
+      try {
+        for await (const rows of chunks) {
+          check()
+          yield rows
+        }
+      } catch (error) {
+        readError = error
+        throw error
+      }
+    }
+    const pause = (): Promise<void> => new Promise((resolve) => clock.timer(0, resolve))
+    // A defect of the loader must keep the log, not stop a member that works.
+    const { index, digest } = await examine(
+      read(() => this.#throwIfStopped()),
+      pause,
+    ).catch((error: unknown) => {
+      throw error === readError ? error : new Unloadable(messageOf(error))
+    })
+    if (index !== expected.index || digest !== (expected.digest ?? digest)) {
+      throw new Unloadable(`the rows load to another state, with digest ${digest} at entry ${index}`)
+    }
+    this.#provenIndex = index
+    this.#loadFailure = null
   }
 
   /** A failed write of the log stops the member, so a checkpoint leaves room for the largest one. */

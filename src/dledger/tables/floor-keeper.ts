@@ -1,7 +1,7 @@
 /**
  * Removes the segments that the machine reads no more. What the machine did with the entries in them must be on
  * the disk first, with a sync: those entries can never be applied again. A checkpoint behind them is written first too, so
- * that the rest of the log can rebuild the tables.
+ * that the rest of the log can rebuild the tables. No entry is removed until a state that includes it is known to load.
  */
 import { JobHealth } from '../../base/job-health.ts'
 import { hasCode } from '../../store/has-code.ts'
@@ -11,6 +11,7 @@ import type { StateMachine } from '../../base/state-machine.ts'
 import { CheckpointKeeper } from './checkpoint-keeper.ts'
 import type { LogStore } from '../log/log-store.ts'
 import { segmentStart } from '../log/files/segment.ts'
+import type { ExamineRows } from '../snapshot/incoming-state.ts'
 import type { TableStore } from './table-store.ts'
 
 /** After a full disk the same floor is tried again so much later: each try syncs the tables and warns. */
@@ -21,6 +22,7 @@ export interface FloorKeeperOptions {
   readonly tables: TableStore
   readonly disk: Disk
   readonly machine: Pick<StateMachine<unknown>, 'appliedIndex' | 'floor' | 'digests'>
+  readonly examine: ExamineRows
   readonly clock: Clock
   readonly logger: Logger
   readonly failed: (error: unknown) => void
@@ -76,9 +78,10 @@ export class FloorKeeper {
   }
 
   async #drop(wanted: LogPosition): Promise<void> {
-    const { log, tables, clock, logger, failed, dropped } = this.#options
+    const { log, tables, logger, failed, dropped } = this.#options
     const floor = await this.#checkpointed(wanted)
     if (this.checkpoint.isStopped) return
+    if (floor === undefined) return this.#retryLater(wanted)
     this.#tried = floor
     try {
       await tables.flushDurably()
@@ -89,21 +92,27 @@ export class FloorKeeper {
     } catch (error) {
       if (!hasCode(error, 'ENOSPC')) return failed(error)
       this.health.failed(error, { floor })
-      this.#tried = wanted
-      this.#retryMono = clock.mono() + RETRY_MS
+      this.#retryLater(wanted)
     }
+  }
+
+  #retryLater(floor: LogPosition): void {
+    this.#tried = floor
+    this.#retryMono = this.#options.clock.mono() + RETRY_MS
   }
 
   /**
    * Takes a checkpoint if `floor` needs one, and returns how far segments go now. When that fails, those that the old
-   * checkpoint covers go first, which may free the space for the next attempt. Then the rest goes without a checkpoint.
+   * checkpoint covers go first, which may free the space for the next attempt. Then the rest goes without a checkpoint,
+   * if the tables load; otherwise the result is `undefined`.
    */
-  async #checkpointed(floor: LogPosition): Promise<LogPosition> {
+  async #checkpointed(floor: LogPosition): Promise<LogPosition | undefined> {
     const { start } = this.#options.log
     const firstKept = start.firstFrom(logPosition(segmentStart(floor, start.span.segmentBytes)))
     await this.checkpoint.cover(logIndex(firstKept - 1))
     if (this.checkpoint.index >= firstKept - 1) return floor
     const covered = start.endOf(logIndex(this.checkpoint.index))
-    return start.canDropBelow(covered) ? covered : floor
+    if (start.canDropBelow(covered)) return covered
+    return this.checkpoint.provenIndex >= firstKept - 1 ? floor : undefined
   }
 }

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest'
 import { Prng } from '../../../src/base/prng.ts'
+import type { KvRows } from '../../../src/base/ports.ts'
+import { examineRows } from '../../../src/broker/load-machine.ts'
 import { TABLE_GROUP } from '../../../src/broker/machine/rows/tables.ts'
 import { CHECKPOINT_PATH } from '../../../src/dledger/tables/checkpoint-file.ts'
 import { TablesDamaged } from '../../../src/dledger/tables/tables-damaged.ts'
@@ -94,4 +96,47 @@ test('damaged tables never become a checkpoint, and no segment goes', async () =
   expect(failures).toEqual([expect.any(TablesDamaged)])
   expect(sim.log.base.index).toBe(0)
   expect(sim.disk.paths().filter((path) => path.includes('checkpoint'))).toEqual([])
+})
+
+/** The real loader, from which the consumer groups are withheld while `isBroken` holds. */
+function faultyLoader(isBroken: () => boolean): typeof examineRows {
+  async function* withoutGroups(chunks: KvRows): KvRows {
+    for await (const rows of chunks) yield rows.filter(([key]) => key[1] !== TABLE_GROUP)
+  }
+  return (chunks) => examineRows(isBroken() ? withoutGroups(chunks) : chunks)
+}
+
+test.each([true, false])(
+  'rows that do not load keep the log and the old checkpoint (disk has room: %s)',
+  async (hasRoom) => {
+    let isBroken = false
+    const sim = await startWithTopic({ ...SMALL_RETENTION, examine: faultyLoader(() => isBroken) })
+    const { checkpoint } = sim.broker.ledger.kept
+    await fill(sim, 5)
+    const { index } = checkpoint
+    isBroken = true
+    sim.disk.hook = ({ kind, path }) => {
+      if (!hasRoom && kind === 'write' && path.includes('checkpoint')) throw new SimDiskError('ENOSPC')
+    }
+    await fill(sim, 7)
+    expect(sim.log.start.span.start).toBeLessThan(sim.broker.machine.floor)
+    expect((await rebuildFrom(sim.disk)).index).toBe(index)
+    expect(checkpoint.loadFailure).toContain('digest')
+    expect(checkpoint.writeHealth.problem).toContain('"checkpoint"')
+    isBroken = false
+    await sim.run(20_000, 500)
+    expect(sim.log.start.span.start).toBe(sim.broker.machine.floor)
+    expect(checkpoint.loadFailure).toBeNull()
+  },
+)
+
+test('a checkpoint that an earlier process wrote is not relied on until it has loaded', async () => {
+  const first = await startWithTopic(SMALL_RETENTION)
+  await fill(first, 5)
+  await first.finish(first.broker.close())
+  const sim = await SimBroker.start({ ...SMALL_RETENTION, after: first, examine: faultyLoader(() => true) })
+  const { index } = sim.log.base
+  await fill(sim, 2)
+  expect(sim.broker.machine.floor).toBeGreaterThan(sim.log.start.span.start)
+  expect(sim.log.base.index).toBe(index)
 })

@@ -13,6 +13,7 @@ import { ROW_VERSION, startKey } from '../rows/tables.ts'
 export const SLOT_WORDS = 10
 export const SLOTS_PER_PAGE = 128
 const PAGE_HEADER_BYTES = 4
+const WRONG_ENDS = 'a ring row lies about its ends'
 
 /** One page, as a row. */
 export class RingPage extends Row {
@@ -110,34 +111,46 @@ export abstract class PagedRing {
     this.#rows.remove(page)
   }
 
+  /** What is wrong with a stored ring. `slotCounts` has the `slotCountOf` each page that was found, by page number. */
+  check(head: number, tail: number, slotCounts: ReadonlyMap<number, number | undefined>): string[] {
+    const keptFrom = tail - (tail % SLOTS_PER_PAGE)
+    if (tail > head || head - keptFrom > this.slotsMax) return [WRONG_ENDS]
+    const problems: string[] = []
+    for (let start = keptFrom; start < head; start += SLOTS_PER_PAGE) {
+      const count = Math.min(SLOTS_PER_PAGE, head - start)
+      if (slotCounts.get(start / SLOTS_PER_PAGE) !== count) problems.push('a ring page is damaged')
+    }
+    const starts = Array.from(slotCounts.keys(), (page) => page * SLOTS_PER_PAGE)
+    if (starts.some((start) => start < keptFrom || start >= head))
+      problems.push('a ring page is outside of its ring')
+    return problems
+  }
+
   /**
    * Puts the ring back as it was written. `pages` are the rows that were found, by their numbers. Returns
    * what is wrong; the ring is then empty or has slots of zeros.
    */
   restore(head: number, tail: number, pages: ReadonlyMap<number, Uint8Array>): string[] {
-    const keptFrom = tail - (tail % SLOTS_PER_PAGE)
-    if (tail > head || head - keptFrom > this.slotsMax) return ['a ring row lies about its ends']
+    const slotCounts = new Map(Array.from(pages, ([number, value]) => [number, slotCountOf(value)]))
+    const problems = this.check(head, tail, slotCounts)
+    if (problems.includes(WRONG_ENDS)) return problems
     this.head = head
     this.tail = tail
-    this.reserve(keptFrom, head)
-    const problems: string[] = []
-    const pageEnd = Math.ceil(head / SLOTS_PER_PAGE)
-    for (let number = keptFrom / SLOTS_PER_PAGE; number < pageEnd; number++) {
+    this.reserve(this.keptFrom, head)
+    for (let number = this.keptFrom / SLOTS_PER_PAGE; number * SLOTS_PER_PAGE < head; number++) {
       const value = pages.get(number)
-      if (value === undefined || !this.#restorePage(number, value)) problems.push('a ring page is damaged')
+      if (value !== undefined) this.#restorePage(number, value)
     }
-    const inside = [...pages.keys()].every((page) => page >= keptFrom / SLOTS_PER_PAGE && page < pageEnd)
-    if (!inside) problems.push('a ring page is outside of its ring')
     return problems
   }
 
-  #restorePage(number: number, value: Uint8Array): boolean {
+  #restorePage(number: number, value: Uint8Array): void {
     const start = number * SLOTS_PER_PAGE
     const count = Math.min(SLOTS_PER_PAGE, this.head - start)
     const page = new RingPage(this, number)
     this.#pages.set(number, page)
     const view = viewOf(value)
-    if (value.byteLength !== PAGE_HEADER_BYTES + count * SLOT_WORDS * 4) return false
+    if (value.byteLength !== PAGE_HEADER_BYTES + count * SLOT_WORDS * 4) return
     for (let slot = 0; slot < count; slot++) {
       const at = this.wordAt(start + slot)
       const words = this.wordsOf(start + slot)
@@ -148,8 +161,13 @@ export abstract class PagedRing {
     const key = new Writer(10)
     page.writeKey(key)
     this.#rows.restore(page, key.done(), value)
-    return view.getUint16(2) === count
   }
+}
+
+/** The number of slots in a page row; `undefined` if its header and its length disagree. */
+export function slotCountOf(value: Uint8Array): number | undefined {
+  const count = (value.byteLength - PAGE_HEADER_BYTES) / (SLOT_WORDS * 4)
+  return count >= 0 && viewOf(value).getUint16(2) === count ? count : undefined
 }
 
 /**

@@ -49,6 +49,8 @@ export interface FoundRow {
 export interface RowSink {
   readonly state: MachineState
   readonly queues: Map<QueueNumber, Queue>
+  /** Rows about single messages are checked and counted for the digest, but get no objects. */
+  readonly isDryRun: boolean
 }
 
 /** Reads a queue row. Its topic comes later. */
@@ -140,7 +142,7 @@ export function readConsumer({ state }: RowSink, row: FoundRow): void {
 }
 
 /** Reads a claim row. All consumers are read, and smaller offsets of the same queue. */
-export function readClaim({ state }: RowSink, row: FoundRow): void {
+export function readClaim({ state, isDryRun }: RowSink, row: FoundRow): void {
   const key = new Reader(row.key, KEY_START)
   const value = new Reader(row.value)
   const version = value.uint8()
@@ -161,6 +163,7 @@ export function readClaim({ state }: RowSink, row: FoundRow): void {
   const inRange = attempt <= ATTEMPTS_MAX || laneKey !== undefined
   const fits = offset < consumer.cursor && inRange
   check(key, value, fits, 'a claim does not fit its consumer')
+  if (isDryRun) return state.rows.digest.addRow(row.key, row.value)
   const claim = new Claim(consumer, offset, attempt, firstClaimedAt)
   claim.visibleAt = visibleAt
   claim.uncounted = uncounted
@@ -183,7 +186,7 @@ export function readClaim({ state }: RowSink, row: FoundRow): void {
 }
 
 /** Reads a page of parked messages. All consumers are read, and pages of the same lane with smaller numbers. */
-export function readParked({ state }: RowSink, row: FoundRow): void {
+export function readParked({ state, isDryRun }: RowSink, row: FoundRow): void {
   const key = new Reader(row.key, KEY_START)
   const value = new Reader(row.value, VALUE_START)
   const group = state.groups.byId.get(key.uint32())
@@ -198,6 +201,7 @@ export function readParked({ state }: RowSink, row: FoundRow): void {
   if (book === undefined || consumer?.book !== book) throw new BytesError('a parked message lacks its group')
   const inOrder = offsets.every((offset, at) => offset > (offsets[at - 1] ?? -1) && offset < consumer.cursor)
   check(key, value, count > 0 && inOrder, 'parked messages do not fit their queue')
+  if (isDryRun) return state.rows.digest.addRow(row.key, row.value)
   const lane = book.lane(laneKey)
   const page = new ParkedPage(lane, number, consumer.queue.queue, offsets)
   lane.parked.restore(page)
@@ -221,7 +225,7 @@ export function finishLanes({ state }: RowSink): void {
 }
 
 /** Reads the row of a message that was moved up. All queues are read. */
-export function readMoved({ state }: RowSink, row: FoundRow): void {
+export function readMoved({ state, isDryRun }: RowSink, row: FoundRow): void {
   const key = new Reader(row.key, KEY_START)
   const value = new Reader(row.value, VALUE_START)
   const queue = state.topics.queues.get(key.uint32())
@@ -229,6 +233,7 @@ export function readMoved({ state }: RowSink, row: FoundRow): void {
   const pointer = { position: value.uint64() as LogPosition, size: value.uint32(), tagHash: value.uint32() }
   if (queue === undefined) throw new BytesError('a moved message lacks its queue')
   check(key, value, offset < queue.nextOffset, 'a moved message is past the end')
+  if (isDryRun) return state.rows.digest.addRow(row.key, row.value)
   const moved = new Moved(queue.queue, offset, pointer)
   queue.moved.set(offset, moved)
   state.movedBytes += moved.size

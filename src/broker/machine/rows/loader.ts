@@ -10,6 +10,7 @@ import { BulkOperation } from '../bulk/bulk-row.ts'
 import { restorePlacement } from '../cluster/placements.ts'
 import {
   finishLanes,
+  type FoundRow,
   readClaim,
   readClassicGroup,
   readConsumer,
@@ -29,6 +30,8 @@ import { readLossRow } from '../retention/losses.ts'
 import { Meta, type RingEnds, type SavedMeta } from './meta.ts'
 import { readEndedEnds, readTransaction } from '../transaction/load-transactions.ts'
 import { findRetryTopics } from '../consume/retry-topics.ts'
+import { RowList } from './row-list.ts'
+import { slotCountOf } from '../dedupe/slot-ring.ts'
 import type { RowLedger } from './rows.ts'
 import { MachineState, type WindowSizes } from '../state.ts'
 import {
@@ -100,10 +103,11 @@ const TABLES: ReadonlySet<number> = new Set([
 /** Problems beyond this many are not listed. */
 const PROBLEMS_MAX = 100
 
-interface RawRow {
-  readonly key: Uint8Array
-  readonly value: Uint8Array
-}
+/** Rows that one step of `build` reads. */
+const STEP_ROWS = 2_048
+
+/** Work that can be paused between its steps. */
+type Steps<Result = void> = Generator<undefined, Result, undefined>
 
 /** What came out of the rows. */
 export interface LoadedState {
@@ -119,13 +123,24 @@ export class StateLoader {
   readonly #state: MachineState
   readonly #meta = new Meta()
   readonly #pages: PageLoader
-  readonly #rows = new Map<number, RawRow[]>()
+  readonly #rows = new Map<number, RowList>()
   readonly #problems: string[] = []
   readonly #part: MachinePart | null
+  readonly #isDryRun: boolean
+  /** In a dry run: the number of slots in each page of the deduplication window. */
+  readonly #dedupePages = new Map<number, number | undefined>()
   #count = 0
 
-  /** `makePart` makes another machine in the same log, whose rows are among those to come. */
-  constructor(sizes: WindowSizes = {}, makePart: ((rows: RowLedger) => MachinePart) | null = null) {
+  /**
+   * `makePart` makes another machine in the same log, whose rows are among those to come. A dry run finds the same problems
+   * and the same digest, but builds neither the deduplication window nor the messages that groups hold: its state is unusable.
+   */
+  constructor(
+    sizes: WindowSizes = {},
+    makePart: ((rows: RowLedger) => MachinePart) | null = null,
+    isDryRun = false,
+  ) {
+    this.#isDryRun = isDryRun
     this.#state = new MachineState(sizes)
     this.#part = makePart === null ? null : makePart(this.#state.rows)
     this.#pages = new PageLoader(this.#state)
@@ -143,7 +158,8 @@ export class StateLoader {
       if (table === TABLE_PAGE) this.#pages.add(key, value)
       else if (table === TABLE_TIMER) throw new BytesError('a row is no timer')
       else if (table === TABLE_TIMER_ENDS) this.#state.timers.restoreEnds(key, value)
-      else this.#keep(table, { key: new Uint8Array(key), value: new Uint8Array(value) })
+      else if (table === TABLE_DEDUPE && this.#isDryRun) this.#countDedupePage(key, value)
+      else this.#keep(table, key, value)
     })
   }
 
@@ -152,59 +168,71 @@ export class StateLoader {
     this.#pages.addSummary(summary)
   }
 
-  #keep(table: number, row: RawRow): void {
-    const rows = this.#rows.get(table)
-    if (rows === undefined) this.#rows.set(table, [row])
-    else rows.push(row)
+  #countDedupePage(key: Uint8Array, value: Uint8Array): void {
+    this.#dedupePages.set(ringPageNumber(key), slotCountOf(value))
+    this.#state.rows.digest.addRow(key, value)
+  }
+
+  #keep(table: number, key: Uint8Array, value: Uint8Array): void {
+    const rows = this.#rows.get(table) ?? new RowList()
+    this.#rows.set(table, rows)
+    rows.add(key, value)
   }
 
   /** Builds the state from all rows that were added. */
   finish(): LoadedState {
+    const steps = this.build()
+    for (;;) {
+      const step = steps.next()
+      if (step.done === true) return step.value
+    }
+  }
+
+  /** As `finish`, in steps. */
+  *build(): Steps<LoadedState> {
     const state = this.#state
     const meta = this.#loadMeta()
-    const sink: RowSink = { state, queues: new Map() }
-    this.#each(TABLE_QUEUE, (row) => readQueue(sink, row))
-    this.#each(TABLE_TOPIC, (row) => readTopic(sink, row))
-    this.#each(TABLE_LITE_TOPIC, (row) => readLiteTopic(sink, row))
+    const sink: RowSink = { state, queues: new Map(), isDryRun: this.#isDryRun }
+    yield* this.#each(TABLE_QUEUE, (row) => readQueue(sink, row))
+    yield* this.#each(TABLE_TOPIC, (row) => readTopic(sink, row))
+    yield* this.#each(TABLE_LITE_TOPIC, (row) => readLiteTopic(sink, row))
     for (const queue of sink.queues.keys()) {
       if (!state.topics.queues.has(queue)) this.#problem('a queue has no topic')
     }
     this.#problems.push(...this.#pages.finish(sink.queues))
-    this.#each(TABLE_GROUP, (row) => readGroup(sink, row))
-    this.#each(TABLE_CLASSIC_GROUP, (row) => readClassicGroup(sink, row))
+    yield* this.#each(TABLE_GROUP, (row) => readGroup(sink, row))
+    yield* this.#each(TABLE_CLASSIC_GROUP, (row) => readClassicGroup(sink, row))
     findRetryTopics(state)
-    this.#each(TABLE_CONSUMER, (row) => readConsumer(sink, row))
+    yield* this.#each(TABLE_CONSUMER, (row) => readConsumer(sink, row))
     // Messages in flight are kept in the order of their offsets, whatever order the rows came in.
-    this.#rows.get(TABLE_CLAIM)?.sort((one, other) => compareBytes(one.key, other.key))
-    this.#each(TABLE_CLAIM, (row) => readClaim(sink, row))
-    this.#each(TABLE_MOVED, (row) => readMoved(sink, row))
-    this.#each(TABLE_PULL_OFFSET, (row) => readPullOffset(sink, row))
-    this.#rows.get(TABLE_PARKED)?.sort((one, other) => compareBytes(one.key, other.key))
-    this.#each(TABLE_PARKED, (row) => readParked(sink, row))
+    yield* this.#eachSorted(TABLE_CLAIM, (row) => readClaim(sink, row))
+    yield* this.#each(TABLE_MOVED, (row) => readMoved(sink, row))
+    yield* this.#each(TABLE_PULL_OFFSET, (row) => readPullOffset(sink, row))
+    yield* this.#eachSorted(TABLE_PARKED, (row) => readParked(sink, row))
     finishLanes(sink)
-    this.#each(TABLE_LITE_SUBSCRIPTION, (row) => readLiteSubscription(sink, row))
+    yield* this.#each(TABLE_LITE_SUBSCRIPTION, (row) => readLiteSubscription(sink, row))
     finishLite(sink)
-    this.#each(TABLE_TRANSACTION, (row) => readTransaction(state, row))
-    this.#each(TABLE_FORWARD, (row) => readForwardRow(state, row))
-    this.#each(TABLE_DELETED_TOPICS, ({ key, value }) => state.deletedTopics.restore(key, value))
-    this.#each(TABLE_BULK_OPERATION, ({ key, value }) => {
+    yield* this.#each(TABLE_TRANSACTION, (row) => readTransaction(state, row))
+    yield* this.#each(TABLE_FORWARD, (row) => readForwardRow(state, row))
+    yield* this.#each(TABLE_DELETED_TOPICS, ({ key, value }) => state.deletedTopics.restore(key, value))
+    yield* this.#each(TABLE_BULK_OPERATION, ({ key, value }) => {
       state.bulk = BulkOperation.read(value)
       state.rows.restore(state.bulk, key, value)
     })
-    this.#each(TABLE_GRACE, ({ key, value }) => state.grace.restore(state.rows, key, value))
-    this.#each(TABLE_LEASE, ({ key, value }) => state.leases.restore(key, value))
-    this.#each(TABLE_LOSS, ({ key, value }) => readLossRow(state, key, value))
-    this.#each(TABLE_USER, ({ key, value }) => state.users.restore(key, value))
-    this.#each(TABLE_BROKER_GROUP, ({ key, value }) => state.brokerGroups.restore(key, value))
-    this.#each(TABLE_PLACEMENT, (row) => restorePlacement(state.rows, state.topics.byId, row))
-    this.#loadRings(meta)
+    yield* this.#each(TABLE_GRACE, ({ key, value }) => state.grace.restore(state.rows, key, value))
+    yield* this.#each(TABLE_LEASE, ({ key, value }) => state.leases.restore(key, value))
+    yield* this.#each(TABLE_LOSS, ({ key, value }) => readLossRow(state, key, value))
+    yield* this.#each(TABLE_USER, ({ key, value }) => state.users.restore(key, value))
+    yield* this.#each(TABLE_BROKER_GROUP, ({ key, value }) => state.brokerGroups.restore(key, value))
+    yield* this.#each(TABLE_PLACEMENT, (row) => restorePlacement(state.rows, state.topics.byId, row))
+    yield* this.#loadRings(meta)
     if (this.#part !== null) this.#problems.push(...this.#part.finishRows())
     this.#compareDigest(meta)
     return { state, meta: this.#meta, part: this.#part, problems: this.#problems.slice(0, PROBLEMS_MAX) }
   }
 
   #loadMeta(): SavedMeta | undefined {
-    const row = this.#rows.get(TABLE_META)?.[0]
+    const row = this.#rows.get(TABLE_META)?.take().next().value
     if (row === undefined || row.key.byteLength !== 2) {
       if (this.#count > 0) this.#problem('there are rows but no meta row')
       return undefined
@@ -218,12 +246,12 @@ export class StateLoader {
     }
   }
 
-  #loadRings(meta: SavedMeta | undefined): void {
+  *#loadRings(meta: SavedMeta | undefined): Steps {
     const state = this.#state
     const none: RingEnds = { head: 0, tail: 0 }
     const { dedupe, requests, ended } = state
     let endedEnds: RingEnds = none
-    this.#each(TABLE_ENDED_ENDS, (row) => {
+    yield* this.#each(TABLE_ENDED_ENDS, (row) => {
       endedEnds = readEndedEnds(state, row)
     })
     for (const [window, table, ends] of [
@@ -231,11 +259,13 @@ export class StateLoader {
       [requests, TABLE_REQUEST, meta?.requests ?? none],
       [ended, TABLE_ENDED_TRANSACTION, endedEnds],
     ] as const) {
+      if (window === dedupe && this.#isDryRun) {
+        this.#problems.push(...dedupe.ring.check(ends.head, ends.tail, this.#dedupePages))
+        continue
+      }
       const pages = new Map<number, Uint8Array>()
-      this.#each(table, ({ key, value }) => {
-        const page = new Reader(key, 2)
-        pages.set(page.uint64(), value)
-        page.end()
+      yield* this.#each(table, ({ key, value }) => {
+        pages.set(ringPageNumber(key), value)
       })
       for (const problem of window.ring.restore(ends.head, ends.tail, pages)) this.#problem(problem)
       window.reindex()
@@ -248,12 +278,30 @@ export class StateLoader {
     if (meta.a !== a || meta.b !== b) this.#problem('the rows have another digest than the one written')
   }
 
-  #each(table: number, read: (row: RawRow) => void): void {
-    for (const row of this.#rows.get(table) ?? []) this.#attempt(row, () => read(row))
+  #each(table: number, read: (row: FoundRow) => void): Steps {
+    return this.#read(this.#rows.get(table)?.take() ?? [], read)
+  }
+
+  /** In key order. A dry run keeps nothing that depends on the order. */
+  #eachSorted(table: number, read: (row: FoundRow) => void): Steps {
+    if (this.#isDryRun) return this.#each(table, read)
+    const rows = [...(this.#rows.get(table)?.take() ?? [])]
+    return this.#read(
+      rows.sort((one, other) => compareBytes(one.key, other.key)),
+      read,
+    )
+  }
+
+  *#read(rows: Iterable<FoundRow>, read: (row: FoundRow) => void): Steps {
+    let count = 0
+    for (const row of rows) {
+      this.#attempt(row, () => read(row))
+      if (++count % STEP_ROWS === 0) yield
+    }
   }
 
   /** Runs `read`. A row that does not fit is a problem and counts for the digest as it is. */
-  #attempt(row: RawRow, read: () => void): void {
+  #attempt(row: FoundRow, read: () => void): void {
     try {
       read()
     } catch (error) {
@@ -266,6 +314,13 @@ export class StateLoader {
   #problem(problem: string): void {
     this.#problems.push(problem)
   }
+}
+
+function ringPageNumber(key: Uint8Array): number {
+  const reader = new Reader(key, 2)
+  const page = reader.uint64()
+  reader.end()
+  return page
 }
 
 function compareBytes(one: Uint8Array, other: Uint8Array): number {

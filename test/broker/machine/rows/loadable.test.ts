@@ -1,11 +1,13 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { QueueOffset } from '../../../../src/base/brand.ts'
+import type { KvRows } from '../../../../src/base/ports.ts'
 import { Prng } from '../../../../src/base/prng.ts'
+import { examineRows } from '../../../../src/broker/load-machine.ts'
 import { COMMAND_KINDS } from '../../../../src/broker/machine/codec/command-encode.ts'
 import type { Command } from '../../../../src/broker/machine/commands.ts'
 import { CLASSIC_LEVEL, INTEGRITY_LEVEL } from '../../../../src/broker/machine/levels.ts'
-import { TABLE_PULL_OFFSET } from '../../../../src/broker/machine/rows/tables.ts'
+import { TABLE_DEDUPE, TABLE_PULL_OFFSET } from '../../../../src/broker/machine/rows/tables.ts'
 import { AnyCommands } from '../support/any-command.ts'
 import { entryOf, Harness } from '../support/harness.ts'
 import { requestKey } from '../support/messages.ts'
@@ -13,10 +15,14 @@ import { requestKey } from '../support/messages.ts'
 const SIZES = { dedupeIdsMax: 1 << 9, requestsMax: 1 << 9, endedTransactionsMax: 1 << 8, bulkStepCostMax: 24 }
 const ENTRIES = 400
 
-test('after any commands the rows load, and a member that restarts agrees with one that does not', () => {
+async function* rowsOf({ table }: Harness): KvRows {
+  yield Array.from(table.values(), ({ key, value }) => [key, value ?? new Uint8Array()] as const)
+}
+
+test('after any commands the rows load, and a member that restarts agrees with one that does not', async () => {
   const drawn = new Set<string>()
-  fc.assert(
-    fc.property(fc.noShrink(fc.nat()), (seed) => {
+  await fc.assert(
+    fc.asyncProperty(fc.noShrink(fc.nat()), async (seed) => {
       const random = new Prng(seed)
       const source = new AnyCommands(random)
       const [running, restarting] = [new Harness(SIZES), new Harness(SIZES)]
@@ -36,10 +42,27 @@ test('after any commands the rows load, and a member that restarts agrees with o
       }
       expect(running.machine.faults()).toEqual([])
       expect(running.reload().digests()).toEqual(restarting.machine.digests())
+      expect(await examineRows(rowsOf(running))).toEqual(running.machine.digests().applied)
     }),
     { numRuns: 30 },
   )
   expect([...drawn].sort()).toEqual(Object.keys(COMMAND_KINDS).sort())
+})
+
+test('a dry run of the loader refuses every row that is missing or changed, as the loader does', async () => {
+  const harness = new Harness(SIZES)
+  const source = new AnyCommands(new Prng(5))
+  harness.one({ type: 'activate', level: INTEGRITY_LEVEL })
+  for (let at = 0; at < ENTRIES; at++) harness.apply(source.next(harness.machine))
+  harness.drain()
+  expect([...harness.table.values()].some(({ key }) => key[1] === TABLE_DEDUPE)).toBe(true)
+  for (const [name, row] of new Map(harness.table)) {
+    harness.table.delete(name)
+    await expect(examineRows(rowsOf(harness))).rejects.toMatchObject({ code: 'DATA_DAMAGED' })
+    harness.table.set(name, { key: row.key, value: Uint8Array.of(...(row.value ?? []), 0) })
+    await expect(examineRows(rowsOf(harness))).rejects.toMatchObject({ code: 'DATA_DAMAGED' })
+    harness.table.set(name, row)
+  }
 })
 
 describe('an offset in a lite topic that its group does not read', () => {
