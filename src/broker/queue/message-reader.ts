@@ -122,14 +122,23 @@ export class MessageReader {
   }
 
   /**
-   * Where the message is now; `undefined` if that is below the floor. Before the queue's minimum that is ordinary expiry,
-   * which the machine counts. From the minimum on it is a loss, and this is the one place that records it.
+   * Where the message is now; `undefined` if that is below the floor. Usually it has just expired, which the
+   * machine counts. If it is still wanted it is unreadable, and this is the one place that records that.
    */
   #aboveFloor(queue: QueueNumber, offset: QueueOffset, known: Pointer | undefined): Pointer | undefined {
     const pointer = this.#view.movedPointer(queue, offset) ?? known
     if (pointer === undefined || pointer.position >= this.#view.floors.position) return pointer
-    if (offset >= (this.#view.queue(queue)?.minOffset ?? Infinity)) this.#unreadable?.add(queue, offset)
+    if (this.#isWanted(queue, offset)) this.#unreadable?.add(queue, offset)
     return undefined
+  }
+
+  /** The queue still lists the message, or a group has it in flight or parked. */
+  #isWanted(queue: QueueNumber, offset: QueueOffset): boolean {
+    if (offset >= (this.#view.queue(queue)?.minOffset ?? Infinity)) return true
+    for (const { id } of this.#view.groups()) {
+      if ((this.#view.standOf(id, queue, offset) ?? 'done') !== 'done') return true
+    }
+    return false
   }
 
   #found<T extends Pointer>(

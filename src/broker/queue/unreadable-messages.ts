@@ -1,6 +1,6 @@
 /**
- * The record of offsets that their queue still lists although their bytes are below the retention floor. Retention leaves
- * none, but earlier versions did. `MessageReader` reports each one here, whoever reads it, and the reader skips it.
+ * The record of messages that a queue or a group still lists although their bytes are below the retention floor. Retention
+ * leaves none, but earlier versions did. `MessageReader` reports each one here, and its callers skip it.
  */
 import type { QueueOffset } from '../../base/brand.ts'
 import type { Logger } from '../../base/ports.ts'

@@ -141,7 +141,7 @@ export class Retention {
       await mover.moveNeeded(since, budget, trimmer)
       await transactions.moveAll(target)
       const missed = view.missedInAll
-      const left = this.#countLeftBelow(target, since)
+      const left = await this.#countLeftBelow(target, since)
       await proposeUntilFinished(log, { type: 'floor', rising: target, position: target })
       this.#sayGivenUp(left)
       const messages = view.missedInAll - missed
@@ -174,12 +174,13 @@ export class Retention {
     }
   }
 
-  /** What groups need and would lose if the floor were passed now. An ack that is on its way is not seen. */
-  #countLeftBelow(target: LogPosition, since: Millis): number {
-    const { view } = this.#options
+  /** What groups need and would lose for lack of budget if the floor were passed now. An ack on its way is not seen. */
+  async #countLeftBelow(target: LogPosition, since: Millis): Promise<number> {
+    const { view, reader } = this.#options
     let count = 0
-    for (const { queue, offset } of view.stranded(since)) {
-      if ((view.movedPointer(queue, offset)?.position ?? 0) < target) count++
+    for (const { queue, offset } of Array.from(view.stranded(since))) {
+      if ((view.movedPointer(queue, offset)?.position ?? 0) >= target) continue
+      if ((await reader.readablePointer(queue, offset)) !== undefined) count++
     }
     return count
   }
