@@ -10,6 +10,7 @@ import { LITE_MUTANTS } from './lite-mutants.ts'
 import { MEMBER_MUTANTS } from './member-mutants.ts'
 import type { Mutant } from './mutant.ts'
 import { RAFT_MUTANTS } from './raft-mutants.ts'
+import { RETENTION_MUTANTS } from './retention-mutants.ts'
 import { SERVICE_MUTANTS } from './service-mutants.ts'
 
 export const MUTANTS: readonly Mutant[] = [
@@ -18,6 +19,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...DURABILITY_MUTANTS,
   ...GROWTH_MUTANTS,
   ...CONSERVATION_MUTANTS,
+  ...RETENTION_MUTANTS,
   ...LITE_MUTANTS,
   ...LEDGER_MUTANTS,
   ...FILES_MUTANTS,

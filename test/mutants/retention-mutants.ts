@@ -1,0 +1,30 @@
+/** Bugs in how retention finds what it must move, and in how readers pass messages that cannot be read. */
+import { type Mutant, mutantsOf } from './mutant.ts'
+
+export const RETENTION_MUTANTS: readonly Mutant[] = [
+  ...mutantsOf('broker/machine/queue/load-pages.ts', null, [
+    [
+      'forgets late pointers in summarized pages',
+      'for (const page of late) this.#addLate(queue, page)',
+      'void late',
+    ],
+  ]),
+  ...mutantsOf('broker/retention/queue-trimmer.ts', null, [
+    [
+      'leaves expired messages behind a late one',
+      'if (entry.sinceSeconds === 0) first',
+      'if (entry.sinceSeconds < 0) first',
+    ],
+    [
+      'moves retries that were consumed',
+      'Math.min(end, this.#takenEnd(group, queue))',
+      'Math.min(0, this.#takenEnd(group, queue))',
+    ],
+  ]),
+  ...mutantsOf('broker/queue/message-reader.ts', null, [
+    ['skips an unreadable message silently', 'this.#unreadable?.add(queue, offset)', 'void this.#unreadable'],
+  ]),
+  ...mutantsOf('broker/machine/consume/dead-letters.ts', null, [
+    ['keeps a claim on deleted bytes for ever', 'if (endIfUnreadable(state, held, position)) continue', ''],
+  ]),
+]
