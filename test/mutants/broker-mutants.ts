@@ -130,8 +130,8 @@ export const BROKER_MUTANTS = [
   ...mutantsOf('broker/machine/consume/dead-letters.ts', null, [
     [
       'buries from below the rising floor',
-      "if (pointer.position < state.rising) return refused('BUSY', 'the message is being moved; try again')",
-      '',
+      'if (pointer.position >= state.rising) bury',
+      'if (pointer.position >= 0) bury',
     ],
     [
       'refuses what is dead already',

@@ -87,10 +87,7 @@ export const DEAD_LETTER_PREFIX = '%DLQ%'
 /** The start of the name of a topic in which a group gets dead letters back. */
 export const RETRY_PREFIX = '%RETRY%'
 
-/**
- * The topic holds messages that came there long after they were stored: they are kept by when they came, and their bytes
- * move up before a floor.
- */
+/** The topic holds a group's dead letters or retries. Any topic can point to old bytes (`late-pages.ts`). */
 export function holdsOldMessages(name: string): boolean {
   return isDeadLetterTopic(name) || isRetryTopic(name)
 }
