@@ -216,11 +216,11 @@ export const BROKEN: readonly Broken[] = [
   },
   {
     name: 'index-wraps',
-    bug: 'the search for a log position wraps at index 2^31, so retention cannot go on',
+    bug: 'the search for the segment of a log index wraps at 2^31',
     mutants: changes([
       'dledger/log/log-index.ts',
-      'low + Math.floor((high - low) / 2)',
-      '(low + high) >>> 1',
+      'lastNotAbove(this.#parts.length, index,',
+      'lastNotAbove(this.#parts.length, index | 0,',
     ]),
     workload: 'conservation',
     nemesis: 'kill-all',

@@ -84,6 +84,12 @@ export const SEGMENT_BYTES = 256 * MIB
 export const TAIL_CACHE_BYTES_MAX = 24 * MIB
 /** Older records that were read recently. */
 export const READ_CACHE_BYTES_MAX = 32 * MIB
+/** Records in one page of the log index, at eight bytes each. */
+export const INDEX_PAGE_RECORDS = 4_096
+/** Index pages of applied entries that stay in memory while their segment has no index file. */
+export const INDEX_TAIL_BYTES_MAX = 4 * MIB
+/** Older index pages that were used recently. */
+export const INDEX_CACHE_BYTES_MAX = 2 * MIB
 /** Buffers that wait for reuse. Records have many sizes: with 8 MiB a busy leader allocates 60 MB a second. */
 export const SPARE_BUFFER_BYTES_MAX = 32 * MIB
 export const WRITE_BYTES_MAX = 32 * MIB

@@ -93,7 +93,7 @@ export function openRaft({ id, raft: times }: BrokerConfig, storage: MemberStora
       termRuns: log.termRuns,
       configurations,
       appliedIndex: machine.appliedIndex,
-      sizeOf: (index) => log.sizeOf(index),
+      sizeOf: (index) => log.sizeAtMost(index),
     },
   })
 }

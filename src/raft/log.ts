@@ -1,5 +1,5 @@
 /**
- * What the core knows of the log: its length, the term and the record size of each entry. No bytes. The
+ * What the core knows of the log: its length, the term of each entry and the record sizes of the newest. No bytes. The
  * first entry has index 1; before it stands a made-up entry 0 of term 0, which every log agrees on. A log may have
  * forgotten its beginning: then its base, an entry of which index and term are known, stands before the rest.
  */
@@ -24,6 +24,9 @@ export interface RecoveredLog {
   readonly sizeOf: (index: LogIndex) => number
 }
 
+/** Sizes are kept of this many entries, far more than one step appends. Storage knows those of older ones. */
+const SIZES_KEPT = 1 << 16
+
 /** The base of a log that has forgotten nothing. */
 const LOG_START: EntryMark = { index: logIndex(0), term: term(0) }
 
@@ -31,6 +34,7 @@ const LOG_START: EntryMark = { index: logIndex(0), term: term(0) }
 export class Log {
   #runs: TermRuns
   #sizes: RecordSizes
+  readonly #storedSizeOf: (index: LogIndex) => number
   #lastIndex: LogIndex
 
   constructor(recovered: RecoveredLog) {
@@ -41,10 +45,9 @@ export class Log {
     assert(begins, 'the first run begins the log')
     assert((termRuns.at(-1)?.first ?? 0) <= lastIndex, 'the last run is inside the log')
     this.#runs = new TermRuns(base, termRuns)
-    this.#sizes = new RecordSizes(base.index)
+    this.#sizes = new RecordSizes(lastIndex)
+    this.#storedSizeOf = recovered.sizeOf
     this.#lastIndex = lastIndex
-    for (let index = firstIndex; index <= lastIndex; index++)
-      this.#sizes.push(recovered.sizeOf(logIndex(index)))
   }
 
   /** The log holds what follows its base. */
@@ -90,6 +93,7 @@ export class Log {
     assert(entry.index === this.#lastIndex + 1, 'entries follow without a gap', { index: entry.index })
     this.#runs.extend(entry.index, entry.term)
     this.#sizes.push(entry.payload.size)
+    if (entry.index - this.#sizes.start >= 2 * SIZES_KEPT) this.#sizes.forgetTo(entry.index - SIZES_KEPT)
     this.#lastIndex = entry.index
   }
 
@@ -97,7 +101,8 @@ export class Log {
   truncateFrom(index: LogIndex): void {
     assert(index > this.base.index && index <= this.#lastIndex, 'a cut removes something', { index })
     this.#runs.truncateFrom(index)
-    this.#sizes.truncate(index - 1)
+    if (index > this.#sizes.start) this.#sizes.truncate(index - 1)
+    else this.#sizes = new RecordSizes(index - 1)
     this.#lastIndex = logIndex(index - 1)
   }
 
@@ -105,7 +110,6 @@ export class Log {
   forgetTo(index: LogIndex): void {
     assert(index <= this.#lastIndex, 'what is forgotten was held', { index })
     this.#runs.forgetTo(index)
-    this.#sizes.forgetTo(index)
   }
 
   /** Forgets everything: an empty log goes on after `base`. */
@@ -120,13 +124,17 @@ export class Log {
     assert(first > this.base.index && first <= this.#lastIndex, 'a batch holds an entry', { first })
     const end = Math.min(this.#lastIndex, first + entriesMax - 1)
     let last: number = first
-    let bytes = this.#sizes.at(first - 1)
+    let bytes = this.#sizeOf(first)
     while (last < end) {
-      const size = this.#sizes.at(last)
+      const size = this.#sizeOf(last + 1)
       if (bytes + size > bytesMax) break
       bytes += size
       last++
     }
     return { last: logIndex(last), count: last - first + 1, bytes }
+  }
+
+  #sizeOf(index: number): number {
+    return index > this.#sizes.start ? this.#sizes.at(index - 1) : this.#storedSizeOf(logIndex(index))
   }
 }

@@ -20,6 +20,11 @@ export class RecordSizes {
     this.#count = start
   }
 
+  /** The place of the oldest size held. */
+  get start(): number {
+    return this.#start
+  }
+
   /** How many sizes were pushed and not cut, forgotten ones included. */
   get count(): number {
     return this.#count

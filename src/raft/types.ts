@@ -389,7 +389,10 @@ export interface RaftOptions {
     readonly configurations?: readonly ConfigurationAt[]
     /** Everything up to here is known to be committed, since the tables hold it. */
     readonly appliedIndex: LogIndex
-    /** The record size of an entry in the recovered log, in bytes. */
+    /**
+     * The record size of a stored entry in bytes, or an upper bound of it. The core asks while it runs, for recovered
+     * entries and for those it appended long ago, so that it need not keep a size for each.
+     */
     readonly sizeOf: (index: LogIndex) => number
   }
 }

@@ -11,8 +11,8 @@ const BUGS: readonly Bug[] = [
     1,
     'dledger/log/log-index.ts',
     'searches the log of an old group with 32-bit arithmetic',
-    'low + Math.floor((high - low) / 2)',
-    '(low + high) >>> 1',
+    'lastNotAbove(this.#parts.length, index,',
+    'lastNotAbove(this.#parts.length, index | 0,',
   ],
   [
     1,

@@ -117,11 +117,26 @@ export const FILES_MUTANTS = [
   ...mutantsOf('dledger/log/log-index.ts', null, [
     [
       'ends a cut one record too early',
-      'part.used = part.offsets[left] as number',
-      'part.used = part.offsets[left - 1] as number',
+      'part.used = page.endOf(index - 1) - part.start',
+      'part.used = page.positionOf(index - 1) - part.start',
     ],
     ['keeps the term of an entry that was cut', '?.first ?? 0) >= index)', '?.first ?? 0) > index)'],
+    ['evicts index pages that may still be cut', 'if (page.lastIndex >= this.#settled) return', ''],
+    ['keeps the whole index of a segment in memory', 'excess <= 0 && ', ''],
+    [
+      'never writes a damaged index file again',
+      "    part.indexFile = 'missing'\n    this.#indexedEnd = 0",
+      '',
+    ],
+  ]),
+  ...mutantsOf('dledger/log/index-page.ts', null, [
     ['looks one record behind', 'if (keyAt(middle) <= wanted)', 'if (keyAt(middle) < wanted)'],
+  ]),
+  ...mutantsOf('dledger/log/files/segment-index.ts', null, [
+    ['believes a damaged index page', 'page.checksum === summary.checksum ? page : undefined', 'page'],
+  ]),
+  ...mutantsOf('dledger/log/page-loader.ts', null, [
+    ['takes a header of another history from a peer', 'chain === wanted.chain && ', ''],
   ]),
   ...mutantsOf('dledger/repair/doubt-file.ts', null, [
     [

@@ -3,7 +3,11 @@ import { mutantsOf } from './mutant.ts'
 
 export const GROWTH_MUTANTS = [
   ...mutantsOf('dledger/log/log-index.ts', null, [
-    ['halves log indexes in 32 bits', 'low + Math.floor((high - low) / 2)', '(low + high) >>> 1'],
+    [
+      'looks up log indexes in 32 bits',
+      'lastNotAbove(this.#parts.length, index,',
+      'lastNotAbove(this.#parts.length, index | 0,',
+    ],
   ]),
   ...mutantsOf('broker/machine/dedupe/dedupe.ts', null, [
     ['remembers 32 bits of an offset', 'words[at + 6] = Math.floor(offset / TWO_32)', 'words[at + 6] = 0'],

@@ -52,13 +52,13 @@ export const SERVICE_MUTANTS = [
   ...mutantsOf('dledger/repair/record-repair.ts', null, [
     [
       'repairs with another record',
-      "check.type === 'ok' && check.header.headerCrc === known.headerCrcOf(index)",
+      "check.type === 'ok' && check.header.headerCrc === place.headerCrc",
       "check.type !== 'torn'",
     ],
-    ['repairs what may be cut meanwhile', 'if (!this.#isRecord(record, index)) return false', ''],
+    ['repairs what may be cut meanwhile', 'if (!this.#isRecord(record, place)) return false', ''],
     [
       'does not read again what it repaired',
-      'return (await this.#damageOf(index)) === undefined',
+      'return (await this.#damageOf(place)) === undefined',
       'return true',
     ],
   ]),
@@ -103,8 +103,8 @@ export const SERVICE_MUTANTS = [
     ],
     [
       'keeps a record that was cut while it was read',
-      'if (this.#cutCount === cutsBefore) this.#cache.put(index, record)',
-      'this.#cache.put(index, record)',
+      'if (this.#cutCount === cutsBefore) this.#cache.put(place.index, record)',
+      'this.#cache.put(place.index, record)',
     ],
   ]),
   ...mutantsOf('dledger/log/cache/tail-cache.ts', 'node', [
@@ -172,11 +172,7 @@ export const SERVICE_MUTANTS = [
     ['removes segments before the tables are on the disk', 'await tables.flushDurably()', '', 45],
   ]),
   ...mutantsOf('dledger/log/files/segment-index.ts', null, [
-    [
-      'skips the checksum of the index of a segment',
-      '!== crc32(content)) return undefined',
-      '< 0) return undefined',
-    ],
+    ['skips the checksum of the index of a segment', '!== crc) return undefined', '< 0) return undefined'],
   ]),
   ...mutantsOf('dledger/replication/peer-sender.ts', null, [
     [

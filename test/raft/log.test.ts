@@ -105,6 +105,27 @@ describe('record sizes from a place on', () => {
   })
 })
 
+describe('a long log', () => {
+  test('is opened without asking for the size of any entry', () => {
+    const sizeOf = (): number => expect.unreachable()
+    const log = new Log({ lastIndex: logIndex(2 ** 40), termRuns: termRuns([1]), sizeOf })
+    expect(log.lastIndex).toBe(2 ** 40)
+  })
+
+  test('keeps the sizes of its newest entries only, and asks storage for the others', () => {
+    const log = new Log({ lastIndex: logIndex(0), termRuns: [], sizeOf: () => 7 })
+    const count = 200_000
+    for (let index = 1; index <= count; index++) {
+      log.append({ index: logIndex(index), term: term(1), payload: { size: 100 } })
+    }
+    expect(log.batch(logIndex(1), 3, 1000).bytes).toBe(21)
+    expect(log.batch(logIndex(count - 60_000), 3, 1000).bytes).toBe(300)
+    log.truncateFrom(logIndex(3))
+    log.append({ index: logIndex(3), term: term(2), payload: { size: 50 } })
+    expect(log.batch(logIndex(1), 9, 1000)).toEqual({ last: 3, count: 3, bytes: 64 })
+  })
+})
+
 describe('a log that begins above 1', () => {
   test('knows the term of its base, and takes for equal what was committed before it', () => {
     const log = logOf([1, 1, 2, 3, 3])

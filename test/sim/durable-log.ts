@@ -74,7 +74,8 @@ export class DurableLog {
 
   #positionOf(index: number): number | undefined {
     const { log } = this
-    const isOwn = log !== null && index > log.base.index && index <= log.lastIndex
+    // An entry whose index page has left memory is committed.
+    const isOwn = log !== null && index <= log.lastIndex && log.isIndexInMemory(logIndex(index))
     return isOwn ? log.positionOf(logIndex(index)) : this.#positions[index - 1]
   }
 

@@ -10,7 +10,7 @@ import { IdentityStore } from '../../src/dledger/membership/identity-store.ts'
 import { type LogRepair, LogStore } from '../../src/dledger/log/log-store.ts'
 import { META_MAGIC, META_PATH, MetaStore } from '../../src/dledger/log/files/meta-store.ts'
 import { DLedgerServer } from '../../src/dledger/server.ts'
-import { parseHeader } from '../../src/dledger/log/files/record-codec.ts'
+import { parseHeader, RECORD_HEADER_BYTES } from '../../src/dledger/log/files/record-codec.ts'
 import { decodeSlot, SLOT_BYTES } from '../../src/dledger/log/files/slot-pair.ts'
 import { installState } from '../../src/dledger/snapshot/state-install.ts'
 import { openOrFetchState } from '../../src/dledger/snapshot/state-fetcher.ts'
@@ -58,6 +58,8 @@ export class NodeMember implements Watched {
   readonly #prng: Prng
   #life: Life | null = null
   readonly #durable: DurableLog
+  /** Where the applied entries stand. Their index pages may leave memory before the world has seen their commit. */
+  readonly #appliedAt = new Map<number, number>()
 
   constructor(id: NodeId, world: Surroundings, weather: DiskWeather, prng: Prng) {
     this.id = id
@@ -212,7 +214,7 @@ export class NodeMember implements Watched {
   positionOf(index: number): number {
     const log = this.#life?.log
     assert(log != null, 'the member runs', { id: this.id })
-    return log.positionOf(logIndex(index))
+    return this.#appliedAt.get(index) ?? log.positionOf(logIndex(index))
   }
 
   holds(index: LogIndex, entryTerm: number): boolean {
@@ -301,6 +303,11 @@ export class NodeMember implements Watched {
     if (this.#life !== life) return
     life.log = log
     this.#durable.log = log
+    const apply = machine.apply.bind(machine)
+    machine.apply = (place, body) => {
+      this.#appliedAt.set(place.index, place.position - RECORD_HEADER_BYTES)
+      return apply(place, body)
+    }
     life.serve = (first, bytesMax) => log.care.serve(first, bytesMax)
     this.#serve(life, log, meta, machine)
   }
@@ -344,7 +351,7 @@ export class NodeMember implements Watched {
         termRuns: log.termRuns,
         configurations: log.configurations,
         appliedIndex: machine.appliedIndex,
-        sizeOf: (index) => log.sizeOf(index),
+        sizeOf: (index) => log.sizeAtMost(index),
       },
     })
     const steps: { readonly inputs: readonly Input[]; readonly ready: Ready }[] = []

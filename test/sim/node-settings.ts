@@ -1,5 +1,6 @@
 /** What one seed of the node ring draws: sizes of the log, speeds of disk and links, clients and faults. */
 import { Prng } from '../../src/base/prng.ts'
+import { INDEX_LIMITS, type IndexLimits } from '../../src/dledger/log/log-index.ts'
 import type { Settings } from './settings.ts'
 
 /** Every kind of fault of whole members. Each can be taken out of a seed. */
@@ -50,6 +51,7 @@ export interface NodeSettings
   readonly recordBytesMax: number
   readonly writeBytesMax: number
   readonly tailCacheBytesMax: number
+  readonly indexLimits: IndexLimits
   /** One way over a link in good weather, at most. */
   readonly linkUs: number
   /** One sync of a sound disk, at most. */
@@ -91,6 +93,12 @@ export function drawNodeSettings(seed: number, without: readonly NodeFault[] = [
     recordBytesMax: 8192,
     writeBytesMax: prng.pick([10_000, 20_000, 100_000]),
     tailCacheBytesMax: prng.pick([500, 4000, 1_000_000]),
+    // Drawn apart, so that the other settings of a seed stay the same.
+    indexLimits: new Prng(seed * 7919 + 17).pick([
+      INDEX_LIMITS,
+      { pageRecords: 16, tailBytesMax: 4096, cacheBytesMax: 4096 },
+      { pageRecords: 4, tailBytesMax: 0, cacheBytesMax: 0 },
+    ]),
     linkUs: prng.pick([300, 3000, 20_000]),
     syncUs: prng.pick([200, 3000, 15_000]),
     stateBytesPerSecond: new Prng(seed * 6151 + 31).pick([20_000, 200_000, 1 << 30]),

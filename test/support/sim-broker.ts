@@ -139,7 +139,7 @@ export class SimBroker {
         lastIndex: log.lastIndex,
         termRuns: log.termRuns,
         appliedIndex: machine.appliedIndex,
-        sizeOf: (index) => log.sizeOf(index),
+        sizeOf: (index) => log.sizeAtMost(index),
       },
     })
     const nothing = (): void => undefined

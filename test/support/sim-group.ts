@@ -197,7 +197,7 @@ export class SimGroup {
         termRuns: log.termRuns,
         configurations: log.configurations,
         appliedIndex: member.machine.appliedIndex,
-        sizeOf: (index) => log.sizeOf(index),
+        sizeOf: (index) => log.sizeAtMost(index),
       },
     })
     const server: DLedgerServer<string> = new DLedgerServer<string>({

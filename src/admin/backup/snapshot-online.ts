@@ -2,12 +2,13 @@
  * Saves a running member: its frozen tables and every entry that its log held when the save began, applied or not.
  * Every record is checked, and repaired if need be, before it is written.
  */
+import { broken } from '../../base/assert.ts'
 import { type LogIndex, logIndex, type NodeId } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import { MACHINE_ROWS_END, MACHINE_ROWS_START } from '../../broker/machine/index.ts'
 import type { LogStore } from '../../dledger/log/log-store.ts'
-import { segmentStart } from '../../dledger/log/files/segment.ts'
+import { recordStarts } from '../../dledger/log/files/record-codec.ts'
 import {
   SnapshotEncoder,
   type SnapshotManifest,
@@ -58,13 +59,14 @@ export async function saveRunning(
       if (log.lastIndex < tail.lastIndex || log.termOf(logIndex(tail.lastIndex)) !== tail.lastTerm) {
         throw new BrokerError('BUSY', 'a new leader replaced the log tail during the backup; save again')
       }
-      const last = lastOfFrame(log, first, tail.lastIndex, manifest.segmentBytes)
-      const position = log.positionOf(first)
-      const bytes = await log.readRecords(first, last, Number.MAX_SAFE_INTEGER)
+      const last = logIndex(Math.min(tail.lastIndex, log.lastOfSegment(first)))
+      const bytes = await log.readRecords(first, last, LOG_FRAME_BYTES)
+      const starts = recordStarts(bytes)
+      const { position } = starts[0] ?? broken('a read returns a record', { first })
       logBytes += bytes.byteLength
       const frame = encoder.frame({ type: 'log', position, bytes })
       if (!(await write(frame))) return
-      first = logIndex(last + 1)
+      first = logIndex(first + starts.length)
     }
     await write(encoder.frame({ type: 'end', rows: rowCount, logBytes }))
   } finally {
@@ -80,18 +82,6 @@ async function freezeAt({ freeze, clock }: SavedMember, index: LogIndex): Promis
     await state.release()
     await clock.sleep(FREEZE_PAUSE_MS, new AbortController().signal)
   }
-}
-
-/** The last record of a run that stands in one segment and fits a frame. */
-function lastOfFrame(log: LogStore, first: LogIndex, index: number, segmentBytes: number): LogIndex {
-  const start = log.positionOf(first)
-  const end = Math.min(segmentStart(start, segmentBytes) + segmentBytes, start + LOG_FRAME_BYTES)
-  let last: number = first
-  while (last < index && log.positionOf(logIndex(last + 1)) < end) {
-    if (log.positionOf(logIndex(last + 1)) + log.sizeOf(logIndex(last + 1)) > end) break
-    last++
-  }
-  return logIndex(last)
 }
 
 function manifestOf(
@@ -113,6 +103,6 @@ function manifestOf(
     digest: head.digest,
     segmentBytes: head.segmentBytes,
     base: { position: base.position, index: base.index, term: base.term, chain: base.chain },
-    end: log.start.endOf(lastIndex),
+    end: lastIndex === head.index ? head.end : log.end,
   }
 }

@@ -142,6 +142,8 @@ async function checkLog(
   const files = await SegmentFiles.open(disk, shape, base.position)
   try {
     const index = new RecordIndex(shape.segmentBytes, base)
+    // Nothing is cut here, so no page has to stay in memory.
+    index.settle(Number.MAX_SAFE_INTEGER)
     const fault = await new LogScan(files, index, shape, () => Promise.resolve(undefined)).toFault()
     if (fault !== undefined)
       throw damaged(`the record at position ${fault.position} is wrong: ${fault.reason}`)

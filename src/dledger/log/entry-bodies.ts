@@ -6,7 +6,7 @@ import { broken } from '../../base/assert.ts'
 import type { LogIndex, LogPosition } from '../../base/brand.ts'
 import type { EntryBody, EntrySource } from '../replication/apply-lane.ts'
 import type { LogStore } from './log-store.ts'
-import { RECORD_HEADER_BYTES } from './files/record-codec.ts'
+import { RECORD_HEADER_BYTES, recordStarts } from './files/record-codec.ts'
 
 const NOTHING = new Uint8Array(0)
 /** Bytes of entries that are read together. */
@@ -16,7 +16,7 @@ const AHEAD_BYTES_MAX = 1024 * 1024
 interface Ahead {
   readonly first: number
   /** Where each of them begins. */
-  readonly starts: readonly number[]
+  readonly starts: ReturnType<typeof recordStarts>
   readonly records: Uint8Array
 }
 
@@ -31,35 +31,31 @@ export class EntryBodies implements EntrySource {
   }
 
   cachedBody(index: LogIndex): EntryBody | undefined {
-    const position = this.#positionOf(index)
-    const size = this.#log.sizeOf(index) - RECORD_HEADER_BYTES
-    const isPlain = size === 0 || this.#log.isConfiguration(index)
-    const body = isPlain ? NOTHING : (this.#log.bytes.glance(position, size) ?? this.#takeAhead(index))
-    return body === undefined ? undefined : { position, body }
+    return this.#takeAhead(index) ?? this.#inMemory(index)
   }
 
   async readBody(index: LogIndex, last: LogIndex): Promise<EntryBody> {
     const records = await this.#log.readRecords(index, last, AHEAD_BYTES_MAX)
-    const starts: number[] = []
-    // Asked now: once they are applied, retention may take them out of the log.
-    for (let at = 0, next: number = index; at < records.byteLength; next++) {
-      starts.push(at)
-      at += this.#log.sizeOf(next as LogIndex)
-    }
-    this.#ahead = { first: index, starts, records }
-    return this.cachedBody(index) ?? broken('what was read is there', { index })
+    this.#ahead = { first: index, starts: recordStarts(records), records }
+    return this.#takeAhead(index) ?? broken('what was read is there', { index })
   }
 
-  #takeAhead(index: LogIndex): Uint8Array | undefined {
+  #inMemory(index: LogIndex): EntryBody | undefined {
+    if (!this.#log.isIndexInMemory(index)) return undefined
+    const position = (this.#log.positionOf(index) + RECORD_HEADER_BYTES) as LogPosition
+    const size = this.#log.sizeOf(index) - RECORD_HEADER_BYTES
+    const isPlain = size === 0 || this.#log.isConfiguration(index)
+    const body = isPlain ? NOTHING : this.#log.bytes.glance(position, size)
+    return body === undefined ? undefined : { position, body }
+  }
+
+  #takeAhead(index: LogIndex): EntryBody | undefined {
     const { first, starts, records } = this.#ahead
-    const start = starts[index - first]
-    if (start === undefined) return undefined
-    const end = starts[index - first + 1]
+    if (index < first || index >= first + starts.length) return undefined
+    const { at, position } = starts[index - first] ?? broken('the record was read', { index })
+    const end = starts[index - first + 1]?.at
     if (end === undefined) this.#ahead = NOTHING_AHEAD
-    return records.subarray(start + RECORD_HEADER_BYTES, end)
-  }
-
-  #positionOf(index: LogIndex): LogPosition {
-    return (this.#log.positionOf(index) + RECORD_HEADER_BYTES) as LogPosition
+    const body = this.#log.isConfiguration(index) ? NOTHING : records.subarray(at + RECORD_HEADER_BYTES, end)
+    return { position: (position + RECORD_HEADER_BYTES) as LogPosition, body }
   }
 }

@@ -54,12 +54,15 @@ export class LogBytes {
   async #load(position: number, size: number): Promise<Uint8Array> {
     const { index: records, start: logStart, reader, safeEnd } = this.#options
     if (position < records.base.position) throw logStart.gone(`position ${position}`)
-    const index = records.indexAt(position as LogPosition)
-    assert(index !== undefined, 'what is read is in the log', { position, end: records.end })
-    const [start, end] = [records.positionOf(index), records.endOf(index)]
+    const first = records.pageAt(position)
+    assert(first !== undefined, 'what is read is in the log', { position, end: records.end })
+    const page = records.residentPage(first) ?? (await reader.pageOf(first))
+    if (position < records.base.position) throw logStart.gone(`position ${position}`)
+    const place = records.placeIn(page, page.indexAt(position))
+    const [start, end] = [place.position, place.position + place.size]
     assert(position + size <= end, 'what is read is inside one record', { position, size, end })
     assert(end <= safeEnd(), 'what is not cached is on the disk', { end })
-    const record = await reader.record(index)
+    const record = await reader.record(place)
     return record.subarray(position - start, position - start + size)
   }
 

@@ -1,23 +1,58 @@
 /**
- * Where each record stands, in memory: eight bytes a record, its offset in its segment and its header CRC.
- * The CRC stands for the whole history up to the record, so whatever is read back later is compared to it.
+ * Where each record is, and its header CRC. The CRC stands for the whole history up to the record, so whatever is read
+ * back later is compared to it.
+ *
+ * The index is divided into pages. Only the tail and a small cache of pages are in memory; of any other page there is a
+ * summary of three numbers, by which page-loader.ts reads it back. A page leaves the tail only when it is settled:
+ * committed and durable, so that it never changes.
  */
 import { assert, broken } from '../../base/assert.ts'
 import { type LogIndex, type LogPosition, logIndex, logPosition, type Term } from '../../base/brand.ts'
+import { INDEX_CACHE_BYTES_MAX, INDEX_PAGE_RECORDS, INDEX_TAIL_BYTES_MAX } from '../../base/limits.ts'
 import type { Configuration, ConfigurationAt, TermRun } from '../../raft/types.ts'
+import { PageCache } from './cache/page-cache.ts'
+import type { IndexedSegment, IndexFileLayout, SegmentFacts } from './files/segment-index.ts'
+import { IndexPage, lastNotAbove, type PageSummary } from './index-page.ts'
 import { type LogBase, NO_BASE } from './log-base.ts'
-import type { SegmentRecords } from './files/segment-index.ts'
 
-const FIRST_CAPACITY = 256
+/** Three numbers of eight bytes. */
+const SUMMARY_BYTES = 24
+
+/** How much of the index is in memory. Only tests use other values than `INDEX_LIMITS`. */
+export interface IndexLimits {
+  readonly pageRecords: number
+  readonly tailBytesMax: number
+  readonly cacheBytesMax: number
+}
+
+export const INDEX_LIMITS: IndexLimits = {
+  pageRecords: INDEX_PAGE_RECORDS,
+  tailBytesMax: INDEX_TAIL_BYTES_MAX,
+  cacheBytesMax: INDEX_CACHE_BYTES_MAX,
+}
+
+/** Where a record is and what it must look like. */
+export interface RecordPlace {
+  readonly index: number
+  readonly position: number
+  readonly size: number
+  readonly chain: number
+  readonly headerCrc: number
+  readonly term: number
+}
 
 interface SegmentPart {
   readonly start: number
   readonly firstIndex: number
-  offsets: Uint32Array
-  headerCrcs: Uint32Array
   count: number
   /** Where the last record ends, counted from the segment's start. */
   used: number
+  /** The summaries, by page number. A checksum is set when its page leaves the tail. */
+  readonly offsets: number[]
+  readonly chains: number[]
+  readonly checksums: number[]
+  /** `withdrawn`: deleted on purpose, so that the next start scans the segment. */
+  indexFile: IndexFileLayout | 'missing' | 'withdrawn'
 }
 
 /** Rule: indexes go from the base to `lastIndex` without a gap, positions only go up, terms never go down. */
@@ -25,13 +60,23 @@ export class RecordIndex {
   readonly #segmentBytes: number
   #base: LogBase
   readonly #parts: SegmentPart[] = []
+  readonly limits: IndexLimits
+  /** The newest pages, without a gap. Rule: it holds the last record, the last settled one and all between. */
+  readonly #tail: IndexPage[] = []
+  readonly #cache: PageCache
+  #settled: number
+  /** No segment before this position lacks an index file. */
+  #indexedEnd = 0
   readonly #runs: TermRun[] = []
   /** The one that counts at the base, unless it is the first of all, and those in the log. */
   #configurations: ConfigurationAt[]
   #lastIndex: number
 
   /** An index of no record, for a log that begins at `base`. */
-  constructor(segmentBytes: number, base: LogBase = NO_BASE) {
+  constructor(segmentBytes: number, base: LogBase = NO_BASE, limits = INDEX_LIMITS) {
+    this.limits = limits
+    this.#cache = new PageCache(limits.cacheBytesMax)
+    this.#settled = base.index
     this.#segmentBytes = segmentBytes
     this.#base = base
     this.#configurations = base.configuration === null ? [] : [base.configuration]
@@ -93,9 +138,8 @@ export class RecordIndex {
     assert(position >= this.end, 'records follow each other', { position, end: this.end })
     assert(offset + size <= this.#segmentBytes, 'a record stays inside its segment', { position, size })
     const part = this.#partFor(position - offset)
-    if (part.count === part.offsets.length) grow(part)
-    part.offsets[part.count] = offset
-    part.headerCrcs[part.count] = headerCrc
+    if (part.count % this.limits.pageRecords === 0) this.#beginPage(part, offset)
+    this.#lastPage().push(offset, size, headerCrc)
     part.count++
     part.used = offset + size
     this.#lastIndex++
@@ -110,58 +154,113 @@ export class RecordIndex {
   /** Forgets `index` and everything behind it. */
   cut(index: number): void {
     assert(index > this.#base.index && index <= this.#lastIndex + 1, 'a cut is inside the log', { index })
-    for (let part = this.#parts.at(-1); part !== undefined; part = this.#parts.at(-1)) {
-      const left = index - part.firstIndex
-      if (left >= part.count) break
-      if (left > 0) {
-        part.used = part.offsets[left] as number
-        part.count = left
-        break
-      }
-      this.#parts.pop()
+    if (index > this.#lastIndex) return
+    while ((this.#tail.at(-1)?.firstIndex ?? 0) >= index) this.#tail.pop()
+    while ((this.#parts.at(-1)?.firstIndex ?? 0) >= index) this.#parts.pop()
+    const part = this.#parts.at(-1)
+    if (part !== undefined) {
+      const page = this.#lastPage()
+      if (index <= page.lastIndex) page.cut(index)
+      part.count = index - part.firstIndex
+      part.used = page.endOf(index - 1) - part.start
+      part.offsets.length = part.chains.length = Math.ceil(part.count / this.limits.pageRecords)
     }
     this.#lastIndex = index - 1
     while ((this.#runs.at(-1)?.first ?? 0) >= index) this.#runs.pop()
     while ((this.#configurations.at(-1)?.index ?? 0) >= index) this.#configurations.pop()
   }
 
-  positionOf(index: number): LogPosition {
-    const part = this.#partOf(index)
-    return logPosition(part.start + (part.offsets[index - part.firstIndex] as number))
+  /** Entries up to `index` are committed and durable, so their pages may leave memory. */
+  settle(index: number): void {
+    if (index <= this.#settled) return
+    this.#settled = index
+    this.#trim()
   }
 
-  /** The whole record's size in bytes, header included. */
-  sizeOf(index: number): number {
-    const part = this.#partOf(index)
-    const at = index - part.firstIndex
-    const end = at + 1 < part.count ? (part.offsets[at + 1] as number) : part.used
-    return end - (part.offsets[at] as number)
+  /** The memory that grows with the number of records, in bytes. */
+  get heldBytes(): number {
+    const summaries = this.#parts.reduce((sum, part) => sum + part.offsets.length, 0)
+    return this.#tailBytes() + this.#cache.bytes + summaries * SUMMARY_BYTES
   }
 
-  /** Which of `first` to `last` fit `bytesMax`, at least one: the index behind them, and their bytes. */
-  fitting(first: number, last: number, bytesMax: number): { readonly end: number; readonly bytes: number } {
-    assert(first <= last && last <= this.#lastIndex, 'records that are read exist', { first, last })
-    let bytes = this.sizeOf(first)
-    let end = first + 1
-    for (; end <= last; end++) {
-      const size = this.sizeOf(end)
-      if (bytes + size > bytesMax) break
-      bytes += size
+  /** The page of a record of the log, if it is in memory. */
+  residentPage(index: number): IndexPage | undefined {
+    const last = this.#tail.at(-1)
+    if (last !== undefined && index >= last.firstIndex && index <= this.#lastIndex) return last
+    const { firstIndex } = this.#partOf(index)
+    const tail = this.#tail
+    const at = lastNotAbove(tail.length, index, (i) => (tail[i] as IndexPage).firstIndex)
+    if (at >= 0) return tail[at]
+    return this.#cache.get(index - ((index - firstIndex) % this.limits.pageRecords))
+  }
+
+  /** The summary of the page of a record. Its checksum is valid if the page is not in the tail. */
+  summaryOf(index: number): PageSummary {
+    const { pageRecords } = this.limits
+    const part = this.#partOf(index)
+    const page = Math.floor((index - part.firstIndex) / pageRecords)
+    return {
+      start: part.start,
+      firstIndex: part.firstIndex + page * pageRecords,
+      count: Math.min(pageRecords, part.count - page * pageRecords),
+      offset: part.offsets[page] as number,
+      end: part.offsets[page + 1] ?? part.used,
+      chain: part.chains[page] as number,
+      checksum: part.checksums[page] ?? 0,
     }
-    return { end, bytes }
   }
 
-  /** Where the record ends. That of the base: where the log begins. */
+  /** Keeps a loaded page for a while. */
+  cache(page: IndexPage): void {
+    this.#cache.put(page)
+  }
+
+  /** The record's page must be in memory. */
+  positionOf(index: number): LogPosition {
+    return logPosition(this.#pageOf(index).positionOf(index))
+  }
+
+  /** The whole record's size in bytes, header included. Its page must be in memory. */
+  sizeOf(index: number): number {
+    const page = this.#pageOf(index)
+    return page.endOf(index) - page.positionOf(index)
+  }
+
+  /** Where the record ends. That of the base: where the log begins. Its page must be in memory. */
   endOf(index: number): LogPosition {
     if (index === this.#base.index) return this.#base.position
-    return logPosition(this.positionOf(index) + this.sizeOf(index))
+    return logPosition(this.#pageOf(index).endOf(index))
   }
 
-  /** The chain that the record behind `index` must have. 0 for index 0. */
+  /** As `endOf` for any record, but rounded down to a page boundary if its page is not in memory. */
+  endAtLeast(index: number): LogPosition {
+    if (index === this.#base.index || this.residentPage(index) !== undefined) return this.endOf(index)
+    const { start, firstIndex, count, offset, end } = this.summaryOf(index)
+    return logPosition(start + (index === firstIndex + count - 1 ? end : offset))
+  }
+
+  /** The chain that the record behind `index` must have. 0 for index 0. Its page must be in memory. */
   headerCrcOf(index: number): number {
     if (index === this.#base.index) return this.#base.chain
-    const part = this.#partOf(index)
-    return part.headerCrcs[index - part.firstIndex] as number
+    return this.#pageOf(index).headerCrcOf(index)
+  }
+
+  /** `page` holds the record. */
+  placeIn(page: IndexPage, index: number): RecordPlace {
+    const position = page.positionOf(index)
+    return {
+      index,
+      position,
+      size: page.endOf(index) - position,
+      chain: page.headerCrcOf(index - 1),
+      headerCrc: page.headerCrcOf(index),
+      term: this.termOf(index),
+    }
+  }
+
+  /** Whether the log still has this record. Index and term identify it (thesis 3.5, Log Matching). */
+  holds({ index, term }: Pick<RecordPlace, 'index' | 'term'>): boolean {
+    return index > this.#base.index && index <= this.#lastIndex && this.termOf(index) === term
   }
 
   /** 0 for index 0. */
@@ -172,33 +271,44 @@ export class RecordIndex {
     return (this.#runs[at] as TermRun).term
   }
 
-  /** The record whose bytes hold `position`, `undefined` when none does. */
-  indexAt(position: number): LogIndex | undefined {
-    const at = lastNotAbove(this.#parts.length, position, (i) => (this.#parts[i] as SegmentPart).start)
-    const part = this.#parts[at]
+  /** The first record of the page whose records hold `position`, `undefined` when no record does. */
+  pageAt(position: number): number | undefined {
+    const part = this.#partNotAbove(position)
     if (part === undefined || position >= part.start + part.used) return undefined
-    const offset = position - part.start
-    return logIndex(part.firstIndex + lastNotAbove(part.count, offset, (i) => part.offsets[i] as number))
+    const { offsets } = part
+    const page = lastNotAbove(offsets.length, position - part.start, (i) => offsets[i] as number)
+    return part.firstIndex + page * this.limits.pageRecords
   }
 
-  /** The first record that starts at or behind `position`; behind the last one when none does. */
-  firstFrom(position: number): LogIndex {
-    let low = this.#base.index + 1
-    let high = this.#lastIndex + 1
-    while (low < high) {
-      const middle = low + Math.floor((high - low) / 2)
-      if (this.positionOf(middle) >= position) high = middle
-      else low = middle + 1
-    }
-    return logIndex(low)
+  /** The record whose bytes hold `position`, `undefined` when none does or its page is not in memory. */
+  indexAt(position: number): LogIndex | undefined {
+    const first = this.pageAt(position)
+    const page = first === undefined ? undefined : this.residentPage(first)
+    return page === undefined ? undefined : logIndex(page.indexAt(position))
   }
 
-  /** Takes over the records of the segment that follows. The arrays are not to be used any more. */
-  adopt(records: SegmentRecords): void {
-    const { start, firstIndex, used, offsets, headerCrcs, runs, configurations } = records
+  /** The first record of the first segment that starts at or behind `position`; behind the last one when none does. */
+  firstOfSegmentFrom(position: number): LogIndex {
+    const before = this.#partNotAbove(position - 1)
+    return logIndex(before === undefined ? this.#base.index + 1 : before.firstIndex + before.count)
+  }
+
+  /** The last record in the segment of `index`. */
+  lastOfSegment(index: number): number {
+    const { firstIndex, count } = this.#partOf(index)
+    return firstIndex + count - 1
+  }
+
+  /** Takes over the segment that follows, from its index file. Only applied segments have one. */
+  adopt(segment: IndexedSegment): void {
+    const { start, firstIndex, count, used, runs, configurations, offsets, chains, checksums } = segment
     assert(start >= this.end && firstIndex === this.#lastIndex + 1, 'segments follow each other', { start })
-    this.#parts.push({ start, firstIndex, offsets, headerCrcs, count: offsets.length, used })
-    this.#lastIndex += offsets.length
+    while (this.#tail.length > 0) this.#release()
+    const indexFile = segment.layout
+    this.#parts.push({ start, firstIndex, count, used, offsets, chains, checksums, indexFile })
+    this.#tail.push(segment.lastPage)
+    this.#lastIndex += count
+    this.#settled = Math.max(this.#settled, this.#lastIndex)
     for (const run of runs) {
       const last = this.#runs.at(-1)
       assert(last === undefined || run.term >= last.term, 'terms never go down along the log')
@@ -207,19 +317,60 @@ export class RecordIndex {
     this.#configurations.push(...configurations)
   }
 
-  /** Everything about the records of the segment that begins at `start`. The arrays are copies. */
-  recordsOf(start: number): SegmentRecords {
-    const part = this.#partAt(start)
-    const { firstIndex, count, used } = part
+  /** The segments that need an index file, oldest first: they have none, and a record of a later segment is settled. */
+  unindexed(): readonly number[] {
+    const parts = this.#parts
+    const starts: number[] = []
+    const from = lastNotAbove(parts.length, this.#indexedEnd, (i) => (parts[i] as SegmentPart).start)
+    for (let at = Math.max(0, from); at < parts.length - 1; at++) {
+      const { start, firstIndex, count, indexFile } = parts[at] as SegmentPart
+      if (starts.length === 0) this.#indexedEnd = start
+      if (firstIndex + count > this.#settled) break
+      if (indexFile === 'missing') starts.push(start)
+    }
+    return starts
+  }
+
+  /** The layout of the segment's index file, if it has one that was not found damaged. */
+  indexFileOf(start: number): IndexFileLayout | undefined {
+    const file = this.#partNotAbove(start)?.indexFile
+    return typeof file === 'object' ? file : undefined
+  }
+
+  /** The segment's index file was written. False when it is no longer wanted. */
+  noteIndexFile(start: number, layout: IndexFileLayout): boolean {
+    const part = this.#partNotAbove(start)
+    if (part?.indexFile !== 'missing') return false
+    part.indexFile = layout
+    this.#trim()
+    return true
+  }
+
+  /** The index file that had this layout is damaged or missing, and is to be written again. */
+  noteIndexFileLost(start: number, layout: IndexFileLayout): void {
+    const part = this.#partNotAbove(start)
+    if (part?.indexFile !== layout) return
+    part.indexFile = 'missing'
+    this.#indexedEnd = 0
+  }
+
+  /** The segment of `position` must have no index file at the next start. */
+  withdrawIndexFile(position: number): void {
+    const part = this.#partNotAbove(position)
+    if (part !== undefined) part.indexFile = 'withdrawn'
+  }
+
+  /** What the index file of the segment at `start` says beside its pages. */
+  factsOf(start: number): SegmentFacts {
+    const { firstIndex, count, used, chains } = this.#partAt(start)
     const last = firstIndex + count - 1
     const first = { first: logIndex(firstIndex), term: this.termOf(firstIndex) }
     return {
       start: logPosition(start),
       firstIndex: logIndex(firstIndex),
       used,
-      chain: this.headerCrcOf(firstIndex - 1),
-      offsets: part.offsets.slice(0, count),
-      headerCrcs: part.headerCrcs.slice(0, count),
+      count,
+      chain: chains[0] as number,
       runs: [first, ...this.#runs.filter((run) => run.first > firstIndex && run.first <= last)],
       configurations: this.#configurations.filter(({ index }) => index >= firstIndex && index <= last),
     }
@@ -227,12 +378,13 @@ export class RecordIndex {
 
   /** What the base is when the log begins at `start`, where a record stands first in its segment. */
   baseAt(start: number): LogBase {
-    const before = this.#partAt(start).firstIndex - 1
+    const { firstIndex, chains } = this.#partAt(start)
+    const before = firstIndex - 1
     return {
       position: logPosition(start),
       index: logIndex(before),
       term: this.termOf(before),
-      chain: this.headerCrcOf(before),
+      chain: chains[0] as number,
       configuration: this.#configurations.findLast(({ index }) => index <= before) ?? null,
     }
   }
@@ -241,6 +393,7 @@ export class RecordIndex {
   dropBelow(base: LogBase): void {
     assert(base.index >= this.#base.index, 'a log does not begin earlier again', { index: base.index })
     while ((this.#parts[0]?.start ?? base.position) < base.position) this.#parts.shift()
+    while ((this.#tail[0]?.start ?? base.position) < base.position) this.#tail.shift()
     while ((this.#runs[1]?.first ?? Number.POSITIVE_INFINITY) <= base.index + 1) this.#runs.shift()
     const run = this.#runs[0]
     if (run !== undefined && run.first <= base.index) {
@@ -251,21 +404,74 @@ export class RecordIndex {
     this.#base = base
   }
 
+  #beginPage(part: SegmentPart, offset: number): void {
+    const chain = this.lastCrc
+    this.#trim()
+    part.offsets.push(offset)
+    part.chains.push(chain)
+    this.#tail.push(new IndexPage({ start: part.start, firstIndex: this.#lastIndex + 1, chain }))
+  }
+
+  /** Settled pages leave the tail once their segment has an index file, or when the tail is too large. */
+  #trim(): void {
+    let excess: number | undefined
+    while (this.#tail.length > 1) {
+      const page = this.#tail[0] as IndexPage
+      if (page.lastIndex >= this.#settled) return
+      excess ??= this.#tailBytes() - this.limits.tailBytesMax
+      if (excess <= 0 && this.indexFileOf(page.start) === undefined) return
+      excess -= page.heldBytes
+      this.#release()
+    }
+  }
+
+  /** Moves the oldest page of the tail to the cache. */
+  #release(): void {
+    const page = this.#tail.shift() ?? broken('the tail has a page')
+    const part = this.#partOf(page.firstIndex)
+    part.checksums[(page.firstIndex - part.firstIndex) / this.limits.pageRecords] = page.checksum
+    this.#cache.put(page)
+  }
+
+  #tailBytes(): number {
+    let bytes = 0
+    for (const page of this.#tail) bytes += page.heldBytes
+    return bytes
+  }
+
+  #lastPage(): IndexPage {
+    return this.#tail.at(-1) ?? broken('settled records are never cut')
+  }
+
+  #pageOf(index: number): IndexPage {
+    return this.residentPage(index) ?? broken('the page is in memory', { index })
+  }
+
+  #partNotAbove(position: number): SegmentPart | undefined {
+    const parts = this.#parts
+    return parts[lastNotAbove(parts.length, position, (i) => (parts[i] as SegmentPart).start)]
+  }
+
   #partAt(start: number): SegmentPart {
     return this.#parts.find((one) => one.start === start) ?? broken('a segment begins there', { start })
   }
 
   #partFor(start: number): SegmentPart {
     const last = this.#parts.at(-1)
-    if (last?.start === start) return last
+    if (last?.start === start) {
+      last.indexFile = 'missing'
+      return last
+    }
     assert(last === undefined || last.start < start, 'segments go up', { start })
     const part: SegmentPart = {
       start,
       firstIndex: this.#lastIndex + 1,
-      offsets: new Uint32Array(FIRST_CAPACITY),
-      headerCrcs: new Uint32Array(FIRST_CAPACITY),
       count: 0,
       used: 0,
+      offsets: [],
+      chains: [],
+      checksums: [],
+      indexFile: 'missing',
     }
     this.#parts.push(part)
     return part
@@ -281,25 +487,4 @@ export class RecordIndex {
     const at = lastNotAbove(this.#parts.length, index, (i) => (this.#parts[i] as SegmentPart).firstIndex)
     return this.#parts[at] ?? broken('every index is in a segment', { index })
   }
-}
-
-/** The last place in an ascending list whose key is not above `wanted`, -1 when all are. */
-function lastNotAbove(length: number, wanted: number, keyAt: (at: number) => number): number {
-  let low = 0
-  let high = length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (keyAt(middle) <= wanted) low = middle + 1
-    else high = middle
-  }
-  return low - 1
-}
-
-function grow(part: SegmentPart): void {
-  const offsets = new Uint32Array(part.count * 2)
-  offsets.set(part.offsets)
-  part.offsets = offsets
-  const headerCrcs = new Uint32Array(part.count * 2)
-  headerCrcs.set(part.headerCrcs)
-  part.headerCrcs = headerCrcs
 }

@@ -5,6 +5,7 @@ import { BrokerError } from '../../base/errors.ts'
 import { ENTRY_BYTES_MAX, SEGMENT_BYTES, WRITE_BYTES_MAX } from '../../base/limits.ts'
 import type { Clock, Disk } from '../../base/ports.ts'
 import type { LogBase } from './log-base.ts'
+import type { IndexLimits } from './log-index.ts'
 import type { FetchedLog, LogSource } from '../repair/repair-codec.ts'
 import { RECORD_HEADER_BYTES } from './files/record-codec.ts'
 import { LOG_FOLDER, type LogShape, segmentStartOf } from './files/segment.ts'
@@ -39,6 +40,7 @@ export interface LogStoreOptions {
   readonly tailCacheBytesMax?: number
   readonly readCacheBytesMax?: number
   readonly writeBytesMax?: number
+  readonly indexLimits?: IndexLimits
 }
 
 /** The sizes of the log. Throws CONFIG_INVALID when they do not fit each other. */

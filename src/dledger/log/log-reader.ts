@@ -1,16 +1,18 @@
 /**
- * Reading records back from the segment files. Every record that was read is compared to what is known of it
- * in memory, so wrong bytes of the disk are never passed on, and a message is never taken from a record that
+ * Reading records back from the segment files. Every record that was read is compared to its entry in the
+ * index, so wrong bytes of the disk are never passed on, and a message is never taken from a record that
  * rotted. Records that messages were read from stay in memory for a while: who reads old messages reads them
  * one after the other.
  */
-import { broken, InvariantError } from '../../base/assert.ts'
+import { assert, broken, InvariantError } from '../../base/assert.ts'
 import { bufferPool } from '../../base/buffer-pool.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { DiskFile } from '../../base/ports.ts'
 import { hasCode } from '../../store/has-code.ts'
 import { readFully } from '../../store/read-fully.ts'
-import type { RecordIndex } from './log-index.ts'
+import type { IndexPage } from './index-page.ts'
+import type { RecordIndex, RecordPlace } from './log-index.ts'
+import { type HeaderSource, PageLoader } from './page-loader.ts'
 import { READ_CACHE_BYTES_MAX } from '../../base/limits.ts'
 import { RecordCache } from './cache/record-cache.ts'
 import { checkRecord } from './files/record-codec.ts'
@@ -23,23 +25,22 @@ interface Run {
   readonly size: number
 }
 
-/** What each record of a range must look like, taken before the read. */
-interface Known {
-  readonly index: number
-  readonly position: number
-  readonly chain: number
-  readonly headerCrc: number
-  readonly term: number
-}
-
 /** A record that is being read. */
 interface Reading {
   readonly record: Uint8Array
   readonly done: Promise<void>
 }
 
-/** Repairs the records `first` to `last` as far as they are damaged; false when that was not possible. */
-export type Mend = (first: number, last: number) => Promise<boolean>
+/** Repairs those of the records that are damaged; false when that was not possible. */
+export type Mend = (places: readonly RecordPlace[]) => Promise<boolean>
+
+/** Consecutive records, at least one. */
+export interface Located {
+  readonly places: readonly RecordPlace[]
+  /** The index after the last one. */
+  readonly end: number
+  readonly bytes: number
+}
 
 /**
  * Reads what the disk holds. Its calls reject with DATA_DAMAGED when the disk gives other bytes than were
@@ -54,6 +55,8 @@ export class LogReader {
   readonly #underWay = new Map<number, Reading>()
   #cutCount = 0
   #mend: Mend | undefined
+  readonly #pagesAsIs: PageLoader
+  #pages: PageLoader
 
   constructor(
     files: SegmentFiles,
@@ -65,6 +68,8 @@ export class LogReader {
     this.#files = files
     this.#index = index
     this.#segmentBytes = segmentBytes
+    this.#pagesAsIs = new PageLoader(files, index)
+    this.#pages = this.#pagesAsIs
   }
 
   /** The in-memory log ends before `index` now. */
@@ -75,29 +80,52 @@ export class LogReader {
   }
 
   /** From now on damage is repaired. */
-  repairWith(mend: Mend): void {
+  repairWith(mend: Mend, headers: HeaderSource): void {
     this.#mend = mend
+    this.#pages = new PageLoader(this.#files, this.#index, headers)
   }
 
-  /** Fills `into` with the records `first` to `last`, all of them on the disk. */
-  async readInto(first: number, last: number, into: Uint8Array): Promise<void> {
-    const lastCrc = this.#index.headerCrcOf(last)
+  /** The index page of a record, loaded if necessary. */
+  pageOf(index: number): Promise<IndexPage> {
+    return this.#pages.pageOf(index)
+  }
+
+  /**
+   * Those of `first` to `last` that fit `bytesMax`, at least one. Returns a promise only if a page must be loaded; the
+   * log may have changed by the time the caller continues, which `checkHeld` detects.
+   */
+  locate(first: number, last: number, bytesMax: number): Located | Promise<Located> {
+    return this.#locate(this.#pages, { places: [], end: first, bytes: 0 }, last, bytesMax)
+  }
+
+  /** As `locate`, and asks no peer. */
+  locateAsIs(first: number, last: number, bytesMax: number): Located | Promise<Located> {
+    return this.#locate(this.#pagesAsIs, { places: [], end: first, bytes: 0 }, last, bytesMax)
+  }
+
+  /** Throws CANCELLED when the log no longer has all of these consecutive records. */
+  checkHeld(places: readonly RecordPlace[], cause?: unknown): void {
+    const ends = [places[0], places.at(-1)]
+    if (ends.some((place) => place !== undefined && !this.#index.holds(place))) throw cutMeanwhile(cause)
+  }
+
+  /** Fills `into` with consecutive records, all of them on the disk. */
+  async readInto(places: readonly RecordPlace[], into: Uint8Array): Promise<void> {
     try {
-      await this.readAsIs(first, last, into)
+      await this.readAsIs(places, into)
     } catch (error) {
       if (!isDamage(error) || this.#mend === undefined) throw error
-      if (!(await this.#mend(first, last))) throw error
-      const isThere = first > this.#index.base.index && last <= this.#index.lastIndex
-      if (!isThere || this.#index.headerCrcOf(last) !== lastCrc) throw cutMeanwhile(error)
-      await this.readAsIs(first, last, into)
+      if (!(await this.#mend(places))) throw error
+      this.checkHeld(places, error)
+      await this.readAsIs(places, into)
     }
   }
 
   /** As `readInto`, and repairs nothing. */
-  async readAsIs(first: number, last: number, into: Uint8Array): Promise<void> {
+  async readAsIs(known: readonly RecordPlace[], into: Uint8Array): Promise<void> {
+    this.checkHeld(known)
     const cutsBefore = this.#cutCount
-    const known = this.#knownOf(first, last)
-    const runs = this.#runsOf(first, last)
+    const runs = this.#runsOf(known)
     try {
       let filled = 0
       for (const run of runs) {
@@ -118,10 +146,10 @@ export class LogReader {
    * One whole record that is on the disk, not to be changed. It must be read at once: when the caller has given the loop
    * back, its memory may hold another one.
    */
-  async record(index: number): Promise<Uint8Array> {
-    const cached = this.cached(index)
+  async record(place: RecordPlace): Promise<Uint8Array> {
+    const cached = this.cached(place.index)
     if (cached !== undefined) return cached
-    const reading = this.#underWay.get(index) ?? this.#begin(index)
+    const reading = this.#underWay.get(place.index) ?? this.#begin(place)
     await reading.done
     return reading.record
   }
@@ -131,9 +159,10 @@ export class LogReader {
     return this.#cache.get(index)
   }
 
-  #begin(index: number): Reading {
-    const record = bufferPool.take(this.#index.sizeOf(index))
-    const reading = { record, done: this.#load(index, record) }
+  #begin(place: RecordPlace): Reading {
+    const { index } = place
+    const record = bufferPool.take(place.size)
+    const reading = { record, done: this.#load(place, record) }
     this.#underWay.set(index, reading)
     const forget = (): void => {
       if (this.#underWay.get(index) === reading) this.#underWay.delete(index)
@@ -142,37 +171,51 @@ export class LogReader {
     return reading
   }
 
-  async #load(index: number, record: Uint8Array): Promise<void> {
+  async #load(place: RecordPlace, record: Uint8Array): Promise<void> {
     const cutsBefore = this.#cutCount
-    await this.readInto(index, index, record)
-    if (this.#cutCount === cutsBefore) this.#cache.put(index, record)
+    await this.readInto([place], record)
+    if (this.#cutCount === cutsBefore) this.#cache.put(place.index, record)
   }
 
-  #knownOf(first: number, last: number): Known[] {
-    const known: Known[] = []
-    for (let index = first; index <= last; index++) {
-      known.push({
-        index,
-        position: this.#index.positionOf(index),
-        chain: this.#index.headerCrcOf(index - 1),
-        headerCrc: this.#index.headerCrcOf(index),
-        term: this.#index.termOf(index),
-      })
+  /** Extends `found` page by page. `loaded` is the page of its next record, if that was just loaded. */
+  #locate(
+    pages: PageLoader,
+    found: { readonly places: RecordPlace[]; end: number; bytes: number },
+    last: number,
+    bytesMax: number,
+    loaded?: IndexPage,
+  ): Located | Promise<Located> {
+    const index = this.#index
+    assert(found.end <= last && last <= index.lastIndex, 'records that are read exist', { last })
+    for (let page = loaded; found.end <= last; found.end++) {
+      const isFirst = found.places.length === 0
+      if (!isFirst && found.bytes >= bytesMax) break
+      if (page === undefined || found.end > page.lastIndex) page = index.residentPage(found.end)
+      if (page === undefined) {
+        const lastRecord = { index: last, term: index.termOf(last) }
+        return pages.pageOf(found.end).then((next) => {
+          if (found.end <= index.base.index || !index.holds(lastRecord)) throw cutMeanwhile(undefined)
+          return this.#locate(pages, found, last, bytesMax, next)
+        })
+      }
+      const place = index.placeIn(page, found.end)
+      if (!isFirst && found.bytes + place.size > bytesMax) break
+      found.places.push(place)
+      found.bytes += place.size
     }
-    return known
+    return found
   }
 
-  #runsOf(first: number, last: number): Run[] {
+  #runsOf(places: readonly RecordPlace[]): Run[] {
     const runs: Run[] = []
-    let start: number = this.#index.positionOf(first)
+    let start = places[0]?.position ?? broken('a read has a record')
     let end = start
-    for (let index = first; index <= last; index++) {
-      const position = this.#index.positionOf(index)
+    for (const { position, size } of places) {
       if (position !== end || (position % this.#segmentBytes === 0 && position !== start)) {
         runs.push(this.#runAt(start, end))
         start = position
       }
-      end = this.#index.endOf(index)
+      end = position + size
     }
     runs.push(this.#runAt(start, end))
     return runs
@@ -194,7 +237,7 @@ export class LogReader {
     throw new BrokerError('DATA_DAMAGED', message)
   }
 
-  #check(known: readonly Known[], bytes: Uint8Array): void {
+  #check(known: readonly RecordPlace[], bytes: Uint8Array): void {
     let at = 0
     for (const wanted of known) {
       const check = checkRecord(bytes, at, { ...wanted, termMin: wanted.term })

@@ -29,7 +29,7 @@ import type { Clock, Disk, DiskFile, Logger } from '../../base/ports.ts'
 import { readFully } from '../../store/read-fully.ts'
 import type { DoubtFile } from '../repair/doubt-file.ts'
 import { GapRepair } from '../repair/gap-repair.ts'
-import { RecordIndex } from './log-index.ts'
+import { type IndexLimits, RecordIndex } from './log-index.ts'
 import type { LogBase } from './log-base.ts'
 import { LogScan, type ScanFault } from './log-scan.ts'
 import type { LogSource } from '../repair/repair-codec.ts'
@@ -60,6 +60,7 @@ export interface RecoveryRepair {
 export interface RecoveryOptions {
   readonly disk: Disk
   readonly shape: LogShape
+  readonly indexLimits?: IndexLimits | undefined
   readonly clock: Clock
   readonly logger: Logger
   /** Where the log begins. */
@@ -99,9 +100,10 @@ class Recovery {
   constructor(options: RecoveryOptions, files: SegmentFiles) {
     this.#options = options
     this.#files = files
-    this.#index = new RecordIndex(options.shape.segmentBytes, options.base)
+    this.#index = new RecordIndex(options.shape.segmentBytes, options.base, options.indexLimits)
+    this.#index.settle(options.committedIndex)
     const known = (start: number): ReturnType<typeof readSegmentIndex> =>
-      readSegmentIndex(options.disk, start)
+      readSegmentIndex(options.disk, start, this.#index.limits.pageRecords)
     this.#scan = new LogScan(files, this.#index, options.shape, known)
     this.#wasInDoubt = options.doubt.term !== null
   }

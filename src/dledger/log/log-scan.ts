@@ -10,7 +10,7 @@ import { readFully } from '../../store/read-fully.ts'
 import type { RecordIndex } from './log-index.ts'
 import { configurationIn } from '../membership/configuration-record.ts'
 import { checkRecord, type RecordCheck, type RecordHeader } from './files/record-codec.ts'
-import type { SegmentRecords } from './files/segment-index.ts'
+import type { IndexedSegment } from './files/segment-index.ts'
 import { type LogShape, placeRecord, type SegmentFiles, segmentStart } from './files/segment.ts'
 
 /** How much is read at once at most. A larger record is read whole. */
@@ -30,7 +30,7 @@ export interface ScanFault {
 }
 
 /** What is known of the full segment at `start` without reading it. */
-export type KnownSegments = (start: number) => Promise<SegmentRecords | undefined>
+export type KnownSegments = (start: number) => Promise<IndexedSegment | undefined>
 
 export class LogScan {
   readonly #files: SegmentFiles

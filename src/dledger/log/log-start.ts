@@ -1,18 +1,20 @@
 /** Where the log begins on this member, and how its oldest segments go. */
 import { assert } from '../../base/assert.ts'
-import type { LogIndex, LogPosition } from '../../base/brand.ts'
+import { type LogIndex, logIndex, type LogPosition } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Disk } from '../../base/ports.ts'
 import { hasCode } from '../../store/has-code.ts'
 import type { FailStop } from './fail-stop.ts'
 import { type LogBase, writeLogBase } from './log-base.ts'
 import type { RecordIndex } from './log-index.ts'
+import type { LogReader } from './log-reader.ts'
 import { type LogShape, type SegmentFiles, segmentStart } from './files/segment.ts'
 
 /** The parts of an open log that its start is made of. */
 export interface LogStartParts {
   readonly disk: Disk
   readonly index: RecordIndex
+  readonly reader: LogReader
   readonly files: SegmentFiles
   readonly shape: LogShape
   readonly failStop: FailStop
@@ -43,14 +45,27 @@ export class LogStart {
     return this.#log.shape
   }
 
-  /** Where the record ends; the start of the log for what stands below it. `index` must not be behind the log. */
+  /**
+   * Where the record ends; the start of the log for what stands below it. `index` must not be behind the log. For an
+   * applied record whose index page is not in memory it may be an earlier position in the same segment.
+   */
   endOf(index: LogIndex): LogPosition {
-    return this.#log.index.endOf(Math.max(index, this.#log.index.base.index))
+    return this.#log.index.endAtLeast(Math.max(index, this.#log.index.base.index))
+  }
+
+  /** The first record kept in the segment of `position` or a later one; behind the last one when there is none. */
+  firstOfSegment(position: LogPosition): LogIndex {
+    return this.#log.index.firstOfSegmentFrom(segmentStart(position, this.#log.shape.segmentBytes))
   }
 
   /** The first record kept that starts at or behind the position; behind the last one when none does. */
-  firstFrom(position: LogPosition): LogIndex {
-    return this.#log.index.firstFrom(position)
+  async firstFrom(position: LogPosition): Promise<LogIndex> {
+    const { index, reader, shape } = this.#log
+    const first = position % shape.segmentBytes === 0 ? undefined : index.pageAt(position)
+    if (first === undefined) return index.firstOfSegmentFrom(position)
+    const page = await reader.pageOf(first)
+    const holder = page.indexAt(position)
+    return logIndex(page.positionOf(holder) === position ? holder : holder + 1)
   }
 
   /** Whether a segment stands wholly below `position`, so that `dropBelow` removes something. */

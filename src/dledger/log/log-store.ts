@@ -82,17 +82,13 @@ export class LogStore {
     this.#failStop = failStop
     this.#cache = new TailCache(options.tailCacheBytesMax ?? TAIL_CACHE_BYTES_MAX)
     this.#shape = shape
-    this.start = new LogStart({ ...opened, durableEnd: () => this.#safeEnd() })
+    this.start = new LogStart({ ...opened, reader: this.#reader, durableEnd: () => this.#safeEnd() })
     const safeEnd = (): number => this.#safeEnd()
     const { start } = this
     this.bytes = new LogBytes({ ...opened, start, cache: this.#cache, reader: this.#reader, safeEnd })
-    this.indexer = new SegmentIndexer({
-      ...opened,
-      segmentBytes: shape.segmentBytes,
-      clock: options.clock,
-      logger,
-    })
     const durableIndex = (): number => this.#durableIndex()
+    const { clock } = options
+    this.indexer = new SegmentIndexer({ files, index, reader: this.#reader, durableIndex, clock, logger })
     this.care = new LogIntegrity({ ...opened, reader: this.#reader, durableIndex }, options, logger)
   }
 
@@ -122,6 +118,7 @@ export class LogStore {
       const recovery = {
         disk,
         shape,
+        indexLimits: options.indexLimits,
         clock,
         logger,
         base,
@@ -177,14 +174,35 @@ export class LogStore {
     return this.#index.isConfiguration(index)
   }
 
-  /** The whole record's size in bytes. `index` must be in the log. */
+  /** Bytes of memory that the index holds. */
+  get indexBytes(): number {
+    return this.#index.heldBytes
+  }
+
+  /** Whether `sizeOf` and `positionOf` answer for the record. They always do for one that was never applied. */
+  isIndexInMemory(index: LogIndex): boolean {
+    return index > this.#index.base.index && this.#index.residentPage(index) !== undefined
+  }
+
+  /** The whole record's size in bytes. See `isIndexInMemory`. */
   sizeOf(index: LogIndex): number {
     return this.#index.sizeOf(index)
   }
 
-  /** Where the record's header stands. `index` must be in the log. */
+  /** As `sizeOf` for any record up to the last one; the largest possible size where the index is not in memory. */
+  sizeAtMost(index: LogIndex): number {
+    return this.isIndexInMemory(index) ? this.sizeOf(index) : this.#shape.recordBytesMax
+  }
+
+  /** Where the record's header stands. See `isIndexInMemory`. */
   positionOf(index: LogIndex): LogPosition {
     return this.#index.positionOf(index)
+  }
+
+  /** The last record in the segment of `index`, which must be in the log. */
+  lastOfSegment(index: LogIndex): LogIndex {
+    if (index <= this.#index.base.index) throw this.start.gone(`index ${index}`)
+    return logIndex(this.#index.lastOfSegment(index))
   }
 
   /** 0 for index 0. `index` must not be behind the log. */
@@ -235,6 +253,8 @@ export class LogStore {
       const index = firstIndex - 1
       if (index < this.#index.base.index || index > this.#index.lastIndex) return undefined
       if (this.#index.termOf(index) !== prevTerm) return undefined
+      // The entry is committed, so Raft skips these records or `adopt` checks them.
+      if (index > this.#index.base.index && this.#index.residentPage(index) === undefined) return undefined
       return { index, end: this.#index.endOf(index), chain: this.#index.headerCrcOf(index), term: prevTerm }
     })
   }
@@ -282,14 +302,17 @@ export class LogStore {
   async readRecords(first: LogIndex, last: LogIndex, bytesMax: number): Promise<Uint8Array> {
     this.#failStop.check()
     if (first <= this.#index.base.index) throw this.start.gone(`index ${first}`)
-    const { end, bytes: size } = this.#index.fitting(first, last, bytesMax)
+    const locating = this.#reader.locate(first, last, bytesMax)
+    const { places, end, bytes: size } = locating instanceof Promise ? await locating : locating
+    this.#reader.checkHeld(places)
     const bytes = Buffer.allocUnsafe(size)
     const cachedFirst = Math.max(first, Math.min(this.#cache.firstIndex ?? end, end))
     const split = this.#copyCached(cachedFirst, end, bytes)
     if (cachedFirst === first) return bytes
-    const onDisk = this.#index.endOf(cachedFirst - 1)
+    const uncached = places.slice(0, cachedFirst - first)
+    const onDisk = this.#index.endAtLeast(cachedFirst - 1)
     assert(onDisk <= this.#safeEnd(), 'what is not cached is on the disk', { onDisk })
-    await this.#reader.readInto(first, cachedFirst - 1, bytes.subarray(0, split))
+    await this.#reader.readInto(uncached, bytes.subarray(0, split))
     return bytes
   }
 
@@ -360,7 +383,8 @@ export class LogStore {
 
   #durableIndex(): number {
     const end = this.#safeEnd()
-    return end === 0 ? 0 : (this.#index.indexAt(end - 1) ?? 0)
+    if (end === this.#index.end) return this.#index.lastIndex
+    return this.#index.indexAt(end - 1) ?? this.#index.base.index
   }
 
   /** Copies cached records [first, end) to the end of `into`. Returns where they start in it. */

@@ -35,6 +35,8 @@ export async function openOfflineLog(
   const files = await SegmentFiles.open(disk, shape, base.position)
   try {
     const index = new RecordIndex(shape.segmentBytes, base)
+    // Nothing is cut here, so no page has to stay in memory.
+    index.settle(Number.MAX_SAFE_INTEGER)
     const fault = await new LogScan(files, index, shape, () => Promise.resolve(undefined)).toFault()
     const isDamaged =
       index.end < mark.position || (fault !== undefined && !(await isInLastWrite(fault, files, shape)))

@@ -49,7 +49,7 @@ export class RetainedLog {
 
   /** The bodies of applied entries, from the first one on that starts at or behind the position. */
   async *bodiesFrom(position: LogPosition): AsyncGenerator<Uint8Array> {
-    let index: number = this.#log.start.firstFrom(position)
+    let index: number = await this.#log.start.firstFrom(position)
     for (; index <= this.#options.machine.appliedIndex; index++) {
       yield await this.#log.readBody(index as LogIndex)
     }
@@ -64,6 +64,7 @@ export class RetainedLog {
   /** Time has passed: what could not go before may go now. */
   tick(): void {
     this.#floor.tick()
+    this.#log.indexer.look(this.#options.machine.appliedIndex)
   }
 
   /** Resolves when nothing is under way. */

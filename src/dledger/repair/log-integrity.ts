@@ -53,7 +53,10 @@ export class LogIntegrity {
       logger,
       signal: options.repair?.signal ?? new AbortController().signal,
     })
-    log.reader.repairWith((first, last) => this.#repair.mend(first, last))
+    log.reader.repairWith(
+      (places) => this.#repair.mend(places),
+      (wanted) => this.#repair.fetchHeader(wanted),
+    )
   }
 
   /** Records acknowledged in terms up to this one may be lost with a damaged tail; `null` when none are. */
@@ -94,7 +97,7 @@ export class LogIntegrity {
   bytesBefore(from: LogIndex): number {
     const { base, lastIndex } = this.#log.index
     const last = Math.min(from - 1, lastIndex)
-    return last <= base.index ? 0 : this.#log.index.endOf(last) - base.position
+    return last <= base.index ? 0 : this.#log.index.endAtLeast(last) - base.position
   }
 
   /** Reads, checks and repairs what is committed: see `ScrubbedLog`. */
@@ -103,9 +106,13 @@ export class LogIntegrity {
     const first = Math.max(from, index.base.index + 1)
     const last = Math.min(this.#committedIndex(), durableIndex())
     if (first > last) return null
-    const { end, bytes } = index.fitting(first, last, bytesMax)
+    // One page at a time, so that the scrub passes a page that cannot be loaded.
+    const page = index.summaryOf(first)
+    let [end, bytes] = [page.firstIndex + page.count, page.end - page.offset]
     try {
-      await reader.readInto(first, end - 1, Buffer.allocUnsafe(bytes))
+      const located = await reader.locate(first, Math.min(last, end - 1), bytesMax)
+      ;({ end, bytes } = located)
+      await reader.readInto(located.places, Buffer.allocUnsafe(bytes))
       return { next: logIndex(end), bytes, sound: true }
     } catch (error) {
       if (!isDamage(error)) throw error

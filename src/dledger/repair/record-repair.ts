@@ -1,7 +1,7 @@
 /**
  * Repair while the log is in use: a durable record that the disk gives back wrong, short or not at all is
- * fetched from a peer, compared to what memory knows of it, written in its place, made durable and read again.
- * The header checksum that memory keeps stands for the record and all before it, so nothing else is ever taken.
+ * fetched from a peer, compared to its entry in the index, written in its place, made durable and read again.
+ * The header checksum in the index stands for the record and all before it, so nothing else is ever taken.
  *
  * A record that is not committed may be cut meanwhile. So its write begins in the same turn in which it was compared for the
  * last time, and a cut of the files waits for that write (segment.ts).
@@ -11,10 +11,11 @@ import { BytesError } from '../../base/bytes.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { FailStop } from '../log/fail-stop.ts'
-import type { RecordIndex } from '../log/log-index.ts'
+import type { RecordIndex, RecordPlace } from '../log/log-index.ts'
+import { type WantedHeader, wantedHeaderAt } from '../log/page-loader.ts'
 import { isDamage, type LogReader } from '../log/log-reader.ts'
 import type { LogSource } from './repair-codec.ts'
-import { checkRecord } from '../log/files/record-codec.ts'
+import { checkRecord, type RecordHeader } from '../log/files/record-codec.ts'
 import { type SegmentFiles, segmentPath, segmentStart } from '../log/files/segment.ts'
 
 const PAUSE_MS = 200
@@ -38,7 +39,7 @@ export interface RecordRepairOptions {
 export class RecordRepair {
   readonly #options: RecordRepairOptions
   readonly #underWay = new Map<number, Promise<boolean>>()
-  /** Records that could not be repaired when they were last read, each with its header checksum. */
+  /** Records that could not be repaired when they were last read, each with its term. */
   readonly #open = new Map<number, number>()
   #found = 0
   #repaired = 0
@@ -54,78 +55,119 @@ export class RecordRepair {
 
   /** How many of those that could not be repaired are still in the log. */
   get open(): number {
-    return [...this.#open.keys()].filter((index) => this.#isOpen(index)).length
+    return [...this.#open].filter(([index, term]) => !this.#isGone({ index, term })).length
   }
 
   get repaired(): number {
     return this.#repaired
   }
 
-  /** Repairs what is damaged of `first` to `last`. True when all of it is sound now. */
-  async mend(first: number, last: number): Promise<boolean> {
+  /** Repairs those of the records that are damaged. True when all of them are sound now. */
+  async mend(places: readonly RecordPlace[]): Promise<boolean> {
     let isSound = true
-    for (let index = first; index <= last; index++) {
+    for (const place of places) {
       // Where one record could not be had, the peers are not waited for again.
-      isSound = (await this.#mendOne(index, isSound ? ROUNDS_MAX : 1)) && isSound
+      isSound = (await this.#mendOne(place, isSound ? ROUNDS_MAX : 1)) && isSound
     }
     return isSound
   }
 
+  /**
+   * A header that is damaged here, for an index page that is rebuilt from its segment. Nothing is written: once the
+   * page is verified, the record is repaired like any other.
+   */
+  async fetchHeader(wanted: WantedHeader): Promise<RecordHeader | undefined> {
+    let header: RecordHeader | undefined
+    const asked = await this.#askPeers(wanted, ROUNDS_MAX, (record) => {
+      header = wantedHeaderAt(record, 0, wanted)
+      return Promise.resolve(header !== undefined)
+    })
+    if (asked.peer === undefined && !this.#isGone(wanted)) {
+      await this.#giveUp(wanted, this.#noteDamage(wanted, 'its header is unreadable'), asked.isGoneThere)
+    }
+    return header
+  }
+
   /** Many readers may find the same record damaged: it is repaired once. */
-  #mendOne(index: number, rounds: number): Promise<boolean> {
+  #mendOne(place: RecordPlace, rounds: number): Promise<boolean> {
+    const { index } = place
     const known = this.#underWay.get(index)
     if (known !== undefined) return known
-    const work = this.#work(index, rounds).finally(() => this.#underWay.delete(index))
+    const work = this.#work(place, rounds).finally(() => this.#underWay.delete(index))
     this.#underWay.set(index, work)
     return work
   }
 
   /** The record stands below the start of the log, or was cut: nobody needs it. */
-  #isGone(index: number): boolean {
-    return index <= this.#options.index.base.index || index > this.#options.durableIndex()
+  #isGone(record: Pick<RecordPlace, 'index' | 'term'>): boolean {
+    return !this.#options.index.holds(record) || record.index > this.#options.durableIndex()
   }
 
-  #isOpen(index: number): boolean {
-    return !this.#isGone(index) && this.#open.get(index) === this.#options.index.headerCrcOf(index)
-  }
-
-  async #work(index: number, rounds: number): Promise<boolean> {
-    const { logger, segmentBytes } = this.#options
-    if (this.#isGone(index)) return false
-    const damage = await this.#damageOf(index)
+  async #work(place: RecordPlace, rounds: number): Promise<boolean> {
+    const { index } = place
+    if (this.#isGone(place)) return false
+    const damage = await this.#damageOf(place)
     if (damage === undefined) {
       this.#open.delete(index)
       return true
     }
-    if (this.#isGone(index)) return false
-    const position = this.#options.index.positionOf(index)
-    const file = segmentPath(segmentStart(position, segmentBytes))
-    const headerCrc = this.#options.index.headerCrcOf(index)
-    const isNew = !this.#isOpen(index)
-    if (isNew) {
-      this.#found++
-      logger.warn({ index, file, offset: position % segmentBytes, reason: damage }, 'record damaged')
+    if (this.#isGone(place)) return false
+    const isNew = this.#noteDamage(place, damage)
+    const { peer, isGoneThere } = await this.#askPeers(place, rounds, (record) => this.#write(record, place))
+    if (peer === undefined) {
+      await this.#giveUp(place, isNew, isGoneThere)
+      return false
     }
+    this.#repaired++
+    this.#open.delete(index)
+    this.#options.logger.info({ peer, firstIndex: index, count: 1 }, 'log repaired')
+    return true
+  }
+
+  /** Counts and logs damage unless it is known. Returns whether it is new. */
+  #noteDamage({ index, term, position }: WantedHeader, reason: string): boolean {
+    if (this.#open.get(index) === term) return false
+    const offset = position % this.#options.segmentBytes
+    this.#found++
+    this.#options.logger.warn(
+      { index, file: segmentPath(position - offset), offset, reason },
+      'record damaged',
+    )
+    return true
+  }
+
+  async #giveUp(
+    { index, term, position }: WantedHeader,
+    isNew: boolean,
+    isGoneThere: boolean,
+  ): Promise<void> {
+    const file = segmentPath(segmentStart(position, this.#options.segmentBytes))
+    if (isNew) this.#options.logger.error({ index, file }, 'record not repaired')
+    this.#open.set(index, term)
+    if (isGoneThere) await this.#leaveToStart(position)
+  }
+
+  /** Asks the peers in turn for a record until `take` accepts one. `peer` is the one that supplied it. */
+  async #askPeers(
+    wanted: WantedHeader,
+    rounds: number,
+    take: (record: Uint8Array) => Promise<boolean>,
+  ): Promise<{ readonly peer: NodeId | undefined; readonly isGoneThere: boolean }> {
+    const { source, signal, clock, logger } = this.#options
     let isGoneThere = false
     for (let round = 0; round < rounds; round++) {
-      if (this.#options.source.peers.length === 0 || this.#isGone(index)) break
-      for (const peer of this.#options.source.peers) {
-        const record = await this.#fetch(peer, index)
+      if (source.peers.length === 0 || this.#isGone(wanted)) break
+      for (const peer of source.peers) {
+        const record = await this.#fetch(peer, wanted.index)
         if (record === 'gone') isGoneThere = true
         if (record === undefined || record === 'gone') continue
-        if (!(await this.#write(record, index))) break
-        this.#repaired++
-        this.#open.delete(index)
-        logger.info({ peer, firstIndex: index, count: 1 }, 'log repaired')
-        return true
+        if (await take(record)) return { peer, isGoneThere }
+        logger.debug({ peer, index: wanted.index, bytes: record.byteLength }, 'repair was refused')
       }
-      if (this.#options.signal.aborted) break
-      await this.#options.clock.sleep(PAUSE_MS, this.#options.signal).catch(() => undefined)
+      if (signal.aborted) break
+      await clock.sleep(PAUSE_MS, signal).catch(() => undefined)
     }
-    if (isNew) logger.error({ index, file }, 'record not repaired')
-    this.#open.set(index, headerCrc)
-    if (isGoneThere) await this.#leaveToStart(position)
-    return false
+    return { peer: undefined, isGoneThere }
   }
 
   /**
@@ -133,7 +175,8 @@ export class RecordRepair {
    * In all other cases a start can do no more than this repair, and would serve nothing before it could.
    */
   async #leaveToStart(position: number): Promise<void> {
-    const { files, failStop } = this.#options
+    const { files, index, failStop } = this.#options
+    index.withdrawIndexFile(position)
     try {
       await files.dropIndex(position)
     } catch (error) {
@@ -142,10 +185,10 @@ export class RecordRepair {
   }
 
   /** What is wrong with a record on the disk; `undefined` when it is sound. */
-  async #damageOf(index: number): Promise<string | undefined> {
-    if (this.#isGone(index)) return undefined
+  async #damageOf(place: RecordPlace): Promise<string | undefined> {
+    if (this.#isGone(place)) return undefined
     try {
-      await this.#options.reader.readAsIs(index, index, Buffer.allocUnsafe(this.#options.index.sizeOf(index)))
+      await this.#options.reader.readAsIs([place], Buffer.allocUnsafe(place.size))
       return undefined
     } catch (error) {
       if (!isDamage(error)) throw error
@@ -159,9 +202,7 @@ export class RecordRepair {
     try {
       // Room for this record alone: the first one comes whole, whatever its size.
       const { records, commitIndex } = await source.fetch(peer, index as LogIndex, 1)
-      if (records.byteLength === 0 && commitIndex >= index) return 'gone'
-      if (this.#isRecord(records, index)) return records
-      logger.debug({ peer, index, bytes: records.byteLength }, 'repair was refused')
+      return records.byteLength === 0 && commitIndex >= index ? 'gone' : records
     } catch (error) {
       if (!(error instanceof BrokerError || error instanceof BytesError)) throw error
       logger.debug({ peer, index, error: messageOf(error) }, 'repair was not answered')
@@ -169,29 +210,22 @@ export class RecordRepair {
     return undefined
   }
 
-  #isRecord(bytes: Uint8Array, index: number): boolean {
-    const known = this.#options.index
-    if (this.#isGone(index)) return false
-    if (bytes.byteLength !== known.sizeOf(index)) return false
-    const check = checkRecord(bytes, 0, {
-      index,
-      position: known.positionOf(index),
-      chain: known.headerCrcOf(index - 1),
-      termMin: known.termOf(index),
-    })
-    return check.type === 'ok' && check.header.headerCrc === known.headerCrcOf(index)
+  #isRecord(bytes: Uint8Array, place: RecordPlace): boolean {
+    if (this.#isGone(place) || bytes.byteLength !== place.size) return false
+    const check = checkRecord(bytes, 0, { ...place, termMin: place.term })
+    return check.type === 'ok' && check.header.headerCrc === place.headerCrc
   }
 
-  /** False when it was cut, or the disk still does not give the record back. */
-  async #write(record: Uint8Array, index: number): Promise<boolean> {
+  /** False when it is another record, was cut, or the disk still does not give it back. */
+  async #write(record: Uint8Array, place: RecordPlace): Promise<boolean> {
     const { files, failStop } = this.#options
     failStop.check()
-    if (!this.#isRecord(record, index)) return false
+    if (!this.#isRecord(record, place)) return false
     try {
-      await files.mend(record, this.#options.index.positionOf(index))
+      await files.mend(record, place.position)
     } catch (error) {
       throw failStop.fail('a repair', error)
     }
-    return (await this.#damageOf(index)) === undefined
+    return (await this.#damageOf(place)) === undefined
   }
 }

@@ -4,8 +4,8 @@
  */
 import { logIndex, type LogIndex } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
-import type { RecordIndex } from '../log/log-index.ts'
-import { isDamage, type LogReader } from '../log/log-reader.ts'
+import type { RecordIndex, RecordPlace } from '../log/log-index.ts'
+import { isDamage, type Located, type LogReader } from '../log/log-reader.ts'
 import type { FetchedLog } from './repair-codec.ts'
 
 /** What may be told of a log. */
@@ -29,29 +29,41 @@ export async function serveLog(log: ServedLog, first: LogIndex, bytesMax: number
   if (first <= log.index.base.index || first > durableIndex) {
     return { commitIndex, lastTerm, records: new Uint8Array(0) }
   }
-  const { end, bytes } = log.index.fitting(first, durableIndex, bytesMax)
+  const { places, bytes } = await locate(log, first, durableIndex, bytesMax)
   const records = Buffer.allocUnsafe(bytes)
   try {
-    await log.reader.readAsIs(first, end - 1, records)
+    await log.reader.readAsIs(places, records)
     return { commitIndex, lastTerm, records }
   } catch (error) {
-    if (!isDamage(error) || end === first + 1) throw damagedHere(error)
-    return { commitIndex, lastTerm, records: await soundPrefix(log, first, end) }
+    if (!isDamage(error) || places.length === 1) throw damagedHere(error)
+    return { commitIndex, lastTerm, records: await soundPrefix(log, places) }
+  }
+}
+
+/** Where an index page cannot be loaded, the answer ends with the page of the first record. */
+async function locate(log: ServedLog, first: number, last: number, bytesMax: number): Promise<Located> {
+  const page = log.index.summaryOf(first)
+  const pageLast = Math.min(last, page.firstIndex + page.count - 1)
+  try {
+    return await log.reader.locateAsIs(first, last, bytesMax)
+  } catch (error) {
+    if (!isDamage(error) || pageLast === last || first <= log.index.base.index) throw damagedHere(error)
+    return locate(log, first, pageLast, bytesMax)
   }
 }
 
 /** Record by record up to the first that is damaged here. */
-async function soundPrefix(log: ServedLog, first: number, end: number): Promise<Uint8Array> {
+async function soundPrefix(log: ServedLog, places: readonly RecordPlace[]): Promise<Uint8Array> {
   const records: Uint8Array[] = []
-  for (let index = first; index < end; index++) {
-    if (index <= log.index.base.index || index > log.durableIndex()) {
+  for (const place of places) {
+    if (place.index <= log.index.base.index || place.index > log.durableIndex()) {
       throw new BrokerError('CANCELLED', 'the record was removed while those before it were read')
     }
-    const record = Buffer.allocUnsafe(log.index.sizeOf(index))
+    const record = Buffer.allocUnsafe(place.size)
     try {
-      await log.reader.readAsIs(index, index, record)
+      await log.reader.readAsIs([place], record)
     } catch (error) {
-      if (!isDamage(error) || index === first) throw damagedHere(error)
+      if (!isDamage(error) || records.length === 0) throw damagedHere(error)
       break
     }
     records.push(record)

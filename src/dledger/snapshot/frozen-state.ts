@@ -2,7 +2,7 @@
  * The state of this member at one index, held while it is read: its rows as LevelDB keeps them for a reader, and
  * the log from its start on, of which nothing is removed meanwhile.
  */
-import { logIndex, type LogIndex, type LogPosition } from '../../base/brand.ts'
+import { logIndex, type LogIndex, type LogPosition, logPosition } from '../../base/brand.ts'
 import { broken } from '../../base/assert.ts'
 import type { KvSnapshot } from '../../base/ports.ts'
 import type { StateMachine } from '../../base/state-machine.ts'
@@ -78,12 +78,12 @@ export class StateFreezer {
     const { log } = this.#options
     const { index } = told
     const base = log.start.base
-    const end = log.start.endOf(index)
     if (index === base.index)
-      return { ...told, term: base.term, chain: base.chain, end, ...this.#shape, base }
+      return { ...told, term: base.term, chain: base.chain, end: base.position, ...this.#shape, base }
     const parsed = parseHeader(await log.readRecords(logIndex(index), logIndex(index), 0))
     if (parsed.type !== 'ok') return broken('a record that was read is sound', { index })
-    const { headerCrc: chain } = parsed.header
+    const { headerCrc: chain, position, length } = parsed.header
+    const end = logPosition(position + length)
     return { ...told, term: log.termOf(index), chain, end, ...this.#shape, base }
   }
 

@@ -10,7 +10,6 @@ import type { Clock, Disk, Logger } from '../../base/ports.ts'
 import type { StateMachine } from '../../base/state-machine.ts'
 import { CheckpointKeeper } from './checkpoint-keeper.ts'
 import type { LogStore } from '../log/log-store.ts'
-import { segmentStart } from '../log/files/segment.ts'
 import type { ExamineRows } from '../snapshot/incoming-state.ts'
 import type { TableStore } from './table-store.ts'
 
@@ -108,7 +107,7 @@ export class FloorKeeper {
    */
   async #checkpointed(floor: LogPosition): Promise<LogPosition | undefined> {
     const { start } = this.#options.log
-    const firstKept = start.firstFrom(logPosition(segmentStart(floor, start.span.segmentBytes)))
+    const firstKept = start.firstOfSegment(floor)
     await this.checkpoint.cover(logIndex(firstKept - 1))
     if (this.checkpoint.index >= firstKept - 1) return floor
     const covered = start.endOf(logIndex(this.checkpoint.index))

@@ -1,7 +1,8 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { logIndex, type LogPosition, logPosition, term } from '../../../src/base/brand.ts'
-import { RecordIndex } from '../../../src/dledger/log/log-index.ts'
+import { logIndex, logPosition, term } from '../../../src/base/brand.ts'
+import { NO_BASE } from '../../../src/dledger/log/log-base.ts'
+import { INDEX_LIMITS, RecordIndex } from '../../../src/dledger/log/log-index.ts'
 import { placeRecord } from '../../../src/dledger/log/files/segment.ts'
 
 const SEGMENT = 1000
@@ -24,7 +25,7 @@ const steps = fc.array(
 )
 
 function run(list: readonly Step[]): { index: RecordIndex; rows: Row[] } {
-  const index = new RecordIndex(SEGMENT)
+  const index = new RecordIndex(SEGMENT, NO_BASE, { ...INDEX_LIMITS, pageRecords: 2 })
   const rows: Row[] = []
   let atTerm = 1
   for (const step of list) {
@@ -117,7 +118,7 @@ test('an index that forgot its oldest segments answers as before for the rest', 
         expect(index.headerCrcOf(place)).toBe(row.crc)
         expect(index.termOf(place)).toBe(row.term)
         expect(index.indexAt(row.position)).toBe(place)
-        expect(index.firstFrom(row.position as LogPosition)).toBe(place)
+        if (row.position % SEGMENT === 0) expect(index.firstOfSegmentFrom(row.position)).toBe(place)
       }
     }),
   )
@@ -130,12 +131,11 @@ test.each([2 ** 30, 2 ** 31, 2 ** 32, 2 ** 52])('indexes, terms and positions cr
   for (let i = 0; i < 40; i++) index.append(term(base.term + i), start + 100 * i, 100, i)
   for (let i = 0; i < 40; i++) {
     const wanted = base.index + 1 + i
-    expect(index.firstFrom(start + 100 * i)).toBe(wanted)
-    expect(index.firstFrom(start + 100 * i + 1)).toBe(wanted + 1)
+    expect(index.firstOfSegmentFrom(start + 100 * i)).toBe(base.index + 1 + 10 * Math.ceil(i / 10))
     expect(index.indexAt(start + 100 * i + 99)).toBe(wanted)
     expect(index.positionOf(wanted)).toBe(start + 100 * i)
     expect(index.termOf(wanted)).toBe(base.term + i)
   }
   index.dropBelow(index.baseAt(start + 3 * SEGMENT))
-  expect(index.firstFrom(0)).toBe(base.index + 31)
+  expect(index.firstOfSegmentFrom(0)).toBe(base.index + 31)
 })

@@ -20,7 +20,7 @@ async function fill(count: number): Promise<void> {
 /** The names of the records that the log gives, from its first on. */
 async function namesOf(open: LogStore): Promise<string[]> {
   const names: string[] = []
-  const first = open.start.firstFrom(open.start.span.start)
+  const first = open.start.firstOfSegment(open.start.span.start)
   for (let index: number = first; index <= open.lastIndex; index++) {
     const body = await open.readBody(logIndex(index))
     names.push(Buffer.from(body).toString().replace(/\.*$/, ''))

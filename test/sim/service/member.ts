@@ -291,7 +291,7 @@ export class ServiceMember {
         termRuns: log.termRuns,
         configurations: log.configurations,
         appliedIndex: machine.appliedIndex,
-        sizeOf: (index) => log.sizeOf(index),
+        sizeOf: (index) => log.sizeAtMost(index),
       },
     })
   }

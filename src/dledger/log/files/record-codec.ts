@@ -157,6 +157,16 @@ export function parseHeader(bytes: Uint8Array, at = 0): RecordCheck {
   }
 }
 
+/** Where each of these whole, verified records starts in `records` and in the log. */
+export function recordStarts(records: Uint8Array): { readonly at: number; readonly position: LogPosition }[] {
+  const view = viewOf(records)
+  const starts = []
+  for (let at = 0; at < records.byteLength; at += view.getUint32(at + 4)) {
+    starts.push({ at, position: logPosition(uint53(view, at + 24)) })
+  }
+  return starts
+}
+
 /** Whether a header continues the log as expected. Returns the reason why not. */
 function mismatch(header: RecordHeader, expected: RecordExpected): string | undefined {
   if (header.index !== expected.index) return `its index is ${header.index} instead of ${expected.index}`

@@ -1,7 +1,7 @@
 /**
- * What memory knows of the records of a full segment, in a file of its own beside it: `log/<start>.index`. A
- * start reads it instead of the segment. It is made when everything in the segment is applied, so nothing of it
- * is ever cut. A file that is missing or damaged costs only time: the segment is read again.
+ * The index of a full segment, in a file beside it: `log/<start>.index`. A start reads it instead of the segment, and
+ * pages are loaded from it on demand. It is written when everything in the segment is applied, so nothing of it is ever
+ * cut. A missing or damaged file is rebuilt from the segment. Neither reading nor writing holds the whole file in memory.
  *
  * ```
  *  0  u32  magic "DLSI"
@@ -25,11 +25,13 @@
 import { type LogIndex, logIndex, type LogPosition, logPosition, term } from '../../../base/brand.ts'
 import { BytesError, Reader, Writer } from '../../../base/bytes.ts'
 import { crc32 } from '../../../base/crc32.ts'
+import { INDEX_PAGE_RECORDS } from '../../../base/limits.ts'
 import type { Disk, DiskFile } from '../../../base/ports.ts'
 import type { ConfigurationAt, TermRun } from '../../../raft/types.ts'
 import { hasCode } from '../../../store/has-code.ts'
-import { readIfReadable } from '../../../store/read-fully.ts'
+import { readFully } from '../../../store/read-fully.ts'
 import { decodeConfiguration, encodeConfiguration } from '../../membership/configuration-codec.ts'
+import { bytesOf, IndexPage, type PageSummary } from '../index-page.ts'
 import { segmentIndexPath } from './segment.ts'
 
 /** "DLSI". */
@@ -38,105 +40,253 @@ export const SEGMENT_INDEX_MAGIC = 0x444c5349
 const VERSION = 2
 const HEADER_BYTES = 40
 const RUN_BYTES = 16
-const RECORD_BYTES = 8
+const WORD_BYTES = 4
 const CRC_BYTES = 4
+/** Pages that one read of a start covers. */
+const PAGES_PER_READ = 64
 
-/** The records of one segment. */
-export interface SegmentRecords {
+/** What an index file says of its segment, beside the pages. */
+export interface SegmentFacts {
   readonly start: LogPosition
   readonly firstIndex: LogIndex
   /** Where the last record ends, counted from the segment's start. */
   readonly used: number
   /** The chain of the first record. */
   readonly chain: number
-  /** Offset and header CRC of each record. */
-  readonly offsets: Uint32Array
-  readonly headerCrcs: Uint32Array
+  readonly count: number
   /** The terms of the records; the first run begins with the first record. */
   readonly runs: readonly TermRun[]
   /** The configurations among the records. */
   readonly configurations: readonly ConfigurationAt[]
 }
 
-/** Writes the file of a segment. Not durable: what a crash leaves of it is found by its checksum. */
-export async function writeSegmentIndex(disk: Disk, records: SegmentRecords): Promise<void> {
-  const path = segmentIndexPath(records.start)
+/** Where the pages are in an index file. */
+export interface IndexFileLayout {
+  readonly firstIndex: number
+  readonly offsetsAt: number
+  readonly headerCrcsAt: number
+}
+
+/** A verified index file, with the summaries of its pages by page number. */
+export interface IndexedSegment extends SegmentFacts {
+  readonly layout: IndexFileLayout
+  readonly offsets: number[]
+  readonly chains: number[]
+  readonly checksums: number[]
+  readonly lastPage: IndexPage
+}
+
+/** Writes the file of a segment, page by page. Its name is not made durable: a lost file is written again. */
+export async function writeSegmentIndex(
+  disk: Disk,
+  facts: SegmentFacts,
+  pageOf: (index: number) => Promise<IndexPage>,
+): Promise<IndexFileLayout> {
+  const path = segmentIndexPath(facts.start)
+  const layout = layoutOf(facts.firstIndex, facts.count, facts.runs.length)
   const file = await disk.open(`${path}.new`, { create: true })
   try {
-    const chunks = encode(records)
-    await file.write(chunks, 0)
-    await file.truncate(chunks.reduce((sum, chunk) => sum + chunk.byteLength, 0))
+    const head = encodeHead(facts)
+    await file.write([head], 0)
+    let [crcToOffsets, crcOfHeaderCrcs] = [crc32(head), 0]
+    for (let done = 0; done < facts.count; ) {
+      const page = await pageOf(facts.firstIndex + done)
+      const [offsets, headerCrcs] = [bigEndian(page.offsets), bigEndian(page.headerCrcs)]
+      await file.write([offsets], layout.offsetsAt + done * WORD_BYTES)
+      await file.write([headerCrcs], layout.headerCrcsAt + done * WORD_BYTES)
+      crcToOffsets = crc32(offsets, crcToOffsets)
+      crcOfHeaderCrcs = crc32(headerCrcs, crcOfHeaderCrcs)
+      done += page.count
+    }
+    const tail = encodeConfigurations(facts.configurations)
+    const crc = crc32(tail, joinedCrc(crcToOffsets, crcOfHeaderCrcs, facts.count * WORD_BYTES))
+    const tailAt = layout.headerCrcsAt + facts.count * WORD_BYTES
+    await file.write([tail, new Writer(CRC_BYTES).uint32(crc).done()], tailAt)
+    await file.truncate(tailAt + tail.byteLength + CRC_BYTES)
     await file.sync()
   } finally {
     await file.close()
   }
   await disk.rename(`${path}.new`, path)
+  return layout
 }
 
-/** Reads the file of the segment at `start`; `undefined` when there is none that is whole and can be read. */
-export async function readSegmentIndex(disk: Disk, start: number): Promise<SegmentRecords | undefined> {
-  const file = await openIfThere(disk, segmentIndexPath(start))
-  if (file === undefined) return undefined
+/** Verifies and summarizes the file of the segment at `start`; `undefined` when it is missing or damaged. */
+export async function readSegmentIndex(
+  disk: Disk,
+  start: number,
+  pageRecords = INDEX_PAGE_RECORDS,
+): Promise<IndexedSegment | undefined> {
+  const segment = await reading(disk, start, (file) => summarize(file, pageRecords))
+  return segment?.start === start ? segment : undefined
+}
+
+/** Reads one page; `undefined` when the file is missing or the page does not match its summary. */
+export function readIndexPage(
+  disk: Disk,
+  layout: IndexFileLayout,
+  summary: PageSummary,
+): Promise<IndexPage | undefined> {
+  return reading(disk, summary.start, (file) => pageIn(file, layout, summary))
+}
+
+async function reading<T>(
+  disk: Disk,
+  start: number,
+  read: (file: DiskFile) => Promise<T | undefined>,
+): Promise<T | undefined> {
   try {
-    const bytes = await readIfReadable(file, new Uint8Array(await file.size()), 0)
-    const records = bytes === undefined ? undefined : decode(bytes)
-    return records?.start === start ? records : undefined
+    const file = await disk.open(segmentIndexPath(start), { create: false })
+    try {
+      return await read(file)
+    } finally {
+      await file.close()
+    }
   } catch (error) {
-    if (error instanceof BytesError) return undefined
+    if (error instanceof BytesError || hasCode(error, 'ENOENT') || hasCode(error, 'EIO')) return undefined
     throw error
-  } finally {
-    await file.close()
   }
 }
 
-async function openIfThere(disk: Disk, path: string): Promise<DiskFile | undefined> {
-  try {
-    return await disk.open(path, { create: false })
-  } catch (error) {
-    if (hasCode(error, 'ENOENT')) return undefined
-    throw error
+function layoutOf(firstIndex: number, count: number, runCount: number): IndexFileLayout {
+  const offsetsAt = HEADER_BYTES + runCount * RUN_BYTES
+  return { firstIndex, offsetsAt, headerCrcsAt: offsetsAt + count * WORD_BYTES }
+}
+
+async function pageIn(
+  file: DiskFile,
+  layout: IndexFileLayout,
+  summary: PageSummary,
+): Promise<IndexPage | undefined> {
+  const skipped = (summary.firstIndex - layout.firstIndex) * WORD_BYTES
+  const [offsets, headerCrcs] = [new Uint32Array(summary.count), new Uint32Array(summary.count)]
+  await readExactly(file, bytesOf(offsets), layout.offsetsAt + skipped)
+  await readExactly(file, bytesOf(headerCrcs), layout.headerCrcsAt + skipped)
+  bytesOf(offsets).swap32()
+  bytesOf(headerCrcs).swap32()
+  const page = IndexPage.of(summary, offsets, headerCrcs)
+  return page.checksum === summary.checksum ? page : undefined
+}
+
+async function summarize(file: DiskFile, pageRecords: number): Promise<IndexedSegment | undefined> {
+  const size = await file.size()
+  const cursor = new CheckedCursor(file)
+  const head = new Reader(await cursor.bytes(HEADER_BYTES))
+  if (head.uint32() !== SEGMENT_INDEX_MAGIC) return undefined
+  const version = head.uint32()
+  if (version < 1 || version > VERSION) return undefined
+  const [start, firstIndex] = [logPosition(head.uint64()), logIndex(head.uint64())]
+  const [used, chain, count, runCount] = [head.uint32(), head.uint32(), head.uint32(), head.uint32()]
+  const layout = layoutOf(firstIndex, count, runCount)
+  const tailBytes = size - CRC_BYTES - layout.headerCrcsAt - count * WORD_BYTES
+  if (count === 0 || runCount === 0 || tailBytes < 0) return undefined
+  const runs = new Reader(await cursor.bytes(runCount * RUN_BYTES))
+  const [offsets, chains, checksums]: [number[], number[], number[]] = [[], [chain], []]
+  await cursor.pages(count, pageRecords, (words) => {
+    offsets.push(words[0] as number)
+    checksums.push(crc32(bytesOf(words)))
+  })
+  await cursor.pages(count, pageRecords, (words, page) => {
+    checksums[page] = crc32(bytesOf(words), checksums[page])
+    if (page + 1 < offsets.length) chains.push(words.at(-1) as number)
+  })
+  const tail = new Reader(await cursor.bytes(tailBytes))
+  const { crc } = cursor
+  if (new Reader(await cursor.bytes(CRC_BYTES)).uint32() !== crc) return undefined
+  const configurations = version === 1 ? [] : readConfigurations(tail)
+  tail.end()
+  const last = offsets.length - 1
+  const lastPage = await pageIn(file, layout, {
+    start,
+    firstIndex: firstIndex + last * pageRecords,
+    count: count - last * pageRecords,
+    offset: offsets[last] as number,
+    end: used,
+    chain: chains[last] as number,
+    checksum: checksums[last] as number,
+  })
+  const facts = { start, firstIndex, used, chain, count, runs: readRuns(runs, runCount), configurations }
+  return lastPage && { ...facts, layout, offsets, chains, checksums, lastPage }
+}
+
+/** Reads a file from its start, and keeps the CRC of what it has read. */
+class CheckedCursor {
+  readonly #file: DiskFile
+  #at = 0
+  crc = 0
+
+  constructor(file: DiskFile) {
+    this.#file = file
+  }
+
+  async bytes(size: number): Promise<Uint8Array> {
+    const bytes = new Uint8Array(size)
+    await this.#fill(bytes)
+    return bytes
+  }
+
+  /** Passes the next `count` words to `visit`, a page at a time. The words are valid only during the call. */
+  async pages(
+    count: number,
+    pageRecords: number,
+    visit: (words: Uint32Array, page: number) => void,
+  ): Promise<void> {
+    const buffer = new Uint32Array(Math.min(count, pageRecords * PAGES_PER_READ))
+    for (let done = 0; done < count; done += buffer.length) {
+      const words = buffer.subarray(0, count - done)
+      await this.#fill(bytesOf(words))
+      bytesOf(words).swap32()
+      for (let at = 0; at < words.length; at += pageRecords) {
+        visit(words.subarray(at, at + pageRecords), (done + at) / pageRecords)
+      }
+    }
+  }
+
+  async #fill(into: Uint8Array): Promise<void> {
+    await readExactly(this.#file, into, this.#at)
+    this.#at += into.byteLength
+    this.crc = crc32(into, this.crc)
   }
 }
 
-function encode(records: SegmentRecords): Uint8Array[] {
-  const { start, firstIndex, used, chain, offsets, headerCrcs, runs, configurations } = records
+async function readExactly(file: DiskFile, into: Uint8Array, position: number): Promise<void> {
+  const bytes = await readFully(file, into, position)
+  if (bytes.byteLength < into.byteLength) throw new BytesError('the index file is too short')
+}
+
+function encodeHead({ start, firstIndex, used, chain, count, runs }: SegmentFacts): Uint8Array {
   const head = new Writer(HEADER_BYTES + RUN_BYTES * runs.length)
   head.uint32(SEGMENT_INDEX_MAGIC).uint32(VERSION).uint64(start).uint64(firstIndex)
-  head.uint32(used).uint32(chain).uint32(offsets.length).uint32(runs.length)
+  head.uint32(used).uint32(chain).uint32(count).uint32(runs.length)
   for (const run of runs) head.uint64(run.first).uint64(run.term)
-  const tail = new Writer().uint32(configurations.length)
-  for (const { index, configuration } of configurations) {
-    const body = encodeConfiguration(configuration)
-    tail.uint64(index).uint32(body.byteLength).raw(body)
-  }
-  const chunks = [head.done(), bigEndian(offsets), bigEndian(headerCrcs), tail.done()]
-  const crc = chunks.reduce((sum, chunk) => crc32(chunk, sum), 0)
-  return [...chunks, new Writer(CRC_BYTES).uint32(crc).done()]
+  return head.done()
 }
 
-function decode(bytes: Uint8Array): SegmentRecords | undefined {
-  if (bytes.byteLength < HEADER_BYTES + CRC_BYTES) return undefined
-  const content = bytes.subarray(0, bytes.byteLength - CRC_BYTES)
-  if (new Reader(bytes, content.byteLength).uint32() !== crc32(content)) return undefined
-  const reader = new Reader(content)
-  if (reader.uint32() !== SEGMENT_INDEX_MAGIC) return undefined
-  const version = reader.uint32()
-  if (version < 1 || version > VERSION) return undefined
-  const start = logPosition(reader.uint64())
-  const firstIndex = logIndex(reader.uint64())
-  const [used, chain, count, runCount] = [reader.uint32(), reader.uint32(), reader.uint32(), reader.uint32()]
-  if (count === 0 || runCount === 0) return undefined
-  const plainBytes = HEADER_BYTES + runCount * RUN_BYTES + count * RECORD_BYTES
-  if (content.byteLength < plainBytes) return undefined
-  const runs: TermRun[] = []
-  for (let i = 0; i < runCount; i++) {
-    runs.push({ first: logIndex(reader.uint64()), term: term(reader.uint64()) })
+function encodeConfigurations(configurations: readonly ConfigurationAt[]): Uint8Array {
+  const writer = new Writer().uint32(configurations.length)
+  for (const { index, configuration } of configurations) {
+    const body = encodeConfiguration(configuration)
+    writer.uint64(index).uint32(body.byteLength).raw(body)
   }
-  const offsets = words(reader.take(count * 4))
-  const headerCrcs = words(reader.take(count * 4))
-  const configurations = version === 1 ? [] : readConfigurations(reader)
-  reader.end()
-  return { start, firstIndex, used, chain, offsets, headerCrcs, runs, configurations }
+  return writer.done()
+}
+
+/** The CRC of A followed by B, from the CRC of each. A CRC is affine, so zeros can stand in for the bytes of B. */
+function joinedCrc(crcOfA: number, crcOfB: number, bytesOfB: number): number {
+  const zeros = new Uint8Array(Math.min(bytesOfB, 64 * 1024))
+  let [continued, alone] = [crcOfA, 0]
+  for (let left = bytesOfB; left > 0; left -= zeros.byteLength) {
+    continued = crc32(zeros.subarray(0, left), continued)
+    alone = crc32(zeros.subarray(0, left), alone)
+  }
+  return (continued ^ alone ^ crcOfB) >>> 0
+}
+
+function readRuns(reader: Reader, count: number): readonly TermRun[] {
+  return Array.from({ length: count }, () => ({
+    first: logIndex(reader.uint64()),
+    term: term(reader.uint64()),
+  }))
 }
 
 function readConfigurations(reader: Reader): readonly ConfigurationAt[] {
@@ -151,10 +301,4 @@ function readConfigurations(reader: Reader): readonly ConfigurationAt[] {
 /** A copy as bytes. All platforms that Node runs on are little-endian. */
 function bigEndian(numbers: Uint32Array): Uint8Array {
   return Buffer.from(numbers.slice().buffer).swap32()
-}
-
-function words(bytes: Uint8Array): Uint32Array {
-  const copy = new Uint8Array(bytes)
-  Buffer.from(copy.buffer).swap32()
-  return new Uint32Array(copy.buffer)
 }

@@ -1,18 +1,23 @@
 /**
- * Writes the index files of segments that are full and applied to the end (segment-index.ts), one after the
- * other, in the background. Nothing depends on them but how long the next start takes.
+ * Writes the index files of segments that are full and applied to the end (segment-index.ts), one after the other, in
+ * the background, and writes again those that were found damaged. Without its file a segment is only slower to read.
  */
+import { rethrowInvariant } from '../../../base/assert.ts'
 import type { LogIndex } from '../../../base/brand.ts'
 import { JobHealth } from '../../../base/job-health.ts'
-import type { Clock, Disk, Logger } from '../../../base/ports.ts'
+import type { Clock, Logger } from '../../../base/ports.ts'
 import type { RecordIndex } from '../log-index.ts'
-import { segmentIndexPath, LOG_FOLDER, segmentStart } from './segment.ts'
+import type { LogReader } from '../log-reader.ts'
 import { writeSegmentIndex } from './segment-index.ts'
+import type { SegmentFiles } from './segment.ts'
+
+const RETRY_MS = 60_000
 
 export interface SegmentIndexerOptions {
-  readonly disk: Disk
+  readonly files: SegmentFiles
   readonly index: RecordIndex
-  readonly segmentBytes: number
+  readonly reader: LogReader
+  readonly durableIndex: () => number
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -20,10 +25,8 @@ export interface SegmentIndexerOptions {
 export class SegmentIndexer {
   readonly health: JobHealth
   readonly #options: SegmentIndexerOptions
-  /** The start of the next segment to look at. */
-  #next = 0
-  /** The files in the log's folder when the first segment was looked at: each segment is looked at once. */
-  #found: ReadonlySet<string> | undefined
+  /** Segments whose file could not be written, each with the time of the next attempt. */
+  readonly #retryAt = new Map<number, number>()
   #working: Promise<void> | undefined
 
   constructor(options: SegmentIndexerOptions) {
@@ -31,15 +34,13 @@ export class SegmentIndexer {
     this.health = new JobHealth('segment_index', 'segment index not written', options)
   }
 
-  /** Everything up to `applied` was applied: a segment may be complete. */
+  /** Everything up to `applied` was applied: its index may leave memory, and a segment may be complete. */
   look(applied: LogIndex): void {
-    const { index, segmentBytes } = this.#options
-    if (this.#working !== undefined || index.end <= this.#next + segmentBytes) return
-    this.#next = Math.max(this.#next, index.base.position)
-    const next = index.indexAt(this.#next + segmentBytes)
-    if (next === undefined || applied < next) return
-    const start = this.#next
-    this.#next += segmentBytes
+    const { index, durableIndex, clock } = this.#options
+    index.settle(Math.min(applied, durableIndex()))
+    if (this.#working !== undefined) return
+    const start = index.unindexed().find((one) => (this.#retryAt.get(one) ?? -Infinity) <= clock.mono())
+    if (start === undefined) return
     this.#working = this.#write(start).finally(() => {
       this.#working = undefined
       this.look(applied)
@@ -51,16 +52,17 @@ export class SegmentIndexer {
     while (this.#working !== undefined) await this.#working
   }
 
-  /** A disk that cannot hold the file loses nothing but time at the next start. */
   async #write(start: number): Promise<void> {
-    const { disk, index } = this.#options
+    const { files, index, reader, clock } = this.#options
     try {
-      this.#found ??= new Set((await disk.list(LOG_FOLDER)).map((name) => `${LOG_FOLDER}/${name}`))
-      if (this.#found.has(segmentIndexPath(start))) return
-      if (segmentStart(index.base.position, this.#options.segmentBytes) > start) return
-      await writeSegmentIndex(disk, index.recordsOf(start))
+      const layout = await writeSegmentIndex(files.disk, index.factsOf(start), (at) => reader.pageOf(at))
+      if (!index.noteIndexFile(start, layout)) await files.dropIndex(start)
+      this.#retryAt.delete(start)
       this.health.clear()
     } catch (error) {
+      if (start < index.base.position) return rethrowInvariant(error)
+      for (const old of this.#retryAt.keys()) if (old < index.base.position) this.#retryAt.delete(old)
+      this.#retryAt.set(start, clock.mono() + RETRY_MS)
       this.health.failed(error, { start })
     }
   }

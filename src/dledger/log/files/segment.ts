@@ -99,6 +99,11 @@ export class SegmentFiles {
     return files
   }
 
+  /** For the index files beside the segments. */
+  get disk(): Disk {
+    return this.#disk
+  }
+
   /** How many segments there are and were from position 0 on, missing and removed ones among them. */
   get count(): number {
     return this.#first + this.#files.length

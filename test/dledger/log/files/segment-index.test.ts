@@ -65,7 +65,7 @@ describe('a record that is damaged and cannot be repaired', () => {
     const clock = new ManualClock()
     const log = await openRepairing(disk, sourceOf(answer), { clock })
     log.care.knowCommitted(() => log.lastIndex)
-    const first = log.start.firstFrom(logPosition(SEGMENT))
+    const first = log.start.firstOfSegment(logPosition(SEGMENT))
     const reads = [first, (first + 1) as typeof first].map((at) => log.readBody(at))
     const codes = Promise.allSettled(reads)
     for (let i = 0; i < 60; i++) {
@@ -128,7 +128,7 @@ test('a start lists the folder of the log equally often, however many segments t
 test('a segment has no index file before everything in it is applied', async () => {
   const fresh = new SimDisk()
   const log = await filled(fresh, 'r')
-  const second = log.start.firstFrom(logPosition(SEGMENT))
+  const second = log.start.firstOfSegment(logPosition(SEGMENT))
   log.indexer.look((second - 1) as typeof second)
   await log.indexer.drained()
   expect(indexPaths(fresh)).toEqual([])
