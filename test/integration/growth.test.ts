@@ -1,4 +1,4 @@
-/** Secure groups of one member join, grow and shrink through `dledger-cli`. */
+/** Secure groups join, grow, rejoin and shrink through `dledger-cli`. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -30,7 +30,7 @@ function ended(code: number, text: string): unknown {
 
 beforeAll(async () => {
   const authority = await createAuthority('main', Date.now())
-  const start = async (group: string): Promise<Member> => {
+  const start = async (group: string, count = 1): Promise<Member> => {
     const subject = { type: 'member', cluster: 'main', group, hosts: ['127.0.0.1'] } as const
     const { cert, key } = await issueCertificate(authority, subject, Date.now())
     const user = { accessKey: 'admin', secretKey: `secret-of-group-${group}` }
@@ -47,11 +47,11 @@ beforeAll(async () => {
       peerTls: { mode: 'required' },
       auth: { mode: 'enforce', firstUserFile: file(`${group}.yaml`, stringify(user)) },
     }
-    const started = await Group.start({ count: 1, config, user })
+    const started = await Group.start({ count, config, user })
     groups.push(started)
     return started.member(1)
   }
-  ;[a, b, c] = await Promise.all([start('a'), start('b'), start('c')])
+  ;[a, b, c] = await Promise.all([start('a'), start('b', 2), start('c')])
 })
 
 afterAll(async () => {
@@ -72,29 +72,29 @@ test("a group with its own first user joins with that user's profile, and gets t
 })
 
 test('a restored and a recovered group rejoin with one command, and a deleted user stays deleted', async () => {
-  const backup = join(folder, 'b.dls')
-  const succeeds = async (ending: Promise<Ended>): Promise<void> =>
-    expect(await ending).toMatchObject({ code: 0 })
+  const backup = join(folder, 'c.dls')
+  const succeeds = async (ending: Promise<Ended>): Promise<void> => expect(await ending).toEqual(ended(0, ''))
   await succeeds(run([a], 'topic create f --type FIFO'))
   await succeeds(run([a], 'user create bob'))
-  await succeeds(run([b], `snapshot save ${backup}`))
+  await succeeds(run([c], `snapshot save ${backup}`))
   await succeeds(run([a], 'user delete bob'))
-  await Promise.all([b.signal('SIGKILL'), c.signal('SIGKILL')])
-  rmSync(b.dataFolder, { recursive: true })
-  editConfig(b, { bootstrap: 'b-2' })
-  await succeeds(cli('snapshot', 'restore', backup, '-c', b.configFile))
-  await succeeds(cli('member', 'recover', '-c', c.configFile, '--accept-data-loss'))
+  const lost = groups.flatMap(({ members }) => members).filter((member) => member !== a)
+  await Promise.all(lost.map((member) => member.signal('SIGKILL')))
+  rmSync(c.dataFolder, { recursive: true })
+  editConfig(c, { bootstrap: 'c-2' })
+  await succeeds(cli('snapshot', 'restore', backup, '-c', c.configFile))
+  await succeeds(cli('member', 'recover', '-c', b.configFile, '--accept-data-loss'))
   for (const member of [b, c]) member.start()
-  await Promise.all(groups.map((group) => group.leader()))
+  for (const member of [b, c]) await vi.waitFor(() => succeeds(run([member], 'cluster list')), WAIT)
   for (const status of await Promise.all([a, b, c].map((member) => run([member], 'status')))) {
     expect(status).toEqual({
       code: expect.toSatisfy((code) => code !== 0),
       text: expect.stringMatching(/cluster\s+join/),
     })
   }
-  expect(await run([b, c, a], 'cluster join')).toEqual(ended(0, 'delete user bob in b'))
+  expect(await run([b, c, a], 'cluster join')).toEqual(ended(0, 'delete user bob in c'))
   await succeeds(run([b], 'status --wait healthy'))
-  expect((await run([b], 'user list')).text).not.toContain('bob')
+  expect((await run([c], 'user list')).text).not.toContain('bob')
 }, 120_000)
 
 test('a drained group is removed, even through its own member', async () => {

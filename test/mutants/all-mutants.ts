@@ -1,4 +1,5 @@
 /** All mutants. */
+import { ADMIN_MUTANTS } from './admin-mutants.ts'
 import { BROKER_MUTANTS } from './broker-mutants.ts'
 import { DURABILITY_MUTANTS } from './durability-mutants.ts'
 import { CONSERVATION_MUTANTS } from './conservation-mutants.ts'
@@ -15,6 +16,7 @@ import { SERVICE_MUTANTS } from './service-mutants.ts'
 
 export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
+  ...ADMIN_MUTANTS,
   ...BROKER_MUTANTS,
   ...DURABILITY_MUTANTS,
   ...GROWTH_MUTANTS,

@@ -8,6 +8,7 @@ import {
   MESSAGE_TYPE_LITE,
   MESSAGE_TYPE_NORMAL,
   messageTypeName,
+  PERMISSION_READ_WRITE,
   TOPIC_TYPE_MIXED,
 } from '../../broker/machine/index.ts'
 import type {
@@ -15,6 +16,7 @@ import type {
   CreateTopicResponse,
   TopicDescription,
   TopicPlacement,
+  TopicSummary,
 } from '../../rpc/generated/admin-types.ts'
 import {
   completed,
@@ -45,13 +47,19 @@ export async function createTopic(
   const create = (group: string): Promise<CreateTopicResponse> =>
     cluster.on(group).admin('CreateTopic', { ...request, brokerGroups: [], placement })
 
+  const rules = changedRules(found.parts[0]?.value)
+  const addCopy = async (group: string): Promise<CreateTopicResponse> => {
+    const created = await create(group)
+    return rules === undefined ? created : cluster.on(group).admin('UpdateTopic', { name, ...rules })
+  }
+
   // The groups that have the topic go first: if they refuse the settings, no other group gets them.
   const holders = targets.filter((group) => found.parts.some((part) => part.group === group))
   const repeated = await gather(holders, create)
   const refusal = repeated.failed.find(({ error }) => error.code === 'TOPIC_EXISTS')
   if (refusal !== undefined) throw refusal.error
   const others = targets.filter((group) => !holders.includes(group))
-  const { parts } = completed(joinResults(repeated, await gather(others, create)))
+  const { parts } = completed(joinResults(repeated, await gather(others, addCopy)))
 
   const response = mergeServing(cluster.ownGroup, parts)
   const unplaced = targets.filter((group) => placement?.brokerGroups.includes(group) === false)
@@ -83,6 +91,16 @@ export function placementFor(
   // Without a placement, ordered messages have gone to the first holder by name.
   const brokerGroups = parts[0] === undefined ? targets : [parts[0].group]
   return { epoch: 1, brokerGroups, nextBrokerGroups: [] }
+}
+
+/** The settings that a creation cannot give, if an existing copy has changed them. A further copy gets them too. */
+function changedRules(
+  existing: TopicDescription | undefined,
+): Pick<TopicSummary, 'permission' | 'retentionMs'> | undefined {
+  if (existing?.summary == null) return undefined
+  const { permission, retentionMs } = existing.summary
+  const isClosed = permission !== 0 && permission !== PERMISSION_READ_WRITE
+  return isClosed || retentionMs !== 0 ? { permission, retentionMs } : undefined
 }
 
 function checkType(name: string, type: number, holders: readonly Part<TopicDescription>[]): void {

@@ -6,7 +6,7 @@ import { type Commands, judgeGroup } from './status-verdict.ts'
 
 /**
  * The verdicts over what `gather` has found. A group that has not joined gets the verdict of `judgeGroup`,
- * and one that was removed gets none.
+ * and one that was removed or replaced gets none.
  */
 export function judgeCluster(
   facts: readonly GroupFacts[],
@@ -14,7 +14,9 @@ export function judgeCluster(
 ): GroupVerdict[] {
   const found = facts.map((one) => judgeGroup(one, commands))
   const removed = removedAmong(found.flatMap((group) => newestState(group) ?? []))
-  const all = found.filter((group) => !removed.some((state) => state === newestState(group)))
+  const all = found.filter(
+    (group) => !removed.some((state) => state === newestState(group)) && !isReplaced(group, found),
+  )
   return all.map((group) => {
     const recorders = recordersOf(group, all)
     const recorder = recorders.includes(group) ? group : recorders[0]
@@ -38,4 +40,15 @@ export function judgeCluster(
       ],
     }
   })
+}
+
+/** After a group has rejoined at new addresses, name servers list the former ones until their entries expire. */
+function isReplaced(group: GroupVerdict, all: readonly GroupVerdict[]): boolean {
+  if (newestState(group) !== undefined || group.members.some(({ denied }) => denied !== undefined))
+    return false
+  const records = all
+    .flatMap((other) => newestState(other)?.brokerGroups ?? [])
+    .filter(({ name }) => name === group.group)
+  const successor = all.find((other) => other.group === group.group && newestState(other) !== undefined)
+  return records.length > 1 && records.every(({ clusterId }) => clusterId === successor?.clusterId)
 }

@@ -1,12 +1,14 @@
 import { beforeAll, describe, expect, test } from 'vitest'
 import { nodeId } from '../../../src/base/brand.ts'
 import type { Kv } from '../../../src/base/ports.ts'
+import { readRestoredStateTime } from '../../../src/dledger/membership/restore-record.ts'
 import { CHECKPOINT_PATH } from '../../../src/dledger/tables/checkpoint-file.ts'
 import {
   readSnapshot,
   type SnapshotFrame,
   type SnapshotManifest,
 } from '../../../src/dledger/snapshot/snapshot-frames.ts'
+import { verifySnapshot } from '../../../src/admin/backup/snapshot-verify.ts'
 import { restoreSnapshot } from '../../../src/admin/backup/snapshot-restore.ts'
 import { saveRunning } from '../../../src/admin/backup/snapshot-online.ts'
 import { saveSnapshot } from '../../../src/admin/backup/snapshot-save.ts'
@@ -102,6 +104,7 @@ test('a restored group has the digest that was saved and goes on with every mess
   const { machine } = saved.broker
   expect(manifest).toMatchObject({ clusterId: 'old', digest: machine.digests().applied.digest })
   expect(manifest.base.position).toBeGreaterThan(0)
+  expect(await readRestoredStateTime(disk)).toBe(machine.now)
   const after = Object.assign(Object.create(saved) as SimBroker, { disk, kv })
   const sim = await SimBroker.start({ segmentBytes: SEGMENT_BYTES, retention: RETENTION, after })
   expect(sim.broker.machine.faults()).toEqual([])
@@ -191,6 +194,16 @@ describe('a saved group', () => {
     newer[7] = 3
     await expect(framesOf(newer)).rejects.toMatchObject({ code: 'FOLDER_REFUSED' })
   })
+})
+
+test('a backup whose log has a gap fails verification', async () => {
+  async function* shifted(): AsyncGenerator<SnapshotFrame> {
+    for await (const frame of readSnapshot(chunksOf(file)))
+      yield frame.type === 'log' ? { ...frame, position: frame.position + SEGMENT_BYTES } : frame
+  }
+  await expect(verifySnapshot(shifted())).rejects.toThrow(
+    `position ${manifest.base.position + SEGMENT_BYTES} are out of place`,
+  )
 })
 
 test('rows that give another digest are not restored', async () => {

@@ -15,6 +15,7 @@ function results(answers: Record<string, ErrorCode | 'ok'>) {
 test('a partial change names the groups that are done and not done', async () => {
   const partial = await results({ a: 'ok', b: 'NO_LEADER' })
   expect(() => completed(partial)).toThrow(/done in broker group a, but not in broker group b.*repeat/)
+  expect(() => completed(partial)).toThrow(expect.objectContaining({ outcome: 'unknown' }))
 })
 
 test('a repeated deletion succeeds although one group has already deleted', async () => {

@@ -82,6 +82,56 @@ test('a new ordered topic gets the same placement in every group, and none while
   expect(down.calls).toEqual([])
 })
 
+test.each([
+  { permission: 2, retentionMs: 0 },
+  { permission: 4, retentionMs: 60_000 },
+])('a further copy of a topic gets the settings %o of the existing one', async (rules) => {
+  const holder = { DescribeTopic: { summary: { name: 't', messageType: 1, ...rules } }, CreateTopic: {} }
+  const { cluster, calls } = world(holder, { ...NO_TOPIC, CreateTopic: {}, UpdateTopic: {} })
+  await createTopic(cluster, asked('CreateTopic', { name: 't' }))
+  expect(calls).toMatchObject([
+    { to: 'a CreateTopic' },
+    { to: 'b CreateTopic' },
+    { to: 'b UpdateTopic', request: rules },
+  ])
+})
+
+test('a new topic does not go to a draining group', async () => {
+  const empty = { ...NO_TOPIC, CreateTopic: {} }
+  const { cluster, calls } = world(empty, empty)
+  const groups = new Map([
+    ...cluster.directory.groups,
+    ['b', { ...knownGroup('b'), state: 'draining' }] as const,
+  ])
+  await createTopic({ ...cluster, directory: { groups, version: 2 } }, asked('CreateTopic', FIFO))
+  expect(calls).toMatchObject([{ to: 'a CreateTopic', request: { placement: { brokerGroups: ['a'] } } }])
+})
+
+test('a group to which the newest placement is moving keys keeps its part of the topic', async () => {
+  const placement = { epoch: 2, brokerGroups: ['a'], nextBrokerGroups: ['a', 'b'] }
+  const { cluster } = world(
+    { DescribeTopic: { summary: FIFO, placement } },
+    { ...placedOn('a'), DeleteTopic: {} },
+  )
+  await expect(
+    deleteTopic(cluster, asked('DeleteTopic', { name: 't', brokerGroups: ['b'] })),
+  ).rejects.toThrow('b takes ordered messages')
+})
+
+test('a forward between topics with different placements is refused', async () => {
+  let lookUps = 0
+  const script = {
+    StartForward: {},
+    get DescribeTopic() {
+      return { summary: FIFO, placement: { epoch: 1, brokerGroups: lookUps++ === 0 ? ['a'] : ['a', 'b'] } }
+    },
+  }
+  const request = { from: 't', to: 'u', brokerGroups: ['a'] }
+  await expect(startForward(world(script, {}).cluster, asked('StartForward', request))).rejects.toThrow(
+    'extend both topics',
+  )
+})
+
 test('leadership is transferred in the one named group, by default the own', async () => {
   const { cluster, calls } = world({ Transfer: {} }, { Transfer: {} })
   const transfer = (...brokerGroups: string[]) => transferLeadership(cluster, { to: 2, brokerGroups })

@@ -1,10 +1,12 @@
 /** What `status` says about joined broker groups, from discovery to the verdict. */
 import { expect, test } from 'vitest'
+import { driftOnly } from '../../../src/admin/monitor/catalog-drift.ts'
 import { judgeCluster } from '../../../src/admin/status/cluster-verdict.ts'
 import { digestOfGroups } from '../../../src/admin/status/describe-cluster.ts'
 import { withoutRemoved } from '../../../src/admin/status/removed-groups.ts'
 import type { GroupVerdict } from '../../../src/admin/status/status-facts.ts'
 import { gather } from '../../../src/admin/status/status-gather.ts'
+import { visibleStatus } from '../../../src/admin/status/status-visibility.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { clusterMembers } from '../../../src/cli/clients/member-discovery.ts'
 import type {
@@ -96,6 +98,29 @@ test('a group that lacks a forward of one of its topics is degraded, unless its 
   ])
 })
 
+test('the console keeps a topic whose forwards differ, and a caller sees only the targets that it may list', () => {
+  const catalogOf = (group: string, topics: string[]) => ({
+    group,
+    topics: topic({ forwards: { topics } }).topics ?? [],
+    consumerGroups: [],
+  })
+  expect(driftOnly([catalogOf('a', ['u']), catalogOf('b', ['u'])])).toMatchObject([
+    { topics: [] },
+    { topics: [] },
+  ])
+  expect(driftOnly([catalogOf('a', ['u']), catalogOf('b', [])])).toMatchObject([
+    { topics: [{ name: 't' }] },
+    { topics: [{ name: 't' }] },
+  ])
+  const caller = {
+    seesTopic: (name: string) => name !== 'hidden',
+    seesGroup: () => true,
+    seesEveryTopic: false,
+  }
+  const { catalog } = visibleStatus(member('a', [a], catalogOf('a', ['hidden', 'u'])), caller)
+  expect(catalog?.topics[0]?.forwards).toEqual({ topics: ['u'] })
+})
+
 test('a recorded group that runs under another cluster id is reported with the command that rejoins it', async () => {
   const running = [member('a', [a, b]), { ...member('b', []), clusterId: 'restored' }]
   for (const entry of ['a:1', NAME_SERVER]) {
@@ -106,6 +131,17 @@ test('a recorded group that runs under another cluster id is reported with the c
     const faulty = groups.filter(({ verdict }) => verdict !== 'healthy')
     expect(faulty.flatMap(({ advice }) => advice)).toContainEqual(expect.stringContaining('cluster join'))
   }
+})
+
+test('the former addresses of a group that has rejoined elsewhere get no verdict', async () => {
+  const former = { ...registered('gone', [a, b]), group: 'b' }
+  const running = [member('a', [a, b]), member('b', [a, b])]
+  const groups = await status(NAME_SERVER, running, [
+    registered('a', [a, b]),
+    registered('b', [a, b]),
+    former,
+  ])
+  expect(verdicts(groups)).toEqual(['a healthy', 'b healthy'])
 })
 
 test('a dead group is reported after its registration has expired, and its links are not blamed', async () => {

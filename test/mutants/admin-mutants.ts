@@ -1,0 +1,129 @@
+/** Bugs in the administration of clusters, in `status` and in backups. */
+import { mutantsOf } from './mutant.ts'
+
+export const ADMIN_MUTANTS = [
+  ...mutantsOf('admin/cluster/fan-out.ts', null, [
+    [
+      'calls a partial change one without effect',
+      "parts.length === 0 && failed.every(({ error }) => error.outcome === 'none')",
+      "failed.every(({ error }) => error.outcome === 'none')",
+    ],
+    [
+      'creates new topics in a draining group',
+      'named.length > 0 || active.length === 0 ? groups : active',
+      'named.length > 0 || active.length >= 0 ? groups : active',
+    ],
+  ]),
+  ...mutantsOf('admin/cluster/topics.ts', null, [
+    [
+      'takes the oldest placement of a topic for the latest',
+      'other.epoch - one.epoch',
+      'one.epoch - other.epoch',
+    ],
+    [
+      'deletes a topic in a group to which its keys are moving',
+      '[...placement.brokerGroups, ...placement.nextBrokerGroups]',
+      '[...placement.brokerGroups]',
+    ],
+  ]),
+  ...mutantsOf('admin/cluster/topic-creation.ts', null, [
+    [
+      'opens a closed topic in a further group',
+      'isClosed || retentionMs !== 0',
+      'isClosed && retentionMs !== 0',
+    ],
+  ]),
+  ...mutantsOf('admin/cluster/forwards.ts', null, [
+    ['forwards between topics with different placements', 'fromOwners !== toOwners', "fromOwners === ''"],
+  ]),
+  ...mutantsOf('admin/cluster/consumer-groups.ts', null, [
+    ['redrives its whole limit in every group', 'max: max - moved', 'max'],
+  ]),
+  ...mutantsOf('admin/growth/catch-up.ts', null, [
+    [
+      'keeps a revoked user in a restored group',
+      'names.length === 0 || own.users.length === 0',
+      'names.length === 0 || own.users.length > 0',
+    ],
+    ['keeps an old secret in a restored group', 'onlyMissing: false', 'onlyMissing: true'],
+    ['takes a placement from a restored group', 'this.#currentTopics.get(name) ?? topic', 'topic'],
+  ]),
+  ...mutantsOf('admin/growth/join-plan.ts', null, [
+    ['lets the oldest backup prevail', 'stateTimeOf(b) - stateTimeOf(a)', 'stateTimeOf(a) - stateTimeOf(b)'],
+  ]),
+  ...mutantsOf('admin/growth/sync.ts', null, [
+    [
+      'spreads the state of a restored group',
+      "  requireCurrent(survey.own, 'synchronize')\n",
+      "  if (dryRun) requireCurrent(survey.own, 'synchronize')\n",
+    ],
+  ]),
+  ...mutantsOf('admin/growth/leader-steps.ts', null, [
+    ['repairs a forward without the stored messages', "start: 'earliest'", "start: 'latest'"],
+  ]),
+  ...mutantsOf('admin/growth/topic-copy.ts', null, [
+    [
+      'copies only the first forward of a chain',
+      '      reached.add(forward.to)\n',
+      '      reached.add(forward.from)\n',
+    ],
+  ]),
+  ...mutantsOf('admin/growth/drain.ts', null, [
+    [
+      'drains the only group that has a topic',
+      'copies.has(group) && ![...copies.keys()].some(isAlternative)',
+      'copies.has(group) && copies.size === 0',
+    ],
+  ]),
+  ...mutantsOf('admin/placement/change-placement.ts', null, [
+    [
+      'moves keys without waiting for the consumers',
+      'if (reasons.length === 0) break',
+      'if (reasons.length >= 0) break',
+    ],
+    [
+      'overlooks a consumer group that has not reached the old owner',
+      'retained > 0 && !present.has(name)',
+      'retained > 0 && present.has(name)',
+    ],
+  ]),
+  ...mutantsOf('admin/status/cluster-findings.ts', null, [
+    [
+      'reports a forward as missing in a group of an earlier version',
+      '?.includes(target) === false',
+      '?.includes(target) !== true',
+    ],
+  ]),
+  ...mutantsOf('admin/status/cluster-verdict.ts', null, [
+    ['calls a group with drift healthy', 'faults.length > 0', 'faults.length > 1'],
+  ]),
+  ...mutantsOf('admin/status/status-visibility.ts', null, [
+    [
+      'shows the target of a forward to a caller who may not list it',
+      'topic.forwards.topics.filter((name) => caller.seesTopic(name))',
+      'topic.forwards.topics',
+    ],
+  ]),
+  ...mutantsOf('admin/monitor/catalog-drift.ts', null, [
+    [
+      'hides a missing forward from the console',
+      'a.forwards?.topics.join() === b.forwards?.topics.join()',
+      'a.forwards?.topics.join() === a.forwards?.topics.join()',
+    ],
+  ]),
+  ...mutantsOf('admin/backup/snapshot-restore.ts', null, [
+    [
+      'restores tables with another digest',
+      'index === manifest.appliedIndex && digest',
+      'index === manifest.appliedIndex || digest',
+    ],
+    ['forgets how recent a backup was', 'return machine.now', 'return 0'],
+  ]),
+  ...mutantsOf('admin/backup/snapshot-check.ts', null, [
+    [
+      'accepts a backup whose log has a gap',
+      '!follows || position >= end',
+      '(!follows && bytes === 0) || position >= end',
+    ],
+  ]),
+]
