@@ -176,6 +176,14 @@ groups:
           summary: Member {{ $labels.peer_id }} of {{ $labels.group }} failed requests with internal errors.
           runbook_url: docs/operating/runbook.md#internal-errors
 
+      - alert: DledgerLimitNear
+        expr: max by (cluster, group, resource) (rocketmq_dledger_resource_used / rocketmq_dledger_resource_max) >= 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Broker group {{ $labels.group }} has used 80% of its limit on {{ $labels.resource }}.
+          runbook_url: docs/operating/runbook.md#limit-nearly-reached
+
       - alert: DledgerCertificateExpiring
         expr: rocketmq_dledger_tls_expiry_timestamp_seconds - time() < 14 * 86400
         for: 10m

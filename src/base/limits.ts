@@ -134,6 +134,18 @@ export const EMPTY_PEER_ENTRIES_MAX = 50_000
 // The machine
 export const TOPICS_MAX = 10_000
 export const GROUPS_MAX = 10_000
+/** Leaves room for the lite topics that one command opens, and for dead letter and retry topics, which are never refused. */
+export const QUEUE_NUMBERS_END = 2 ** 32 - 2 ** 24
+/** Of consumer groups and of ledgers. */
+export const IDS_END = 2 ** 32 - 1
+/** From this share of a count limit on, `status` and the log warn. The alert rule has the same number. */
+export const LIMIT_WARNING_SHARE = 0.8
+/** The idle time after which an abandoned consumer group is reclaimed, `from` a share of the topic or group limit on. */
+export const GROUP_IDLE_TIMES = [
+  { from: 0, ms: 86_400_000 },
+  { from: 0.5, ms: 600_000 },
+  { from: 0.7, ms: 1_000 },
+] as const
 export const QUEUES_PER_TOPIC_MAX = 64
 export const QUEUES_PER_TOPIC_DEFAULT = 8
 export const IN_FLIGHT_PER_GROUP_QUEUE_MAX = 20_000

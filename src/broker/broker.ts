@@ -32,6 +32,7 @@ import { ClusterChanges } from './groups/cluster-changes.ts'
 import { DirectoryWatch } from './groups/directory-watch.ts'
 import { PlacementProgress } from './groups/placement-progress.ts'
 import { GroupDiskSpace, type PeerSpaces } from './retention/group-disk-space.ts'
+import { GroupReclaimer } from './catalog/group-reclaimer.ts'
 import { NameResolver } from './catalog/name-resolver.ts'
 import { LeaderClock } from './clock/leader-clock.ts'
 import { RetainedBudget } from './retention/retained-budget.ts'
@@ -75,6 +76,8 @@ export interface BrokerOptions {
   readonly logger: Logger
   readonly tickMs: number
   readonly autoCreateGroups: boolean
+  /** Shortens the time after which an abandoned consumer group is reclaimed. */
+  readonly groupIdleMs?: number | undefined
   /** The last index of the backup from which the group was restored. */
   readonly foundedAt?: number | undefined
   readonly diskReserveBytes: number
@@ -155,6 +158,7 @@ export class Broker {
   readonly #liteCare: LiteCleanup
   readonly #forwarder: Forwarder
   readonly #bulk: BulkDriver
+  readonly #reclaimer: GroupReclaimer
   readonly #userMaintenance: UserMaintenance
   readonly #events: BrokerEvents
 
@@ -337,6 +341,16 @@ export class Broker {
     const ledNow = (): number => this.time.ledNow()
     const canWrite = (): boolean => !groupSpace.isAtEnd
     this.leases = new Leases({ view: machine, log, ledNow, canWrite, clock, logger })
+    this.#reclaimer = new GroupReclaimer({
+      view: machine,
+      log,
+      autoCreateGroups,
+      canWrite,
+      ledNow,
+      idleMs: options.groupIdleMs,
+      clock,
+      logger,
+    })
     this.classic = new ClassicBroker({
       leases: this.leases,
       ledNow,
@@ -369,6 +383,7 @@ export class Broker {
       this.#liteCare,
       this.#forwarder,
       this.#bulk,
+      this.#reclaimer,
       this.activation,
       this.#userMaintenance,
       this.leases,
@@ -410,6 +425,7 @@ export class Broker {
     this.#liteCare.stop()
     this.#forwarder.stop()
     this.#bulk.stop()
+    this.#reclaimer.stop()
     this.activation.stop()
     this.#userMaintenance.stop()
     this.leases.stop()
@@ -436,6 +452,7 @@ export class Broker {
       this.#liteCare.start()
       this.#forwarder.start()
       this.#bulk.start()
+      this.#reclaimer.start()
       this.activation.start()
       this.#userMaintenance.start()
       this.leases.start()
@@ -452,6 +469,7 @@ export class Broker {
       this.#liteCare.stop()
       this.#forwarder.stop()
       this.#bulk.stop()
+      this.#reclaimer.stop()
       this.activation.stop()
       this.#userMaintenance.stop()
       this.leases.stop()

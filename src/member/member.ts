@@ -42,6 +42,7 @@ import { leaderContextOf } from './leader-context.ts'
 import { ledgerMethods, type MemberLedgers, openLedgers } from './ledgers.ts'
 import { MemberChanges } from '../admin/member-changes.ts'
 import { MetricsPage } from '../admin/metrics/metrics-page.ts'
+import { CountLimits } from '../admin/status/count-limits.ts'
 import { memberMetrics } from '../admin/status/member-metrics.ts'
 import { Overload } from '../admin/status/overload.ts'
 import type { MemberTls } from './own-certificate.ts'
@@ -173,6 +174,7 @@ class Member implements RunningMember {
   readonly #registrar: Registrar
   readonly #stop = new AbortController()
   readonly #scrub: Scrub
+  readonly #countLimits: CountLimits
   #registering: Promise<void> = Promise.resolve()
   #sendingAway: Promise<void> = Promise.resolve()
   #scrubbing: Promise<void> = Promise.resolve()
@@ -318,6 +320,7 @@ class Member implements RunningMember {
     })
     this.#takeovers = new LiteTakeovers(this.#groups.links, (t) => this.#admin.clients.liteTaken(t), logger)
     answerLookUps(this.#groups.links, this.#admin.broker)
+    this.#countLimits = new CountLimits({ view: storage.machine, ledgers: storage.ledgers, clock, logger })
     this.#scrub = openScrub(config, storage, clock, logger.child({ part: 'log' }))
     this.#ledgers = openLedgers({
       view: storage.ledgers,
@@ -426,6 +429,7 @@ class Member implements RunningMember {
       refused: () => this.#overload.metricsRefusals.add(),
     })
     this.#admin.clients.start()
+    this.#countLimits.start()
     this.#sampling = this.#monitor.run(this.#stop.signal)
     this.#registering = this.#registrar.run(this.#stop.signal)
     const away = { cluster: this.#cluster, clock: this.#clock, sendAway: () => this.#rpc?.sendAway() }
@@ -523,6 +527,7 @@ class Member implements RunningMember {
   async close(): Promise<void> {
     this.#monitoring.detach('the member is stopping, or reopening to install or rebuild its state')
     this.#stop.abort()
+    this.#countLimits.stop()
     this.#link.stopRepairs()
     await this.#scrubbing
     this.#broker.ledger.requests.stopping()
@@ -691,6 +696,7 @@ class Member implements RunningMember {
         ...memberMetrics(this.#facts()),
         ...this.#memory.metrics(),
         ...this.#monitoring.defects.metrics(),
+        ...this.#countLimits.metrics(),
         ...this.#tls.metrics(),
         ...this.#access.metrics(),
         ...this.#remoting.metrics(),
@@ -726,7 +732,12 @@ class Member implements RunningMember {
       memoryProblems: this.#memory.problems(),
       foundingProblems: this.#founding.problems(),
       clientWarnings: this.#admin.clients.warnings,
-      warnings: [...this.#broker.unreadable.warnings, ...this.#monitoring.defects.warnings()],
+      warnings: [
+        ...this.#broker.unreadable.warnings,
+        ...this.#monitoring.defects.warnings(),
+        // The counts are replicated, so one member reports them.
+        ...(this.#broker.ledger.leading ? this.#countLimits.warnings() : []),
+      ],
       nameServerFailures: this.#nameServerFailures.current,
       securityModes: {
         peerTlsMode: this.#tls.peers.mode,

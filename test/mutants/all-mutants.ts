@@ -13,6 +13,7 @@ import type { Mutant } from './mutant.ts'
 import { RAFT_MUTANTS } from './raft-mutants.ts'
 import { RETENTION_MUTANTS } from './retention-mutants.ts'
 import { SERVICE_MUTANTS } from './service-mutants.ts'
+import { STATE_MUTANTS } from './state-mutants.ts'
 
 export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
@@ -27,5 +28,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...FILES_MUTANTS,
   ...FILTER_MUTANTS,
   ...SERVICE_MUTANTS,
+  ...STATE_MUTANTS,
   ...MEMBER_MUTANTS,
 ]

@@ -89,7 +89,7 @@ export class NameResolver {
     const { view, now } = this.#options
     const askedAt = now()
     const found = await peers.copiesOf(name, topic?.name)
-    const definition = found.copies[0]?.definition
+    const definition = found.copies.find(({ isAutomatic }) => isAutomatic !== true)?.definition
     if (definition !== undefined && view.group(name) === undefined) {
       const reply = await this.#propose({ ...definition, name })
       if (view.group(name) === undefined) expectReply(reply, 'group')

@@ -37,7 +37,6 @@ export class ClassicOffsets {
   async pull(request: ClassicPullRequest): Promise<ClassicPullResult> {
     const { view, log, reads } = this.#context
     const queue = await this.#queue(request)
-    requireTokenRange(queue)
     const group = request.isDetached === true ? undefined : await this.#admit(request.group)
     const reset = group && this.#pendingReset(group, queue)
     if (group !== undefined && reset !== undefined) {
@@ -61,6 +60,7 @@ export class ClassicOffsets {
     }
     if (fence !== undefined) fence.highestOffset = Math.max(fence.highestOffset, nextOffset)
     const withTokens = messages.map(({ stored, queueId, offset, topic, deadLetter }) => {
+      requireTokenRange(queue, offset)
       return { stored, queueId, offset, topic, deadLetter, token: queueToken(queue, offset) }
     })
     return this.#result('read', queue, nextOffset, withTokens)

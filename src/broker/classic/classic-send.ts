@@ -28,7 +28,8 @@ export async function sendClassic(
   requireSuitable(topic, request.messageTypes)
   // Log time spreads the sends that choose no queue.
   const queueId = request.queueId < 0 ? view.now % topic.queues.length : request.queueId
-  requireTokenRange(queueNumberOf(topic, queueId))
+  const queue = queueNumberOf(topic, queueId)
+  requireTokenRange(queue, view.queue(queue)?.nextOffset ?? 0)
   if (request.messageTypes.has(MESSAGE_TYPE_DELAY)) await delays.admit(request)
   const { reply } = await room.admit(request, () =>
     log.propose(encodeSendToQueue(topic.id, queueId, request)),

@@ -32,7 +32,7 @@ export async function messageOfToken(
     return half && { ...common, queueId: half.queueId ?? 0, offset: 0, stored: await reader.message(half) }
   }
   const queue = view.queue(parsed.queue)
-  const offset = offsetOfToken(parsed.offsetLow, queue?.nextOffset ?? 0)
+  const offset = offsetOfToken(parsed, queue?.nextOffset ?? 0)
   if (queue === undefined || offset === undefined || offset < queue.minOffset) return undefined
   const stored = await reader.read(queue.queue, queueOffset(offset))
   return stored && { ...common, queueId: queue.queueId, offset, stored }

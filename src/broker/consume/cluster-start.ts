@@ -14,6 +14,8 @@ export interface ConsumerGroupCopy {
   readonly definition: CreateGroup
   /** How long ago it started to read the topic in question; `undefined` if it does not read it there. */
   readonly startAgeMs: number | undefined
+  /** A contact creates an equal group, which can be reclaimed like this one. */
+  readonly isAutomatic?: boolean
 }
 
 /** What the other broker groups know of a consumer group. */
@@ -43,13 +45,14 @@ export function localCopy(
   if (group === undefined) return undefined
   const definition: CreateGroup = { type: 'createGroup', name, start: group.start, ...group.policy }
   const topicId = view.topic(topic)?.id
-  if (topicId === undefined) return { definition, startAgeMs: undefined }
+  const copy = { definition, ...(group.automatic !== undefined && !group.fifo && { isAutomatic: true }) }
+  if (topicId === undefined) return { ...copy, startAgeMs: undefined }
   const hasOffsets = view
     .topicById(topicId)
     ?.queues.some((queue) => view.pullOffset(group.id, queue) !== undefined)
-  if (!hasOffsets && !group.topics.includes(topicId)) return { definition, startAgeMs: undefined }
+  if (!hasOffsets && !group.topics.includes(topicId)) return { ...copy, startAgeMs: undefined }
   // A start from before the join, or of a group that pulls, has no recorded time.
-  return { definition, startAgeMs: Math.max(0, now - (group.startTimes.get(topicId) ?? group.createdAt)) }
+  return { ...copy, startAgeMs: Math.max(0, now - (group.startTimes.get(topicId) ?? group.createdAt)) }
 }
 
 /** The times of a first contact, in log time. */

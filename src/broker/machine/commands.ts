@@ -67,6 +67,13 @@ export interface UpdateGroup extends GroupPolicy {
   readonly name: string
 }
 
+/** Deletes abandoned groups (`reclaim-groups.ts`). A group that no longer qualifies is skipped. */
+export interface ReclaimGroups {
+  readonly type: 'reclaimGroups'
+  readonly idleMs: number
+  readonly groupIds: readonly GroupId[]
+}
+
 export interface DeleteGroup {
   readonly type: 'deleteGroup'
   readonly name: string
@@ -325,6 +332,7 @@ export type Command =
   | DropPages
   | SetGrace
   | SetLeases
+  | ReclaimGroups
   | Fire
   | Recall
   | MoveTimers

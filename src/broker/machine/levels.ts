@@ -97,6 +97,8 @@ const LEVELS: Readonly<Record<number, readonly number[]>> = {
   [LITE_KINDS.syncLite]: [2],
   [LITE_KINDS.dropLite]: [2],
   [BULK_KINDS.bulkStep]: [BULK_LEVEL],
+  // reclaimGroups.
+  90: [INTEGRITY_LEVEL],
   // setLeases.
   94: [INTEGRITY_LEVEL],
   // setGrace.

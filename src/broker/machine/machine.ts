@@ -59,6 +59,8 @@ import {
   moveTransactions,
 } from './transaction/transactions.ts'
 import { applyClassic } from './classic/apply-classic.ts'
+import { noteGroupUse } from './catalog/automatic-groups.ts'
+import { reclaimGroups } from './catalog/reclaim-groups.ts'
 
 const NOTHING_CLAIMED: Reply = { type: 'claimed', messages: [] }
 
@@ -263,7 +265,9 @@ function applyBytes(
     if (error instanceof BytesError) return refused('BAD_REQUEST', error.message)
     throw error
   }
-  return interceptForBulk(state, command) ?? applyCommand(state, command, position)
+  const reply = interceptForBulk(state, command) ?? applyCommand(state, command, position)
+  noteGroupUse(state, command, reply)
+  return reply
 }
 
 function isClassic(state: MachineState, groupId: number): boolean {
@@ -313,6 +317,8 @@ function applyCommand(state: MachineState, command: Command, position: number): 
       return trim(state, command)
     case 'moveUp':
       return moveUp(state, command, position)
+    case 'reclaimGroups':
+      return reclaimGroups(state, command)
     case 'setLeases':
       state.leases.set(command, state.ledNow)
       return { type: 'done' }

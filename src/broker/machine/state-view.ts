@@ -23,6 +23,7 @@ import type { LatePage } from './queue/late-pages.ts'
 import type { Claim, ClientClaims } from './consume/consumer.ts'
 import type { UserTable } from './access/users.ts'
 import type { DirectoryView } from './cluster/directory.ts'
+import { isAbandoned } from './catalog/reclaim-groups.ts'
 import { fenceOf } from './cluster/send-fence.ts'
 import type { LeaseView } from './lease/leases.ts'
 import type { Grace } from './retention/grace.ts'
@@ -45,6 +46,7 @@ import type {
   LaneView,
   LiteSubscriptionView,
   LiteTopicView,
+  MachineCounts,
   MachineView,
   MessageStand,
   OrderLoad,
@@ -88,6 +90,37 @@ export class StateView implements MachineView {
     let own = 0
     for (const book of this.state.groups.byId.get(groupId)?.books() ?? []) own += book.parked
     return groupRoom({ capacity: PARKED_MAX, total: this.state.parked, own })
+  }
+
+  get counts(): MachineCounts {
+    const { state } = this
+    const { lite, transactions, users } = state
+    return {
+      topics: state.topics.byId.size,
+      groups: state.groups.byId.size,
+      timers: state.timers.count,
+      transactions: transactions.count,
+      transactionBytes: transactions.bytes,
+      parked: state.parked,
+      forwards: state.forwards.all.size,
+      liteTopics: lite.byQueue.size,
+      liteTopicsOfParent: lite.mostOfOneParent,
+      litePositions: lite.places,
+      liteSubscriptions: lite.subscribed,
+      users: users.count,
+      policyEntries: users.entryCount,
+      brokerGroups: state.brokerGroups.groups.size,
+      queueNumbers: state.nextQueue - 1,
+      groupIds: state.nextGroupId - 1,
+    }
+  }
+
+  abandonedGroups(usedBy: number, max: number): readonly GroupView[] {
+    const found: GroupView[] = []
+    for (const group of this.state.groups.byId.values()) {
+      if (isAbandoned(this.state, group, usedBy) && found.push(group) === max) break
+    }
+    return found
   }
 
   get users(): UserTable {

@@ -65,7 +65,32 @@ export interface GroupView {
   readonly startTimes: ReadonlyMap<TopicId, Millis>
   /** `undefined` until a classic client uses the group. */
   readonly classic: ClassicGroupView | undefined
+  /** Set while the group is one that a client created and that may be reclaimed. */
+  readonly automatic?: { readonly usedAt: Millis } | undefined
 }
+
+/** What the state holds of everything that has a count limit. */
+export type MachineCounts = Readonly<
+  Record<
+    | 'topics'
+    | 'groups'
+    | 'timers'
+    | 'transactions'
+    | 'transactionBytes'
+    | 'parked'
+    | 'forwards'
+    | 'liteTopics'
+    | 'liteTopicsOfParent'
+    | 'litePositions'
+    | 'liteSubscriptions'
+    | 'users'
+    | 'policyEntries'
+    | 'brokerGroups'
+    | 'queueNumbers'
+    | 'groupIds',
+    number
+  >
+>
 
 export interface QueueView {
   readonly queue: QueueNumber
@@ -199,6 +224,9 @@ export interface MachineView {
   inFlightMax(groupId: GroupId): number
   /** How many more messages a group may park in all its topics together. Planners heed it. */
   parkedRoom(groupId: GroupId): number
+  readonly counts: MachineCounts
+  /** At most `max` groups that can be reclaimed and were last used by `usedBy`, in time with a leader. */
+  abandonedGroups(usedBy: number, max: number): readonly GroupView[]
   /** The users, with their secrets. */
   readonly users: UserTable
   /** The broker groups of the cluster. */

@@ -1,7 +1,13 @@
 /** Making, deleting, trimming and expiring ledgers. */
 import { unreachable } from '../../base/assert.ts'
 import type { Millis } from '../../base/brand.ts'
-import { BULK_STEP_COST_MAX, LEDGER_BYTES_MAX, LEDGER_ENTRIES_MAX, LEDGERS_MAX } from '../../base/limits.ts'
+import {
+  IDS_END,
+  BULK_STEP_COST_MAX,
+  LEDGER_BYTES_MAX,
+  LEDGER_ENTRIES_MAX,
+  LEDGERS_MAX,
+} from '../../base/limits.ts'
 import { allowedNames, isName, LEDGER_NAME } from '../../base/request-rules.ts'
 import { BULK_LEVEL, COUNTER_LIMITS_LEVEL } from '../../broker/machine/levels.ts'
 import {
@@ -16,7 +22,6 @@ import { Ledger } from './ledger.ts'
 import type { LedgerState } from './state.ts'
 
 const DONE: LedgerReply = { part: 'ledger', type: 'done' }
-const LEDGER_IDS_END = 2 ** 32 - 1
 
 /** Applies any command but an append. */
 export function applyLedgerCommand(state: LedgerState, command: LedgerCommand, now: Millis): LedgerReply {
@@ -71,7 +76,7 @@ function createLedger(state: LedgerState, command: CreateLedger, now: Millis): L
   if (state.byId.size >= LEDGERS_MAX) {
     return ledgerRefused('LIMIT_REACHED', `a group has at most ${LEDGERS_MAX} ledgers`)
   }
-  if (state.level >= COUNTER_LIMITS_LEVEL && state.meta.nextId >= LEDGER_IDS_END) {
+  if (state.level >= COUNTER_LIMITS_LEVEL && state.meta.nextId >= IDS_END) {
     return ledgerRefused('LIMIT_REACHED', 'all ledger ids of this broker group are used up')
   }
   const ledger = new Ledger(state.meta.nextId++, name, retention, now, state.book)

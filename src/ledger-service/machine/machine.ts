@@ -16,7 +16,7 @@ import { LedgerLoader } from './loader.ts'
 import { moveEntries } from './move.ts'
 import { LedgerState } from './state.ts'
 import { TABLE_LEDGER_KEY, TABLE_LEDGER_META, TABLE_LEDGER_PAGE } from './tables.ts'
-import type { LedgerPagePlace, LedgerPageView, LedgersView, LedgerView } from './view.ts'
+import type { LedgerCounts, LedgerPagePlace, LedgerPageView, LedgersView, LedgerView } from './view.ts'
 
 export class LedgerMachine implements MachinePart, LedgersView {
   readonly #state: LedgerState
@@ -148,6 +148,11 @@ export class LedgerMachine implements MachinePart, LedgersView {
       if (neededFrom !== undefined && (lowest === undefined || neededFrom < lowest)) lowest = neededFrom
     }
     return lowest
+  }
+
+  get counts(): LedgerCounts {
+    const { byId, book, meta } = this.#state
+    return { ledgers: byId.size, ledgerPages: book.count, ledgerIds: meta.nextId - 1 }
   }
 
   get keptBytes(): number {

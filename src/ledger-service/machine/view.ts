@@ -52,3 +52,6 @@ export interface LedgersView {
   /** Whether entries are over by age at this log time. */
   isExpiryDue(now: Millis): boolean
 }
+
+/** What the ledgers hold of everything that has a count limit. */
+export type LedgerCounts = Readonly<Record<'ledgers' | 'ledgerPages' | 'ledgerIds', number>>

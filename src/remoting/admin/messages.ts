@@ -38,7 +38,7 @@ export function recordOfToken(context: AdminContext, call: Call, token: bigint):
     const topic = queue && view.topicById(queue.topicId)
     if (parsed?.kind === 'queue' && queue !== undefined && topic !== undefined) {
       call.require(onTopic(topic.name, 'Sub', 'Get'))
-      const offset = offsetOfToken(parsed.offsetLow, queue.nextOffset) ?? -1
+      const offset = offsetOfToken(parsed, queue.nextOffset) ?? -1
       const found = await context.queries.at(topic.name, queue.queueId, offset)
       if (found !== undefined) return recordOf(context, found)
     }

@@ -28,7 +28,7 @@ const LATER: Readonly<Record<number, readonly string[]>> = {
   6: ['59.1', '60.1', '61.1', '62.1', '63.1'],
   7: ['5.2', '71.1', '72.1', '73.1', '74.1'],
   8: ['28.2', '29.2', '30.2', '80.1', '81.1', '82.1', '83.1', '84.1', '85.1', '86.1', '87.1'],
-  9: ['94.1'],
+  9: ['90.1', '94.1'],
 }
 
 /** The meta row with another level, and the checksum that belongs to it. */

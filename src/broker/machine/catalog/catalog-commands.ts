@@ -5,6 +5,8 @@ import {
   DELIVERY_ATTEMPTS_DEFAULT,
   GROUP_NAME_LENGTH_MAX,
   GROUPS_MAX,
+  IDS_END,
+  QUEUE_NUMBERS_END,
   QUEUES_PER_TOPIC_MAX,
   TOPIC_NAME_LENGTH_MAX,
   TOPICS_MAX,
@@ -24,6 +26,7 @@ import type {
 import type { Queue } from '../queue/consume-queue.ts'
 import { topicCreated } from '../classic/subscriptions.ts'
 import { Consumer } from '../consume/consumer.ts'
+import { markAutomatic, unmarkAutomatic } from './automatic-groups.ts'
 import { attributesFault, withoutDefaults } from './group-attributes.ts'
 import { backoffFault, type GroupPolicy, isSamePolicy, plainPolicy } from './group-policy.ts'
 import { Group } from './groups.ts'
@@ -46,9 +49,6 @@ import {
 } from './topics.ts'
 
 const NUMBERS_END = 2 ** 32 - QUEUES_PER_TOPIC_MAX
-/** Leaves room for the lite topics that one command opens, and for dead letter and retry topics, which are never refused. */
-const QUEUE_NUMBERS_END = 2 ** 32 - 2 ** 24
-const GROUP_IDS_END = 2 ** 32 - 1
 
 const DONE: Reply = { type: 'done' }
 const DEFAULT_START: StartPolicy = { from: 'default' }
@@ -128,7 +128,7 @@ function addGroup(
   const fault = policyFault(policy)
   if (fault !== undefined) return refused('BAD_REQUEST', fault)
   if (state.groups.byId.size >= GROUPS_MAX) return refused('LIMIT_REACHED', 'there are too many groups')
-  if (state.level >= COUNTER_LIMITS_LEVEL && state.nextGroupId >= GROUP_IDS_END) {
+  if (state.level >= COUNTER_LIMITS_LEVEL && state.nextGroupId >= IDS_END) {
     return refused('LIMIT_REACHED', 'all consumer group ids of this broker group are used up')
   }
   const group = new Group(state.nextGroupId++, name, start, policy, state.now)
@@ -172,6 +172,7 @@ export function deleteGroup(state: MachineState, command: DeleteGroup): Reply {
   for (const queue of group.pullOffsets.keys()) forgetPullOffset(state, group, queue)
   endRetryTopics(state, group)
   endClassicGroup(state, group)
+  unmarkAutomatic(state, group)
   state.deletedTopics.forgetGroup(group.id)
   state.groups.remove(group)
   state.rows.remove(group)
@@ -204,6 +205,7 @@ export function contact(state: MachineState, command: Contact): Reply {
   }
   const group = existing ?? addGroup(state, command.group, DEFAULT_START, DEFAULT_POLICY)
   if (!(group instanceof Group)) return group
+  if (existing === undefined) markAutomatic(state, group)
   if (topic !== undefined && !group.topics.includes(topic.id)) startReading(state, group, topic, command)
   return { type: 'group', groupId: group.id }
 }

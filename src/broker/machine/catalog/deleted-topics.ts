@@ -64,6 +64,10 @@ export class DeletedTopics {
     return true
   }
 
+  hasGroup(groupId: GroupId): boolean {
+    return this.#byGroup.has(groupId)
+  }
+
   forgetGroup(groupId: GroupId): void {
     const row = this.#byGroup.get(groupId)
     if (row === undefined) return

@@ -7,6 +7,7 @@
  */
 import type { Millis } from '../../../base/brand.ts'
 import type { Writer } from '../../../base/bytes.ts'
+import type { AutomaticGroup } from './automatic-row.ts'
 import { START_KINDS } from './catalog-codec.ts'
 import type { GroupId, QueueNumber, StartPolicy, TopicId } from '../commands.ts'
 import type { Claim, Consumer } from '../consume/consumer.ts'
@@ -44,6 +45,7 @@ export class Group extends Row implements GroupView {
   /** The offsets that its clients keep there. */
   readonly pullOffsets = new Map<QueueNumber, PullOffset>()
   classic: ClassicGroup | undefined = undefined
+  automatic: AutomaticGroup | undefined = undefined
   readonly #books = new Map<TopicId, OrderBook<Claim>>()
 
   constructor(id: GroupId, name: string, start: StartPolicy, policy: GroupPolicy, createdAt: Millis) {

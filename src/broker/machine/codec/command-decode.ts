@@ -117,6 +117,12 @@ function readCommand(kind: number, version: number, body: Reader): Command {
       }
     case COMMAND_KINDS.moveUp:
       return readMoveUp(body)
+    case COMMAND_KINDS.reclaimGroups:
+      return {
+        type: 'reclaimGroups',
+        idleMs: body.uint64(),
+        groupIds: readList(body, 4, (item) => item.uint32()),
+      }
     case COMMAND_KINDS.setLeases:
       return { type: 'setLeases', ttlMs: body.uint32(), names: readList(body, 2, (item) => item.text16()) }
     case COMMAND_KINDS.setGrace:

@@ -42,6 +42,7 @@
  *  59 to 63            of users and policies: see `access-codec.ts`
  *  71 to 74            of broker groups and placements: see `cluster-codec.ts`
  *  80 to 87            of classic clients: see `classic-codec.ts`
+ *  90 reclaimGroups    u64 idle ms, list of u32 group ids
  *  94 setLeases        u32 ttl ms, u32 count, a name each
  *
  * delivery: u32 group id, u32 queue, u64 offset, u32 attempt. receipt: a delivery, u64 deadline.
@@ -133,6 +134,7 @@ export const COMMAND_KINDS = {
   checkTransactions: 35,
   moveTransactions: 36,
   setGrace: 58,
+  reclaimGroups: 90,
   setLeases: 94,
   ...CONSUME_KINDS,
   ...LITE_KINDS,
@@ -361,6 +363,10 @@ function writeBody(
     case 'trim':
       into.uint32(command.queues.length)
       for (const { queue, minOffset } of command.queues) into.uint32(queue).uint64(minOffset)
+      return
+    case 'reclaimGroups':
+      into.uint64(command.idleMs).uint32(command.groupIds.length)
+      for (const id of command.groupIds) into.uint32(id)
       return
     case 'setLeases':
       into.uint32(command.ttlMs).uint32(command.names.length)

@@ -151,6 +151,13 @@ export class LiteTopics {
     return this.#byTopic.get(topicId) ?? NO_TOPICS
   }
 
+  /** The number of lite topics of the parent that has most. */
+  get mostOfOneParent(): number {
+    let most = 0
+    for (const { size } of this.#byTopic.values()) most = Math.max(most, size)
+    return most
+  }
+
   add(lite: LiteTopic): void {
     const { topicId } = lite
     const topics = this.#byTopic.get(topicId) ?? new Map<number, LiteTopic>()

@@ -7,6 +7,7 @@ import { BytesError, Reader } from '../../../base/bytes.ts'
 import { messageOf } from '../../../base/errors.ts'
 import type { MachinePart } from '../../../base/state-machine.ts'
 import { BulkOperation } from '../bulk/bulk-row.ts'
+import { readAutomaticGroup } from '../catalog/automatic-groups.ts'
 import { restorePlacement } from '../cluster/placements.ts'
 import {
   finishLanes,
@@ -37,6 +38,7 @@ import { MachineState, type WindowSizes } from '../state.ts'
 import {
   readRowVersion,
   readTable,
+  TABLE_AUTOMATIC_GROUP,
   TABLE_BROKER_GROUP,
   TABLE_BULK_OPERATION,
   TABLE_CLAIM,
@@ -70,6 +72,7 @@ import {
 
 const TABLES: ReadonlySet<number> = new Set([
   TABLE_META,
+  TABLE_AUTOMATIC_GROUP,
   TABLE_GRACE,
   TABLE_LEASE,
   TABLE_LOSS,
@@ -202,6 +205,7 @@ export class StateLoader {
     this.#problems.push(...this.#pages.finish(sink.queues))
     yield* this.#each(TABLE_GROUP, (row) => readGroup(sink, row))
     yield* this.#each(TABLE_CLASSIC_GROUP, (row) => readClassicGroup(sink, row))
+    yield* this.#each(TABLE_AUTOMATIC_GROUP, ({ key, value }) => readAutomaticGroup(state, key, value))
     findRetryTopics(state)
     yield* this.#each(TABLE_CONSUMER, (row) => readConsumer(sink, row))
     // Messages in flight are kept in the order of their offsets, whatever order the rows came in.

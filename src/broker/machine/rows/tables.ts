@@ -31,6 +31,7 @@
  *    61 broker group  name                               a broker group of the cluster
  *    62 placement  u32 topic id                         the groups that take a topic's ordered messages
  *    63 classic group  u32 group id                     protocol, members, subscriptions and queue locks
+ *    81 automatic group  u32 group id                   a group that a client created, and its last use
  *    83 lease      name                                 a deadline in time with a leader
  *
  * Every value starts with a u8 version.
@@ -73,6 +74,7 @@ export const TABLE_USER = 60
 export const TABLE_BROKER_GROUP = 61
 export const TABLE_PLACEMENT = 62
 export const TABLE_CLASSIC_GROUP = 63
+export const TABLE_AUTOMATIC_GROUP = 81
 export const TABLE_LEASE = 83
 
 /** The first version of every row's value. */

@@ -1,8 +1,8 @@
 /**
  * The call with which a member asks the other broker groups about a consumer group.
  *
- *   request  text16 consumer group, text16 topic (empty for none)
- *   reply    empty if the group has no copy; otherwise u8 reads the topic, u64 age of its start in ms,
+ *   request  text16 consumer group, text16 topic (empty for none), u8 the flags that the caller knows (absent: 1)
+ *   reply    empty if the group has no copy; otherwise u8 flags (1 reads the topic, 2 automatic), u64 age of its start in ms,
  *            u8 version and body of the `createGroup` command that creates an equal copy
  */
 import type { Millis } from '../../../base/brand.ts'
@@ -24,6 +24,8 @@ import type { GroupLinks, TopicRoutes } from '../../../routing/groups/api.ts'
 
 const CALL_KIND = 48
 const TIMEOUT_MS = 1_000
+const READS_TOPIC = 1
+const AUTOMATIC = 2
 
 /** Asks the other groups, and answers their questions from `view`. */
 export class ConsumerGroupCopies implements ConsumerGroupPeers {
@@ -37,7 +39,7 @@ export class ConsumerGroupCopies implements ConsumerGroupPeers {
     links.answer(CALL_KIND, async (_from, request) => {
       const reader = new Reader(request)
       const copy = localCopy(view, reader.text16(), reader.text16(), now())
-      return copy === undefined ? [] : [encodeCopy(copy)]
+      return copy === undefined ? [] : [encodeCopy(copy, reader.left > 0 ? reader.uint8() : READS_TOPIC)]
     })
   }
 
@@ -50,6 +52,7 @@ export class ConsumerGroupCopies implements ConsumerGroupPeers {
     const request = new Writer(128)
       .text16(group)
       .text16(topic ?? '')
+      .uint8(READS_TOPIC | AUTOMATIC)
       .done()
     const others = [...directory.groups.keys()].filter((name) => name !== ownGroup).sort()
     const answers = await Promise.all(others.map((name) => this.#ask(name, request)))
@@ -74,17 +77,25 @@ export class ConsumerGroupCopies implements ConsumerGroupPeers {
   }
 }
 
-function encodeCopy({ definition, startAgeMs }: ConsumerGroupCopy): Uint8Array {
-  const writer = new Writer(128).uint8(startAgeMs === undefined ? 0 : 1).uint64(Math.ceil(startAgeMs ?? 0))
+function encodeCopy(
+  { definition, startAgeMs, isAutomatic = false }: ConsumerGroupCopy,
+  knownFlags: number,
+): Uint8Array {
+  const flags = (startAgeMs === undefined ? 0 : READS_TOPIC) | (isAutomatic ? AUTOMATIC : 0)
+  const writer = new Writer(128).uint8(flags & knownFlags).uint64(Math.ceil(startAgeMs ?? 0))
   writeCreateGroup(writer.uint8(catalogVersionOf(definition) ?? 1), definition)
   return writer.done()
 }
 
 function decodeCopy(bytes: Uint8Array): ConsumerGroupCopy {
   const reader = new Reader(bytes)
-  const readsTopic = reader.uint8() === 1
+  const flags = reader.uint8()
   const ageMs = reader.uint64()
   const definition = readCreateGroup(reader.uint8(), reader)
   reader.end()
-  return { definition, startAgeMs: readsTopic ? ageMs : undefined }
+  return {
+    definition,
+    startAgeMs: (flags & READS_TOPIC) !== 0 ? ageMs : undefined,
+    isAutomatic: (flags & AUTOMATIC) !== 0,
+  }
 }

@@ -1,13 +1,16 @@
+import { join } from 'node:path'
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { QueueOffset } from '../../../../src/base/brand.ts'
 import type { KvRows } from '../../../../src/base/ports.ts'
 import { Prng } from '../../../../src/base/prng.ts'
-import { examineRows } from '../../../../src/broker/load-machine.ts'
+import { examineRows, machineOf } from '../../../../src/broker/load-machine.ts'
 import { COMMAND_KINDS } from '../../../../src/broker/machine/codec/command-encode.ts'
 import type { Command } from '../../../../src/broker/machine/commands.ts'
 import { CLASSIC_LEVEL, INTEGRITY_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { TABLE_DEDUPE, TABLE_PULL_OFFSET } from '../../../../src/broker/machine/rows/tables.ts'
+import { readCheckpointRows } from '../../../../src/dledger/tables/checkpoint-file.ts'
+import { NodeDisk } from '../../../../src/store/node-disk.ts'
 import { AnyCommands } from '../support/any-command.ts'
 import { entryOf, Harness } from '../support/harness.ts'
 import { requestKey } from '../support/messages.ts'
@@ -63,6 +66,16 @@ test('a dry run of the loader refuses every row that is missing or changed, as t
     await expect(examineRows(rowsOf(harness))).rejects.toMatchObject({ code: 'DATA_DAMAGED' })
     harness.table.set(name, row)
   }
+})
+
+test('a checkpoint that its own version refused loads with the digest that it was written with', async () => {
+  const disk = new NodeDisk(join(import.meta.dirname, '..', '..', '..', 'formats', 'checkpoint-2'))
+  const written = { index: 9, digest: '4a79e5fb262d33d0' }
+  expect(await examineRows(readCheckpointRows(disk))).toEqual(written)
+  const { machine, problems } = await machineOf(readCheckpointRows(disk))
+  expect([problems, machine.faults(), machine.digests().applied]).toEqual([[], [], written])
+  expect(machine.group('billing')?.classic?.members.map(({ clientId }) => clientId)).toEqual(['a', '\uFEFFa'])
+  expect([machine.queue(2), machine.pullOffset(1, 2)?.offset]).toEqual([undefined, 0])
 })
 
 describe('an offset in a lite topic that its group does not read', () => {

@@ -187,6 +187,7 @@ const AIMED: readonly ((target: Target) => Command[])[] = [
     const message = storedMessage(random.below(2 ** 30), 'x', { messageType: 5, hash: hash64(utf8(text)) })
     return [{ type: 'openLite', topicId, names: [text] }, sendOf(topicId, [message])]
   },
+  ({ groupId }) => [{ type: 'reclaimGroups', idleMs: 3000, groupIds: [groupId] }],
   syncLite,
   syncLite,
   ({ machine, queue }) => [{ type: 'dropLite', leases: [...machine.liteSubscriptions()], queues: [queue] }],

@@ -146,6 +146,7 @@ export const SAMPLES: readonly Command[] = [
     })),
   },
   { type: 'dropPages', queue: 4, endPage: FAR },
+  { type: 'reclaimGroups', idleMs: 0, groupIds: [1, 2, 3, 4, 5, 0xffff_ffff] },
   { type: 'setLeases', ttlMs: 65_000, names: ['lock/1/2', 'member/1/é'] },
   { type: 'setGrace', reviewedPausedMs: FAR - 1, endsAt: FAR },
   { type: 'endTransaction', transaction: FAR as LogPosition, topicId: 5, resolution: 'commit' },

@@ -1,0 +1,164 @@
+/** The limits on what a broker group can hold. One table feeds the warnings of `status`, the metrics and the log. */
+import { POLICY_ENTRIES_MAX, USERS_MAX } from '../../base/access-limits.ts'
+import { BROKER_GROUPS_MAX } from '../../base/broker-groups.ts'
+import * as limits from '../../base/limits.ts'
+import type { Clock, Logger } from '../../base/ports.ts'
+import { tokenOffsetsEnd } from '../../broker/classic/message-token.ts'
+import type { MachineCounts, MachineView } from '../../broker/machine/view.ts'
+import type { Family } from '../../observe/prometheus.ts'
+
+const LOG_CHECK_MS = 10_000
+const NEW_GROUP = 'these numbers are never reused: add a broker group and drain this one'
+
+type LedgerCounts = Readonly<Record<'ledgers' | 'ledgerPages' | 'ledgerIds', number>>
+type Counts = MachineCounts & LedgerCounts & { readonly classicOffsetPercent: number }
+
+/** The metric label, the noun for people, the limit and the remedy. */
+type CountLimit = readonly [resource: string, noun: string, max: number, remedy: string]
+
+const COUNT_LIMITS: Readonly<Record<keyof Counts, CountLimit>> = {
+  topics: ['topics', 'topics', limits.TOPICS_MAX, 'delete unused topics and consumer groups'],
+  groups: ['consumer_groups', 'consumer groups', limits.GROUPS_MAX, 'delete unused consumer groups'],
+  timers: ['timers', 'delayed messages', limits.TIMERS_MAX, 'send fewer, or with shorter delays'],
+  transactions: [
+    'open_transactions',
+    'open transactions',
+    limits.OPEN_TRANSACTIONS_MAX,
+    'commit or roll them back',
+  ],
+  transactionBytes: [
+    'open_transaction_bytes',
+    'bytes of open transactions',
+    limits.OPEN_TRANSACTION_BYTES_MAX,
+    'commit or roll them back',
+  ],
+  parked: [
+    'parked_messages',
+    'parked FIFO messages',
+    limits.PARKED_MAX,
+    'find the message groups that are blocked',
+  ],
+  forwards: ['forwards', 'forwards', limits.FORWARDS_MAX, 'stop unused forwards'],
+  liteTopics: ['lite_topics', 'lite topics', limits.LITE_TOPICS_MAX, 'shorten their retention or expiration'],
+  liteTopicsOfParent: [
+    'lite_topics_per_topic',
+    'lite topics of one topic',
+    limits.LITE_TOPICS_PER_TOPIC_MAX,
+    'shorten their retention or expiration',
+  ],
+  litePositions: [
+    'lite_positions',
+    'positions in lite topics',
+    limits.LITE_PLACES_MAX,
+    'delete unused consumer groups',
+  ],
+  liteSubscriptions: [
+    'lite_subscriptions',
+    'subscriptions of lite topics',
+    limits.LITE_SUBSCRIBED_MAX,
+    'unsubscribe from unused lite topics',
+  ],
+  users: ['users', 'users', USERS_MAX, 'delete unused users'],
+  policyEntries: ['policy_entries', 'policy entries', POLICY_ENTRIES_MAX, 'replace them with prefixes'],
+  brokerGroups: ['broker_groups', 'broker groups', BROKER_GROUPS_MAX, 'remove unused broker groups'],
+  ledgers: ['ledgers', 'ledgers', limits.LEDGERS_MAX, 'delete unused ledgers'],
+  ledgerPages: ['ledger_pages', 'pages of ledger entries', limits.LEDGER_PAGES_MAX, 'trim ledgers'],
+  queueNumbers: ['queue_numbers', 'queue numbers', limits.QUEUE_NUMBERS_END, NEW_GROUP],
+  groupIds: ['consumer_group_ids', 'consumer group ids', limits.IDS_END, NEW_GROUP],
+  ledgerIds: ['ledger_ids', 'ledger ids', limits.IDS_END, NEW_GROUP],
+  classicOffsetPercent: [
+    'classic_id_percent',
+    'percent of the classic message ids of one queue',
+    100,
+    'move its clients to a new topic',
+  ],
+}
+
+export interface CountLimitsOptions {
+  readonly view: MachineView
+  readonly ledgers: { readonly counts: LedgerCounts }
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+interface Usage {
+  readonly resource: string
+  readonly used: number
+  readonly max: number
+  /** `undefined` while there is room. */
+  readonly warning: string | undefined
+}
+
+export class CountLimits {
+  readonly #options: CountLimitsOptions
+  #logged: ReadonlySet<string> = new Set()
+  #cancelTimer: () => void = () => undefined
+
+  constructor(options: CountLimitsOptions) {
+    this.#options = options
+  }
+
+  /** From now on, logs each limit once when it comes near. */
+  start(): void {
+    this.#cancelTimer = this.#options.clock.timer(LOG_CHECK_MS, () => {
+      const near = this.#usages().filter(({ warning }) => warning !== undefined)
+      for (const { resource, used, max } of near) {
+        if (!this.#logged.has(resource))
+          this.#options.logger.warn({ resource, used, max }, 'a limit is nearly reached')
+      }
+      this.#logged = new Set(near.map(({ resource }) => resource))
+      this.start()
+    })
+  }
+
+  stop(): void {
+    this.#cancelTimer()
+  }
+
+  warnings(): string[] {
+    return this.#usages().flatMap(({ warning }) => warning ?? [])
+  }
+
+  metrics(): readonly Family[] {
+    const usages = this.#usages()
+    const family = (field: 'used' | 'max', help: string): Family => ({
+      type: 'gauge',
+      name: `rocketmq_dledger_resource_${field}`,
+      help,
+      samples: usages.map((usage) => ({ labels: { resource: usage.resource }, value: usage[field] })),
+    })
+    return [
+      family('used', 'How much of a limited resource the broker group uses.'),
+      family('max', 'The limit of a resource.'),
+    ]
+  }
+
+  #usages(): Usage[] {
+    const { view, ledgers } = this.#options
+    const counts: Counts = {
+      ...view.counts,
+      ...ledgers.counts,
+      classicOffsetPercent: classicOffsetPercent(view),
+    }
+    return Object.entries(COUNT_LIMITS).map(([key, [resource, noun, max, remedy]]) => {
+      const used = counts[key as keyof Counts]
+      const isNear = used >= max * limits.LIMIT_WARNING_SHARE
+      const warning = isNear
+        ? `the broker group uses ${used} of at most ${max} ${noun}: ${remedy}`
+        : undefined
+      return { resource, used, max, warning }
+    })
+  }
+}
+
+/** Of the queue that is nearest to the end of its classic message ids. */
+function classicOffsetPercent(view: MachineView): number {
+  // Until then no queue has an end.
+  if (tokenOffsetsEnd(view.counts.queueNumbers) === Number.POSITIVE_INFINITY) return 0
+  let share = 0
+  for (const { queues } of view.topics()) {
+    for (const queue of queues)
+      share = Math.max(share, (view.queue(queue)?.nextOffset ?? 0) / tokenOffsetsEnd(queue))
+  }
+  return Math.floor(100 * share)
+}

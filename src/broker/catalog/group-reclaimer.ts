@@ -1,0 +1,85 @@
+/** Reclaims abandoned automatic consumer groups on the leader: after a day, and sooner the fuller the catalog is. */
+import type { JobHealth } from '../../base/job-health.ts'
+import { GROUP_IDLE_TIMES, GROUPS_MAX, TOPICS_MAX } from '../../base/limits.ts'
+import type { Clock, Logger } from '../../base/ports.ts'
+import { LeaderJob } from '../leader-job.ts'
+import { encodeCommand } from '../machine/index.ts'
+import { INTEGRITY_LEVEL } from '../machine/levels.ts'
+import type { MachineView } from '../machine/view.ts'
+import type { ReplicatedLog } from '../replicated-log.ts'
+
+const CHECK_MS = 1_000
+/** Deleting a topic visits every group, so a command names only a few. */
+const GROUPS_PER_COMMAND = 16
+
+export interface GroupReclaimerOptions {
+  readonly view: MachineView
+  readonly log: ReplicatedLog
+  /** Without it a consumer that returns could not create its group again, so nothing is reclaimed. */
+  readonly autoCreateGroups: boolean
+  readonly canWrite: () => boolean
+  /** Time with a leader, now. */
+  readonly ledNow: () => number
+  /** Replaces the idle time of a catalog that has room. */
+  readonly idleMs?: number | undefined
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+export class GroupReclaimer {
+  readonly #options: GroupReclaimerOptions
+  readonly #job: LeaderJob
+
+  constructor(options: GroupReclaimerOptions) {
+    this.#options = options
+    this.#job = new LeaderJob({
+      name: 'abandoned_groups',
+      everyMs: CHECK_MS,
+      round: () => this.#round(),
+      phrase: 'abandoned consumer groups not reclaimed',
+      clock: options.clock,
+      logger: options.logger,
+    })
+  }
+
+  get health(): JobHealth {
+    return this.#job.health
+  }
+
+  /** This member leads from now on. */
+  start(): void {
+    if (this.#options.autoCreateGroups) this.#job.start()
+  }
+
+  stop(): void {
+    this.#job.stop()
+  }
+
+  async #round(): Promise<void> {
+    const { view, log, canWrite, ledNow, logger } = this.#options
+    const names: string[] = []
+    while (log.leading && canWrite() && view.level >= INTEGRITY_LEVEL) {
+      const idleMs = this.#idleMs()
+      const groups = view.abandonedGroups(ledNow() - idleMs, GROUPS_PER_COMMAND)
+      if (groups.length === 0) break
+      await log.propose(
+        encodeCommand({ type: 'reclaimGroups', idleMs, groupIds: groups.map(({ id }) => id) }),
+      )
+      const reclaimed = groups.filter(({ id }) => view.groupById(id) === undefined)
+      if (reclaimed.length === 0) break
+      names.push(...reclaimed.map(({ name }) => name))
+    }
+    if (names.length === 0) return
+    logger.info(
+      { count: names.length, names: names.slice(0, GROUPS_PER_COMMAND) },
+      'abandoned consumer groups reclaimed',
+    )
+  }
+
+  #idleMs(): number {
+    const { view, idleMs = Number.POSITIVE_INFINITY } = this.#options
+    const { topics, groups } = view.counts
+    const fullness = Math.max(topics / TOPICS_MAX, groups / GROUPS_MAX)
+    return Math.min(idleMs, ...GROUP_IDLE_TIMES.filter(({ from }) => fullness >= from).map(({ ms }) => ms))
+  }
+}
