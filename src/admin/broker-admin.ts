@@ -7,6 +7,7 @@ import { rethrowInvariant } from '../base/assert.ts'
 import type { LogIndex, NodeId } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { NameSelector } from '../base/name-selector.ts'
+import { checkValues } from '../base/request-rules.ts'
 import type { Signal } from '../base/signal.ts'
 import type { CatalogAdmin } from '../broker/catalog/catalog-admin.ts'
 import type { Broker } from '../broker/broker.ts'
@@ -175,6 +176,7 @@ export class BrokerAdmin {
 
   /** Runs a call of another member on this one, which must lead. */
   async run(call: AdminCall): Promise<unknown> {
+    checkValues('the request', call.request)
     return isConsumeCall(call) ? runConsumeCall(this.#options.broker, call) : this.#change(call)
   }
 

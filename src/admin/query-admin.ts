@@ -30,6 +30,7 @@ import type {
   TraceMessageResponse,
 } from '../rpc/generated/query-types.ts'
 import { parseFilter } from '../broker/filter/parse-filter.ts'
+import { DecompressionBudget } from '../broker/message/compression.ts'
 import { plainMessage } from '../broker/message/plain-message.ts'
 import { type Shown, storedMessage } from './message-details.ts'
 
@@ -244,12 +245,14 @@ async function answer(
   withBody: boolean,
 ): Promise<Draft<MessagesResponse>> {
   const shown: Draft<StoredMessage>[] = []
+  const decompression = new DecompressionBudget()
   let bytes = 0
   for await (const one of found) {
-    const stored = withBody && bytes <= QUERY_BYTES_MAX ? await plainMessage(one.stored) : one.stored
+    const isWanted = withBody && bytes <= QUERY_BYTES_MAX && !decompression.isSpent
+    const stored = isWanted ? await plainMessage(one.stored, decompression) : one.stored
     bytes += stored.byteLength
     shown.push(
-      storedMessage({ ...one, stored }, withBody && (shown.length === 0 || bytes <= QUERY_BYTES_MAX)),
+      storedMessage({ ...one, stored }, isWanted && (shown.length === 0 || bytes <= QUERY_BYTES_MAX)),
     )
   }
   return { messages: shown, next: [] }

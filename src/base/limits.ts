@@ -25,6 +25,16 @@ export const CLIENT_ID_BYTES_MAX = 512
 // Requests
 /** One gRPC request: the largest batch and room for its frame. */
 export const REQUEST_BYTES_MAX = BATCH_BYTES_MAX + 1 * MIB
+/** A text field and a list of a request, unless the front end's table of fields states another limit. */
+export const FIELD_BYTES_MAX = 4 * KIB
+export const LIST_ITEMS_MAX = 1024
+/** All fields and list items of a gRPC or console request, and how deep they nest. */
+export const REQUEST_FIELDS_MAX = 65_536
+export const REQUEST_DEPTH_MAX = 16
+/** A filter expression in a request. */
+export const FILTER_BYTES_MAX = 256 * KIB
+/** The topics, and the consumer groups, of a registration with a name server. */
+export const REGISTERED_NAMES_MAX = 65_536
 export const RECEIVE_MESSAGES_MAX = 32
 export const RECEIVE_BYTES_MAX = 8 * MIB
 export const INVISIBLE_MS_MIN = 10_000
@@ -275,6 +285,11 @@ assert(
   MESSAGE_BODY_BYTES_MAX + MESSAGE_PROPERTIES_BYTES_MAX + MESSAGE_OVERHEAD_BYTES_MAX < BATCH_BYTES_MAX,
   'the largest message fits a batch',
 )
+assert(
+  LIST_ITEMS_MAX === BATCH_MESSAGES_MAX,
+  'the default limit of a list bounds a batch of acknowledgements',
+)
+assert(FIELD_BYTES_MAX <= 0xffff, 'a text field fits the 16-bit length of a command')
 assert(REQUEST_BYTES_MAX < ENTRY_BYTES_MAX, 'the largest request fits an entry')
 assert(ENTRY_BYTES_MAX < WRITE_BYTES_MAX, 'the largest entry fits one write')
 assert(ENTRY_BYTES_MAX < SEGMENT_BYTES, 'the largest entry fits a segment')

@@ -7,8 +7,10 @@ import { type Millis, millis } from './brand.ts'
 import { BrokerError, type ErrorCode } from './errors.ts'
 import {
   CLIENT_ID_BYTES_MAX,
+  FIELD_BYTES_MAX,
   GROUP_NAME_LENGTH_MAX,
   LEDGER_NAME_LENGTH_MAX,
+  LIST_ITEMS_MAX,
   LITE_TOPIC_NAME_BYTES_MAX,
   NAME_BYTES_MAX,
   TOPIC_NAME_LENGTH_MAX,
@@ -126,6 +128,16 @@ export function checkInteger(what: string, value: number, min = 0, max = Number.
 /** A duration or a time of a request. `millis` is for the broker's own numbers, and asserts. Throws BAD_REQUEST. */
 export function checkMillis(what: string, ms: number, min = 0, max = Number.MAX_SAFE_INTEGER): Millis {
   return millis(checkInteger(`${what} in milliseconds`, ms, min, max))
+}
+
+/** The default limits of fields, for a request that an older member has decoded and forwards unchecked. Throws BAD_REQUEST. */
+export function checkValues(what: string, value: unknown): void {
+  if (typeof value === 'string') checkText(what, value, FIELD_BYTES_MAX)
+  else if (typeof value === 'number') checkInteger(what, Math.trunc(value), Number.MIN_SAFE_INTEGER)
+  else if (typeof value === 'object' && value !== null) {
+    if (Array.isArray(value)) checkInteger(`the length of ${what}`, value.length, 0, LIST_ITEMS_MAX)
+    for (const [name, item] of Object.entries(value)) checkValues(`the field "${name}"`, item)
+  }
 }
 
 function reserved({ code, noun }: NameRule, name: string): never {

@@ -10,8 +10,8 @@
 export const WIRE_VARINT = 0
 /** Length-delimited: texts, bytes and sub-messages. */
 export const WIRE_BYTES = 2
-const WIRE_FIXED64 = 1
-const WIRE_FIXED32 = 5
+export const WIRE_FIXED64 = 1
+export const WIRE_FIXED32 = 5
 
 const TWO_32 = 0x1_0000_0000
 
@@ -67,6 +67,16 @@ export class WireReader {
     else if (this.wireType === WIRE_FIXED64) this.#skip(8)
     else if (this.wireType === WIRE_FIXED32) this.#skip(4)
     else throw new WireError('a wire type is unknown')
+    this.valueEnd = this.#at
+    return true
+  }
+
+  /** Goes to the next item of a packed list of numbers, whose content the bounds are; `false` at the end. */
+  nextPacked(wireType: number): boolean {
+    if (this.#at === this.#end) return false
+    this.valueStart = this.#at
+    if (wireType === WIRE_VARINT) this.#varint()
+    else this.#skip(wireType === WIRE_FIXED64 ? 8 : 4)
     this.valueEnd = this.#at
     return true
   }

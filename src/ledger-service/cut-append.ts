@@ -11,9 +11,13 @@ import {
   LEDGER_APPEND_ENTRIES_MAX,
   LEDGER_ENTRY_BYTES_MAX,
   LEDGER_KEY_BYTES_MAX,
+  NAME_BYTES_MAX,
 } from '../base/limits.ts'
 import { WIRE_BYTES, WIRE_VARINT, WireError, WireReader } from '../base/wire.ts'
 import { type AppendBody, encodeAppendBody, KEY_HASH_BYTES } from './machine/append-codec.ts'
+
+/** The calls whose requests `cutAppend` bounds. */
+export const APPEND_PATHS = ['/dledger.v1.Ledger/Append', '/dledger.v1.Ledger/AppendStream']
 
 /** Field numbers of dledger.v1.AppendRequest. */
 const FIELD_LEDGER = 1
@@ -33,7 +37,7 @@ export interface CutAppend {
   readonly key: Uint8Array | null
 }
 
-/** Throws `BrokerError` BAD_REQUEST. */
+/** Throws `BrokerError` BAD_REQUEST or ILLEGAL_LEDGER. */
 export function cutAppend(raw: Uint8Array): CutAppend {
   try {
     return cut(raw)
@@ -46,7 +50,9 @@ export function cutAppend(raw: Uint8Array): CutAppend {
 function cut(raw: Uint8Array): CutAppend {
   const reader = new WireReader(raw)
   const places: number[] = []
-  let ledger = ''
+  let nameStart = 0
+  let nameEnd = 0
+  let count = 0
   let bytes = 0
   let expectedLast: number | null = null
   let key: Uint8Array | null = null
@@ -55,10 +61,13 @@ function cut(raw: Uint8Array): CutAppend {
     const size = reader.valueEnd - valueStart
     if (field === FIELD_ENTRIES && wireType === WIRE_BYTES) {
       if (size > LEDGER_ENTRY_BYTES_MAX) refuse(`an entry has at most ${LEDGER_ENTRY_BYTES_MAX} bytes`)
-      places.push(valueStart, size)
+      if (++count <= LEDGER_APPEND_ENTRIES_MAX) places.push(valueStart, size)
       bytes += size
     } else if (field === FIELD_LEDGER && wireType === WIRE_BYTES) {
-      ledger = utf8Text(raw.subarray(valueStart, reader.valueEnd))
+      if (size > NAME_BYTES_MAX)
+        throw new BrokerError('ILLEGAL_LEDGER', `a ledger name of ${size} bytes is too long`)
+      nameStart = valueStart
+      nameEnd = reader.valueEnd
     } else if (field === FIELD_EXPECTED && wireType === WIRE_VARINT) {
       expectedLast = reader.high * 0x1_0000_0000 + reader.low
       if (!Number.isSafeInteger(expectedLast)) refuse('the expected index is beyond 2^53')
@@ -67,12 +76,11 @@ function cut(raw: Uint8Array): CutAppend {
       key = size === 0 ? null : raw.subarray(valueStart, reader.valueEnd)
     }
   }
-  const count = places.length / 2
   if (count === 0 || count > LEDGER_APPEND_ENTRIES_MAX) {
     refuse(`an append has 1 to ${LEDGER_APPEND_ENTRIES_MAX} entries, this one has ${count}`)
   }
   if (bytes > BATCH_BYTES_MAX) refuse(`the entries of an append have at most ${BATCH_BYTES_MAX} bytes`)
-  return { ledger, places, raw, expectedLast, key }
+  return { ledger: utf8Text(raw.subarray(nameStart, nameEnd)), places, raw, expectedLast, key }
 }
 
 function refuse(message: string): never {

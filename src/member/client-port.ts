@@ -7,14 +7,17 @@ import { guard } from '../auth/guard.ts'
 import type { AccessRule, AccessRules } from '../auth/rule.ts'
 import type { MachineView } from '../broker/machine/view.ts'
 import { ledgerRules } from '../ledger-service/access-rules.ts'
+import { APPEND_PATHS } from '../ledger-service/cut-append.ts'
 import { messagingRules } from '../proxy/access/messaging-rules.ts'
 import { type NamespaceOptions, withNamespaces } from '../proxy/namespace/namespaces.ts'
 import { apacheAdminRules } from '../proxy/admin/access-rules.ts'
+import { apacheRefusal, UNDECODED_PATHS } from '../proxy/request-checks.ts'
 import type { RpcServerOptions } from '../rpc/transport/server.ts'
 import { healthMethods } from '../rpc/health.ts'
 import { reflectionMethods } from '../rpc/reflection/reflection.ts'
 import type { Method } from '../rpc/service.ts'
 import type { GroupCluster } from '../routing/group-cluster.ts'
+import { type CheckOptions, checkedMethods } from '../rpc/checks/checked-methods.ts'
 
 /** The services as health and reflection name them. */
 const SERVICES = [
@@ -38,6 +41,8 @@ export const STATUS_PATHS: ReadonlySet<string> = new Set([
   '/dledger.v1.Admin/DescribeMember',
   '/grpc.health.v1.Health/Check',
 ])
+
+const CHECKS: CheckOptions = { exempt: new Set([...UNDECODED_PATHS, ...APPEND_PATHS]), reply: apacheRefusal }
 
 export interface ClientPortOptions {
   readonly cluster: GroupCluster
@@ -63,10 +68,10 @@ export function clientPort(
   const methods = [...served, ...health, ...reflectionMethods(SERVICES)]
   const rules = clientPortRules(view)
   const guarded = guard(methods, rules, access)
-  options.serveForwarded?.(guarded)
+  options.serveForwarded?.(checkedMethods(guarded, CHECKS))
   return {
-    // Names are qualified before the guard sees them.
-    methods: withNamespaces(guarded, options.namespaces),
+    // A request is scanned first, then its names are qualified, and then the guard sees them.
+    methods: checkedMethods(withNamespaces(guarded, options.namespaces), CHECKS),
     admit: admission(methods, rules, access),
     isEnforcing: () => access.mode === 'enforce',
   }

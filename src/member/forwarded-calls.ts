@@ -12,6 +12,7 @@ import type { Signal } from '../base/signal.ts'
 import { CallerAccess } from '../proxy/access/caller-access.ts'
 import { messagingRules } from '../proxy/access/messaging-rules.ts'
 import { subscriptions } from '../proxy/codecs.ts'
+import { leaderCallViolation } from '../proxy/request-checks.ts'
 import type { CallHead, LeaderMethod } from '../routing/call-head.ts'
 import type { WireCaller } from '../routing/groups/link-codec.ts'
 import type { LinkServices } from '../routing/groups/link-server.ts'
@@ -94,6 +95,8 @@ export class ForwardedCalls implements LinkServices {
   ): Promise<readonly Uint8Array[]> {
     const gate = this.#control.mode === 'off' ? undefined : this.#gates.get(head.method)
     if (gate === undefined) return this.#runHere(head, request, signal)
+    const violation = leaderCallViolation(head.method, request)
+    if (violation !== undefined) return Promise.reject(violation)
     const context = this.#contextOf(group, caller, signal)
     const principal = gate.caller(context)
     if (principal instanceof AccessRefusal) {

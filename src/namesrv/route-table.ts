@@ -8,6 +8,7 @@
  * Pure.
  */
 import { BrokerError } from '../base/errors.ts'
+import { REGISTERED_NAMES_MAX } from '../base/limits.ts'
 import type {
   BrokerGroup,
   DescribeTopicRouteResponse,
@@ -22,8 +23,8 @@ export const GROUPS_MAX = 10_000
 export const MEMBERS_PER_GROUP_MAX = 100
 /** Of every name, address and version in a registration. */
 export const TEXT_LENGTH_MAX = 1_024
-export const TOPICS_PER_GROUP_MAX = 65_536
-export const CONSUMER_GROUPS_PER_GROUP_MAX = 65_536
+export const TOPICS_PER_GROUP_MAX = REGISTERED_NAMES_MAX
+export const CONSUMER_GROUPS_PER_GROUP_MAX = REGISTERED_NAMES_MAX
 /** Of all registrations together, counted as the length of each text plus `ITEM_BYTES`. */
 export const TABLE_BYTES_MAX = 128 * 1024 * 1024
 const ITEM_BYTES = 64

@@ -7,6 +7,7 @@ import { type NamesrvConfig, splitEndpoint } from '../config/config.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import { bindHost, isLoopback } from '../rpc/bind-address.ts'
+import { checkedMethods } from '../rpc/checks/checked-methods.ts'
 import { grpcJsTransport } from '../rpc/grpc-js/transport.ts'
 import { PROTO_FOLDER } from '../rpc/protos.ts'
 import { type OtherProtocol, type RpcServer, startRpcServer } from '../rpc/transport/server.ts'
@@ -54,7 +55,7 @@ export async function startNameServer(
     host,
     clock,
     logger,
-    methods: nameService({ clock, logger, table, guard: security }),
+    methods: checkedMethods(nameService({ clock, logger, table, guard: security })),
     otherProtocol: dependencies.remoting?.(table, clock),
     statusPaths,
     requestBytesMax: REQUEST_BYTES_MAX,

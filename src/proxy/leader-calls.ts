@@ -26,6 +26,7 @@ import { statusReply } from './status-reply.ts'
 import { syncLite } from './receive/sync-lite.ts'
 import type { Signal } from '../base/signal.ts'
 import { isMomentary, isPassing } from '../routing/retry.ts'
+import { leaderCallViolation, violationReply } from './request-checks.ts'
 
 const PARTS: Readonly<Record<LeaderMethod, LeaderPart>> = {
   sendMessage,
@@ -64,6 +65,8 @@ export async function runLeaderCall(
   signal: Signal,
 ): Promise<readonly Uint8Array[]> {
   const { operations, clock } = context
+  const violation = leaderCallViolation(head.method, request)
+  if (violation !== undefined) return [violationReply(violation)]
   // A client that says goodbye is not seen once more.
   if (head.clientId !== '' && head.method !== 'notifyTermination') operations.clientSeen(head.clientId)
   try {

@@ -1,10 +1,11 @@
 /** Durations and times of apache.rocketmq.v2, which have the same shape, as milliseconds and back. Pure. */
 import type { Duration } from './generated/apache-definition.ts'
 
-/** Whole milliseconds, rounded down, possibly negative; `undefined` when there is none. */
+/** Whole milliseconds, rounded down, possibly negative, within the safe integers; `undefined` when there is none. */
 export function durationMs(duration: Duration | null | undefined): number | undefined {
   if (duration === null || duration === undefined) return undefined
-  return duration.seconds * 1000 + Math.floor(duration.nanos / 1_000_000)
+  const ms = duration.seconds * 1000 + Math.floor(duration.nanos / 1_000_000)
+  return Math.max(Number.MIN_SAFE_INTEGER, Math.min(ms, Number.MAX_SAFE_INTEGER))
 }
 
 /** A duration of 0 or more milliseconds, or a time in milliseconds since 1970. */

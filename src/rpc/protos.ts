@@ -3,7 +3,7 @@
  * In decoded messages field names are camelCase, enums are numbers, 64-bit numbers are `number`, bytes are a
  * Buffer that is a view of what was decoded. Absent: scalars have their default, sub-messages are `null`,
  * repeated fields and maps are empty; `optional` scalars and members of a oneof are left out. A 64-bit
- * number beyond 2^53 - 1 decodes to one that is not a safe integer, so the gates that make brands refuse it.
+ * number beyond 2^53 - 1 decodes to one that is not a safe integer. A server scans each request first (`checks/`).
  */
 import { fileURLToPath } from 'node:url'
 import {
@@ -72,6 +72,72 @@ export interface CallDefinition {
   readonly responseStream: boolean
   readonly request: MessageCodec<object>
   readonly response: MessageCodec<object>
+  readonly requestShape: () => MessageShape
+  readonly responseShape: () => MessageShape
+}
+
+/** A message type as its definition file declares it. */
+export interface MessageShape {
+  /** Without the package. */
+  readonly name: string
+  readonly fields: readonly FieldShape[]
+}
+
+export interface FieldShape {
+  /** In camelCase. */
+  readonly name: string
+  readonly number: number
+  /** A scalar type such as `uint64`, or `enum` or `message`. */
+  readonly type: string
+  /** A map is a list of messages with a key and a value. */
+  readonly isRepeated: boolean
+  readonly isMap: boolean
+  readonly message: (() => MessageShape) | undefined
+}
+
+/** The part of google.protobuf.DescriptorProto that the shapes are made of. */
+interface Descriptor {
+  readonly name: string
+  readonly field: readonly { name: string; number: number; label: string; type: string; typeName: string }[]
+  readonly nestedType: readonly Descriptor[]
+  readonly options: { readonly mapEntry: boolean } | null
+}
+
+/** The shape of a message type by its full name. */
+export function shapeOf(typeName: string): MessageShape {
+  const prefix = prefixOf(typeName)
+  return shapeIn(prefix, descriptorOf(prefix, typeName))
+}
+
+function descriptorOf(prefix: string, typeName: string): Descriptor {
+  const definitions = packageOf(prefix)
+  const found = definitions[prefix + typeName] ?? definitions[typeName]
+  if (found === undefined || !('format' in found))
+    return broken('a message type is missing in the definition files', { typeName })
+  return found.type as Descriptor
+}
+
+function shapeIn(prefix: string, descriptor: Descriptor): MessageShape {
+  const fields = descriptor.field.map(({ name, number, label, type, typeName }): FieldShape => {
+    const nested = descriptor.nestedType.find((one) => one.name === typeName)
+    return {
+      name,
+      number,
+      type: type.slice('TYPE_'.length).toLowerCase(),
+      isRepeated: label === 'LABEL_REPEATED',
+      isMap: nested?.options?.mapEntry === true,
+      message:
+        type === 'TYPE_MESSAGE' ? () => shapeIn(prefix, nested ?? descriptorOf(prefix, typeName)) : undefined,
+    }
+  })
+  return { name: descriptor.name, fields }
+}
+
+/** The full names of all services that the definition files declare. */
+export function serviceNames(): readonly string[] {
+  return Object.keys(FILES).flatMap((prefix) =>
+    Object.entries(packageOf(prefix)).flatMap(([name, definition]) => ('format' in definition ? [] : [name])),
+  )
 }
 
 /** The codec of a message type by its full name, for example `apache.rocketmq.v2.SendMessageRequest`. */
@@ -101,6 +167,8 @@ function definitionOf(call: MethodDefinition<object, object>): CallDefinition {
     responseStream: call.responseStream,
     request: guarded(`request of ${call.path}`, call.requestSerialize, call.requestDeserialize),
     response: guarded(`response of ${call.path}`, call.responseSerialize, call.responseDeserialize),
+    requestShape: () => shapeIn(prefixOf(call.path.slice(1)), call.requestType.type as Descriptor),
+    responseShape: () => shapeIn(prefixOf(call.path.slice(1)), call.responseType.type as Descriptor),
   }
 }
 

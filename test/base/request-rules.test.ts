@@ -6,6 +6,7 @@ import {
   checkNewTopic,
   checkText,
   checkTopic,
+  checkValues,
 } from '../../src/base/request-rules.ts'
 
 test.each(['a', 'orders-2_%|x', 'x'.repeat(127), `%RETRY%${'x'.repeat(248)}`, `%DLQ%${'x'.repeat(250)}`])(
@@ -75,3 +76,13 @@ test.each([-1, 0.5, 2 ** 53, 2 ** 63, Number.NaN, Number.POSITIVE_INFINITY])(
     expect(() => checkMillis('a delay', ms)).toThrow(expect.objectContaining({ code: 'BAD_REQUEST' }))
   },
 )
+
+test.each([
+  { name: 'x'.repeat(70_000) },
+  { delays: [2 ** 63] },
+  { groups: Array.from({ length: 1_025 }, () => '') },
+])('a decoded request is held to the default limits (%#)', (request) => {
+  expect(() => checkValues('the request', { request })).toThrow(
+    expect.objectContaining({ code: 'BAD_REQUEST' }),
+  )
+})

@@ -12,6 +12,7 @@ import { MEMBER_MUTANTS } from './member-mutants.ts'
 import type { Mutant } from './mutant.ts'
 import { RAFT_MUTANTS } from './raft-mutants.ts'
 import { RETENTION_MUTANTS } from './retention-mutants.ts'
+import { REQUEST_MUTANTS } from './request-mutants.ts'
 import { SERVICE_MUTANTS } from './service-mutants.ts'
 import { STATE_MUTANTS } from './state-mutants.ts'
 
@@ -30,4 +31,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...SERVICE_MUTANTS,
   ...STATE_MUTANTS,
   ...MEMBER_MUTANTS,
+  ...REQUEST_MUTANTS,
 ]

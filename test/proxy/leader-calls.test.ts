@@ -24,6 +24,13 @@ describe('at the leader', () => {
     expect(statuses.decode(reply ?? Buffer.alloc(0)).status.code).toBe(Code.BAD_REQUEST)
   })
 
+  test('a request that an older member forwards unchecked is refused without being decoded', async () => {
+    const replies = await run(world(), 'ackMessage', Buffer.alloc(2 * 1025, Buffer.from([0x1a, 0])))
+    expect(replies.map((reply) => v2('AckMessageResponse').decode(reply))).toMatchObject([
+      { status: { code: Code.PAYLOAD_TOO_LARGE }, entries: [] },
+    ])
+  })
+
   test('a stream is answered with items', async () => {
     const at = world()
     at.operations.onReceive = () => Promise.reject(new BrokerError('TOPIC_NOT_FOUND', 'no topic'))

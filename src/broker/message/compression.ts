@@ -3,7 +3,7 @@
  * Nothing here throws: a body that is corrupt or too large is delivered as it is, so that it cannot block its queue.
  */
 import { unzipSync } from 'node:zlib'
-import { MESSAGE_BODY_BYTES_MAX } from '../../base/limits.ts'
+import { MESSAGE_BODY_BYTES_MAX, RECEIVE_BYTES_MAX } from '../../base/limits.ts'
 
 /** A producer with default settings checks this limit before it compresses. */
 export const DECODED_BODY_BYTES_MAX = MESSAGE_BODY_BYTES_MAX
@@ -17,6 +17,26 @@ const LZ4_MAGIC = 0x184d_2204
 /** A frame states only the largest size of its blocks, and the last block can be nearly empty. */
 const LZ4_BOUND_BYTES_MAX = 2 * DECODED_BODY_BYTES_MAX
 
+/** A byte of a deflate stream expands to at most this many. */
+const DEFLATE_RATIO_MAX = 1_032
+
+/**
+ * Bounds the decompression for one answer, which ends once the budget is spent. The size of the answer is no such
+ * bound: a body that turns out too large or corrupt has been expanded too, and is then delivered small.
+ */
+export class DecompressionBudget {
+  #spentBytes = 0
+
+  get isSpent(): boolean {
+    return this.#spentBytes >= RECEIVE_BYTES_MAX
+  }
+
+  /** Charges the size of `plain`, or without it the most that the failed attempt can have produced. */
+  charge(plain: Uint8Array | undefined, failedBytes: number): void {
+    this.#spentBytes += plain?.length ?? Math.min(failedBytes, DECODED_BODY_BYTES_MAX)
+  }
+}
+
 /** The algorithm that a classic message's `sysFlag` names; `undefined` for a plain body. */
 export function compressionOf(sysFlag: number): Compression | undefined {
   if ((sysFlag & 1) === 0) return undefined
@@ -26,26 +46,27 @@ export function compressionOf(sysFlag: number): Compression | undefined {
 }
 
 /** Takes gzip and zlib, since gRPC clients label both GZIP. `undefined` if the body is corrupt or too large. */
-export function gunzipBody(body: Uint8Array): Uint8Array | undefined {
+export function gunzipBody(body: Uint8Array, budget?: DecompressionBudget): Uint8Array | undefined {
+  let plain: Uint8Array | undefined
   try {
-    return unzipSync(body, { maxOutputLength: DECODED_BODY_BYTES_MAX })
+    plain = unzipSync(body, { maxOutputLength: DECODED_BODY_BYTES_MAX })
   } catch {
-    return undefined
+    plain = undefined
   }
+  budget?.charge(plain, body.length * DEFLATE_RATIO_MAX)
+  return plain
 }
 
 /** `undefined` if the body is corrupt or too large, or the library does not load here. Libraries load on first use. */
 export async function decompressBody(
   body: Uint8Array,
   compression: Compression,
+  budget?: DecompressionBudget,
 ): Promise<Uint8Array | undefined> {
-  if (compression === 'zlib') return gunzipBody(body)
-  try {
-    const plain = compression === 'lz4' ? await decodeLz4(body) : await decodeZstd(body)
-    return plain !== undefined && plain.length <= DECODED_BODY_BYTES_MAX ? plain : undefined
-  } catch {
-    return undefined
-  }
+  if (compression === 'zlib') return gunzipBody(body, budget)
+  const decoded = await (compression === 'lz4' ? decodeLz4(body) : decodeZstd(body)).catch(() => undefined)
+  budget?.charge(decoded, DECODED_BODY_BYTES_MAX)
+  return decoded !== undefined && decoded.length <= DECODED_BODY_BYTES_MAX ? decoded : undefined
 }
 
 async function decodeLz4(body: Uint8Array): Promise<Uint8Array | undefined> {

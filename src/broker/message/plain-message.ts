@@ -4,7 +4,7 @@ import { WireReader } from '../../base/wire.ts'
 import { WireWriter } from '../../base/wire-writer.ts'
 import { readStoredHeader, TYPED_HEADER_BYTES, writeStoredHeader } from '../machine/queue/stored-message.ts'
 import { CLASSIC_PART_FIELD, classicPartOf, writeClassicPart } from './classic-part.ts'
-import { type Compression, compressionOf, decompressBody } from './compression.ts'
+import { type Compression, compressionOf, decompressBody, type DecompressionBudget } from './compression.ts'
 
 const BODY_FIELD = 4
 
@@ -14,14 +14,18 @@ export function classicCompressionOf(stored: Uint8Array): Compression | undefine
 }
 
 /** A copy with the plain body, or `stored` itself if its body is plain or cannot be decompressed. */
-export async function plainMessage(stored: Uint8Array): Promise<Uint8Array> {
+export async function plainMessage(stored: Uint8Array, budget?: DecompressionBudget): Promise<Uint8Array> {
   const header = readStoredHeader(stored)
   const part = classicPartOf(stored, header)
   const compression = compressionOf(part?.sysFlag ?? 0)
   if (header === undefined || part === undefined || compression === undefined) return stored
   const { headerBytes, value, hash, ...common } = header
   const bodyStart = headerBytes + header.bodyStart
-  const body = await decompressBody(stored.subarray(bodyStart, bodyStart + header.bodyLength), compression)
+  const body = await decompressBody(
+    stored.subarray(bodyStart, bodyStart + header.bodyLength),
+    compression,
+    budget,
+  )
   if (body === undefined) return stored
   // The classic part and the body are the last two fields.
   const reader = new WireReader(stored, headerBytes, headerBytes + header.rawLength)

@@ -2,10 +2,13 @@
 import type { IncomingMessage } from 'node:http'
 import type { z } from 'zod'
 import { BrokerError, messageOf } from '../../base/errors.ts'
-import type { MessageCodec } from '../../rpc/protos.ts'
+import { REQUEST_DEPTH_MAX, REQUEST_FIELDS_MAX } from '../../base/limits.ts'
+import type { CallDefinition, MessageShape } from '../../rpc/protos.ts'
 import { ApiError } from './api-error.ts'
 
 const FIELD_LENGTH_MAX = 200
+const [QUOTE, BACKSLASH, COMMA, OPEN_BRACKET, CLOSE_BRACKET, OPEN_BRACE, CLOSE_BRACE] =
+  Buffer.from('"\\,[]{}')
 
 /** The parsed body; an empty one is `{}`. Errors never quote it, because it can contain a secret. */
 export async function readJson(
@@ -26,10 +29,30 @@ export async function readJson(
       else reject(new ApiError(413, 'LIMIT_REACHED', `the request body exceeds ${bytesMax} bytes`))
     })
   })
+  checkStructure(bytes)
   try {
     return bytes.byteLength === 0 ? {} : JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes))
   } catch {
     throw badRequest('the request body is not JSON in UTF-8')
+  }
+}
+
+/** Bounds what parsing allocates: every value but the first follows a comma or an opening bracket. */
+function checkStructure(json: Uint8Array): void {
+  let values = 1
+  let depth = 0
+  let isInString = false
+  for (let at = 0; at < json.length; at++) {
+    const byte = json[at]
+    if (byte === QUOTE) isInString = !isInString
+    else if (isInString) at += byte === BACKSLASH ? 1 : 0
+    else if (byte === CLOSE_BRACKET || byte === CLOSE_BRACE) depth--
+    else if (byte === OPEN_BRACKET || byte === OPEN_BRACE || byte === COMMA) {
+      if (++values > REQUEST_FIELDS_MAX)
+        throw badRequest(`the request body has more than ${REQUEST_FIELDS_MAX} values`)
+      if (byte !== COMMA && ++depth > REQUEST_DEPTH_MAX)
+        throw badRequest(`the request body is nested more than ${REQUEST_DEPTH_MAX} deep`)
+    }
   }
 }
 
@@ -46,20 +69,46 @@ export function parseWith<T>(schema: z.ZodType<T>, body: unknown): T {
  * Encodes a request. The codec drops unknown fields and coerces wrong types, which would turn a misspelled `dryRun`
  * into a real change. So the bytes are decoded again, and every given value must have survived. Throws BAD_REQUEST.
  */
-export function encodeExactly(codec: MessageCodec<object>, body: unknown): Buffer {
+export function encodeExactly({ request: codec, requestShape }: CallDefinition, body: unknown): Buffer {
   if (typeof body !== 'object' || body === null || Array.isArray(body)) {
     throw badRequest('the request body is not a JSON object')
   }
+  refuseField(firstMisshapen(requestShape(), body, []))
   let bytes: Buffer
   try {
     bytes = codec.encode(body)
   } catch (error) {
     throw badRequest(`the request does not match its message type: ${messageOf(error)}`)
   }
-  const field = firstDifference(body, codec.decode(bytes), [])?.join('.').slice(0, FIELD_LENGTH_MAX)
-  if (field !== undefined)
-    throw badRequest(`the field "${field}" is unknown, or its value has the wrong type or range`)
+  refuseField(firstDifference(body, codec.decode(bytes), []))
   return bytes
+}
+
+function refuseField(path: readonly string[] | undefined): void {
+  if (path === undefined) return
+  const field = path.join('.').slice(0, FIELD_LENGTH_MAX)
+  throw badRequest(`the field "${field}" is unknown, or its value has the wrong type or range`)
+}
+
+/** Finds an object in place of a scalar. The codec would take `{ "length": n }` for bytes, and allocate them. */
+function firstMisshapen(
+  shape: MessageShape,
+  given: object,
+  path: readonly string[],
+): readonly string[] | undefined {
+  for (const { name, isRepeated, isMap, message } of shape.fields) {
+    const value: unknown = Reflect.get(given, name)
+    if (typeof value !== 'object' || value === null) continue
+    const inner = isMap ? message?.().fields[1]?.message?.() : message?.()
+    const items: [string, unknown][] = isRepeated ? Object.entries(value) : [['', value]]
+    for (const [key, item] of items) {
+      if (typeof item !== 'object' || item === null) continue
+      const at = isRepeated ? [...path, name, key] : [...path, name]
+      const found = inner === undefined ? at : firstMisshapen(inner, item, at)
+      if (found !== undefined) return found
+    }
+  }
+  return undefined
 }
 
 /** JSON text with every `Uint8Array` as base64. */

@@ -31,12 +31,16 @@ export class LocalRpc implements Rpc {
     request: RequestOf<Name>,
     signal?: AbortSignal,
   ): Promise<ResponseOf<Name>> {
-    return (await this.#unary(name, (codec) => codec.encode(request as object), signal)) as ResponseOf<Name>
+    return (await this.#unary(
+      name,
+      (call) => call.request.encode(request as object),
+      signal,
+    )) as ResponseOf<Name>
   }
 
   /** The same for a request that comes from the page as JSON. */
   callJson(name: CallName, body: unknown): Promise<object> {
-    return this.#unary(name, (codec) => encodeExactly(codec, body))
+    return this.#unary(name, (call) => encodeExactly(call, body))
   }
 
   async *stream<Name extends CallName>(
@@ -61,12 +65,12 @@ export class LocalRpc implements Rpc {
 
   async #unary(
     name: CallName,
-    encode: (codec: CallDefinition['request']) => Buffer,
+    encode: (call: CallDefinition) => Buffer,
     signal?: AbortSignal,
   ): Promise<object> {
     const { method, definition } = this.#find(name)
     if (method.type !== 'unary') throw notImplemented(name)
-    const bytes = encode(definition.request)
+    const bytes = encode(definition)
     const call = this.#begin(signal)
     try {
       return definition.response.decode(asBuffer(await method.handle(call.context, bytes)))

@@ -1,5 +1,4 @@
 /** AckMessage at the leader. Each entry has its own status; a repeat is OK. */
-import { BATCH_MESSAGES_MAX } from '../../base/limits.ts'
 import { checkGroup, checkTopic } from '../../base/request-rules.ts'
 import type { Receipt } from '../../broker/machine/commands.ts'
 import { readHandle } from './issued-handle.ts'
@@ -22,9 +21,6 @@ export const ackMessage: LeaderPart = async (context, head, request) => {
   const topic = checkTopic(wish.topic?.name)
   const group = checkGroup(wish.group?.name)
   if (wish.entries.length === 0) refuse(Code.INTERNAL_SERVER_ERROR, 'no messages to acknowledge')
-  if (wish.entries.length > BATCH_MESSAGES_MAX) {
-    refuse(Code.PAYLOAD_TOO_LARGE, `at most ${BATCH_MESSAGES_MAX} messages are acknowledged at once`)
-  }
   const groupId = view.group(group)?.id
   const receipts = wish.entries.map(({ receiptHandle }): Receipt | undefined => {
     const receipt = readHandle(context, receiptHandle)

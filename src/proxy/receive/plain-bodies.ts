@@ -1,5 +1,6 @@
 /** Decompresses the bodies of classic producers for a gRPC consumer, within the size of one reply. */
 import { endsReply, fitsReply } from '../../broker/consume/reply-size.ts'
+import { DecompressionBudget } from '../../broker/message/compression.ts'
 import { classicCompressionOf, plainMessage } from '../../broker/message/plain-message.ts'
 
 interface WithStored {
@@ -18,13 +19,14 @@ export async function withPlainBodies<Message extends WithStored>(
   // Copies: the log's memory may be reused while a library loads.
   const copies = messages.map((message) => ({ ...message, stored: new Uint8Array(message.stored) }))
   const fitting: Message[] = []
+  const budget = new DecompressionBudget()
   let replyBytes = 0
   for (const message of copies) {
-    const stored = await plainMessage(message.stored)
+    const stored = await plainMessage(message.stored, budget)
     if (!fitsReply(replyBytes, stored.length)) break
     fitting.push({ ...message, stored })
     replyBytes += stored.length
-    if (endsReply(stored.length)) break
+    if (endsReply(stored.length) || budget.isSpent) break
   }
   return fitting
 }

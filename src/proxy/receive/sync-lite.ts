@@ -1,8 +1,12 @@
 /** SyncLiteSubscription at the leader: which lite topics of a topic a client reads. */
+import {
+  checkGroup,
+  checkInteger,
+  checkLiteTopic,
+  checkMillis,
+  checkTopic,
+} from '../../base/request-rules.ts'
 import { wouldCreateGroup } from '../../broker/catalog/auto-creation.ts'
-import { millis } from '../../base/brand.ts'
-import { LITE_SUBSCRIPTION_QUOTA_MAX, LITE_SUBSCRIPTION_SLACK } from '../../base/limits.ts'
-import { checkGroup, checkLiteTopic, checkTopic } from '../../base/request-rules.ts'
 import type { SyncLiteRequest } from '../../broker/lite/lite-operations.ts'
 import type { LiteAction } from '../../broker/machine/lite/lite-commands.ts'
 import type { OffsetOption } from '../../rpc/generated/apache-definition.ts'
@@ -30,10 +34,6 @@ export const syncLite: LeaderPart = async (context, head, request) => {
   const topic = checkTopic(wish.topic?.name)
   const group = checkGroup(wish.group?.name)
   const action = ACTIONS.get(wish.action) ?? refuse(Code.BAD_REQUEST, `there is no action ${wish.action}`)
-  if (liteTopicSet.length > LITE_SUBSCRIPTION_QUOTA_MAX + LITE_SUBSCRIPTION_SLACK) {
-    const text = `no group lets a client read more than ${LITE_SUBSCRIPTION_QUOTA_MAX} lite topics`
-    refuse(Code.LITE_SUBSCRIPTION_QUOTA_EXCEEDED, text)
-  }
   const names = [...new Set(liteTopicSet.map(checkLiteTopic))]
   if (wouldCreateGroup(context.view, head, group)) await requireGroup(context, group)
   const { requestKey, clientId } = head
@@ -44,7 +44,7 @@ export const syncLite: LeaderPart = async (context, head, request) => {
     topic,
     action,
     names,
-    version: checkNumber(version, 'a version'),
+    version: checkInteger('a version', version),
     start: startOf(offsetOption),
   })
   return [OK_REPLY]
@@ -57,20 +57,13 @@ function startOf(option: OffsetOption | undefined): SyncLiteRequest['start'] {
       if (option?.policy === OffsetOptionPolicy.MIN) return { from: 'min' }
       return option?.policy === OffsetOptionPolicy.MAX ? { from: 'max' } : null
     case 'offset':
-      return { from: 'offset', value: checkNumber(option?.offset, 'an offset') }
+      return { from: 'offset', value: checkInteger('an offset', option?.offset ?? -1) }
     case 'tailN':
-      return { from: 'tail', value: checkNumber(option?.tailN, 'a number of messages') }
+      return { from: 'tail', value: checkInteger('a number of messages', option?.tailN ?? -1) }
     case 'timestamp':
-      return { from: 'time', time: millis(checkNumber(option?.timestamp, 'a time')) }
+      return { from: 'time', time: checkMillis('a time', option?.timestamp ?? -1) }
     case undefined:
     default:
       return null
   }
-}
-
-function checkNumber(value: number | undefined, what: string): number {
-  if (value === undefined || !Number.isSafeInteger(value) || value < 0) {
-    return refuse(Code.BAD_REQUEST, `${what} is a whole number from 0 on`)
-  }
-  return value
 }

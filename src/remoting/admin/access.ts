@@ -10,7 +10,7 @@ import { userNameFault } from '../../base/access-limits.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { AclEntry, UserSummary } from '../../rpc/generated/access-types.ts'
 import type { Command, Handler, Reply } from '../api.ts'
-import { decodeFastjson } from '../codec/fastjson.ts'
+import { decodeRequestBody } from '../codec/fastjson.ts'
 import { textField } from '../codec/fields.ts'
 import { RequestCode } from '../codes.ts'
 import { type AdminContext, adminHandler, jsonReply, SUCCESS, unless } from './context.ts'
@@ -40,7 +40,7 @@ const POLICY = z.object({
 const ACL = z.object({ policies: z.array(POLICY) })
 
 const nameOf = (command: Command): string => textField(command, 'username')
-const userOf = (command: Command) => parseShape(USER, decodeFastjson(command.body), 'the user')
+const userOf = (command: Command) => parseShape(USER, decodeRequestBody(command.body), 'the user')
 
 export function accessHandlers({ admin: { access } }: AdminContext): Handler[] {
   const read = (code: number, run: (command: Command) => Promise<unknown>): Handler =>
@@ -120,7 +120,7 @@ export function accessHandlers({ admin: { access } }: AdminContext): Handler[] {
 
 /** RocketMQ keeps one entry for a resource, so a new entry also replaces one with the opposite decision. */
 async function setPolicy(access: AccessAdmin, user: string, command: Command): Promise<void> {
-  const entries = parseShape(ACL, decodeFastjson(command.body), 'the ACL')
+  const entries = parseShape(ACL, decodeRequestBody(command.body), 'the ACL')
     .policies.flatMap((policy) => policy.entries)
     .map((entry) => ({ ...entry, sourceIps: entry.sourceIps ?? [] }))
   await access.change({ change: 'setPolicy', requestId: '', user, entries })

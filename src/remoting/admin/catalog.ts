@@ -20,7 +20,7 @@ import {
 } from '../../broker/machine/catalog/topics.ts'
 import type { MachineView } from '../../broker/machine/view.ts'
 import type { Call, Command, Handler, Reply } from '../api.ts'
-import { decodeFastjson } from '../codec/fastjson.ts'
+import { decodeRequestBody } from '../codec/fastjson.ts'
 import { integerField, textField } from '../codec/fields.ts'
 import { RequestCode } from '../codes.ts'
 import { type AdminContext, adminHandler, caughtUp, jsonReply, SUCCESS, unless } from './context.ts'
@@ -30,7 +30,7 @@ const NAMED_GROUP = z.looseObject({ groupName: z.string() })
 
 const topicOf = (command: Command): string => textField(command, 'topic')
 const groupBody = (command: Command): z.output<typeof NAMED_GROUP> =>
-  parseShape(NAMED_GROUP, decodeFastjson(command.body), 'the consumer group configuration')
+  parseShape(NAMED_GROUP, decodeRequestBody(command.body), 'the consumer group configuration')
 
 export function catalogHandlers(context: AdminContext): Handler[] {
   return [...topicHandlers(context), ...groupHandlers(context)]

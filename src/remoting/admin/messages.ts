@@ -3,6 +3,7 @@ import { onTopic } from '../../auth/permission.ts'
 import { QUERY_BYTES_MAX } from '../../base/limits.ts'
 import { offsetOfToken, parseToken, queueToken } from '../../broker/classic/message-token.ts'
 import { reconsumeTimesOf } from '../../broker/classic/retry-message.ts'
+import { DecompressionBudget } from '../../broker/message/compression.ts'
 import type { FoundMessage } from '../../broker/query/queries.ts'
 import type { Call, Command, Handler, Reply } from '../api.ts'
 import { RemotingError } from '../codec/command.ts'
@@ -68,26 +69,35 @@ function search(context: AdminContext, command: Command): Promise<Buffer[]> {
       ? await queries.byId(key, topic, signal)
       : await queries.byKey({ topic, key, messagesMax, ...range }, signal)
     const records: Buffer[] = []
+    const decompression = new DecompressionBudget()
     let bytes = 0
     for await (const found of queries.messages(places.slice(0, Math.max(messagesMax, 1)))) {
-      const record = recordOf(context, found)
+      const record = recordOf(context, found, decompression)
       bytes += record.length
       if (records.length > 0 && bytes > QUERY_BYTES_MAX) break
       records.push(record)
+      if (decompression.isSpent) break
     }
     return records
   })
 }
 
-function recordOf(context: AdminContext, { stored, topic, queue, queueId, offset }: FoundMessage): Buffer {
-  return encodeRecord({
-    stored,
-    topic,
-    queueId,
-    queueOffset: offset,
-    commitLogOffset: queueToken(queue, offset),
-    storeAddress: context.storeAddress(),
-    cluster: context.clusterName,
-    reconsumeTimes: reconsumeTimesOf(stored) || undefined,
-  })
+function recordOf(
+  context: AdminContext,
+  { stored, topic, queue, queueId, offset }: FoundMessage,
+  decompression?: DecompressionBudget,
+): Buffer {
+  return encodeRecord(
+    {
+      stored,
+      topic,
+      queueId,
+      queueOffset: offset,
+      commitLogOffset: queueToken(queue, offset),
+      storeAddress: context.storeAddress(),
+      cluster: context.clusterName,
+      reconsumeTimes: reconsumeTimesOf(stored) || undefined,
+    },
+    decompression,
+  )
 }

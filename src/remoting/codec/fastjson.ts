@@ -3,11 +3,16 @@
  * and that integers have 64 bits. Pure.
  */
 import { BrokerError } from '../../base/errors.ts'
+import { FILTER_BYTES_MAX } from '../../base/limits.ts'
+import { checkText } from '../../base/request-rules.ts'
 
 /** The deepest nesting that is read. */
 export const JSON_DEPTH_MAX = 32
 /** The most values that one body may have, which bounds the time and memory of reading it. */
 export const JSON_VALUES_MAX = 500_000
+
+/** The largest JSON body of a request. */
+export const BODY_BYTES_MAX = 1024 * 1024
 
 /** As `writeFastjson`, in UTF-8. */
 export function encodeFastjson(value: unknown): Buffer {
@@ -34,7 +39,15 @@ export function writeFastjson(value: unknown): string {
  * become text. An integer outside the safe range becomes a `bigint`. Throws `BrokerError` BAD_REQUEST.
  */
 export function decodeFastjson(bytes: Uint8Array): unknown {
-  return new Parser(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString()).document()
+  return new Parser(bytes, (text) => text).document()
+}
+
+/** As `decodeFastjson`, for the body of a request, whose text can reach a command. */
+export function decodeRequestBody(bytes: Uint8Array): unknown {
+  if (bytes.byteLength > BODY_BYTES_MAX) {
+    throw new BrokerError('BAD_REQUEST', `the body exceeds the limit of ${BODY_BYTES_MAX} bytes`)
+  }
+  return new Parser(bytes, (text) => checkText('a string of the body', text, FILTER_BYTES_MAX)).document()
 }
 
 const NUMBER = /-?\d{1,32}(\.\d{1,32})?([eE][+-]?\d{1,3})?/y
@@ -49,11 +62,13 @@ const SPACE = 0x20
 
 class Parser {
   readonly #text: string
+  readonly #check: (text: string) => string
   #at = 0
   #values = 0
 
-  constructor(text: string) {
-    this.#text = text
+  constructor(bytes: Uint8Array, check: (text: string) => string) {
+    this.#text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString()
+    this.#check = check
   }
 
   document(): unknown {
@@ -67,7 +82,7 @@ class Parser {
     if (++this.#values > JSON_VALUES_MAX) this.#refuse(`it has more than ${JSON_VALUES_MAX} values`)
     if (this.#take('{')) return this.#object(depth + 1)
     if (this.#take('[')) return this.#array(depth + 1)
-    if (this.#peek() === '"') return this.#string()
+    if (this.#peek() === '"') return this.#check(this.#string())
     for (const [word, value] of WORDS) {
       if (!this.#text.startsWith(word, this.#at)) continue
       this.#at += word.length

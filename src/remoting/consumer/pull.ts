@@ -5,6 +5,7 @@ import { POLLING_MS_MAX, RECEIVE_BYTES_MAX } from '../../base/limits.ts'
 import type { ClassicPullResult, ClassicSubscription } from '../../broker/classic/classic-operations.ts'
 import type { QueueName } from '../../broker/consume/offset-operations.ts'
 import type { MessageFilter } from '../../broker/filter/message-filter.ts'
+import { DecompressionBudget } from '../../broker/message/compression.ts'
 import type { Call, Command, Handler, Reply } from '../api.ts'
 import { RemotingError } from '../codec/command.ts'
 import { bigintField, integerField, textField } from '../codec/fields.ts'
@@ -115,17 +116,12 @@ class Pulls {
     const storeAddress = this.#context.storeAddress()
     const bytesMax = bytesMaxOf(command)
     const body: Uint8Array[] = []
+    const decompression = new DecompressionBudget()
     let bytes = 0
     for (const { stored, topic, queueId, offset: queueOffset, token: commitLogOffset } of messages) {
-      const record = encodeRecord({
-        stored,
-        topic,
-        queueId,
-        queueOffset,
-        commitLogOffset,
-        storeAddress,
-        cluster,
-      })
+      if (decompression.isSpent) return found(queueOffset, result, body)
+      const source = { stored, topic, queueId, queueOffset, commitLogOffset, storeAddress, cluster }
+      const record = encodeRecord(source, decompression)
       bytes += record.byteLength
       if (bytes > bytesMax && body.length > 0) return found(queueOffset, result, body)
       body.push(record)

@@ -26,7 +26,8 @@ export function addressText(address: Uint8Array): string {
 
 /** A host without brackets, zone or the prefix of an IPv4-mapped address. */
 export function plainHost(host: string): string {
-  return host.replace(/^\[|\]$|%.*$/g, '').replace(IPV4_MAPPED, '')
+  const zoneStart = host.indexOf('%')
+  return (zoneStart < 0 ? host : host.slice(0, zoneStart)).replace(/^\[|\]$/g, '').replace(IPV4_MAPPED, '')
 }
 
 function ipv6Words(ip: string): number[] {

@@ -5,7 +5,7 @@ import { isKey } from '../../broker/message/reserved-keys.ts'
 import { NAME_END, VALUE_END } from './format.ts'
 
 /** The properties that the broker interprets. */
-const KNOWN = [
+export const KNOWN = [
   'TAGS',
   'KEYS',
   'UNIQ_KEY',

@@ -13,7 +13,7 @@ import { BrokerError } from '../../base/errors.ts'
 import { reconsumeTimesOf } from '../../broker/classic/retry-message.ts'
 import { MESSAGE_TYPE_TRANSACTION } from '../../broker/machine/index.ts'
 import { readStoredHeader } from '../../broker/machine/queue/stored-message.ts'
-import { gunzipBody } from '../../broker/message/compression.ts'
+import { type DecompressionBudget, gunzipBody } from '../../broker/message/compression.ts'
 import { addressBytes, IPV4_ADDRESS_BYTES, IPV6_ADDRESS_BYTES } from './address.ts'
 import { SYS_FLAG_BORN_IPV6, SYS_FLAG_COMMIT, SYS_FLAG_PREPARED, SYS_FLAG_STORE_IPV6 } from './format.ts'
 import { RecordProperties } from './record-properties.ts'
@@ -50,8 +50,9 @@ let lastBorn = { host: '', address: NO_ADDRESS as Uint8Array }
 /**
  * The record, in bytes of its own. A gzip body of a gRPC producer is decompressed, so the record can be larger than
  * the stored message: up to `DECODED_BODY_BYTES_MAX` and 33 KiB. Throws DATA_DAMAGED if `stored` is not a message.
+ * An answer with several records passes a `budget`, and ends when that is spent.
  */
-export function encodeRecord(source: RecordSource): Buffer {
+export function encodeRecord(source: RecordSource, budget?: DecompressionBudget): Buffer {
   const { stored, storeAddress } = source
   const header = readStoredHeader(stored)
   if (header === undefined)
@@ -59,7 +60,7 @@ export function encodeRecord(source: RecordSource): Buffer {
   properties.read(stored, header, source)
   const bodyStart = header.headerBytes + header.bodyStart
   const sent = stored.subarray(bodyStart, bodyStart + header.bodyLength)
-  const decoded = properties.isGzip ? gunzipBody(sent) : sent
+  const decoded = properties.isGzip ? gunzipBody(sent, budget) : sent
   if (decoded === undefined) properties.markEncoded('gzip')
   const body = decoded ?? sent
   const { part } = properties

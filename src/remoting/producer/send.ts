@@ -25,7 +25,6 @@ import { IllegalMessage } from '../message/illegal-message.ts'
 import { PropertyScan } from '../message/property-scan.ts'
 import { offsetMessageId } from '../message/record.ts'
 import { type StoredSend, storeMessages } from '../message/store-message.ts'
-import { NAME_LENGTH_MAX } from '../session/limits.ts'
 import type { ProducerOptions } from './options.ts'
 import { classicRecallHandle } from './recall.ts'
 import { fieldNames, type SendHeader, sendHeaderOf } from './send-header.ts'
@@ -87,9 +86,6 @@ class Sends {
   async send(call: Call, command: Command): Promise<Reply> {
     try {
       const header = sendHeaderOf(command)
-      if (header.producerGroup.length > NAME_LENGTH_MAX) {
-        throw new IllegalMessage(`a producer group name has at most ${NAME_LENGTH_MAX} characters`)
-      }
       if (header.topic.startsWith(RETRY_PREFIX)) return await this.#sendRetry(call, header, command.body)
       const found = this.#topics.resolve(header, call.isConfined)
       const topic = found instanceof Promise ? await found : found

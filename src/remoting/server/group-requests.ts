@@ -17,6 +17,7 @@ import { isPassing } from '../../routing/retry.ts'
 import { Router } from '../../routing/router.ts'
 import type { Members } from '../api.ts'
 import { bodyOf, type Command, commandOf, type Reply, type Request } from '../codec/command.ts'
+import { checkFields } from '../codec/field-rules.ts'
 import { chunksOf, decodeFrame, encodeHead } from '../codec/frame.ts'
 import { requestName } from '../codes.ts'
 import { Caller } from './access.ts'
@@ -285,6 +286,8 @@ export class GroupRequests implements Members {
 
   async #handle(call: RunningCall, command: Command): Promise<Result> {
     try {
+      // A member of an older version forwards requests unchecked.
+      checkFields(command)
       return await (this.#options.handlers.leader.get(command.code)?.handle(call, command) ??
         unsupported(command.code))
     } catch (error) {

@@ -21,6 +21,7 @@ import { BUDGET_EXHAUSTED, ByteBudget } from '../../rpc/limits/byte-budget.ts'
 import type { OtherProtocol } from '../../rpc/transport/server.ts'
 import type { Command, EntryCall, EntryHandler, LeaderHandler, ListenerName, Reply, Request } from '../api.ts'
 import { commandOf, RemotingError } from '../codec/command.ts'
+import { checkFields } from '../codec/field-rules.ts'
 import { requestName, ResponseCode } from '../codes.ts'
 import { Caller } from './access.ts'
 import { type CallFacts, REQUEST_MS, RunningCall } from './call.ts'
@@ -205,6 +206,7 @@ export class RemotingServer implements ConnectionHost {
         `a request has at most ${REQUEST_BYTES_MAX} bytes`,
       )
     }
+    checkFields(command)
     const timeoutMs = handler.timeoutMs?.(command) ?? REQUEST_MS
     const dueMono = this.clock.mono() + timeoutMs
     const isPoll = timeoutMs > LONG_REQUEST_MS || (handler.at === 'leader' && handler.emptyPoll !== undefined)

@@ -1,10 +1,10 @@
 /** Reads the JSON bodies of consumers' requests: heartbeats, filter checks and queue locks. */
 import { z } from 'zod'
 import { BrokerError } from '../../base/errors.ts'
+import { REQUEST_FIELDS_MAX } from '../../base/limits.ts'
 import type { Command } from '../api.ts'
-import { decodeFastjson } from '../codec/fastjson.ts'
+import { decodeRequestBody } from '../codec/fastjson.ts'
 import {
-  BODY_BYTES_MAX,
   EXPRESSION_LENGTH_MAX,
   GROUPS_PER_CONNECTION_MAX,
   NAME_LENGTH_MAX,
@@ -41,12 +41,25 @@ export interface Heartbeat {
 
 const name = z.string().min(1).max(NAME_LENGTH_MAX)
 
+/** Stops at the first invalid item. `z.array` would build an issue for each, which costs far more than their bytes. */
 function listOf<Item extends z.ZodType>(item: Item, lengthMax: number): z.ZodType<z.output<Item>[]> {
   return z
-    .array(item)
+    .array(z.unknown())
     .max(lengthMax)
     .nullish()
-    .transform((items) => items ?? [])
+    .transform((inputs, context) => {
+      const items: z.output<Item>[] = []
+      for (const input of inputs ?? []) {
+        const result = item.safeParse(input)
+        if (result.success) items.push(result.data)
+        else {
+          const { path = [], message } = result.error.issues[0] ?? {}
+          context.issues.push({ code: 'custom', input, path: [items.length, ...path], message })
+          break
+        }
+      }
+      return items
+    })
 }
 
 /** A Java enum. The C++ client sends its ordinal, and the Go client can send an empty name. */
@@ -101,7 +114,7 @@ const filterCheck = z.object({ group: name, subscriptionData: subscription })
 const lockRequest = z.object({
   consumerGroup: name,
   clientId: name,
-  mqSet: z.array(z.object({ topic: name, brokerName: name, queueId: z.number().int().min(0) })),
+  mqSet: listOf(z.object({ topic: name, brokerName: name, queueId: z.int32().min(0) }), REQUEST_FIELDS_MAX),
 })
 
 /** A `subVersion` in milliseconds. Java sends milliseconds and Go nanoseconds, which are not safe integers. */
@@ -126,10 +139,7 @@ export function lockRequestOf(command: Command): z.output<typeof lockRequest> {
 }
 
 function read<Schema extends z.ZodType>(schema: Schema, { body }: Command): z.output<Schema> {
-  if (body.byteLength > BODY_BYTES_MAX) {
-    throw new BrokerError('BAD_REQUEST', `the body exceeds the limit of ${BODY_BYTES_MAX} bytes`)
-  }
-  const result = schema.safeParse(decodeFastjson(body))
+  const result = schema.safeParse(decodeRequestBody(body))
   if (result.success) return result.data
   const [issue] = result.error.issues
   throw new BrokerError('BAD_REQUEST', `the body is invalid at "${issue?.path.join('.')}": ${issue?.message}`)

@@ -1,11 +1,10 @@
 /** The limits on what classic clients register. A request that exceeds one fails with an error that names it. */
+import { NAME_BYTES_MAX } from '../../base/limits.ts'
 
 /** The longest client id, group name or topic name, in characters. */
-export const NAME_LENGTH_MAX = 255
+export const NAME_LENGTH_MAX = NAME_BYTES_MAX
 /** The longest filter expression, in characters. */
 export const EXPRESSION_LENGTH_MAX = 65_536
-/** The largest body of a heartbeat, a lock request or a filter check. */
-export const BODY_BYTES_MAX = 1024 * 1024
 /** The producer groups, the consumer groups, and the published topics that one connection may register, each. */
 export const GROUPS_PER_CONNECTION_MAX = 1024
 /** The topics that one consumer may subscribe to. */

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { encodeReceiptHandle } from '../../../src/broker/machine/consume/receipt-handle.ts'
 import { ackMessage, ackRefusal } from '../../../src/proxy/receive/ack-message.ts'
+import { statusOf } from '../../../src/proxy/status.ts'
 import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import type { AckMessageRequest, AckMessageResponse } from '../../../src/rpc/generated/apache-service.ts'
 import type { Draft } from '../../../src/rpc/draft.ts'
@@ -55,11 +56,10 @@ describe('an ack', () => {
 
   test.each<readonly [what: string, code: number, request: Uint8Array]>([
     ['no entries', Code.INTERNAL_SERVER_ERROR, ackBytes([])],
-    ['too many entries', Code.PAYLOAD_TOO_LARGE, ackBytes(Array.from({ length: 1025 }, () => GOOD))],
     ['no topic', Code.ILLEGAL_TOPIC, ackBytes([GOOD], { topic: null })],
     ['an illegal group', Code.ILLEGAL_CONSUMER_GROUP, ackBytes([GOOD], { group: { name: 'a b' } })],
   ])('with %s is refused', async (_, code, request) => {
-    await expect(ack(world(), request)).rejects.toMatchObject({ code })
+    expect(await ack(world(), request).catch(statusOf)).toMatchObject({ code })
   })
 })
 

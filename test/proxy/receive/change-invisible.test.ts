@@ -6,6 +6,7 @@ import {
   parseReceiptHandle,
 } from '../../../src/broker/machine/consume/receipt-handle.ts'
 import { changeInvisible, changeRefusal } from '../../../src/proxy/receive/change-invisible.ts'
+import { statusOf } from '../../../src/proxy/status.ts'
 import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import type {
   ChangeInvisibleDurationRequest,
@@ -68,7 +69,7 @@ describe('a change of the invisible time', () => {
     ['of an illegal topic', Code.ILLEGAL_TOPIC, { topic: { name: '' } }],
     ['of no group', Code.ILLEGAL_CONSUMER_GROUP, { group: null }],
   ])('%s is refused', async (_, code, changes) => {
-    await expect(change(world(), changeBytes(changes))).rejects.toMatchObject({ code })
+    expect(await change(world(), changeBytes(changes)).catch(statusOf)).toMatchObject({ code })
   })
 
   test('of an earlier delivery is refused', async () => {

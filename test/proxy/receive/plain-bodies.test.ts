@@ -52,3 +52,8 @@ test('a reply ends before the message that would exceed its size once decompress
   const fitting = await withPlainBodies([0, 1, 2, 3].map((offset) => ({ stored, offset })))
   expect(fitting.map(({ offset }) => offset)).toEqual([0, 1])
 })
+
+test('bodies that expand beyond the limit end a reply, although they are delivered small', async () => {
+  const stored = storedOne({}, { sysFlag: 1, body: deflateSync(Buffer.alloc(5 << 20)) })
+  expect(await withPlainBodies(Array.from({ length: 32 }, () => ({ stored })))).toHaveLength(2)
+})

@@ -40,7 +40,7 @@ describe('a recall', () => {
   test('needs a topic and passes on what the leader throws', async () => {
     const { context, operations } = world()
     const bad = recallMessage(context, headFor('recallMessage'), wish(HANDLE, ''), SIGNAL)
-    await expect(bad).rejects.toMatchObject({ code: Code.ILLEGAL_TOPIC })
+    await expect(bad).rejects.toMatchObject({ code: 'ILLEGAL_TOPIC' })
     operations.onRecall = () => Promise.reject(new BrokerError('ILLEGAL_OPERATION', 'too late'))
     const late = recallMessage(context, headFor('recallMessage'), wish(), SIGNAL)
     await expect(late).rejects.toMatchObject({ code: 'ILLEGAL_OPERATION' })

@@ -37,7 +37,7 @@ describe('a heartbeat', () => {
 
   test('of an illegal group is refused', async () => {
     const beat = run(heartbeat, world(), 'HeartbeatRequest', { group: { name: 'a b' } })
-    await expect(beat).rejects.toMatchObject({ code: Code.ILLEGAL_CONSUMER_GROUP })
+    await expect(beat).rejects.toMatchObject({ code: 'ILLEGAL_GROUP' })
   })
 })
 

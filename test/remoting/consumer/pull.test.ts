@@ -1,9 +1,12 @@
+import { gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { localCopy } from '../../../src/broker/consume/cluster-start.ts'
+import { cutSendRequest } from '../../../src/proxy/send/cut-message.ts'
 import type { Command, Request } from '../../../src/remoting/api.ts'
 import { commandOf } from '../../../src/remoting/codec/command.ts'
 import { encodeFastjson } from '../../../src/remoting/codec/fastjson.ts'
 import { RequestCode } from '../../../src/remoting/codes.ts'
+import { codecOf } from '../../../src/rpc/protos.ts'
 import { groupWish, message } from '../../support/sim-broker.ts'
 import { ConsumerHarness, FakeConnection } from './harness.ts'
 
@@ -88,6 +91,21 @@ test('a reply that is cut by bytes holds one message and continues after it', as
   const reply = await (await withMessages()).ask(pull({ maxMsgBytes: 1 }))
   expect(recordsOf(reply)).toHaveLength(1)
   expect(reply.fields['nextBeginOffset']).toBe('1')
+})
+
+test('bodies that expand beyond the limit end a reply, although they are delivered small', async () => {
+  const group = await withMessages()
+  const body = gzipSync(Buffer.alloc(5 << 20))
+  const messages = Array.from({ length: 8 }, (_, n) => ({
+    topic: { name: 't' },
+    systemProperties: { messageId: `id-${n}`, bodyEncoding: 2 },
+    body,
+  }))
+  const request = codecOf('apache.rocketmq.v2.SendMessageRequest').encode({ messages })
+  await group.sim.finish(group.sim.broker.operations.send(cutSendRequest(request, 'client', 1)))
+  const reply = await group.ask(pull({ queueOffset: 3 }))
+  expect(recordsOf(reply).map(({ offset }) => offset)).toEqual([3, 4])
+  expect(reply.fields['nextBeginOffset']).toBe('5')
 })
 
 test('the commit of a pull only moves forward, and an explicit one may move back', async () => {

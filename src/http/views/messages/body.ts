@@ -1,7 +1,11 @@
 /** Turns stored messages into what the console shows: a short preview for lists, or the whole decoded body. */
 import { isUtf8 } from 'node:buffer'
 import { constants, unzipSync } from 'node:zlib'
-import { ENCODED_BODY_PROPERTY, gunzipBody } from '../../../broker/message/compression.ts'
+import {
+  type DecompressionBudget,
+  ENCODED_BODY_PROPERTY,
+  gunzipBody,
+} from '../../../broker/message/compression.ts'
 import type { StoredMessage } from '../../../rpc/generated/query-types.ts'
 
 const PREVIEW_BYTES_MAX = 200
@@ -71,16 +75,19 @@ export function rowOf(message: StoredMessage): MessageRow {
 }
 
 /** `message` must have been read with its body. */
-export function detailOf({ body, bodyEncoding, ...message }: StoredMessage): MessageDetail {
+export function detailOf(
+  { body, bodyEncoding, ...message }: StoredMessage,
+  budget?: DecompressionBudget,
+): MessageDetail {
   const classic = message.properties[ENCODED_BODY_PROPERTY]
-  if (classic === undefined) return { ...message, body: bodyOf(body, bodyEncoding === GZIP) }
+  if (classic === undefined) return { ...message, body: bodyOf(body, bodyEncoding === GZIP, budget) }
   return { ...message, body: { bytes: body, compression: classic, isCompressed: true } }
 }
 
 /** Decompresses a body that a gRPC producer compressed. */
-export function bodyOf(bytes: Uint8Array, isGzip: boolean): Body {
+export function bodyOf(bytes: Uint8Array, isGzip: boolean, budget?: DecompressionBudget): Body {
   if (!isGzip) return { bytes, compression: '', isCompressed: false }
-  const plain = gunzipBody(bytes)
+  const plain = gunzipBody(bytes, budget)
   return { bytes: plain ?? bytes, compression: 'gzip', isCompressed: plain === undefined }
 }
 

@@ -3,6 +3,7 @@ import { z } from 'zod'
 import { BrokerError } from '../../../base/errors.ts'
 import { QUERY_BYTES_MAX, QUERY_MESSAGES_MAX } from '../../../base/limits.ts'
 import { DEAD_LETTER_PREFIX } from '../../../broker/machine/catalog/topics.ts'
+import { DecompressionBudget } from '../../../broker/message/compression.ts'
 import type { Coverage, RedriveDeadLettersResponse } from '../../../rpc/generated/admin-types.ts'
 import type { QueuePlace } from '../../../rpc/generated/query-types.ts'
 import type { Rpc, View } from '../../api.ts'
@@ -91,6 +92,7 @@ export const deadLetterExportView = {
     }
     const messages: MessageDetail[] = []
     const unread: QueuePlace[] = []
+    const decompression = new DecompressionBudget()
     let bytes = 0
     for (const listed of found.messages) {
       const place = {
@@ -99,13 +101,13 @@ export const deadLetterExportView = {
         brokerGroup: listed.brokerGroup ?? '',
       }
       // Compressed bodies can grow beyond the size of a page.
-      if (bytes >= QUERY_BYTES_MAX) {
+      if (bytes >= QUERY_BYTES_MAX || decompression.isSpent) {
         unread.push(place)
         continue
       }
       const whole = lacksBody(listed) ? await messageAt(rpc, topic, place) : listed
       if (whole === undefined) continue
-      const message = detailOf(whole)
+      const message = detailOf(whole, decompression)
       bytes += message.body.bytes.byteLength
       messages.push(message)
     }

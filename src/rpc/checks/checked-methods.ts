@@ -1,0 +1,95 @@
+/** Puts the scan of requests in front of the methods of a server, so that nothing behind it decodes unchecked bytes. */
+import { broken, unreachable } from '../../base/assert.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { type CallDefinition, callsOf } from '../protos.ts'
+import type { BidiStream, CallContext, Method } from '../service.ts'
+import { failureOf } from '../status.ts'
+import { RequestScan } from './request-scan.ts'
+
+export interface CheckOptions {
+  /** The paths of methods that never decode their requests: they cut them within limits of their own, or ignore them. */
+  readonly exempt?: ReadonlySet<string>
+  /** The response that reports a refusal, for a call with a status in its body. Other calls end with a gRPC status. */
+  readonly reply?: (call: CallDefinition, error: BrokerError) => Uint8Array | undefined
+}
+
+export function checkedMethods(methods: readonly Method[], options: CheckOptions = {}): readonly Method[] {
+  return methods.map((method) =>
+    options.exempt?.has(method.path) === true ? method : checked(method, options),
+  )
+}
+
+/** The error for a request that breaks a limit; `undefined` for one that may be decoded. */
+export function violationOf(scan: RequestScan, request: Uint8Array): BrokerError | undefined {
+  try {
+    scan.check(request)
+    return undefined
+  } catch (error) {
+    if (error instanceof BrokerError) return error
+    throw error
+  }
+}
+
+function checked(method: Method, { reply }: CheckOptions): Method {
+  const [, service = '', name = ''] = method.path.split('/')
+  const call = callsOf(service)[name] ?? broken('a method has a definition', { path: method.path })
+  const scan = new RequestScan(call.requestShape())
+  const refuse = async (error: BrokerError): Promise<Uint8Array> => {
+    const response = reply?.(call, error)
+    if (response === undefined) throw failureOf(error)
+    return response
+  }
+  switch (method.type) {
+    case 'unary':
+      return {
+        ...method,
+        handle: (context: CallContext, request: Buffer) => {
+          const error = violationOf(scan, request)
+          return error === undefined ? method.handle(context, request) : refuse(error)
+        },
+      }
+    case 'serverStream':
+      return {
+        ...method,
+        handle: (context: CallContext, request: Buffer) => {
+          const error = violationOf(scan, request)
+          return error === undefined
+            ? method.handle(context, request)
+            : refuse(error).then((item) => ({ items: [item] }))
+        },
+      }
+    case 'flow':
+      return {
+        ...method,
+        handle: (context, request, flow) => {
+          const error = violationOf(scan, request)
+          return error === undefined
+            ? method.handle(context, request, flow)
+            : Promise.reject(failureOf(error))
+        },
+      }
+    case 'bidi':
+      return {
+        ...method,
+        handle: (context: CallContext, stream: BidiStream) =>
+          method.handle(context, checkedStream(scan, stream)),
+      }
+    default:
+      return unreachable(method)
+  }
+}
+
+/** The first violation ends the stream. */
+function checkedStream(scan: RequestScan, stream: BidiStream): BidiStream {
+  return {
+    send: (bytes) => stream.send(bytes),
+    end: () => stream.end(),
+    async *[Symbol.asyncIterator](): AsyncGenerator<Buffer> {
+      for await (const request of stream) {
+        const error = violationOf(scan, request)
+        if (error !== undefined) throw failureOf(error)
+        yield request
+      }
+    },
+  }
+}

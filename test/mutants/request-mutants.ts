@@ -1,0 +1,22 @@
+/** Bugs of the checks of requests. */
+import { mutantsOf } from './mutant.ts'
+
+export const REQUEST_MUTANTS = [
+  ...mutantsOf('rpc/checks/request-scan.ts', null, [
+    ['decodes a list of any length', 'if (field.isRepeated) this.#count(field, visit)', ''],
+    ['passes a number beyond 2^53 to a handler', '!isExact && !field.isOpenEnded', 'false'],
+  ]),
+  ...mutantsOf('remoting/codec/field-rules.ts', null, [
+    ['leaves a header field without a rule unbounded', "else if (value !== '')", 'else if (false)'],
+  ]),
+  ...mutantsOf('http/console/json.ts', null, [
+    [
+      'allocates the length that a JSON object claims',
+      'refuseField(firstMisshapen(requestShape(), body, []))',
+      '',
+    ],
+  ]),
+  ...mutantsOf('proxy/receive/plain-bodies.ts', null, [
+    ['expands every oversized body of a receive', ' || budget.isSpent', ''],
+  ]),
+]
