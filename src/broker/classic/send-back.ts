@@ -1,8 +1,10 @@
 /** Messages that classic consumers send back: a retry in `%RETRY%group` after a delay, or a dead letter. */
 import { millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { isRetryTopic } from '../machine/catalog/topics.ts'
 import { MESSAGE_TYPE_DELAY, type RetryBackoff } from '../machine/index.ts'
 import type { GroupView } from '../machine/view.ts'
+import { topicOf } from '../queue/stored-field.ts'
 import { type ClassicContext, proposeClassic } from './classic-context.ts'
 import type { SendBackRequest, SendRetryRequest } from './classic-operations.ts'
 import { parseToken } from './message-token.ts'
@@ -45,8 +47,22 @@ export async function sendRetry(context: ClassicContext, request: SendRetryReque
   const group = await context.names.contact(request.group, null)
   const isOrderly = (group.classic?.locks.size ?? 0) > 0
   const isDead = isOrderly || reconsumeTimes > retriesMax(group, request.maxReconsumeTimes)
+  if (!isDead) requireFirstTopic(context, request.stored)
   const stored = retryMessage(request.stored, reconsumeTimes)
   return store(context, { group, requestKey, stored, delayMs }, isDead ? 'dead' : 'retry')
+}
+
+/**
+ * A client sends a retry to any broker group of the cluster, but gRPC consumers, which may take the consumer group over, ask
+ * only those that have the topic. After this refusal it tries another one, or keeps the message.
+ */
+function requireFirstTopic({ view, names }: ClassicContext, stored: Uint8Array): void {
+  const topic = topicOf(stored) ?? ''
+  if (names.peers?.isJoined !== true || isRetryTopic(topic) || view.topic(topic) !== undefined) return
+  throw new BrokerError(
+    'WRONG_BROKER_GROUP',
+    `a retry of topic "${topic}" needs a broker group that has the topic`,
+  )
 }
 
 interface SentBack {

@@ -285,6 +285,19 @@ describe('send-back', () => {
     }
   })
 
+  test('in a cluster, a retry is stored only where its topic is, and a dead letter anywhere', async () => {
+    const world = await World.start()
+    const copiesOf = () => Promise.resolve({ copies: [], isComplete: true })
+    world.sim.broker.names.peers = { isJoined: true, copiesOf }
+    const retry = { group: 'g', stored: storedFor({}), maxReconsumeTimes: 2, delayMs: 0 }
+    const send = (reconsumeTimes: number): Promise<string> =>
+      world.sim.finish(world.classic.sendRetry({ ...retry, reconsumeTimes, requestKey: requestKey() }))
+    expect(await send(1)).toBe('retry')
+    await world.propose({ type: 'deleteTopic', name: 'orders' })
+    await expect(send(1)).rejects.toMatchObject({ code: 'WRONG_BROKER_GROUP' })
+    expect(await send(3)).toBe('dead')
+  })
+
   test('what an orderly consumer sends to its retry topic is a dead letter', async () => {
     const world = await World.start()
     const retry = { group: 'g', stored: storedFor({}), reconsumeTimes: 1, maxReconsumeTimes: 2, delayMs: 0 }
