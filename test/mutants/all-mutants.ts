@@ -1,6 +1,7 @@
 /** All mutants. */
 import { ADMIN_MUTANTS } from './admin-mutants.ts'
 import { BROKER_MUTANTS } from './broker-mutants.ts'
+import { CLASSIC_MUTANTS } from './classic-mutants.ts'
 import { DURABILITY_MUTANTS } from './durability-mutants.ts'
 import { CONSERVATION_MUTANTS } from './conservation-mutants.ts'
 import { FILTER_MUTANTS } from './filter-mutants.ts'
@@ -25,6 +26,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CONSERVATION_MUTANTS,
   ...RETENTION_MUTANTS,
   ...LITE_MUTANTS,
+  ...CLASSIC_MUTANTS,
   ...LEDGER_MUTANTS,
   ...FILES_MUTANTS,
   ...FILTER_MUTANTS,

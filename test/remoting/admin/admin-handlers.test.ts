@@ -27,6 +27,7 @@ beforeEach(async () => {
   const admin = new BrokerAdmin({
     ...options,
     routesPublished: async () => undefined,
+    deleteGroup: (_name: string, run: () => Promise<unknown>) => run().then(() => []),
   } as unknown as BrokerAdminOptions)
   const access: AccessAdmin = new AccessAdmin({
     view: broker.machine,
@@ -45,6 +46,7 @@ beforeEach(async () => {
     rates,
     clock,
     cluster: () => undefined,
+    facts: () => ({ config: {} }),
   }
   handlers = adminHandlers(context as unknown as AdminContext) as EntryHandler[]
 })
@@ -136,4 +138,47 @@ test('changes to users and ACLs can be repeated, a decision replaces its opposit
   expect(await ask(3010, {})).toEqual([])
   const required = handlers.filter(({ code }) => code > 3000).map((one) => one.permissions(commandOf(one)))
   expect(required).toEqual(Array.from({ length: 10 }, () => 'superUser'))
+})
+
+test('a new topic gets its permission, and changing a topic or group needs Update rather than Create', async () => {
+  const required: string[] = []
+  const caller = { require: ({ actions }: Permission): void => void required.push(actions.join()) }
+  const topic = { topic: 'orders', readQueueNums: 1, writeQueueNums: 1, perm: 4 }
+  await ask(17, topic, undefined, caller)
+  expect(await ask(351, { topic: 'orders' })).toMatchObject({ perm: 4 })
+  await ask(17, topic, undefined, caller)
+  for (const _ of [1, 2]) await ask(200, {}, { groupName: 'billing' }, caller)
+  expect(required).toEqual(['Create', 'Update', 'Create', 'Update'])
+})
+
+test('deleting a topic or group succeeds also when it is gone', async () => {
+  await updateTopic('orders')
+  await ask(200, {}, { groupName: 'billing' })
+  for (const _ of [1, 2])
+    await Promise.all([ask(215, { topic: 'orders' }), ask(207, { groupName: 'billing' })])
+  expect([sim.broker.machine.topic('orders'), sim.broker.machine.group('billing')]).toEqual([
+    undefined,
+    undefined,
+  ])
+})
+
+test('a reset to offset 0 replays the queue, and one to time -1 skips it', async () => {
+  await updateTopic('orders')
+  for (const groupName of ['billing', 'hidden']) await ask(200, {}, { groupName })
+  await sim.send('orders', ['a', 'b', 'c'])
+  await ask(222, { topic: 'orders', group: 'hidden', queueId: 0, offset: 1 })
+  const may = ({ resource }: Permission): boolean => resource.name !== 'hidden'
+  const lagAfter = async (target: object): Promise<unknown> => {
+    await ask(222, { topic: 'orders', group: 'billing', ...target })
+    return ((await ask(317, {}, undefined, { may })) as { totalDiff: number }).totalDiff
+  }
+  expect([await lagAfter({ timestamp: -1 }), await lagAfter({ queueId: 0, offset: 0 })]).toEqual([0, 3])
+  expect(await ask(208, { consumerGroup: 'billing' }, undefined, { listener: 'alias' })).toEqual({
+    consumeTps: 0,
+    offsetTable: {},
+  })
+  expect(await ask(208, { consumerGroup: 'billing', topic: 'other' })).toEqual({
+    consumeTps: 0,
+    offsetTable: {},
+  })
 })

@@ -187,3 +187,42 @@ test('a queue is locked for one client until that client unlocks it', async () =
   await ask(RequestCode.UNLOCK_BATCH_MQ, 'a')
   expect(JSON.parse(await ask(RequestCode.LOCK_BATCH_MQ, 'b'))).toEqual({ lockOKMQSet: mqSet })
 })
+
+test('a reply to a lock request names only the queues that were granted', async () => {
+  const group = await withMessages()
+  const mqSet = ['t', 'missing'].map((topic) => ({ topic, brokerName: 'b', queueId: 0 }))
+  const body = encodeFastjson({ consumerGroup: 'g', clientId: 'a', mqSet })
+  const reply = await group.ask({ code: RequestCode.LOCK_BATCH_MQ, body })
+  expect(JSON.parse(reply.body.toString())).toEqual({ lockOKMQSet: mqSet.slice(0, 1) })
+})
+
+test('a broadcasting consumer stores no offset, and is redirected after its topic is created again', async () => {
+  const group = await withMessages('*', { messageModel: 'BROADCASTING' })
+  const { sim } = group
+  await group.ask(pull({ sysFlag: 1, commitOffset: 2 }))
+  await sim.run(50)
+  expect((await group.ask({ ...GET_OFFSET, fields: { ...QUEUE, setZeroIfNotFound: false } })).code).toBe(22)
+  await sim.finish(sim.admin.deleteTopic('t'))
+  await sim.finish(sim.admin.createTopic('t', 0, 1))
+  await sim.send('t', ['a', 'b', 'c', 'd'])
+  expect(await group.ask(pull({ queueOffset: 3 }))).toMatchObject({
+    code: 21,
+    fields: { nextBeginOffset: '0' },
+  })
+  expect((await group.ask(pull({ queueOffset: 3, consumerGroup: 'TOOLS_CONSUMER', sysFlag: 4 }))).code).toBe(
+    0,
+  )
+})
+
+test('a queue tells its offsets by position and by time', async () => {
+  const group = await ConsumerHarness.start()
+  const { sim } = group
+  const time = sim.broker.now()
+  for (const n of [0, 1, 2]) await sim.finish(sim.broker.operations.send(message('t', `m${n}`, '', time + n)))
+  const ask = async (code: number, fields: Request['fields'] = {}): Promise<string | undefined> =>
+    (await group.ask({ code, fields: { ...QUEUE, ...fields } })).fields['offset']
+  expect([await ask(RequestCode.GET_MIN_OFFSET), await ask(RequestCode.GET_MAX_OFFSET)]).toEqual(['0', '3'])
+  for (const boundaryType of ['lower', 'upper']) {
+    expect(await ask(RequestCode.SEARCH_OFFSET_BY_TIMESTAMP, { timestamp: time + 1, boundaryType })).toBe('1')
+  }
+})

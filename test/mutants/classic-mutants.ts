@@ -1,0 +1,207 @@
+/** Bugs of classic consumers: their state, their leases, and the Remoting requests of consumers and tools. */
+import { mutantsOf } from './mutant.ts'
+
+export const CLASSIC_MUTANTS = [
+  ...mutantsOf('broker/classic/queue-locks.ts', null, [
+    [
+      'skips the first queue when it renews locks',
+      'leases.renew(renewed, LOCK_LEASE)',
+      'leases.renew(renewed.slice(1), LOCK_LEASE)',
+    ],
+    [
+      'lets any client release a queue lock',
+      'this.#isHolder(request, group.classic?.locks.get(queue))',
+      'group.classic?.locks.has(queue) === true',
+    ],
+  ]),
+  ...mutantsOf('broker/classic/group-members.ts', null, [
+    [
+      'ignores the heartbeat of a known classic member',
+      ' === true) await renew()',
+      ' === false) await renew()',
+    ],
+  ]),
+  ...mutantsOf('broker/classic/classic-offsets.ts', null, [
+    [
+      'moves a foreign offset to the end of the queue',
+      'fence?.safeOffset ?? this.#safeOffset(group, queue)',
+      'this.#end(queue)',
+    ],
+    [
+      'stores a commit from before a restore',
+      'fence !== undefined && offset > fence.highestOffset',
+      'fence !== undefined && offset > this.#end(queue)',
+    ],
+    [
+      'refuses offsets that it handed out after a restore',
+      'Math.max(fence.highestOffset, nextOffset)',
+      'Math.min(fence.highestOffset, nextOffset)',
+    ],
+  ]),
+  ...mutantsOf('broker/classic/offset-fences.ts', null, [
+    ['trusts the offset that a backup holds', ' && stored.storedAt > found.time', ''],
+    ['shares one fence among broadcasting consumers', "/${connection ?? ''}`", '`'],
+    ['never lifts an offset fence', 'endsAt >= ledNow()', 'endsAt >= ledNow() - endsAt'],
+  ]),
+  ...mutantsOf('broker/classic/send-back.ts', null, [
+    ['retries a classic message once too often', 'before >= retriesMax(', 'before > retriesMax('],
+  ]),
+  ...mutantsOf('broker/classic/group-protocols.ts', null, [
+    [
+      'gives gRPC consumers a group that classic ones use',
+      "if (group.classic.hasClusteringMembers) throw inUse(name, 'classic')",
+      '',
+    ],
+  ]),
+  ...mutantsOf('broker/lease/leases.ts', null, [
+    [
+      'keeps renewals in the memory of the leader',
+      '(view.leases.get(name)?.expiresAt ?? 0) < expiresAt',
+      '!view.leases.has(name)',
+    ],
+    ['records every renewal of a lease', 'ttlMs: ttlMs + slackMs', 'ttlMs: ttlMs + slackMs * 0'],
+    [
+      'lets leases stand still in an idle log',
+      'view.leases.size > 0 && isStampDue',
+      'view.leases.size < 0 && isStampDue',
+    ],
+  ]),
+  ...mutantsOf('broker/consume/watchers.ts', null, [
+    [
+      'lets a watcher sleep on a group that classic consumers left',
+      "if (group.classic?.isClassic === true) return 'ready'",
+      '',
+    ],
+  ]),
+  ...mutantsOf('broker/consume/group-lags.ts', null, [
+    ['counts lag for broadcasting consumers', ': classic.hasClusteringMembers', ': true'],
+  ]),
+  ...mutantsOf('broker/machine/lease/leases.ts', null, [
+    ['deletes a lease that was renewed meanwhile', ' || row.expiresAt >= ledNow', ' || ledNow < 0'],
+  ]),
+  ...mutantsOf('broker/machine/classic/positions.ts', null, [
+    [
+      'applies a repeated classic commit',
+      'CLASSIC_KINDS.commitOffset, state.ledNow) >= 0',
+      'CLASSIC_KINDS.requeue, state.ledNow) >= 0',
+    ],
+    [
+      'refuses a classic commit at the end of the queue',
+      'offset > queue.nextOffset',
+      'offset >= queue.nextOffset',
+    ],
+    [
+      'lets a pull from any offset confirm a reset',
+      'stored?.offset !== offset || stored.reset === undefined',
+      'stored?.reset === undefined',
+    ],
+    ['leaves the cursor behind a classic commit', 'consumer.moveCursor(cursor)', ''],
+  ]),
+  ...mutantsOf('broker/machine/classic/membership.ts', null, [
+    [
+      'lets an older classic subscription win',
+      'next.version > stored.version',
+      'next.version !== stored.version',
+    ],
+    ['keeps the subscriptions of departed consumers', 'others.length === 0 ? []', 'others.length < 0 ? []'],
+    ['refuses to unlock at the limit of locks', "clientId !== '' && held.size", 'held.size'],
+  ]),
+  ...mutantsOf('broker/machine/classic/requeue.ts', null, [
+    ['delivers a classic retry before its time', 'if (dueMs > state.now)', 'if (dueMs < 0)'],
+    ['moves a classic retry twice', ' || Math.max(stored.offset, queue.minOffset) !== source.offset', ''],
+  ]),
+  ...mutantsOf('broker/machine/classic/subscriptions.ts', null, [
+    ['marks stale offsets below their format level', 'if (state.level < INTEGRITY_LEVEL) return', ''],
+  ]),
+  ...mutantsOf('remoting/server/status.ts', null, [
+    ['answers an unknown outcome that a client misreads', 'instead?.unknown ?? ', ''],
+    [
+      'takes Java 4.9 for a client that knows errors from absence',
+      'version < JAVA_5_VERSION',
+      'version < 400',
+    ],
+  ]),
+  ...mutantsOf('remoting/consumer/pull.ts', null, [
+    ['serves a pull with an older subscription', ' && stored.version >= version', ' && version >= 0'],
+    [
+      'lets the commit of a pull move back',
+      'offset <= (broker.machine.pullOffset',
+      'offset === (broker.machine.pullOffset',
+    ],
+    [
+      'stores the offsets of a broadcasting consumer',
+      '!isDetached && sysFlag & COMMITS',
+      'sysFlag & COMMITS',
+    ],
+    [
+      'ends the queue for a failed pull that does not wait',
+      'waitMsOf(command) > 0',
+      'waitMsOf(command) >= 0',
+    ],
+  ]),
+  ...mutantsOf('remoting/consumer/offsets.ts', null, [
+    ['gives the offset after an upper time boundary', 'Math.max(after - 1,', 'Math.max(after,'],
+  ]),
+  ...mutantsOf('remoting/consumer/locks.ts', null, [
+    [
+      'reports a lock as granted by its queue id alone',
+      'keys.has(`${queueId}/${topic}`)',
+      'keys.has(`${queueId}/${granted[0]?.topic ?? topic}`)',
+    ],
+  ]),
+  ...mutantsOf('remoting/consumer/start-offset.ts', null, [
+    ['starts a new classic group at the end of a young queue', 'if (minOffset === 0) return 0', ''],
+  ]),
+  ...mutantsOf('remoting/consumer/departures.ts', null, [
+    [
+      'removes a consumer that has another connection',
+      'if (!connected.has(keyOf(group, clientId))) await',
+      'if (connected.size >= 0) await',
+    ],
+    [
+      'waits afresh for a consumer that has long been silent',
+      'isSilent || clock',
+      '(isSilent && since < 0) || clock',
+    ],
+  ]),
+  ...mutantsOf('remoting/consumer/membership.ts', null, [
+    ['answers with an empty list of consumers', 'consumerIdList.length > 0', 'consumerIdList.length >= 0'],
+  ]),
+  ...mutantsOf('remoting/admin/catalog.ts', null, [
+    [
+      'drops the permission of a topic that mqadmin creates',
+      'if (permission === PERMISSION_READ_WRITE) return SUCCESS',
+      'if (permission > 0) return SUCCESS',
+    ],
+    [
+      'lets Create change a topic through mqadmin',
+      "existingType === undefined ? 'Create' : 'Update'",
+      "'Create'",
+    ],
+    [
+      'lets Update create a group through mqadmin',
+      "existing === undefined ? 'Create' : 'Update'",
+      "'Update'",
+    ],
+    ['fails when mqadmin deletes a topic twice', "unless(['TOPIC_NOT_FOUND']", "unless(['GROUP_NOT_FOUND']"],
+  ]),
+  ...mutantsOf('remoting/admin/progress.ts', null, [
+    ['takes a reset to offset 0 for none', 'offset >= 0\n', 'offset > 0\n'],
+    ['replays a queue that mqadmin skips', "time < 0 ? 'latest'", "time < -1 ? 'latest'"],
+    [
+      'shows mqadmin the progress of hidden groups',
+      "call.may(onGroup(name, 'Get'))",
+      "call.may(onSome('Group', 'Get')) && name !== ''",
+    ],
+    [
+      'reports progress under the alias too',
+      "call.listener === 'alias' ? undefined : view.group(",
+      'view.group(',
+    ],
+    [
+      'ignores the topic of a progress request',
+      "wanted[0] === '' || wanted.includes(name)",
+      'wanted[0] !== undefined || wanted.includes(name)',
+    ],
+  ]),
+]
