@@ -212,6 +212,20 @@ test('a directory of format level 8 opens with its classic group, its chosen que
   await closed(storage)
 })
 
+test('a directory of format level 9 opens with its leases, its automatic group and its digest', async () => {
+  useFolder('folder-10')
+  const storage = await opened([1])
+  const { machine } = storage
+  expect(storage.rebuilds.tableCount).toBe(0)
+  expect(machine.level).toBe(9)
+  expect(machine.group('automatic')?.automatic).toBeDefined()
+  expect(machine.group('orderly')?.automatic).toBeUndefined()
+  const kinds = [...machine.leases.keys()].map((name) => name.split('/')[0])
+  expect(new Set(kinds)).toEqual(new Set(['member', 'lock', 'stale']))
+  expect(machine.digests().applied).toEqual({ index: 133, digest: '0ed10fc181d42dfb' })
+  await closed(storage)
+})
+
 test('a file that names other members than the founders is refused as long as there was no change', async () => {
   await expect(opened([1, 2])).rejects.toThrow('belongs to members 1, not to members 1, 2')
 })
