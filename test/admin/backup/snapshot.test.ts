@@ -223,6 +223,23 @@ test('rows that give another digest are not restored', async () => {
   await expect(restored(file, losing)).rejects.toMatchObject({ code: 'DATA_DAMAGED' })
 })
 
+test('rows that load but do not give the digest of the manifest are not restored', async () => {
+  async function* relabeled(): AsyncGenerator<SnapshotFrame> {
+    for await (const frame of readSnapshot(chunksOf(file)))
+      yield frame.type === 'manifest'
+        ? { ...frame, manifest: { ...frame.manifest, digest: '0'.repeat(16) } }
+        : frame
+  }
+  const folder = {
+    disk: new SimDisk(),
+    kv: new SimKv(),
+    clock: saved.clock,
+    logger: new QuietLogger(),
+    shape: SHAPE,
+  }
+  await expect(restoreSnapshot(relabeled(), folder)).rejects.toThrow('its tables give digest')
+})
+
 test('a folder whose log is damaged is not saved', async () => {
   const [path = ''] = saved.disk.paths().filter((name) => name.endsWith('.segment'))
   saved.disk.edit(path, (bytes) => {
