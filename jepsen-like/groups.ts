@@ -1,10 +1,12 @@
-/** One run on several broker groups: an unordered and a FIFO workload, under outages and changes of the cluster. */
+/** One run on several broker groups: unordered, FIFO, forwarded and classic messages, under outages, restores and changes of the cluster. */
 import { sleep } from '../bench/children.ts'
 import { messageOf } from '../src/base/errors.ts'
 import { Prng } from '../src/base/prng.ts'
 import { checkAvailability } from './checkers/availability.ts'
+import { checkDigests } from './checkers/digests.ts'
 import { checkFailover, checkLanesContinue } from './checkers/failover.ts'
 import { changesIn, checkKnown } from './checkers/known.ts'
+import { beforeFinalRestore, finalRestore, noFinalRestore } from './final-restore.ts'
 import { GROUP_FAULTS, type GroupFault, type GroupScene } from './groups/faults.ts'
 import { scheduleOf } from './groups/schedule.ts'
 import { Topology } from './groups/topology.ts'
@@ -13,8 +15,9 @@ import { commandLineOfGroups } from './options.ts'
 import { placeOf, type RunPlace } from './place.ts'
 import { withTales } from './report/tale.ts'
 import type { RunReport } from './report/text.ts'
-import { conclude, machineOf, notBegun, startWorkloads } from './run-parts.ts'
+import { conclude, machineOf, notBegun, rereadAll, startWorkloads } from './run-parts.ts'
 import { Stalls } from './stalls.ts'
+import { readDigests } from './status.ts'
 import { type Judgement, worstVerdict } from './verdict.ts'
 
 const BETWEEN_FAULTS_MS = 3_000
@@ -32,7 +35,8 @@ async function run(at: RunPlace): Promise<RunReport> {
   const topology = await Topology.start(at)
   let isPaused = false
   const groups = { areFifoConsumersPaused: () => isPaused }
-  const running = await startWorkloads(at, { addresses: topology.clientAddresses, groups })
+  const classic = { nameServer: topology.nameServerAddress, folder }
+  const running = await startWorkloads(at, { addresses: topology.clientAddresses, groups, classic })
   const stalls = new Stalls()
   const asked = GROUP_FAULTS.filter(({ name }) => options.faults.includes(name))
   const possible = asked.filter(({ needsHosts }) => !needsHosts || at.members !== undefined)
@@ -42,16 +46,39 @@ async function run(at: RunPlace): Promise<RunReport> {
     pauseConsumers: (paused) => (isPaused = paused),
   })
   await Promise.all(running.map((one) => one.run.stopSending()))
+  const ending: Judgement[] = []
+  // A restore gives all members the same state, and would hide that they had diverged.
+  if (cluster.verdict === true) ending.push(...(await judgeDigests(topology, 'digests before the restore')))
+  const restored =
+    cluster.verdict === true
+      ? await finalRestore({
+          clusters: [...topology.groups.values()],
+          restore: () => topology.restoreAll(),
+          histories,
+          machine: () => machineOf(stalls, options),
+        })
+      : noFinalRestore('the cluster did not recover')
+  ending.push(restored)
   // A cluster that did not recover delivers nothing, which must not be reported as loss.
-  if (cluster.verdict === true) await Promise.all(running.map((one) => one.run.drain()))
+  if (cluster.verdict === true && restored.verdict === true) {
+    await Promise.all(running.map((one) => one.run.drain()))
+    const isDrained = options.faults.includes('drain-group')
+    ending.push(
+      ...(await rereadAll(running, isDrained ? 'a group was removed with its messages' : undefined)),
+    )
+    ending.push(...(await judgeDigests(topology, 'digests')))
+  }
   await Promise.all(running.map((one) => one.run.end()))
   await topology.close()
   const [machine, stillness] = [machineOf(stalls, options), stalls.words()]
   const events = histories.map((history) => history.events)
   const eventsOf = (workload: string) => events[running.findIndex(({ name }) => name === workload)] ?? []
   const history = eventsOf('queue')
-  const pauseMsMax = new Map(possible.map(({ name }) => [name, DETECTION_MS]))
-  const availability = checkAvailability(history, {
+  const total = possible.filter(({ type }) => type === 'cluster').map(({ name }) => name)
+  const pauseMsMax = new Map(
+    possible.flatMap(({ name }) => (total.includes(name) ? [] : [[name, DETECTION_MS]])),
+  )
+  const availability = checkAvailability(beforeFinalRestore(history), {
     pauseMsMax,
     backMsMax: BACK_MS_MAX,
     stalls: stalls.all,
@@ -60,11 +87,17 @@ async function run(at: RunPlace): Promise<RunReport> {
   const known = checkKnown(events.map(changesIn), UNKNOWN_SHARE_MAX)
   const judgements: Judgement[] = [
     cluster,
+    ...ending,
     ...running.flatMap(({ name, run: one }) =>
       one.judge(eventsOf(name), machine.stoodStill).map((judgement) => withTales(judgement, eventsOf(name))),
     ),
     checkLanesContinue(eventsOf('fifo'), machine),
-    checkFailover(history, { detectionMs: DETECTION_MS, failedShareMax: FAILED_SHARE_MAX, machine }),
+    checkFailover(beforeFinalRestore(history), {
+      total,
+      detectionMs: DETECTION_MS,
+      failedShareMax: FAILED_SHARE_MAX,
+      machine,
+    }),
     availability,
     known,
     { judge: 'machine', verdict: true, stories: [stillness] },
@@ -84,6 +117,17 @@ async function run(at: RunPlace): Promise<RunReport> {
   }
 }
 
+/** Of each group that has more than one member. */
+function judgeDigests({ groups }: Topology, judge: string): Promise<Judgement[]> {
+  const replicated = [...groups].filter(([, group]) => group.members.length > 1)
+  return Promise.all(
+    replicated.map(async ([name, group]) => ({
+      ...checkDigests(await readDigests(group.addresses(), name)),
+      judge: `${judge} (${name})`,
+    })),
+  )
+}
+
 /** Runs the faults one at a time. The verdict is false if a change fails, a member exits or a group does not recover. */
 async function inject(
   { options }: RunPlace,
@@ -100,7 +144,7 @@ async function inject(
     await sleep(BETWEEN_FAULTS_MS)
     for (const { name, type, strike, repair } of scheduleOf(faults, prng.split(), hasTime)) {
       const scene = { ...parts, victim: prng.pick([...topology.groups.keys()]) }
-      const about = type === 'change' ? 'the cluster' : scene.victim
+      const about = type === 'change' || type === 'cluster' ? 'the cluster' : scene.victim
       const record = (phase: Phase): void => {
         for (const history of histories) history.nemesis(name, phase, about)
       }

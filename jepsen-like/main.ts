@@ -22,7 +22,8 @@ import { endRuns } from './many/child-run.ts'
 import type { RunPlace } from './place.ts'
 import { healNow } from './scripts.ts'
 import { generateSecurity } from './security.ts'
-import { isClassic, WORKLOADS } from './workloads/all.ts'
+import { WORKLOADS } from './workloads/all.ts'
+import { CLASSIC_ORDERLY } from './workloads/classic/orderly.ts'
 
 const MEMBERS = 3
 const WRONG_USAGE = 64
@@ -74,7 +75,7 @@ async function supervise(program: string, asked: RunOptions): Promise<void> {
   // The last release may predate the security settings, so a secure run upgrades only from a build that it is given.
   const options = program === 'run' && !asked.secure ? withOlder(asked, projectFolder()) : asked
   // The clients' namespace cannot reach a Maven repository.
-  if (options.workloads.some(isClassic)) await apacheJars('')
+  if (options.workloads.includes(CLASSIC_ORDERLY.name)) await apacheJars('')
   const isElsewhere = options.nodes !== ''
   const why = isElsewhere ? 'the group runs elsewhere' : noNamespaces()
   if (why !== '' && !isElsewhere)

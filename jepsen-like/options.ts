@@ -28,7 +28,7 @@ npm run jepsen -- --list         the kinds of faults and the workloads
 npm run jepsen -- silent-leader [--rounds 10]
                                  how long writes pause when the leader falls silent
 npm run jepsen -- groups [--members 3] [--time 60] [--nemesis all] [--once] [--seed 7] [--rate 300]
-                                 the workloads queue and fifo on several broker groups of 1 or 3 members:
+                                 queue, fifo, forward and classic-pull on several broker groups of 1 or 3 members:
                                  each fault once, and more outages until the time is over
 npm run jepsen -- broken [--only NAME,NAME]
                                  breaks builds with a known bug each, every one of which must be caught
@@ -122,7 +122,10 @@ export function commandOf(args: readonly string[]): Command | string {
         values.nemesis,
         (type === 'groups' ? GROUP_FAULTS : FAULTS).map((fault) => fault.name),
       ),
-      workloads: workloadsOf(values.workload ?? (type === 'groups' ? 'queue,fifo' : 'queue'), values),
+      workloads: workloadsOf(
+        values.workload ?? (type === 'groups' ? 'queue,fifo,forward,classic-pull' : 'queue'),
+        values,
+      ),
       rate: positive('rate', values.rate),
       rounds: positive('rounds', values.rounds),
       members: Number(values.members ?? 3),

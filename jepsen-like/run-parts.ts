@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { SlowStart } from '../bench/cluster.ts'
+import { messageOf } from '../src/base/errors.ts'
 import { History } from './history.ts'
 import { HistoryFile } from './history-file.ts'
 import type { RunOptions } from './options.ts'
@@ -10,7 +11,7 @@ import { htmlReport } from './report/html.ts'
 import { SUMMARY_FILE, summaryOf } from './report/summary.ts'
 import { type RunReport, textReport } from './report/text.ts'
 import type { Stalls } from './stalls.ts'
-import type { Machine, Verdict } from './verdict.ts'
+import type { Judgement, Machine, Verdict } from './verdict.ts'
 import { WORKLOADS } from './workloads/all.ts'
 import type { RunningWorkload, WorkloadSetting } from './workloads/workload.ts'
 
@@ -44,6 +45,20 @@ export async function startWorkloads(
       return { name, history, run: await start({ ...setting, history, rate: options.rate }) }
     }),
   )
+}
+
+/** Lets the workloads read their topics again, unless there is a reason why messages are rightly gone. */
+export async function rereadAll(
+  running: readonly Running[],
+  whyGone: string | undefined,
+): Promise<Judgement[]> {
+  const judge = 'reread'
+  if (whyGone !== undefined) return [{ judge, verdict: true, stories: [`not done, because ${whyGone}`] }]
+  try {
+    return await Promise.all(running.flatMap(({ run }) => run.reread?.() ?? []))
+  } catch (error) {
+    return [{ judge, verdict: false, stories: [messageOf(error)] }]
+  }
 }
 
 export function machineOf(stalls: Stalls, { ci }: RunOptions): Machine {

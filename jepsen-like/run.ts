@@ -1,14 +1,19 @@
 /**
- * One run, where its clients are: starts the group, lets workloads and faults at it, drains, judges, and writes
- * the report. The exit code is the verdict.
+ * One run, where its clients are: starts the group, runs workloads and faults, restores the group from a backup,
+ * drains, judges, and writes the report. The exit code is the verdict.
  */
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import { sleep } from '../bench/children.ts'
 import { Prng } from '../src/base/prng.ts'
+import { LOG_BASE_PATH } from '../src/dledger/log/log-base.ts'
 import { type Availability, checkAvailability } from './checkers/availability.ts'
 import { checkDigests } from './checkers/digests.ts'
 import { checkInjected } from './checkers/injected.ts'
 import { changesIn, checkKnown } from './checkers/known.ts'
-import { acknowledgedIn, type HistoryEvent } from './history.ts'
+import { restoreFromBackup } from './cluster/backup-restore.ts'
+import { beforeFinalRestore, finalRestore, noFinalRestore, startAll } from './final-restore.ts'
+import { acknowledgedIn, type History, type HistoryEvent } from './history.ts'
 import { FAULTS } from './nemesis/faults.ts'
 import { unservedBy } from './name-server.ts'
 import { leftOut } from './nemesis/left-out.ts'
@@ -19,7 +24,7 @@ import { commandLine } from './options.ts'
 import { placeOf, type RunPlace } from './place.ts'
 import { withTales } from './report/tale.ts'
 import type { RunReport } from './report/text.ts'
-import { conclude, machineOf, notBegun, startWorkloads } from './run-parts.ts'
+import { conclude, machineOf, notBegun, rereadAll, startWorkloads } from './run-parts.ts'
 import { judgeSecurity } from './security.ts'
 import { Stage } from './stage.ts'
 import { Stalls } from './stalls.ts'
@@ -64,16 +69,33 @@ async function run(at: RunPlace): Promise<RunReport> {
     ? []
     : [await settledJudgement(scene, () => machineOf(stalls, options))]
   await Promise.all(running.map((one) => one.run.stopSending()))
+  const canRestore = judgements[0]?.verdict === true && scene.ended().length === 0 && options.nodes === ''
+  // A restore gives all members the same state, and would hide that they had diverged.
+  const digestsBefore = canRestore ? checkDigests(await readDigests(scene.cluster.addresses())) : undefined
+  const restored = canRestore
+    ? await restoreFinally(scene, histories, () => machineOf(stalls, options))
+    : noFinalRestore(options.nodes === '' ? 'the group did not recover' : 'the members run on other hosts')
+  if (digestsBefore !== undefined) judgements.push({ ...digestsBefore, judge: 'digests before the restore' })
+  judgements.push(restored)
   // A group that never became well hands out nothing: what is missing is not called lost then.
-  if (!nemesis.gaveUp) await Promise.all(running.map((one) => one.run.drain()))
+  const serves = !nemesis.gaveUp && restored.verdict === true
+  if (serves) await Promise.all(running.map((one) => one.run.drain()))
+  if (serves && canRestore) {
+    const hasDeleted = scene.cluster.members.some(({ id }) =>
+      existsSync(join(scene.dataFolder(id), LOG_BASE_PATH)),
+    )
+    judgements.push(
+      ...(await rereadAll(running, hasDeleted ? 'retention has deleted the start of the log' : undefined)),
+    )
+  }
   for (const { run: one } of running) await one.end()
   // Background work such as retention can end a member after the last fault.
   const ended = scene.ended().map(({ id }) => `member ${id}`)
-  if (ended.length > 0 && !nemesis.gaveUp) {
+  if (ended.length > 0 && serves) {
     const stories = [`${ended.join(', ')} ended by itself\n${scene.lastWords()}`]
     judgements[0] = { judge: 'group', verdict: false, stories }
   }
-  const isUp = !nemesis.gaveUp && ended.length === 0
+  const isUp = serves && ended.length === 0
   const [machine, stillness] = [machineOf(stalls, options), stalls.words()]
   // Of all histories only one at a time is in memory.
   const counts = running.map(({ run: one, history }) => {
@@ -89,7 +111,7 @@ async function run(at: RunPlace): Promise<RunReport> {
   const known = checkKnown(counts, UNKNOWN_SHARE_MAX)
   judgements.push(known)
   const first = histories[0]?.events ?? []
-  const availability = availabilityOf(first, stalls, machine)
+  const availability = availabilityOf(beforeFinalRestore(first), stalls, machine)
   judgements.push(availability, { judge: 'machine', verdict: true, stories: [stillness] }, ...stage.judge())
   await stage.close()
   return {
@@ -103,6 +125,19 @@ async function run(at: RunPlace): Promise<RunReport> {
     again: commandLine(options),
     folder,
   }
+}
+
+function restoreFinally(
+  scene: Scene,
+  histories: readonly History[],
+  machine: () => Machine,
+): Promise<Judgement> {
+  const restore = async (): Promise<string> => {
+    const about = await restoreFromBackup(scene, 'restored-finally')
+    await startAll(scene.cluster)
+    return about
+  }
+  return finalRestore({ clusters: [scene.cluster], restore, histories, machine })
 }
 
 function availabilityOf(history: readonly HistoryEvent[], stalls: Stalls, machine: Machine): Availability {

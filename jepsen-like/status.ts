@@ -66,25 +66,31 @@ async function untilStatus(
   }
 }
 
-/** The digests of all members, asked again for a while until they can be compared. */
-export async function readDigests(addresses: readonly string[]): Promise<readonly MemberDigests[]> {
+/** The digests of all members, or of one broker group's, asked again for a while until they can be compared. */
+export async function readDigests(
+  addresses: readonly string[],
+  name?: string,
+): Promise<readonly MemberDigests[]> {
   let members: readonly MemberDigests[] = []
   for (let tried = 0; tried < TRIES; tried++) {
-    members = await askDigests(addresses)
+    members = await askDigests(addresses, name)
     if (checkDigests(members).verdict !== 'unknown') return members
     await sleep(PAUSE_MS)
   }
   return members
 }
 
-function askDigests(addresses: readonly string[]): Promise<readonly MemberDigests[]> {
+function askDigests(
+  addresses: readonly string[],
+  name: string | undefined,
+): Promise<readonly MemberDigests[]> {
   const cli = join(projectFolder(), 'bin', 'dledger-cli.cjs')
   const args = [cli, 'status', '--json', '--endpoints', addresses.join(',')]
   return new Promise((resolve) => {
     execFile(process.execPath, args, { timeout: CLI_MS_MAX }, (_error, out) => {
       // The exit code tells how the group is; here only what it says counts.
-      const { groups } = JSON.parse(out) as { groups: { members: Partial<MemberDigests>[] }[] }
-      const members = groups.flatMap((group) => group.members)
+      const { groups } = JSON.parse(out) as { groups: { group: string; members: Partial<MemberDigests>[] }[] }
+      const members = groups.flatMap((one) => (name === undefined || one.group === name ? one.members : []))
       resolve(members.map(({ id = 0, digests = [] }) => ({ id, digests })))
     })
   })

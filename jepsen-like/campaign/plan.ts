@@ -37,6 +37,7 @@ const WORKLOADS = [
   'official-fifo',
   'official-delay',
   'official-transactions',
+  'forward',
 ]
 const FIRST_WORKLOAD = 'queue'
 

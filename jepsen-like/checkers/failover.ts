@@ -11,6 +11,8 @@ export interface FailoverRules {
   readonly detectionMs: number
   /** Of the sends that begin after that time and before the fault ends, 0 to 1. */
   readonly failedShareMax: number
+  /** Faults that leave no group to fail over to. */
+  readonly total?: readonly string[]
   readonly machine: Machine
 }
 
@@ -21,7 +23,7 @@ export function checkFailover(history: readonly HistoryEvent[], rules: FailoverR
   const notes: string[] = []
   for (const { fault, about, begin, end } of windowsOf(history)) {
     const start = begin + rules.detectionMs
-    if (end - start < 1_000) continue
+    if (end - start < 1_000 || rules.total?.includes(fault) === true) continue
     const sends = operations.filter(({ f, ts }) => f === 'send' && ts >= start && ts < end)
     const failed = sends.filter(({ isOk }) => !isOk).length
     const received = history.reduce(

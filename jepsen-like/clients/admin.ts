@@ -35,6 +35,11 @@ export async function createGroup(
   )
 }
 
+export async function startForward(address: string, from: string, to: string): Promise<void> {
+  await using admin = openClient<AdminCalls>({ service: 'dledger.v1.Admin', address, ...securityOf(address) })
+  await admin.call('StartForward', { from: storedName(from), to: storedName(to) }, { timeoutMs: CALL_MS })
+}
+
 /** Asks the member at `address` once to let another one lead. */
 export async function transferTo(address: string, id: number): Promise<void> {
   await using members = openClient<MembersCalls>({

@@ -3,11 +3,14 @@ import { adminOf } from '../../bench/admin.ts'
 import { sleep } from '../../bench/children.ts'
 import { openClient } from '../../src/rpc/client.ts'
 import type { ClusterCalls } from '../../src/rpc/generated/cluster-types.ts'
+import { startAll } from '../final-restore.ts'
+import { CLASSIC_TOPIC } from '../workloads/classic/pull.ts'
 import { FIFO_TOPIC } from '../workloads/fifo.ts'
-import { QUEUE_TOPIC } from '../workloads/queue.ts'
+import { FORWARD_SOURCE, QUEUE_TOPIC } from '../workloads/queue.ts'
 import { ADDED_GROUP, FIRST_GROUPS, type Topology } from './topology.ts'
 
-const TOPICS = [QUEUE_TOPIC, FIFO_TOPIC]
+/** The target of the forward is not named: extending its source must bring it along. */
+const TOPICS = [QUEUE_TOPIC, FIFO_TOPIC, FORWARD_SOURCE, CLASSIC_TOPIC]
 const OUTAGE_MS = 12_000
 /** The FIFO workload leaves some messages unacknowledged for two invisible times, and a fence has to outlast that. */
 const FENCE_MS = 45_000
@@ -28,8 +31,8 @@ export interface GroupScene {
 export interface GroupFault {
   readonly name: string
   readonly about: string
-  /** An outage of the victim, an outage of the name server, or a change of the cluster, which happens once. */
-  readonly type: 'group' | 'name server' | 'change'
+  /** An outage of the victim, of all groups or of the name server, or a change of the cluster, which happens once. */
+  readonly type: 'group' | 'cluster' | 'name server' | 'change'
   readonly needsHosts: boolean
   /** Returns when the fault has lasted its time. Rejects if the cluster does not do what the operator asks. */
   readonly strike: (scene: GroupScene) => Promise<void>
@@ -47,11 +50,7 @@ export const GROUP_FAULTS: readonly GroupFault[] = [
       await topology.group(victim).close()
       await sleep(OUTAGE_MS)
     },
-    async repair({ topology, victim }) {
-      const group = topology.group(victim)
-      for (const member of group.members) group.restart(member)
-      await group.healthy()
-    },
+    repair: ({ topology, victim }) => startAll(topology.group(victim)),
   },
   {
     name: 'partition-groups',
@@ -81,8 +80,27 @@ export const GROUP_FAULTS: readonly GroupFault[] = [
     repair: ({ topology }) => topology.heal(),
   },
   {
+    name: 'restore-group',
+    about: 'replaces a group by a restore of its backup, and rejoins it',
+    type: 'group',
+    needsHosts: false,
+    async strike({ topology, victim }) {
+      await topology.restore([victim])
+    },
+    repair: ({ topology, victim }) => topology.rejoin([victim]),
+  },
+  {
+    name: 'restore-all',
+    about: 'replaces every group by a restore of its backup, and joins them again',
+    type: 'cluster',
+    needsHosts: false,
+    async strike({ topology }) {
+      await topology.restoreAll()
+    },
+  },
+  {
     name: 'add-group',
-    about: 'joins a third group and extends both topics to it',
+    about: 'joins a third group and extends the topics to it',
     type: 'change',
     needsHosts: false,
     async strike(scene) {

@@ -4,10 +4,13 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { stringify } from 'yaml'
 import { projectFolder, startLogged } from '../../bench/children.ts'
+import { serverPorts } from '../../bench/classic/ports.ts'
 import { type Cluster, loopbackPlaces } from '../../bench/cluster.ts'
 import { joinGroups, startGroup } from '../../bench/joined-groups.ts'
 import type { MemberPlace } from '../../bench/member-config.ts'
+import { restoreFromBackup } from '../cluster/backup-restore.ts'
 import { programOf } from '../cluster/programs.ts'
+import { startAll } from '../final-restore.ts'
 import { hostOf, runScript } from '../scripts.ts'
 
 /** The groups that clients connect to. They stay for the whole run. */
@@ -36,6 +39,7 @@ export class Topology {
   readonly #hosts: readonly MemberPlace[]
   readonly #nameServerHost: MemberPlace
   readonly #nameServer: ChildProcess
+  #restores = 0
 
   private constructor(run: TopologyPlace, hosts: readonly MemberPlace[]) {
     const host = hosts.at(-1)
@@ -44,7 +48,7 @@ export class Topology {
     this.#hosts = hosts
     this.#nameServerHost = host
     const file = join(run.folder, 'namesrv.yaml')
-    writeFileSync(file, stringify({ listen: this.#nameServerAddress }))
+    writeFileSync(file, stringify({ listen: this.nameServerAddress }))
     this.#nameServer = startLogged(
       [this.#program, 'namesrv', '-c', file],
       join(run.folder, 'namesrv.log'),
@@ -82,14 +86,48 @@ export class Topology {
   /** Starts groups and joins them to the cluster. */
   async add(names: readonly string[]): Promise<void> {
     const { folder, options } = this.#run
-    const settings = { config: { nameServers: [this.#nameServerAddress] }, program: () => [this.#program] }
-    const start = (name: string): Promise<Cluster> => {
+    const config = { nameServers: [this.nameServerAddress] }
+    const start = async (name: string): Promise<Cluster> => {
       const first = NAMES.indexOf(name) * options.members
-      return startGroup(name, this.#hosts.slice(first, first + options.members), folder, settings)
+      const ports = await serverPorts(options.members)
+      return startGroup(name, this.#hosts.slice(first, first + options.members), folder, {
+        config,
+        configOf: ({ id, host }) => ({ remoting: { listen: `${host}:${ports[id - 1]}` } }),
+        dataFolder: (id) => this.#dataFolder(name, id),
+        program: () => [this.#program],
+      })
     }
     const started = await Promise.all(names.map(async (name) => [name, await start(name)] as const))
     for (const [name, group] of started) this.groups.set(name, group)
     await joinGroups([...this.groups.values()])
+  }
+
+  /** Kills the groups and replaces their directories by restored backups. `rejoin` starts them. */
+  async restore(names: readonly string[]): Promise<string> {
+    const round = ++this.#restores
+    const restoreOne = async (name: string): Promise<string> => {
+      const group = {
+        cluster: this.group(name),
+        dataFolder: (id: number) => this.#dataFolder(name, id),
+        buildOf: () => this.#build,
+      }
+      return `${name} ${await restoreFromBackup(group, `${name}-restored-${round}`)}`
+    }
+    return (await Promise.all(names.map(restoreOne))).join(', ')
+  }
+
+  /** Starts restored groups, and brings them back into the cluster as docs/operating/recovery.md describes. */
+  async rejoin(names: readonly string[]): Promise<void> {
+    await Promise.all(names.map((name) => startAll(this.group(name))))
+    await joinGroups([...this.groups.values()])
+  }
+
+  /** Restores and rejoins every group. */
+  async restoreAll(): Promise<string> {
+    const names = [...this.groups.keys()]
+    const about = await this.restore(names)
+    await this.rejoin(names)
+    return about
   }
 
   /** Drops all packets between a group and the other groups. Clients and the name server reach both sides. */
@@ -98,7 +136,7 @@ export class Topology {
     const { nodesFile } = this.#run
     const lines = readFileSync(nodesFile, 'utf8').split('\n')
     const file = `${nodesFile}-members`
-    writeFileSync(file, lines.filter((line) => !line.startsWith(`${this.#nameServerAddress} `)).join('\n'))
+    writeFileSync(file, lines.filter((line) => !line.startsWith(`${this.nameServerAddress} `)).join('\n'))
     await runScript(file, 'split', ...this.group(name).members.map(hostOf))
   }
 
@@ -121,11 +159,19 @@ export class Topology {
     await Promise.all([...this.groups.values()].map((group) => group.close()))
   }
 
-  get #nameServerAddress(): string {
+  get nameServerAddress(): string {
     return `${this.#nameServerHost.host}:${this.#nameServerHost.clientPort}`
   }
 
+  #dataFolder(name: string, id: number): string {
+    return join(this.#run.folder, name, `data-${id}`)
+  }
+
+  get #build(): string {
+    return this.#run.options.build || projectFolder()
+  }
+
   get #program(): string {
-    return programOf(this.#run.options.build || projectFolder())
+    return programOf(this.#build)
   }
 }

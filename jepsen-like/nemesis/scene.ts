@@ -47,6 +47,8 @@ export class Scene {
     this.#nodesFile = parts.nodesFile
   }
 
+  readonly buildOf = (id: number): string => this.programs.buildOf(id)
+
   /** The one who leads in the latest term that anybody tells; the first member if nobody does. */
   async leader(): Promise<Member> {
     const { members } = this.cluster

@@ -1,10 +1,9 @@
 /** Faults of the layers around the log: corrupted and deleted derived data, slow disks everywhere, a restore from backup. */
-import { rmSync } from 'node:fs'
 import { sleep } from '../../bench/children.ts'
 import type { Member } from '../../bench/cluster.ts'
 import type { Prng } from '../../src/base/prng.ts'
-import { runCli } from '../../bench/cli.ts'
 import { transferTo } from '../clients/admin.ts'
+import { restoreFromBackup } from '../cluster/backup-restore.ts'
 import { corruptStore, deleteStore, flushStore, type Store } from '../cluster/derived-damage.ts'
 import { type Begun, BrokenPromise, chosen, type Fault, namesOf, nothing, type Target } from './fault.ts'
 import { type Scene, SlowGroup } from './scene.ts'
@@ -124,50 +123,15 @@ async function commitsAfter(scene: Scene, term: number): Promise<boolean> {
   return false
 }
 
-/** What `snapshot save --json` reports of the end of the saved log. Without `tail` it ends at the applied index. */
-interface Saved {
-  readonly appliedIndex: number
-  readonly term: number
-  readonly tail?: { readonly lastIndex: number; readonly lastTerm: number }
-}
-
-/**
- * All members crash and each is saved. The backup with the most recent log holds everything that was acknowledged (Raft's
- * election restriction), so a new cluster is restored from it in place of the old one.
- */
 async function backUpAndRestore(scene: Scene, members: readonly Member[], prng: Prng): Promise<Begun> {
-  const { cluster, programs } = scene
-  await Promise.all(members.map((member) => cluster.kill(member)))
-  const fileOf = (member: Member): string => `${cluster.configFileOf(member)}.backup`
-  const snapshot = (verb: string, file: string, member: Member): Promise<string> =>
-    runCli(
-      ['snapshot', verb, file, '-c', cluster.configFileOf(member), '--json'],
-      programs.buildOf(member.id),
-    )
   const undo = (): Promise<void> => {
     for (const member of members) scene.restart(member)
     return Promise.resolve()
   }
   try {
-    const saves = await Promise.allSettled(
-      members.map(async (member) => {
-        const saved = JSON.parse(await snapshot('save', fileOf(member), member)) as Saved
-        return { member, ...(saved.tail ?? { lastIndex: saved.appliedIndex, lastTerm: saved.term }) }
-      }),
-    )
-    const backups = saves.flatMap((save) => (save.status === 'fulfilled' ? [save.value] : []))
-    const [newest] = backups.sort((a, b) => b.lastTerm - a.lastTerm || b.lastIndex - a.lastIndex)
-    // A member that an earlier fault has damaged may refuse. Any majority still has everything that was acknowledged.
-    if (newest === undefined || 2 * backups.length <= members.length) {
-      await undo()
-      const reasons = saves.flatMap((save) => (save.status === 'rejected' ? [String(save.reason)] : []))
-      throw new BrokenPromise(`no majority could be saved: ${reasons.join('; ')}`)
-    }
-    cluster.refound(`restored-${prng.below(2 ** 30)}`)
-    for (const { id } of members) rmSync(scene.dataFolder(id), { recursive: true })
-    await Promise.all(members.map((member) => snapshot('restore', fileOf(newest.member), member)))
-    return { about: `restored from member ${newest.member.id} at entry ${newest.lastIndex}`, undo }
-  } finally {
-    for (const member of members) rmSync(fileOf(member), { force: true })
+    return { about: await restoreFromBackup(scene, `restored-${prng.below(2 ** 30)}`), undo }
+  } catch (error) {
+    if (error instanceof BrokenPromise) await undo()
+    throw error
   }
 }

@@ -29,7 +29,7 @@ export function textReport(report: RunReport): string {
   const { verdict, judgements, availability, history, operations, leftOut, again } = report
   const lines = [`verdict: ${String(verdict)}`, '']
   for (const { judge, verdict: one, stories } of judgements) {
-    lines.push(`${judge.padEnd(NAME_WIDTH)}${String(one)}`, ...stories.map((story) => `  ${story}`))
+    lines.push(`${judge.padEnd(NAME_WIDTH - 1)} ${String(one)}`, ...stories.map((story) => `  ${story}`))
   }
   const acks = ackTimes(history).length
   const faults = availability.windows.length

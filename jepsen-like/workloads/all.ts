@@ -1,5 +1,6 @@
 /** The workloads by name. */
 import { CLASSIC_ORDERLY } from './classic/orderly.ts'
+import { CLASSIC_PULL } from './classic/pull.ts'
 import { CONSERVATION_WORKLOADS } from './conservation.ts'
 import { DEDUPE } from './dedupe.ts'
 import { DELAYED } from './delay.ts'
@@ -7,7 +8,7 @@ import { FIFO_GROUPS } from './fifo.ts'
 import { LEDGER_WORKLOAD } from './ledger.ts'
 import { OFFICIAL_WORKLOADS } from './official.ts'
 import { OFFSETS } from './offsets.ts'
-import { QUEUE } from './queue.ts'
+import { FORWARD, QUEUE } from './queue.ts'
 import { SHOP } from './shop.ts'
 import { TOPICS } from './topics.ts'
 import { TRANSACTIONS } from './transactions.ts'
@@ -23,9 +24,11 @@ export const WORKLOADS: readonly Workload[] = [
   LEDGER_WORKLOAD,
   TOPICS,
   SHOP,
+  FORWARD,
   ...OFFICIAL_WORKLOADS,
   ...CONSERVATION_WORKLOADS,
   CLASSIC_ORDERLY,
+  CLASSIC_PULL,
 ]
 
 /** Whether the named workload uses the Remoting protocol. */

@@ -56,4 +56,8 @@ export class Consumers {
   get missing(): number {
     return this.#missing.size
   }
+
+  get missingKeys(): readonly string[] {
+    return [...this.#missing]
+  }
 }

@@ -1,6 +1,6 @@
-/** Send with retry, receive and acknowledge, with the light client: several senders and receivers of one topic. */
+/** Send with retry, receive and acknowledge, with the light client: several senders and receivers. */
 import { BrokerError } from '../../src/base/errors.ts'
-import { createGroup, createTopic } from '../clients/admin.ts'
+import { createGroup, createTopic, startForward } from '../clients/admin.ts'
 import { newMessageId } from '../clients/light.ts'
 import type { HistoryEvent } from '../history.ts'
 import { ownName } from '../own-name.ts'
@@ -8,10 +8,14 @@ import type { Judgement } from '../verdict.ts'
 import { Consumers, INVISIBLE_MS } from './consumers.ts'
 import { Crew } from './crew.ts'
 import { judgeQueue } from './judges.ts'
+import { reread } from './reread.ts'
 import type { RunningWorkload, Workload, WorkloadSetting } from './workload.ts'
 
 export const QUEUE_TOPIC = ownName('queue')
+export const FORWARD_SOURCE = ownName('forward-source')
+const FORWARD_TARGET = ownName('forward-target')
 const GROUP = ownName('readers')
+const FORWARD_GROUP = ownName('forward-readers')
 const QUEUES = 8
 const SENDERS = 12
 const RECEIVERS = 4
@@ -28,33 +32,67 @@ export const QUEUE: Workload = {
     // The queues of an aged group have lost their start, so by default a new consumer group would begin at their end
     // and skip the messages that were stored before its first receive.
     await createGroup(address, { name: GROUP, start: 'earliest' })
-    return new QueueRun(setting)
+    const flow = { name: 'queue', source: QUEUE_TOPIC, topic: QUEUE_TOPIC, group: GROUP, share: 1 }
+    return new QueueRun(setting, flow)
   },
+}
+
+export const FORWARD: Workload = {
+  name: 'forward',
+  about: 'as queue, but a forward copies the messages to the topic that is consumed',
+  async start(setting: WorkloadSetting): Promise<RunningWorkload> {
+    const address = setting.addresses[0] ?? ''
+    for (const topic of [FORWARD_SOURCE, FORWARD_TARGET]) await createTopic(address, topic, 1, QUEUES)
+    await createGroup(address, { name: FORWARD_GROUP, start: 'earliest' })
+    await startForward(address, FORWARD_SOURCE, FORWARD_TARGET)
+    const flow = {
+      name: 'forward',
+      source: FORWARD_SOURCE,
+      topic: FORWARD_TARGET,
+      group: FORWARD_GROUP,
+      share: 0.3,
+    }
+    return new QueueRun(setting, flow)
+  },
+}
+
+/** Messages are sent to `source`, at `share` of the run's rate, and `group` receives them from `topic`. */
+interface Flow {
+  readonly name: string
+  readonly source: string
+  readonly topic: string
+  readonly group: string
+  readonly share: number
 }
 
 class QueueRun implements RunningWorkload {
   readonly #crew: Crew
   readonly #consumers: Consumers
+  readonly #flow: Flow
+  readonly #acknowledged: string[] = []
   #drained = false
 
-  constructor(setting: WorkloadSetting) {
+  constructor(setting: WorkloadSetting, flow: Flow) {
+    this.#flow = flow
     this.#crew = new Crew(setting)
     const clients = Array.from({ length: SENDERS }, (_, n) => this.#crew.light(n))
     this.#consumers = new Consumers(this.#crew, {
-      topic: QUEUE_TOPIC,
-      group: GROUP,
+      topic: flow.topic,
+      group: flow.group,
       count: RECEIVERS,
       batch: BATCH,
     })
     // With several groups, a client's retry may store a second copy in another group. Without retries, every copy is a fault.
     const method = setting.groups === undefined ? 'untilKnown' : 'once'
-    this.#crew.sends(SENDERS, setting.rate, async (n, process, round) => {
+    this.#crew.sends(SENDERS, setting.rate * flow.share, async (n, process, round) => {
       const message = { key: `s${n}-${round}`, messageId: newMessageId() }
       const answer = await this.#crew[method](process, { f: 'send', key: message.key }, async () => {
-        await clients[n]?.send(QUEUE_TOPIC, message)
+        await clients[n]?.send(flow.source, message)
         return {}
       })
-      if (!(answer instanceof BrokerError)) this.#consumers.expect(message.key)
+      if (answer instanceof BrokerError) return
+      this.#consumers.expect(message.key)
+      this.#acknowledged.push(message.key)
     })
   }
 
@@ -66,12 +104,17 @@ class QueueRun implements RunningWorkload {
     this.#drained = await this.#crew.drain(() => this.#consumers.missing)
   }
 
+  reread(): Promise<Judgement> {
+    const { name, topic } = this.#flow
+    return reread(this.#crew.setting, { judge: `${name} reread`, topic, keys: this.#acknowledged })
+  }
+
   end(): Promise<void> {
     return this.#crew.end()
   }
 
   judge(events: readonly HistoryEvent[], wasBusy: boolean): readonly Judgement[] {
     const rules = { invisibleMs: INVISIBLE_MS, acknowledgedMin: ACKNOWLEDGED_MIN, drained: this.#drained }
-    return [judgeQueue('queue', events, rules, { wasBusy })]
+    return [judgeQueue(this.#flow.name, events, rules, { wasBusy })]
   }
 }

@@ -39,6 +39,8 @@ export interface RunningWorkload {
   stopSending(): Promise<void>
   /** Receives until everything that was acknowledged came, or nothing more can come. The group is well now. */
   drain(): Promise<void>
+  /** Reads everything that was acknowledged once more. Called after the drain, if no message may have been deleted. */
+  reread?(): Promise<Judgement>
   /** Ends what is left. */
   end(): Promise<void>
   /** Says what it thinks of its whole history. On a machine that was too busy, lateness is the machine's. */
@@ -50,7 +52,7 @@ export interface Workload {
   readonly about: string
   /** It makes retention delete what other workloads still expect to read, so `--workload all` leaves it out. */
   readonly fillsLog?: true
-  /** It needs Java and the Remoting protocol, so `--workload all` and campaigns leave it out. */
+  /** It needs a name server and the Remoting protocol, so `--workload all` and campaigns leave it out. */
   readonly isClassic?: true
   /** Topics whose queue offsets start near the boundary of `--start-near`. */
   readonly topics?: readonly TopicSpec[]

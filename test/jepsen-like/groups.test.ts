@@ -75,11 +75,13 @@ describe('the failover checker', () => {
 test('further outages come between adding a group and draining it', () => {
   let left = 2
   const names = [...scheduleOf(GROUP_FAULTS, new Prng(1), () => left-- > 0)].map(({ name }) => name)
-  const any = expect.stringMatching(/^(kill|partition)-/)
+  const any = expect.stringMatching(/^(kill|partition|restore)-/)
   expect(names).toEqual([
     'kill-group',
     'partition-groups',
     'partition-name-server',
+    'restore-group',
+    'restore-all',
     'add-group',
     any,
     any,

@@ -1,0 +1,54 @@
+/** Replaces a broker group with one that is restored from its backup, by the commands that an operator uses. */
+import { rmSync } from 'node:fs'
+import { runCli } from '../../bench/cli.ts'
+import type { Cluster, Member } from '../../bench/cluster.ts'
+import { BrokenPromise } from '../nemesis/fault.ts'
+
+export interface RestorableGroup {
+  readonly cluster: Cluster
+  readonly dataFolder: (id: number) => string
+  /** The build whose CLI works on the member's directory. */
+  readonly buildOf: (id: number) => string
+}
+
+/** What `snapshot save --json` reports of the end of the saved log. Without `tail` it ends at the applied index. */
+interface Saved {
+  readonly appliedIndex: number
+  readonly term: number
+  readonly tail?: { readonly lastIndex: number; readonly lastTerm: number }
+}
+
+/**
+ * All members crash and each is saved. The backup with the most recent log holds everything that was acknowledged (Raft's
+ * election restriction), so every directory is replaced by a restore of it. The caller starts the members. Returns which
+ * backup was used; rejects with `BrokenPromise`, and leaves the directories alone, if no majority could be saved.
+ */
+export async function restoreFromBackup(group: RestorableGroup, clusterId: string): Promise<string> {
+  const { cluster, dataFolder, buildOf } = group
+  const { members } = cluster
+  await cluster.close()
+  const fileOf = (member: Member): string => `${cluster.configFileOf(member)}.backup`
+  const snapshot = (verb: string, file: string, member: Member): Promise<string> =>
+    runCli(['snapshot', verb, file, '-c', cluster.configFileOf(member), '--json'], buildOf(member.id))
+  try {
+    const saves = await Promise.allSettled(
+      members.map(async (member) => {
+        const saved = JSON.parse(await snapshot('save', fileOf(member), member)) as Saved
+        return { member, ...(saved.tail ?? { lastIndex: saved.appliedIndex, lastTerm: saved.term }) }
+      }),
+    )
+    const backups = saves.flatMap((save) => (save.status === 'fulfilled' ? [save.value] : []))
+    const [newest] = backups.sort((a, b) => b.lastTerm - a.lastTerm || b.lastIndex - a.lastIndex)
+    // A member that an earlier fault has damaged may refuse. Any majority still has everything that was acknowledged.
+    if (newest === undefined || 2 * backups.length <= members.length) {
+      const reasons = saves.flatMap((save) => (save.status === 'rejected' ? [String(save.reason)] : []))
+      throw new BrokenPromise(`no majority could be saved: ${reasons.join('; ')}`)
+    }
+    cluster.refound(clusterId)
+    for (const { id } of members) rmSync(dataFolder(id), { recursive: true })
+    await Promise.all(members.map((member) => snapshot('restore', fileOf(newest.member), member)))
+    return `restored from member ${newest.member.id} at entry ${newest.lastIndex}`
+  } finally {
+    for (const member of members) rmSync(fileOf(member), { force: true })
+  }
+}
