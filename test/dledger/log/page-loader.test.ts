@@ -47,7 +47,11 @@ describe('the memory of the index', () => {
     async function held(count: number): Promise<number[]> {
       const disk = new SimDisk()
       const log = await openLog(disk, { create: true, ...options })
-      await append(log, 1, Array(count).fill(new Uint8Array(0)))
+      await append(
+        log,
+        1,
+        Array.from({ length: count }, () => new Uint8Array(0)),
+      )
       await apply(log)
       await log.close()
       const again = await openLog(disk, { ...options, committedIndex: log.lastIndex })
@@ -114,7 +118,7 @@ describe('an index file', () => {
     let log = await filled(disk, TIGHT)
     const intact = disk.bytesOf(path).slice()
     for (const restarts of [false, true]) {
-      await harm(disk)
+      await Promise.resolve(harm(disk))
       if (restarts) log = await log.close().then(() => openLog(disk, TIGHT))
       expect(await contentOf(log)).toEqual(content)
       await apply(log)
