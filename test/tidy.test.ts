@@ -114,7 +114,6 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
     'admin/status/registration.ts',
     'dledger/membership/init-directory.ts',
     'ledger-service/cluster/cluster-ledgers.ts',
-    'routing/admin-router.ts',
     'routing/peer-link.ts',
   ].map((path) => [path, 'test/integration starts whole members'] as const),
 ]

@@ -7,8 +7,8 @@
  * not; what has a key and an unknown outcome, also when what is unknown behind it was asked of the same leader in
  * the same term. Requests for a ledger of another broker group are sent one command at a time.
  */
-import { asBrokerError } from '../base/defects.ts'
 import { bufferPool } from '../base/buffer-pool.ts'
+import { asBrokerError } from '../base/defects.ts'
 import { BrokerError } from '../base/errors.ts'
 import { ENTRY_BYTES_TARGET, LEDGER_APPEND_ENTRIES_MAX } from '../base/limits.ts'
 import type { BidiStream } from '../rpc/service.ts'

@@ -4,11 +4,11 @@
  */
 import { onDefect } from '../base/defects.ts'
 import type { Clock, Logger } from '../base/ports.ts'
-import { DefectLog } from '../observe/defect-log.ts'
 import type { ConsoleEntry } from '../http/console/entry.ts'
 import type { ConsoleBackend } from '../http/console/options.ts'
 import type { HttpListener } from '../http/listener/http-listener.ts'
 import { startMetricsEndpoint } from '../http/metrics-endpoint.ts'
+import { DefectLog } from '../observe/defect-log.ts'
 import { addressOf } from '../routing/peer-link.ts'
 import { openConsole, type ProcessParts } from './console.ts'
 import { bindEndpoint } from './listen-addresses.ts'

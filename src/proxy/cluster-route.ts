@@ -3,9 +3,9 @@
  * point. The route ignores which groups are up or draining: the member chooses the group of each send, and several
  * official clients never update a route or drop their consumers of a queue that disappears from it.
  */
-import { autoTopicRefusal } from '../broker/catalog/auto-creation.ts'
 import { BrokerError } from '../base/errors.ts'
 import { checkTopic } from '../base/request-rules.ts'
+import { autoTopicRefusal } from '../broker/catalog/auto-creation.ts'
 import { topicMissing } from '../broker/catalog/name-resolver.ts'
 import { acceptedTypes } from '../broker/machine/index.ts'
 import { Deadline } from '../routing/deadline.ts'

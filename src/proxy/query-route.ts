@@ -2,9 +2,9 @@
  * QueryRoute: all queues of a topic, at exactly the address that the client
  * itself used. The answer is the same on every node and whoever leads, so that no client ever has to move.
  */
-import { autoTopicRefusal, isDraining } from '../broker/catalog/auto-creation.ts'
 import { BrokerError } from '../base/errors.ts'
 import { checkTopic } from '../base/request-rules.ts'
+import { autoTopicRefusal, isDraining } from '../broker/catalog/auto-creation.ts'
 import { acceptedTypes } from '../broker/machine/index.ts'
 import type { MachineView, TopicView } from '../broker/machine/view.ts'
 import { topicMissing } from '../broker/catalog/name-resolver.ts'

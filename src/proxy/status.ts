@@ -2,8 +2,8 @@
  * The one table from what went wrong to the status that a client is told, in the body of the response. The
  * codes are those of `apache.rocketmq.v2.Code`. Pure.
  */
-import { asBrokerError } from '../base/defects.ts'
 import { BytesError } from '../base/bytes.ts'
+import { asBrokerError } from '../base/defects.ts'
 import { type ErrorCode, clientMessageOf } from '../base/errors.ts'
 import { Code } from '../rpc/generated/apache-enums.ts'
 import type { NotTakenReason } from '../rpc/service.ts'

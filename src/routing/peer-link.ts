@@ -5,7 +5,6 @@
  * their log are answered.
  */
 import { randomInt, randomUUID } from 'node:crypto'
-import { FailStopBoundary } from '../dledger/fail-stop-boundary.ts'
 import { assert, rethrowInvariant } from '../base/assert.ts'
 import { type LogIndex, nodeId, type NodeId } from '../base/brand.ts'
 import { BytesError } from '../base/bytes.ts'
@@ -13,6 +12,7 @@ import { type BrokerConfig, splitEndpoint } from '../config/config.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { Signal } from '../base/signal.ts'
+import { FailStopBoundary } from '../dledger/fail-stop-boundary.ts'
 import type { IdentityStore } from '../dledger/membership/identity-store.ts'
 import { NEWEST_LEVEL } from '../broker/machine/index.ts'
 import { KnownMembers, type LoggedMembers } from '../dledger/membership/known-members.ts'

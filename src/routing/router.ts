@@ -2,8 +2,8 @@
  * Brings calls to the leader, wherever it is, and stays with them through a change of leader: the same bytes
  * under the same request key, so that what had happened already does not happen again.
  */
-import { asBrokerError } from '../base/defects.ts'
 import { bufferPool } from '../base/buffer-pool.ts'
+import { asBrokerError } from '../base/defects.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { Clock } from '../base/ports.ts'
 import type { Signal } from '../base/signal.ts'

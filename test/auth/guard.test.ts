@@ -118,6 +118,23 @@ test('a change is recorded with the code of its error, and an unknown access key
   expect(JSON.stringify(world.records)).not.toMatch(/private|secret-of/)
 })
 
+test('the error of a change names only what the request named or the caller may list', async () => {
+  const world = new World()
+  world.put('ann', ['Pub Topic:a', 'List Group:ours'])
+  const failure = failureOf(
+    new BrokerError('CONDITION_FAILED', 'topic "a": consumer group "ours", consumer group "theirs"'),
+  )
+  const handle = guarded<'unary'>(
+    world,
+    { ...echo, handle: () => Promise.reject(failure) },
+    { ...PUB, change: () => 'Topic:a' },
+  )
+  await expect(handle(world.call('ann'), A)).rejects.toMatchObject({
+    message: 'topic "a": consumer group "ours", consumer group (hidden)',
+    metadata: failure.metadata,
+  })
+})
+
 test('admission refuses an unknown caller at the headers, only when enforcing', () => {
   const world = new World()
   world.put('ann')

@@ -6,6 +6,7 @@ import { DURABILITY_MUTANTS } from './durability-mutants.ts'
 import { CONSERVATION_MUTANTS } from './conservation-mutants.ts'
 import { FILTER_MUTANTS } from './filter-mutants.ts'
 import { FILES_MUTANTS } from './files-mutants.ts'
+import { FRONT_END_MUTANTS } from './front-end-mutants.ts'
 import { GROWTH_MUTANTS } from './growth-mutants.ts'
 import { LEDGER_MUTANTS } from './ledger-mutants.ts'
 import { LITE_MUTANTS } from './lite-mutants.ts'
@@ -29,6 +30,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CLASSIC_MUTANTS,
   ...LEDGER_MUTANTS,
   ...FILES_MUTANTS,
+  ...FRONT_END_MUTANTS,
   ...FILTER_MUTANTS,
   ...SERVICE_MUTANTS,
   ...STATE_MUTANTS,

@@ -2,8 +2,8 @@
  * The calls that run for one incoming connection: bounded by count and bytes, cancelled by their caller or by
  * the end of the connection. What a cancelled call answers is dropped.
  */
-import { asBrokerError } from '../../base/defects.ts'
 import type { NodeId } from '../../base/brand.ts'
+import { asBrokerError } from '../../base/defects.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { REQUESTS_WAITING_MAX } from '../../base/limits.ts'
 import { NumberMap } from '../../base/number-map.ts'

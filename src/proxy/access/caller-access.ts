@@ -1,11 +1,11 @@
 /** What the proxy needs of access control after the guard has allowed a call: whose call it is, and what else it may do. */
-import { ownedClientId } from '../../base/client-id.ts'
 import type { AccessControl } from '../../auth/access-control.ts'
 import { authenticateCall } from '../../auth/grpc-caller.ts'
 import { onGroup, onTopic, type Permission } from '../../auth/permission.ts'
 import { AccessRefusal } from '../../auth/refusal.ts'
 import { hostOf } from '../../auth/source-address.ts'
 import type { GroupDirectory } from '../../base/broker-groups.ts'
+import { ownedClientId } from '../../base/client-id.ts'
 import type { LeaderMethod } from '../../routing/call-head.ts'
 import type { GroupCallHead } from '../../routing/groups/api.ts'
 import type { Resource } from '../../rpc/generated/apache-definition.ts'

@@ -2,8 +2,8 @@
  * What clients tell of themselves, at the leader: heartbeats, what a telemetry stream announces, signs of
  * life, claims that never reached their client, and the end.
  */
-import { wouldCreateGroup } from '../../broker/catalog/auto-creation.ts'
 import { checkGroup } from '../../base/request-rules.ts'
+import { wouldCreateGroup } from '../../broker/catalog/auto-creation.ts'
 import type { Receipt } from '../../broker/machine/commands.ts'
 import { readHandle } from '../receive/issued-handle.ts'
 import type { MachineView } from '../../broker/machine/view.ts'

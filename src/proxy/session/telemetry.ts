@@ -2,10 +2,10 @@
  * Telemetry: answers settings at once, whatever the state of the cluster, and keeps the
  * stream only to push other settings later. Nothing else depends on it: a client without a stream is served.
  */
+import { checkGroup, checkTopic } from '../../base/request-rules.ts'
 import type { GroupPolicy } from '../../broker/machine/index.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
-import { checkGroup, checkTopic } from '../../base/request-rules.ts'
 import type { GroupView } from '../../broker/machine/view.ts'
 import type { Settings, Subscription } from '../../rpc/generated/apache-definition.ts'
 import { ClientType, Code } from '../../rpc/generated/apache-enums.ts'

@@ -3,8 +3,8 @@
  * client does not read, so a connection holds at most one request and one answer beyond its socket buffers.
  */
 import type { Socket } from 'node:net'
-import { asBrokerError } from '../../base/defects.ts'
 import { BytesError } from '../../base/bytes.ts'
+import { asBrokerError } from '../../base/defects.ts'
 import type { OtherConnection } from '../../rpc/transport/server.ts'
 import { type Command, ONE_WAY_FLAG, type Reply, RESPONSE_FLAG } from '../codec/command.ts'
 import { decodeFrame, encodeFrame, frameBytesAt, PREFIX_BYTES } from '../codec/frame.ts'

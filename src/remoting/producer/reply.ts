@@ -6,9 +6,9 @@
  *   request   u32 length and JSON of `Push`, the body
  *   response  u8 1 if the requester took the reply, 0 if it is not connected there
  */
-import { ownedClientId, splitClientId } from '../../base/client-id.ts'
 import { onTopic, onSome } from '../../auth/permission.ts'
 import { Reader, utf8Text, Writer } from '../../base/bytes.ts'
+import { ownedClientId, splitClientId } from '../../base/client-id.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { MESSAGE_BODY_BYTES_MAX } from '../../base/limits.ts'
 import { timerToken } from '../../broker/classic/message-token.ts'

@@ -1,10 +1,9 @@
 /** Sends (10, 310, 320): single and batch, to a topic or to the retry topic of a consumer group. */
-import { confirmGroup, wouldCreateGroup } from '../../broker/catalog/auto-creation.ts'
-import { INTEGRITY_LEVEL } from '../../broker/machine/levels.ts'
-import { withOwnedRequester } from './reply.ts'
 import { onGroup, onTopic, type Permission } from '../../auth/permission.ts'
 import { utf8Text } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { isName, TOPIC_NAME } from '../../base/request-rules.ts'
+import { confirmGroup, wouldCreateGroup } from '../../broker/catalog/auto-creation.ts'
 import type { ClassicSendResult } from '../../broker/classic/classic-operations.ts'
 import { timerToken } from '../../broker/classic/message-token.ts'
 import { RETRY_PREFIX } from '../../broker/machine/catalog/topics.ts'
@@ -13,9 +12,9 @@ import {
   MESSAGE_TYPE_NORMAL,
   MESSAGE_TYPE_TRANSACTION,
 } from '../../broker/machine/index.ts'
+import { INTEGRITY_LEVEL } from '../../broker/machine/levels.ts'
 import { readStoredHeader } from '../../broker/machine/queue/stored-message.ts'
 import type { TopicView } from '../../broker/machine/view.ts'
-import { isName, TOPIC_NAME } from '../../base/request-rules.ts'
 import type { Call, Command, Handler, Reply } from '../api.ts'
 import { textField } from '../codec/fields.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
@@ -27,6 +26,7 @@ import { offsetMessageId } from '../message/record.ts'
 import { type StoredSend, storeMessages } from '../message/store-message.ts'
 import type { ProducerOptions } from './options.ts'
 import { classicRecallHandle } from './recall.ts'
+import { withOwnedRequester } from './reply.ts'
 import { fieldNames, type SendHeader, sendHeaderOf } from './send-header.ts'
 import { TopicCreation } from './topic-creation.ts'
 

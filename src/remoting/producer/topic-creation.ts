@@ -1,10 +1,10 @@
 /** Finds the topic of a send on the leader, and creates it where a RocketMQ broker would. */
-import { autoQueueCount, autoTopicRefusal, isDraining } from '../../broker/catalog/auto-creation.ts'
 import type { GroupClients } from '../../admin/cluster/group-client.ts'
 import { createTopic } from '../../admin/cluster/topic-creation.ts'
 import { findTopic } from '../../admin/cluster/topics.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { checkNewTopic } from '../../base/request-rules.ts'
+import { autoQueueCount, autoTopicRefusal, isDraining } from '../../broker/catalog/auto-creation.ts'
 import { expectReply } from '../../broker/catalog/name-resolver.ts'
 import { encodeCommand, TOPIC_TYPE_MIXED } from '../../broker/machine/index.ts'
 import type { TopicView } from '../../broker/machine/view.ts'

@@ -3,9 +3,9 @@
  * backpressure. A malformed frame, a client that does not read and a long silence each close this connection only.
  */
 import type { Socket } from 'node:net'
-import { asBrokerError } from '../../base/defects.ts'
 import type { Principal } from '../../auth/principal.ts'
 import { BytesError } from '../../base/bytes.ts'
+import { asBrokerError } from '../../base/defects.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { BUDGET_EXHAUSTED, type ByteBudget, ClientBytes } from '../../rpc/limits/byte-budget.ts'

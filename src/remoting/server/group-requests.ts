@@ -2,9 +2,9 @@
  * Runs Remoting requests within the broker group: `leader` handlers on the leader, through elections and under the same
  * request key, and `member` handlers on any member. It is both the calling and the answering side.
  */
-import { asBrokerError } from '../../base/defects.ts'
 import type { AccessControl } from '../../auth/access-control.ts'
 import type { NodeId } from '../../base/brand.ts'
+import { asBrokerError } from '../../base/defects.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'

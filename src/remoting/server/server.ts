@@ -2,9 +2,9 @@
  * Serves the Remoting protocol on sockets that a port has accepted: it admits, authorizes and dispatches each request, and
  * answers it exactly once. Listening, TLS and the connection limit belong to the port (rpc/transport/server.ts).
  */
-import { asBrokerError } from '../../base/defects.ts'
 import type { AccessControl } from '../../auth/access-control.ts'
 import { AccessRefusal } from '../../auth/refusal.ts'
+import { asBrokerError } from '../../base/defects.ts'
 import { BrokerError } from '../../base/errors.ts'
 import {
   CLIENT_MEMORY_BYTES_DEFAULT,

@@ -1,9 +1,9 @@
 /** The errors with which the server itself ends a call. They are the same on every transport. */
 import { asBrokerError } from '../../base/defects.ts'
-import { failureOf } from '../status.ts'
 import { BrokerError, type Outcome } from '../../base/errors.ts'
 import { BUDGET_EXHAUSTED } from '../limits/byte-budget.ts'
 import { type CallContext, GrpcFailure } from '../service.ts'
+import { failureOf } from '../status.ts'
 
 /** DEADLINE_EXCEEDED: `grpc-timeout` has elapsed. */
 export function deadlinePassed(outcome: Outcome): BrokerError {

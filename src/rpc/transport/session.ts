@@ -2,13 +2,13 @@
  * One connection of a client: an HTTP/2 connection and the calls on it.
  */
 import type { Socket } from 'node:net'
-import { CODE_KEY, OUTCOME_KEY } from '../status.ts'
 import { unreachable } from '../../base/assert.ts'
 import type { Turns } from '../../base/turns.ts'
 import { Connection } from '../http2/connection.ts'
 import type { ConnectionUser } from '../http2/connection-user.ts'
 import type { HeaderList } from '../http2/header-field.ts'
 import type { Stream } from '../http2/stream.ts'
+import { CODE_KEY, OUTCOME_KEY } from '../status.ts'
 import { BidiCall } from './bidi-call.ts'
 import { Call, type CallHost, type Ends } from './call.ts'
 import type { DeadlineSweep } from './deadline-sweep.ts'

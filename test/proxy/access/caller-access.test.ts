@@ -87,3 +87,14 @@ test.each([
   expect([...at.proxy.sessions.all()].map(({ caller }) => caller.clientId)).toEqual([clientId])
   expect(at.proxy.commands.check('a', 'id', Buffer.concat(half('a', 'm').messages))).toBe(true)
 })
+
+test('a notification skips a consumer from the moment that it loses Sub on its group', async () => {
+  const at = await twoUsers('Sub Group:g')
+  const client = await at.telemetry('alice', { subscription: { group } })
+  at.proxy.commands.unsubscribeLite('alice/client', 'before')
+  at.user('alice')
+  at.proxy.commands.unsubscribeLite('alice/client', 'after')
+  expect(client.received().flatMap((one) => one.notifyUnsubscribeLiteCommand?.liteTopic ?? [])).toEqual([
+    'before',
+  ])
+})

@@ -5,8 +5,14 @@ import { BytesError } from '../../../src/base/bytes.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import type { Command } from '../../../src/remoting/codec/command.ts'
 import { decodeFastjson, encodeFastjson, writeFastjson } from '../../../src/remoting/codec/fastjson.ts'
-import { bigintField, integerField } from '../../../src/remoting/codec/fields.ts'
-import { encodeFrame } from '../../../src/remoting/codec/frame.ts'
+import { bigintField, integerField, booleanField } from '../../../src/remoting/codec/fields.ts'
+import {
+  encodeFrame,
+  decodeFrame,
+  FIELDS_MAX,
+  frameBytesAt,
+  HEADER_BYTES_MAX,
+} from '../../../src/remoting/codec/frame.ts'
 import { FrameReader } from '../../../src/remoting/server/frame-reader.ts'
 
 const text = fc.string({ unit: 'grapheme' })
@@ -118,5 +124,25 @@ test('integer fields are clamped or exact, and an error names the field', () => 
   const command = { fields: { end: '9223372036854775807', bad: '1x' } }
   expect(integerField(command, 'end')).toBe(Number.MAX_SAFE_INTEGER)
   expect(bigintField(command, 'end')).toBe(2n ** 63n - 1n)
+  expect(() => bigintField({ fields: { end: String(2n ** 63n) } }, 'end')).toThrow('not a 64-bit integer')
   expect(() => integerField(command, 'bad')).toThrow('"bad" is not an integer')
+})
+
+test('a header beyond its limits of size and fields is refused', () => {
+  const frame = (fields: Command['fields'], encoding: Command['encoding']) =>
+    encodeFrame({ code: 10, fields }, 0, 0, encoding)
+  const fields = (length: number) => Object.fromEntries(Array.from({ length }, (_, n) => [`f${n}`, '']))
+  for (const encoding of ['json', 'binary'] as const) {
+    expect(() => frameBytesAt(frame({ a: 'x'.repeat(HEADER_BYTES_MAX) }, encoding), 0)).toThrow(BytesError)
+    expect(decodeFrame(frame(fields(FIELDS_MAX), encoding)).fields).toEqual(fields(FIELDS_MAX))
+    expect(() => decodeFrame(frame(fields(FIELDS_MAX + 1), encoding))).toThrow(BytesError)
+  }
+})
+
+test('header fields are read as Java reads them: numbers as text, and true in any case', () => {
+  const header = Buffer.from('{"code":10,"extFields":{"queueId":3,"batch":"True"}}')
+  const command = decodeFrame(
+    Buffer.concat([Buffer.of(0, 0, 0, header.length + 4, 0, 0, 0, header.length), header]),
+  )
+  expect([command.fields['queueId'], booleanField(command, 'batch')]).toEqual(['3', true])
 })

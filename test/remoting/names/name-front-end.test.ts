@@ -88,6 +88,22 @@ test.each([
   ).toEqual(perms)
 })
 
+test.each([
+  [1, 0],
+  [2, 4],
+  [3, 2],
+])('a topic with the permission %i has the route permission %i', (permission, perm) => {
+  const leader = {
+    ...member(2, 2, 1, {}),
+    topics: [{ name: 't', messageType: 1, queueCount: 4, permission }],
+  }
+  expect(routesOf({}, leader).route('t')).toMatchObject([{ perm }])
+})
+
+test('the topics of a cluster are those of its own brokers', () => {
+  expect(['c', 'other'].map((cluster) => routesOf({}).topics(cluster))).toEqual([['%RETRY%g', 't'], []])
+})
+
 test.each([100, 103, 205, 318])('request %i, which would change a name server, is refused', (code) => {
   expect(answerNameRequest({ routes: routesOf({}), listenPort: 1 }, commandOf({ code })).code).toBe(3)
 })

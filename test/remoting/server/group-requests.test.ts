@@ -1,28 +1,35 @@
 /** Deadlines of forwarded requests, on a follower whose leader answers only when the test says so. */
 import { expect, test } from 'vitest'
-import { BrokerError } from '../../../src/base/errors.ts'
-import { Reader } from '../../../src/base/bytes.ts'
 import { nodeId } from '../../../src/base/brand.ts'
+import { Reader } from '../../../src/base/bytes.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
 import { commandOf } from '../../../src/remoting/codec/command.ts'
 import { REQUEST_MS, RunningCall } from '../../../src/remoting/server/call.ts'
-import { decodeBatch, encodeResults, decodeResults } from '../../../src/remoting/server/forward-codec.ts'
+import {
+  decodeBatch,
+  encodeResults,
+  decodeResults,
+  type Result,
+} from '../../../src/remoting/server/forward-codec.ts'
 import { GroupRequests } from '../../../src/remoting/server/group-requests.ts'
 import { HandlerTable } from '../../../src/remoting/server/handler-table.ts'
+import { ChangeSignal } from '../../../src/routing/change-signal.ts'
 import { GivenClock } from '../../namesrv/given-clock.ts'
 
 function follower() {
   const clock = new GivenClock()
-  const forwarded: { count: number; answer: () => void }[] = []
+  const forwarded: { count: number; answer: (result?: Result) => void }[] = []
   const group = new GroupRequests({
     ownId: nodeId(1),
     members: () => [nodeId(1), nodeId(2)],
     leader: () => nodeId(2),
-    cluster: { leaderPlace: () => 'elsewhere', leaderChange: () => new Promise(() => undefined) },
+    cluster: { leaderPlace: () => 'elsewhere', leaderChange: (signal) => new ChangeSignal().next(signal) },
     calls: {
       remotingToLeader: (_to, batch) =>
         new Promise((resolve) => {
           const { requests } = decodeBatch(Buffer.concat(batch))
-          const answer = () => resolve(Buffer.concat(encodeResults(requests.map(() => ({ code: 0 })))))
+          const answer = (result: Result = { code: 0 }) =>
+            resolve(Buffer.concat(encodeResults(requests.map(() => result))))
           forwarded.push({ count: requests.length, answer })
         }),
       remotingToMember: () => Promise.reject(new Error('not expected')),
@@ -90,4 +97,18 @@ test('a defect travels as a final result, which a member that does not know its 
     'outcome unknown: a defect',
   ])
   expect(decodeResults(bytes)).toMatchObject([{ code: 'INTERNAL', outcome: 'unknown' }])
+})
+
+test.each([
+  ['none', 'TOPIC_NOT_FOUND none'],
+  ['unknown', 'TOPIC_NOT_FOUND unknown'],
+] as const)('a refusal after an attempt with the outcome %s is %s', async (outcome, expected) => {
+  const { clock, forwarded, send } = follower()
+  const result = send(REQUEST_MS)
+  await clock.pass(0)
+  forwarded[0]?.answer(new BrokerError('NOT_LEADER', 'deposed', { outcome }))
+  await clock.pass(0)
+  await clock.pass(100)
+  forwarded[1]?.answer(new BrokerError('TOPIC_NOT_FOUND', 'deleted'))
+  expect(await result).toBe(expected)
 })

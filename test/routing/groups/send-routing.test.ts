@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { BrokerError } from '../../../src/base/errors.ts'
 import { Admission } from '../../../src/routing/admission.ts'
 import { Deadline } from '../../../src/routing/deadline.ts'
 import { GroupRouters } from '../../../src/routing/groups/group-routers.ts'
@@ -8,12 +9,12 @@ import { FakeCluster, headFor } from '../../proxy/support/facade-world.ts'
 import { RoutesWorld, topicOf } from './routes-world.ts'
 
 /** Sends from group `a`. Each leader answers with the name of its group. */
-function setUp(holders: readonly string[]) {
+function setUp(holders: readonly string[], answer = async (name: string) => [Buffer.from(name)]) {
   const world = new RoutesWorld(['a', 'b', 'c', 'd'])
   for (const name of holders) world.group(name).topics.set('t', topicOf(1))
   world.leaderOf = (name) => {
     const cluster = new FakeCluster('elsewhere')
-    cluster.onCall = async () => [Buffer.from(name)]
+    cluster.onCall = () => answer(name)
     return cluster
   }
   const { clock } = world
@@ -61,3 +62,20 @@ test('a group that was removed has no router', () => {
   world.setState('b', 'removed')
   expect(() => groups.routerOf('b')).toThrow('broker group "b" is not in the cluster')
 })
+
+test.each([
+  ['none', 2],
+  ['unknown', 1],
+] as const)(
+  'a send that fails with the outcome %s is offered to %i of two groups',
+  async (outcome, count) => {
+    const asked = new Set<string>()
+    const { world, send } = setUp(['b', 'c'], (name) => {
+      asked.add(name)
+      world.group(name).health = 'down'
+      return Promise.reject(new BrokerError('CLOSED', 'the connection broke', { outcome }))
+    })
+    await expect(world.finish(send(1))).rejects.toMatchObject({ outcome })
+    expect(asked.size).toBe(count)
+  },
+)

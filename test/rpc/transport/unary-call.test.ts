@@ -2,9 +2,9 @@ import { randomBytes } from 'node:crypto'
 import { status } from '@grpc/grpc-js'
 import { expect, test } from 'vitest'
 import { InvariantError } from '../../../src/base/assert.ts'
-import { recordDefects } from '../../support/defects.ts'
 import { REQUEST_BYTES_MAX } from '../../../src/base/limits.ts'
 import { type CallContext, GrpcCode, GrpcFailure, type Method } from '../../../src/rpc/service.ts'
+import { recordDefects } from '../../support/defects.ts'
 import { grpcClient, serve, unary } from '../support/rpc-world.ts'
 
 const echo: Method = {

@@ -1,0 +1,22 @@
+import { createHmac } from 'node:crypto'
+import { expect, test } from 'vitest'
+import { AccessRefusal } from '../../src/auth/refusal.ts'
+import { remotingCredentials } from '../../src/auth/remoting-signature.ts'
+
+const Signature = createHmac('sha1', 'secret').update('annordersbody').digest('base64')
+
+test.each([
+  ['orders', 'body', 'secret', true],
+  ['others', 'body', 'secret', false],
+  ['orders', 'bodY', 'secret', false],
+  ['orders', 'body', 'other', false],
+])('the signature covers the fields and the body: %s, %s, %s', (topic, body, secret, isProven) => {
+  const request = {
+    fields: { topic, AccessKey: 'ann', Signature },
+    body: Buffer.from(body),
+    language: 'JAVA',
+    version: 500,
+  }
+  const credentials = remotingCredentials(request)
+  expect(credentials instanceof AccessRefusal ? credentials : credentials.proves(secret)).toBe(isProven)
+})
