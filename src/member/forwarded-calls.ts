@@ -95,13 +95,13 @@ export class ForwardedCalls implements LinkServices {
   ): Promise<readonly Uint8Array[]> {
     const gate = this.#control.mode === 'off' ? undefined : this.#gates.get(head.method)
     if (gate === undefined) return this.#runHere(head, request, signal)
-    const violation = leaderCallViolation(head.method, request)
-    if (violation !== undefined) return Promise.reject(violation)
     const context = this.#contextOf(group, caller, signal)
     const principal = gate.caller(context)
     if (principal instanceof AccessRefusal) {
       return gate.refuses(context, principal) ? this.#refuse(principal) : this.#runHere(head, request, signal)
     }
+    const violation = leaderCallViolation(head.method, request)
+    if (violation !== undefined) return Promise.reject(violation)
     const refusal = gate.check(principal, gate.needs(principal, bufferOf(request)))
     if (refusal !== undefined && gate.refuses(context, refusal)) return this.#refuse(refusal)
     const { clientId, language, clientVersion, userAgent } = head
