@@ -104,17 +104,15 @@ function retargeted(sample: Command, target: Target): Command {
     ? topic
     : /^(create|update|delete)Group$/.test(sample.type) && group
   const fields: Record<string, unknown> = {
-    ...{
-      request,
-      groupId,
-      topicId,
-      queue,
-      offset,
-      topic,
-      minOffset: offset,
-      clientId: text,
-      expression: text,
-    },
+    request,
+    groupId,
+    topicId,
+    queue,
+    offset,
+    topic,
+    minOffset: offset,
+    clientId: text,
+    expression: text,
     ...(name !== false && { name }),
     ...('to' in sample && { from: topicId, to: random.below(topicId + 2) }),
     ...(sample.type !== 'setBrokerGroup' && { group }),
@@ -206,12 +204,10 @@ const AIMED: readonly ((target: Target) => Command[])[] = [
   ({ random, machine, request, groupId, topicId, queue, offset }) => [
     {
       type: 'requeue',
-      ...{
-        groupId,
-        topicId,
-        stored: storedMessage(1),
-        dueMs: (machine.now + random.pick([0, 9000])) as Millis,
-      },
+      groupId,
+      topicId,
+      stored: storedMessage(1),
+      dueMs: (machine.now + random.pick([0, 9000])) as Millis,
       source: random.pick([
         { kind: 'request', request },
         { kind: 'claim', queue, offset },
