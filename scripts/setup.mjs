@@ -77,8 +77,10 @@ function build(out, inputs, emit) {
   emit(next)
   // Somebody else did the same meanwhile, and may run it already.
   if (textOf(mark) === wanted) return remove(next)
-  // Sources look for the definition files beside their folder.
-  if (existsSync(join(ROOT, next, 'src'))) symlinkSync(join('..', 'proto'), join(ROOT, next, 'proto'))
+  // Sources look for the definition files and the version beside their folder.
+  if (existsSync(join(ROOT, next, 'src'))) {
+    for (const name of ['proto', 'package.json']) symlinkSync(join('..', name), join(ROOT, next, name))
+  }
   writeFileSync(join(ROOT, next, '.dledger-build'), wanted)
   replace(out, next)
 }

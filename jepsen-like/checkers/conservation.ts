@@ -27,14 +27,17 @@ export interface Subscription {
   readonly topic: string
   /** Only messages sent from this time on are owed, as for a group that starts at `latest`. Default: all. */
   readonly fromMs?: number
+  /** Whether its filter selects a message. Default: all. */
+  readonly selects?: (key: string) => boolean
   /**
    * The drains of this subscription: periods without faults in which its consumers polled for longer than the invisible
    * time and stopped only when nothing more came. A message owed before a drain began is delivered by its end.
    */
   readonly drains: readonly Period[]
   /**
-   * Receives without faults that came back empty. A message owed before one was then in flight or parked, so retention must
-   * move it up and only its age can expire it. Omit them if the run can exhaust the budget for such moves.
+   * Receives or pulls without faults that came back empty. A message owed before one was then in flight, parked or sent
+   * back, so retention must move it up and only its age can expire it. Omit them if the run can exhaust the budget
+   * for such moves.
    */
   readonly emptyPolls?: readonly Period[]
 }
@@ -118,7 +121,8 @@ export function checkConservation(
     const delivered = new Set(own.filter(({ deadLetter }) => deadLetter !== true).map(({ key }) => key))
     const deadLettered = new Set(own.filter(({ deadLetter }) => deadLetter === true).map(({ key }) => key))
     for (const message of history.messages) {
-      if (message.topic !== topic || message.sentMs < fromMs) continue
+      if (message.topic !== topic || message.sentMs < fromMs || subscription.selects?.(message.key) === false)
+        continue
       const { key } = message
       if (deadLettered.has(key)) counts.deadLettered++
       else if (delivered.has(key)) counts.delivered++

@@ -78,6 +78,36 @@ const BUGS: readonly Bug[] = [
     'const { base, lastIndex, end } = index\n    const { applied, rows: tableRows } = await verifiedTables(disk, kv)',
     'const { applied, rows: tableRows } = await verifiedTables(disk, kv)\n    const [base, lastIndex, end] = [index.base, applied.index, index.endOf(applied.index)]',
   ],
+  [
+    8,
+    'broker/retention/message-mover.ts',
+    'deletes the delayed and transactional classic messages of a NORMAL or FIFO topic when they are due',
+    'for await (const offset of late.below(queue, this.#floor)) {',
+    `for await (const offset of late.below(queue, this.#floor)) {
+        const topic = this.#view.topicById(this.#view.queue(queue)?.topicId ?? 0)
+        if (topic !== undefined && topic.messageType <= 2 && !topic.name.startsWith('%')) break`,
+  ],
+  [
+    9,
+    'broker/queue/message-reader.ts',
+    'fails every read of a message whose bytes an earlier version deleted, which stops retention',
+    'this.#unreadable?.add(queue, offset)',
+    "throw new BrokerError('CLOSED', String(this.#unreadable?.count))",
+  ],
+  [
+    4,
+    'broker/machine/catalog/dangling.ts',
+    'keeps the offset that a reset stored in a lite topic when its topic is deleted',
+    'if (!queues.has(queue)) forgetPullOffset(state, group, queue)',
+    'if (queue < 0) forgetPullOffset(state, group, queue)',
+  ],
+  [
+    3,
+    'base/bytes.ts',
+    'drops a byte order mark each time it loads a text',
+    'fatal: true, ignoreBOM: true',
+    'fatal: true, ignoreBOM: false',
+  ],
 ]
 
 export const CONSERVATION_MUTANTS: readonly Mutant[] = BUGS.map(([, file, bug, from, to]) => ({

@@ -39,7 +39,9 @@ export class MemberClock implements Clock {
 
   timer(ms: number, run: () => void): () => void {
     let isOff = false
-    this.#scheduler.at(this.#scheduler.now + (ms / this.#rate) * 1000, () => {
+    // A rounding error must not make a positive delay none: whoever waits for a deadline would spin.
+    const us = Math.ceil((ms / this.#rate) * 1000)
+    this.#scheduler.at(this.#scheduler.now + us, () => {
       if (!isOff && !this.#isOver) run()
     })
     return () => {

@@ -73,6 +73,13 @@ export class SimKv implements Kv {
     this.#rows = new Map(this.#durable)
   }
 
+  /** The present rows in tables of their own, which no hook delays. */
+  copy(): SimKv {
+    const kv = new SimKv()
+    kv.#rows = new Map(this.#rows)
+    return kv
+  }
+
   /** What is durable, for the next process: what the dead one still writes does not reach it. */
   durable(): SimKv {
     const kv = new SimKv()

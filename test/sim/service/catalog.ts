@@ -1,4 +1,4 @@
-/** The topics, consumer groups and ledger of the service ring: one topic for each message type, and how each is used. */
+/** The topics, consumer groups and ledger whose messages are accounted for: a topic of each type, and how each is used. */
 import {
   DEAD_LETTER_PREFIX,
   MESSAGE_TYPE_DELAY,
@@ -7,7 +7,9 @@ import {
   MESSAGE_TYPE_NORMAL,
   MESSAGE_TYPE_PRIORITY,
   MESSAGE_TYPE_TRANSACTION,
+  TOPIC_TYPE_MIXED,
 } from '../../../src/broker/machine/catalog/topics.ts'
+import type { Protocol } from './messages.ts'
 
 /** A topic and the load on it. */
 export interface TopicPlan {
@@ -26,12 +28,18 @@ export interface TopicPlan {
 export interface GroupPlan {
   readonly name: string
   readonly topic: string
+  /** Default: `grpc`. A `switching` group changes its protocol between sessions. */
+  readonly protocol?: Protocol | 'broadcasting' | 'switching'
+  /** It subscribes to the even messages only, with a filter in this language. */
+  readonly filter?: 'tag' | 'sql'
+  /** For a classic group: the longest delay of a retry. */
   readonly invisibleMs: number
   /** The consumer stays away for up to this long between two sessions. */
   readonly pauseMsMax: number
   /** The probability that it neither processes nor acknowledges a delivery. */
   readonly failChance?: number
   readonly attemptsMax?: number
+  /** A classic consumer of such a group locks its queues. */
   readonly fifo?: boolean
   readonly start?: 'latest'
   /** It reads the dead-letter queue of this group. */
@@ -57,6 +65,8 @@ export const TOPICS: readonly TopicPlan[] = [
   { ...LIGHT, name: 'transaction', messageType: MESSAGE_TYPE_TRANSACTION, countMax: 1, everyMs: 800 },
   LITE_TOPIC,
   { ...LIGHT, name: 'priority', messageType: MESSAGE_TYPE_PRIORITY, queueCount: 2 },
+  { ...LIGHT, name: 'mixed', messageType: TOPIC_TYPE_MIXED, queueCount: 2 },
+  { ...LIGHT, name: 'normal', messageType: MESSAGE_TYPE_NORMAL },
   POISON_TOPIC,
   RECREATED_TOPIC,
 ]
@@ -69,10 +79,8 @@ export const LEDGER = 'journal'
 /** It keeps this many entries, which reach back further than the log is kept. */
 export const LEDGER_ENTRIES_KEPT = 150
 
-/** The dead-letter queue of the group that fails deliveries. */
-export const DEAD_LETTER_TOPIC = `${DEAD_LETTER_PREFIX}failing`
-
 const BRIEF = { invisibleMs: 3000, pauseMsMax: 25_000 }
+const CLASSIC = { ...BRIEF, protocol: 'classic' } as const
 
 /** The consumer groups. A pause of 90 s is longer than the log is kept. */
 export const GROUPS: readonly GroupPlan[] = [
@@ -86,5 +94,18 @@ export const GROUPS: readonly GroupPlan[] = [
   { ...BRIEF, name: 'holding', topic: 'priority', invisibleMs: 45_000, failChance: 0.2 },
   { ...BRIEF, name: 'failing', topic: 'poison', attemptsMax: 1, failChance: 0.8, pauseMsMax: 5000 },
   { ...BRIEF, name: 'latest', topic: 'recreated', start: 'latest' },
-  { ...BRIEF, name: 'auditor', topic: DEAD_LETTER_TOPIC, deadLettersOf: 'failing', pauseMsMax: 90_000 },
+  { ...BRIEF, name: 'auditor', ...deadLettersOf('failing'), pauseMsMax: 90_000 },
+  { ...BRIEF, name: 'selecting', topic: 'normal', filter: 'sql' },
+  { ...BRIEF, name: 'tagged', topic: 'mixed', filter: 'tag', fifo: true },
+  { ...CLASSIC, name: 'pushing', topic: 'normal', failChance: 0.2 },
+  { ...CLASSIC, name: 'orderly', topic: 'fifo', fifo: true, filter: 'sql', pauseMsMax: 90_000 },
+  { ...CLASSIC, name: 'rejecting', topic: 'mixed', attemptsMax: 2, failChance: 0.5 },
+  { ...CLASSIC, name: 'classicAuditor', ...deadLettersOf('rejecting'), pauseMsMax: 60_000 },
+  { ...BRIEF, name: 'broadcast', topic: 'delay', protocol: 'broadcasting' },
+  { ...BRIEF, name: 'migrating', topic: 'mixed', protocol: 'switching', failChance: 0.2 },
+  { ...BRIEF, name: 'migratingInOrder', topic: 'fifo', protocol: 'switching', fifo: true },
 ]
+
+function deadLettersOf(group: string): Pick<GroupPlan, 'topic' | 'deadLettersOf'> {
+  return { topic: DEAD_LETTER_PREFIX + group, deadLettersOf: group }
+}

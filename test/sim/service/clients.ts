@@ -4,18 +4,22 @@ import {
   type ConservationFindings,
   type OwedMessage,
   type Period,
+  type Removal,
   type Subscription,
 } from '../../../jepsen-like/checkers/conservation.ts'
 import { assert } from '../../../src/base/assert.ts'
 import { Prng } from '../../../src/base/prng.ts'
-import type { ReceivedMessage } from '../../../src/broker/leader-port.ts'
-import { GROUPS, LITE_TOPIC, RECREATED_TOPIC } from './catalog.ts'
+import { GROUPS, LITE_TOPIC, POISON_TOPIC, RECREATED_TOPIC } from './catalog.ts'
 import type { Cluster } from './cluster.ts'
 import { Consumer } from './consumer.ts'
+import { Explorer } from './explorer.ts'
 import { LedgerClient } from './ledger-client.ts'
 import { LogInspector } from './log-inspector.ts'
+import { halfOf, keyOf } from './messages.ts'
 import { DELAY_MS_MAX, Producers } from './producers.ts'
-import { HOUR_MS } from './settings.ts'
+import { SCRATCH_KEY } from './scratch.ts'
+import type { Received } from './session.ts'
+import { HOUR_MS, LOG_SHAPE } from './settings.ts'
 
 /** How far log time can be from true time while a majority of the clocks is right. */
 const CLOCK_ERROR_MS = 2000
@@ -25,6 +29,7 @@ export class Clients {
   readonly producers: Producers
   readonly ledger: LedgerClient
   readonly inspector: LogInspector
+  readonly explorer: Explorer
   /** Periods in which all clocks were wrong. A delayed message that waited during one may come at any time. */
   readonly wrongClocks: Period[] = []
   /** Each long outage, with the grace period after it. */
@@ -41,17 +46,28 @@ export class Clients {
     this.ledger = new LedgerClient(cluster, prng.split())
     this.inspector = new LogInspector(cluster)
     const options = { cluster, inspector: this.inspector, check: this.#check.bind(this) }
-    this.#consumers = GROUPS.map((plan) => new Consumer(plan, { ...options, prng: prng.split() }))
+    const plans = GROUPS.filter(
+      ({ protocol }) => cluster.hasClassicClients || (protocol !== 'classic' && protocol !== 'broadcasting'),
+    )
+    this.#consumers = plans.map((plan) => new Consumer(plan, { ...options, prng: prng.split() }))
+    this.explorer = new Explorer(cluster, prng.split())
+    cluster.checkTransaction = (topic, id, stored) => {
+      const key = keyOf(stored)
+      return key === SCRATCH_KEY
+        ? this.explorer.checkTransaction(topic, id)
+        : this.producers.checkTransaction(key, id)
+    }
   }
 
   start(): void {
     this.producers.start()
+    this.explorer.start()
     for (const client of [this.inspector, this.ledger, ...this.#consumers]) this.#cluster.spawn(client.run())
   }
 
   /** Leaves messages parked in each FIFO group, whose consumer then stays away for a time. */
   async parkMessages(awayMs: number): Promise<void> {
-    const ordered = this.#consumers.filter(({ plan }) => plan.fifo === true && plan.topic !== LITE_TOPIC.name)
+    const ordered = this.#consumers.filter(({ plan }) => plan.name === 'ordered')
     await Promise.all(ordered.map((consumer) => consumer.parkAndLeave(awayMs)))
   }
 
@@ -60,37 +76,42 @@ export class Clients {
     const cluster = this.#cluster
     this.producers.isSending = false
     this.ledger.isAppending = false
+    this.explorer.isExploring = false
     await cluster.sleep(DELAY_MS_MAX / 2)
     for (const consumer of this.#consumers) consumer.finish()
     await cluster.sleep(DELAY_MS_MAX / 2)
-    const hasDrained = (sinceMs: number) => (consumer: Consumer) =>
-      (consumer.drains.at(-1)?.startMs ?? -1) >= sinceMs
-    await cluster.until('every group drains', DRAIN_LIMIT_MS, () =>
-      this.#consumers.every((consumer) => hasDrained(this.#lastOwedMs(consumer.plan.topic))(consumer)),
-    )
-    const readers = this.#consumers.filter(({ plan }) => plan.deadLettersOf !== undefined)
-    const isRead = hasDrained(cluster.nowMs)
-    await cluster.until('dead letters drain', DRAIN_LIMIT_MS, () => readers.every(isRead))
+    const drainAfter = async (sinceMs: number, { plan, drains }: Consumer): Promise<void> =>
+      cluster.until(
+        `group ${plan.name} drains`,
+        DRAIN_LIMIT_MS,
+        () => (drains.at(-1)?.startMs ?? -1) >= sinceMs,
+      )
+    for (const consumer of this.#consumers) await drainAfter(this.#lastOwedMs(consumer.plan.topic), consumer)
+    const { nowMs } = cluster
+    for (const consumer of this.#consumers) {
+      if (consumer.plan.deadLettersOf !== undefined) await drainAfter(nowMs, consumer)
+    }
   }
 
-  /** Accounts for every acknowledged message. */
-  judge(): ConservationFindings {
+  /** Accounts for every acknowledged message, in all groups together and in each. */
+  judge(): ConservationFindings & { readonly expiredByGroup: ReadonlyMap<string, number> } {
     const { hours, bytes } = this.#cluster.settings.retention
     this.inspector.inspect()
     const messages = [...this.producers.owed.values()].map((message) => this.#located(message))
-    const removals = messages.flatMap(({ key, segmentStart }) => {
-      const removal = this.inspector.removalOf(segmentStart)
-      return removal === undefined ? [] : [{ key, ...removal }]
-    })
+    const removals = messages.flatMap((message) => this.#removalOf(message) ?? [])
     const subscribers = this.#consumers.filter(({ plan }) => plan.deadLettersOf === undefined)
     const subscriptions = subscribers.map((consumer) => this.#subscriptionOf(consumer))
     const deliveries = this.#consumers.flatMap((consumer) => consumer.deliveries)
     const limits = { retentionMs: hours * HOUR_MS, ...(bytes !== undefined && { retentionBytes: bytes }) }
     const rules = { ...limits, clockErrorMs: CLOCK_ERROR_MS, judgedMin: 100 }
-    return checkConservation(
-      { messages, subscriptions, deliveries, removals, gracePeriods: this.gracePeriods },
-      rules,
+    const history = { messages, subscriptions, deliveries, removals, gracePeriods: this.gracePeriods }
+    const expiredByGroup = new Map(
+      subscriptions.map((one) => [
+        one.group,
+        checkConservation({ ...history, subscriptions: [one] }, rules).expired,
+      ]),
     )
+    return { ...checkConservation(history, rules), expiredByGroup }
   }
 
   #lastOwedMs(topic: string): number {
@@ -111,20 +132,50 @@ export class Clients {
     return { ...message, segmentStart: Math.max(stored, moved) }
   }
 
-  #subscriptionOf({ plan, drains, emptyPolls }: Consumer): Subscription {
+  /**
+   * The segment of a message that became deliverable later is only known within bounds. The size limit is judged by the
+   * oldest that it can be, and the time limit by the newest.
+   */
+  #removalOf({
+    key,
+    availableMs,
+    owedMs,
+    segmentStart,
+  }: OwedMessage & { readonly segmentStart: number }): Removal | undefined {
+    const { inspector } = this
+    const removal = inspector.removalOf(segmentStart)
+    if (removal === undefined || availableMs === undefined) return removal && { key, ...removal }
+    const newest = inspector.segmentAt(owedMs + CLOCK_ERROR_MS) + LOG_SHAPE.segmentBytes
+    const { atMs = this.#cluster.nowMs } = inspector.removalOf(Math.max(segmentStart, newest)) ?? {}
+    return { key, atMs, logBytes: removal.logBytes }
+  }
+
+  #subscriptionOf({ plan, drains, emptyPolls, sendBacks }: Consumer): Subscription {
     const { name: group, topic } = plan
-    const fromMs = topic === RECREATED_TOPIC.name ? this.recreatedMs : 0
+    const { faults, upgradeMs } = this.#cluster.settings
+    const fromMs = Math.max(
+      topic === RECREATED_TOPIC.name ? this.recreatedMs : 0,
+      faults.has('lostBytes') ? upgradeMs : 0,
+    )
     // What a group fails is only accounted for when its dead letters have been read too, which is at the end.
     const reader = this.#consumers.find((other) => other.plan.deadLettersOf === group)
     // Each group has its own share of the move budget, and only a flood of its dead letters exceeds it.
-    const isFlooded = reader !== undefined && this.#cluster.settings.faults.has('deadLetterFlood')
+    const isFlooded = topic === POISON_TOPIC.name && faults.has('deadLetterFlood')
     // Messages of a lite topic are not parked: they wait in their queue and expire with it.
+    // So do those of a FIFO group that changes its protocol, which returns to its oldest unacknowledged message.
+    const expiresWithQueue =
+      topic === LITE_TOPIC.name || (plan.protocol === 'switching' && plan.fifo === true)
+    // A classic retry is a timer in log time. If all clocks were ahead when it was set, it is due after the run has ended.
+    const postponed = new Set(
+      sendBacks.filter(({ startMs, endMs }) => this.#wereClocksWrong(startMs, endMs)).map(({ key }) => key),
+    )
     return {
       group,
       topic,
       fromMs,
+      selects: (key) => (plan.filter === undefined || halfOf(key) === 'even') && !postponed.has(key),
       drains: reader === undefined ? drains : reader.drains.slice(-1),
-      emptyPolls: isFlooded || topic === LITE_TOPIC.name ? [] : emptyPolls,
+      emptyPolls: isFlooded || expiresWithQueue ? [] : emptyPolls,
     }
   }
 
@@ -132,12 +183,16 @@ export class Clients {
     return this.wrongClocks.some(({ startMs, endMs }) => startMs <= toMs && endMs >= fromMs)
   }
 
-  #check(key: string, { offset, deadLetter }: ReceivedMessage): void {
+  #check({ key, offset }: Received): void {
     const { producers } = this
     const { nowMs } = this.#cluster
-    assert(producers.isVisible(key), 'only committed transactions are delivered', { key })
+    assert(producers.isVisible(key), 'neither an uncommitted nor a recalled message is delivered', { key })
     const acknowledged = producers.offsets.get(key) ?? offset
-    assert(deadLetter || offset === acknowledged, 'a message keeps its offset', { key, offset, acknowledged })
+    assert(offset === undefined || offset === acknowledged, 'a message keeps its offset', {
+      key,
+      offset,
+      acknowledged,
+    })
     const earlyMs = (producers.dueMs.get(key) ?? 0) - nowMs
     const isExcused = this.#wereClocksWrong(producers.owed.get(key)?.sentMs ?? 0, nowMs)
     assert(earlyMs <= CLOCK_ERROR_MS || isExcused, 'a delayed message is not early', { key, earlyMs })

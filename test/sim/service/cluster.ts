@@ -16,6 +16,7 @@ import type { Trace } from '../trace.ts'
 import { DataDirectory } from './data-directory.ts'
 import { type Service, ServiceMember, type Surroundings } from './member.ts'
 import type { ServiceSettings } from './settings.ts'
+import { Watchdog } from './watchdog.ts'
 
 /** A client gives a call up after this time. */
 const CALL_TIMEOUT_MS = 15_000
@@ -31,8 +32,10 @@ export class Cluster implements Surroundings {
   readonly members: readonly ServiceMember[]
   /** The clock of the operator's tools. */
   readonly clock = new MemberClock(this.scheduler, 1)
+  readonly watchdog = new Watchdog(this)
   /** Calls that were answered without an error. */
   answered = 0
+  lostBelow = 0
   checkTransaction: Surroundings['checkTransaction'] = () => false
   readonly #trace: Trace
   readonly #prng: Prng
@@ -64,6 +67,11 @@ export class Cluster implements Surroundings {
   /** True time since the start of the run. */
   get nowMs(): number {
     return this.scheduler.now / 1000
+  }
+
+  /** Classic clients cannot name queues whose numbers are near 2^31. */
+  get hasClassicClients(): boolean {
+    return !this.settings.faults.has('agedQueues')
   }
 
   /** The members that act as leader: more than one while a deposed leader has not noticed. */
@@ -103,6 +111,14 @@ export class Cluster implements Surroundings {
     const answer = service === null ? undefined : await this.callOn(service, run)
     if (answer === undefined) await this.sleep(RETRY_MS)
     return answer
+  }
+
+  /** Calls leaders until one answers. */
+  async insist<T>(run: (service: Service) => Promise<T>): Promise<T> {
+    for (;;) {
+      const answer = await this.call(run)
+      if (answer !== undefined) return answer.value
+    }
   }
 
   /** Calls one member. An error that is not a `BrokerError` fails the run. */

@@ -4,19 +4,17 @@
  */
 import type { Delivery, Period } from '../../../jepsen-like/checkers/conservation.ts'
 import type { Prng } from '../../../src/base/prng.ts'
-import { Aborter } from '../../../src/base/signal.ts'
-import type { ReceivedMessage } from '../../../src/broker/leader-port.ts'
-import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
-import { type GroupPlan, LANES, LITE_TOPIC } from './catalog.ts'
+import type { GroupPlan } from './catalog.ts'
+import { ClassicSession } from './classic-session.ts'
 import type { Cluster } from './cluster.ts'
+import { GrpcSession } from './grpc-session.ts'
 import type { LogInspector } from './log-inspector.ts'
-import { keyOf } from './messages.ts'
+import type { Received, Session } from './session.ts'
 
-const POLL_MS = 400
 /** Log time can run this much slower than true time while it is steered. */
 const STEERING = 1.15
-/** Time for the leader to notice an expired claim or a due timer. */
-const SETTLE_MS = 1500
+/** Time for the leader to notice an expired claim or a due timer, and to move a retry to the other protocol. */
+const SETTLE_MS = 2500
 const DRAIN_POLL_EVERY_MS = 1000
 const BACKLOG_MS = 15_000
 const MESSAGES_MAX = 32
@@ -27,7 +25,7 @@ export interface ConsumerOptions {
   readonly inspector: LogInspector
   readonly prng: Prng
   /** Checks each delivery. */
-  readonly check: (key: string, message: ReceivedMessage) => void
+  readonly check: (message: Received) => void
 }
 
 export class Consumer {
@@ -36,24 +34,29 @@ export class Consumer {
   readonly deliveries: Delivery[] = []
   readonly drains: Period[] = []
   readonly emptyPolls: Period[] = []
+  /** When it sent messages back as a classic consumer. */
+  readonly sendBacks: (Period & { readonly key: string })[] = []
   readonly #options: ConsumerOptions
   #isFinishing = false
   #awayUntilMs = 0
-  #subscriptionVersion = 0
+  #session: Session
+  #unsettledPollMs: number | undefined
 
   constructor(plan: GroupPlan, options: ConsumerOptions) {
     this.plan = plan
     this.#options = options
+    const isClassic = plan.protocol === 'classic' || plan.protocol === 'broadcasting'
+    this.#session = new (isClassic ? ClassicSession : GrpcSession)(plan, options.cluster, options.prng)
   }
 
   /** Runs sessions until the run ends. */
   async run(): Promise<void> {
     const { cluster, prng } = this.#options
     for (;;) {
-      await this.#subscribe()
+      await this.#switchProtocol()
       // A drain lasts longer than the invisible time, so one with long claims drains only at the end.
       const drains = this.#isFinishing || (this.plan.failChance === undefined && prng.chance(0.6))
-      await (drains ? this.#drain() : this.#readAhead())
+      if (await this.#session.open()) await (drains ? this.#drain() : this.#readAhead())
       const endMs = cluster.nowMs + prng.below(this.plan.pauseMsMax)
       while (cluster.nowMs < Math.max(endMs, this.#awayUntilMs) && !this.#isFinishing)
         await cluster.sleep(1000)
@@ -75,7 +78,7 @@ export class Consumer {
 
   /** Receives until nothing comes and only then acknowledges, which leaves the rest of each message group parked. */
   async #readAhead(messagesMax = MESSAGES_MAX): Promise<void> {
-    const held: ReceivedMessage[] = []
+    const held: Received[] = []
     for (let polls = 0; polls < 20; polls++) {
       const messages = await this.#receive(messagesMax)
       if (messages === undefined || messages.length === 0) break
@@ -86,7 +89,7 @@ export class Consumer {
 
   /** Receives and acknowledges until every earlier claim has expired and nothing more comes. A fault cancels the drain. */
   async #drain(): Promise<void> {
-    const { cluster, inspector } = this.#options
+    const { cluster } = this.#options
     const startMs = cluster.nowMs
     for (;;) {
       const isLate = cluster.nowMs >= startMs + this.plan.invisibleMs * STEERING + SETTLE_MS
@@ -96,66 +99,54 @@ export class Consumer {
       if (isLate) break
       await cluster.sleep(DRAIN_POLL_EVERY_MS)
     }
-    this.drains.push({ startMs, endMs: cluster.nowMs, logEnd: inspector.inspect().end })
+    this.drains.push(this.#periodSince(startMs))
   }
 
-  async #receive(messagesMax = MESSAGES_MAX): Promise<readonly ReceivedMessage[] | undefined> {
-    const { cluster, inspector } = this.#options
-    const { name, topic, invisibleMs } = this.plan
+  async #receive(messagesMax = MESSAGES_MAX): Promise<readonly Received[] | undefined> {
+    const { cluster } = this.#options
     const startMs = cluster.nowMs
-    const answer = await cluster.call(({ broker, clock }) =>
-      broker.operations.receive({
-        requestKey: cluster.newRequestKey(),
-        clientId: name,
-        group: name,
-        topic,
-        filter: ALL_MESSAGES,
-        messagesMax,
-        invisibleMs,
-        autoRenew: false,
-        pollUntilMono: clock.mono() + POLL_MS,
-        signal: new Aborter(),
-      }),
-    )
-    if (answer?.value.length === 0 && cluster.isCalmSince(startMs)) {
-      this.emptyPolls.push({ startMs, endMs: cluster.nowMs, logEnd: inspector.inspect().end })
-    }
-    return answer?.value
+    const messages = await this.#session.receive(messagesMax)
+    if (messages?.length !== 0 || !cluster.isCalmSince(startMs)) return messages
+    // The broker keeps nothing for a classic consumer until that has sent its failures back.
+    if (this.#session instanceof ClassicSession) this.#unsettledPollMs = startMs
+    else this.emptyPolls.push(this.#periodSince(startMs))
+    return messages
+  }
+
+  #periodSince(startMs: number): Period {
+    const { cluster, inspector } = this.#options
+    return { startMs, endMs: cluster.nowMs, logEnd: inspector.inspect().end }
   }
 
   /** Processes and acknowledges deliveries, except those that it fails. Returns whether all were acknowledged. */
-  async #process(messages: readonly ReceivedMessage[]): Promise<boolean> {
+  async #process(messages: readonly Received[]): Promise<boolean> {
     const { cluster, prng, check } = this.#options
     const { name, failChance = 0, deadLettersOf } = this.plan
     const processed = messages.filter(() => this.#isFinishing || !prng.chance(failChance))
     for (const message of processed) {
-      const key = keyOf(message.stored)
-      check(key, message)
+      check(message)
+      const { key } = message
       this.deliveries.push({ key, group: deadLettersOf ?? name, deadLetter: deadLettersOf !== undefined })
     }
-    if (processed.length === 0) return messages.length === 0
-    const request = {
-      requestKey: cluster.newRequestKey(),
-      clientId: name,
-      receipts: processed.map(({ receipt }) => receipt),
+    const failed = messages.filter((message) => !processed.includes(message))
+    const startMs = cluster.nowMs
+    const isSettled = await this.#session.settle(processed, failed)
+    if (this.#session instanceof ClassicSession) {
+      this.sendBacks.push(...failed.map(({ key }) => ({ key, startMs, endMs: cluster.nowMs })))
     }
-    const answer = await cluster.call(({ broker }) => broker.operations.ack(request))
-    return answer?.value.filter(Boolean).length === messages.length
+    if (isSettled && this.#unsettledPollMs !== undefined)
+      this.emptyPolls.push(this.#periodSince(this.#unsettledPollMs))
+    this.#unsettledPollMs = undefined
+    return isSettled && failed.length === 0
   }
 
-  /** A consumer of lite topics states its subscriptions at each session, because they end while it is away. */
-  async #subscribe(): Promise<void> {
-    const { cluster } = this.#options
-    const { name, topic } = this.plan
-    if (topic !== LITE_TOPIC.name) return
-    let answer: unknown
-    while (answer === undefined) {
-      const version = ++this.#subscriptionVersion
-      const request = { requestKey: cluster.newRequestKey(), clientId: name, group: name, topic, version }
-      const start = this.deliveries.length === 0 ? ({ from: 'min' } as const) : null
-      answer = await cluster.call(({ broker }) =>
-        broker.lite.sync({ ...request, action: 'add', names: LANES, start }),
-      )
-    }
+  /** A FIFO group finishes with gRPC, because classic consumers cannot take over messages that are older than their queue. */
+  async #switchProtocol(): Promise<void> {
+    const { cluster, prng } = this.#options
+    if (this.plan.protocol !== 'switching' || !cluster.hasClassicClients) return
+    const isClassic = this.#session instanceof ClassicSession
+    if (!(this.#isFinishing ? isClassic && this.plan.fifo === true : prng.chance(0.4))) return
+    await this.#session.close()
+    this.#session = new (isClassic ? GrpcSession : ClassicSession)(this.plan, cluster, prng)
   }
 }

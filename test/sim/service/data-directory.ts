@@ -21,6 +21,7 @@ import { type LoadedMachine, loadVerifiedMachine } from '../../../src/broker/loa
 import type { Rebuilds } from '../../../src/dledger/tables/rebuilds.ts'
 import { restoreSnapshot } from '../../../src/admin/backup/snapshot-restore.ts'
 import { saveSnapshot } from '../../../src/admin/backup/snapshot-save.ts'
+import { verifySnapshot } from '../../../src/admin/backup/snapshot-verify.ts'
 import { SimDisk } from '../../support/sim-disk.ts'
 import { SimKv } from '../../support/sim-kv.ts'
 import { LOG_SHAPE } from './settings.ts'
@@ -55,6 +56,8 @@ export class DataDirectory {
   kv: SimKv
   /** A fault has damaged or deleted the tables at some time. Without it, a rebuild would be hiding a bug. */
   wasDamaged = false
+  /** The present tables have been corrupted. */
+  isCorrupt = false
 
   constructor(disk = new SimDisk(), kv = new SimKv()) {
     this.disk = disk
@@ -73,7 +76,7 @@ export class DataDirectory {
     return directory
   }
 
-  /** What `dledger snapshot save` makes of a stopped member. */
+  /** What `dledger snapshot save` makes of a stopped member. Rejects unless `snapshot verify` accepts it. */
   async save(clock: Clock, logger: Logger): Promise<Backup> {
     const { disk, kv } = this
     await installState(disk, kv, logger)
@@ -84,6 +87,7 @@ export class DataDirectory {
     })
     const frames: SnapshotFrame[] = []
     for await (const frame of readSnapshot(streamOf(chunks))) frames.push(frame)
+    await verifySnapshot(streamOf(frames))
     return { manifest, frames }
   }
 
@@ -121,7 +125,8 @@ export class DataDirectory {
       disk.crash(powerLoss)
       this.kv.crash(powerLoss)
     }
-    return Object.assign(new DataDirectory(disk, this.kv.durable()), { wasDamaged: this.wasDamaged })
+    const { wasDamaged, isCorrupt } = this
+    return Object.assign(new DataDirectory(disk, this.kv.durable()), { wasDamaged, isCorrupt })
   }
 
   /** Deletes the tables of a stopped member. */
@@ -143,7 +148,7 @@ export class DataDirectory {
     const [key, value] = prng.pick(inTable.length > 0 ? inTable : rows)
     const at = prng.below(value.byteLength)
     value[at] = (value[at] ?? 0) ^ (1 << prng.below(8))
-    this.wasDamaged = true
+    this.wasDamaged = this.isCorrupt = true
     const { hook } = kv
     kv.hook = undefined
     await kv.batch([{ key, value: prng.chance(0.2) ? null : value }])
@@ -152,6 +157,7 @@ export class DataDirectory {
   }
 
   #deleteTables(): void {
+    this.isCorrupt = false
     this.kv = Object.assign(new SimKv(), { hook: this.kv.hook })
   }
 }

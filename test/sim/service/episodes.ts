@@ -39,6 +39,10 @@ const EPISODES: Readonly<Record<ServiceFault, Episode | null>> = {
   restore,
   topicRecreation,
   restartWhileParked,
+  agedQueues: null,
+  upgrade: null,
+  smallSteps: null,
+  lostBytes: null,
 }
 
 /** Runs the episodes of a seed until its storm is over. After each one the group must serve again. */
@@ -52,6 +56,11 @@ export async function runEpisodes(cluster: Cluster, clients: Clients): Promise<v
     if (episodes.length > 0) await scene.prng.pick(episodes)(scene)
     await servesAgain(scene, 'the group serves after a fault')
   }
+}
+
+/** What every run ends with: a backup of each member, a restore, and a start of all. */
+export function restoreAll(cluster: Cluster, clients: Clients): Promise<void> {
+  return restore({ cluster, clients, prng: new Prng(cluster.settings.seed + 3) })
 }
 
 function servesAgain({ cluster, clients }: Scene, promise: string): Promise<void> {
@@ -216,10 +225,7 @@ function topicRecreation({ cluster, clients }: Scene): Promise<void> {
   const { name, messageType, queueCount } = RECREATED_TOPIC
   return cluster.during('topic deleted and created again', async () => {
     await cluster.call(({ admin }) => admin.deleteTopic(name))
-    let created: unknown
-    while (created === undefined) {
-      created = await cluster.call(({ admin }) => admin.createTopic(name, messageType, queueCount))
-    }
+    await cluster.insist(({ admin }) => admin.createTopic(name, messageType, queueCount))
     clients.recreatedMs = cluster.nowMs
   })
 }

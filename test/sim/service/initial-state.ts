@@ -23,15 +23,7 @@ import type { SnapshotFrame, SnapshotRow } from '../../../src/dledger/snapshot/s
 import { encodeLedgerCommand, LedgerMachine } from '../../../src/ledger-service/machine/index.ts'
 import { Ledger } from '../../../src/ledger-service/machine/ledger.ts'
 import { WALL_START_MS } from '../member-clock.ts'
-import {
-  DEAD_LETTER_TOPIC,
-  GROUPS,
-  LANES,
-  LEDGER,
-  LEDGER_ENTRIES_KEPT,
-  LITE_TOPIC,
-  TOPICS,
-} from './catalog.ts'
+import { GROUPS, LANES, LEDGER, LEDGER_ENTRIES_KEPT, LITE_TOPIC, TOPICS } from './catalog.ts'
 import { LOG_SHAPE, type ServiceSettings } from './settings.ts'
 
 /** Topic, group and queue ids are 32 bits wide, and the last 2^24 are reserved, so they only approach 2^32. */
@@ -53,7 +45,9 @@ export function initialFrames(settings: ServiceSettings): readonly SnapshotFrame
   const ledgers = new LedgerMachine(state.rows)
   const machine = new BrokerMachine(state, new Meta(), ledgers)
   const firstId = Math.min(before(4), ID_START_MAX) + 1
-  Object.assign(state, { nextTopicId: firstId, nextGroupId: firstId, nextQueue: firstId })
+  // Classic clients cannot name queues with such numbers, so these are a fault of their own.
+  const nextQueue = settings.faults.has('agedQueues') ? Math.min(settings.boundary - 4, ID_START_MAX) : 1
+  Object.assign(state, { nextTopicId: firstId, nextGroupId: firstId, nextQueue })
   Object.assign(state, { appliedIndex: before(1000), floor: position, rising: position })
   for (const { ring } of [state.dedupe, state.requests]) ring.head = ring.tail = before(SLOTS_PER_PAGE)
   const timerEnds: SnapshotRow = [
@@ -65,6 +59,8 @@ export function initialFrames(settings: ServiceSettings): readonly SnapshotFrame
   ]
   state.timers.restoreEnds(...timerEnds)
 
+  const level = settings.upgradeMs > 0 ? NEWEST_LEVEL - 1 : NEWEST_LEVEL
+  apply(machine, encodeCommand({ type: 'activate', level }))
   createTopics(machine)
   for (const queue of state.topics.queues.values()) {
     // The queue of a lite topic's parent never holds a message.
@@ -98,9 +94,12 @@ export function initialFrames(settings: ServiceSettings): readonly SnapshotFrame
 }
 
 function createTopics(machine: BrokerMachine): void {
-  apply(machine, encodeCommand({ type: 'activate', level: NEWEST_LEVEL }))
-  const deadLetters = { name: DEAD_LETTER_TOPIC, messageType: MESSAGE_TYPE_NORMAL, queueCount: 1 }
-  for (const { name, messageType, queueCount } of [...TOPICS, deadLetters]) {
+  const deadLetters = GROUPS.filter(({ deadLettersOf }) => deadLettersOf !== undefined).map(({ topic }) => ({
+    name: topic,
+    messageType: MESSAGE_TYPE_NORMAL,
+    queueCount: 1,
+  }))
+  for (const { name, messageType, queueCount } of [...TOPICS, ...deadLetters]) {
     apply(machine, encodeCommand({ type: 'createTopic', name, messageType, queueCount }))
     if (messageType !== MESSAGE_TYPE_LITE) continue
     apply(machine, encodeCommand({ type: 'openLite', topicId: topicIdOf(machine, name), names: LANES }))
@@ -110,12 +109,13 @@ function createTopics(machine: BrokerMachine): void {
 }
 
 function createGroups(machine: BrokerMachine): void {
-  for (const { name, topic, attemptsMax = 100, fifo = false, start } of GROUPS) {
+  for (const { name, topic, attemptsMax = 100, fifo = false, start, protocol } of GROUPS) {
     const policy = { ...plainPolicy(attemptsMax), fifo }
     apply(
       machine,
       encodeCommand({ type: 'createGroup', name, start: { from: start ?? 'earliest' }, ...policy }),
     )
+    if (protocol === 'classic' || protocol === 'broadcasting') continue
     const topicId = topicIdOf(machine, topic)
     apply(machine, encodeCommand({ type: 'contact', group: name, topicId, timeOffsets: [] }))
   }

@@ -5,6 +5,7 @@
 import { assert } from '../../../src/base/assert.ts'
 import type { NodeId } from '../../../src/base/brand.ts'
 import { CONFIG_DEFAULTS } from '../../../src/config/config.ts'
+import type { JobHealth } from '../../../src/base/job-health.ts'
 import type { Logger } from '../../../src/base/ports.ts'
 import type { Prng } from '../../../src/base/prng.ts'
 import { CatalogAdmin } from '../../../src/broker/catalog/catalog-admin.ts'
@@ -14,6 +15,7 @@ import type { LogRepair } from '../../../src/dledger/log/log-store.ts'
 import type { StateOptions } from '../../../src/dledger/snapshot/state-transfer.ts'
 import { TablesDamaged } from '../../../src/dledger/tables/tables-damaged.ts'
 import { EntryMover } from '../../../src/ledger-service/entry-mover.ts'
+import { Sweeper } from '../../../src/ledger-service/sweeper.ts'
 import { LedgerLeader } from '../../../src/ledger-service/ledger-leader.ts'
 import type { LedgersView } from '../../../src/ledger-service/machine/view.ts'
 import { examineRows } from '../../../src/broker/load-machine.ts'
@@ -28,9 +30,14 @@ import type { Serve } from '../surroundings.ts'
 import type { Tally } from '../tally.ts'
 import { DataDirectory, type OpenedDirectory } from './data-directory.ts'
 import { RAFT_TIMES, type ServiceSettings } from './settings.ts'
+import type { Watchdog } from './watchdog.ts'
 
 /** Operations that take time on a healthy disk. A write only goes to the page cache. */
 const SYNCS: ReadonlySet<DiskOperation['kind']> = new Set(['sync', 'syncFolder'])
+/** With `smallSteps`, a deletion, reset or trim that removes more than this takes several commands. */
+const SMALL_STEP_COST = 8
+/** An automatically created group that holds nothing is reclaimed after this time. */
+const GROUP_IDLE_MS = 2000
 const NEVER = new Promise<void>(() => undefined)
 
 /** What clients can call on a running member. */
@@ -40,6 +47,10 @@ export interface Service {
   readonly ledgers: LedgersView
   readonly ledgerLeader: LedgerLeader
   readonly clock: MemberClock
+  readonly disk: StateOptions['disk']
+  readonly log: OpenedDirectory['log']
+  readonly rebuilds: Rebuilds
+  readonly jobs: readonly JobHealth[]
 }
 
 /** What a member uses of the cluster around it. */
@@ -50,13 +61,16 @@ export interface Surroundings {
   readonly links: Links
   readonly calls: PeerCalls<ServiceMember>
   readonly tally: Tally
+  readonly watchdog: Watchdog
+  /** With `lostBytes`, queues can point to deleted bytes below this position. */
+  lostBelow: number
   loggerOf(id: NodeId): Logger
   /** Adds a line to the trace. */
   note(line: string): void
   /** Leadership changed. */
   disturbed(): void
   /** Hands a check of a transaction to its producer. Returns whether one was reached. */
-  checkTransaction(id: string, stored: Uint8Array): boolean
+  checkTransaction(topic: string, id: string, stored: Uint8Array): boolean
 }
 
 /** One run of the member's process. */
@@ -141,6 +155,20 @@ export class ServiceMember {
     this.#world.links.ended(this.id, !losesPower)
   }
 
+  get #isUpgraded(): boolean {
+    return this.#world.scheduler.now / 1000 >= this.#world.settings.upgradeMs
+  }
+
+  /** Until the upgrade, retention leaves the bytes of late messages below the floor, as earlier versions could. */
+  #overlookLatePages(machine: OpenedDirectory['machine']): void {
+    const latePages = machine.latePages.bind(machine)
+    machine.latePages = (queue, target) => {
+      if (this.#isUpgraded) return latePages(queue, target)
+      this.#world.lostBelow = Math.max(this.#world.lostBelow, target)
+      return []
+    }
+  }
+
   /** Resolves after a delay, or never if the process has ended by then. */
   #pass(process: Process, us: number): Promise<void> {
     const { scheduler } = this.#world
@@ -196,10 +224,24 @@ export class ServiceMember {
       onFailure: (error) => this.#failed(process, error),
     })
     if (this.#process !== process) return
+    if (settings.faults.has('smallSteps'))
+      Object.assign(Reflect.get(opened.machine, 'state'), { bulkStepCostMax: SMALL_STEP_COST })
+    if (settings.faults.has('lostBytes')) this.#overlookLatePages(opened.machine)
     const broker = this.#openBroker(process, opened, states)
     const shared = { view: opened.ledgers, log: broker.ledger, clock: process.clock }
     broker.retention.moveLedgersBy(new EntryMover(shared))
+    const sweeper = new Sweeper({ ...shared, logger: this.#logger, now: () => broker.grace.expiryTime() })
+    const { checkpoint } = broker.ledger.kept
+    const jobs = [
+      ...broker.jobs,
+      checkpoint.writeHealth,
+      checkpoint.scrubHealth,
+      opened.log.indexer.health,
+      sweeper.health,
+    ]
+    this.#world.watchdog.watch(this, broker, process.clock, jobs)
     await broker.start()
+    await sweeper.start()
     if (this.#process !== process) return
     process.serve = (first, bytesMax) => opened.log.care.serve(first, bytesMax)
     process.service = {
@@ -213,6 +255,10 @@ export class ServiceMember {
         room: broker.room,
       }),
       clock: process.clock,
+      disk: states.disk,
+      log: opened.log,
+      rebuilds: process.rebuilds,
+      jobs,
     }
     links.started(this.id)
   }
@@ -242,15 +288,18 @@ export class ServiceMember {
         clock: process.clock,
         logger: this.#logger,
         tickMs: RAFT_TIMES.tickMs,
-        autoCreateGroups: false,
+        autoCreateGroups: true,
+        groupIdleMs: GROUP_IDLE_MS,
         diskReserveBytes: 0,
         peerClocks: { peers, ask: (peer) => ask(peer, ({ clock }) => clock.wall()) },
-        peerLevels: { peers, levelOf: () => NEWEST_LEVEL },
+        peerLevels: { peers, levelOf: () => (this.#isUpgraded ? NEWEST_LEVEL : NEWEST_LEVEL - 1) },
         peerSpaces: { peers, ask: (peer) => ask(peer, ({ broker }) => broker.diskGuard.space) },
         retention: settings.retention,
         states,
         transactions: { ...CONFIG_DEFAULTS.transactions, checkIntervalMs: 8000, checksMax: 1000 },
-        relay: { check: (_topic, id, stored) => Promise.resolve(this.#world.checkTransaction(id, stored)) },
+        relay: {
+          check: (topic, id, stored) => Promise.resolve(this.#world.checkTransaction(topic, id, stored)),
+        },
         schedule: (run) => this.#soon(process, run),
       },
       {

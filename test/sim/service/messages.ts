@@ -1,29 +1,73 @@
-/** The messages of the service ring. Each body starts with its key in angle brackets, so it can be found in the log files. */
+/**
+ * The messages of the service ring, converted by the code of the two front ends. Each body starts with its key in angle
+ * brackets, so it can be found in the log files.
+ */
 import { assert } from '../../../src/base/assert.ts'
-import { utf8 } from '../../../src/base/bytes.ts'
 import { crc32 } from '../../../src/base/crc32.ts'
-import { hash64 } from '../../../src/base/hash64.ts'
+import type { Broker } from '../../../src/broker/broker.ts'
+import { TIME_TO_LIVE_PROPERTY } from '../../../src/broker/consume/time-to-live.ts'
+import type { SendResult } from '../../../src/broker/leader-port.ts'
 import {
-  readStoredHeader,
-  STORED_HEADER_BYTES,
-  TYPED_HEADER_BYTES,
-  writeStoredHeader,
-} from '../../../src/broker/machine/queue/stored-message.ts'
-import { MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/catalog/topics.ts'
+  MESSAGE_TYPE_DELAY,
+  MESSAGE_TYPE_FIFO,
+  MESSAGE_TYPE_LITE,
+  MESSAGE_TYPE_NORMAL,
+  MESSAGE_TYPE_PRIORITY,
+  MESSAGE_TYPE_TRANSACTION,
+} from '../../../src/broker/machine/catalog/topics.ts'
+import { readStoredHeader } from '../../../src/broker/machine/queue/stored-message.ts'
+import { cutSendRequest } from '../../../src/proxy/send/cut-message.ts'
+import { storeMessages } from '../../../src/remoting/message/store-message.ts'
+import type { SendMessageRequest } from '../../../src/rpc/generated/apache-service.ts'
+import { codecOf } from '../../../src/rpc/protos.ts'
+import { batchBody, classicSend, type Properties } from '../../remoting/message/classic-messages.ts'
+import { HOUR_MS } from './settings.ts'
 
 const KEY_PATTERN = /<(m\d{6})>/g
-/** Protobuf: empty system properties (field 3), then the tag of the body (field 4). */
-const RAW_HEAD = [0x1a, 0x00, 0x22]
+const SEND_REQUESTS = codecOf<SendMessageRequest>('apache.rocketmq.v2.SendMessageRequest')
+const CHECK_AFTER_MS = 1000
+/** Longer than any step of a clock. */
+const DELAY_LIMIT_MS = 24 * HOUR_MS
+
+/** Text that is easily damaged on its way through UTF-8, beside some that is not. */
+export const ODD_TEXTS = [
+  'plain',
+  'größe',
+  '订单',
+  '😀',
+  '\uFEFFmarked',
+  '\uFEFF\uFEFFx',
+  'high\uD800',
+  '\uDC00low',
+  '\uFFFD',
+]
+
+/** The protocol of a client. */
+export type Protocol = 'grpc' | 'classic'
 
 /** A message as its producer describes it. */
 export interface NewMessage {
   readonly key: string
+  readonly id: string
   readonly messageType: number
   readonly bodyBytes: number
-  /** By type: the due time, the time until the first check, or the priority. */
+  /** By type: the due time or the priority. */
   readonly value: number
   /** The message group or the lite topic. */
-  readonly lane: string | undefined
+  readonly lane: string
+  /** The value of a user property. */
+  readonly text: string
+  readonly timeToLiveMs?: number | undefined
+}
+
+/** One send request. Sending it again is a repeat. */
+export interface NewSend {
+  readonly protocol: Protocol
+  readonly topic: string
+  /** Only a classic send names a queue and is recognized by its request key. */
+  readonly queueId: number
+  readonly requestKey: Uint8Array
+  readonly messages: readonly NewMessage[]
 }
 
 /** The key of the message with this serial number. */
@@ -31,31 +75,41 @@ export function messageKey(serial: number): string {
   return `m${String(serial).padStart(6, '0')}`
 }
 
-/** The message as the facade hands it to the broker. */
-export function encodeMessage(
-  { key, messageType, bodyBytes, value, lane }: NewMessage,
-  storedAtMs: number,
-): Buffer {
-  const body = Buffer.from(`<${key}>`.padEnd(bodyBytes, '.'))
-  const length = body.length < 128 ? [body.length] : [(body.length & 0x7f) | 0x80, body.length >> 7]
-  const head = Uint8Array.of(...RAW_HEAD, ...length)
-  const isTyped = messageType !== MESSAGE_TYPE_NORMAL
-  const header = new Uint8Array(isTyped ? TYPED_HEADER_BYTES : STORED_HEADER_BYTES)
-  writeStoredHeader(header, {
-    messageType,
-    identityA: crc32(utf8(key)),
-    identityB: Number(key.slice(1)),
-    bodyCrc: crc32(body),
-    tagHash: 0,
-    rawLength: head.length + body.length,
-    systemStart: 2,
-    systemLength: 0,
-    bodyStart: head.length,
-    bodyLength: body.length,
-    storedAtMs,
-    ...(isTyped && { value, hash: lane === undefined ? 0n : hash64(utf8(lane)) }),
+/** A message's tag, and the value of its property `half`. Filters select by it. */
+export function halfOf(key: string): 'even' | 'odd' {
+  return Number(key.slice(1)) % 2 === 0 ? 'even' : 'odd'
+}
+
+/** Converts and stores a send as its front end does on the leader. */
+export async function sendTo(broker: Broker, send: NewSend): Promise<readonly SendResult[]> {
+  const { topic, queueId, requestKey, messages } = send
+  const nowMs = broker.storeTime()
+  if (send.protocol === 'grpc') {
+    const bytes = SEND_REQUESTS.encode({ messages: messages.map((message) => grpcMessage(topic, message)) })
+    return broker.operations.send(cutSendRequest(bytes, 'producer', nowMs, DELAY_LIMIT_MS, CHECK_AFTER_MS))
+  }
+  const items = messages.map((one) => ({ flag: 0, body: bodyOf(one), properties: classicProperties(one) }))
+  const [first] = items
+  assert(first !== undefined, 'a send has a message')
+  const isBatch = items.length > 1
+  const topicType = broker.machine.topic(topic)?.messageType ?? MESSAGE_TYPE_NORMAL
+  const times = { nowMs, delayMsMax: DELAY_LIMIT_MS, checkAfterMs: CHECK_AFTER_MS }
+  const body = isBatch ? batchBody(items) : first.body
+  const request = classicSend(first.properties, {
+    ...times,
+    requestKey,
+    topic,
+    topicType,
+    queueId,
+    isBatch,
+    body,
   })
-  return Buffer.concat([header, head, body])
+  return broker.classic.send({ ...storeMessages(request), queueId })
+}
+
+/** Whether a classic batch can hold messages of this type. */
+export function fitsClassicBatch(messageType: number): boolean {
+  return messageType !== MESSAGE_TYPE_DELAY && messageType !== MESSAGE_TYPE_TRANSACTION
 }
 
 /** The key of a delivered message. Fails the run if the message is not intact. */
@@ -75,4 +129,47 @@ export function keyOf(stored: Uint8Array): string {
 export function keysIn(bytes: Uint8Array): string[] {
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1')
   return Array.from(text.matchAll(KEY_PATTERN), ([, key = '']) => key)
+}
+
+function bodyOf({ key, bodyBytes }: NewMessage): Buffer {
+  return Buffer.from(`<${key}>`.padEnd(bodyBytes, '.'))
+}
+
+function userProperties({ key, text, timeToLiveMs }: NewMessage): Properties {
+  const timeToLive = timeToLiveMs !== undefined && { [TIME_TO_LIVE_PROPERTY]: String(timeToLiveMs) }
+  return { half: halfOf(key), text: wellFormed(text), ...timeToLive }
+}
+
+/** What a client's UTF-8 encoder makes of a text. */
+export function wellFormed(text: string): string {
+  return Buffer.from(text).toString()
+}
+
+function grpcMessage(topic: string, message: NewMessage): object {
+  const { key, id, messageType, value, lane } = message
+  const typed: Readonly<Record<number, object>> = {
+    [MESSAGE_TYPE_FIFO]: { messageGroup: wellFormed(lane) },
+    [MESSAGE_TYPE_LITE]: { liteTopic: lane },
+    [MESSAGE_TYPE_PRIORITY]: { priority: value },
+    [MESSAGE_TYPE_DELAY]: {
+      deliveryTimestamp: { seconds: Math.floor(value / 1000), nanos: (value % 1000) * 1e6 },
+    },
+  }
+  return {
+    topic: { name: topic },
+    userProperties: userProperties(message),
+    systemProperties: { messageId: id, messageType, tag: halfOf(key), ...typed[messageType] },
+    body: bodyOf(message),
+  }
+}
+
+function classicProperties(message: NewMessage): Properties {
+  const { key, id, messageType, value, lane } = message
+  const typed: Readonly<Record<number, Properties>> = {
+    [MESSAGE_TYPE_FIFO]: { __SHARDINGKEY: lane },
+    [MESSAGE_TYPE_PRIORITY]: { _SYS_MSG_PRIORITY_: String(value) },
+    [MESSAGE_TYPE_DELAY]: { TIMER_DELIVER_MS: String(value) },
+    [MESSAGE_TYPE_TRANSACTION]: { TRAN_MSG: 'true' },
+  }
+  return { UNIQ_KEY: id, TAGS: halfOf(key), ...userProperties(message), ...typed[messageType] }
 }

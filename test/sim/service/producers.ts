@@ -2,29 +2,43 @@
 import type { OwedMessage } from '../../../jepsen-like/checkers/conservation.ts'
 import { assert } from '../../../src/base/assert.ts'
 import type { Prng } from '../../../src/base/prng.ts'
+import { halfToken } from '../../../src/broker/classic/message-token.ts'
 import type { SendResult } from '../../../src/broker/leader-port.ts'
 import {
   MESSAGE_TYPE_DELAY,
   MESSAGE_TYPE_FIFO,
   MESSAGE_TYPE_LITE,
+  MESSAGE_TYPE_NORMAL,
   MESSAGE_TYPE_PRIORITY,
   MESSAGE_TYPE_TRANSACTION,
+  TOPIC_TYPE_MIXED,
 } from '../../../src/broker/machine/catalog/topics.ts'
 import { parseTransactionId } from '../../../src/broker/machine/transaction/transaction-id.ts'
 import { WALL_START_MS } from '../member-clock.ts'
 import { LANES, POISON_TOPIC, RECREATED_TOPIC, type TopicPlan, TOPICS } from './catalog.ts'
 import type { Cluster } from './cluster.ts'
-import { encodeMessage, keyOf, messageKey, type NewMessage } from './messages.ts'
+import {
+  fitsClassicBatch,
+  messageKey,
+  type NewMessage,
+  type NewSend,
+  ODD_TEXTS,
+  type Protocol,
+  sendTo,
+} from './messages.ts'
 
 /** The longest delay, and the longest time for which a transaction stays open. It is longer than the log is kept. */
 export const DELAY_MS_MAX = 70_000
 const DELAYS_MS = [1000, 1000, 3000, 10_000, 25_000, 40_000, DELAY_MS_MAX]
+const CLASSIC_CHANCE = 0.3
+const MIXED_TYPES = [MESSAGE_TYPE_NORMAL, MESSAGE_TYPE_FIFO, MESSAGE_TYPE_DELAY, MESSAGE_TYPE_TRANSACTION]
 const FLOOD = { everyMs: 500, sizes: [3000] }
 /** Well within the deduplication window. */
 const REPEAT_WITHIN_MS = 30_000
 
 /** What a producer decided about a half message. */
 interface Transaction {
+  readonly protocol: Protocol
   readonly topic: string
   readonly sentMs: number
   readonly commits: boolean
@@ -48,15 +62,12 @@ export class Producers {
   readonly #cluster: Cluster
   readonly #prng: Prng
   readonly #transactions = new Map<string, Transaction>()
+  readonly #recalled = new Set<string>()
   #serial = 0
 
   constructor(cluster: Cluster, prng: Prng) {
     this.#cluster = cluster
     this.#prng = prng
-    cluster.checkTransaction = (id, stored) => {
-      cluster.spawn(this.#end(keyOf(stored), id))
-      return true
-    }
   }
 
   start(): void {
@@ -66,8 +77,16 @@ export class Producers {
     }
   }
 
-  /** Whether a consumer may see the message: false for a half message that was never asked to commit. */
+  /** Answers the broker's check of a transaction. Returns whether the producer was reached. */
+  checkTransaction(key: string, id: string): boolean {
+    const isReached = this.#prng.chance(0.9)
+    if (isReached) this.#cluster.spawn(this.#end(key, id))
+    return isReached
+  }
+
+  /** Whether a consumer may see the message: false once it is recalled, and for a half message until it is to commit. */
   isVisible(key: string): boolean {
+    if (this.#recalled.has(key)) return false
     const transaction = this.#transactions.get(key)
     return transaction === undefined || (transaction.commits && transaction.endedMs !== undefined)
   }
@@ -80,14 +99,20 @@ export class Producers {
   }
 
   async #produce(topic: TopicPlan): Promise<void> {
-    const sentMs = this.#cluster.nowMs
-    const messages = Array.from({ length: this.#prng.below(topic.countMax + 1, 1) }, () => this.#draw(topic))
-    const results = await this.#send(topic, messages)
+    const cluster = this.#cluster
+    const sentMs = cluster.nowMs
+    const send = this.#drawSend(topic)
+    const results = (await cluster.call(({ broker }) => sendTo(broker, send)))?.value
     if (results === undefined) return
     this.lastSentMs = Math.max(this.lastSentMs, sentMs)
-    messages.forEach(({ key }, at) => this.#acknowledged(key, topic.name, sentMs, results[at]))
-    if (topic === RECREATED_TOPIC || !this.#prng.chance(0.1)) return
-    const repeats = await this.#send(topic, messages)
+    send.messages.forEach(({ key }, at) => this.#acknowledged(key, topic.name, sentMs, results[at]))
+    if (topic === RECREATED_TOPIC) return
+    if (this.#prng.chance(0.1)) return this.#repeat(send, results, sentMs)
+    if (this.#prng.chance(0.1)) await this.#recall(send, results)
+  }
+
+  async #repeat(send: NewSend, results: readonly SendResult[], sentMs: number): Promise<void> {
+    const repeats = (await this.#cluster.call(({ broker }) => sendTo(broker, send)))?.value
     if (repeats === undefined || this.#cluster.nowMs - sentMs > REPEAT_WITHIN_MS) return
     repeats.forEach((repeat, at) => {
       const first = results[at]
@@ -97,17 +122,46 @@ export class Producers {
     })
   }
 
-  #draw({ name, messageType, sizes }: TopicPlan): NewMessage {
+  /** Recalls the first message of a send, if it is delayed. Whatever the answer, it is not owed any more. */
+  async #recall({ protocol, topic, messages }: NewSend, results: readonly SendResult[]): Promise<void> {
+    const [key, timer] = [messages[0]?.key, results[0]?.timer]
+    if (key === undefined || timer === undefined) return
+    this.owed.delete(key)
+    const requestKey = this.#cluster.newRequestKey()
+    const answer = await this.#cluster.call(({ broker }) => {
+      const request = { requestKey, topic, topicId: broker.machine.topic(topic)?.id ?? 0, timer }
+      return (protocol === 'grpc' ? broker.operations : broker.classic).recall(request)
+    })
+    if (answer !== undefined) this.#recalled.add(key)
+  }
+
+  /** A classic producer sends any kind of message to any topic but a LITE one. */
+  #drawSend(topic: TopicPlan): NewSend {
+    const prng = this.#prng
+    const isClassic =
+      this.#cluster.hasClassicClients &&
+      topic.messageType !== MESSAGE_TYPE_LITE &&
+      prng.chance(CLASSIC_CHANCE)
+    const isAnyType = topic.messageType === TOPIC_TYPE_MIXED || (isClassic && prng.chance(0.5))
+    const messageType = isAnyType ? prng.pick(MIXED_TYPES) : topic.messageType
+    const isSingle = isClassic ? !fitsClassicBatch(messageType) : messageType === MESSAGE_TYPE_TRANSACTION
+    const protocol = isClassic ? 'classic' : 'grpc'
+    const length = isSingle ? 1 : prng.below(topic.countMax + 1, 1)
+    return {
+      protocol,
+      topic: topic.name,
+      queueId: prng.below(topic.queueCount),
+      requestKey: this.#cluster.newRequestKey(),
+      messages: Array.from({ length }, () => this.#draw({ ...topic, messageType }, protocol)),
+    }
+  }
+
+  #draw({ name, messageType, sizes }: TopicPlan, protocol: Protocol): NewMessage {
     const prng = this.#prng
     const { nowMs } = this.#cluster
     const key = messageKey(++this.#serial)
-    const hasLane = messageType === MESSAGE_TYPE_FIFO || messageType === MESSAGE_TYPE_LITE
-    const message = {
-      key,
-      messageType,
-      bodyBytes: prng.pick(sizes),
-      lane: hasLane ? prng.pick(LANES) : undefined,
-    }
+    const [bodyBytes, lane, text] = [prng.pick(sizes), prng.pick(LANES), prng.pick(ODD_TEXTS)]
+    const message = { key, id: key, messageType, bodyBytes, lane, text }
     if (messageType === MESSAGE_TYPE_DELAY) {
       const dueMs = Math.floor(nowMs) + prng.pick(DELAYS_MS)
       this.dueMs.set(key, dueMs)
@@ -115,24 +169,10 @@ export class Producers {
     }
     if (messageType === MESSAGE_TYPE_TRANSACTION) {
       const decidedMs = nowMs + (prng.chance(0.7) ? 0 : prng.pick(DELAYS_MS))
-      this.#transactions.set(key, { topic: name, sentMs: nowMs, commits: prng.chance(0.85), decidedMs })
+      const commits = prng.chance(0.85)
+      this.#transactions.set(key, { protocol, topic: name, sentMs: nowMs, commits, decidedMs })
     }
     return { ...message, value: messageType === MESSAGE_TYPE_PRIORITY ? prng.below(2) : 0 }
-  }
-
-  async #send(topic: TopicPlan, messages: readonly NewMessage[]): Promise<readonly SendResult[] | undefined> {
-    const answer = await this.#cluster.call(({ broker }) => {
-      const stored = messages.map((message) => encodeMessage(message, broker.storeTime()))
-      return broker.operations.send({
-        topic: topic.name,
-        count: stored.length,
-        messageTypes: new Set([topic.messageType]),
-        ...(topic.messageType === MESSAGE_TYPE_LITE && { liteTopics: new Set(LANES) }),
-        messages: stored,
-        bytes: stored.reduce((sum, { length }) => sum + length, 0),
-      })
-    })
-    return answer?.value
   }
 
   #acknowledged(key: string, topic: string, sentMs: number, result: SendResult | undefined): void {
@@ -153,11 +193,13 @@ export class Producers {
     const id = parseTransactionId(transactionId)
     assert(transaction !== undefined && id !== undefined, 'a transaction is one of its producer', { key })
     if (cluster.nowMs < transaction.decidedMs) return
-    const { topic, sentMs, commits } = transaction
+    const { protocol, topic, sentMs, commits } = transaction
     transaction.endedMs ??= cluster.nowMs
     const resolution = commits ? 'commit' : 'rollback'
     const answer = await cluster.call(({ broker }) =>
-      broker.operations.endTransaction({ topic, id, resolution }),
+      protocol === 'grpc'
+        ? broker.operations.endTransaction({ topic, id, resolution })
+        : broker.classic.endTransaction(halfToken(id.transaction), resolution),
     )
     if (answer === undefined || !commits || this.owed.has(key)) return
     this.owed.set(key, { key, topic, sentMs, availableMs: transaction.endedMs, owedMs: cluster.nowMs })

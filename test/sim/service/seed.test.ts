@@ -1,18 +1,34 @@
-/** One seed of the service ring as part of every test run. `npm run sim -- --ring service` runs many. */
+/** A few seeds of the service ring as part of every test run. `npm run sim -- --ring service` runs many. */
 import { expect, test } from 'vitest'
 import { runServiceSeed } from './seed.ts'
-import { drawServiceSettings, SERVICE_FAULTS } from './settings.ts'
+import { drawServiceSettings, SERVICE_FAULTS, type ServiceFault, type ServiceSettings } from './settings.ts'
+import { KIND_NAMES } from './watchdog.ts'
 
-test('an old group conserves its messages while retention runs, and the same seed gives the same trace', async () => {
-  const settings = { ...drawServiceSettings(7), stormMs: 80_000 }
+/** A seed with a short storm, and these faults only. */
+function shortened(seed: number, faults: readonly ServiceFault[]): ServiceSettings {
+  const upgradeMs = faults.includes('upgrade') ? 10_000 : 0
+  return { ...drawServiceSettings(seed), faults: new Set(faults), stormMs: 80_000, upgradeMs }
+}
+
+test('two seeds hold, and commit every kind of command between them', async () => {
+  const verdicts = [
+    await runServiceSeed(shortened(7, ['aged', 'smallSteps'])),
+    await runServiceSeed(shortened(1, ['upgrade', 'outage'])),
+  ]
+  expect(verdicts.map(({ failure }) => failure)).toEqual([null, null])
+  const isMissing = (name: string): boolean => verdicts.every(({ tally }) => tally[name] === undefined)
+  const kinds = Array.from(KIND_NAMES.values(), (kind) => `committed: ${kind}`)
+  expect(kinds.filter(isMissing), 'give the explorer an operation that causes these').toEqual([])
+  const states = ['retention floor moved', 'message delivered', 'message dead-lettered', 'message expired']
+  expect(states.map((state) => `reached: ${state}`).filter(isMissing)).toEqual([])
+}, 300_000)
+
+test('the same seed gives the same trace', async () => {
+  const settings = { ...shortened(7, ['crash']), stormMs: 20_000 }
   const verdict = await runServiceSeed(settings)
   expect(verdict.failure).toBeNull()
-  expect(settings.faults).toContain('aged')
-  for (const state of ['retention floor moved', 'message delivered', 'message dead-lettered']) {
-    expect(verdict.tally[`reached: ${state}`], state).toBeGreaterThan(0)
-  }
   expect((await runServiceSeed(settings, 10)).hash).toBe(verdict.hash)
-}, 120_000)
+}, 300_000)
 
 test('the first forty seeds draw every fault, and an outage under a retention by time', () => {
   const all = Array.from({ length: 40 }, (_, at) => drawServiceSettings(at + 1))

@@ -3,15 +3,20 @@ import { assert } from '../../../src/base/assert.ts'
 import { messageOf } from '../../../src/base/errors.ts'
 import type { NodeVerdict } from '../node-seed.ts'
 import { Trace } from '../trace.ts'
+import { auditMember, runAudits } from './audit.ts'
+import { GROUPS } from './catalog.ts'
 import { Clients } from './clients.ts'
 import { Cluster } from './cluster.ts'
-import { runEpisodes } from './episodes.ts'
+import { restoreAll, runEpisodes } from './episodes.ts'
 import { initialFrames, initialPosition } from './initial-state.ts'
 import { HOUR_MS, LOG_SHAPE, type ServiceSettings } from './settings.ts'
+import { statusOf } from './status.ts'
 
 /** No run lasts this long unless the simulator itself hangs. */
 const RUN_LIMIT_MS = 1_800_000
 const CONVERGE_LIMIT_MS = 60_000
+/** Without clients, the log grows by no more than so many entries in this time. */
+const IDLE = { ms: 10_000, entriesMax: 100 }
 
 /** What a seed did. `committed` and `terms` count from the start of the run. */
 export interface ServiceVerdict extends Omit<NodeVerdict, 'settings'> {
@@ -34,6 +39,8 @@ export async function runServiceSeed(settings: ServiceSettings, keepLines = 0): 
     }
   } catch (error) {
     failure = error instanceof Error ? (error.stack ?? error.message) : messageOf(error)
+    const { verdict, reasons } = statusOf(cluster)
+    failure += `\n  status at that time: ${[verdict, ...reasons].join('; ')}`
   } finally {
     process.off('unhandledRejection', unhandled)
   }
@@ -64,11 +71,15 @@ async function run(
   const first = newestOf(cluster)
   const clients = new Clients(cluster)
   clients.start()
+  cluster.spawn(runAudits(cluster))
   await runEpisodes(cluster, clients)
   await clients.drain()
   checkMessages(cluster, clients)
   await checkMembers(cluster, clients)
   checkRetention(cluster, clients)
+  await checkIdle(cluster)
+  await restoreAll(cluster, clients)
+  await checkMembers(cluster, clients)
   const last = newestOf(cluster)
   Object.assign(progress, {
     committed: last.index - first.index,
@@ -85,28 +96,58 @@ function newestOf({ members }: Cluster): { readonly index: number; readonly term
   }
 }
 
-function checkMessages({ tally }: Cluster, clients: Clients): void {
-  const { verdict, lost, ...counts } = clients.judge()
+function checkMessages(cluster: Cluster, clients: Clients): void {
+  const { tally } = cluster
+  const { verdict, lost, expiredByGroup, ...counts } = clients.judge()
   const stories = lost.slice(0, 3).map(({ story }) => story)
   assert(lost.length === 0, 'acknowledged messages are conserved', { lost: lost.length, stories })
   assert(verdict === true, 'the run shows enough to judge conservation', counts)
   tally.add('reached: message delivered', counts.delivered)
   tally.add('reached: message dead-lettered', counts.deadLettered)
   tally.add('reached: message expired', counts.expired)
+  checkLossCounters(cluster, expiredByGroup)
 }
 
-/** All members reach the same state, and each serves the ledger. */
+/** All members reach the same state, and each serves all its messages and the ledger. */
 async function checkMembers(cluster: Cluster, clients: Clients): Promise<void> {
   const machines = (): Set<string | undefined> =>
     new Set(cluster.members.map(({ service }) => JSON.stringify(service?.broker.machine.digests().applied)))
   const isEqual = (): boolean => cluster.members.every(({ isUp }) => isUp) && machines().size === 1
   await cluster.until('all members reach the same digest', CONVERGE_LIMIT_MS, isEqual)
-  for (const { id, service } of cluster.members) {
-    if (service === null) continue
-    const faults = service.broker.machine.faults()
-    assert(faults.length === 0, 'the machine’s own rules hold', { id, faults })
-    await clients.ledger.verify(service)
+  for (const member of cluster.members) {
+    await auditMember(cluster, member, Number.POSITIVE_INFINITY)
+    if (member.service !== null) await clients.ledger.verify(member.service)
   }
+}
+
+/** No message expires uncounted. The counters can be higher: they include unacknowledged sends and filtered messages. */
+function checkLossCounters({ leaders }: Cluster, expiredByGroup: ReadonlyMap<string, number>): void {
+  const admin = leaders[0]?.service?.admin
+  assert(admin !== undefined, 'a member leads after the drain')
+  for (const [name, expired] of expiredByGroup) {
+    // The broker does not know how far a broadcasting consumer has read.
+    if (GROUPS.some((plan) => plan.name === name && plan.protocol === 'broadcasting')) continue
+    const groups = GROUPS.filter((plan) => plan.name === name || plan.deadLettersOf === name).map(
+      (plan) => plan.name,
+    )
+    const counted = groups
+      .map((group) => admin.describeGroup(group).losses)
+      .reduce((sum, one) => sum + one.undelivered + one.unacknowledged + one.deadLetters, 0)
+    assert(expired <= counted, 'the broker counts every message that expired', { groups, expired, counted })
+  }
+}
+
+/** A group without faults and load becomes healthy, and no job keeps proposing. */
+async function checkIdle(cluster: Cluster): Promise<void> {
+  const before = newestOf(cluster).index
+  await cluster.sleep(IDLE.ms)
+  const entries = newestOf(cluster).index - before
+  assert(entries <= IDLE.entriesMax, 'the log of an idle group stops growing', { entries })
+  await cluster.until(
+    'a group without faults is healthy',
+    CONVERGE_LIMIT_MS,
+    () => statusOf(cluster).verdict === 'healthy',
+  )
 }
 
 /** Retention has kept working: the files hold no more than the policy and the messages that it must keep account for. */

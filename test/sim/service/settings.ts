@@ -21,6 +21,11 @@ export const SERVICE_FAULTS = [
   'restore',
   'topicRecreation',
   'restartWhileParked',
+  // More conditions. The position of a fault determines the seeds that have it.
+  'agedQueues',
+  'upgrade',
+  'smallSteps',
+  'lostBytes',
 ] as const
 
 /** The name of a fault. */
@@ -53,6 +58,8 @@ export interface ServiceSettings {
   readonly linkUs: number
   readonly syncUs: number
   readonly tailCacheBytesMax: number
+  /** Until this time the group stays at the previous format level. 0 without `upgrade` and `lostBytes`. */
+  readonly upgradeMs: number
 }
 
 /** Under a retention of one minute, these would expire the very messages that they are meant to endanger. */
@@ -62,12 +69,19 @@ const NEED_SIZE_LIMIT: ReadonlySet<ServiceFault> = new Set([
   'restartWhileParked',
 ])
 
+const CHANCES: Partial<Record<ServiceFault, number>> = {
+  aged: 0.6,
+  agedQueues: 0.1,
+  upgrade: 0.2,
+  lostBytes: 0.2,
+}
+
 /** Draws the settings of a seed. Faults in `without` are off, whatever the seed says. */
 export function drawServiceSettings(seed: number, without: readonly string[] = []): ServiceSettings {
   const prng = new Prng(seed * 7541 + 41)
   const isBySize = prng.chance(0.65)
   const faults = SERVICE_FAULTS.filter((fault, at) => {
-    const isDrawn = new Prng(seed * 7541 + (at + 1) * 104_729).chance(fault === 'aged' ? 0.6 : 0.4)
+    const isDrawn = new Prng(seed * 7541 + (at + 1) * 104_729).chance(CHANCES[fault] ?? 0.4)
     return isDrawn && !without.includes(fault) && (isBySize || !NEED_SIZE_LIMIT.has(fault))
   })
   const { segmentBytes } = LOG_SHAPE
@@ -84,5 +98,7 @@ export function drawServiceSettings(seed: number, without: readonly string[] = [
     linkUs: prng.pick([300, 3000]),
     syncUs: prng.pick([200, 3000, 15_000]),
     tailCacheBytesMax: prng.pick([10_000, 1_000_000]),
+    upgradeMs:
+      (faults.includes('upgrade') ? prng.below(60_000, 1) : 0) + (faults.includes('lostBytes') ? 100_000 : 0),
   }
 }

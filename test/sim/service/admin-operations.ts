@@ -1,0 +1,237 @@
+/** The explorer's operations of administrators and of ledger clients, each with its weight. */
+import { type ChangeRequest, commandOf } from '../../../src/admin/access/access-changes.ts'
+import type { KnownGroup } from '../../../src/base/broker-groups.ts'
+import { utf8 } from '../../../src/base/bytes.ts'
+import type { PolicyUpdate } from '../../../src/broker/catalog/policy-update.ts'
+import { ForwardAdmin } from '../../../src/broker/forward/forward-admin.ts'
+import {
+  MESSAGE_TYPE_DELAY,
+  MESSAGE_TYPE_FIFO,
+  MESSAGE_TYPE_LITE,
+  MESSAGE_TYPE_NORMAL,
+  MESSAGE_TYPE_PRIORITY,
+  MESSAGE_TYPE_TRANSACTION,
+  TOPIC_TYPE_MIXED,
+} from '../../../src/broker/machine/catalog/topics.ts'
+import { encodeCommand } from '../../../src/broker/machine/index.ts'
+import { encodeAppendBody } from '../../../src/ledger-service/machine/append-codec.ts'
+import type { LedgerCommand } from '../../../src/ledger-service/machine/commands.ts'
+import type { Service } from './member.ts'
+import type { Operation, Scratch } from './scratch.ts'
+
+const OWN_GROUP = 'simulated'
+const BROKER_GROUPS = ['other', OWN_GROUP]
+const TOPIC_TYPES = [
+  MESSAGE_TYPE_NORMAL,
+  MESSAGE_TYPE_FIFO,
+  MESSAGE_TYPE_DELAY,
+  MESSAGE_TYPE_TRANSACTION,
+  MESSAGE_TYPE_LITE,
+  MESSAGE_TYPE_LITE,
+  MESSAGE_TYPE_PRIORITY,
+  TOPIC_TYPE_MIXED,
+]
+/** 0 leaves the permission as it is, and 4 is READ_WRITE. */
+const PERMISSIONS = [0, 0, 1, 2, 3, 4, 4, 4, 4]
+const DRAINING_MS = 1000
+
+export const ADMIN_OPERATIONS: Readonly<Record<string, readonly [weight: number, Operation]>> = {
+  createTopic: [
+    5,
+    ({ admin }, scratch) => {
+      const type = scratch.prng.pick(TOPIC_TYPES)
+      if (type !== MESSAGE_TYPE_LITE)
+        return admin.createTopic(scratch.anyTopic(), type, scratch.prng.below(3, 1))
+      return admin.createTopic(scratch.anyTopic(), type, 0, scratch.prng.pick([0, 60_000]))
+    },
+  ],
+  updateTopic: [
+    1,
+    ({ admin }, scratch) => {
+      const { prng } = scratch
+      const change = {
+        queueCount: prng.below(4),
+        permission: prng.pick(PERMISSIONS),
+        retentionMs: prng.pick([0, 0, 5000, 60_000]),
+      }
+      return admin.updateTopic({ name: scratch.anyTopic(), ...change })
+    },
+  ],
+  deleteTopic: [1, ({ admin }, scratch) => admin.deleteTopic(scratch.anyTopic())],
+  createGroup: [
+    2,
+    ({ admin, broker }, scratch) => {
+      const start = scratch.prng.pick(['default', 'earliest', 'latest', 'time'])
+      return admin.createGroup({
+        name: scratch.group(),
+        start,
+        startTimeMs: broker.now() - 10_000,
+        ...policyOf(scratch),
+      })
+    },
+  ],
+  updateGroup: [
+    1,
+    ({ admin }, scratch) => admin.updateGroup({ name: scratch.group(), ...policyOf(scratch) }),
+  ],
+  deleteGroup: [1, ({ admin }, scratch) => admin.deleteGroup(scratch.group())],
+  leaveTopic: [1, ({ admin }, scratch) => admin.leaveTopic(scratch.group(), scratch.anyTopic())],
+  describe: [1, async ({ admin }, scratch) => [admin.listGroups(), admin.describeTopic(scratch.anyTopic())]],
+  reset: [
+    4,
+    ({ broker }, scratch) => {
+      const { prng } = scratch
+      const to = prng.pick(['earliest', 'latest', 'time', 'offset'])
+      const value = to === 'time' ? broker.now() - prng.below(30_000) : prng.below(20)
+      const target = {
+        group: scratch.group(),
+        topic: scratch.anyTopic(),
+        queueId: prng.pick([undefined, undefined, 0]),
+      }
+      return broker.offsetReset.reset({ requestKey: scratch.key(), ...target, to, value })
+    },
+  ],
+  redrive: [
+    2,
+    async ({ broker: { deadLetters } }, scratch) => {
+      const group = scratch.group()
+      const until = await deadLetters.planRedrive(group, scratch.prng.pick([1, 100]))
+      return deadLetters.redrive({ group, to: scratch.prng.pick(['', scratch.anyTopic()]), until })
+    },
+  ],
+  startForward: [
+    2,
+    ({ broker }, scratch) =>
+      new ForwardAdmin(broker.machine, broker.ledger).start({
+        from: scratch.anyTopic(),
+        to: scratch.anyTopic(),
+        start: scratch.prng.pick(['earliest', 'latest']),
+      }),
+  ],
+  stopForward: [
+    1,
+    ({ broker }, scratch) =>
+      new ForwardAdmin(broker.machine, broker.ledger).stop({
+        from: scratch.anyTopic(),
+        to: scratch.anyTopic(),
+      }),
+  ],
+
+  changeUser: [
+    3,
+    async ({ broker }, scratch) => broker.ledger.propose(encodeCommand(commandOf(userChange(scratch)))),
+  ],
+  changeBrokerGroup: [1, changeBrokerGroup],
+  setPlacement: [
+    1,
+    ({ broker }, scratch) => {
+      const lists = [[OWN_GROUP], [OWN_GROUP], BROKER_GROUPS]
+      const next = scratch.prng.pick([undefined, undefined, ...lists])
+      const placement = { epoch: scratch.serial(), groups: scratch.prng.pick(lists), next }
+      return broker.clusterChanges.setPlacement(scratch.anyTopic(), null, placement)
+    },
+  ],
+
+  changeLedger: [
+    1,
+    ({ ledgerLeader }, scratch) =>
+      ledgerLeader.run({ type: 'command', byteLength: 0, command: ledgerCommand(scratch) }, 0),
+  ],
+  append: [
+    2,
+    async ({ ledgerLeader }, scratch) => {
+      const entry = utf8(scratch.text())
+      const terms = { expectedLast: null, key: scratch.prng.pick([null, { hash: scratch.key(), crc: 0 }]) }
+      const body = encodeAppendBody(terms, [0, entry.length], [entry], entry.length)
+      return ledgerLeader.run({ type: 'append', ledger: ledgerOf(scratch), body, byteLength: body.size }, 0)
+    },
+  ],
+}
+
+function policyOf({ prng }: Scratch): PolicyUpdate {
+  return {
+    attemptsMax: prng.pick([0, 1, 2]),
+    fifo: prng.chance(0.4),
+    backoffDelaysMs: prng.pick([[], [1000, 5000]]),
+    backoffInitialMs: 0,
+    backoffMaxMs: 0,
+    backoffMultiplier: 0,
+    liteExclusive: prng.chance(0.2),
+  }
+}
+
+function userChange(scratch: Scratch): ChangeRequest {
+  const { prng } = scratch
+  const name = prng.pick(['alice', 'bob'])
+  const requestId = String(scratch.serial())
+  const resource = prng.pick(['Topic:t0', 'Group:g*'])
+  const [type, secretKey] = [prng.pick(['Normal', 'Normal', 'Super']), scratch.text()]
+  const entry = {
+    resource,
+    actions: ['Pub', 'Sub'],
+    sourceIps: prng.pick([[], ['10.0.0.0/8']]),
+    decision: prng.pick(['Allow', 'Deny']),
+  }
+  const create = { change: 'createUser', requestId, name, type, secretKey, disabled: false } as const
+  return prng.pick<ChangeRequest>([
+    create,
+    create,
+    {
+      change: 'updateUser',
+      requestId,
+      name,
+      type,
+      secretKey,
+      graceMs: prng.pick([0, 3000]),
+      retirePreviousSecret: false,
+    },
+    { change: 'deleteUser', requestId, name },
+    { change: 'setPolicy', requestId, user: name, entries: [entry] },
+    { change: 'deletePolicy', requestId, user: name, resources: [resource], decision: '' },
+  ])
+}
+
+/** Joins, leaves or drains. The own group drains only briefly, because it then refuses every producer. */
+async function changeBrokerGroup(
+  { broker: { clusterChanges, machine } }: Service,
+  scratch: Scratch,
+): Promise<void> {
+  const { prng, cluster } = scratch
+  const name = prng.pick(BROKER_GROUPS)
+  const known = machine.brokerGroups.groups.get(name)
+  const members = [{ id: 1, peer: `${scratch.text()}:1`, client: `${scratch.text()}:2` }]
+  const group: KnownGroup = { name, clusterId: scratch.text(), members, state: 'active' }
+  if (known === undefined) return clusterChanges.setGroup(group, OWN_GROUP)
+  if (prng.chance(0.3)) return clusterChanges.forgetGroup(name)
+  cluster.spawn(endDrain(scratch, name))
+  await clusterChanges.updateGroup(known, { state: 'draining', members })
+}
+
+async function endDrain({ cluster }: Scratch, name: string): Promise<void> {
+  await cluster.sleep(DRAINING_MS)
+  await cluster.insist(async ({ broker }) => {
+    const known = broker.machine.brokerGroups.groups.get(name)
+    if (known !== undefined) await broker.clusterChanges.updateGroup(known, { state: 'active' })
+  })
+}
+
+function ledgerOf({ prng }: Scratch): string {
+  return prng.pick(['l0', 'l1'])
+}
+
+function ledgerCommand(scratch: Scratch): LedgerCommand {
+  const { prng } = scratch
+  const name = ledgerOf(scratch)
+  const retention = {
+    entriesMax: 10,
+    bytesMax: 4096,
+    ageMsMax: prng.pick([0, 3000]),
+    dropOldest: prng.chance(0.5),
+  }
+  return prng.pick<LedgerCommand>([
+    { type: 'createLedger', name, retention },
+    { type: 'createLedger', name, retention },
+    { type: 'trimLedger', name, firstIndex: prng.below(4, 1) },
+    { type: 'deleteLedger', name },
+  ])
+}

@@ -1,0 +1,124 @@
+/** The invariants of a running member that no client sees, checked every few seconds and at the end of a run. */
+import { assert } from '../../../src/base/assert.ts'
+import { queueOffset } from '../../../src/base/brand.ts'
+import { BrokerError, messageOf } from '../../../src/base/errors.ts'
+import { Prng } from '../../../src/base/prng.ts'
+import type { Broker } from '../../../src/broker/broker.ts'
+import { loadMachine } from '../../../src/broker/load-machine.ts'
+import type { QueueNumber } from '../../../src/broker/machine/commands.ts'
+import type { BrokerMachine } from '../../../src/broker/machine/index.ts'
+import type { Cluster } from './cluster.ts'
+import type { ServiceMember } from './member.ts'
+import { keyOf } from './messages.ts'
+import { statusOf } from './status.ts'
+
+const AUDIT_EVERY_MS = 6000
+/** While the run lasts, only so many messages of each queue are read. The pointers of the others are checked. */
+const READS_PER_QUEUE = 1
+
+/** Audits one member after the other, and what `status` says, until the run ends. */
+export async function runAudits(cluster: Cluster): Promise<void> {
+  const prng = new Prng(cluster.settings.seed + 4)
+  for (;;) {
+    await cluster.sleep(prng.below(2 * AUDIT_EVERY_MS))
+    checkStatus(cluster)
+    cluster.spawn(auditMember(cluster, prng.pick(cluster.members), READS_PER_QUEUE))
+  }
+}
+
+/** Checks a member's state, its stored rows and its queues, unless it is down or a fault has corrupted its tables. */
+export async function auditMember(
+  cluster: Cluster,
+  member: ServiceMember,
+  readsPerQueue: number,
+): Promise<void> {
+  const { id, service, directory } = member
+  if (service === null || directory.isCorrupt) return
+  const { broker } = service
+  const faults = faultsOf(broker.machine)
+  assert(faults.length === 0, 'the machine’s own rules hold', { id, faults })
+  assert(broker.unreadable.count === 0 || cluster.lostBelow > 0, 'no reader skips an unreadable message', {
+    id,
+  })
+  const { machine, problems } = await loadMachine(directory.kv.copy())
+  const loadFaults = [...problems, ...faultsOf(machine)]
+  assert(loadFaults.length === 0, 'the stored rows load without problems', { id, loadFaults })
+  cluster.watchdog.checkDigest(machine)
+  // Tables that were rebuilt from a checkpoint have an older floor than the log, and serve nobody yet.
+  if (cluster.watchdog.isReplaying(broker.machine)) return
+  const queues = Array.from(broker.machine.queues(), ({ queue }) => queue)
+  const reads = Promise.all(queues.map((queue) => unreadableIn(cluster, broker, queue, readsPerQueue)))
+  const unreadable =
+    (await unlessStopped(cluster, () => member.service !== service, reads))?.filter(Boolean) ?? []
+  const isExcused = member.service !== service || directory.isCorrupt
+  assert(unreadable.length === 0 || isExcused, 'every offset from the minimum on is readable', {
+    id,
+    unreadable,
+  })
+}
+
+/** Undefined if the member stops first, because its reads then never end. */
+async function unlessStopped<T>(
+  cluster: Cluster,
+  isStopped: () => boolean,
+  reads: Promise<T>,
+): Promise<T | undefined> {
+  for (;;) {
+    const result = await Promise.race([reads, cluster.sleep(500).then(() => undefined)])
+    if (result !== undefined || isStopped()) return result
+  }
+}
+
+/** An aged queue starts at a high offset without ever having had a page, which no real queue does. */
+function faultsOf(machine: BrokerMachine): readonly string[] {
+  const isUnused = [...machine.queues()].some(
+    ({ firstPage, nextOffset }) => firstPage === undefined && nextOffset > 0,
+  )
+  return machine
+    .faults()
+    .filter((fault) => !isUnused || fault !== 'the newest page reaches the end of its queue')
+}
+
+/** The first offset of a queue that cannot be read, in a sentence. */
+async function unreadableIn(
+  cluster: Cluster,
+  { machine, reader }: Broker,
+  queue: QueueNumber,
+  reads: number,
+): Promise<string | undefined> {
+  const { topicId = 0, minOffset = 0, nextOffset = 0 } = machine.queue(queue) ?? {}
+  for (let offset = queueOffset(minOffset); offset < nextOffset; offset = queueOffset(offset + 1)) {
+    let reason: string | undefined
+    try {
+      const found = reader.cachedPointer(queue, offset) ?? (await reader.pointer(queue, offset))
+      const pointer = machine.movedPointer(queue, offset) ?? found
+      if (pointer !== undefined && pointer.position < cluster.lostBelow) continue
+      if (pointer === undefined || pointer.position < machine.floors.position) reason = 'is below the floor'
+      else if (offset - minOffset < reads) keyOf((await reader.read(queue, offset)) ?? missing())
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error
+      reason = messageOf(error)
+    }
+    // Retention or a deletion may have removed it during the read.
+    if (reason === undefined || offset < (machine.queue(queue)?.minOffset ?? nextOffset)) continue
+    return `offset ${offset} of ${machine.topicById(topicId)?.name}: ${reason}`
+  }
+  return undefined
+}
+
+function missing(): never {
+  throw new BrokerError('OFFSET_NOT_FOUND', 'the read found nothing')
+}
+
+/** `status` is not healthy while the simulator knows of a member that is down, cut off or has a failing job. */
+function checkStatus(cluster: Cluster): void {
+  const { verdict } = statusOf(cluster)
+  cluster.tally.add(`reached: status ${verdict}`)
+  const unwell = cluster.members.filter(
+    ({ id, service }) =>
+      service === null ||
+      service.jobs.some(({ problem }) => problem !== undefined) ||
+      cluster.ids.some((peer) => cluster.links.isCut(id, peer)),
+  )
+  assert(verdict !== 'healthy' || unwell.length === 0, 'status is not healthy while a member is unwell')
+}

@@ -1,0 +1,71 @@
+/** A gRPC consumer: it receives and acknowledges, and lets a failed delivery time out. */
+import { Aborter } from '../../../src/base/signal.ts'
+import type { Receipt } from '../../../src/broker/machine/commands.ts'
+import { type GroupPlan, LANES, LITE_TOPIC } from './catalog.ts'
+import type { Cluster } from './cluster.ts'
+import { keyOf } from './messages.ts'
+import { filterOf, POLL_MS, type Received, type Session } from './session.ts'
+
+export class GrpcSession implements Session {
+  readonly #plan: GroupPlan
+  readonly #cluster: Cluster
+  readonly #receipts = new WeakMap<Received, Receipt>()
+  #subscriptionVersion = 0
+  #hasReceived = false
+
+  constructor(plan: GroupPlan, cluster: Cluster) {
+    this.#plan = plan
+    this.#cluster = cluster
+  }
+
+  /** A consumer of lite topics states its subscriptions each time, because they end while it is away. */
+  async open(): Promise<boolean> {
+    const cluster = this.#cluster
+    const { name, topic } = this.#plan
+    if (topic !== LITE_TOPIC.name) return true
+    await cluster.insist(({ broker }) => {
+      const version = ++this.#subscriptionVersion
+      const request = { requestKey: cluster.newRequestKey(), clientId: name, group: name, topic, version }
+      const start = this.#hasReceived ? null : ({ from: 'min' } as const)
+      return broker.lite.sync({ ...request, action: 'add', names: LANES, start })
+    })
+    return true
+  }
+
+  async receive(messagesMax: number): Promise<readonly Received[] | undefined> {
+    const cluster = this.#cluster
+    const { name, topic, invisibleMs, protocol } = this.#plan
+    const answer = await cluster.call(({ broker, clock }) =>
+      broker.operations.receive({
+        requestKey: cluster.newRequestKey(),
+        clientId: name,
+        group: name,
+        topic,
+        filter: filterOf(this.#plan),
+        messagesMax,
+        invisibleMs,
+        autoRenew: false,
+        pollUntilMono: clock.mono() + POLL_MS,
+        signal: new Aborter(),
+      }),
+    )
+    return answer?.value.map(({ stored, offset, deadLetter, receipt }) => {
+      const mayBeCopy = deadLetter || protocol === 'switching'
+      const received = { key: keyOf(stored), offset: mayBeCopy ? undefined : offset }
+      this.#receipts.set(received, receipt)
+      this.#hasReceived = true
+      return received
+    })
+  }
+
+  async settle(processed: readonly Received[]): Promise<boolean> {
+    if (processed.length === 0) return true
+    const receipts = processed.map((message) => this.#receipts.get(message))
+    const request = { requestKey: this.#cluster.newRequestKey(), clientId: this.#plan.name, receipts }
+    const answer = await this.#cluster.call(({ broker }) => broker.operations.ack(request))
+    return answer?.value.every(Boolean) === true
+  }
+
+  /** Its claims are left to the next protocol. */
+  async close(): Promise<void> {}
+}

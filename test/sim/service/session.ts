@@ -1,0 +1,37 @@
+/** What a consumer of the service ring needs from a protocol. */
+import type { MessageFilter } from '../../../src/broker/filter/message-filter.ts'
+import { parseFilter } from '../../../src/broker/filter/parse-filter.ts'
+import type { GroupPlan } from './catalog.ts'
+
+/** How long a receive or a pull waits for messages. */
+export const POLL_MS = 400
+
+/** One delivery. */
+export interface Received {
+  readonly key: string
+  /** Its offset in the queue that it was sent to; undefined for a retry or a dead letter that has another. */
+  readonly offset: number | undefined
+}
+
+/** One client of a consumer group. */
+export interface Session {
+  /** Announces the client after a pause. Returns whether it can receive. */
+  open(): Promise<boolean>
+  /** Undefined if the call failed. */
+  receive(messagesMax: number): Promise<readonly Received[] | undefined>
+  /** Ends everything that was received since the last call. Returns whether the broker accepted that. */
+  settle(processed: readonly Received[], failed: readonly Received[]): Promise<boolean>
+  /** Leaves the group. */
+  close(): Promise<void>
+}
+
+/** The expression of a group's subscription. */
+export function expressionOf({ filter }: GroupPlan): string {
+  if (filter === undefined) return '*'
+  return filter === 'tag' ? 'even' : "half = 'even'"
+}
+
+/** The filter of a group's subscription. */
+export function filterOf(plan: GroupPlan): MessageFilter {
+  return parseFilter(plan.filter ?? 'tag', expressionOf(plan))
+}

@@ -1,0 +1,68 @@
+/** What `dledger-cli status` would say of the simulated group, by the product's code for the reports and the verdict. */
+import { describeMember, type MemberFacts } from '../../../src/admin/status/describe-member.ts'
+import type { GroupVerdict } from '../../../src/admin/status/status-facts.ts'
+import { judgeGroup } from '../../../src/admin/status/status-verdict.ts'
+import type { NodeId } from '../../../src/base/brand.ts'
+import type { MemberStatus } from '../../../src/rpc/generated/admin-types.ts'
+import { codecOf } from '../../../src/rpc/protos.ts'
+import type { Cluster } from './cluster.ts'
+import type { Service } from './member.ts'
+import { RAFT_TIMES } from './settings.ts'
+
+const STATUSES = codecOf<MemberStatus>('dledger.v1.MemberStatus')
+
+/** The verdict on the group at this moment. */
+export function statusOf(cluster: Cluster): GroupVerdict {
+  const members = cluster.members.map(({ id, service }) => {
+    const status =
+      service === null
+        ? undefined
+        : STATUSES.decode(STATUSES.encode(describeMember(factsOf(cluster, id, service))))
+    return { id, endpoint: `member-${id}`, status, error: status === undefined ? 'it is down' : '' }
+  })
+  return judgeGroup({ group: 'simulated', members })
+}
+
+/** The parts of a member that are not simulated have nothing to report. */
+function factsOf({ ids, members, links }: Cluster, id: NodeId, service: Service): MemberFacts {
+  const { broker, clock, disk, log, rebuilds, jobs } = service
+  const voters = ids.map((one) => ({
+    id: one,
+    client: `member-${one}`,
+    peer: `member-${one}`,
+    role: 'voter',
+  }))
+  return {
+    broker,
+    clock,
+    jobs,
+    connected: (peer) => !links.isCut(id, peer) && members.some((one) => one.id === peer && one.isUp),
+    config: standIn({ id, group: 'simulated', raft: RAFT_TIMES, log: { diskReserveBytes: 0 } }),
+    storage: {
+      identity: standIn({ identity: { clusterId: 'simulated', members: ids } }),
+      disk,
+      log,
+      rebuilds,
+    },
+    members: standIn({ members: voters, isRemoved: () => false }),
+    overload: standIn({ connections: {}, problems: () => [] }),
+    links: { directory: { groups: new Map(), version: 0 }, isAvailable: () => true },
+    startedMono: 0,
+    scrub: { passes: 0, bytes: 0 },
+    indexBehind: () => 0,
+    refusalOf: () => '',
+    memoryProblems: [],
+    foundingProblems: [],
+    clientWarnings: [],
+    warnings: broker.unreadable.warnings,
+    nameServerFailures: [],
+    securityModes: { peerTlsMode: 'off', clientTlsMode: 'optional', authMode: 'off' },
+    peerTls: { usesTls: () => false, tlsFailure: () => '' },
+    securityNotes: [],
+  }
+}
+
+/** Stands in for a part, with only the fields that a report reads. */
+function standIn(fields: object): never {
+  return fields as never
+}

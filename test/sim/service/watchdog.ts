@@ -1,0 +1,125 @@
+/**
+ * Watches the members from inside: which commands they commit, whether their digests agree, whether a background job
+ * fails, and whether anything spins.
+ */
+import { assert, InvariantError } from '../../../src/base/assert.ts'
+import { viewOf } from '../../../src/base/bytes.ts'
+import { messageOf } from '../../../src/base/errors.ts'
+import type { JobHealth } from '../../../src/base/job-health.ts'
+import type { Broker } from '../../../src/broker/broker.ts'
+import { COMMAND_KINDS } from '../../../src/broker/machine/codec/command-encode.ts'
+import { commandEnd, timesOf } from '../../../src/broker/machine/codec/entry-codec.ts'
+import type { Reply } from '../../../src/broker/machine/commands.ts'
+import type { BrokerMachine } from '../../../src/broker/machine/index.ts'
+import { LEDGER_KINDS } from '../../../src/ledger-service/machine/command-codec.ts'
+import { isLedgerReply } from '../../../src/ledger-service/machine/commands.ts'
+import type { MemberClock } from '../member-clock.ts'
+import type { Cluster } from './cluster.ts'
+import type { ServiceMember } from './member.ts'
+
+/** The name of every kind of command that a log can hold. */
+export const KIND_NAMES: ReadonlyMap<number, string> = new Map(
+  Object.entries({ ...COMMAND_KINDS, ...LEDGER_KINDS }).map(([name, kind]) => [kind, name]),
+)
+
+/** Looks at a clock or a queue in one simulated second, by all members together. */
+const STEPS_PER_SECOND_MAX = 500_000
+/** A job's failure is put down to a fault or an election that is this close to it. */
+const FAULT_REACH_MS = 3000
+
+export class Watchdog {
+  readonly #cluster: Cluster
+  /** The digest of each index at which some member wrote its tables. */
+  readonly #digests = new Map<number, string>()
+  /** The highest index that any member had applied when a machine was loaded. */
+  readonly #replayEnds = new WeakMap<BrokerMachine, number>()
+  #appliedIndex = 0
+  #second = 0
+  #steps = 0
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster
+  }
+
+  /** Watches one process of a member, before it starts. */
+  watch(member: ServiceMember, { machine }: Broker, clock: MemberClock, jobs: readonly JobHealth[]): void {
+    this.#replayEnds.set(machine, this.#appliedIndex)
+    after(machine, 'apply', (replies, { index }, data) => this.#applied(index, data, replies))
+    after(machine, 'drain', () => this.checkDigest(machine))
+    // A loop of promises lets no simulated time pass, so it can only be stopped from within.
+    after(machine, 'queue', () => this.#step())
+    after(machine, 'pointerInMemory', () => this.#step())
+    after(clock, 'mono', () => this.#step())
+    after(clock, 'timer', () => this.#step())
+    for (const job of jobs) {
+      after(job, 'failed', (_, error) => this.#cluster.spawn(this.#jobFailed(member, job, error)))
+    }
+  }
+
+  /** Whether a machine may still be behind the state that its member had before it restarted. */
+  isReplaying(machine: BrokerMachine): boolean {
+    return machine.appliedIndex < (this.#replayEnds.get(machine) ?? 0)
+  }
+
+  /** Checks that a machine has the digest that every other had at its index. */
+  checkDigest(machine: BrokerMachine): void {
+    const { index, digest } = machine.digests().applied
+    const known = this.#digests.get(index) ?? digest
+    assert(digest === known, 'machines have equal digests at equal indexes', { index, digest, known })
+    this.#digests.set(index, digest)
+  }
+
+  /** Counts the commands of an entry that were not refused, when the first member applies it. */
+  #applied(index: number, data: Uint8Array, replies: readonly Reply[]): void {
+    if (index <= this.#appliedIndex) return
+    this.#appliedIndex = index
+    const view = viewOf(data)
+    let at = timesOf(data)?.size
+    for (const reply of replies) {
+      assert(at !== undefined, 'each reply belongs to a command', { index })
+      const { type } = reply.type === 'part' && isLedgerReply(reply.reply) ? reply.reply : reply
+      if (type !== 'refused') this.#cluster.tally.add(`committed: ${KIND_NAMES.get(view.getUint8(at))}`)
+      at = commandEnd(view, at)
+    }
+  }
+
+  #step(): void {
+    const { scheduler, nowMs } = this.#cluster
+    const second = Math.floor(nowMs / 1000)
+    this.#steps = second === this.#second ? this.#steps + 1 : 0
+    this.#second = second
+    if (this.#steps !== STEPS_PER_SECOND_MAX) return
+    this.#steps = 0
+    const error = new InvariantError('nothing spins', { steps: STEPS_PER_SECOND_MAX })
+    scheduler.fail(error)
+    throw error
+  }
+
+  /** Every error counts, also one that `JobHealth` takes for an interruption and does not report. */
+  async #jobFailed({ id, directory }: ServiceMember, { name }: JobHealth, error: unknown): Promise<void> {
+    const cluster = this.#cluster
+    const sinceMs = cluster.nowMs - FAULT_REACH_MS
+    if (directory.isCorrupt) return
+    await cluster.sleep(FAULT_REACH_MS)
+    assert(!cluster.isCalmSince(sinceMs), 'no job fails without a fault', {
+      id,
+      name,
+      error: messageOf(error),
+    })
+  }
+}
+
+/** Calls `listener` with the result and the arguments after each call of a method. */
+function after<Name extends string, Target extends Record<Name, (...args: never[]) => unknown>>(
+  target: Target,
+  name: Name,
+  listener: (result: ReturnType<Target[Name]>, ...args: Parameters<Target[Name]>) => void,
+): void {
+  const method = target[name]
+  const watched = (...args: Parameters<Target[Name]>): unknown => {
+    const result = Reflect.apply(method, target, args) as ReturnType<Target[Name]>
+    listener(result, ...args)
+    return result
+  }
+  Object.assign(target, { [name]: watched })
+}
