@@ -38,7 +38,7 @@ import { LeaderClock } from './clock/leader-clock.ts'
 import { RetainedBudget } from './retention/retained-budget.ts'
 import { LiteCleanup } from './lite/lite-cleanup.ts'
 import { LiteOperations } from './lite/lite-operations.ts'
-import { type BrokerMachine, isOfPart } from './machine/index.ts'
+import { type BrokerMachine, isOfPart, sentCount } from './machine/index.ts'
 import type { Reply } from './machine/commands.ts'
 import type { LiteTaken } from './machine/view.ts'
 import { MessageReader } from './queue/message-reader.ts'
@@ -188,6 +188,7 @@ export class Broker {
       refusalOf: (command) =>
         this.activation.refusalOf(command) ??
         this.groupSpace.refusalOf(command) ??
+        (sentCount(command) > 0 ? this.brokerGroups.sendRefusal() : null) ??
         options.admit?.(command) ??
         null,
       hasRoom: () => this.diskGuard.hasRoom,

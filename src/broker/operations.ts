@@ -42,7 +42,7 @@ import type { GroupProtocols } from './classic/group-protocols.ts'
 
 export interface OperationsOptions {
   readonly view: MachineView
-  readonly directory: Pick<DirectoryWatch, 'rejoinReason'>
+  readonly directory: Pick<DirectoryWatch, 'sendRefusal'>
   readonly log: ReplicatedLog
   readonly names: NameResolver
   /** Brings half messages into the reach of their commits. */
@@ -89,11 +89,12 @@ export class Operations implements LeaderOperations {
     const { view } = this.#options
     const { own } = view.brokerGroups
     if (own === undefined) return
-    const { rejoinReason } = this.#options.directory
-    if (rejoinReason !== undefined) throw new BrokerError('WRONG_BROKER_GROUP', rejoinReason)
     const opensLite = [...(request.liteTopics ?? [])].some(
       (name) => view.liteTopic(topic.id, name) === undefined,
     )
+    // The log refuses the send itself, but only after its lite topics were opened.
+    const refusal = opensLite ? this.#options.directory.sendRefusal() : null
+    if (refusal !== null) throw refusal
     if (own.state === 'active' && topic.placement?.next === undefined && !opensLite) return
     const fenced = view.fenceOf(topic, viewOf(Buffer.concat(request.messages)))
     if (fenced !== undefined) throw new BrokerError(fenced.code, fenced.message)

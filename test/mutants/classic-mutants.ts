@@ -42,6 +42,12 @@ export const CLASSIC_MUTANTS = [
     ['trusts the offset that a backup holds', ' && stored.storedAt > found.time', ''],
     ['shares one fence among broadcasting consumers', "/${connection ?? ''}`", '`'],
     ['never lifts an offset fence', 'endsAt >= ledNow()', 'endsAt >= ledNow() - endsAt'],
+    [
+      'lifts the fence of a restored queue without new messages',
+      'queue.nextOffset) return ledNow()',
+      'queue.nextOffset) return 0',
+    ],
+    ['counts the fence from the restore', 'return restored.enteredAt', 'return 0'],
   ]),
   ...mutantsOf('broker/classic/send-back.ts', null, [
     ['retries a classic message once too often', 'before >= retriesMax(', 'before > retriesMax('],
@@ -112,6 +118,9 @@ export const CLASSIC_MUTANTS = [
   ]),
   ...mutantsOf('broker/machine/classic/subscriptions.ts', null, [
     ['marks stale offsets below their format level', 'if (state.level < INTEGRITY_LEVEL) return', ''],
+  ]),
+  ...mutantsOf('broker/broker.ts', null, [
+    ['takes sends before a restored group has rejoined', 'this.brokerGroups.sendRefusal()', 'null'],
   ]),
   ...mutantsOf('remoting/server/status.ts', null, [
     ['answers an unknown outcome that a client misreads', 'instead?.unknown ?? ', ''],

@@ -1,13 +1,14 @@
 /**
  * A running classic consumer keeps its offsets when its topic is created again or its broker group is restored, and the same
  * numbers then mean other messages. For `STALE_OFFSETS_MS` after either, a fence admits only offsets from before the break
- * and those that the reader has since been given. A group's fence ends with its first stored commit.
+ * and those that the reader has since been given. A group's fence ends with its first stored commit. A restored group may
+ * stay closed to clients for long, so there the time counts from each queue's first new message.
  */
-import { millis, type Millis } from '../../base/brand.ts'
+import { millis, type Millis, type QueueOffset } from '../../base/brand.ts'
 import { STALE_OFFSETS_MS, staleOffsetsLease } from '../machine/classic/subscriptions.ts'
 import type { GroupId, QueueNumber } from '../machine/commands.ts'
 import type { QueueView } from '../machine/view.ts'
-import { offsetByTime } from '../queue/offset-by-time.ts'
+import { entryTimeOf, offsetByTime } from '../queue/offset-by-time.ts'
 import type { ClassicContext } from './classic-context.ts'
 import type { RestorePoint } from './restore-point.ts'
 
@@ -16,8 +17,8 @@ export interface OffsetFence {
   readonly safeOffset: number
   /** The highest offset that the reader can validly hold. A pull raises it. */
   highestOffset: number
-  /** In time with a leader. */
-  readonly endsAt: number
+  /** In time with a leader. It moves on while a restored queue has no new message. */
+  endsAt: number
 }
 
 /** The queue's content changed its meaning after `time`. */
@@ -26,10 +27,21 @@ interface Break {
   readonly endsAt: number
 }
 
+/** A queue of a topic that is in the backup. */
+interface RestoredQueue {
+  readonly firstNew: QueueOffset
+  /** When that message entered the queue, in time with a leader; set once it exists. */
+  enteredAt?: number
+}
+
+/** Late pointers have their time in whole seconds, so only what is this much later than the backup is certainly new. */
+const NEW_AFTER_MS = 1_000
+
 export class OffsetFences {
   readonly #context: ClassicContext
   /** A new leader starts without them, which can repeat messages but skips none. */
   readonly #fences = new Map<string, OffsetFence>()
+  readonly #restoredQueues = new Map<QueueNumber, RestoredQueue>()
   #restored: { readonly point: RestorePoint | undefined } | undefined
 
   constructor(context: ClassicContext) {
@@ -46,13 +58,16 @@ export class OffsetFences {
     const { view, reader, restorePoint } = this.#context
     this.#restored ??= { point: await restorePoint() }
     const queue = view.queue(number)
-    const found = queue && this.#breakOf(groupId, queue)
+    const found = queue && (await this.#breakOf(groupId, queue))
     if (queue === undefined || found === undefined) return undefined
     const stored = connection === undefined ? view.pullOffset(groupId, number) : undefined
     if (stored !== undefined && stored.storedAt > found.time) return undefined
     const key = `${groupId}/${number}/${connection ?? ''}`
     const known = this.#fences.get(key)
-    if (known !== undefined) return known
+    if (known !== undefined) {
+      known.endsAt = found.endsAt
+      return known
+    }
     const firstNew = await offsetByTime(reader, queue, found.time)
     const safeOffset = stored?.offset ?? firstNew
     const fresh = { safeOffset, highestOffset: Math.max(safeOffset, firstNew), endsAt: found.endsAt }
@@ -61,14 +76,35 @@ export class OffsetFences {
     return fence
   }
 
-  #breakOf(groupId: GroupId, { topicId }: QueueView): Break | undefined {
+  async #breakOf(groupId: GroupId, queue: QueueView): Promise<Break | undefined> {
     const { view, ledNow } = this.#context
-    const recreated = view.leases.get(staleOffsetsLease(groupId, topicId))
+    const recreated = view.leases.get(staleOffsetsLease(groupId, queue.topicId))
     const restored = this.#restored?.point
     const breaks: Break[] = []
-    if (restored !== undefined)
-      breaks.push({ time: restored.time, endsAt: restored.ledTime + STALE_OFFSETS_MS })
+    if (restored !== undefined) {
+      const startsAt = Math.max(restored.ledTime, await this.#reopenedAt(queue, restored.time))
+      breaks.push({ time: restored.time, endsAt: startsAt + STALE_OFFSETS_MS })
+    }
     if (recreated !== undefined) breaks.push({ time: millis(0), endsAt: recreated.expiresAt })
     return breaks.find(({ endsAt }) => endsAt >= ledNow())
+  }
+
+  /** When a restored queue got its first new message, in time with a leader: now if it has none, 0 if that is unknown. */
+  async #reopenedAt(queue: QueueView, backupTime: Millis): Promise<number> {
+    const { view, reader, now, ledNow } = this.#context
+    if ((view.topicById(queue.topicId)?.createdAt ?? Infinity) > backupTime) return 0
+    const restored: RestoredQueue = this.#restoredQueues.get(queue.queue) ?? {
+      firstNew: await offsetByTime(reader, queue, millis(backupTime + NEW_AFTER_MS)),
+    }
+    this.#restoredQueues.set(queue.queue, restored)
+    const { firstNew } = restored
+    // Retention may have taken the first new message.
+    if (queue.minOffset > 0 && queue.minOffset >= firstNew) return 0
+    if (firstNew >= queue.nextOffset) return ledNow()
+    if (restored.enteredAt === undefined) {
+      const time = await entryTimeOf(reader, queue.queue, firstNew)
+      restored.enteredAt = time === undefined ? 0 : ledNow() - (now() - time)
+    }
+    return restored.enteredAt
   }
 }

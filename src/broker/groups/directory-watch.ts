@@ -1,5 +1,6 @@
 /** The broker groups in this member's applied state, with a signal after each batch of entries that changed them. */
 import { isOutdatedRecord, type KnownGroup, type WatchedGroupDirectory } from '../../base/broker-groups.ts'
+import { BrokerError } from '../../base/errors.ts'
 import type { DirectoryView } from '../machine/cluster/directory.ts'
 
 export class DirectoryWatch implements WatchedGroupDirectory {
@@ -29,6 +30,12 @@ export class DirectoryWatch implements WatchedGroupDirectory {
     if (this.#clusterId === undefined || !isOutdatedRecord(own, groups.size, this.#clusterId))
       return undefined
     return `broker group ${own?.name} was restored or recovered, and refuses sends until it has rejoined its cluster: run "dledger-cli cluster join -e" with one member of each group`
+  }
+
+  /** The refusal of every send while the group has a `rejoinReason`; otherwise `null`. */
+  sendRefusal(): BrokerError | null {
+    const reason = this.rejoinReason
+    return reason === undefined ? null : new BrokerError('WRONG_BROKER_GROUP', reason)
   }
 
   onChange(listener: () => void): () => void {

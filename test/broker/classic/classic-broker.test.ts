@@ -222,6 +222,25 @@ describe('sends', () => {
     await expect(world.send(message('orders', 'two'))).rejects.toMatchObject({ code: 'WRONG_BROKER_GROUP' })
   })
 
+  test('a restored group refuses them until it has rejoined its cluster', async () => {
+    const world = await World.start({ clusterId: 'restored' })
+    const group = {
+      clusterId: 'c',
+      state: 'active',
+      members: [{ id: 1, peer: 'h:1', client: 'h:2' }],
+    } as const
+    await world.propose({ type: 'setBrokerGroup', group: { ...group, name: 'a' }, isOwn: true })
+    await world.propose({ type: 'setBrokerGroup', group: { ...group, name: 'b' }, isOwn: false })
+    const refusal = { code: 'WRONG_BROKER_GROUP', outcome: 'none' }
+    await expect(world.send(message('orders', 'one'))).rejects.toMatchObject(refusal)
+    await world.propose({
+      type: 'setBrokerGroup',
+      group: { ...group, name: 'a', clusterId: 'restored' },
+      isOwn: true,
+    })
+    expect(await world.send(message('orders', 'one'))).toMatchObject({ offset: 0, repeated: false })
+  })
+
   test('an unknown queue, a lite topic and a group with an older member are refused', async () => {
     const world = await World.start()
     await expect(world.send(message('orders', 'x'), 2)).rejects.toThrow('has the queues 0 to 1, not 2')
@@ -369,6 +388,54 @@ describe('offsets from before a break', () => {
     expect(bodiesOf((await world.pull(4)).messages)).toEqual(['n4'])
   })
 
+  test('a consumer of a dead letter topic that is deleted gets every new dead letter', async () => {
+    const world = await World.start()
+    await world.fill('a', ...NEW)
+    const subscription = { topic: DEAD, expressionType: 'TAG', expression: '*', version: 1 }
+    await world.sendBack(await world.first(0), -1)
+    await world.sim.finish(world.classic.register('g', memberOf('a'), [subscription]))
+    await world.commit(1, DEAD)
+    await world.propose({ type: 'deleteTopic', name: DEAD })
+    for (const offset of [1, 2]) await world.sendBack(await world.first(offset), -1)
+    expect(await world.pull(1, DEAD)).toMatchObject({ status: 'moved', nextOffset: 0 })
+    expect((await world.pull(0, DEAD)).messages).toHaveLength(2)
+  })
+
+  test('a restored group that opens to clients late still redirects them, until its new messages are old', async () => {
+    const world = await World.start()
+    await world.fill('a', 'b')
+    await world.commit(1)
+    const restored = await world.restore()
+    await world.sim.run(3 * STALE_OFFSETS_MS, 20_000)
+    await world.fill(...NEW)
+    await world.restart(restored)
+    expect(await world.pull(4)).toMatchObject({ status: 'moved', nextOffset: 1 })
+    await world.sim.run(STALE_OFFSETS_MS + 20_000, 20_000)
+    expect((await world.pull(4)).status).toBe('read')
+  })
+
+  test('a consumer that waits at the end of a restored queue is not redirected by its first message', async () => {
+    const world = await World.start()
+    await world.fill('a', 'b')
+    await world.commit(2)
+    await world.restore()
+    await world.sim.run(3 * STALE_OFFSETS_MS, 20_000)
+    const rest = { filter: ALL_MESSAGES, messagesMax: 32, signal: new AbortController().signal }
+    const pollUntilMono = world.sim.clock.mono() + 15_000
+    const waiting = world.classic.pull({
+      group: 'g',
+      topic: 'orders',
+      queueId: 0,
+      offset: 2,
+      pollUntilMono,
+      ...rest,
+    })
+    await world.wait(5_000)
+    await world.fill('n0')
+    expect(bodiesOf((await world.sim.finish(waiting)).messages)).toEqual(['n0'])
+    expect((await world.pull(3)).status).toBe('read')
+  })
+
   test('a consumer of a restored group returns to the offset of the backup', async () => {
     const world = await World.start()
     await world.fill('a', 'b')
@@ -494,6 +561,20 @@ describe('locks and members', () => {
     await world.wait(35_000)
     expect([await world.lock('b', 0), world.classic.consumers('g')?.members.length]).toEqual([[], 1])
   })
+
+  test.each([3_600_000, -3_600_000])(
+    'a step of the clocks by %i ms neither ends nor extends them',
+    async (ms) => {
+      const world = await World.start()
+      await world.join()
+      await world.lock('a', 0)
+      world.sim.clock.wallOffsetMs = ms
+      await world.wait(50_000)
+      expect([await world.lock('b', 0), world.classic.consumers('g')?.members.length]).toEqual([[], 1])
+      await world.wait(15_000)
+      expect(await world.lock('b', 0)).toEqual([0])
+    },
+  )
 
   test('frequent renewals write nothing, and a recorded one reaches the next leader', async () => {
     const world = await World.start()

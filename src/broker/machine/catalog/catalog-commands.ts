@@ -24,7 +24,6 @@ import type {
   StartPolicy,
 } from '../commands.ts'
 import type { Queue } from '../queue/consume-queue.ts'
-import { topicCreated } from '../classic/subscriptions.ts'
 import { Consumer } from '../consume/consumer.ts'
 import { markAutomatic, unmarkAutomatic } from './automatic-groups.ts'
 import { attributesFault, withoutDefaults } from './group-attributes.ts'
@@ -83,7 +82,6 @@ export function createTopic(state: MachineState, command: CreateTopic): Reply {
     return refused('LIMIT_REACHED', 'all queue numbers of this broker group are used up')
   const topic = addTopic(state, name, messageType, queueCount)
   topic.liteExpirationMs = liteExpirationMs
-  topicCreated(state, topic)
   return { type: 'topic', topicId: topic.id }
 }
 

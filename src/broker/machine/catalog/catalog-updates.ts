@@ -2,7 +2,7 @@
  * Commands that change topics and groups that are in use: more queues, who may send and receive, how long
  * messages stay, how often and after what time they are delivered again.
  */
-import { topicLeft } from '../classic/subscriptions.ts'
+import { topicLeft } from '../classic/membership.ts'
 import type { QueueOffset } from '../../../base/brand.ts'
 import { QUEUES_PER_TOPIC_MAX } from '../../../base/limits.ts'
 import { boundTopic, isRoomForQueues, policyFault, policyOf } from './catalog-commands.ts'

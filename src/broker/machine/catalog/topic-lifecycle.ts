@@ -1,4 +1,5 @@
 /** Makes and removes topics, whoever asks for it. */
+import { topicCreated } from '../classic/subscriptions.ts'
 import { removePlacement } from '../cluster/placements.ts'
 import type { TopicId } from '../commands.ts'
 import { Queue } from '../queue/consume-queue.ts'
@@ -26,6 +27,8 @@ export function addTopic(state: MachineState, name: string, messageType: number,
   const topic = new Topic(id, name, messageType, state.now, queues)
   state.topics.add(topic)
   state.rows.touch(topic)
+  // Every classic group subscribes to its retry topic before that exists, and retries arrive only after a delay.
+  if (!isRetryTopic(name)) topicCreated(state, topic)
   state.catalogMoved()
   return topic
 }

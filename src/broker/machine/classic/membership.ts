@@ -1,6 +1,8 @@
 /** Members, subscriptions and queue locks of classic consumer groups. */
 import type { Group } from '../catalog/groups.ts'
+import type { Topic } from '../catalog/topics.ts'
 import type { Reply } from '../commands.ts'
+import { INTEGRITY_LEVEL } from '../levels.ts'
 import { type MachineState, refused } from '../state.ts'
 import type { ClassicSubscription, JoinGroup, LeaveGroup, SetLocks } from './classic-commands.ts'
 import {
@@ -11,6 +13,7 @@ import {
   ClassicGroup,
 } from './classic-group.ts'
 import { classicRetryTopic } from './requeue.ts'
+import { subscribesTo } from './subscriptions.ts'
 
 const DONE: Reply = { type: 'done' }
 
@@ -56,6 +59,13 @@ export function leaveGroup(state: MachineState, group: Group, command: LeaveGrou
   changeClassicGroup(state, group).members = others
   state.consumersChanged.push(group.name)
   return DONE
+}
+
+/** Otherwise the topic would count as the group's lag. A running consumer subscribes again with its next heartbeat. */
+export function topicLeft(state: MachineState, group: Group, { name }: Topic): void {
+  if (state.level < INTEGRITY_LEVEL || !subscribesTo(group.classic, name)) return
+  const classic = changeClassicGroup(state, group)
+  classic.subscriptions = classic.subscriptions.filter(({ topic }) => topic !== name)
 }
 
 export function setLocks(state: MachineState, group: Group, { clientId, queues }: SetLocks): Reply {

@@ -1,11 +1,9 @@
 /** What changes of the catalog mean for the subscriptions of classic groups. */
-import type { Group } from '../catalog/groups.ts'
 import type { Topic } from '../catalog/topics.ts'
 import { INTEGRITY_LEVEL } from '../levels.ts'
 import type { GroupId, TopicId } from '../primitives.ts'
 import type { MachineState } from '../state.ts'
 import type { ClassicGroupView } from './classic-group.ts'
-import { changeClassicGroup } from './membership.ts'
 
 /** For this long after a topic is created again or a group is restored, running consumers may hold offsets from before. */
 export const STALE_OFFSETS_MS = 600_000
@@ -27,11 +25,4 @@ export function topicCreated(state: MachineState, topic: Topic): void {
     if (subscribesTo(classic, topic.name)) names.push(staleOffsetsLease(id, topic.id))
   }
   state.leases.set({ ttlMs: STALE_OFFSETS_MS, names }, state.ledNow)
-}
-
-/** Otherwise the topic would count as the group's lag. A running consumer subscribes again with its next heartbeat. */
-export function topicLeft(state: MachineState, group: Group, { name }: Topic): void {
-  if (state.level < INTEGRITY_LEVEL || !subscribesTo(group.classic, name)) return
-  const classic = changeClassicGroup(state, group)
-  classic.subscriptions = classic.subscriptions.filter(({ topic }) => topic !== name)
 }
