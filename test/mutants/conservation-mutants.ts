@@ -95,7 +95,7 @@ const BUGS: readonly Bug[] = [
     "throw new BrokerError('CLOSED', String(this.#unreadable?.count))",
   ],
   [
-    4,
+    1,
     'broker/machine/catalog/dangling.ts',
     'keeps the offset that a reset stored in a lite topic when its topic is deleted',
     'if (!queues.has(queue)) forgetPullOffset(state, group, queue)',

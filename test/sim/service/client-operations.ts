@@ -76,7 +76,7 @@ export const CLIENT_OPERATIONS: Readonly<Record<string, readonly [weight: number
       broker.lite.sync({
         requestKey: scratch.key(),
         clientId: scratch.clientId(),
-        group: scratch.group(),
+        group: scratch.grpcGroup(),
         topic: scratch.topic(),
         action: scratch.prng.pick(['add', ...LITE_ACTIONS] as const),
         names: [scratch.liteTopic()],
@@ -220,7 +220,7 @@ async function send({ broker }: Service, scratch: Scratch, protocol: Protocol): 
 /** Sometimes the request is repeated, as after a lost answer. */
 async function receive({ broker, clock }: Service, scratch: Scratch): Promise<void> {
   const { prng } = scratch
-  const names = { group: scratch.group(), topic: scratch.topic(), clientId: scratch.clientId() }
+  const names = { group: scratch.grpcGroup(), topic: scratch.topic(), clientId: scratch.clientId() }
   const request = {
     ...names,
     requestKey: scratch.key(),

@@ -43,6 +43,7 @@ const EPISODES: Readonly<Record<ServiceFault, Episode | null>> = {
   upgrade: null,
   smallSteps: null,
   lostBytes: null,
+  classicGroups: null,
 }
 
 /** Runs the episodes of a seed until its storm is over. After each one the group must serve again. */

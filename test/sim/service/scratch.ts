@@ -82,6 +82,11 @@ export class Scratch {
     return this.prng.chance(0.97) ? this.prng.pick(GROUPS) : 'rare'
   }
 
+  /** With `classicGroups`, gRPC consumers keep to one group. Otherwise they seldom leave a group to classic consumers. */
+  grpcGroup(): string {
+    return this.cluster.settings.faults.has('classicGroups') ? 'g0' : this.group()
+  }
+
   /** Now and then a topic that the broker keeps for a group. */
   topic(): string {
     const { prng } = this

@@ -26,6 +26,7 @@ export const SERVICE_FAULTS = [
   'upgrade',
   'smallSteps',
   'lostBytes',
+  'classicGroups',
 ] as const
 
 /** The name of a fault. */
@@ -74,6 +75,7 @@ const CHANCES: Partial<Record<ServiceFault, number>> = {
   agedQueues: 0.1,
   upgrade: 0.2,
   lostBytes: 0.2,
+  classicGroups: 0.2,
 }
 
 /** Draws the settings of a seed. Faults in `without` are off, whatever the seed says. */
