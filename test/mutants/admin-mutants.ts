@@ -46,6 +46,11 @@ export const ADMIN_MUTANTS = [
       'names.length === 0 || own.users.length > 0',
     ],
     ['keeps an old secret in a restored group', 'onlyMissing: false', 'onlyMissing: true'],
+    [
+      'subscribes no reader to a topic that a rejoin creates',
+      'placement, readers }',
+      'placement, readers: [] }',
+    ],
     ['takes a placement from a restored group', 'this.#currentTopics.get(name) ?? topic', 'topic'],
   ]),
   ...mutantsOf('admin/growth/join-plan.ts', null, [

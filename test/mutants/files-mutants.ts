@@ -122,6 +122,7 @@ export const FILES_MUTANTS = [
     ],
     ['keeps the term of an entry that was cut', '?.first ?? 0) >= index)', '?.first ?? 0) > index)'],
     ['evicts index pages that may still be cut', 'if (page.lastIndex >= this.#settled) return', ''],
+    ['keeps the chain of an index page that was cut', ' = part.chains.length = ', ' = '],
     ['keeps the whole index of a segment in memory', 'excess <= 0 && ', ''],
     [
       'never writes a damaged index file again',

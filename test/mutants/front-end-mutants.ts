@@ -30,6 +30,9 @@ export const FRONT_END_MUTANTS = [
       'outcome = error.outcome',
     ],
   ]),
+  ...mutantsOf('routing/internal-calls.ts', null, [
+    ['goes on after a violated invariant in a state transfer', ' || kind === STATE_CALL', ''],
+  ]),
   ...mutantsOf('routing/admission.ts', null, [
     ['admits one request beyond the limit', 'this.#count >= this.#countMax', 'this.#count > this.#countMax'],
   ]),

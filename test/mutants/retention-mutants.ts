@@ -2,6 +2,13 @@
 import { type Mutant, mutantsOf } from './mutant.ts'
 
 export const RETENTION_MUTANTS: readonly Mutant[] = [
+  ...mutantsOf('broker/retention/late-pointers.ts', null, [
+    [
+      'misses a late pointer that enters a page after it was read',
+      'if (end === pageEnd) into.set',
+      'into.set',
+    ],
+  ]),
   ...mutantsOf('broker/machine/queue/load-pages.ts', null, [
     [
       'forgets late pointers in summarized pages',

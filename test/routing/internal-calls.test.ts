@@ -2,7 +2,12 @@ import { expect, test } from 'vitest'
 import { logIndex, nodeId } from '../../src/base/brand.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import type { CallOptions } from '../../src/dledger/peers/api.ts'
-import { answerCall, InternalCalls, type InternalHandlers } from '../../src/routing/internal-calls.ts'
+import {
+  answerCall,
+  InternalCalls,
+  type InternalHandlers,
+  isReplicationCall,
+} from '../../src/routing/internal-calls.ts'
 import { headFor } from '../proxy/support/facade-world.ts'
 
 test('calls of clients and of ledgers that wait for a former leader are given up, others are not', () => {
@@ -41,6 +46,25 @@ test('records of the log and parts of a state travel beside the calls of clients
   await calls.stateCall(nodeId(2), new Uint8Array(1))
   await calls.waitApplied(nodeId(2), logIndex(1), 100)
   expect(channels).toEqual(['bulk', 'bulk', 'call'])
+})
+
+test('calls that storage serves are fail-stop, and requests are not', async () => {
+  const isFailStop = async (make: (calls: InternalCalls) => Promise<unknown>): Promise<boolean[]> => {
+    const kinds: number[] = []
+    const call = (_to: number, kind: number): Promise<never> => {
+      kinds.push(kind)
+      return Promise.reject(new BrokerError('CLOSED', 'not connected'))
+    }
+    await expect(make(new InternalCalls({ call } as never))).rejects.toThrow('not connected')
+    return kinds.map(isReplicationCall)
+  }
+  const peer = nodeId(2)
+  expect(await isFailStop((calls) => calls.fetchLog(peer, logIndex(1), 100))).toEqual([true])
+  expect(await isFailStop((calls) => calls.stateCall(peer, new Uint8Array(1)))).toEqual([true])
+  expect(await isFailStop((calls) => calls.adminCall(peer, { method: 'm', request: {} }, 100))).toEqual([
+    false,
+  ])
+  expect(await isFailStop((calls) => calls.waitApplied(peer, logIndex(1), 100))).toEqual([false])
 })
 
 test('a member tells the room on its disk, also before it has looked', async () => {

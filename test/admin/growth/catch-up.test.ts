@@ -4,6 +4,7 @@ import { type ChangeRequest, commandOf } from '../../../src/admin/access/access-
 import { drainIfRemoved } from '../../../src/admin/growth/removal-watch.ts'
 import { encodeCommand, MESSAGE_TYPE_FIFO, MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/index.ts'
 import { GROUP_REMOVED } from '../../../src/dledger/peers/cluster-channel.ts'
+import { bodyText, groupWish } from '../../support/sim-broker.ts'
 import { NEVER, World } from './world.ts'
 
 const CHANGE = { fenceMs: 200, dryRun: false }
@@ -206,4 +207,22 @@ test('topics that were deleted or created again after the backup end with one ty
     expect(machine(world, 'a').topic(topic)?.placement).toEqual(placement)
   }
   expect(machine(world, 'b').topic('gone')?.placement?.groups).toEqual(['b'])
+})
+
+test('a consumer group that starts at the latest message misses nothing in a topic that a rejoin creates', async () => {
+  const world = await start()
+  const backup = await world.backUp('b')
+  const poll = async (name: string): Promise<string[]> => {
+    const { sim } = world.at(name)
+    const messages = await world.finish(sim.receive({ topic: 'f', pollUntilMono: sim.clock.mono() + 100 }))
+    return messages.map(bodyText)
+  }
+  await world.finish(world.at('a').sim.admin.deleteTopic('f'))
+  await create(world, 'f', MESSAGE_TYPE_NORMAL)
+  await world.finish(world.at('a').sim.admin.createGroup(groupWish('g', 'latest', 0, 9)))
+  expect(await poll('a')).toEqual([])
+  await world.restore(backup)
+  await world.join(['a', 'b'])
+  await world.at('b').sim.send('f', ['before the first receive'])
+  expect(await poll('b')).toEqual(['before the first receive'])
 })

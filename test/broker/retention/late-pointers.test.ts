@@ -41,6 +41,27 @@ test('a FIFO group gets moved messages whose pages are on the disk only', async 
   expect(await world.consume()).toEqual(bodies)
 })
 
+test('a message that enters a page after retention has read that page is moved too', async () => {
+  const world = await RetentionWorld.start({ retention })
+  const stepTo = async (floorSegment: number): Promise<void> => {
+    await world.fillTo(floorSegment + 3)
+    await world.retain()
+    expect(world.machine.floor).toBe(floorSegment * SEGMENT_BYTES)
+  }
+  const enqueueFirst = await world.sendLate('transactional', ['first'])
+  await world.fillTo(2)
+  const enqueueSecond = await world.sendLate('transactional', ['second'])
+  await world.fillTo(3)
+  await enqueueFirst()
+  // The first step moves a message, and the second finds nothing left in its page.
+  await stepTo(1)
+  await stepTo(2)
+  await enqueueSecond()
+  await stepTo(3)
+  await world.restart({ retention })
+  expect(await world.consume()).toEqual(['first', 'second'])
+})
+
 test('no offset is left unreadable when late and other messages enter in the second of the floor', async () => {
   const world = await RetentionWorld.start({ retention })
   const dueMs = Math.ceil(world.sim.broker.now() / 1000) * 1000 + 1000

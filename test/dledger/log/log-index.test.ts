@@ -67,6 +67,23 @@ test('it knows every record as a plain list does, after any appends and cuts', (
   )
 })
 
+test('the summary of a page describes the records that replaced those of a cut, wherever the cut is', () => {
+  const appends = (size: number): Step[] =>
+    Array.from({ length: 16 }, () => ({ append: size, newTerm: true }))
+  for (let cutBack = 1; cutBack <= 16; cutBack++) {
+    const { index, rows } = run([...appends(100), { cutBack }, ...appends(90)])
+    for (let i = 1; i <= rows.length; i++) {
+      const { start, firstIndex, count, offset, end, chain } = index.summaryOf(i)
+      const [before, first, last] = [-2, -1, count - 2].map((at) => rows[firstIndex + at])
+      expect([chain, start + offset, start + end]).toEqual([
+        before?.crc ?? 0,
+        first?.position,
+        last && last.position + last.size,
+      ])
+    }
+  }
+})
+
 test('it tells the runs of terms', () => {
   const { index } = run([
     { append: 64, newTerm: false },
