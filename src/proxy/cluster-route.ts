@@ -57,7 +57,7 @@ async function create(
   call: RoutedCall<GroupCallHead>,
 ): Promise<TopicRoute> {
   const use = { name, isEnabled: createTopic !== null, isConfined: call.head.isConfined === true }
-  const refusal = autoTopicRefusal({ ...use, isDraining: false })
+  const refusal = autoTopicRefusal({ ...use, isLookUp: true, isDraining: false })
   if (refusal !== undefined) throw refusal
   const dueMono = clock.mono() + call.patience.remainingMs() * CREATE_SHARE
   const createIn = async (group: string): Promise<BrokerError | undefined> => {

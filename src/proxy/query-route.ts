@@ -32,8 +32,8 @@ export function routeHere(context: LeaderContext, request: Uint8Array): Uint8Arr
 async function topicAtLeader(context: LeaderContext, name: string, isConfined: boolean): Promise<TopicView> {
   const known = context.view.topic(name) ?? (await confirmedTopic(context, name))
   if (known !== undefined) return known
-  const isEnabled = context.createTopic !== null
-  const refusal = autoTopicRefusal({ name, isEnabled, isConfined, isDraining: isDraining(context.view) })
+  const use = { name, isEnabled: context.createTopic !== null, isConfined, isLookUp: true }
+  const refusal = autoTopicRefusal({ ...use, isDraining: isDraining(context.view) })
   if (refusal !== undefined) throw refusal
   if (context.createTopic !== null) await createOnce(context.createTopic, name)
   const made = context.view.topic(name)

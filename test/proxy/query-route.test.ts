@@ -117,6 +117,16 @@ describe('the leader', () => {
     expect(made).toEqual(['other'])
   })
 
+  test('creates a dead-letter topic, so that its consumer can start before the first dead letter', async () => {
+    const at: World = world({
+      createTopic: (name) => Promise.resolve(at.view.topicsByName.set(name, { ...TOPIC, name })),
+    })
+    expect((await atLeader(at, routeBytes({ topic: { name: '%DLQ%g' } }))).messageQueues.length).toBe(3)
+    await expect(atLeader(at, routeBytes({ topic: { name: '%RETRY%g' } }))).rejects.toMatchObject({
+      code: 'TOPIC_NOT_FOUND',
+    })
+  })
+
   test('does not mind that another call has just made the topic', async () => {
     const at: World = world({
       createTopic: (name) => {

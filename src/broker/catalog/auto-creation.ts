@@ -20,6 +20,8 @@ export interface TopicUse {
   readonly isConfined: boolean
   /** The broker group that would get the topic is being drained. */
   readonly isDraining: boolean
+  /** The request only asks for the topic's route, without which a consumer cannot start. */
+  readonly isLookUp?: boolean
 }
 
 /** TOPIC_NOT_FOUND with the reason, or `undefined` if the topic is to be created. Confirm its absence before throwing it. */
@@ -28,11 +30,12 @@ export function autoTopicRefusal({
   isEnabled,
   isConfined,
   isDraining,
+  isLookUp = false,
 }: TopicUse): BrokerError | undefined {
   // Clients send traces without being asked to, and RocketMQ always has their topic.
   if (name === TRACE_TOPIC && !isDraining) return undefined
-  // Retry and dead-letter topics come into being with their group's messages.
-  const isDerived = name.startsWith(RETRY_PREFIX) || name.startsWith(DEAD_LETTER_PREFIX)
+  // Retry and dead-letter topics come into being with their group's messages, but dead letters can be awaited before.
+  const isDerived = name.startsWith(RETRY_PREFIX) || (name.startsWith(DEAD_LETTER_PREFIX) && !isLookUp)
   if (!isEnabled || isDraining || isDerived) return new BrokerError('TOPIC_NOT_FOUND', topicMissing(name))
   return isConfined ? new BrokerError('TOPIC_NOT_FOUND', `${NO_CREATE}: ${topicMissing(name)}`) : undefined
 }

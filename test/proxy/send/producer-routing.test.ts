@@ -325,6 +325,11 @@ describe('QueryRoute', () => {
     expect([...cluster.net.group('a').topics.keys()]).toEqual(['orders', 'new'])
   })
 
+  test('creates a dead-letter topic in every group', async () => {
+    const { messageQueues } = await route(setUp(undefined, true), '%DLQ%g')
+    expect(messageQueues.map(({ broker }) => broker?.name)).toEqual(NAMES)
+  })
+
   test('denies a topic that no group has', async () => {
     expect((await route(setUp(), 'missing')).status?.code).toBe(Code.TOPIC_NOT_FOUND)
   })
