@@ -109,7 +109,6 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
   ...[
     'admin/grpc/cluster-wide.ts',
     'proxy/admin/cluster-calls.ts',
-    'admin/grpc/snapshot-service.ts',
     'admin/status/member-metrics.ts',
     'admin/status/registration.ts',
     'dledger/membership/init-directory.ts',

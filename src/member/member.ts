@@ -508,13 +508,16 @@ class Member implements RunningMember {
           ...clusterWide(this.#ledgerMethods, scope),
           ...this.#monitor.methods,
           ...clusterWideApache(this.#apacheAdmin(queries).methods(), (context) => clusterOf(scope, context)),
-          ...snapshotMethods({
-            freeze: this.#broker.ledger.boundary.guard(() => this.#broker.ledger.states.freeze()),
-            log: this.#storage.log,
-            identity: this.#storage.identity.identity,
-            members: () => this.#link.members.members.map(({ id }) => id),
-            clock: this.#clock,
-          }),
+          ...snapshotMethods(
+            {
+              freeze: () => this.#broker.ledger.states.freeze(),
+              log: this.#storage.log,
+              identity: this.#storage.identity.identity,
+              members: () => this.#link.members.members.map(({ id }) => id),
+              clock: this.#clock,
+            },
+            this.#broker.ledger.boundary,
+          ),
         ],
       }),
       clock: this.#clock,

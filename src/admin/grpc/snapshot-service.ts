@@ -7,8 +7,13 @@ import type { SnapshotPart } from '../../rpc/generated/snapshot-types.ts'
 import { failureOf } from '../../rpc/status.ts'
 import { type SavedMember, saveRunning } from '../backup/snapshot-online.ts'
 
-/** The methods for the client port. */
-export function snapshotMethods(member: SavedMember): readonly Method[] {
+/** The fail-stop boundary of the replicated log. */
+interface Boundary {
+  guard(run: typeof saveRunning): typeof saveRunning
+}
+
+/** The methods for the client port. A backup has no input and only reads storage, so all of it runs behind `boundary`. */
+export function snapshotMethods(member: SavedMember, boundary: Boundary): readonly Method[] {
   const call = callsOf('dledger.v1.Snapshots')['Save'] ?? broken('the service has the call')
   const encode = (data: Uint8Array): Uint8Array => call.response.encode({ data } satisfies SnapshotPart)
   let isSaving = false
@@ -16,7 +21,7 @@ export function snapshotMethods(member: SavedMember): readonly Method[] {
     if (isSaving) throw new BrokerError('BUSY', 'this member is being saved already; try again later')
     isSaving = true
     try {
-      await saveRunning(member, (chunks) => flow.send(encode(Buffer.concat(chunks))))
+      await boundary.guard(saveRunning)(member, (chunks) => flow.send(encode(Buffer.concat(chunks))))
     } finally {
       isSaving = false
     }

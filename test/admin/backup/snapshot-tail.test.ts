@@ -2,9 +2,11 @@
 import { createReadStream } from 'node:fs'
 import { Readable } from 'node:stream'
 import { describe, expect, test } from 'vitest'
+import { broken, InvariantError } from '../../../src/base/assert.ts'
 import { nodeId } from '../../../src/base/brand.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { MACHINE_ROWS_END, MACHINE_ROWS_START } from '../../../src/broker/machine/index.ts'
+import { FailStopBoundary } from '../../../src/dledger/fail-stop-boundary.ts'
 import {
   readSnapshot,
   type SnapshotFrame,
@@ -14,6 +16,8 @@ import { type SavedMember, saveRunning } from '../../../src/admin/backup/snapsho
 import { restoreSnapshot } from '../../../src/admin/backup/snapshot-restore.ts'
 import { type SavedFolder, saveSnapshot } from '../../../src/admin/backup/snapshot-save.ts'
 import { verifySnapshot } from '../../../src/admin/backup/snapshot-verify.ts'
+import { snapshotMethods } from '../../../src/admin/grpc/snapshot-service.ts'
+import { callContext } from '../../proxy/support/facade-world.ts'
 import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
 import { bodyText, groupWish, message, SimBroker, SMALL_LOG } from '../../support/sim-broker.ts'
 import { SimDisk } from '../../support/sim-disk.ts'
@@ -168,6 +172,19 @@ describe('the backup of a running member', () => {
     await sim.finish(saveRunning(savedMember(sim), file.write))
     expect(await verifySnapshot(file.frames())).toMatchObject({ formatVersion: 1 })
     expect(await delivered(file.frames())).toEqual(BODIES)
+  })
+
+  test('stops the member when a read of the log violates an invariant', async () => {
+    const { sim } = await loadedBroker()
+    const stops: string[] = []
+    const boundary = new FailStopBoundary(({ message }) => stops.push(message))
+    sim.log.readRecords = async () => broken('records are contiguous')
+    const [save] = snapshotMethods(savedMember(sim), boundary)
+    if (save?.type !== 'flow') return expect.unreachable()
+    const flow = { send: () => Promise.resolve(true), over: new AbortController().signal }
+    const saving = save.handle(callContext(Infinity), Buffer.alloc(0), flow)
+    await expect(sim.finish(saving)).rejects.toThrow(InvariantError)
+    expect(stops).toEqual(['records are contiguous'])
   })
 
   test('fails when a new leader replaces the tail meanwhile', async () => {
