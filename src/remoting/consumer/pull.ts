@@ -1,5 +1,5 @@
 /** PULL_MESSAGE and LITE_PULL_MESSAGE. They run on the leader, so no offset comes from a replica that is behind. */
-import { rethrowInvariant } from '../../base/assert.ts'
+import { asBrokerError } from '../../base/defects.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { POLLING_MS_MAX, RECEIVE_BYTES_MAX } from '../../base/limits.ts'
 import type { ClassicPullResult, ClassicSubscription } from '../../broker/classic/classic-operations.ts'
@@ -177,7 +177,7 @@ class Pulls {
     const queue = queueViewOf(broker, name)?.queue
     if (id === undefined || queue === undefined) return
     if (offset <= (broker.machine.pullOffset(id, queue)?.offset ?? -1)) return
-    broker.classic.commitOffset({ ...name, requestKey, group, offset }).catch(rethrowInvariant)
+    broker.classic.commitOffset({ ...name, requestKey, group, offset }).catch(asBrokerError)
   }
 }
 

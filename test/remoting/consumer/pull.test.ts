@@ -1,5 +1,6 @@
 import { gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
+import { broken } from '../../../src/base/assert.ts'
 import { localCopy } from '../../../src/broker/consume/cluster-start.ts'
 import { cutSendRequest } from '../../../src/proxy/send/cut-message.ts'
 import type { Command, Request } from '../../../src/remoting/api.ts'
@@ -7,6 +8,7 @@ import { commandOf } from '../../../src/remoting/codec/command.ts'
 import { encodeFastjson } from '../../../src/remoting/codec/fastjson.ts'
 import { RequestCode } from '../../../src/remoting/codes.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'
+import { recordDefects } from '../../support/defects.ts'
 import { groupWish, message } from '../../support/sim-broker.ts'
 import { ConsumerHarness, FakeConnection } from './harness.ts'
 
@@ -117,6 +119,14 @@ test('the commit of a pull only moves forward, and an explicit one may move back
   expect((await group.ask(GET_OFFSET)).fields['offset']).toBe('2')
   await group.ask({ code: RequestCode.UPDATE_CONSUMER_OFFSET, fields: { ...QUEUE, commitOffset: 1 } })
   expect((await group.ask(GET_OFFSET)).fields['offset']).toBe('1')
+})
+
+test('a defect in the commit of a pull, which nothing awaits, is reported and ends no process', async () => {
+  const group = await withMessages()
+  const defects = recordDefects()
+  group.sim.broker.classic.commitOffset = async () => broken('a commit has a defect')
+  expect((await group.ask(pull({ sysFlag: 1, commitOffset: 2 }))).code).toBe(0)
+  expect(defects).toEqual([expect.stringContaining('a commit has a defect')])
 })
 
 test.each([
