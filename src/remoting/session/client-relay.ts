@@ -45,8 +45,13 @@ export class ClientRelay {
   /** The matching clients of all reachable members, sorted by id. Each appears once, by its most recent connection. */
   async list(query: ClientQuery = {}): Promise<ClassicClient[]> {
     const found = await this.#find(query)
+    // A member of an older version, or one that does not enforce access control yet, reports no users.
+    const owned = new Set(found.flatMap(({ client }) => (client.user === undefined ? [] : client.clientId)))
     const latest = new Map(
-      found.reverse().map(({ client }) => [ownedClientId(client.user, client.clientId), client]),
+      found
+        .filter(({ client }) => client.user !== undefined || !owned.has(client.clientId))
+        .reverse()
+        .map(({ client }) => [ownedClientId(client.user, client.clientId), client]),
     )
     return [...latest.values()].sort((one, other) => (one.clientId < other.clientId ? -1 : 1))
   }

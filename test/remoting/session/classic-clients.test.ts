@@ -34,7 +34,8 @@ class Client extends FakeConnection {
   }
 }
 
-function group() {
+/** Only the members in `enforcing` report the users of their clients. */
+function group(enforcing = [1, 2]) {
   const world = new World()
   for (const name of ['ann', 'eve']) world.put(name, ['Pub Topic:t', 'Sub Group:g'])
   const toMember = async (id: NodeId, request: Request): Promise<Reply> => {
@@ -53,7 +54,8 @@ function group() {
         new Map(await Promise.all(ids.map(async (id) => [id, await toMember(id, request)] as const))),
       toLeader: () => expect.fail('not expected'),
     }
-    return new ClassicClients({ members, access: world.control, clock: world.clock })
+    const access = enforcing.includes(ownId) ? world.control : undefined
+    return new ClassicClients({ members, access, clock: world.clock })
   })
   const on = (member: number): ClassicClients => all[member - 1] ?? expect.fail('no such member')
   const beat = (client: Client, roles: object, clientID = 'host@1'): Client => {
@@ -178,4 +180,18 @@ test('a connection registers a bounded number of groups', () => {
   const join = (n: number) => beat(client, { producerDataSet: [{ groupName: `p${n}` }] })
   for (let n = 0; n < GROUPS_PER_CONNECTION_MAX; n++) join(n)
   expect(() => join(-1)).toThrow(expect.objectContaining({ code: 'LIMIT_REACHED' }))
+})
+
+test.each([
+  [1, 2],
+  [2, 1],
+])('a client on members %i and %i is listed once although only one knows its user', async (first, second) => {
+  const { on, connect } = group([1])
+  connect(first, 'ann')
+  connect(second, 'ann')
+  connect(2, 'ann', PRODUCER, 'host@2')
+  expect((await on(1).list()).map(({ clientId, user }) => [clientId, user])).toEqual([
+    ['host@1', 'ann'],
+    ['host@2', undefined],
+  ])
 })

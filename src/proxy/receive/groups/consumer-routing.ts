@@ -1,7 +1,6 @@
 /** Decides which broker groups of a cluster get a consumer's unary call, and merges their answers. */
 import { BrokerError } from '../../../base/errors.ts'
 import { groupOfHandle } from '../../../base/group-handle.ts'
-import { BATCH_MESSAGES_MAX } from '../../../base/limits.ts'
 import { ownerOf } from '../../../base/placement.ts'
 import type { Clock } from '../../../base/ports.ts'
 import { checkTopic } from '../../../base/request-rules.ts'
@@ -115,7 +114,7 @@ export class ConsumerRouting {
   async #ack(call: Call): Promise<Items> {
     const wish = codecs.ackRequests.decode(call.request)
     const parts = this.#byIssuer(wish)
-    if (parts.size < 2 || wish.entries.length > BATCH_MESSAGES_MAX) {
+    if (parts.size < 2) {
       return this.#at(this.#issuer(wish.entries[0]?.receiptHandle ?? ''), call)
     }
     const replies = await Promise.all(
