@@ -16,6 +16,12 @@ export const REQUEST_MUTANTS = [
       '',
     ],
   ]),
+  ...mutantsOf('proxy/session/telemetry.ts', null, [
+    ['forgets settings that it could not push', 'else this.#retryLater()', ''],
+  ]),
+  ...mutantsOf('broker/catalog/auto-creation.ts', null, [
+    ['gives no route to a consumer that awaits dead letters', ' && !isLookUp', ''],
+  ]),
   ...mutantsOf('proxy/receive/plain-bodies.ts', null, [
     ['expands every oversized body of a receive', ' || budget.isSpent', ''],
   ]),

@@ -31,6 +31,8 @@ import { OK } from '../status.ts'
 
 /** Settings are kept as long as their stream, so they may not be endless. */
 const SETTINGS_BYTES_MAX = 128 * 1024
+/** Settings that could not be pushed, as while this member's users may be outdated, are tried again after this time. */
+const PUSH_RETRY_MS = 1_000
 
 /** What the streams need of the rest of the facade. */
 export interface TelemetryOptions {
@@ -55,6 +57,7 @@ export class Telemetry {
   readonly #access: CallerAccess
   readonly sessions = new ClientSessions()
   readonly commands: ClientCommands
+  #isRetryScheduled = false
 
   constructor(options: TelemetryOptions) {
     this.#options = options
@@ -68,7 +71,17 @@ export class Telemetry {
       const policy = this.#policy(session.settings)
       if (policy === session.policy) continue
       if (this.commands.push(session, settingsCommand(session, policy))) session.policy = policy
+      else this.#retryLater()
     }
+  }
+
+  #retryLater(): void {
+    if (this.#isRetryScheduled) return
+    this.#isRetryScheduled = true
+    this.#options.clock.timer(PUSH_RETRY_MS, () => {
+      this.#isRetryScheduled = false
+      this.groupsChanged()
+    })
   }
 
   /** The method. Ends with OK when the client half-closes; fails with INVALID_ARGUMENT for illegal settings. */

@@ -1,7 +1,7 @@
 /** Two users that present the same client id are two clients, and a revoked producer sees no transaction. */
 import { expect, test } from 'vitest'
 import { Code, LiteSubscriptionAction } from '../../../src/rpc/generated/apache-enums.ts'
-import { half } from '../../support/sim-broker.ts'
+import { groupWish, half } from '../../support/sim-broker.ts'
 import { AccessWorld, sendRequest } from '../support/access-world.ts'
 
 const group = { name: 'g' }
@@ -97,4 +97,18 @@ test('a notification skips a consumer from the moment that it loses Sub on its g
   expect(client.received().flatMap((one) => one.notifyUnsubscribeLiteCommand?.liteTopic ?? [])).toEqual([
     'before',
   ])
+})
+
+test('settings that changed while the member was catching up are pushed once it is current', async () => {
+  const at = await twoUsers('Sub Group:g')
+  const client = await at.telemetry('alice', { subscription: { group } })
+  const attempts = (): number[] => client.received().map(({ settings }) => settings.backoffPolicy.maxAttempts)
+  at.isCurrent = false
+  await at.sim.finish(at.sim.admin.updateGroup(groupWish('g', 'earliest', 0, 5)))
+  at.proxy.catalogChanged()
+  await at.sim.run(3_000, 100)
+  expect(attempts()).toEqual([3])
+  at.isCurrent = true
+  await at.sim.run(3_000, 100)
+  expect(attempts()).toEqual([3, 5])
 })

@@ -23,6 +23,7 @@ export class AccessWorld {
   readonly sim: SimBroker
   readonly proxy: Proxy
   readonly control: AccessControl
+  isCurrent = true
   readonly #users = new Map<string, User>()
   readonly #directory = { user: (name: string) => this.#users.get(name), hasEverHadUsers: true, version: 0 }
   readonly #methods: ReadonlyMap<string, Method>
@@ -43,7 +44,7 @@ export class AccessWorld {
     })
     this.control = new AccessControl({
       directory: this.#directory,
-      isCurrent: () => true,
+      isCurrent: () => this.isCurrent,
       cluster: 'cluster',
       clock,
       audit: new AuditLog(clock, logger),
