@@ -3,7 +3,9 @@ import { expect, test } from 'vitest'
 import { nodeId, queueOffset } from '../../../src/base/brand.ts'
 import { QUEUE_PAGE_POINTERS } from '../../../src/base/limits.ts'
 import { TOPIC_TYPE_MIXED } from '../../../src/broker/machine/index.ts'
-import { delayed, message } from '../../support/sim-broker.ts'
+import { Prng } from '../../../src/base/prng.ts'
+import { settle } from '../../support/manual-clock.ts'
+import { delayed, message, SimBroker } from '../../support/sim-broker.ts'
 import { type LateKind, numbered, QUEUE, RetentionWorld, SEGMENT_BYTES } from '../support/retention-world.ts'
 
 const retention = { hours: 72, bytes: 4 * SEGMENT_BYTES, awayBytes: 0 }
@@ -26,6 +28,29 @@ test.each(Object.entries(TYPES).flatMap(([name, type]) => KINDS.map((kind) => [k
     expect(await world.consume()).toEqual(numbered('m', 3))
   },
 )
+
+test.each(KINDS)('a %s message survives a change of leader while the floor rises', async (kind) => {
+  const world = await RetentionWorld.start()
+  const enqueue = await world.sendLate(kind, numbered('m', 3))
+  await world.fillTo(2)
+  await enqueue()
+  await world.fillTo(4)
+  await world.restart({ retention })
+  for (let step = 0; step < 5_000 && world.machine.floors.rising === 0; step++) {
+    if (step % 20 === 0) world.sim.clock.advance(250)
+    await settle()
+  }
+  expect([world.machine.floors, world.machine.movedBytes]).toEqual([
+    { rising: SEGMENT_BYTES, position: 0 },
+    0,
+  ])
+  world.sim.crash(new Prng(1))
+  world.sim = await SimBroker.start({ segmentBytes: SEGMENT_BYTES, retention, after: world.sim })
+  await world.retain()
+  expect(world.machine.floor).toBe(SEGMENT_BYTES)
+  await world.restart({ retention })
+  expect(await world.consume()).toEqual(numbered('m', 3))
+})
 
 test('a FIFO group gets moved messages whose pages are on the disk only', async () => {
   const world = await RetentionWorld.start({ retention, fifo: true })
