@@ -145,7 +145,7 @@ export async function traceLog(
     const isOver = bytesRead >= TRACE_BYTES_MAX || events.length >= TRACE_EVENTS_MAX
     if (isOver || signal.aborted) return { events, bytesRead, complete: false }
     bytesRead += body.byteLength
-    if (body.byteLength > 0) tell(tracers, body)
+    tell(tracers, body)
   }
   return { events, bytesRead, complete: true }
 }

@@ -4,7 +4,10 @@ import type { JobHealth } from '../../base/job-health.ts'
 import type { PeerProgress } from '../../raft/types.ts'
 import type { CheckpointKeeper } from '../tables/checkpoint-keeper.ts'
 import { FloorKeeper, type FloorKeeperOptions } from '../tables/floor-keeper.ts'
+import { RECORD_HEADER_BYTES, recordStarts } from './files/record-codec.ts'
 import type { LogStore } from './log-store.ts'
+
+const READ_BYTES_MAX = 64 * 1024
 
 export interface RetainedLogOptions extends FloorKeeperOptions {
   /** What the leader knows of the others. */
@@ -47,11 +50,23 @@ export class RetainedLog {
     return this.#log.start.endOf(index as LogIndex)
   }
 
-  /** The bodies of applied entries, from the first one on that starts at or behind the position. */
+  /**
+   * The bodies of the applied entries that have commands, from the first one that starts at or after the position. Most
+   * callers want only that one, so the reads start with one record and double.
+   */
   async *bodiesFrom(position: LogPosition): AsyncGenerator<Uint8Array> {
+    const { machine } = this.#options
     let index: number = await this.#log.start.firstFrom(position)
-    for (; index <= this.#options.machine.appliedIndex; index++) {
-      yield await this.#log.readBody(index as LogIndex)
+    for (let bytesMax = 0; index <= machine.appliedIndex; ) {
+      const records = await this.#log.readRecords(index as LogIndex, machine.appliedIndex, bytesMax)
+      const starts = recordStarts(records)
+      for (const [n, { at }] of starts.entries()) {
+        const [start, end] = [at + RECORD_HEADER_BYTES, starts[n + 1]?.at ?? records.byteLength]
+        if (start < end && !this.#log.isConfiguration((index + n) as LogIndex))
+          yield records.subarray(start, end)
+      }
+      index += starts.length
+      bytesMax = Math.min(2 * records.byteLength, READ_BYTES_MAX)
     }
   }
 
