@@ -46,6 +46,8 @@ const ALONE: PeerClocks = {
 
 export interface SimBrokerOptions {
   readonly examine?: typeof examineRows
+  /** Longer ticks make a long simulated time cheap. */
+  readonly tickMs?: number
   readonly segmentBytes?: number
   readonly retention?: RetentionConfig
   /** Clocks of others, who are there for nothing else. */
@@ -84,6 +86,7 @@ export class SimBroker {
   }
 
   static async start({
+    tickMs = TICK_MS,
     segmentBytes = 1 << 26,
     retention = CONFIG_DEFAULTS.retention,
     peerClocks = ALONE,
@@ -156,7 +159,7 @@ export class SimBroker {
         disk,
         clock,
         logger,
-        tickMs: TICK_MS,
+        tickMs,
         autoCreateGroups: true,
         foundedAt,
         diskReserveBytes,

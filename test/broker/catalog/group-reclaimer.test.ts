@@ -6,7 +6,7 @@ import { SimBroker } from '../../support/sim-broker.ts'
 const HOUR_MS = 3_600_000
 
 async function withGroups(count: number): Promise<SimBroker> {
-  const sim = await SimBroker.start()
+  const sim = await SimBroker.start({ tickMs: 1_000 })
   await sim.run(1_000)
   await sim.finish(
     Promise.all(Array.from({ length: count }, (_, n) => sim.broker.names.contact(`g${n}`, null))),

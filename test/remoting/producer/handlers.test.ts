@@ -3,7 +3,11 @@ import { expect, test } from 'vitest'
 import type { GroupClients } from '../../../src/admin/cluster/group-client.ts'
 import { onSome, onTopic, type Permission } from '../../../src/auth/permission.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
-import { encodeTransactionId, TOPIC_TYPE_MIXED } from '../../../src/broker/machine/index.ts'
+import {
+  encodeTransactionId,
+  PERMISSION_READ_WRITE,
+  TOPIC_TYPE_MIXED,
+} from '../../../src/broker/machine/index.ts'
 import { parseToken } from '../../../src/broker/classic/message-token.ts'
 import { messageIdOf } from '../../../src/broker/queue/stored-field.ts'
 import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
@@ -166,7 +170,8 @@ test('in a cluster, a new topic is created in every group with one placement', a
 test('in a cluster, a MIXED topic of another group keeps its placement', async () => {
   const group = await Group.start()
   const placement = { epoch: 3, brokerGroups: ['b'], nextBrokerGroups: [] }
-  const creations = joinTo(group, { summary: { messageType: TOPIC_TYPE_MIXED }, placement })
+  const summary = { messageType: TOPIC_TYPE_MIXED, permission: PERMISSION_READ_WRITE, retentionMs: 0 }
+  const creations = joinTo(group, { summary, placement })
   expect((await group.ask(send({}))).code).toBe(0)
   expect(creations).toEqual([{ group: 'a', placement }])
 })
