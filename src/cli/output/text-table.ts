@@ -43,22 +43,36 @@ export function tableText<Row>(
   noteOf: (row: Row) => RowNote | undefined = () => undefined,
 ): string {
   const shown = fitting(width === undefined ? columns : columns.map(escaped), rows, width)
-  const table = new Table({
-    head: shown.map((column) => column.head),
-    chars: NO_LINES,
-    style: { compact: true, head: [], border: [], 'padding-left': 0, 'padding-right': 0 },
-    colAligns: shown.map((column) => (column.right === true ? 'right' : 'left')),
-  })
-  for (const row of rows) {
-    const note = noteOf(row)
-    const cells = shown.map((column) => column.cell(row))
-    table.push(note === undefined ? cells : cells.slice(0, note.from))
+  const grid = [
+    shown.map((column) => column.head),
+    ...rows.map((row) => shown.map((column) => column.cell(row)).slice(0, noteOf(row)?.from)),
+  ]
+  const layout = {
+    colWidths: shown.map((_, at) =>
+      grid.reduce((max, cells) => Math.max(max, cellWidth(cells[at] ?? '')), 0),
+    ),
+    colAligns: shown.map((column): Table.HorizontalAlignment => (column.right === true ? 'right' : 'left')),
   }
-  const lines = table
-    .toString()
-    .split('\n')
+  // The library's layout takes quadratic time in the rows of a table, so each row is a table of its own.
+  const lines = grid
+    .flatMap((cells) => tableOf(cells, layout).toString().split('\n'))
     .map((line) => line.trimEnd())
   return lines.map((line, at) => withNote(line, rows[at - 1], noteOf)).join('\n')
+}
+
+function tableOf(cells: string[], layout: Table.TableConstructorOptions = {}): Table.Table {
+  const table = new Table({
+    chars: NO_LINES,
+    style: { compact: true, head: [], border: [], 'padding-left': 0, 'padding-right': 0 },
+    ...layout,
+  })
+  table.push(cells)
+  return table
+}
+
+/** In terminal columns, as the library counts them: it pads an empty first line to the width of its cell. */
+function cellWidth(cell: string): number {
+  return /^[ -~]*$/.test(cell) ? cell.length : tableOf([`\n${cell}`]).width
 }
 
 function escaped<Row>(column: Column<Row>): Column<Row> {
