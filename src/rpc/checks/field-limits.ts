@@ -39,6 +39,7 @@ export const DEFAULT_LIMIT: FieldLimit = {
 
 const TOPIC = { bytesMax: NAME_BYTES_MAX, code: 'ILLEGAL_TOPIC' } as const
 const GROUP = { bytesMax: NAME_BYTES_MAX, code: 'ILLEGAL_GROUP' } as const
+const LEDGER = { bytesMax: NAME_BYTES_MAX, code: 'ILLEGAL_LEDGER' } as const
 const FILTER = { bytesMax: FILTER_BYTES_MAX }
 /** The checks of a send have the exact limits, and a code for each. */
 const MESSAGE_PART = { bytesMax: 4 * MESSAGE_PROPERTIES_BYTES_MAX }
@@ -52,10 +53,22 @@ const LIMITS: ReadonlyMap<string, Partial<FieldLimit>> = new Map<string, Partial
   ['topic', TOPIC],
   ['topics', { ...TOPIC, itemsMax: TOPICS_MAX }],
   ['CreateTopicRequest.name', TOPIC],
+  ['UpdateTopicRequest.name', TOPIC],
+  ['DeleteTopicRequest.name', TOPIC],
+  ['DescribeTopicRequest.name', TOPIC],
+  ['StartForwardRequest.from', TOPIC],
+  ['StartForwardRequest.to', TOPIC],
+  ['StopForwardRequest.from', TOPIC],
+  ['StopForwardRequest.to', TOPIC],
+  ['RedriveDeadLettersRequest.to', TOPIC],
   ['group', GROUP],
   ['CreateGroupRequest.name', GROUP],
-  ['ledger', { bytesMax: NAME_BYTES_MAX, code: 'ILLEGAL_LEDGER' }],
-  ['CreateLedgerRequest.name', { bytesMax: NAME_BYTES_MAX, code: 'ILLEGAL_LEDGER' }],
+  ['UpdateGroupRequest.name', GROUP],
+  ['DeleteGroupRequest.name', GROUP],
+  ['DescribeGroupRequest.name', GROUP],
+  ['ledger', LEDGER],
+  ['CreateLedgerRequest.name', LEDGER],
+  ['DeleteLedgerRequest.name', LEDGER],
   [
     'liteTopicSet',
     { itemsMax: LITE_SUBSCRIPTION_QUOTA_MAX + LITE_SUBSCRIPTION_SLACK, code: 'LITE_SUBSCRIPTION_QUOTA' },

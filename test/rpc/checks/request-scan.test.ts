@@ -56,6 +56,26 @@ test('a name is refused with the code of its kind, also inside a resource', () =
   expect(verdict(ACK, { group: { name } })).toMatch(/^ILLEGAL_GROUP/)
 })
 
+test.for([
+  ['UpdateTopicRequest', 'name', 'ILLEGAL_TOPIC'],
+  ['DeleteTopicRequest', 'name', 'ILLEGAL_TOPIC'],
+  ['DescribeTopicRequest', 'name', 'ILLEGAL_TOPIC'],
+  ['StartForwardRequest', 'from', 'ILLEGAL_TOPIC'],
+  ['StartForwardRequest', 'to', 'ILLEGAL_TOPIC'],
+  ['StopForwardRequest', 'from', 'ILLEGAL_TOPIC'],
+  ['StopForwardRequest', 'to', 'ILLEGAL_TOPIC'],
+  ['RedriveDeadLettersRequest', 'to', 'ILLEGAL_TOPIC'],
+  ['UpdateGroupRequest', 'name', 'ILLEGAL_GROUP'],
+  ['DeleteGroupRequest', 'name', 'ILLEGAL_GROUP'],
+  ['DescribeGroupRequest', 'name', 'ILLEGAL_GROUP'],
+  ['DeleteLedgerRequest', 'name', 'ILLEGAL_LEDGER'],
+] as const)('%s.%s has the limit of a name', ([request, field, code]) => {
+  const withBytes = (count: number): string =>
+    verdict(`dledger.v1.${request}`, { [field]: 'x'.repeat(count) })
+  expect(withBytes(255)).toBe('ok')
+  expect(withBytes(256)).toBe(`${code}: the field "${field}" has at most 255 bytes`)
+})
+
 test('a 64-bit number beyond 2^53 passes only as an open bound', () => {
   expect(verdict(GROUP, { backoffMaxMs: Number.MAX_SAFE_INTEGER })).toBe('ok')
   expect(verdict(GROUP, { backoffMaxMs: LONG_MAX })).toContain('"backoffMaxMs" is beyond')
