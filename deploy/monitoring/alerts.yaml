@@ -63,6 +63,14 @@ groups:
           summary: Member {{ $labels.peer_id }} of {{ $labels.group }} does not reach the leader of {{ $labels.broker_group }}.
           runbook_url: docs/operating/runbook.md#groups-cut-off-from-each-other
 
+      - alert: DledgerRejoinPending
+        expr: max by (cluster, group) (rocketmq_dledger_rejoin_pending) == 1
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: Broker group {{ $labels.group }} was restored or recovered, and refuses sends until it rejoins its cluster.
+          runbook_url: docs/operating/runbook.md#restored-group
+
       - alert: DledgerFrequentElections
         expr: max by (cluster, group) (increase(rocketmq_dledger_leader_changes_total[15m])) > 5
         for: 1m
@@ -141,6 +149,13 @@ groups:
 
   - name: dledger-members
     rules:
+      - alert: DledgerMessagesUnreadable
+        expr: increase(rocketmq_dledger_unreadable_messages_total[15m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: Member {{ $labels.peer_id }} of {{ $labels.group }} skipped messages whose bytes were deleted too early.
+          runbook_url: docs/operating/runbook.md#unreadable-messages
+
       - alert: DledgerClockSkew
         expr: rocketmq_dledger_clock_off == 1
         for: 5m

@@ -98,9 +98,19 @@ export const ADMIN_MUTANTS = [
       '?.includes(target) === false',
       '?.includes(target) !== true',
     ],
+    [
+      'reports the backup of a restored group as drift',
+      'catalog == null || awaitsRejoin(other)',
+      'catalog == null',
+    ],
   ]),
   ...mutantsOf('admin/status/cluster-verdict.ts', null, [
     ['calls a group with drift healthy', 'faults.length > 0', 'faults.length > 1'],
+    [
+      'lists a restored group twice',
+      'awaitsRejoin(successor)) return true',
+      'awaitsRejoin(successor)) return false',
+    ],
   ]),
   ...mutantsOf('admin/status/status-visibility.ts', null, [
     [

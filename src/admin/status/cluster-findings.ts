@@ -1,4 +1,5 @@
 /** Compares the joined broker groups with each other: missing groups, broken links between groups, and drift. Pure. */
+import { isRejoinReason } from '../../broker/groups/directory-watch.ts'
 import type {
   CatalogSummary,
   MemberStatus,
@@ -25,6 +26,11 @@ export function newestState({ members, leaderId }: GroupVerdict): MemberStatus |
   )
 }
 
+/** Such a group has the metadata of its backup, which the rejoin replaces, so its differences are not drift. */
+export function awaitsRejoin(group: GroupVerdict): boolean {
+  return newestState(group)?.problems.some(isRejoinReason) === true
+}
+
 /** The groups that answer and have `group` in their directory, which may include itself. */
 export function recordersOf(group: GroupVerdict, all: readonly GroupVerdict[]): GroupVerdict[] {
   const isIt = (clusterId: string): boolean => group.clusterId === '' || group.clusterId === clusterId
@@ -45,7 +51,7 @@ export function clusterFindings(
     return { faults: others.length === 0 ? [] : downFindings(group, cli), warnings: [] }
   const catalogs = others.flatMap((other) => {
     const catalog = newestState(other)?.catalog
-    return catalog == null ? [] : [{ name: other.group, catalog }]
+    return catalog == null || awaitsRejoin(other) ? [] : [{ name: other.group, catalog }]
   })
   const { catalog } = state
   const isDraining = state.brokerGroups.some(
@@ -113,9 +119,10 @@ function directoryFindings(
     const theirs = newestState(other)?.brokerGroups
     if (other === group || theirs === undefined) return []
     const record = own.get(other.group)
-    if (!recorders.includes(other)) {
+    if (!recorders.includes(other) || awaitsRejoin(other)) {
       if (record === undefined) return []
       if (record.clusterId !== other.clusterId) return replacedFindings(record, other, all, cli)
+      if (awaitsRejoin(other)) return []
       return [{ reason: `this group records group ${other.group}, which does not record it`, advice }]
     }
     return theirs.flatMap(({ name, clusterId, state: theirState }) => {
@@ -148,7 +155,7 @@ function replacedFindings(
   return [
     {
       reason: `this group records group ${name} with the cluster id "${clusterId}", but it now has "${other.clusterId}"`,
-      advice: `if ${name} was restored or recovered, run "${cli} cluster join -e" with one member of each group (${runbook('drift-between-groups')})`,
+      advice: `if ${name} was restored or recovered, run "${cli} cluster join -e" with one member of each group (${runbook('restored-group')})`,
     },
   ]
 }

@@ -1,5 +1,5 @@
 /** Judges every broker group by itself and, where groups have joined, against the others. Pure. */
-import { clusterFindings, newestState, recordersOf } from './cluster-findings.ts'
+import { awaitsRejoin, clusterFindings, newestState, recordersOf } from './cluster-findings.ts'
 import { removedAmong } from './removed-groups.ts'
 import { type GroupFacts, type GroupVerdict, runbook } from './status-facts.ts'
 import { type Commands, judgeGroup } from './status-verdict.ts'
@@ -42,7 +42,10 @@ export function judgeCluster(
   })
 }
 
-/** After a group has rejoined at new addresses, name servers list the former ones until their entries expire. */
+/**
+ * The cluster records the former addresses of a restored group until it has rejoined, and name servers list them until their
+ * entries expire.
+ */
 function isReplaced(group: GroupVerdict, all: readonly GroupVerdict[]): boolean {
   if (newestState(group) !== undefined || group.members.some(({ denied }) => denied !== undefined))
     return false
@@ -50,5 +53,6 @@ function isReplaced(group: GroupVerdict, all: readonly GroupVerdict[]): boolean 
     .flatMap((other) => newestState(other)?.brokerGroups ?? [])
     .filter(({ name }) => name === group.group)
   const successor = all.find((other) => other.group === group.group && newestState(other) !== undefined)
+  if (successor !== undefined && awaitsRejoin(successor)) return true
   return records.length > 1 && records.every(({ clusterId }) => clusterId === successor?.clusterId)
 }

@@ -2,6 +2,7 @@
  * Explains why members are missing from a group or from its quorum, and what to do about it. Advice names only commands
  * that can succeed in the current state: a membership change needs a quorum. Pure.
  */
+import { isRejoinReason } from '../../broker/groups/directory-watch.ts'
 import { isSupersededReason } from '../../dledger/membership/cluster-lineage.ts'
 import type { PeerStatus } from '../../rpc/generated/admin-types.ts'
 import { type Finding, type GroupFacts, type MemberFacts, memberName, runbook } from './status-facts.ts'
@@ -105,7 +106,7 @@ function memberFindings(
     .filter((problem) => !UPGRADE_PENDING.test(problem))
     .map((problem) => ({
       reason: `${who}: ${problem.replaceAll(/npm run cli --|dledger-cli/g, cli)}`,
-      advice,
+      advice: isRejoinReason(problem) && !isRefused ? `see ${runbook('restored-group')}` : advice,
     }))
   if (isRefused) return found.length > 0 ? found : [{ reason: `${who} is refused by its group`, advice }]
   const isCutOff = quorum.brokenLinks.some(({ from, to }) =>

@@ -29,7 +29,7 @@ export class DirectoryWatch implements WatchedGroupDirectory {
     const { own, groups } = this.#directory
     if (this.#clusterId === undefined || !isOutdatedRecord(own, groups.size, this.#clusterId))
       return undefined
-    return `broker group ${own?.name} was restored or recovered, and refuses sends until it has rejoined its cluster: run "dledger-cli cluster join -e" with one member of each group`
+    return rejoinReasonOf(own?.name ?? '')
   }
 
   /** The refusal of every send while the group has a `rejoinReason`; otherwise `null`. */
@@ -49,4 +49,15 @@ export class DirectoryWatch implements WatchedGroupDirectory {
     this.#reportedVersion = this.#directory.version
     for (const listener of this.#listeners) listener()
   }
+}
+
+const REJOIN_PENDING = 'was restored or recovered, and refuses sends until it has rejoined its cluster'
+
+export function rejoinReasonOf(group: string): string {
+  return `broker group ${group} ${REJOIN_PENDING}: run "dledger-cli cluster join -e" with one member of each group`
+}
+
+/** Whether a problem that a member reports is a `rejoinReason`. */
+export function isRejoinReason(problem: string): boolean {
+  return problem.includes(REJOIN_PENDING)
 }

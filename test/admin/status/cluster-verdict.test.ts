@@ -8,6 +8,7 @@ import type { GroupVerdict } from '../../../src/admin/status/status-facts.ts'
 import { gather } from '../../../src/admin/status/status-gather.ts'
 import { visibleStatus } from '../../../src/admin/status/status-visibility.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
+import { rejoinReasonOf } from '../../../src/broker/groups/directory-watch.ts'
 import { clusterMembers } from '../../../src/cli/clients/member-discovery.ts'
 import type {
   CatalogSummary,
@@ -131,6 +132,22 @@ test('a recorded group that runs under another cluster id is reported with the c
     const faulty = groups.filter(({ verdict }) => verdict !== 'healthy')
     expect(faulty.flatMap(({ advice }) => advice)).toContainEqual(expect.stringContaining('cluster join'))
   }
+})
+
+test('a restored group at new addresses is listed once, and only the rejoin is advised', async () => {
+  const former = record('b', { members: [{ id: 1, clientEndpoint: 'gone:1' }] })
+  const restored = {
+    ...member('b', [a, former], { usersDigest: 'old' }),
+    clusterId: 'restored',
+    problems: [rejoinReasonOf('b')],
+  }
+  const groups = await status('b:1', [member('a', [a, former], topic()), restored])
+  expect(verdicts(groups)).toEqual(['a degraded', 'b degraded'])
+  expect(groups.map(({ reasons, warnings }) => [...reasons, ...warnings])).toEqual([
+    [expect.stringContaining('it now has "restored"')],
+    [expect.stringContaining('was restored or recovered')],
+  ])
+  for (const { advice } of groups) expect(advice).toEqual([expect.stringContaining('#restored-group')])
 })
 
 test('the former addresses of a group that has rejoined elsewhere get no verdict', async () => {

@@ -31,6 +31,7 @@ const CASES: Readonly<Record<string, readonly Input[]>> = {
   ],
   DledgerMemberRefused: [[of('role'), '2x30', '0x30']],
   DledgerGroupUnreachable: [[of('broker_group_available'), '1x29 0', '0x30']],
+  DledgerRejoinPending: [[of('rejoin_pending'), '0x30', '1x30']],
   DledgerFrequentElections: [[of('leader_changes_total'), '1x24 2 3 4x3', '0+1x30']],
   DledgerReplicationLag: [[of('peer_lag_entries'), '0x25 5000x4', '5000x30']],
   DledgerDiskSpaceLow: [
@@ -50,6 +51,7 @@ const CASES: Readonly<Record<string, readonly Input[]>> = {
     [of('retention_lost_messages_total'), '7x30', '7x20 9x9'],
     [of('retention_lost_messages_total', 2), '0x20 7x9', '7x20 9x9'],
   ],
+  DledgerMessagesUnreadable: [[of('unreadable_messages_total'), '4x30', '4x25 5x4']],
   DledgerClockSkew: [[of('clock_off'), '0x30', '1x30']],
   DledgerOverloaded: [[of('rejected_appends_total', 1, ', reason="overload"'), '0x27 50x2', '0+5x30']],
   DledgerJobFailing: [[of('job_failing'), '0x30', '1x30']],
