@@ -1,4 +1,4 @@
-/** The way of an administration call to the leader, wherever it is; waits while there is none. */
+/** Routes an administrative call to the leader, and waits while there is none. */
 import type { NodeId } from '../base/brand.ts'
 import { BrokerError, type Outcome } from '../base/errors.ts'
 import type { Clock } from '../base/ports.ts'
@@ -7,7 +7,7 @@ import { Deadline } from './deadline.ts'
 import type { AdminCall, InternalCalls } from './internal-calls.ts'
 import { isMomentary, mayHaveWorked } from './retry.ts'
 
-/** A call waits this long for a leader, and for its answer. */
+/** Limits both the wait for a leader and the wait for its response. */
 const CALL_MS_MAX = 10_000
 const RETRY_MS = 100
 
@@ -15,9 +15,9 @@ export interface AdminRouterOptions {
   readonly cluster: Pick<Cluster, 'leaderPlace' | 'leaderChange'>
   readonly calls: Pick<InternalCalls, 'adminCall'>
   readonly clock: Clock
-  /** The member that leads, as far as is known; 0: nobody. */
+  /** The known leader; 0 if there is none. */
   readonly leader: () => NodeId | 0
-  /** Runs a call on this member, which must lead. */
+  /** Runs a call on this member, which must be the leader. */
   readonly run: (call: AdminCall) => Promise<unknown>
 }
 
@@ -29,8 +29,8 @@ export class AdminRouter {
   }
 
   /**
-   * Runs a change at the leader. A repeat after an unknown outcome must be safe; `settle` may tell what an error of such
-   * a repeat means, `undefined` when it is one.
+   * Runs a change on the leader. The call must be safe to retry after an unknown outcome. `settle` may convert an error
+   * of such a retry into the result of the call; it returns `undefined` for a real error.
    */
   async call(call: AdminCall, settle: (error: BrokerError) => unknown = () => undefined): Promise<unknown> {
     const { cluster, calls, leader, run, clock } = this.#options

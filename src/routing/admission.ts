@@ -1,8 +1,8 @@
-/** A bound on the requests that are under way, by number and by bytes. Pure. */
+/** Limits the number and the total size of the requests in progress. Pure. */
 import { assert } from '../base/assert.ts'
 import { BrokerError } from '../base/errors.ts'
 
-/** Counts what is let in and what leaves. Each kind of call has its own, so that none locks out another. */
+/** Each kind of call has its own instance, so that one kind cannot starve another. */
 export class Admission {
   readonly #countMax: number
   readonly #bytesMax: number
@@ -22,7 +22,7 @@ export class Admission {
     return this.#bytes
   }
 
-  /** Lets a request of so many bytes in. Throws BUSY, outcome none, when that were too much. */
+  /** Admits a request. Throws BUSY, outcome `none`, if it would exceed a limit. */
   enter(bytes: number): void {
     if (this.#count >= this.#countMax || this.#bytes + bytes > this.#bytesMax) {
       throw new BrokerError('BUSY', 'flow limit: too many requests are waiting, try again later')
@@ -31,7 +31,7 @@ export class Admission {
     this.#bytes += bytes
   }
 
-  /** A request that was let in is done. */
+  /** Releases an admitted request. */
   leave(bytes: number): void {
     this.#count -= 1
     this.#bytes -= bytes

@@ -1,11 +1,11 @@
 /**
- * What the node that a client talks to tells the leader about a call, beside the client's own bytes. Both
- * travel together over the internal stream, so that a call's leader part runs the same wherever it came in.
+ * The metadata that the receiving member forwards to the leader with a client's request bytes. It allows the leader
+ * part of a call to run the same way whichever member received the call.
  *
  *   0  u8   version, 1
  *   1  u8   method, plus 0x80 for a confined call
- *   2  16   request key: the same for every try of one call
- *  18  u32  milliseconds that are left
+ *   2  16   request key: the same for every attempt of one call
+ *  18  u32  remaining milliseconds
  *  22  text client id, language, client version, user agent: each a u16 length and UTF-8
  *
  * Pure.
@@ -14,8 +14,8 @@ import { BytesError, Reader, Writer } from '../base/bytes.ts'
 import { assert } from '../base/assert.ts'
 
 /**
- * The calls that have a part at the leader. Their numbers stand on the wire. The last four are our own:
- * what a telemetry stream announces, claims that no client got, a sign of life, and claims that clients got.
+ * The calls that have a leader part, with their numbers on the wire. The last four are internal. They report a
+ * telemetry stream's announcement, claims that reached no client, client liveness, and claims that were delivered.
  */
 export const LEADER_METHODS = {
   sendMessage: 1,
@@ -41,24 +41,22 @@ export const LEADER_METHODS = {
   handedOver: 67,
 } as const
 
-/** The name of a call that has a part at the leader. */
 export type LeaderMethod = keyof typeof LEADER_METHODS
 
-/** Length of a request key. */
 export const REQUEST_KEY_BYTES = 16
 const VERSION = 1
 /** Only calls of normal users set it. Those exist from format level 6 on, so every member can read it. */
 const CONFINED = 0x80
 
-/** A call as the leader hears of it. The texts are what the client said and are not to be believed. */
+/** A call as the leader receives it. The strings come from the client and are untrusted. */
 export interface CallHead {
   readonly method: LeaderMethod
-  /** 16 bytes. A repeat of the call at another leader carries the same key. */
+  /** 16 bytes. A retry of the call on another leader carries the same key. */
   readonly requestKey: Uint8Array
-  /** Until the answer is due at the client's node. Of a receive: until its empty answer is due. */
+  /** The time until the receiving member must respond. For a receive, until its empty response is due. */
   readonly remainingMs: number
   readonly clientId: string
-  /** `x-mq-language` as the client sent it, and so on; empty when it sent none. */
+  /** `x-mq-language` as the client sent it, or empty. The next two fields are likewise copied from headers. */
   readonly language: string
   readonly clientVersion: string
   readonly userAgent: string
@@ -70,7 +68,6 @@ const methodOf = new Map<number, LeaderMethod>(
   Object.entries(LEADER_METHODS).map(([name, number]) => [number, name as LeaderMethod]),
 )
 
-/** The head as bytes. */
 export function encodeCallHead(head: CallHead): Uint8Array {
   assert(head.requestKey.byteLength === REQUEST_KEY_BYTES, 'a request key has 16 bytes')
   return new Writer(128)
@@ -85,7 +82,7 @@ export function encodeCallHead(head: CallHead): Uint8Array {
     .done()
 }
 
-/** Reads a head. Throws `BytesError` for anything that `encodeCallHead` of a known version did not make. */
+/** Throws `BytesError` unless the bytes are a valid head of a known version. */
 export function decodeCallHead(bytes: Uint8Array): CallHead {
   const reader = new Reader(bytes)
   if (reader.uint8() !== VERSION) throw new BytesError('a call head of an unknown version')

@@ -1,4 +1,4 @@
-/** Lets any number of callers wait for the next change of something. */
+/** A notification that any number of callers can wait for. */
 import type { Signal } from '../base/signal.ts'
 
 export class ChangeSignal {

@@ -1,29 +1,28 @@
-/** What the facade needs to know of the broker group, and its way to the leader when that is another node. */
+/** The front end's view of a broker group: where the leader is, and how to call it on another member. */
 import type { CallHead } from './call-head.ts'
 import type { Signal } from '../base/signal.ts'
 
-/** Where the leader is, as far as this node knows; `never`: the group refuses this node, which will hear of none. */
+/** Where this member believes the leader is. `never`: do not wait for one, as when the group rejects this member. */
 export type LeaderPlace = 'here' | 'elsewhere' | 'nobody' | 'never'
 
 /**
- * The broker group as one member sees it. The facade's calls have a `CallHead` and are bytes; another service
- * brings its own kinds of heads, requests and replies.
+ * The broker group as one member sees it. Calls of the gRPC front end are a `CallHead` and bytes; other services
+ * supply their own head, request and reply types.
  */
 export interface Cluster<Head = CallHead, Request = Uint8Array, Reply = readonly Uint8Array[]> {
   leaderPlace(): LeaderPlace
-  /** Why the place is `never`, if the reason is not that the group refuses this node. */
+  /** Why the place is `never`, unless the reason is that the group rejects this member. */
   readonly outage?: string
   /**
-   * Resolves at the next change of leadership that this node hears of: of the place, of the leader, or of
-   * the term. Rejects with the signal's reason when it aborts.
+   * Resolves when this member next learns of a change of the place, the leader or the term. Rejects with the signal's
+   * reason when it aborts.
    */
   leaderChange(signal: Signal): Promise<void>
   /**
-   * Runs the call's leader part (`runLeaderCall`) on the leader and returns its reply, the bytes of each
-   * response message. Throws what the leader part throws there, and `BrokerError` NOT_LEADER, NO_LEADER, BUSY
-   * or CLOSED for what goes wrong on the way; outcome `none` only if the request surely never reached it.
-   * When the signal aborts the leader part's signal aborts too, and the promise rejects soon, unless an answer was on its
-   * way.
+   * Runs the call's leader part (`runLeaderCall`) on the leader and returns the bytes of each response message.
+   * Throws the leader part's error, or `BrokerError` NOT_LEADER, NO_LEADER, BUSY or CLOSED if forwarding fails; the
+   * outcome is `none` only if the request certainly never reached the leader. Aborting the signal also aborts the
+   * leader part, and the promise rejects soon afterwards unless a response was already in flight.
    */
   callLeader(head: Head, request: Request, signal: Signal): Promise<Reply>
 }

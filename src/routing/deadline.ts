@@ -1,20 +1,17 @@
-/**
- * The time that one call has. It gives up what the call waits for when the time is over, or when the client
- * is gone.
- */
+/** The deadline of one call. It aborts the call's waits when it expires or the client disconnects. */
 import { BrokerError } from '../base/errors.ts'
 import { ANSWER_BEFORE_DEADLINE_MS } from '../base/limits.ts'
 import type { Clock } from '../base/ports.ts'
 import { Aborter, type Signal } from '../base/signal.ts'
 
-/** Of the time that a client gives, so much stays for the way back of the answer, however short it is. */
+/** The minimum part of a client's timeout that is reserved for sending the response. */
 const RESERVE_MS_MIN = 300
 /** How long a call without a deadline waits for a leader. */
 const WITHOUT_DEADLINE_MS = 10_000
-/** A call with a far deadline is not kept longer: its client can ask again. */
+/** Caps a long client timeout. The client can retry. */
 const WAIT_MS_MAX = 60_000
 
-/** Thrown into whatever a call waits for when its time is over. */
+/** The error with which a call's waits fail when its deadline expires. */
 export class DeadlineExceeded extends BrokerError {
   constructor() {
     super('TIMEOUT', 'the time for the request is over')
@@ -22,7 +19,7 @@ export class DeadlineExceeded extends BrokerError {
   }
 }
 
-/** Closed by its maker. */
+/** The creator must close it. */
 export class Deadline {
   readonly #clock: Clock
   readonly #dueMono: number
@@ -32,7 +29,7 @@ export class Deadline {
   #over: BrokerError | undefined
   #giveUp: ((reason: BrokerError) => void) | undefined
 
-  /** `client` aborts when the client is gone; without it the call is waited for to its end. */
+  /** `client` aborts when the client disconnects. Without it, a disconnect does not end the call. */
   constructor(clock: Clock, dueMono: number, client?: Signal) {
     this.#clock = clock
     this.#dueMono = dueMono
@@ -44,17 +41,17 @@ export class Deadline {
     else client?.addEventListener('abort', this.#clientGone, { once: true })
   }
 
-  /** What ended the call's time; `undefined` while there is some left. */
+  /** Why the call was ended; `undefined` while it may continue. */
   get over(): BrokerError | undefined {
     return this.#over
   }
 
-  /** Milliseconds that are left, 0 or more. */
+  /** Never negative. */
   remainingMs(): number {
     return Math.max(0, this.#dueMono - this.#clock.mono())
   }
 
-  /** Aborts when the time is over. Made when it is first asked for: most calls need none. */
+  /** Aborts when `over` is set. Created lazily, because most calls do not need it. */
   get signal(): Signal {
     if (this.#aborter === undefined) {
       this.#aborter = new Aborter()
@@ -63,7 +60,7 @@ export class Deadline {
     return this.#aborter
   }
 
-  /** What `promise` settles to, or a rejection when the time is over before. One at a time. */
+  /** Settles like `promise`, or rejects with `over` if that is set first. Only one wait may be pending at a time. */
   wait<T>(promise: Promise<T>): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       promise.then(resolve, reject)
@@ -72,7 +69,7 @@ export class Deadline {
     })
   }
 
-  /** Ends the call's time now, for example because the node stops. */
+  /** Ends the call immediately, for example because the member is stopping. */
   abandon(): void {
     this.#end(new BrokerError('CLOSED', 'the node stops'))
   }
@@ -94,8 +91,8 @@ export class Deadline {
 }
 
 /**
- * The monotonic time at which the answer must go out: half a second before the deadline, less before a near
- * one but never less than 300 ms.
+ * The monotonic time at which the response must be sent: 500 ms before the client's deadline. The margin shrinks for
+ * a near deadline, but never below 300 ms.
  */
 export function dueMonoOf(deadlineMono: number, nowMono: number): number {
   const left = deadlineMono - nowMono

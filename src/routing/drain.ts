@@ -1,20 +1,20 @@
 /**
- * Sends clients to other members when this one has been without a leader for longer than an election takes: it may
- * be the only one that hears nobody, and the others go on. Clients with several addresses, or a name or a balancer
- * that stands for several members, connect elsewhere; who has nowhere else to go comes back, and
- * its calls wait for a leader as before. A member that its group refuses for good sends them away at once.
+ * Drains clients to other members when this member has had no leader for longer than an election takes, because it may
+ * be partitioned from a working majority. Clients with several addresses, or behind a DNS name or load balancer,
+ * connect elsewhere. Other clients reconnect, and their calls keep waiting for a leader. A member that its group
+ * rejects permanently drains its clients immediately.
  */
 import type { Clock } from '../base/ports.ts'
 import type { Cluster } from './cluster.ts'
 
 const FIRST_MS = 2_000
-/** Those that came back are sent away again, each time after twice as long. */
+/** Clients that reconnect are drained again. The interval doubles up to this limit. */
 const PAUSE_MS_MAX = 60_000
 
 export interface DrainOptions {
   readonly cluster: Pick<Cluster, 'leaderPlace' | 'leaderChange'>
   readonly clock: Clock
-  /** Tells all clients that are connected now to go elsewhere. */
+  /** Asks all currently connected clients to reconnect elsewhere. */
   readonly sendAway: () => void
 }
 

@@ -1,4 +1,4 @@
-/** The broker group as the facade of one member sees it: who leads, and the way there. */
+/** Implements `Cluster` for a member's own broker group: tracks the leader and forwards calls to it. */
 import type { NodeId } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { Signal } from '../base/signal.ts'
@@ -8,16 +8,16 @@ import { ChangeSignal } from './change-signal.ts'
 import type { Cluster, LeaderPlace } from './cluster.ts'
 import type { InternalCalls } from './internal-calls.ts'
 
-/** The leader as this member's log knows it. */
+/** The leadership state of this member's log. */
 export interface Leadership {
-  /** Whether this member leads and has applied all that came before. */
+  /** Whether this member is the leader and has applied all earlier entries. */
   readonly leading: boolean
   readonly role: Pick<RoleChange, 'leader'>
-  /** Why this member takes no part, for good; `null` when it does. */
+  /** Why the group rejects this member permanently; `null` if it does not. */
   readonly refusal: string | null
 }
 
-/** The way of client calls to another member. */
+/** Forwards client calls to another member. */
 export type LeaderCalls = Pick<InternalCalls, 'clientCall' | 'abandonClientCalls'>
 
 export class GroupCluster implements Cluster {
@@ -25,9 +25,9 @@ export class GroupCluster implements Cluster {
   readonly #ledger: Leadership
   readonly #calls: LeaderCalls
   readonly #changes = new ChangeSignal()
-  /** The last one that was known to lead. */
+  /** The last known leader. */
   #leader: NodeId | 0 = 0
-  /** At the last change. */
+  /** The place at the last change. */
   #place: LeaderPlace = 'nobody'
 
   constructor(ownId: NodeId, ledger: Leadership, calls: LeaderCalls) {
@@ -37,9 +37,9 @@ export class GroupCluster implements Cluster {
   }
 
   /**
-   * Tells everyone who waits that leadership changed, if there is a leader now or was one before. What was forwarded to
-   * an earlier leader is given up once another one is known: a leader whose packets vanish would answer only when its
-   * connection is found dead.
+   * Notifies waiters of a leadership change, unless there is no leader both before and after it. Calls forwarded to
+   * the previous leader are abandoned once a new one is known: if its packets are being dropped, they would otherwise
+   * hang until the connection is detected as dead.
    */
   changed(): void {
     const { leader } = this.#ledger.role
@@ -50,7 +50,7 @@ export class GroupCluster implements Cluster {
     }
     const before = this.#place
     this.#place = this.leaderPlace()
-    // Elections that nobody wins concern nobody who waits, and there may be twenty thousand of them.
+    // A failed election changes nothing for the waiters, of which there may be 20,000.
     if (before === 'nobody' && this.#place === 'nobody') return
     this.#changes.notify()
   }

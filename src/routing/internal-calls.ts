@@ -1,19 +1,19 @@
 /**
- * The calls that members make to each other beside Raft: client calls forwarded to the leader, administration,
- * and the question whether a member has applied an entry, and records for the repair of a log. Owns their kinds and bytes.
+ * Defines the kinds and encodings of the calls between members other than Raft messages: forwarded client calls,
+ * administration, waiting for an entry to be applied, and fetching records for log repair.
  *
  *   1 client call   u32 length of the head, head (routing/call-head.ts), the client's request bytes
- *                   answer: for each response message u32 length, bytes
- *   2 admin call    JSON { method, request }; answer: JSON of the response
- *   3 applied?      u64 index; answered, without bytes, when the member has applied it
+ *                   reply: for each response message u32 length, bytes
+ *   2 admin call    JSON { method, request }; reply: JSON of the response
+ *   3 applied?      u64 index; the empty reply is sent once the member has applied it
  *   4 fetch log     raw records for repair (dledger/repair/repair-codec.ts)
- *   5 state call    members that catch up by state (dledger/snapshot/state-calls.ts)
- *   8 members       u64 index of a configuration, its bytes (dledger/membership/configuration-codec.ts): what a peer knows
- *  12 check         u16 length and topic, u16 length and transaction id, stored half message; answer: u8 1 when a
+ *   5 state call    state transfer (dledger/snapshot/state-calls.ts)
+ *   8 members       u64 index and bytes of the sender's configuration (dledger/membership/configuration-codec.ts)
+ *  12 check         u16 length and topic, u16 length and transaction id, stored half message; reply: u8 1 if a
  *                   producer of the topic was asked on that member
- *  28 clock         answer: u64 milliseconds since 1970 by the member's clock
- *  29 space        answer: u64 free bytes of the disk under the member's data folder, u64 bytes that it keeps free
- *  30 memory       answer: u64 the member's memory limit in bytes, 0 without one; u8 1 while its memory is exhausted
+ *  28 clock         reply: u64 milliseconds since 1970 by the member's clock
+ *  29 space         reply: u64 free bytes on the disk of the member's data directory, u64 bytes that it reserves
+ *  30 memory        reply: u64 the member's memory limit in bytes, 0 without one; u8 1 while its memory is exhausted
  *  35, 36           `GroupLinks.call` within the own group (routing/groups/link-codec.ts)
  *  16 ledger call   as in `ledger-service/leader-calls.ts`
  *  17, 18           Remoting requests for the leader (remoting/server/forward-codec.ts), and one frame for a member
@@ -49,7 +49,7 @@ const CLOCK_MS_MAX = 1_000
 const SPACE_MS_MAX = 1_000
 const MEMORY_MS_MAX = 1_000
 
-/** Answered by the link itself, also before the member takes part. */
+/** Handled by `PeerLink` itself, even before the member is attached. */
 export const MEMBERS_CALL = 8
 
 const MEMBERS_MS_MAX = 3_000
@@ -62,33 +62,32 @@ const REMOTING_MEMBER_CALL = 18
 
 const CHECK_MS_MAX = 2_000
 
-/** A forwarded call has its own deadline inside; this one only frees what nobody waits for any more. */
+/** A forwarded call carries its own deadline. This limit only frees calls that have been abandoned. */
 export const CLIENT_CALL_MS_MAX = POLLING_MS_MAX + 60_000
-/** Messages that were on their way when their client went are waited for, so that they can be given back. */
+/** How long a cancelled receive still waits for messages in flight, so that their claims can be released. */
 export const RECEIVE_LINGER_MS = 1_000
 
-/** An administration call as it travels. */
+/** An administrative call as encoded on the wire. */
 export interface AdminCall {
   readonly method: string
   readonly request: unknown
 }
 
-/** What a member tells its leader about its memory. */
+/** A member's memory status, as reported to the leader. */
 export interface MemoryReport {
   /** Infinity without a limit. */
   readonly limitBytes: number
   readonly isExhausted: boolean
 }
 
-/** What a member does for others. */
+/** The handlers of calls from other members. */
 export interface InternalHandlers {
   clientCall(head: CallHead, request: Uint8Array, signal: Signal): Promise<readonly Uint8Array[]>
   adminCall(call: AdminCall): Promise<unknown>
   waitApplied(index: LogIndex, signal: Signal): Promise<void>
   fetchLog(first: LogIndex, bytesMax: number): Promise<FetchedLog>
-  /** What this member's clock says. */
+  /** This member's wall clock. */
   clock(): Millis
-  /** The room on this member's disk. */
   space(): Promise<DiskSpace>
   memory(): Promise<MemoryReport>
   stateCall(from: NodeId, request: Uint8Array): Promise<Uint8Array>
@@ -97,7 +96,7 @@ export interface InternalHandlers {
   /** The Remoting front end owns the formats. */
   remotingAsLeader(request: Uint8Array, signal: Signal): Promise<readonly Uint8Array[]>
   remotingAsMember(from: NodeId, request: Uint8Array, signal: Signal): Promise<readonly Uint8Array[]>
-  /** Asks a producer with a stream on this member about a transaction. False when there is none. */
+  /** Sends a transaction check to a producer with a stream on this member. False if there is none. */
   check(topic: string, transactionId: string, stored: Uint8Array): Promise<boolean>
 }
 
@@ -106,7 +105,7 @@ export function isReplicationCall(kind: number): boolean {
   return kind === FETCH_LOG_CALL || kind === STATE_CALL || kind === MEMBERS_CALL
 }
 
-/** Runs a call that came in from another member. */
+/** Dispatches a call from another member. */
 export async function answerCall(
   handlers: InternalHandlers,
   from: NodeId,
@@ -190,7 +189,7 @@ export class InternalCalls {
     return unframed(await this.#transport.call(to, CLIENT_CALL, chunks, options))
   }
 
-  /** Gives up what was forwarded for clients and waits for `to`: it ends with `NO_LEADER`, the outcome unknown. */
+  /** Fails all pending client calls that were forwarded to `to` with `NO_LEADER`, outcome `unknown`. */
   abandonClientCalls(to: NodeId): void {
     const reason = `member ${to} no longer leads`
     for (const kind of [CLIENT_CALL, LEDGER_CALL, REMOTING_LEADER_CALL])
@@ -222,7 +221,7 @@ export class InternalCalls {
     return this.#transport.call(to, REMOTING_MEMBER_CALL, frame, { timeoutMs })
   }
 
-  /** Tells the other member who belongs to the group. */
+  /** Sends the group's configuration to the other member. */
   async tellMembers(to: NodeId, { index, configuration }: ConfigurationAt): Promise<void> {
     const body = [new Writer(8).uint64(index).done(), encodeConfiguration(configuration)]
     await this.#transport.call(to, MEMBERS_CALL, body, { timeoutMs: MEMBERS_MS_MAX })
@@ -240,25 +239,25 @@ export class InternalCalls {
     await this.#transport.call(to, APPLIED_CALL, [new Writer(8).uint64(index).done()], { timeoutMs })
   }
 
-  /** What the other member's clock says. */
+  /** The other member's wall clock. */
   async clock(to: NodeId): Promise<Millis> {
     const answer = await this.#transport.call(to, CLOCK_CALL, [], { timeoutMs: CLOCK_MS_MAX })
     return new Reader(answer).uint64() as Millis
   }
 
-  /** The room on the other member's disk. */
+  /** The other member's free and reserved disk space. */
   async space(to: NodeId): Promise<DiskSpace> {
     const answer = new Reader(await this.#transport.call(to, SPACE_CALL, [], { timeoutMs: SPACE_MS_MAX }))
     return { freeBytes: answer.uint64(), reserveBytes: answer.uint64() }
   }
 
-  /** The other member's memory limit, and whether it is near it. */
+  /** The other member's memory limit, and whether its usage is near that limit. */
   async memory(to: NodeId): Promise<MemoryReport> {
     const answer = new Reader(await this.#transport.call(to, MEMORY_CALL, [], { timeoutMs: MEMORY_MS_MAX }))
     return { limitBytes: answer.uint64() || Number.POSITIVE_INFINITY, isExhausted: answer.uint8() === 1 }
   }
 
-  /** What the other member has of the log from `first` on. */
+  /** Fetches the other member's log records, starting at `first`. */
   async fetchLog(to: NodeId, first: LogIndex, bytesMax: number): Promise<FetchedLog> {
     const body = encodeFetch(first, bytesMax)
     const options = { timeoutMs: FETCH_LOG_MS_MAX, channel: 'bulk' } as const
@@ -271,18 +270,18 @@ export class InternalCalls {
   }
 }
 
-/** What `tellMembers` says. Throws `BytesError`. */
+/** Decodes the request of `tellMembers`. Throws `BytesError`. */
 export function decodeTold(body: Uint8Array): ConfigurationAt {
   const reader = new Reader(body)
   return { index: logIndex(reader.uint64()), configuration: decodeConfiguration(reader.take(reader.left)) }
 }
 
-/** The response messages of a client call, each after its length. */
+/** Prefixes each response message of a client call with its length. */
 export function framed(messages: readonly Uint8Array[]): Uint8Array[] {
   return messages.flatMap((message) => [new Writer(4).uint32(message.byteLength).done(), message])
 }
 
-/** Reads what `framed` wrote. Throws `BytesError`. */
+/** The inverse of `framed`. Throws `BytesError`. */
 export function unframed(bytes: Uint8Array): Uint8Array[] {
   const reader = new Reader(bytes)
   const messages: Uint8Array[] = []

@@ -1,8 +1,7 @@
 /**
- * This member's link to the others. It stands as soon as the member needs it: usually when all is recovered,
- * earlier when the log has to be repaired from the others. Until the member is there, Raft messages are
- * dropped, so that it neither votes nor acknowledges, and of all calls only those of other members that repair
- * their log are answered.
+ * This member's connections to its peers. The link normally starts after recovery, or earlier if the log must be
+ * repaired from the peers. Until the member is attached, Raft messages are dropped, so that it neither votes nor
+ * acknowledges, and only log repair, clock and membership calls are served.
  */
 import { randomInt, randomUUID } from 'node:crypto'
 import { assert, rethrowInvariant } from '../base/assert.ts'
@@ -42,7 +41,7 @@ import {
 import { OverriddenAddresses } from '../dledger/membership/overridden-addresses.ts'
 import { PeerAdmission } from '../dledger/membership/peer-admission.ts'
 
-/** What the running member does with what comes in. */
+/** The running member's handlers for incoming traffic. */
 export interface LinkUser {
   onRaft: PeerHandlers['onRaft']
   onConnection: PeerHandlers['onConnection']
@@ -51,11 +50,11 @@ export interface LinkUser {
   readonly groupCall: (kind: number, body: Uint8Array, signal: Signal) => Promise<readonly Uint8Array[]>
   /** Charges the reply to forwarded Remoting requests to the client memory. Returns the function that releases it. */
   readonly chargeReply?: (bytes: number) => () => void
-  /** The level of formats that the group uses. */
+  /** The group's format level. */
   readonly groupLevel: () => number
 }
 
-/** The link of an open folder. */
+/** The parts that exist once the data directory is open. */
 interface OpenedLink {
   readonly identity: IdentityStore
   readonly members: KnownMembers
@@ -64,13 +63,13 @@ interface OpenedLink {
   readonly calls: InternalCalls
 }
 
-/** A member that is about to join answers a first greeting within this time, or is not there. */
+/** A joining member that does not answer the greeting within this time is considered unreachable. */
 const MEET_MS_MAX = 5_000
 
 type Serve = (first: LogIndex, bytesMax: number) => Promise<FetchedLog>
 
 export class PeerLink {
-  /** Called when the peer port closes a connection because too many have not greeted. */
+  /** Called when the peer port closes a connection because too many have not completed the greeting. */
   onCrowded: () => void = () => undefined
   readonly #config: BrokerConfig
   readonly #clock: Clock
@@ -81,14 +80,14 @@ export class PeerLink {
   readonly #overridden: OverriddenAddresses
   readonly #boundary: FailStopBoundary
   readonly #stop = new AbortController()
-  /** The last thing that happened to the connections of each peer before there was a member to hear it. */
+  /** The last connection event of each peer before the member was attached. */
   readonly #missed = new Map<NodeId, ConnectionEvent>()
   #opened: OpenedLink | null = null
-  /** Who may send Raft messages. */
+  /** The peers whose Raft messages are accepted. */
   #reach: ReadonlySet<NodeId> = new Set()
-  /** Who is about to join, by this member's word. */
+  /** The joining member that `meet` is introducing. */
   #candidate: MemberAddresses | null = null
-  /** Why the one that is about to join and this member do not talk. */
+  /** Why the greeting with the joining member was refused. */
   #candidateRefusal = ''
   #user: LinkUser | null = null
   #starting: Promise<void> | undefined
@@ -111,7 +110,7 @@ export class PeerLink {
     this.#overridden = new OverriddenAddresses(this.#file, logger)
   }
 
-  /** The folder's identity is known: from now on the link can be started. */
+  /** Supplies the identity of the data directory. The link can be started afterwards. */
   open(identity: IdentityStore): void {
     const { members: founders, known, folderId, startCount } = identity.identity
     const members = new KnownMembers(founders, withNewer(this.#file, known ?? []))
@@ -144,12 +143,12 @@ export class PeerLink {
     this.#follow()
   }
 
-  /** Who belongs to the group, as far as is known. */
+  /** The known members of the group. */
   get members(): KnownMembers {
     return this.#parts.members
   }
 
-  /** The log says who belongs to the group: connections follow, and where they are is remembered. */
+  /** Applies the membership from the log: updates the connections and persists the members' addresses. */
   membersChanged(logged: LoggedMembers): void {
     const { members, identity } = this.#parts
     members.follow(logged)
@@ -163,14 +162,14 @@ export class PeerLink {
     })
   }
 
-  /** Everything up to `index` was applied here. */
+  /** Reports that this member has applied all entries up to `index`. */
   appliedTo(index: LogIndex): void {
     if (this.#parts.members.appliedTo(index)) this.#follow()
   }
 
   /**
-   * Connects to a member that is about to join, and resolves with the id of its data folder. Rejects with
-   * PEER_REFUSED when it is not there or does not want this group. One at a time.
+   * Connects to a joining member and resolves with the id of its data directory. Rejects with PEER_REFUSED if it is
+   * unreachable or the greeting is refused. Only one call may be in progress at a time.
    */
   async meet(candidate: MemberAddresses): Promise<string> {
     const { judge, transport } = this.#parts
@@ -196,13 +195,13 @@ export class PeerLink {
     return this.#parts.transport.probe({ id, ...addressOf(peer) })
   }
 
-  /** The data folder of a member that was let in here, empty when none was. */
+  /** The data directory id of an admitted member; empty if none was admitted under this id. */
   folderOf(id: NodeId): string {
     const { identity, judge } = this.#parts
     return id === nodeId(this.#config.id) ? identity.identity.folderId : (judge.folderOf(id) ?? '')
   }
 
-  /** The highest level of formats that the program of a member knows; `undefined` while it is not connected. */
+  /** The highest format level that a member's binary supports; `undefined` while it is not connected. */
   levelOf(id: NodeId): number | undefined {
     const { judge, transport } = this.#parts
     return transport.connected(id, 'raft') ? judge.levelOf(id) : undefined
@@ -221,7 +220,7 @@ export class PeerLink {
     else this.#user.onConnection(event)
   }
 
-  /** Tells a peer who belongs to the group: it may be new, or know less. */
+  /** Sends the known membership to a peer, which may be new or out of date. */
   async #tell(peer: NodeId): Promise<void> {
     const { members, calls } = this.#parts
     try {
@@ -247,7 +246,7 @@ export class PeerLink {
     return Promise.resolve([])
   }
 
-  /** Dials and hears whom this member may have to talk to. */
+  /** Updates the set of peers that this member dials and accepts messages from. */
   #follow(): void {
     const { members, transport } = this.#parts
     const { reach } = members
@@ -274,20 +273,20 @@ export class PeerLink {
     return this.#parts.calls
   }
 
-  /** From now on the member hears what comes in, and first what happened last to each peer. */
+  /** Delivers incoming traffic to the member from now on, starting with the last connection event of each peer. */
   attach(user: LinkUser): void {
     assert(this.#user === null, 'a link has one member')
     this.#user = user
     for (const event of this.#missed.values()) user.onConnection(event)
   }
 
-  /** Listens and dials. May be called again. Rejects with the system's error when it cannot listen. */
+  /** Listens and dials. Idempotent. Rejects with the system error if it cannot listen. */
   start(): Promise<void> {
     this.#starting ??= this.transport.start()
     return this.#starting
   }
 
-  /** Repairs that wait for a peer end. */
+  /** Aborts repairs that are waiting for a peer. */
   stopRepairs(): void {
     this.#stop.abort(new BrokerError('CLOSED', 'the member stops'))
   }
@@ -302,7 +301,7 @@ export class PeerLink {
     return this.#opened
   }
 
-  /** How states travel between this member and the others. */
+  /** The transport for state transfers. */
   states(): Pick<StateOptions, 'link' | 'source'> {
     return {
       link: {
@@ -315,7 +314,7 @@ export class PeerLink {
     }
   }
 
-  /** Repair of this member's log from the others, which starts the link when it is needed. */
+  /** Repairs this member's log from its peers, starting the link on demand. */
   repair(): LogRepair {
     const others = (): NodeId[] => {
       const ids = this.#parts.members.holders.map(({ id }) => id)
@@ -378,7 +377,7 @@ function openTransport(
   )
 }
 
-/** What a member answers that is still recovering its log. */
+/** The handlers of a member that is still recovering its log. */
 function recovering(serve: Serve | undefined, clock: Clock): InternalHandlers {
   const notYet = (): Promise<never> =>
     Promise.reject(new BrokerError('NO_LEADER', 'this member is still recovering its log'))
@@ -398,7 +397,7 @@ function recovering(serve: Serve | undefined, clock: Clock): InternalHandlers {
   }
 }
 
-/** What the folder remembers of the members' addresses goes before what the file says. */
+/** Addresses stored in the data directory take precedence over those in the configuration file. */
 function withNewer(
   file: readonly MemberAddresses[],
   known: readonly MemberAddresses[],
@@ -414,7 +413,7 @@ function notMet({ id, peer }: MemberAddresses, tlsFailure: string): BrokerError 
   return new BrokerError('PEER_REFUSED', message)
 }
 
-/** An endpoint of the configuration in its parts. */
+/** Splits a configured endpoint into host and port. */
 export function addressOf(endpoint: string): { readonly host: string; readonly port: number } {
   const address = splitEndpoint(endpoint)
   assert(address !== undefined, 'the configuration was checked', { endpoint })

@@ -1,4 +1,4 @@
-/** Brings the check of a transaction to a producer, on whichever member its telemetry stream is. */
+/** Relays a transaction check to a producer, on whichever member has its telemetry stream. */
 import type { NodeId } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { CheckRelay } from '../broker/transaction/transaction-checker.ts'
@@ -7,7 +7,7 @@ import type { InternalCalls } from './internal-calls.ts'
 export interface ProducerRelayOptions {
   readonly ownId: NodeId
   readonly members: () => readonly NodeId[]
-  /** Of the clients on this member. */
+  /** Reaches the clients on this member. */
   readonly commands: { check(topic: string, transactionId: string, stored: Uint8Array): boolean }
   readonly calls: Pick<InternalCalls, 'check'>
 }
@@ -20,7 +20,7 @@ export class ProducerRelay implements CheckRelay {
     this.#options = options
   }
 
-  /** Members are asked in turn, each time another one first, so that all producers get their share. */
+  /** Each check starts at a different member, so that checks are spread over all producers. */
   async check(topic: string, transactionId: string, stored: Uint8Array): Promise<boolean> {
     const members = this.#options.members()
     const first = this.#turn++ % members.length

@@ -1,4 +1,4 @@
-/** Makes the keys by which repeats of one call are known: random for the process, then counted. */
+/** Generates the keys that identify retries of one call: a random prefix per process, followed by a counter. */
 import { randomBytes } from 'node:crypto'
 import { REQUEST_KEY_BYTES } from './call-head.ts'
 
@@ -10,7 +10,7 @@ export class RequestKeys {
   readonly #prefix = randomBytes(COUNTER_AT)
   #count = 0
 
-  /** 16 bytes that no other call has. */
+  /** Returns a unique 16-byte key. */
   next(): Uint8Array {
     const key = Buffer.allocUnsafe(REQUEST_KEY_BYTES)
     key.set(this.#prefix)

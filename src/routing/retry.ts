@@ -1,12 +1,12 @@
 /** Classifies errors by whether a retry of the same request can succeed. Pure. */
 import { BrokerError, type ErrorCode } from '../base/errors.ts'
 
-/** These tell of the way to the leader and not of the request: another try may go well. */
+/** Errors that concern reaching the leader, not the request itself. A retry may succeed. */
 const PASSING: ReadonlySet<ErrorCode> = new Set(['NOT_LEADER', 'NO_LEADER', 'TIMEOUT', 'CANCELLED', 'CLOSED'])
 
 /**
- * These tell of what the leader takes at this moment and not of the request: an earlier try of the same call may have
- * gone well.
+ * Refusals that depend on the leader's current state, not on the request itself. An earlier attempt of the same call
+ * may have succeeded.
  */
 const MOMENTARY: ReadonlySet<ErrorCode> = new Set([
   'BUSY',
@@ -16,18 +16,18 @@ const MOMENTARY: ReadonlySet<ErrorCode> = new Set([
   'WRONG_BROKER_GROUP',
 ])
 
-/** Whether the request may be tried again, at another leader or later, before its client is answered. */
+/** Whether the request may be retried, later or on another leader, before the client gets a response. */
 export function isPassing(error: unknown): error is BrokerError {
   if (!(error instanceof BrokerError) || error.code === 'INTERNAL') return false
   return error.outcome === 'unknown' || PASSING.has(error.code)
 }
 
-/** Whether the request was refused only for what the leader takes at this moment. */
+/** Whether the request was refused only because of the leader's current state. */
 export function isMomentary(error: unknown): error is BrokerError {
   return error instanceof BrokerError && MOMENTARY.has(error.code)
 }
 
-/** A refusal of the last try says nothing about the one before it. */
+/** Gives a refusal the outcome `unknown`, because an earlier attempt may have succeeded. */
 export function mayHaveWorked(method: string, refusal: BrokerError): BrokerError {
   const message = `${method}: an earlier try was not confirmed, and now: ${refusal.message}`
   return new BrokerError(refusal.code, message, { outcome: 'unknown', cause: refusal })

@@ -1,6 +1,6 @@
 /**
- * Brings calls to the leader, wherever it is, and stays with them through a change of leader: the same bytes
- * under the same request key, so that what had happened already does not happen again.
+ * Routes calls to the leader and retries them across leader changes. A retry carries the same bytes and request key,
+ * so that the leader can deduplicate it.
  */
 import { bufferPool } from '../base/buffer-pool.ts'
 import { asBrokerError } from '../base/defects.ts'
@@ -20,7 +20,7 @@ export type RunHere<Head = CallHead, Request = Uint8Array, Reply = readonly Uint
   signal: Signal,
 ) => Promise<Reply>
 
-/** What a router needs to know of a call's head and of its request. */
+/** The fields of a call's head that the router reads. */
 interface RoutedHead {
   readonly method: string
   readonly remainingMs: number
@@ -29,32 +29,30 @@ interface Sized {
   readonly byteLength: number
 }
 
-/** What a router works with. */
 export interface RouterOptions<Head = CallHead, Request = Uint8Array, Reply = readonly Uint8Array[]> {
   readonly cluster: Cluster<Head, Request, Reply>
   readonly runHere: RunHere<Head, Request, Reply>
   readonly clock: Clock
 }
 
-/** A call on its way. */
 export interface RoutedCall<Head = CallHead, Request = Uint8Array, Reply = readonly Uint8Array[]> {
   readonly head: Head
   readonly request: Request
   readonly patience: Deadline
-  /** The leader is told so much less than the time that is left here. */
+  /** Subtracted from the remaining time that is reported to the leader. */
   readonly reserveMs: number
-  /** Where the call counts until it and everything that it started is over. */
+  /** Counts the call until it and all its attempts have finished. */
   readonly admission: Admission
-  /** Repeating the call after an unknown outcome does no harm. */
+  /** Whether the call is safe to retry after an unknown outcome. */
   readonly repeatable: boolean
-  /** The leader part is told when the call's time is over. Costs something, so only for calls that wait there. */
+  /** Whether a local leader part is aborted at the deadline. This has a cost, so set it only for calls that block. */
   readonly abortable: boolean
   /**
-   * Called when the call ended though a try may have worked: with the answer if that still comes, without one if it was
-   * lost.
+   * Called if the call failed although an attempt may have succeeded: with the late reply if one arrives, or with
+   * `undefined` if it was lost.
    */
   readonly unheard?: (reply: Reply | undefined) => void
-  /** Asked between tries. True ends the call with NO_LEADER and the outcome so far, while time is left for another group. */
+  /** Checked between attempts. True fails the call with NO_LEADER and the outcome so far, to try another group. */
   readonly givesUp?: (mayHaveWorked: boolean) => boolean
 }
 
@@ -63,7 +61,7 @@ const PAUSE_MS_MAX = 500
 const GIVE_UP_CHECK_MS = 100
 const NEVER_ABORTED = new AbortController().signal
 
-/** Owns no call: each is over when its promise is settled, but for the memory that `admission` still counts. */
+/** Keeps no state for a call after its promise settles, except the memory that `admission` still counts. */
 export class Router<
   Head extends RoutedHead = CallHead,
   Request extends Sized = Uint8Array,
@@ -76,9 +74,9 @@ export class Router<
   }
 
   /**
-   * The bytes of each response message. Throws BUSY when too many calls are under way, TIMEOUT with the
-   * outcome so far when the time is over, and what the leader part throws if that is no matter of leadership.
-   * Rule: once a try may have worked, nothing that the leader refuses for the moment is told as a failure.
+   * Returns the bytes of each response message. Throws BUSY if too many calls are in progress, TIMEOUT with the outcome
+   * so far at the deadline, and any error of the leader part that is unrelated to leadership.
+   * Rule: once an attempt may have succeeded, a transient refusal is never reported as a definite failure.
    */
   async call(call: RoutedCall<Head, Request, Reply>): Promise<Reply> {
     const bytes = call.request.byteLength
@@ -92,7 +90,7 @@ export class Router<
     }
   }
 
-  /** What was started and not waited for still holds its memory. */
+  /** An abandoned attempt holds its memory until it finishes. */
   async #leaveUnheard(
     { admission, request, unheard }: RoutedCall<Head, Request, Reply>,
     attempts: Attempts<Reply>,
@@ -123,7 +121,7 @@ export class Router<
           attempts.unknown = false
           return reply
         } catch (error) {
-          // Never released, because the bytes of a failed try can still be queued on a connection.
+          // Never released, because the bytes of a failed attempt can still be queued on a connection.
           if (call.request instanceof Uint8Array) bufferPool.hold(call.request)
           this.#judge(call, attempts, error)
         }
@@ -152,11 +150,11 @@ export class Router<
     return this.#options.cluster.callLeader(sent, request, patience.signal)
   }
 
-  /** Returns when the call is worth another try; otherwise throws what its client is to be told. */
+  /** Returns if the call should be retried; otherwise throws the error for the client. */
   #judge(call: RoutedCall<Head, Request, Reply>, attempts: Attempts<Reply>, error: unknown): void {
     const { over } = call.patience
     if (over !== undefined && error === over) {
-      // The attempt was under way: it may have done its work.
+      // The attempt was in progress, so it may have taken effect.
       attempts.unknown = true
       throw this.#overdue(call, attempts, over)
     }
@@ -188,7 +186,7 @@ export class Router<
     return new BrokerError(code, `${call.head.method}: ${message}`, { outcome, cause: over })
   }
 
-  /** Waits for a change of leadership, at most so long, and not beyond the call's time. */
+  /** Waits for a leadership change, for at most `pauseMs` and not beyond the call's deadline. */
   async #change({ patience }: RoutedCall<Head, Request, Reply>, pauseMs: number): Promise<void> {
     const { cluster, clock } = this.#options
     const aborter = new AbortController()
@@ -197,7 +195,7 @@ export class Router<
     try {
       await patience.wait(change)
     } catch (error) {
-      // Its own signal's end and the end of the call's time are seen by the caller; nothing else comes.
+      // The end of the pause and the expired deadline are handled by the caller. No other error is expected.
       if (!aborter.signal.aborted && patience.over === undefined) throw error
     } finally {
       cancelTimer?.()
@@ -206,12 +204,12 @@ export class Router<
   }
 }
 
-/** Whether an answer may have been on its way. A leader that was told in time that nobody waits takes back what it did. */
+/** Whether a reply may have been lost in flight. A leader that receives a cancellation in time undoes its work. */
 function isLost(error: BrokerError): boolean {
   return error.outcome === 'unknown' && error.code !== 'CANCELLED'
 }
 
-/** Its client does better to ask another node at once than to wait here. */
+/** Fails fast, because the client is better off trying another member than waiting here. */
 function refusedHere(
   method: string,
   { unknown }: Pick<Attempts<unknown>, 'unknown'>,
@@ -221,10 +219,10 @@ function refusedHere(
   return new BrokerError('NO_LEADER', message, { outcome: unknown ? 'unknown' : 'none' })
 }
 
-/** What is known of the tries so far. */
+/** The state of a call's attempts so far. */
 interface Attempts<Reply> {
-  /** One of them may have done its work. */
+  /** Whether an attempt may have taken effect. */
   unknown: boolean
-  /** The one that is not over. */
+  /** The attempt in progress. */
   running: Promise<Reply> | undefined
 }

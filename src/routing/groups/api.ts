@@ -1,10 +1,10 @@
-/** What the front ends and administration use to reach the other broker groups of the cluster. */
+/** The interfaces through which front ends and administration reach the other broker groups of the cluster. */
 import type { GroupDirectory, Placement } from '../../base/broker-groups.ts'
 import type { Signal } from '../../base/signal.ts'
 import type { CallHead } from '../call-head.ts'
 import type { Cluster } from '../cluster.ts'
 
-/** On whose behalf a call crosses to another group, which authorizes it again under its own policies. */
+/** The caller on whose behalf a call goes to another group, which authorizes it again under its own policies. */
 export interface CallerIdentity {
   /** The authenticated user; empty for a caller without credentials. */
   readonly user: string
@@ -23,7 +23,7 @@ export interface GroupCallHead extends CallHead {
 export interface GroupLinks {
   readonly ownGroup: string
   readonly directory: GroupDirectory
-  /** The way to another group's leader, for a `Router`. Its place is never `here`. */
+  /** Reaches another group's leader, for a `Router`. Its place is never `here`. */
   leaderOf(group: string): Cluster<GroupCallHead>
   /** False once the group has had no reachable leader for longer than an election takes. Also for the own group. */
   isAvailable(group: string): boolean
@@ -56,7 +56,7 @@ export interface GroupLinks {
   ): void
 }
 
-/** What this member knows about the way to another group. */
+/** The state of this member's connections to another group. */
 export interface GroupReachability {
   readonly group: string
   /** As `GroupLinks.isAvailable`. */
@@ -83,7 +83,7 @@ export interface TopicShard {
   readonly permission: number
 }
 
-/** Where a topic is. A group that is down keeps its last known shard. Immutable. */
+/** The groups that hold a topic. A group that is down keeps its last known shard. Immutable. */
 export interface TopicRoute {
   /** Sorted by group name. Rule: not empty. */
   readonly shards: readonly TopicShard[]

@@ -1,5 +1,5 @@
 /**
- * Brings the check of a transaction to a producer that is connected to any broker group of the cluster.
+ * Relays a transaction check to a producer that is connected to any broker group of the cluster.
  *
  *   request   u8 1 if the producer must be authenticated, text16 topic, text16 transaction id, the stored half message
  *   response  u8 1 if a producer was asked
@@ -15,7 +15,6 @@ const CHECK_CALL = 41
 /** The other leader may first wait 2 s for one of its members. */
 const TIMEOUT_MS = 3_000
 
-/** What check-back across groups works with. */
 export interface ClusterCheckRelayOptions {
   readonly links: Pick<GroupLinks, 'ownGroup' | 'directory' | 'isAvailable' | 'call' | 'answer'>
   /** Reaches the producers on the members of the own group. */
@@ -24,7 +23,7 @@ export interface ClusterCheckRelayOptions {
   readonly isEnforcing: () => boolean
 }
 
-/** One for each member. It also passes on the checks of the other groups. */
+/** One for each member. It also relays the checks of the other groups. */
 export class ClusterCheckRelay implements CheckRelay {
   readonly #options: ClusterCheckRelayOptions
   #turn = 0

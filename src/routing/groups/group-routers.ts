@@ -1,4 +1,4 @@
-/** A front end's way to the leader of any broker group of the cluster: one `Router` for each group. */
+/** Routes a front end's calls to the leader of any broker group of the cluster, with one `Router` for each group. */
 import { broken } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
@@ -56,7 +56,7 @@ export class GroupRouters {
     return this.routes.cached(topic) ?? (await this.routes.lookUp(topic, signal))
   }
 
-  /** Looks a route up after a pause, within a call's deadline. The call counts as under way, because its bytes are held. */
+  /** Looks up a route after a pause, within a call's deadline. The call is admitted meanwhile: its bytes are held. */
   async lookUpFor(
     topic: string,
     { admission, patience, request }: RoutedCall<GroupCallHead>,

@@ -23,16 +23,16 @@ export const LinkCall = { watch: 32, client: 33, method: 34, toLeader: 35, toMem
 /** The kinds of `GroupLinks.call` from this one on change the cluster or return secrets. */
 export const ADMINISTRATIVE_KIND_FIRST = 64
 
-/** The limit of names, addresses, ids and proofs. */
+/** The maximum length of names, addresses, ids and proofs. */
 export const LINK_TEXT_LENGTH_MAX = 512
 const REPORTED_MEMBERS_MAX = 32
 const LEADING = 1
 const DRAINING = 2
 
-/** A caller as it travels. */
+/** A caller as encoded on the wire. */
 export type WireCaller = CallerIdentity & { readonly proof: string }
 
-/** What a member tells other groups about its own. */
+/** A member's report on its own group, sent to other groups. */
 export interface GroupReport {
   readonly clusterId: string
   readonly term: number

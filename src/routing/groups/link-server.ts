@@ -30,7 +30,7 @@ export const LINK_BYTES_MAX = PEER_FRAME_BYTES_MAX - 64
 type Reply = Promise<readonly Uint8Array[]>
 type Handler = Parameters<GroupLinks['answer']>[1]
 
-/** What this member does for callers of other groups. Both calls authorize the caller. */
+/** The services for callers in other groups. `clientCall` and `methodCall` authorize the caller. */
 export interface LinkServices {
   /** Throws `BrokerError` unless the caller may make an administrative call between members. */
   authorizeMember(group: string, caller: WireCaller, kind: number): void

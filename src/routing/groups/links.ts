@@ -22,7 +22,7 @@ import {
 import { byteLengthOf, LINK_BYTES_MAX, LinkServer, type LinkServerOptions } from './link-server.ts'
 import { IDLE_MS, RemoteGroup } from './remote-group.ts'
 
-/** The caller's signal ends a method call; this limit only frees one that has none. */
+/** A method call normally ends through the caller's signal. This limit only frees a call that is never aborted. */
 export const METHOD_MS_MAX = 600_000
 const RETRY_MS = 20
 
@@ -131,7 +131,7 @@ export class Links implements GroupLinks {
     return [...this.#remotes.values()].map(({ remote }) => remote.reachability)
   }
 
-  /** What the connected leader of another group reports. */
+  /** The latest report from the connected leader of another group. */
   leaderReport(group: string): GroupReport | undefined {
     return this.#remote(group)?.leaderReport
   }
@@ -202,7 +202,7 @@ export class Links implements GroupLinks {
     this.#server.register(kind, handler)
   }
 
-  /** Waits through an election, and tries again if the call reached a member that no longer leads. */
+  /** Waits through an election, and retries if the call reached a member that is no longer the leader. */
   async #callLeader(group: string, body: readonly Uint8Array[], options: CallOptions): Promise<Uint8Array> {
     const { clock } = this.#options
     const endMono = clock.mono() + options.timeoutMs
@@ -245,7 +245,7 @@ export class Links implements GroupLinks {
     })
   }
 
-  /** Returns the options with the time that is left. Throws TIMEOUT or CANCELLED with outcome `none`. */
+  /** Returns the options with the remaining timeout. Throws TIMEOUT or CANCELLED with outcome `none`. */
   async #waitWhile(
     mustWait: () => boolean,
     changes: ChangeSignal,
@@ -260,7 +260,7 @@ export class Links implements GroupLinks {
     return { ...options, timeoutMs: Math.max(1, endMono - clock.mono()) }
   }
 
-  /** Runs `work` with a signal that aborts with a `BrokerError` when the call is cancelled or its time is over. */
+  /** Runs `work` with a signal that aborts with a `BrokerError` when the call is cancelled or times out. */
   async #within<T>(
     { timeoutMs, signal }: CallOptions,
     outcome: 'none' | 'unknown',

@@ -30,7 +30,7 @@ const HINTS_MAX = 16
 export interface RemoteGroupOptions {
   readonly channel: Pick<ClusterChannel, 'dial'>
   readonly self: () => MemberAddress
-  /** How long a group may be without a reachable leader before calls to it fail at once. */
+  /** How long a group may be without a reachable leader before calls to it fail immediately. */
   readonly graceMs: number
   readonly clock: Clock
   readonly logger: Logger
@@ -54,7 +54,7 @@ export class RemoteGroup {
   readonly #options: RemoteGroupOptions
   #known: KnownGroup
   #links: MemberLink[] = []
-  /** Addresses from other sources than the log, the newest last. The greeting verifies who answers there. */
+  /** Addresses from sources other than the log, newest last. The greeting verifies the identity of the peer. */
   #hints: readonly MemberAddress[] = []
   #leader: MemberLink | undefined
   #lastLeader: MemberLink | undefined
@@ -260,7 +260,7 @@ export class RemoteGroup {
     }
   }
 
-  /** The member that says that it leads, unless another one leads a later term or is of a successor cluster. */
+  /** The member that claims leadership, unless another one leads a later term or belongs to a successor cluster. */
   #findLeader(): MemberLink | undefined {
     const isOutdated = (report: GroupReport): boolean =>
       supersedes(this.#known.clusterId, report.clusterId) ||

@@ -1,4 +1,4 @@
-/** Which broker group takes a send, for every client protocol. Pure. */
+/** Chooses the broker group for a send, for every client protocol. Pure. */
 import type { GroupDirectory } from '../../base/broker-groups.ts'
 import { broken } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -10,7 +10,7 @@ import type { MergedRoute } from './topic-routes-merge.ts'
 const WRITE = 3
 const READ_WRITE = 4
 
-/** What decides where a send goes. */
+/** The properties of a send that determine its broker group. */
 export interface SendTarget {
   readonly topic: string
   /** The `hash64` of each FIFO message group and lite topic in the send; empty for an unordered send. */
@@ -19,7 +19,7 @@ export interface SendTarget {
   readonly spread: number
 }
 
-/** What the choice needs to know of the groups. */
+/** The state of the groups, as far as the choice depends on it. */
 export interface GroupHealth {
   readonly directory: GroupDirectory
   isAvailable(group: string): boolean

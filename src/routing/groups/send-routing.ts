@@ -1,6 +1,6 @@
 /**
- * Takes a send to one broker group of the cluster, whole. Rule: a second group is tried only if every attempt so far had
- * outcome `none`, so one call never stores a message in two groups.
+ * Routes a whole send to one broker group of the cluster. Rule: a second group is tried only if every attempt so far
+ * had outcome `none`, so one call never stores a message in two groups.
  */
 import { BrokerError } from '../../base/errors.ts'
 import { topicMissing } from '../../broker/catalog/name-resolver.ts'
@@ -13,14 +13,14 @@ import type { MergedRoute } from './topic-routes-merge.ts'
 
 const PAUSE_MS_FIRST = 25
 const PAUSE_MS_MAX = 400
-/** With less time left a fenced send is not tried again, because a timeout would turn its refusal into `unknown`. */
+/** With less time left a fenced send is not retried, because a timeout would turn its refusal into `unknown`. */
 const ATTEMPT_MS_MIN = 200
 
 type Send = RoutedCall<GroupCallHead>
 
 /**
- * The response of the group that took the send. Throws TOPIC_NOT_FOUND, WRONG_BROKER_GROUP if the send stayed fenced until
- * its deadline, and what `candidatesOf` and `Router.call` throw.
+ * Returns the response of the group that accepted the send. Throws TOPIC_NOT_FOUND, WRONG_BROKER_GROUP if the send
+ * stayed fenced until its deadline, and the errors of `candidatesOf` and `Router.call`.
  */
 export async function routeSend(
   groups: GroupRouters,
@@ -49,7 +49,7 @@ async function sendToAny(
   const { head, request, patience, admission, reserveMs, repeatable, abortable } = call
   while (candidates.length > 1) {
     const group = takeCandidate(target, candidates)
-    // An election is waited for, so that a client's repeat meets the first copy. Half the time stays for another group.
+    // Wait through an election, so that a client's retry is deduplicated. Half the time is kept for another group.
     const leaveAtMs = patience.remainingMs() / 2
     const givesUp = (mayHaveWorked: boolean): boolean =>
       !groups.links.isAvailable(group) || (!mayHaveWorked && patience.remainingMs() <= leaveAtMs)
@@ -63,7 +63,7 @@ async function sendToAny(
   return groups.routerOf(takeCandidate(target, candidates)).call(call)
 }
 
-/** Nothing was stored, for a reason that lies in the group and not in the request. */
+/** Whether nothing was stored, for a reason that concerns the group and not the request. */
 function isRefusal(error: unknown): error is BrokerError {
   return (isPassing(error) || isMomentary(error)) && error.outcome === 'none'
 }

@@ -13,7 +13,7 @@ import { BytesError, Reader, Writer } from '../../base/bytes.ts'
 /** The kind of `GroupLinks.call`. */
 export const TOPIC_PARTS_CALL = 40
 
-/** What one group stores about a topic. */
+/** One group's settings for a topic. */
 export interface TopicPart {
   readonly queueCount: number
   readonly messageType: number

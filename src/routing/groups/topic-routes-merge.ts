@@ -1,4 +1,4 @@
-/** Combines what the broker groups report about one topic into its route. Pure. */
+/** Merges the broker groups' reports on one topic into its route. Pure. */
 import type { Placement } from '../../base/broker-groups.ts'
 import { isSamePlacement } from '../../base/placement.ts'
 import type { TopicRoute, TopicShard } from './api.ts'
@@ -36,7 +36,7 @@ export function mergeRoute(
   return { shards, placement, unanswered }
 }
 
-/** Whether two reports say the same. `undefined` is no report. */
+/** Whether two reports are equal. `undefined` means no report. */
 export function isSamePart(a: TopicPart | null | undefined, b: TopicPart | null): boolean {
   if (a === undefined || a === null || b === null) return a === b
   return (

@@ -1,11 +1,10 @@
 /**
- * Batches the questions to one broker group about topics. One call is in flight at a time, so answers arrive in order, and
- * each question is answered by a call that started after it.
+ * Batches topic queries to one broker group. One call is in flight at a time, so responses arrive in order, and each
+ * query is answered by a call that started after it.
  */
 import { BytesError } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
 
-/** Topics in one call. */
 const TOPICS_PER_CALL_MAX = 2_000
 
 interface Batch {

@@ -19,7 +19,6 @@ import {
 import { isSamePart, type MergedRoute, mergeRoute } from './topic-routes-merge.ts'
 import { RouteQuery } from './topic-routes-query.ts'
 
-/** The route period. */
 export const ROUTE_REFRESH_MS = 1_000
 /** Longer than a long poll, and than the 30 s between the route queries of a client. */
 export const ROUTE_IDLE_MS = 180_000
@@ -39,7 +38,6 @@ interface LocalTopic {
   readonly placement: Placement | undefined
 }
 
-/** What the cache works with. */
 export interface TopicRouteCacheOptions {
   readonly links: Pick<GroupLinks, 'ownGroup' | 'directory' | 'isAvailable' | 'call' | 'answer'>
   readonly view: { topic(name: string): LocalTopic | undefined }
@@ -55,12 +53,12 @@ interface Entry {
   route: MergedRoute | undefined
   /** The version of the directory that `route` was merged under. */
   version: number
-  /** Rule: false until a lookup has waited for all groups, so that nobody routes by the first of several answers. */
+  /** Rule: false until a lookup has waited for all groups, so that no call is routed by a partial result. */
   isLookedUp: boolean
   usedMono: number
 }
 
-/** One for each member. It also answers the other groups' questions. Closed by its maker. */
+/** One for each member. It also answers the other groups' queries. The creator must close it. */
 export class TopicRouteCache implements TopicRoutes {
   readonly #options: TopicRouteCacheOptions
   readonly #entries = new Map<string, Entry>()
@@ -78,7 +76,7 @@ export class TopicRouteCache implements TopicRoutes {
     })
   }
 
-  /** Topics in the cache, those that no group has included. */
+  /** The number of cached topics, including those that exist in no group. */
   get size(): number {
     return this.#entries.size
   }
@@ -161,7 +159,7 @@ export class TopicRouteCache implements TopicRoutes {
     return entry
   }
 
-  /** Topics that do not exist go first, so that misspelled names displace no route. Then the least recently used. */
+  /** Evicts nonexistent topics first, so that misspelled names displace no route, then the least recently used. */
   #evict(count: number): void {
     const rank = ({ route, isLookedUp }: Entry): number => (isLookedUp && route === undefined ? 0 : 1)
     const sorted = [...this.#entries].sort(([, a], [, b]) => rank(a) - rank(b) || a.usedMono - b.usedMono)
@@ -232,7 +230,7 @@ export class TopicRouteCache implements TopicRoutes {
     }
   }
 
-  /** The applied state stands in for the own group while that has no leader, but only the barrier proves a first denial. */
+  /** Uses the applied state, which needs no leader. A first denial is accepted only after the barrier. */
   #recordLocal(topic: string, entry: Entry): void {
     const { ownGroup } = this.#options.links
     const part = this.#localPart(topic)
