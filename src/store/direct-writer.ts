@@ -1,9 +1,9 @@
 /**
- * Writes whole blocks past the page cache (O_DIRECT). A log that grows by 50 MB a second takes as much new memory from the
- * system otherwise, which may cost more than the writing does
+ * Writes whole blocks with O_DIRECT, bypassing the page cache. Otherwise a log that grows by 50 MB/s makes the kernel
+ * allocate memory at the same rate, which may cost more than the writes themselves
  * (docs/decisions/0031-large-appends-pass-the-page-cache.md).
  *
- * It is only ever a faster way: what it does not write, its caller writes as usual.
+ * This is only an optimization: the caller writes any remaining bytes the usual way.
  */
 import { constants, write } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
@@ -11,7 +11,7 @@ import { promisify } from 'node:util'
 import { BLOCK_BYTES } from '../base/limits.ts'
 import { hasCode } from './has-code.ts'
 
-/** So much is written by one call. */
+/** The maximum size of one write. */
 const STAGE_BYTES = 4 * 1024 * 1024
 const WASM_PAGE_BYTES = 64 * 1024
 
@@ -25,7 +25,7 @@ interface Target {
   readonly direct: FileHandle
 }
 
-/** One for a disk. It serves one write at a time, and keeps only the file open that it wrote to last. */
+/** One for each disk. It serves one write at a time, and keeps only the most recently written file open. */
 export class DirectWriter {
   readonly #flags: number
   #stage: Uint8Array | undefined
@@ -33,20 +33,20 @@ export class DirectWriter {
   #isBusy = false
   #isPossible = process.platform === 'linux'
 
-  /** `flags`: what the files were opened with to make their writes durable. */
+  /** `flags` are the open flags that make the files' writes durable. */
   constructor(flags: number) {
     this.#flags = flags | constants.O_WRONLY | constants.O_DIRECT
   }
 
-  /** Would it write these chunks now? They must begin and end with a block. */
+  /** Whether it can write these chunks now. Their position and total length must be block-aligned. */
   takes(chunks: readonly Uint8Array[], position: number): boolean {
     if (!this.#isPossible || this.#isBusy || position % BLOCK_BYTES !== 0) return false
     return chunks.reduce((bytes, chunk) => bytes + chunk.byteLength, 0) % BLOCK_BYTES === 0
   }
 
   /**
-   * Writes the first bytes of chunks that it `takes`, and resolves with how many that were: 0 where the system has no direct
-   * writes, and then it takes nothing any more. Rejects with what the disk says of the write.
+   * Writes a prefix of chunks that `takes` accepted, and resolves with the number of bytes written. If direct writes
+   * are unsupported, it resolves with 0 and accepts no more chunks. Rejects with the system error of the write.
    */
   async write(file: FileHandle, chunks: readonly Uint8Array[], position: number): Promise<number> {
     this.#isBusy = true
@@ -56,7 +56,7 @@ export class DirectWriter {
       const bytes = copyInto(this.#stage, chunks)
       return (await writeAt(this.#target.direct.fd, this.#stage, 0, bytes, position)).bytesWritten
     } catch (error) {
-      // Said before anything is written: the blocks of this disk are larger.
+      // The disk needs a larger alignment. Nothing has been written.
       if (hasCode(error, 'EINVAL')) return this.#giveUp()
       throw error
     } finally {
@@ -64,7 +64,7 @@ export class DirectWriter {
     }
   }
 
-  /** The file is about to be closed. No write to it is under way. */
+  /** Call it before closing the file, with no write to it in progress. */
   async leave(file: FileHandle): Promise<void> {
     const target = this.#target
     if (target?.file !== file) return
@@ -75,14 +75,14 @@ export class DirectWriter {
   async #turnTo(file: FileHandle): Promise<void> {
     if (this.#target !== undefined) await this.leave(this.#target.file)
     try {
-      // The memory must begin with a block too. Node promises that of no buffer; that of WebAssembly begins with a page.
+      // The buffer must be block-aligned too. Node guarantees no alignment, but WebAssembly memory is page-aligned.
       this.#stage ??= new Uint8Array(
         new WebAssembly.Memory({ initial: STAGE_BYTES / WASM_PAGE_BYTES }).buffer,
       )
-      // By its descriptor: its name may be another file's by now.
+      // Reopen by descriptor, because the path may now refer to another file.
       this.#target = { file, direct: await open(`/proc/self/fd/${file.fd}`, this.#flags) }
     } catch {
-      // Too little address space, no /proc, or a file system without direct writes: there is no target.
+      // Too little address space, no /proc, or a file system without direct writes. The target stays unset.
     }
   }
 
@@ -92,7 +92,7 @@ export class DirectWriter {
   }
 }
 
-/** Copies as much as fits. Returns how much that is. */
+/** Copies as many bytes as fit, and returns their number. */
 function copyInto(stage: Uint8Array, chunks: readonly Uint8Array[]): number {
   let end = 0
   for (const chunk of chunks) {

@@ -17,10 +17,10 @@ export interface DiskSpace {
   readonly totalBytes: number
 }
 
-/** The system's answers about the file system of a path. */
+/** The system queries about the file system of a path. */
 export interface SpaceSource {
   statfs(path: string): Promise<{ readonly bavail: number; readonly blocks: number; readonly bsize: number }>
-  /** `undefined` if the system cannot tell. Rejects if it may be able to later. */
+  /** `undefined` if the size cannot be determined. Rejects if the failure may be transient. */
   fragmentBytes(path: string): Promise<number | undefined>
 }
 
@@ -58,7 +58,7 @@ export async function fragmentBytes(path: string): Promise<number | undefined> {
     return Number.isSafeInteger(bytes) && bytes > 0 ? bytes : undefined
   } catch (error) {
     const code = error instanceof Error && 'code' in error ? error.code : undefined
-    // The program is missing, or it ran and failed. Anything else is a shortage that may pass.
+    // The `stat` binary is missing, or it ran and failed. Any other error is a possibly transient lack of resources.
     if (code === 'ENOENT' || typeof code === 'number') return undefined
     throw error
   }

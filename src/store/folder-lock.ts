@@ -1,13 +1,14 @@
 /**
- * One process a data folder. The kernel lock `lock.kernel` decides, and is taken before any other write.
+ * Ensures that only one process uses a data directory. The kernel lock `lock.kernel` is authoritative, and is taken
+ * before any other write.
  *
- * Release 0.1.0 does not know that lock, so its protocol is followed too. A file `lock.<number>` names the owner by pid,
- * start time and boot id, which means something only within one pid namespace. A member of that release in another
+ * Release 0.1.0 does not know that lock, so its protocol is followed too. A file `lock.<number>` names the owner by
+ * pid, start time and boot id, which are meaningful only within one pid namespace. A member of that release in another
  * namespace is detected by LevelDB's locks on its databases.
  *
- * Only the highest number counts, and it is never removed, only passed by the next one. To take the folder is
- * to make the next number, which the file system gives to one process only, and to find then that it is the
- * highest. So of any number of processes that see the same dead owner exactly one follows it.
+ * Only the highest number counts. Its file is never removed, only superseded by the next one. A process acquires the
+ * lock by exclusively creating the file with the next number and then verifying that it is the highest. So if several
+ * processes see the same dead owner, exactly one succeeds it.
  */
 import { randomUUID } from 'node:crypto'
 import { link, readdir, readFile, rm, writeFile } from 'node:fs/promises'
@@ -22,7 +23,7 @@ const KERNEL_LOCK = 'lock.kernel'
 /** The LevelDB databases that a running member has open. */
 const DATABASES = ['tables', 'index']
 const LOCK_NAME = /^lock\.(\d{1,12})$/
-/** Each lost attempt means that another process took the folder or gave it free. */
+/** Each failed attempt means that another process acquired or released the lock. */
 const ATTEMPTS_MAX = 10
 
 const OWNER_SCHEMA = z.object({ pid: z.int().min(1), started: z.string(), boot: z.string() })
@@ -40,7 +41,7 @@ export class FolderLock {
     this.#kernel = kernel
   }
 
-  /** Takes the lock, and creates the folder durably if it is missing. Throws FOLDER_REFUSED while any process has it. */
+  /** Takes the lock, creating the directory durably if needed. Throws FOLDER_REFUSED while any process holds it. */
   static async take(folder: string): Promise<FolderLock> {
     await makeDirectoryDurably(folder)
     const kernel = await tryKernelLock(join(folder, KERNEL_LOCK))
@@ -53,7 +54,6 @@ export class FolderLock {
     }
   }
 
-  /** Gives the folder free. */
   async release(): Promise<void> {
     if (!this.#held) return
     this.#held = false
@@ -65,7 +65,7 @@ export class FolderLock {
   }
 }
 
-/** Excludes a process that takes no kernel lock on the folder. */
+/** Excludes a process that takes no kernel lock on the directory. */
 async function takeNextNumber(folder: string): Promise<number> {
   const text = `${JSON.stringify(await describeProcess(process.pid))}\n`
   for (let i = 0; i < ATTEMPTS_MAX; i++) {
@@ -78,11 +78,11 @@ async function takeNextNumber(folder: string): Promise<number> {
   throw new BrokerError('FOLDER_REFUSED', `The lock of data folder ${folder} could not be taken.`)
 }
 
-/** What tells a process from every other one. Empty texts where the machine has no /proc. */
+/** Identifies a process uniquely. The strings are empty on systems without /proc. */
 export async function describeProcess(pid: number): Promise<Owner> {
   const stat = await readOrUndefined(`/proc/${pid}/stat`)
-  // The name in parentheses may hold spaces; the start time is the 22nd field, the 20th behind it.
-  // A process that ended and only waits for its parent (state Z or X) owns nothing any more.
+  // The name in parentheses may contain spaces; the start time is the 22nd field, the 20th after the name.
+  // A zombie or dead process (state Z or X) no longer owns anything.
   const fields = stat?.slice(stat.lastIndexOf(')') + 2).split(' ') ?? []
   const ended = fields[0] === 'Z' || fields[0] === 'X'
   const started = (ended ? undefined : fields[19]) ?? ''
@@ -91,8 +91,8 @@ export async function describeProcess(pid: number): Promise<Owner> {
 }
 
 /**
- * Makes the lock file of this number, its whole text at once, and removes the lower ones. False when another
- * process has the number, or a higher one is there: then this number says nothing.
+ * Atomically creates the lock file with this number and text, and removes the lower ones. Returns false if another
+ * process has created this number or a higher one; the number then confers no ownership.
  */
 export async function makeNext(folder: string, number: number, text: string): Promise<boolean> {
   const path = lockPath(folder, number)
@@ -153,7 +153,7 @@ async function lives(owner: Owner): Promise<boolean> {
   }
 }
 
-/** `undefined` for a lock that was given free, is gone, or was half written when the machine stopped. */
+/** `undefined` if the lock file was released, is missing, or was torn by a crash. */
 async function ownerOf(path: string): Promise<Owner | undefined> {
   const text = await readOrUndefined(path)
   try {

@@ -1,4 +1,4 @@
-/** Telling errors of the operating system apart. */
+/** Distinguishes operating system errors by their code. */
 
 /** Whether an error has this code, `ENOENT` for example. */
 export function hasCode(error: unknown, code: string): boolean {

@@ -3,7 +3,7 @@
 const POLYNOMIAL = 0x82f63b78
 const MASK_DELTA = 0xa282ead8
 
-/** Four tables of 256 entries, to take four bytes in a step. */
+/** Four tables of 256 entries, to process four bytes per step. */
 const TABLES = new Int32Array(4 * 256)
 for (let at = 0; at < TABLES.length; at++) {
   let crc = at < 256 ? at : (TABLES[at - 256] ?? 0)

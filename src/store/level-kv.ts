@@ -1,6 +1,6 @@
 /**
- * The `Kv` port on LevelDB. Batches are atomic and not synced by themselves: after a crash the newest may be missing,
- * always as a whole suffix (level-log.ts), and the log is applied again from the index that the tables tell.
+ * The `Kv` port on LevelDB. Batches are atomic but not synced individually. A crash may lose the newest ones, always as
+ * a whole suffix (level-log.ts), and the log is then replayed from the applied index stored in the tables.
  */
 import { mkdir, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -13,23 +13,23 @@ import { cutAtGap, syncLogs } from './level-log.ts'
 import { Semaphore } from './semaphore.ts'
 import { TableVerifier, type TableVerifierOptions } from './table-verifier.ts'
 
-/** Calls to LevelDB at the same time: each takes a thread of libuv. */
+/** Limits concurrent LevelDB calls, because each occupies a libuv thread. */
 const CALLS_MAX = 4
-/** Rows and bytes that a scan fetches at once. */
+/** The rows and bytes that a scan fetches at a time. */
 const SCAN_ROWS = 512
 const SCAN_BYTES = 1024 * 1024
 
-/** Rows that are handed over as a list. */
+/** The largest batch that is passed as an array. Larger ones are chained. */
 const LIST_ROWS_MAX = 4_096
-/** A part of a chained batch: more rows than a busy member changes in one turn, or each batch is larger than the last. */
+/** Rows chained between yields. Must exceed a busy member's changes per turn, or each batch outgrows the last. */
 const BATCH_ROWS = 16_384
 
 /**
- * The least that LevelDB takes: 64 table files and 10 others. It maps each open table file, and what it has read of
- * them is resident memory. With its defaults of 1,000 files of 2 MiB, that grows with the store up to 2 GiB.
+ * LevelDB's minimum: 64 table files and 10 others. It maps each open table file, and the pages that it has read count
+ * as resident memory. With its defaults of 1,000 files of 2 MiB, that grows with the store up to 2 GiB.
  */
 const OPEN_FILES_MAX = 74
-/** Also the least that LevelDB takes. Larger files of an existing store stay until a compaction replaces them. */
+/** Also LevelDB's minimum. Larger files of an existing store remain until a compaction replaces them. */
 const TABLE_FILE_BYTES = 1024 * 1024
 
 const BINARY = { keyEncoding: 'view', valueEncoding: 'view' } as const
@@ -47,16 +47,16 @@ export class LevelKv implements Kv {
   }
 
   /**
-   * Opens or makes the tables in the folder `path`. Throws FOLDER_REFUSED when another process has them open,
-   * DATA_DAMAGED when a file is damaged or missing, STORAGE_FAILED otherwise. With `eagerBytes`, damage of an older file
-   * may be found only later (table-verifier.ts): every call then throws DATA_DAMAGED.
+   * Opens or creates the tables in the directory `path`. Throws FOLDER_REFUSED if another process has them open,
+   * DATA_DAMAGED if a file is corrupt or missing, and STORAGE_FAILED otherwise. With `eagerBytes`, corruption in an
+   * older file may be detected only later (table-verifier.ts); every call then throws DATA_DAMAGED.
    */
   static async open(path: string, { eagerBytes, rest }: TableVerifierOptions = {}): Promise<LevelKv> {
     try {
       await mkdir(path, { recursive: true, mode: 0o700 })
       const verifier = await TableVerifier.open(path, eagerBytes)
       await cutAtGap(path)
-      // Made only now: it begins to open by itself.
+      // Constructed only now, because the constructor starts opening the database.
       const level = new Level<Uint8Array, Uint8Array>(path, {
         ...BINARY,
         maxOpenFiles: OPEN_FILES_MAX,
@@ -73,7 +73,7 @@ export class LevelKv implements Kv {
   /** Deletes the store in the directory `path`, which must be closed. Throws STORAGE_FAILED. */
   static async destroy(path: string): Promise<void> {
     try {
-      // The directory stays, since it may be a mount point. Without CURRENT, a crash leaves no store with a part of the files.
+      // The directory may be a mount point, so it is kept. Deleting CURRENT first means a crash leaves no partial store.
       const names = await readdir(path).catch((error: unknown) =>
         hasCode(error, 'ENOENT') ? [] : Promise.reject(error),
       )
@@ -93,8 +93,8 @@ export class LevelKv implements Kv {
   }
 
   /**
-   * The library keeps the bytes of a chained batch until the next full collection, and V8 knows nothing of them. So that is
-   * only for many rows, which take three times as long to hand over as a list, and cause such collections themselves.
+   * The library retains a chained batch's native memory until the next full GC, and V8 does not account for it. So only
+   * large batches are chained: they take three times as long to pass as an array, and trigger full GCs themselves.
    */
   async batch(writes: readonly KvWrite[]): Promise<void> {
     await this.#call('written', () =>
@@ -108,7 +108,7 @@ export class LevelKv implements Kv {
     )
   }
 
-  /** Handed over in parts, so that others have their turn. */
+  /** Builds the batch in slices, yielding to the event loop between them. */
   async #chain(writes: readonly KvWrite[]): Promise<void> {
     const batch = this.#level.batch()
     for (const [at, { key, value }] of writes.entries()) {
@@ -148,7 +148,7 @@ export class LevelKv implements Kv {
       ...from,
     })
     try {
-      // The iterator is created first, so that its rows are those of this moment.
+      // The iterator is created first, so that it sees the rows as of now.
       if (this.#verifier.hasDeferred) await this.#cover(start, end)
       for (;;) {
         const rows = await this.#call('read', () => iterator.nextv(SCAN_ROWS))
@@ -188,7 +188,7 @@ export class LevelKv implements Kv {
   }
 }
 
-/** LevelDB reports a file that is missing, or shorter than its manifest says, as an I/O error. */
+/** LevelDB reports a file that is missing, or shorter than its manifest states, as an I/O error. */
 function isCorrupt(error: unknown): boolean {
   return (
     hasCode(error, 'ENOENT') ||

@@ -1,16 +1,16 @@
 /**
- * Batches that are not synced stand in log files of LevelDB, and a power cut may take any part of these. LevelDB passes over
- * what it cannot read and goes on behind it: rows of later batches without those of the ones before, a state that never
- * was. So its logs are cut before it opens them, at the first batch that is missing.
+ * Truncates LevelDB's write-ahead logs at the first missing batch before LevelDB opens them. A power failure may lose
+ * any part of the unsynced batches. LevelDB skips unreadable records and continues after them, so it would otherwise
+ * recover later batches without earlier ones: a state that never existed.
  *
- * The format, from `doc/log_format.md` of LevelDB and `WriteBatch`: blocks of 32 KiB with fragments of records, all numbers
- * little-endian. What is left of a block and too short for a head is filled with zeros.
+ * The format follows LevelDB's `doc/log_format.md` and `WriteBatch`: 32 KiB blocks of record fragments, with all
+ * numbers little-endian. The remainder of a block is filled with zeros if it is too short for a header.
  *
  * ```
  * 0  u32  CRC-32C of type and content, masked
  * 4  u16  length of the content
- * 6  u8   type: 1 a whole record, 2 its first fragment, 3 one in the middle, 4 the last
- * 7       content. A record is a batch: u64 its sequence, u32 how many rows it changes, the rows.
+ * 6  u8   type: 1 a whole record, 2 its first fragment, 3 a middle fragment, 4 the last
+ * 7       content. A record is a batch: u64 sequence number, u32 row count, the rows.
  * ```
  */
 import { open, readdir, readFile, rm, truncate } from 'node:fs/promises'
@@ -24,22 +24,22 @@ const HEAD_BYTES = 7
 const WHOLE = 1
 const FIRST = 2
 const LAST = 4
-/** Of a record: its sequence and its count. A sequence is far below 2^48. */
+/** A batch header holds the sequence number and the row count. Sequence numbers stay far below 2^48. */
 const BATCH_HEAD_BYTES = 12
 const SEQUENCE_BYTES = 6
 const COUNT_AT = 8
 
-/** The batches at the begin of a log that follow each other. */
+/** The intact prefix of a log: its leading batches with consecutive sequence numbers. */
 interface Sound {
-  /** Where the last of them ends. */
+  /** The position after the last of these batches. */
   readonly end: number
-  /** The sequence of the next one; 0 when there is none before it. */
+  /** The sequence number of the next batch; 0 if no batch precedes it. */
   readonly next: number
-  /** Something follows that is neither the next batch nor a begin of it: batches between are missing. */
+  /** Whether there is a gap: the bytes that follow are neither the next batch nor a prefix of it. */
   readonly isCut: boolean
 }
 
-/** Leaves of the logs in the folder what was written before the first batch that is missing. No process may use them. */
+/** Discards everything from the first missing batch on in the directory's logs. No process may have them open. */
 export async function cutAtGap(folder: string): Promise<void> {
   const names = await logsIn(folder)
   let next: number | undefined
@@ -55,8 +55,8 @@ export async function cutAtGap(folder: string): Promise<void> {
 }
 
 /**
- * Makes every batch durable that was written before. LevelDB's own synced write does that for its newest log only, and
- * rows of the one before may still be on their way into a table. A log that is gone by now is durable as a table.
+ * Makes all previously written batches durable. LevelDB's own synced write covers only its newest log, while the
+ * previous one may still be being flushed to a table. A log that has been deleted is already durable as a table.
  */
 export async function syncLogs(folder: string): Promise<void> {
   for (const name of await logsIn(folder)) {
@@ -94,7 +94,7 @@ async function logsIn(folder: string): Promise<string[]> {
   return (await readdir(folder)).filter((name) => name.endsWith('.log')).sort()
 }
 
-/** `next`: the sequence that its first batch must have; any if not given. */
+/** `next` is the sequence number that the first batch must have. By default any is accepted. */
 function soundPart(log: Buffer, next = -1): Sound {
   let [at, end, sequence] = [0, 0, next]
   let head: Buffer | undefined

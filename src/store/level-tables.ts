@@ -22,7 +22,7 @@ const EDIT_COMPACT_POINTER = 5
 const EDIT_DELETED_FILE = 6
 const EDIT_NEW_FILE = 7
 
-/** Behind the key of a row, LevelDB keeps its sequence number and type. */
+/** LevelDB appends the sequence number and type to each key. */
 const KEY_TRAILER_BYTES = 8
 
 /** A table file in use. It holds no keys outside of `firstKey` to `lastKey`. */
@@ -51,8 +51,8 @@ export async function verifyTableFile(
 }
 
 /**
- * The table files in the manifest, the newest first. Other files are leftovers of a crash and may be torn. A
- * damaged manifest gives what precedes the damage: LevelDB does verify that file.
+ * The table files in the manifest, newest first. Other files are leftovers of a crash and may be torn. A corrupt
+ * manifest is read up to the corruption, because LevelDB verifies that file itself.
  */
 export async function liveTables(folder: string): Promise<TableFile[]> {
   const files = new Map<number, TableFile>()

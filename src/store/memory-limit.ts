@@ -25,7 +25,7 @@ export function detectMemoryLimit(read: ReadText = readOrEmpty): number | undefi
           // This one includes the ancestors that a container cannot see.
           /^hierarchical_memory_limit (\d+)$/m.exec(read(`${directory}/memory.stat`))?.[1] ?? '',
         ])
-  // Without a limit, v2 says "max" and v1 a number near 2^63.
+  // Without a limit, v2 reports "max" and v1 a number near 2^63.
   const limits = texts.map(Number).filter((bytes) => Number.isSafeInteger(bytes) && bytes > 0)
   return limits.length === 0 ? undefined : Math.min(...limits)
 }

@@ -1,8 +1,8 @@
 /**
- * The `Disk` port on the files of one folder. Errors of the operating system come through as they are.
+ * The `Disk` port on the files of one directory. Operating system errors are passed through unchanged.
  *
- * Reads share a small number of places, so that the threads of libuv are never all taken by reads and a write
- * of Raft state always finds one. That holds while UV_THREADPOOL_SIZE is above the places of all readers.
+ * Concurrent reads are limited, so that they never occupy all libuv threads and a write of Raft state always finds a
+ * free one. This holds as long as UV_THREADPOOL_SIZE exceeds the sum of all readers' limits.
  */
 import { constants, fdatasync, writev } from 'node:fs'
 import { type FileHandle, mkdir, open, readdir, rename, rm } from 'node:fs/promises'
@@ -16,23 +16,23 @@ import { hasCode } from './has-code.ts'
 import { Semaphore } from './semaphore.ts'
 import { writeFully } from './write-fully.ts'
 
-/** Reads under way at the same time, over all files of a disk. */
+/** The limit on concurrent reads across all files of a disk. */
 const READS_MAX = 4
 
 /**
- * So much room is given back at once, and then nothing for a while. With a file of 256 MiB at once, ext4 lets every
- * fdatasync wait for 100 to 250 ms where it tells the disk of free room.
+ * Space is freed in steps of this size, with a pause after each. On ext4 with online discard, freeing a 256 MiB file
+ * in one step stalls every fdatasync for 100 to 250 ms.
  */
 const DISCARD_BYTES = 8 * 1024 * 1024
 const DISCARD_PAUSE_MS = 10
 
 /**
- * Linux writes and syncs in one call, which spares a busy member one turn of its loop between the two. Elsewhere what was
- * written so may stay in the cache of the disk, so a sync follows each write.
+ * On Linux, O_DSYNC writes and syncs in one call, which saves a busy member one event loop turn. On other systems such
+ * a write may remain in the disk's cache, so a sync follows each write.
  */
 const DURABLE_WRITES = process.platform === 'linux' ? constants.O_DSYNC : 0
 
-/** Files are for their owner only: they hold messages. */
+/** Only the owner may access the files, because they contain messages. */
 const FILE_MODE = 0o600
 const FOLDER_MODE = 0o700
 
@@ -42,10 +42,10 @@ export class NodeDisk implements Disk {
   readonly #direct = new DirectWriter(DURABLE_WRITES)
   readonly #syncsFolders: boolean
 
-  /** `root` is an existing folder. */
+  /** `root` is an existing directory. */
   constructor(root: string, platform: NodeJS.Platform = process.platform) {
     this.#root = root
-    // Windows refuses to sync a folder (EPERM); NTFS keeps a journal of its names.
+    // Windows refuses to sync a directory (EPERM), but NTFS journals directory entries.
     this.#syncsFolders = platform !== 'win32'
   }
 
@@ -110,10 +110,10 @@ class NodeFile implements DiskFile {
   readonly #reads: Semaphore
   readonly #syncsWrites: boolean
   readonly #direct: DirectWriter | null
-  /** A file that became shorter is synced with all its metadata. */
+  /** After a truncation, the next sync includes all metadata. */
   #truncated = false
 
-  /** `syncsWrites`: each write is followed by a sync. `direct` writes what it takes. */
+  /** With `syncsWrites`, a sync follows each write. `direct` performs the writes that it accepts. */
   constructor(handle: FileHandle, reads: Semaphore, syncsWrites: boolean, direct: DirectWriter | null) {
     this.#handle = handle
     this.#reads = reads
@@ -160,7 +160,7 @@ class NodeFile implements DiskFile {
     try {
       for (let size = await this.size(); size > DISCARD_BYTES; size -= DISCARD_BYTES) {
         await this.#handle.truncate(size - DISCARD_BYTES)
-        // Keeps no process from ending.
+        // The timer does not keep the process alive.
         await sleep(DISCARD_PAUSE_MS, undefined, { ref: false })
       }
     } finally {
@@ -169,9 +169,9 @@ class NodeFile implements DiskFile {
   }
 }
 
-// Once for every turn of a busy member: the promises of a file handle cost a tenth of such a write more.
+// These use the callback API: they run on every turn of a busy member, and `FileHandle` promises cost 10% more.
 
-/** Writes what one system call takes; returns how many bytes that were. */
+/** Issues one system call and returns the number of bytes written. */
 function writeAt(descriptor: number, chunks: readonly Uint8Array[], position: number): Promise<number> {
   return new Promise((resolve, reject) => {
     writev(descriptor, chunks, position, (error, written) => {

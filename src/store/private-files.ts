@@ -1,4 +1,4 @@
-/** Keeps a data directory from other users: the files that this process creates, and those of earlier versions. */
+/** Makes a data directory private to its owner, including files that earlier versions created. */
 import { chmod, lstat, readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { messageOf } from '../base/errors.ts'
@@ -16,8 +16,8 @@ export function createPrivateFiles(): void {
 }
 
 /**
- * Removes the access of group and others from the files of the store. The directory itself follows only if that
- * locks nobody out, that is, if it holds nothing else that they can read. Returns a warning when something stays open.
+ * Removes group and other permissions from the files of the store. The directory itself is restricted only if it holds
+ * nothing else that other users can read. Returns a warning if anything remains accessible.
  */
 export async function restrictDataDirectory(directory: string): Promise<string | undefined> {
   try {

@@ -1,8 +1,8 @@
-/** Reading a whole range of a file, however the disk cuts it up. */
+/** Reads a whole range of a file, continuing after short reads. */
 import type { DiskFile } from '../base/ports.ts'
 import { hasCode } from './has-code.ts'
 
-/** Reads `into.byteLength` bytes at `position`, fewer when the file ends. Returns what was there, in `into`. */
+/** Reads `into.byteLength` bytes at `position`, or fewer at the end of the file. Returns the filled part of `into`. */
 export async function readFully(file: DiskFile, into: Uint8Array, position: number): Promise<Uint8Array> {
   let done = 0
   while (done < into.byteLength) {

@@ -5,7 +5,7 @@ import type { Clock } from '../base/ports.ts'
 import type { Signal } from '../base/signal.ts'
 import { sleepOn } from './sleep.ts'
 
-/** `setTimeout` fires at once for a longer delay: 24.8 days. */
+/** 24.8 days. `setTimeout` fires immediately for a longer delay. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1
 
 export class RealClock implements Clock {

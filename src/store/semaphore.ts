@@ -1,4 +1,4 @@
-/** A limit on how many calls run at the same time. Others wait in the order in which they came. */
+/** Limits the number of concurrent calls. Other calls wait in FIFO order. */
 
 export class Semaphore {
   readonly #waiting: (() => void)[] = []
@@ -8,7 +8,7 @@ export class Semaphore {
     this.#free = limit
   }
 
-  /** Runs `work` when a place is free. Its outcome is the outcome of the call. */
+  /** Runs `work` once a permit is free, and settles with its result. */
   async run<T>(work: () => Promise<T>): Promise<T> {
     if (this.#free > 0) this.#free--
     else await new Promise<void>((resolve) => this.#waiting.push(resolve))

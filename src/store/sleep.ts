@@ -1,4 +1,4 @@
-/** What every `Clock` does to sleep: it has timers. */
+/** Implements `sleep` for every `Clock` on top of its timers. */
 import type { Clock } from '../base/ports.ts'
 import type { Signal } from '../base/signal.ts'
 

@@ -14,13 +14,13 @@ import { hasCode } from './has-code.ts'
 import { liveTables, type TableFile, verifyTableFile } from './level-tables.ts'
 
 const MARKER = 'DEFER'
-/** After each file, the background verification rests so many times as long as the file took. */
+/** After each file, background verification pauses for this multiple of the time that the file took. */
 const REST_FACTOR = 9
 
 export interface TableVerifierOptions {
   /** The bytes of the newest files that are verified before LevelDB opens; all files if not given. */
   readonly eagerBytes?: number
-  /** Replaces the rest before each file of the background verification. Rejects when the signal aborts. */
+  /** Replaces the pause before each file of the background verification. Rejects when the signal aborts. */
   readonly rest?: (ms: number, signal: AbortSignal) => Promise<void>
 }
 
@@ -30,7 +30,7 @@ export const DEFER_OLDER_FILES: TableVerifierOptions = { eagerBytes: 16 * 1024 *
 /** Damage is reported as LevelDB reports it: by an error whose message begins with `Corruption:`. */
 export class TableVerifier {
   readonly #folder: string
-  /** The files that are not verified yet, with the verification that is under way. */
+  /** The files that are not verified yet, each with its verification if one is in progress. */
   readonly #deferred = new Map<TableFile, Promise<void> | undefined>()
   readonly #stop = new AbortController()
   #running: Promise<void> = Promise.resolve()

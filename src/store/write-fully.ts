@@ -1,9 +1,9 @@
-/** Writing a whole run of chunks, however the system cuts it up. */
+/** Writes a whole list of chunks, continuing after short writes. */
 
-/** Writes what one system call takes of `chunks` at `position`; resolves with how many bytes that were. */
+/** Writes a prefix of `chunks` at `position` with one system call, and resolves with the number of bytes written. */
 export type WriteSome = (chunks: readonly Uint8Array[], position: number) => Promise<number>
 
-/** Writes all of `chunks`, one behind the other, from `position` on. */
+/** Writes all of `chunks` contiguously, starting at `position`. */
 export async function writeFully(
   writeSome: WriteSome,
   chunks: readonly Uint8Array[],
@@ -18,7 +18,7 @@ export async function writeFully(
   }
 }
 
-/** What is left of `chunks` when the first `written` bytes are gone. */
+/** The remainder of `chunks` after the first `written` bytes. */
 function rest(chunks: readonly Uint8Array[], written: number): Uint8Array[] {
   let skip = written
   for (const [i, chunk] of chunks.entries()) {
