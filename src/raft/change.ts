@@ -1,7 +1,7 @@
 /**
- * Changes of members, as the leader makes them by joint consensus (thesis 4.3): one entry joins the old and the
- * new voters, a second one leaves the old ones, appended by whoever leads when the first is committed. Learners
- * come and go by a single entry, since they decide nothing.
+ * Membership changes on the leader, by joint consensus (thesis 4.3). The first entry combines the old and new voters.
+ * Once it commits, the leader at that time appends a second entry without the old voters. Learners do not vote, so a
+ * single entry adds or removes them.
  */
 import { assert } from '../base/assert.ts'
 import type { NodeId } from '../base/brand.ts'
@@ -11,7 +11,7 @@ import { configurationRecordBytes, isJoint, withoutOutgoing } from './membership
 import { bestTarget } from './transfer.ts'
 import type { Configuration, Target } from './types.ts'
 
-/** Begins a change, or says why not. */
+/** Starts a change, or reports why it is refused. */
 export function onChangeMembers(core: Core, target: Target): void {
   const { leading } = core
   if (leading === null) return core.out.changeEnded({ type: 'refused', reason: 'this node does not lead' })
@@ -27,7 +27,7 @@ export function onChangeMembers(core: Core, target: Target): void {
   appendConfiguration(core, leading, details === undefined ? configuration : { ...configuration, details })
 }
 
-/** A joint configuration that is committed has served: the old voters are left behind. */
+/** Appends the final configuration once the joint one is committed. */
 export function leaveJoint(core: Core, leading: Leading): void {
   const { latest, current } = core.membership
   if (!isJoint(current) || latest.index > core.commitIndex) return
@@ -35,8 +35,8 @@ export function leaveJoint(core: Core, leading: Leading): void {
 }
 
 /**
- * The newest configuration is committed and was sent: whom it leaves out gets nothing any more. If that is this
- * node, it leads no more (thesis 4.2.2), and the voter that has most of the log may stand at once.
+ * Stops replicating to removed members once the latest configuration is committed and sent. A removed leader steps
+ * down (thesis 4.2.2) and asks the most up-to-date voter to campaign immediately.
  */
 export function endChange(core: Core, leading: Leading): void {
   const { latest, current } = core.membership
@@ -67,7 +67,7 @@ function refusal(core: Core, leading: Leading, target: Target): string | null {
   if (ids.includes(0 as NodeId)) return 'no member has the id 0'
   if (isJoint(current) || latest.index > core.commitIndex) return 'another change is under way'
   if (leading.transfer !== null) return 'leadership is being handed over'
-  // Otherwise an older leader's change may still be on its way to a majority (Ongaro 2015; thesis 4.1).
+  // Otherwise an earlier leader's uncommitted change could still reach a majority (Ongaro 2015; thesis 4.1).
   if (core.log.termAt(core.commitIndex) !== core.term) return 'the leader has not committed in its term yet'
   const behind = voters.find((id) => !current.voters.includes(id) && !isCaughtUp(core, leading, id))
   if (behind !== undefined) return `member ${behind} is no learner that has caught up`

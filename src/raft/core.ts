@@ -1,7 +1,7 @@
 /**
- * The state that all roles share, and the few changes of it that keep its rules: entering a term, becoming a
- * follower, appending, cutting, committing. The roles (`follower.ts`, `election.ts`, `leader.ts`) are functions
- * over it; `raft.ts` alone calls them.
+ * The state that all roles share, and the transitions that preserve its invariants: entering a term, becoming a
+ * follower, appending, truncating and committing. The roles (`follower.ts`, `election.ts`, `leader.ts`) are functions
+ * over this state, driven by `raft.ts`.
  */
 import { assert } from '../base/assert.ts'
 import { logIndex, term, type LogIndex, type NodeId, type Term } from '../base/brand.ts'
@@ -24,59 +24,58 @@ import type {
   Write,
 } from './types.ts'
 
-/** What a follower knows of the leader of its term. Begins anew with each term. */
+/** A follower's state for the current leader. Reset in each term. */
 export interface Following {
-  /** Everything up to here equals the leader's log, as its messages in this term proved. */
+  /** Messages of this term have proved that the log matches the leader's up to here. */
   verifiedIndex: LogIndex
-  /** The last index that was answered. */
+  /** The last index acknowledged to the leader. */
   ackedIndex: LogIndex
-  /** The latest round heard of, to be echoed. */
+  /** The latest round received; replies echo it. */
   round: number
-  /** An answer goes out at the end of the step, or as soon as the term is durable. */
+  /** A reply is sent at the end of the step, or as soon as the term is durable. */
   ackDue: boolean
 }
 
-/** A hand-over of leadership. */
+/** A leadership transfer. */
 export interface Transfer {
   readonly to: NodeId
-  /** Nobody asked for it: the target is preferred. */
+  /** The leader started the transfer itself, because the target has a higher priority. */
   readonly isOwn: boolean
   /** `Core.ticks` when it began. */
   readonly sinceTick: number
-  /** The target was told, as it had everything. */
+  /** The target has caught up and was sent TimeoutNow. */
   isSent: boolean
 }
 
-/** The reads that a leader has not answered. */
+/** The leader's pending reads. */
 export interface Reads {
-  /** They wait for the next round. */
+  /** Reads that wait for the next round. */
   waiting: number[]
-  /** The round that is under way, and the commit index when it began. */
+  /** The round in progress, and the commit index at its start. */
   asking: { readonly ids: readonly number[]; readonly round: number; readonly index: LogIndex } | null
 }
 
-/** What a leader keeps. Exists only while this node leads. */
+/** Leader-only state. */
 export interface Leading {
-  /** Everybody who gets the log. */
+  /** One entry for each replication target. */
   readonly progress: Map<NodeId, Progress>
-  /** The members that a change leads to that was asked for here. */
+  /** The target of a membership change that was requested on this node. */
   change: Target | null
-  /** The hand-over that is under way. */
   transfer: Transfer | null
-  /** The leader does not look for a preferred one before this tick of `Core.ticks`. */
+  /** The leader does not look for a preferred voter before this value of `Core.ticks`. */
   preferAtTick: number
-  /** Every append carries the latest round, every answer echoes it. */
+  /** Every append carries the latest round, and every reply echoes it. */
   readonly rounds: Rounds
   readonly reads: Reads
   heartbeatElapsed: number
   heartbeatDue: boolean
-  /** Where the log ended one to two election timeouts ago: who has that much is caught up. */
+  /** The last index one to two election timeouts ago. A peer that has reached it is caught up. */
   caughtUpIndex: LogIndex
-  /** Where the log ended less than an election timeout ago. */
+  /** The last index less than an election timeout ago. */
   recentIndex: LogIndex
 }
 
-/** What a node knows. Fields that carry a rule change only through the methods here. */
+/** A node's state. Fields with an invariant change only through the methods here. */
 export class Core {
   readonly options: RaftOptions
   readonly id: NodeId
@@ -87,7 +86,7 @@ export class Core {
   readonly #prng: Prng
 
   role: Role = 'follower'
-  /** 0 while nobody is known to lead. */
+  /** 0 while the leader is unknown. */
   leader: NodeId | 0 = 0
   following: Following = freshFollowing()
   /** The votes for this node. Exists only while it is a pre-candidate or a candidate. */
@@ -98,19 +97,19 @@ export class Core {
    */
   votes: Ballot | null = null
   leading: Leading | null = null
-  /** What this node acknowledged in terms up to this one may be lost (doubt.ts); `null`: nothing is. */
+  /** Entries acknowledged in terms up to this one may be lost (doubt.ts); `null` if not in doubt. */
   doubtTerm: Term | null
-  /** The process ends soon: whoever made this node lead would have to look for another one again. */
+  /** The process is shutting down, so electing this node would only cause another election. */
   isStopping = false
-  /** Its machine has much to apply before this node could serve. */
+  /** The state machine has an apply backlog, so this node could not serve yet. */
   isBehind = false
-  /** Before this tick it does not ask to lead. */
+  /** The node does not campaign before this tick. */
   standsBackUntil = 0
-  /** All ticks since the start. */
+  /** Ticks since startup. */
   ticks = 0
   /** Ticks since the leader was heard, a vote was granted or an election began. */
   electionElapsed = 0
-  /** The election begins after so many ticks. Drawn anew for each election. */
+  /** The election timeout, randomized again for each election. */
   electionTicks: number
   /** `electionTicks` includes time for slow disks (slow-disks.ts). */
   isElectionExtended = false
@@ -122,7 +121,7 @@ export class Core {
   /** Counts the changes of term and vote. */
   #hardVersion = 0
   #commitIndex: LogIndex
-  /** Where the log ended when the last write was issued. */
+  /** The last index at the time of the latest write. */
   #writtenLast: LogIndex
 
   constructor(options: RaftOptions) {
@@ -161,14 +160,13 @@ export class Core {
     return this.#commitIndex
   }
 
-  /** Does the vote of this node count? */
   get isVoter(): boolean {
     return isVoterOf(this.membership.current, this.id)
   }
 
   /**
-   * May this node ask to lead? Also one that the newest configuration leaves out, as long as that is not known
-   * to be committed: the others may need its log for it (thesis 4.2.2, figure 4.6).
+   * Whether this node may campaign. A removed voter may until it knows that its removal is committed, because the
+   * others may need its log to commit it (thesis 4.2.2, figure 4.6).
    */
   get mayStand(): boolean {
     const { latest, current, previous } = this.membership
@@ -177,24 +175,24 @@ export class Core {
     return latest.index > this.#commitIndex && previous !== null && isVoterOf(previous, this.id)
   }
 
-  /** Are term and vote as they are now on the disk? */
+  /** Whether the current term and vote are on disk. */
   get hardStateDurable(): boolean {
     return this.durability.hardVersion === this.#hardVersion
   }
 
-  /** What may be applied: committed, and durable here. */
+  /** The last index that may be applied: committed and locally durable. */
   get applyTo(): LogIndex {
     const durable = this.durability.durableIndex
     return this.#commitIndex < durable ? this.#commitIndex : durable
   }
 
-  /** Has a write been under way for so many ticks? */
+  /** Whether a write has been pending for at least `ticks`. */
   isDiskStalled(ticks: number): boolean {
     const oldest = this.durability.oldestTick
     return oldest !== undefined && this.ticks - oldest >= ticks
   }
 
-  /** Goes up to `newTerm` and votes in it for `votedFor`, or for nobody yet. */
+  /** Advances to `newTerm` with a vote for `votedFor`; 0 means no vote yet. */
   enterTerm(newTerm: Term, votedFor: NodeId | 0): void {
     assert(newTerm > this.#term, 'terms only grow', { newTerm, term: this.#term })
     this.#setHardState(newTerm, votedFor)
@@ -204,14 +202,14 @@ export class Core {
     this.out.dropHeld()
   }
 
-  /** Votes once a term, for good (thesis 3.4). */
+  /** Casts the only vote of this term (thesis 3.4). */
   voteFor(candidate: NodeId): void {
     assert(this.#votedFor === 0, 'one vote a term', { votedFor: this.#votedFor, candidate })
     assert(this.role === 'follower', 'only a follower votes for another')
     this.#setHardState(this.#term, candidate)
   }
 
-  /** Follows `leader`, or nobody known, in `newTerm`. The vote stays when the term does. */
+  /** Follows `leader` (0 if unknown) in `newTerm`. The vote is kept if the term is unchanged. */
   becomeFollower(newTerm: Term, leader: NodeId | 0, reason: string): void {
     const led = this.leading !== null
     if (this.leading !== null) this.#endLeading(this.leading)
@@ -228,12 +226,12 @@ export class Core {
     if (before !== `follower ${this.#term} ${leader}`) this.noteRole(reason)
   }
 
-  /** Tells of a change of role, term or leader. */
+  /** Reports a change of role, term or leader. */
   noteRole(reason: string): void {
     this.out.changeRole({ role: this.role, term: this.#term, leader: this.leader, reason })
   }
 
-  /** Begins to wait for the next election, as long as chance says. */
+  /** Restarts the election timer with a new random timeout. */
   resetElection(): void {
     this.electionElapsed = 0
     this.electionTicks = this.#drawElectionTicks()
@@ -248,8 +246,8 @@ export class Core {
   }
 
   /**
-   * Waits two ticks, in which the others hear the same, and as many more as chance says, lest all ask at
-   * once; never longer than before.
+   * Shortens the election timeout to two ticks, in which the other nodes also detect the failure, plus random jitter
+   * against split votes. Never lengthens it.
    */
   hastenElection(): void {
     const hastened = this.electionElapsed + 2 + this.#prng.below(2 * this.options.heartbeatTicks)
@@ -267,7 +265,7 @@ export class Core {
     this.out.append(entry, proposed)
   }
 
-  /** Removes what a leader's log shows to be wrong. A leader itself never does (thesis 3.5). */
+  /** Removes entries that conflict with the leader's log. A leader never truncates (thesis 3.5). */
   truncateFrom(index: LogIndex): void {
     assert(this.role !== 'leader', 'a leader only appends')
     assert(index > this.#commitIndex, 'what is committed stays', { index, commit: this.#commitIndex })
@@ -279,7 +277,7 @@ export class Core {
     if (this.#writtenLast >= index) this.#writtenLast = logIndex(index - 1)
   }
 
-  /** Forgets what was applied: from now on the log begins after `index`. */
+  /** Compacts applied entries, so that the log starts after `index`. */
   forgetTo(index: LogIndex): void {
     assert(index <= this.applyTo, 'only what was applied is forgotten', { index, applyTo: this.applyTo })
     if (index <= this.log.base.index) return
@@ -287,7 +285,7 @@ export class Core {
     this.membership.forgetTo(index)
   }
 
-  /** Puts a state in the place of the whole log. What was applied before is part of it (thesis 5.3). */
+  /** Replaces the whole log with a snapshot, which includes all entries applied so far (thesis 5.3). */
   restore(mark: SnapshotMark): void {
     const { index, configuration } = mark
     assert(this.role === 'follower', 'a leader and a candidate have their own log')
@@ -321,7 +319,7 @@ export class Core {
     return ready
   }
 
-  /** Tells whoever asked this leader for something how that ends. */
+  /** Reports the outcome of the requests that are pending when the leader steps down. */
   #endLeading(leading: Leading): void {
     const { change, transfer, reads } = leading
     this.out.refuseReads([...(reads.asking?.ids ?? []), ...reads.waiting])
@@ -359,7 +357,6 @@ function freshFollowing(): Following {
   return { verifiedIndex: logIndex(0), ackedIndex: logIndex(0), round: 0, ackDue: false }
 }
 
-/** The term after `t`. */
 export function nextTerm(t: Term): Term {
   return term(t + 1)
 }

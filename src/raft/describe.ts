@@ -1,6 +1,6 @@
 /**
- * One stable line for each thing that goes in or out of the core, for scenarios, traces and logs. Entries are
- * written `index/term`, runs of one term `first..last/term`.
+ * Stable one-line descriptions of the core's inputs and outputs, for scenarios, traces and logs. An entry is written
+ * `index/term`, a run of one term `first..last/term`.
  */
 import { unreachable } from '../base/assert.ts'
 import { isNoop } from './noop.ts'
@@ -47,7 +47,7 @@ export function describeMessage(message: OutMessage | InMessage): string {
   }
 }
 
-/** Who belongs to the group, for example `voters 1 2 4 with 1 2 3, learners 5`; `with` only while it is joint. */
+/** For example `voters 1 2 4 with 1 2 3, learners 5`; `with` appears only in a joint configuration. */
 export function describeConfiguration(configuration: Configuration): string {
   const { voters, votersOutgoing, learners } = configuration
   const joint = isJoint(configuration) ? ` with ${votersOutgoing.join(' ')}` : ''
@@ -65,7 +65,7 @@ function describeAsk(message: PreVote | Vote): string {
   return `${type} t${term}, log ends at ${lastIndex}/${lastTerm}${wanted}`
 }
 
-/** Entries as runs of one term, for example `4..6/2 7/3`. A configuration stands alone. */
+/** Entries as runs of one term, for example `4..6/2 7/3`. A configuration entry is listed separately. */
 export function describeEntries(entries: readonly Entry[]): string {
   const runs: string[] = []
   for (let at = 0; at < entries.length; ) {
@@ -90,7 +90,7 @@ export function describeWrite(write: Write): string {
   return `write #${write.id}: ${parts.join('; ')}`
 }
 
-/** A `Ready`, one line a part: role, write, messages, refusals, and how far to apply. */
+/** A `Ready`, one line per part: role, write, messages, refusals and apply index. */
 export function describeReady(ready: Ready): readonly string[] {
   const lines: string[] = []
   const { roleChange, write } = ready
@@ -114,8 +114,8 @@ export function describeReady(ready: Ready): readonly string[] {
 }
 
 /**
- * The state of a node, with its vote and who leads, then a configuration that is not the founding one, priority,
- * hand-over, the peers of a leader.
+ * A node's role, vote, leader and log, followed where relevant by its configuration (unless it is the initial one),
+ * priority, leadership transfer and peers.
  */
 export function describeStatus(status: RaftStatus): string {
   const { role, term, votedFor, baseIndex, lastIndex, durableIndex, commitIndex } = status
@@ -136,7 +136,6 @@ export function describeStatus(status: RaftStatus): string {
   return [head, ...members, ...wanted, ...handing, ...peers].join('; ')
 }
 
-/** What came in. */
 export function describeInput(input: Input): string {
   switch (input.type) {
     case 'tick':

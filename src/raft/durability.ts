@@ -1,8 +1,8 @@
 /**
- * What the disk has confirmed. The disk is a peer: writes go out in order, completions come back later, and
- * meanwhile the log may be cut and written again. So a write remembers the last index that its completion
- * will confirm, and a later cut lowers it: a late completion never confirms a rewritten index, not even when
- * the new entry there has the old one's index and term, since the disk has yet to cut and write it again.
+ * Tracks which entries and which hard state are durable. The disk is treated as a peer: writes are issued in order and
+ * complete later, and the log may be truncated and rewritten in between. Each write therefore records the last index
+ * that it will confirm, and a truncation lowers that index. A late completion never confirms a rewritten entry, even
+ * one with the same index and term, because the disk has yet to truncate and rewrite it.
  */
 import { assert } from '../base/assert.ts'
 import type { LogIndex, Term } from '../base/brand.ts'
@@ -17,9 +17,8 @@ interface PendingWrite {
   confirmsTerm: Term
 }
 
-/** The completions of one disk, and what they confirm. */
 export class Durability {
-  // Rule: ids grow; `confirms` never shrinks along the list.
+  // Rule: ids increase; `confirms` never decreases along the list.
   readonly #pending: PendingWrite[] = []
   #durableIndex: LogIndex
   #hardVersion: number
@@ -31,7 +30,7 @@ export class Durability {
     this.#hardVersion = hardVersion
   }
 
-  /** Every entry up to here is on the disk, and no write under way removes it. */
+  /** Every entry up to here is on disk, and no pending write removes it. */
   get durableIndex(): LogIndex {
     return this.#durableIndex
   }
@@ -46,12 +45,12 @@ export class Durability {
     return this.#issuedId + 1
   }
 
-  /** The tick at which the oldest write under way was issued; `undefined` when the disk is idle. */
+  /** The tick at which the oldest pending write was issued; `undefined` when the disk is idle. */
   get oldestTick(): number | undefined {
     return this.#pending[0]?.issuedTick
   }
 
-  /** A write went out, after which the log ends at (`lastIndex`, `lastTerm`). */
+  /** Records an issued write, after which the log ends at (`lastIndex`, `lastTerm`). */
   issue(id: number, lastIndex: LogIndex, lastTerm: Term, hardVersion: number, tick: number): void {
     assert(id === this.nextId, 'writes are numbered without a gap', { id })
     assert(hardVersion >= this.#hardVersion, 'hard states are written in order')
@@ -59,7 +58,7 @@ export class Durability {
     this.#pending.push({ id, hardVersion, issuedTick: tick, confirms: lastIndex, confirmsTerm: lastTerm })
   }
 
-  /** The log was cut and ends at (`lastIndex`, `lastTerm`) now. Nothing after it counts as durable any more. */
+  /** Records a truncation to (`lastIndex`, `lastTerm`). Later entries no longer count as durable. */
   cut(lastIndex: LogIndex, lastTerm: Term): void {
     if (this.#durableIndex > lastIndex) this.#durableIndex = lastIndex
     for (const write of this.#pending) {
@@ -70,8 +69,8 @@ export class Durability {
   }
 
   /**
-   * Everything after `floor` is to be replaced by another state. Writes under way confirm no more of the log; the
-   * next one to be issued will confirm the state.
+   * A snapshot will replace everything after `floor`. Pending writes confirm no further entries; the next write issued
+   * confirms the snapshot.
    */
   restore(floor: LogIndex): void {
     assert(floor <= this.#durableIndex, 'what counts stays durable', { floor })
@@ -80,8 +79,8 @@ export class Durability {
   }
 
   /**
-   * The write `id` and all before it are done. `termAt` is asked for the term at the confirmed index, which
-   * must be the one that was written. A completion that was heard before changes nothing.
+   * Completes write `id` and all earlier ones; a duplicate has no effect. `termAt` must return the written term for the
+   * confirmed index.
    */
   complete(id: number, termAt: (index: LogIndex) => Term): void {
     assert(id <= this.#issuedId, 'only an issued write completes', { id, issued: this.#issuedId })

@@ -1,7 +1,6 @@
 /**
- * Elections: when one begins, and how this node answers those of others. Pre-vote (thesis 9.6) asks first
- * whether a majority would vote, so that a node that was cut off does not disturb a working leader; a node in
- * contact with a leader refuses (thesis 4.2.3).
+ * Starts elections and handles vote requests. Pre-vote (thesis 9.6) first checks that a majority would vote, so that a
+ * partitioned node does not disrupt a working leader. A node in contact with a leader refuses (thesis 4.2.3).
  */
 import { assert } from '../base/assert.ts'
 import type { NodeId } from '../base/brand.ts'
@@ -13,9 +12,9 @@ import { extendSlowElection, isElectionPending } from './slow-disks.ts'
 import type { PreVote, PreVoteReply, Vote, VoteReply } from './types.ts'
 
 /**
- * A tick of a node that does not lead. A node whose disk stands still does not ask to lead, and one that is
- * alone has nobody to wait for. Who is behind lets others go first: everybody would wait for its machine. It stands as
- * soon as that is done, for it may be the only one that has what is committed.
+ * A tick on a non-leader. A sole voter campaigns immediately, and a node with a stalled disk not at all. A node with
+ * an apply backlog delays its candidacy, because clients would wait for it to catch up. It campaigns as soon as the
+ * backlog clears, because it may be the only node with all committed entries.
  */
 export function tickElection(core: Core): void {
   core.electionElapsed++
@@ -31,15 +30,15 @@ function isOnlyVoter(core: Core): boolean {
   return voters.length === 1 && voters[0] === core.id
 }
 
-/** Has a leader been heard within the shortest election timeout? Then nobody else gets a vote. */
+/** Whether a leader was heard within the minimum election timeout. If so, this node refuses votes. */
 export function isInContact(core: Core): boolean {
   if (core.role === 'leader') return true
   return core.leader !== 0 && core.electionElapsed < core.options.electionTicksMin
 }
 
 /**
- * The process of a peer is gone. If it led, this node is no longer in contact and asks for pre-votes soon;
- * who still hears the leader refuses as ever, so a wrong word here elects nobody.
+ * A peer's process has exited. If it was the leader, this node starts a pre-vote soon. Nodes that still hear the
+ * leader refuse as usual, so a false report cannot depose it.
  */
 export function onGone(core: Core, peer: NodeId): void {
   if (core.role !== 'follower' || core.leader !== peer) return
@@ -47,7 +46,7 @@ export function onGone(core: Core, peer: NodeId): void {
   core.hastenElection()
 }
 
-/** Would this node vote for the sender? Nothing here changes, whatever the answer (thesis 9.6). */
+/** Replies whether this node would vote for the sender. Changes no state (thesis 9.6). */
 export function onPreVote(core: Core, from: NodeId, message: PreVote): void {
   const isFree = !isInContact(core) && !isElectionPending(core)
   const granted =
@@ -57,16 +56,16 @@ export function onPreVote(core: Core, from: NodeId, message: PreVote): void {
 }
 
 /**
- * Votes for the sender, once a term and only for a log as complete as this one (thesis 3.6.1). Whether this node
- * knows itself for a voter, or the sender for a member, is not asked: its configuration may be the older one, and
- * who asks counts by its own (thesis 4.1).
+ * Grants at most one vote per term, and only to a log at least as up to date as this one (thesis 3.6.1). Neither
+ * node's membership is checked: the local configuration may be outdated, and the candidate counts by its own
+ * (thesis 4.1).
  */
 export function onVote(core: Core, from: NodeId, message: Vote): void {
   const free = core.votedFor === from || (core.votedFor === 0 && core.leader === 0)
   const granted =
     message.term === core.term && free && core.log.isUpToDate(message.lastIndex, message.lastTerm)
   if (granted && core.votedFor === 0) {
-    // Who asks for pre-votes in this term has not voted in it and may: it then waits for the other's election.
+    // A pre-candidate has not voted in this term, so it may vote. It then waits for the sender's election.
     core.becomeFollower(core.term, 0, 'another node got the vote')
     core.voteFor(from)
   }
@@ -75,14 +74,14 @@ export function onVote(core: Core, from: NodeId, message: Vote): void {
   core.out.sendWhenDurable(from, reply, core.hardStateDurable)
 }
 
-/** An answer to a pre-vote counts while this node still asks the same. */
+/** A pre-vote reply counts only while this node is a pre-candidate for the same term. */
 export function onPreVoteReply(core: Core, from: NodeId, message: PreVoteReply): void {
   if (core.role !== 'preCandidate') return
   if (message.granted && message.term !== nextTerm(core.term)) return
   countVote(core, from, message)
 }
 
-/** An answer to a vote counts in its own term only, also after the election timeout. */
+/** A vote counts only in its own term, but even after the election timeout. */
 export function onVoteReply(core: Core, from: NodeId, message: VoteReply): void {
   if (core.votes === null || message.term !== core.term) return
   if (core.role === 'candidate') return countVote(core, from, message)
@@ -92,7 +91,7 @@ export function onVoteReply(core: Core, from: NodeId, message: VoteReply): void 
   becomeLeader(core)
 }
 
-/** Term and vote are on the disk: requests and answers leave, and a candidate has its own vote. */
+/** Term and vote are durable: releases the held messages and counts a candidate's own vote. */
 export function onHardStateDurable(core: Core): void {
   assert(core.hardStateDurable, 'term and vote are durable')
   core.out.releaseHeld()
@@ -100,7 +99,7 @@ export function onHardStateDurable(core: Core): void {
   if (core.role === 'candidate') countVote(core, core.id, answer(core, true))
 }
 
-/** Asks everybody whether this node could win. Changes neither term nor vote. */
+/** Asks the voters whether this node could win. Changes neither term nor vote. */
 function startPreVote(core: Core): void {
   core.becomeFollower(core.term, 0, 'no leader was heard')
   core.role = 'preCandidate'
@@ -114,7 +113,7 @@ function startPreVote(core: Core): void {
   countVote(core, core.id, answer(core, true))
 }
 
-/** Asks for votes without asking for pre-votes, since the leader wants it (thesis 3.10). */
+/** Starts an election without a pre-vote, at the leader's request (thesis 3.10). */
 export function startTransferVote(core: Core): void {
   assert(core.role === 'follower' && core.leader !== 0, 'a follower is asked by its leader')
   startVote(core, true, 'the leader hands over to this node')
@@ -139,7 +138,7 @@ function otherVoters(core: Core): readonly NodeId[] {
   return votersOf(core.membership.current).filter((voter) => voter !== core.id)
 }
 
-/** Yes or no, and what the word of this node is worth. */
+/** A vote, flagged if this node is in doubt. */
 function answer(core: Core, granted: boolean): Pick<VoteReply, 'granted' | 'inDoubt'> {
   return granted && core.doubtTerm !== null ? { granted, inDoubt: true } : { granted }
 }

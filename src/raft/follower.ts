@@ -1,6 +1,6 @@
 /**
- * A follower: checks and takes what its leader appends, and answers what is durable (thesis 3.5). Answers of
- * one step are one message.
+ * The follower role: validates and appends the leader's entries, and acknowledges them once durable (thesis 3.5). The
+ * acknowledgements of one step are combined into one message.
  */
 import { assert } from '../base/assert.ts'
 import { logIndex, term, type NodeId } from '../base/brand.ts'
@@ -9,7 +9,7 @@ import { leaveLostTerm } from './doubt.ts'
 import { isWhole } from './membership.ts'
 import type { AppendIn, Entry } from './types.ts'
 
-/** Does the message say something that a log can hold? Bytes of a peer are refused, not asserted. */
+/** Whether the message describes a valid log. Invalid input from a peer is rejected, never asserted. */
 export function isWellFormed(message: AppendIn): boolean {
   let index: number = message.prevIndex
   let last: number = message.prevTerm
@@ -23,7 +23,7 @@ export function isWellFormed(message: AppendIn): boolean {
   return last <= message.term && isStart === (message.prevTerm === 0)
 }
 
-/** An append of this node's own term or of an older one. The caller has entered a later one before. */
+/** Handles an append of the current or an older term. The caller has already advanced to any later term. */
 export function onAppend(core: Core, from: NodeId, message: AppendIn): void {
   leaveLostTerm(core, message)
   if (message.term < core.term) {
@@ -43,24 +43,24 @@ export function onAppend(core: Core, from: NodeId, message: AppendIn): void {
     return
   }
   takeEntries(core, message.entries)
-  // A leader has all that is committed, also what stands behind this message.
+  // The leader has all committed entries, including those after this message.
   if (core.commitIndex > following.verifiedIndex) following.verifiedIndex = core.commitIndex
   const verified = logIndex(message.prevIndex + message.entries.length)
   if (verified > following.verifiedIndex) following.verifiedIndex = verified
-  // Only what this message proved equal: the rest of this log may be another leader's (thesis 3.5).
+  // Commit only the prefix that this message verified: later entries may be another leader's (thesis 3.5).
   const commit = message.commitIndex < verified ? message.commitIndex : verified
   if (commit > core.commitIndex) core.commitTo(commit)
   const nothingToWaitFor = message.entries.length === 0 || verified <= core.durability.durableIndex
   if (nothingToWaitFor) following.ackDue = true
 }
 
-/** More of the log became durable: the leader hears of it, as far as it is the leader's. */
+/** Schedules an acknowledgement if more verified entries have become durable. */
 export function onFollowerPersisted(core: Core): void {
   const { following } = core
   if (core.role === 'follower' && ackIndex(core) > following.ackedIndex) following.ackDue = true
 }
 
-/** The end of a step: answers the leader, if an answer is due and the term is durable. */
+/** Replies to the leader at the end of a step, if a reply is due and the term is durable. */
 export function answerLeader(core: Core): void {
   const { following, leader } = core
   if (core.role !== 'follower' || leader === 0) return
@@ -78,14 +78,14 @@ export function answerLeader(core: Core): void {
   })
 }
 
-/** Durable here and equal to the leader's log. */
+/** The last index that is locally durable and matches the leader's log. */
 function ackIndex(core: Core): Core['commitIndex'] {
   const durable = core.durability.durableIndex
   const verified = core.following.verifiedIndex
   return durable < verified ? durable : verified
 }
 
-/** The leader of this term was heard. */
+/** Records contact with the leader of this term. */
 export function follow(core: Core, from: NodeId): void {
   assert(core.role !== 'leader', 'a term has one leader', { term: core.term, other: from })
   assert(core.leader === 0 || core.leader === from, 'a term has one leader', { term: core.term, other: from })
@@ -95,8 +95,8 @@ export function follow(core: Core, from: NodeId): void {
 }
 
 /**
- * Takes what is new. Only a real conflict, another term at the same index, cuts the log: a shorter or late
- * message proves nothing about what follows it (thesis 3.5).
+ * Appends the new entries. Only a conflict (a different term at the same index) truncates the log, because a short or
+ * delayed message proves nothing about later entries (thesis 3.5).
  */
 function takeEntries(core: Core, entries: readonly Entry[]): void {
   let known = 0
@@ -114,10 +114,11 @@ function takeEntries(core: Core, entries: readonly Entry[]): void {
 }
 
 /**
- * Tells the sender where to look next: the last place at which this log may still agree with one that has
- * `prevTerm` at `prevIndex`. Entries of higher terms than that cannot be in it. So each answer skips at least
- * one term (thesis 3.5, end). To an older leader it only shows the term: if that one leads again by now, its rounds of
- * before are none of this term, and an answer that named one would let it serve a read too early.
+ * Rejects an append with a hint: the last index at which this log can match one that has `prevTerm` at `prevIndex`.
+ * Entries of higher terms cannot match, so each rejection skips at least one term (thesis 3.5, end).
+ *
+ * The reply to a stale term echoes no round. If its sender is leader again, it could mistake the old round for one of
+ * its current term and serve a read too early.
  */
 function refuseAppend(core: Core, to: NodeId, message: AppendIn): void {
   const { log } = core

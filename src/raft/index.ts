@@ -1,4 +1,4 @@
-/** The door of the Raft core. */
+/** The public interface of the Raft core. */
 export {
   describeConfiguration,
   describeEntries,

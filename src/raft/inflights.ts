@@ -1,15 +1,14 @@
 /**
- * The appends that were sent to one peer and are not answered: a window, limited by count and by bytes. A
- * ring, so that nothing is allocated for an append.
+ * The window of unacknowledged appends to one peer, limited by count and bytes. It is a ring buffer, so an append
+ * allocates nothing.
  */
 import { assert } from '../base/assert.ts'
 import type { LogIndex } from '../base/brand.ts'
 
-/** The window of one peer. */
 export class Inflights {
   readonly #countMax: number
   readonly #bytesMax: number
-  // Rule: `lasts` grows strictly from `start` on.
+  // Rule: `lasts` is strictly increasing from `start`.
   readonly #lasts: Float64Array
   readonly #sizes: Float64Array
   #start = 0
@@ -32,13 +31,13 @@ export class Inflights {
     return this.#bytes
   }
 
-  /** May an append of this many bytes go out? An empty window lets any single one through. */
+  /** Whether an append of this size fits. An empty window admits one append of any size. */
   hasRoom(bytes: number): boolean {
     if (this.#count === 0) return true
     return this.#count < this.#countMax && this.#bytes + bytes <= this.#bytesMax
   }
 
-  /** An append that ends at `last` went out. */
+  /** Records a sent append that ends at `last`. */
   add(last: LogIndex, bytes: number): void {
     assert(this.hasRoom(bytes), 'the window has room', { count: this.#count, bytes: this.#bytes })
     assert(this.#count === 0 || this.#lastAt(this.#count - 1) < last, 'appends go out in order', { last })
@@ -49,7 +48,7 @@ export class Inflights {
     this.#bytes += bytes
   }
 
-  /** Everything up to `index` was answered. */
+  /** Frees the appends that are acknowledged up to `index`. */
   freeTo(index: LogIndex): void {
     while (this.#count > 0 && this.#lastAt(0) <= index) {
       this.#bytes -= this.#sizes[this.#start] ?? 0
@@ -59,7 +58,7 @@ export class Inflights {
     assert(this.#count > 0 || this.#bytes === 0, 'an empty window holds no bytes')
   }
 
-  /** Forgets all: what was sent is taken for lost. */
+  /** Treats all in-flight appends as lost. */
   clear(): void {
     this.#start = 0
     this.#count = 0

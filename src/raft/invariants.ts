@@ -1,13 +1,10 @@
-/**
- * The rules that hold after every step, whatever came in. They are cheap and always on: a node that breaks
- * one is not to be trusted any more and stops.
- */
+/** The invariants that hold after every step. The checks are cheap and always on; a violation stops the node. */
 import { assert } from '../base/assert.ts'
 import type { LogIndex, NodeId, Term } from '../base/brand.ts'
 import type { Core } from './core.ts'
 import { votersOf } from './membership.ts'
 
-/** What must not go back from one step to the next. */
+/** The values that must not regress between steps. */
 export interface Mark {
   readonly term: Term
   readonly votedFor: NodeId | 0
@@ -20,7 +17,7 @@ export function markOf(core: Core): Mark {
   return { term, votedFor, commitIndex, applyTo }
 }
 
-/** Checks the state after a step against itself and against the step before. */
+/** Checks the state after a step for consistency, and against the previous step. */
 export function checkInvariants(core: Core, before: Mark): void {
   const { log, durability, commitIndex } = core
   const durableIndex = durability.durableIndex

@@ -1,6 +1,6 @@
 /**
- * A leader: appends, commits what a majority has on its disks, and gives up when it hears no majority or its
- * own disk is much slower than the others. What it sends, and when, is in `replication.ts`.
+ * The leader role: appends, commits entries that are durable on a majority, and steps down if it loses its quorum or
+ * its disk is much slower than the others. `replication.ts` decides what to send and when.
  */
 import { assert } from '../base/assert.ts'
 import { type LogIndex, logIndex, type NodeId, type Term } from '../base/brand.ts'
@@ -14,10 +14,10 @@ import { meetingPoint } from './replication.ts'
 import { isLeaderDiskTooSlow } from './slow-disks.ts'
 import type { AppendReply, Payload } from './types.ts'
 
-/** For so many of the longest election timeouts a leader that gave up over damage lets the others go first. */
+/** A leader that stepped down because of corruption does not campaign for this many maximum election timeouts. */
 const STAND_BACK_TIMEOUTS = 4
 
-/** A majority voted. The first entry of the term is empty: by it, earlier terms' entries commit (6.4). */
+/** Takes office and appends a no-op, whose commit also commits the entries of earlier terms (thesis 6.4). */
 export function becomeLeader(core: Core): void {
   assert(core.role === 'candidate' && core.votedFor === core.id, 'a leader was a candidate')
   assert(core.hardStateDurable, 'a leader has its term on the disk')
@@ -31,10 +31,7 @@ export function becomeLeader(core: Core): void {
   appendNext(core, NOOP, false)
 }
 
-/**
- * Appends payloads in order. A node that does not lead, or is about to hand over, refuses them all: nothing
- * happened to them.
- */
+/** Appends payloads in order. A non-leader, or a leader during a transfer, refuses them all without effect. */
 export function onPropose(core: Core, payloads: readonly Payload[]): void {
   if (core.leading === null || core.leading.transfer !== null) {
     core.out.refuse(payloads)
@@ -43,7 +40,7 @@ export function onPropose(core: Core, payloads: readonly Payload[]): void {
   for (const payload of payloads) appendNext(core, payload, true)
 }
 
-/** A tick of a leader. Its time does not depend on its disk. */
+/** A tick on the leader. Ticks advance independently of the disk. */
 export function tickLeader(core: Core, leading: Leading): void {
   const { options } = core
   leading.rounds.tick()
@@ -64,9 +61,9 @@ export function tickLeader(core: Core, leading: Leading): void {
 }
 
 /**
- * A leader that cannot read entries which are not committed would commit nothing ever after. It gives up, and since its log
- * is the longest, it stands back: the log of the next leader replaces them. Not for good, for it may be the only one that
- * can be elected, and a peer with a copy may return.
+ * Steps down if uncommitted entries are unreadable, because nothing after them could commit. This node has the longest
+ * log, so it delays its candidacy to let another leader overwrite them. The delay is finite: it may be the only
+ * electable node, and a peer with a copy may return.
  */
 export function onDamaged(core: Core, term: Term, last: LogIndex): void {
   if (core.leading === null || term !== core.term || last <= core.commitIndex) return
@@ -74,7 +71,7 @@ export function onDamaged(core: Core, term: Term, last: LogIndex): void {
   core.becomeFollower(core.term, 0, 'entries that are not committed cannot be read')
 }
 
-/** The answer to an append. One of another term, or one that no append of this term can have, says nothing. */
+/** Ignores a reply of another term, or one that cannot belong to an append of this term. */
 export function onAppendReply(core: Core, from: NodeId, message: AppendReply): void {
   const { leading, log } = core
   const progress = leading?.progress.get(from)
@@ -90,8 +87,8 @@ export function onAppendReply(core: Core, from: NodeId, message: AppendReply): v
 }
 
 /**
- * The disk of a peer lost entries that it had confirmed in this term. They count no more, and it gets them again. What
- * was committed with its word stays committed: this leader has it.
+ * Resets the progress of a peer that lost entries which it had acknowledged in this term, so that they are resent.
+ * Entries committed with its acknowledgement stay committed, because this leader has them.
  */
 function beginAnew(core: Core, leading: Leading, id: NodeId, refusal: AppendReply): void {
   const { inflightCountMax, inflightBytesMax } = core.options
@@ -103,8 +100,8 @@ function beginAnew(core: Core, leading: Leading, id: NodeId, refusal: AppendRepl
 }
 
 /**
- * Commits what a majority has on its disks, this node counting like any other (thesis 10.2.1). Only an entry
- * of this term commits by counting; all before it commit with it (thesis 3.6.2, figure 8).
+ * Commits the entries that are durable on a majority; the leader counts like any other voter (thesis 10.2.1). Only an
+ * entry of this term commits by counting replicas, and earlier entries commit with it (thesis 3.6.2, figure 8).
  */
 export function advanceCommit(core: Core, leading: Leading): void {
   const { durableIndex } = core.durability
@@ -117,8 +114,8 @@ export function advanceCommit(core: Core, leading: Leading): void {
 }
 
 /**
- * Replicates to everybody who belongs to the group. Whom the newest configuration leaves out gets the log until
- * that configuration is committed, so that a removed member hears of it as long as it listens.
+ * Updates the replication targets from the configuration. A removed member remains a target until its removal commits,
+ * so that it learns of the removal if it is reachable.
  */
 export function followMembership(core: Core, leading: Leading): void {
   const { latest, current, previous } = core.membership
@@ -137,8 +134,8 @@ export function followMembership(core: Core, leading: Leading): void {
 }
 
 /**
- * Does a peer answer, and does it have what the log held an election timeout ago? Then it is not behind for longer
- * than an election takes, which is what a new voter must show (thesis 4.2.1).
+ * Whether a peer is responsive and has the log as of an election timeout ago. A new voter must lag by no more than
+ * that (thesis 4.2.1).
  */
 export function isCaughtUp(core: Core, leading: Leading, id: NodeId): boolean {
   const progress = leading.progress.get(id)
@@ -146,7 +143,7 @@ export function isCaughtUp(core: Core, leading: Leading, id: NodeId): boolean {
   return leading.rounds.isRecent(progress.heardRound) && progress.matchIndex >= leading.caughtUpIndex
 }
 
-/** Check-quorum: each peer counts whose last answer is to a round that is younger than an election timeout. */
+/** Check-quorum: a peer counts if it has replied to a round that is younger than an election timeout. */
 function hearsMajority(core: Core, leading: Leading): boolean {
   const heard = quorumReached(core.membership.current, (voter) =>
     voter === core.id ? leading.rounds.current : (leading.progress.get(voter)?.heardRound ?? 0),

@@ -1,7 +1,7 @@
 /**
- * What the core knows of the log: its length, the term of each entry and the record sizes of the newest. No bytes. The
- * first entry has index 1; before it stands a made-up entry 0 of term 0, which every log agrees on. A log may have
- * forgotten its beginning: then its base, an entry of which index and term are known, stands before the rest.
+ * The core's view of the log: its length, each entry's term and the sizes of recent records, but no payload bytes.
+ * Indexes start at 1, after a sentinel entry 0 of term 0 that all logs share. A compacted log starts after its base,
+ * an entry of which only the index and term are known.
  */
 import { assert } from '../base/assert.ts'
 import { logIndex, term, type LogIndex, type Term } from '../base/brand.ts'
@@ -9,14 +9,14 @@ import { RecordSizes } from './record-sizes.ts'
 import { TermRuns } from './term-runs.ts'
 import type { Entry, EntryMark, TermRun } from './types.ts'
 
-/** A run of entries that goes into one append: up to `last`, both ends included. */
+/** The entries of one append, up to and including `last`. */
 export interface Batch {
   readonly last: LogIndex
   readonly count: number
   readonly bytes: number
 }
 
-/** What recovery found on the disk. */
+/** The log as recovered from disk. */
 export interface RecoveredLog {
   readonly base?: EntryMark
   readonly lastIndex: LogIndex
@@ -24,13 +24,13 @@ export interface RecoveredLog {
   readonly sizeOf: (index: LogIndex) => number
 }
 
-/** Sizes are kept of this many entries, far more than one step appends. Storage knows those of older ones. */
+/** The number of entries whose sizes are kept, far more than one step appends. Older sizes come from storage. */
 const SIZES_KEPT = 1 << 16
 
-/** The base of a log that has forgotten nothing. */
+/** The base of an uncompacted log. */
 const LOG_START: EntryMark = { index: logIndex(0), term: term(0) }
 
-/** The log without its bytes. Indexes count entries from 1, sizes are bytes. */
+/** Sizes are in bytes. */
 export class Log {
   #runs: TermRuns
   #sizes: RecordSizes
@@ -50,7 +50,7 @@ export class Log {
     this.#lastIndex = lastIndex
   }
 
-  /** The log holds what follows its base. */
+  /** The entry before the first one in the log. */
   get base(): EntryMark {
     return this.#runs.base
   }
@@ -70,15 +70,15 @@ export class Log {
   }
 
   /**
-   * Does the log hold an entry at `index`, and is it of this term? (thesis 3.5, consistency check) What is forgotten
-   * was committed, so every leader has the same there.
+   * The consistency check (thesis 3.5): whether the entry at `index` exists and has this term. Compacted entries always
+   * match, because they are committed.
    */
   matches(index: LogIndex, entryTerm: Term): boolean {
     if (index < this.base.index) return true
     return index <= this.#lastIndex && this.#runs.termAt(index) === entryTerm
   }
 
-  /** Is a log that ends so at least as complete as this one? (thesis 3.6.1) */
+  /** Whether a log with this last entry is at least as up to date as this one (thesis 3.6.1). */
   isUpToDate(lastIndex: LogIndex, lastTerm: Term): boolean {
     if (lastTerm !== this.lastTerm) return lastTerm > this.lastTerm
     return lastIndex >= this.#lastIndex
@@ -106,13 +106,13 @@ export class Log {
     this.#lastIndex = logIndex(index - 1)
   }
 
-  /** Forgets the entry at `index` and all before it. */
+  /** Compacts the log up to and including `index`. */
   forgetTo(index: LogIndex): void {
     assert(index <= this.#lastIndex, 'what is forgotten was held', { index })
     this.#runs.forgetTo(index)
   }
 
-  /** Forgets everything: an empty log goes on after `base`. */
+  /** Empties the log, which then continues after `base`. */
   reset(base: EntryMark): void {
     this.#runs = new TermRuns(base, [])
     this.#sizes = new RecordSizes(base.index)

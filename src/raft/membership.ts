@@ -1,40 +1,39 @@
 /**
- * Who belongs to the group. A configuration counts as soon as it stands in the log, and no longer when the log
- * is cut before it (thesis 4.1). Members change by joint consensus (thesis 4.3): one entry joins the old and the
- * new voters, and when both their majorities have it, a second one leaves the old voters behind.
+ * Tracks the group's configurations. A configuration takes effect when it is appended, and is reverted if its entry is
+ * truncated (thesis 4.1). Changes use joint consensus (thesis 4.3): one entry combines the old and new voters, and
+ * once a majority of both has it, a second entry removes the old voters.
  */
 import { assert } from '../base/assert.ts'
 import { logIndex, type LogIndex, type NodeId } from '../base/brand.ts'
 import { NOOP_RECORD_BYTES } from './noop.ts'
 import type { Configuration, ConfigurationAt } from './types.ts'
 
-/** What the body of a configuration's record takes beside its ids and details, in bytes: a version and three counts. */
+/** The fixed part of a configuration record's body: a version and three counts. */
 const BODY_HEAD_BYTES = 8
 const ID_BYTES = 4
 
-/** What the record of a configuration takes in the log, in bytes. The shell writes exactly so many. */
+/** The size of a configuration's record. The shell must write exactly this many bytes. */
 export function configurationRecordBytes(configuration: Configuration): number {
   const { voters, votersOutgoing, learners, details } = configuration
   const ids = voters.length + votersOutgoing.length + learners.length
   return NOOP_RECORD_BYTES + BODY_HEAD_BYTES + ID_BYTES * ids + (details?.byteLength ?? 0)
 }
 
-/** The configuration that a group begins with. Without voters: this node is to be told who they are. */
+/** The initial configuration. `voters` is empty on a joining node, which learns them from the leader. */
 export function founding(voters: readonly NodeId[]): ConfigurationAt {
   return { index: logIndex(0), configuration: { voters, votersOutgoing: [], learners: [] } }
 }
 
-/** Do two sets of voters decide together? */
 export function isJoint(configuration: Configuration): boolean {
   return configuration.votersOutgoing.length > 0
 }
 
-/** What a joint configuration leads to. */
+/** The final configuration that follows a joint one. */
 export function withoutOutgoing(joint: Configuration): Configuration {
   return { ...joint, votersOutgoing: [] }
 }
 
-/** Does its vote count in one of the sets? */
+/** Whether `id` is in either voter set. */
 export function isVoterOf(configuration: Configuration, id: NodeId): boolean {
   return configuration.voters.includes(id) || configuration.votersOutgoing.includes(id)
 }
@@ -46,7 +45,7 @@ export function votersOf({ voters, votersOutgoing }: Configuration): readonly No
 
 /** The configurations of one log. */
 export class Membership {
-  // Rule: indexes grow strictly. The first one counted at the base of the log.
+  // Rule: indexes are strictly increasing. The first configuration is the one in effect at the log's base.
   #known: ConfigurationAt[] = []
 
   constructor(known: readonly ConfigurationAt[]) {
@@ -54,7 +53,7 @@ export class Membership {
     for (const at of known) this.append(at)
   }
 
-  /** The newest in the log: it counts, committed or not. */
+  /** The latest configuration in the log. It is in effect even if uncommitted. */
   get latest(): ConfigurationAt {
     const latest = this.#known.at(-1)
     assert(latest !== undefined, 'a log has a configuration')
@@ -65,12 +64,12 @@ export class Membership {
     return this.latest.configuration
   }
 
-  /** The one before the latest, which holds again if the log is cut; `null` when it is forgotten. */
+  /** The configuration that a truncation of the latest would restore; `null` if it has been compacted. */
   get previous(): Configuration | null {
     return this.#known.at(-2)?.configuration ?? null
   }
 
-  /** The one that counts at an entry that the log holds. */
+  /** The configuration in effect at an entry of the log. */
   at(index: LogIndex): Configuration {
     const at = this.#known.findLast((known) => known.index <= index)
     assert(at !== undefined, 'the configuration is not forgotten', { index })
@@ -86,7 +85,7 @@ export class Membership {
     this.#known.push(at)
   }
 
-  /** The log is cut at `index`. */
+  /** Drops the configurations at or after `index`. */
   truncateFrom(index: LogIndex): void {
     while (this.latest.index >= index) {
       assert(this.#known.length > 1, 'the first configuration is never cut', { index })
@@ -94,7 +93,7 @@ export class Membership {
     }
   }
 
-  /** The log forgets everything up to `index`: the configuration that counts there is the first one now. */
+  /** Drops the configurations before the one in effect at `index`. */
   forgetTo(index: LogIndex): void {
     this.#known.splice(
       0,
@@ -103,14 +102,14 @@ export class Membership {
     assert(this.latest.index >= (this.#known[0]?.index ?? 0), 'the first configuration stays')
   }
 
-  /** The log is empty after a state in which this counted. */
+  /** Restarts from the configuration of a snapshot. */
   reset(at: ConfigurationAt): void {
     this.#known = []
     this.append(at)
   }
 }
 
-/** Does it name each member once, no voter as a learner, and somebody to go over to? */
+/** Valid means: no duplicates in a set, no incoming voter is a learner, and if joint, there are incoming voters. */
 export function isWhole({ voters, votersOutgoing, learners }: Configuration): boolean {
   const isPlain = [voters, votersOutgoing, learners].every((ids) => new Set(ids).size === ids.length)
   const isApart = voters.every((id) => !learners.includes(id))

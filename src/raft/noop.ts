@@ -1,16 +1,16 @@
 /**
- * The entry that a new leader appends first. Only an entry of its own term lets it commit what earlier
- * terms left behind (thesis 3.6.2, 6.4).
+ * The no-op entry that a new leader appends first. A leader can commit entries of earlier terms only through an entry
+ * of its own term (thesis 3.6.2, 6.4).
  */
 import type { Payload } from './types.ts'
 
-/** What an entry without content takes in the log: the header of a record and nothing else, in bytes. */
+/** The size of an empty entry: just the record header. */
 export const NOOP_RECORD_BYTES = 64
 
-/** The one payload that the core makes itself. In a `Write` of this node it is known by identity. */
+/** A payload that the core creates itself. It is recognized by identity in this node's `Write`. */
 export const NOOP: Payload = Object.freeze({ size: NOOP_RECORD_BYTES })
 
-/** Did this node's core make the payload as the first entry of its term? */
+/** Whether this node's core created the payload as the first entry of its term. */
 export function isNoop(payload: Payload): boolean {
   return payload === NOOP
 }

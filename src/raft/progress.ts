@@ -1,10 +1,11 @@
 /**
- * What a leader knows of one peer and what it may send to it.
+ * The leader's replication state and flow control for one peer.
  *
- * `probe`: it is not known where the logs meet. One append at a time, the next after an answer or a
- * heartbeat's answer. `replicate`: they meet; appends stream ahead of the answers through a window. A refusal
- * or a broken connection leads back to `probe`. `snapshot`: the peer needs entries that are forgotten here; it gets a
- * state beside the messages, and only heartbeats until that ended or it has caught up otherwise.
+ * - `probe`: the match point is unknown. One append is sent at a time, the next after a reply to it or to a heartbeat.
+ * - `replicate`: the logs match, and appends are pipelined within a window. A rejection or a broken connection
+ *   returns the peer to `probe`.
+ * - `snapshot`: the peer needs compacted entries and receives a snapshot out of band. It gets only heartbeats until
+ *   the transfer ends or it catches up otherwise.
  */
 import { assert } from '../base/assert.ts'
 import { logIndex, type LogIndex, type NodeId } from '../base/brand.ts'
@@ -18,21 +19,21 @@ export class Progress {
   readonly ackLatency = new AckLatency()
   readonly #inflights: Inflights
   #state: PeerProgress['state'] = 'probe'
-  /** The peer has everything up to here on its disk, the same as here. Never goes down in a term. */
+  /** The peer's durable log matches this one up to here. Never decreases. */
   #matchIndex: LogIndex = logIndex(0)
-  /** The round of the answer that said so. */
+  /** The round of the reply that set `#matchIndex`. */
   #matchRound = 0
-  /** What is sent next. Rule: match < next. */
+  /** The next entry to send. Rule: match < next. */
   #nextIndex: LogIndex
-  /** A probe is under way. */
+  /** A probe is in flight. */
   #paused = false
-  /** Behind the state that was sent: answers from before it do not lead back. 0 when none was. */
+  /** The index after the snapshot that was sent, or 0. Stale replies must not move `#nextIndex` below it. */
   #behindState = 0
   /** The latest round that the peer answered. */
   #heardRound = 0
-  /** The leader's tick at which it came. */
+  /** The leader's tick at which that reply arrived. */
   #heardTick = 0
-  /** The highest commit index that the peer was sent; it may be lost, a heartbeat says it again. */
+  /** The highest commit index sent to the peer. Heartbeats repeat it in case it was lost. */
   #commitSent: LogIndex = logIndex(0)
 
   constructor(peer: NodeId, nextIndex: LogIndex, inflightCountMax: number, inflightBytesMax: number) {
@@ -67,19 +68,19 @@ export class Progress {
     return this.#commitSent
   }
 
-  /** An append with this commit index went out, with or without entries. */
+  /** Records that an append or a heartbeat carried this commit index. */
   toldCommit(index: LogIndex): void {
     assert(index >= this.#commitSent, 'a leader tells of more and more', { index, sent: this.#commitSent })
     this.#commitSent = index
   }
 
-  /** May an append of this many bytes go out now? */
+  /** Whether an append of this size may be sent now. */
   maySend(bytes: number): boolean {
     if (this.#state === 'replicate') return this.#inflights.hasRoom(bytes)
     return this.#state === 'probe' && !this.#paused
   }
 
-  /** An append with entries up to `last` went out. */
+  /** Records a sent append with entries up to `last`. */
   sent(last: LogIndex, bytes: number): void {
     assert(last >= this.#nextIndex, 'entries go out in order', { last, next: this.#nextIndex })
     if (this.#state === 'probe') {
@@ -97,7 +98,7 @@ export class Progress {
     this.#heardTick = tick
   }
 
-  /** The peer has everything up to `index`. An older answer changes nothing; any answer ends a probe. */
+  /** The peer has everything up to `index`. A stale reply does not lower the match index; any reply ends a probe. */
   matched(index: LogIndex, round: number): void {
     if (index > this.#matchIndex) {
       this.#matchIndex = index
@@ -105,7 +106,7 @@ export class Progress {
     }
     this.#inflights.freeTo(this.#matchIndex)
     const after = logIndex(this.#matchIndex + 1)
-    // It may answer heartbeats while it still lacks what the state will bring.
+    // The peer may reply to heartbeats before it has installed the snapshot.
     if (this.#state === 'snapshot' && after < this.#nextIndex) return
     if (this.#state !== 'replicate') {
       this.#state = 'replicate'
@@ -117,16 +118,16 @@ export class Progress {
   }
 
   /**
-   * Does this refusal show that the peer lacks what it had on its disk? An answer tells the latest round that its sender
-   * knew. So an append of a later round than that of the answer was refused after it.
+   * Whether this rejection proves that the peer lost acknowledged entries. A reply carries the latest round that its
+   * sender knew, so a rejection with a later round than the acknowledgement was sent after it.
    */
   showsLoss(index: LogIndex, round: number): boolean {
     return index <= this.#matchIndex && round > this.#matchRound
   }
 
   /**
-   * The peer refused the append after `index`; the logs may meet at `meetIndex`. Returns false for an answer
-   * that is too old to say anything, which then changes nothing.
+   * The peer rejected the append after `index`; the logs may match at `meetIndex`. Ignores a stale reply and returns
+   * false for it.
    */
   rejected(index: LogIndex, meetIndex: LogIndex): boolean {
     if (index <= this.#matchIndex || this.#state === 'snapshot') return false
@@ -137,8 +138,8 @@ export class Progress {
   }
 
   /**
-   * What comes next was forgotten up to `baseIndex`. True: the peer needs a state and is to be offered one. False: it
-   * is being sent one, or is asked first where it stands.
+   * The next entries are compacted up to `baseIndex`. Returns true if the peer must be offered a snapshot, and false if
+   * a transfer or a probe is already pending.
    */
   mustRestore(baseIndex: LogIndex): boolean {
     assert(this.#nextIndex <= baseIndex, 'a state is needed for what is forgotten', { baseIndex })
@@ -152,7 +153,7 @@ export class Progress {
     return true
   }
 
-  /** The peer was sent the state at `index`, or, `ok` false, could not be: the next heartbeat asks where it stands. */
+  /** The transfer of the snapshot at `index` has ended. After a failure, the next heartbeat probes the peer. */
   restored(index: LogIndex, ok: boolean): void {
     if (this.#state !== 'snapshot') return
     this.#toProbe(ok ? logIndex(Math.max(index, this.#matchIndex) + 1) : this.#nextIndex)
@@ -160,14 +161,14 @@ export class Progress {
     this.#paused = !ok
   }
 
-  /** What was sent may be lost. The next heartbeat asks where the peer stands. A state goes its own way. */
+  /** In-flight appends may be lost, so the next heartbeat probes the peer. A snapshot transfer is unaffected. */
   lost(): void {
     if (this.#state === 'snapshot') return
     this.#toProbe(logIndex(this.#matchIndex + 1))
     this.#paused = true
   }
 
-  /** The facts for status and metrics. `tick` is the leader's current one. */
+  /** The progress for status and metrics. `tick` is the leader's current tick. */
   facts(tick: number): PeerProgress {
     return {
       peer: this.peer,

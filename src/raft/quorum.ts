@@ -1,13 +1,13 @@
 /**
- * Majorities: how many are needed, what a majority holds, who voted how. While a configuration is joint, each of
- * its two sets of voters must agree (thesis 4.3). Pure functions and a ballot box.
+ * Quorum arithmetic and vote counting. A joint configuration needs a majority in each of its two voter sets
+ * (thesis 4.3).
  */
 import { assert } from '../base/assert.ts'
 import type { NodeId } from '../base/brand.ts'
 import { isJoint } from './membership.ts'
 import type { Configuration } from './types.ts'
 
-/** The smallest number of voters of which any two sets share a member. */
+/** The smallest size at which any two subsets of the voters intersect. */
 export function majorityOf(voterCount: number): number {
   assert(voterCount >= 1, 'a group has a voter', { voterCount })
   return Math.floor(voterCount / 2) + 1
@@ -25,20 +25,18 @@ export function majorityReached(reached: number[]): number {
   return index
 }
 
-/** The largest number that a majority of each set of voters has reached. Who is no voter is never asked. */
+/** The largest value that a majority of each voter set has reached. `reachedBy` is called only for voters. */
 export function quorumReached(configuration: Configuration, reachedBy: (voter: NodeId) => number): number {
   const incoming = majorityReached(configuration.voters.map(reachedBy))
   if (!isJoint(configuration)) return incoming
   return Math.min(incoming, majorityReached(configuration.votersOutgoing.map(reachedBy)))
 }
 
-/** How an election stands. */
 export type Tally = 'won' | 'lost' | 'open'
 
-/** What a voter said. */
 type Vote = 'yes' | 'yes, in doubt' | 'no'
 
-/** The votes of one election. Each voter counts once, whatever arrives twice; others do not count. */
+/** The votes of one election. Duplicates and votes from non-voters do not count. */
 export class Ballot {
   readonly #configuration: Configuration
   readonly #votes = new Map<NodeId, Vote>()
@@ -54,7 +52,7 @@ export class Ballot {
     this.#votes.set(voter, granted ? yes : 'no')
   }
 
-  /** `won`: in each set of voters. `lost`: in one of them. */
+  /** `won` requires a win in each voter set; a loss in either set is `lost`. */
   get tally(): Tally {
     const incoming = this.#tallyOf(this.#configuration.voters)
     if (!isJoint(this.#configuration)) return incoming
@@ -64,10 +62,10 @@ export class Ballot {
   }
 
   /**
-   * `won`: a majority granted that is in no doubt, or everybody granted. `lost`: neither can be any more.
+   * `won`: a majority without doubt granted the vote, or all voters did. `lost`: neither is possible any more.
    *
-   * A committed entry is in the log of one voter at least of any majority that is in no doubt, since it lost
-   * nothing. And as long as one copy of it is left anywhere, it is in the log of one of all voters.
+   * A majority without doubt has lost nothing, so one of its voters has each committed entry. The set of all voters has
+   * each committed entry as long as any copy survives.
    */
   #tallyOf(voters: readonly NodeId[]): Tally {
     const said = (vote: Vote): number => voters.filter((voter) => this.#votes.get(voter) === vote).length

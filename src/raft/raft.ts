@@ -1,11 +1,11 @@
 /**
- * The Raft core: a pure function of its inputs. `step` takes what happened and says what to do; it touches
- * nothing, waits for nothing and knows no clock but its ticks. After Ongaro's thesis, "Consensus: Bridging
- * Theory and Practice" (2014); section numbers in this folder are its.
+ * The Raft core, a pure function of its inputs. `step` takes events and returns actions; it does no I/O, never waits
+ * and measures time only in ticks. It follows Ongaro's thesis, "Consensus: Bridging Theory and Practice" (2014), to
+ * which the section numbers in this directory refer.
  *
- * The caller does with each `Ready`, in this order or at the same time: hand `write` to the disk (writes in the
- * order of their ids, `persisted` when durable), send `send`, apply up to `applyTo`. A disk error is never
- * reported here: the process stops.
+ * For each `Ready`, the caller (the shell) does the following, in this order or concurrently: it passes `write` to the
+ * disk (in id order, reporting `persisted` once durable), sends `send`, and applies up to `applyTo`. A disk error is
+ * never reported to the core: the process stops.
  */
 import { assert, unreachable } from '../base/assert.ts'
 import type { LogIndex, NodeId } from '../base/brand.ts'
@@ -36,14 +36,14 @@ export class Raft {
   readonly #core: Core
   #mark: Mark
 
-  /** Starts from what recovery found, as a follower that knows no leader. */
+  /** Starts from the recovered state, as a follower without a known leader. */
   constructor(options: RaftOptions) {
     this.#core = new Core(options)
     this.#mark = markOf(this.#core)
   }
 
   /**
-   * Takes inputs in order and returns all that follows from them. Throws `InvariantError` only. `isProposalDue`: the
+   * Processes inputs in order and returns the resulting actions. Throws only `InvariantError`. `isProposalDue`: the
    * caller holds commands that it will propose shortly, so their append can carry the commit index.
    */
   step(inputs: readonly Input[], isProposalDue = false): Ready {
@@ -65,17 +65,17 @@ export class Raft {
     return ready
   }
 
-  /** May this node have lost what it acknowledged? Ends for good once it is over. */
+  /** Whether this node may have lost acknowledged entries. Once false, it stays false. */
   get isInDoubt(): boolean {
     return this.#core.doubtTerm !== null
   }
 
-  /** Who belonged to the group after the entry at `index`, which the log holds or begins after. */
+  /** The configuration in effect after the entry at `index`, which must be in the log or be its base. */
   configurationAt(index: LogIndex): Configuration {
     return this.#core.membership.at(index)
   }
 
-  /** The first facts of `status`, for who asks after each step. */
+  /** The cheap subset of `status`, for callers that poll after each step. */
   head(): RaftHead {
     const { role, term, leader, log, commitIndex, membership } = this.#core
     return {
@@ -155,8 +155,8 @@ function tick(core: Core): void {
 }
 
 /**
- * What comes from this node itself, or cannot be, is passed over. A sender that this node's configuration does not
- * name may be of a newer one (thesis 4.1); that it belongs to the group at all was checked when it connected.
+ * Ignores malformed messages and those from this node itself. A sender outside the local configuration may belong to a
+ * newer one (thesis 4.1); its membership of the group was checked when it connected.
  */
 function takeMessage(core: Core, from: NodeId, message: InMessage): void {
   if (from === core.id) return
@@ -188,7 +188,7 @@ function takeMessage(core: Core, from: NodeId, message: InMessage): void {
   }
 }
 
-/** Is the sender in the term of the message? A pre-vote and a yes to it only speak of a term (thesis 9.6). */
+/** Whether `message.term` is the sender's term. Pre-votes and their grants carry a proposed term (thesis 9.6). */
 function showsTerm(message: InMessage): boolean {
   if (message.type === 'preVote') return false
   return !(message.type === 'preVoteReply' && message.granted)

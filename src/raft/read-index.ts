@@ -1,20 +1,20 @@
 /**
- * Reads without an entry of the log (thesis 6.4): the leader notes its commit index, makes sure by a round of
- * heartbeats that nobody else has led since, and then lets every machine that has applied the index serve the read.
- * Requests gather while a round is under way, so that there is one round at a time, however many reads.
+ * ReadIndex: linearizable reads without a log entry (thesis 6.4). The leader records its commit index and confirms its
+ * leadership with a round of heartbeats. Any state machine that has applied that index may then serve the read.
+ * Requests are batched, so that only one round is in progress at a time.
  */
 import type { Core, Leading } from './core.ts'
 import { quorumReached } from './quorum.ts'
 
-/** Takes requests, or refuses them when this node does not lead. */
+/** Queues the requests, or refuses them on a non-leader. */
 export function onReadIndex(core: Core, ids: readonly number[]): void {
   if (core.leading === null) core.out.refuseReads(ids)
   else core.leading.reads.waiting.push(...ids)
 }
 
 /**
- * The end of a step: answers the reads whose round a majority has answered, and begins the next round. Not before
- * an entry of this term is committed: until then the leader does not know what is committed.
+ * Releases the reads whose round a majority has acknowledged, and starts the next round. Runs at the end of a step.
+ * No round starts before an entry of this term commits, because the leader's commit index may be stale until then.
  */
 export function advanceReads(core: Core, leading: Leading): void {
   allowAnswered(core, leading)
@@ -24,7 +24,7 @@ export function advanceReads(core: Core, leading: Leading): void {
   reads.asking = { ids: reads.waiting, round: rounds.begin(), index: core.commitIndex }
   reads.waiting = []
   leading.heartbeatDue = true
-  // Who decides alone needs no answer.
+  // A sole voter needs no replies.
   allowAnswered(core, leading)
 }
 

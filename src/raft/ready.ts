@@ -1,6 +1,6 @@
 /**
- * Gathers what one step wants done. It owns the order inside a step and the messages that must wait for the
- * disk: a vote, or any answer that shows the term, leaves only when term and vote are durable (thesis 3.8).
+ * Collects the output of one step, in order. It also holds back messages that depend on the disk: a vote, or a reply
+ * that reveals the term, is sent only once term and vote are durable (thesis 3.8).
  */
 import { assert } from '../base/assert.ts'
 import type { LogIndex, NodeId } from '../base/brand.ts'
@@ -21,17 +21,17 @@ import type {
   Write,
 } from './types.ts'
 
-/** What the rest of a `Ready` is made of, as the core knows it at the end of a step. */
+/** The parts of a `Ready` that the core supplies at the end of a step. */
 export interface StepEnd {
   readonly writeId: number
   readonly hardState: HardState
   readonly applyTo: LogIndex
   readonly commitIndex: LogIndex
-  /** The configuration that counts. */
+  /** The configuration in effect. */
   readonly configuration: ConfigurationAt
 }
 
-/** The `Ready` in the making, and the messages that wait over steps. */
+/** The `Ready` under construction, and the messages held across steps. */
 export class ReadyBuilder {
   #hardStateChanged = false
   #restore: SnapshotMark | null = null
@@ -40,7 +40,7 @@ export class ReadyBuilder {
   /** Entries of this step that came in as proposals. */
   #proposed: Entry[] = []
   #send: Envelope[] = []
-  /** Wait until the newest hard state is durable. Rule: all of them are of the current term. */
+  /** Messages held until the latest hard state is durable. Rule: all of them are of the current term. */
   #held: Envelope[] = []
   #refused: Payload[] = []
   #roleChange: RoleChange | null = null
@@ -51,18 +51,17 @@ export class ReadyBuilder {
   #losses: PeerLoss[] = []
   #toldConfiguration: ConfigurationAt
 
-  /** `configuration` counts at the start and needs no telling. */
+  /** `configuration` is in effect at startup and is not reported. */
   constructor(configuration: ConfigurationAt) {
     this.#toldConfiguration = configuration
   }
 
-  /** Must this step write? */
   get hasWrite(): boolean {
     const cuts = this.#truncateFrom !== null || this.#restore !== null
     return this.#hardStateChanged || cuts || this.#entries.length > 0
   }
 
-  /** Term or vote changed: the next write holds them. */
+  /** Includes term and vote in the next write. */
   hardStateChanged(): void {
     this.#hardStateChanged = true
   }
@@ -73,8 +72,8 @@ export class ReadyBuilder {
   }
 
   /**
-   * The log is cut at `index`. What this step appended there goes as if it never was, its proposals are
-   * refused; only what earlier writes hold needs a cut on the disk. `writtenLast` is where they end.
+   * Truncates the log at `index`. Entries appended there in this step are dropped and their proposals refused. The disk
+   * is truncated only if earlier writes, which end at `writtenLast`, reach `index`.
    */
   truncateFrom(index: LogIndex, writtenLast: LogIndex): void {
     this.#entries = this.#entries.filter((entry) => entry.index < index)
@@ -84,7 +83,7 @@ export class ReadyBuilder {
     if (this.#truncateFrom === null || index < this.#truncateFrom) this.#truncateFrom = index
   }
 
-  /** A state takes the place of all that this step did to the log. */
+  /** A snapshot supersedes all log changes of this step. */
   restore(mark: SnapshotMark): void {
     for (const entry of this.#proposed) this.#refused.push(entry.payload)
     this.#entries = []
@@ -93,24 +92,24 @@ export class ReadyBuilder {
     this.#restore = mark
   }
 
-  /** May leave at once. */
+  /** Sends without waiting for the disk. */
   send(to: NodeId, message: OutMessage): void {
     this.#send.push({ to, message })
   }
 
-  /** Leaves when the newest hard state is durable, which it is now if `durable` says so. */
+  /** Sends once the latest hard state is durable; `durable` means that it already is. */
   sendWhenDurable(to: NodeId, message: OutMessage, durable: boolean): void {
     if (durable) this.#send.push({ to, message })
     else this.#held.push({ to, message })
   }
 
-  /** The newest hard state is durable: what waited for it leaves. */
+  /** Sends the held messages, because the latest hard state is durable. */
   releaseHeld(): void {
     for (const envelope of this.#held) this.#send.push(envelope)
     this.#held = []
   }
 
-  /** A new term begins: answers of the old one are of no use to anybody. */
+  /** Drops the held messages, which a new term makes obsolete. */
   dropHeld(): void {
     this.#held = []
   }
@@ -143,7 +142,7 @@ export class ReadyBuilder {
     this.#losses.push(loss)
   }
 
-  /** Ends the step: hands out what was gathered and begins anew. Held messages stay. */
+  /** Ends the step: returns the collected output and resets the builder, except for held messages. */
   build(end: StepEnd): Ready {
     const ready: Ready = {
       write: this.hasWrite ? this.#write(end) : null,

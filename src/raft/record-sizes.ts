@@ -1,31 +1,31 @@
-/** The record size of each entry, in chunks of 32-bit numbers: four bytes an entry, without any object. */
+/** The record size of each entry, in chunks of 32-bit integers: four bytes and no object per entry. */
 import { assert } from '../base/assert.ts'
 
 const CHUNK_LENGTH = 1 << 16
 const CHUNK_MASK = CHUNK_LENGTH - 1
 
-/** A list of sizes that grows, is cut at its end and forgotten from its start. Places count from 0 all the time. */
+/** A list that can be appended to, truncated and compacted. Offsets count from 0 and never shift. */
 export class RecordSizes {
   readonly #chunks: Uint32Array[] = []
-  /** The chunk that `#chunks` begins with. */
+  /** The chunk number of `#chunks[0]`. */
   #firstChunk: number
-  /** Sizes before this place are forgotten. */
+  /** Sizes before this offset have been dropped. */
   #start: number
   #count: number
 
-  /** An empty list whose first size stands at `start`. */
+  /** An empty list whose first size will be at `start`. */
   constructor(start = 0) {
     this.#firstChunk = Math.floor(start / CHUNK_LENGTH)
     this.#start = start
     this.#count = start
   }
 
-  /** The place of the oldest size held. */
+  /** The offset of the oldest retained size. */
   get start(): number {
     return this.#start
   }
 
-  /** How many sizes were pushed and not cut, forgotten ones included. */
+  /** The length of the list, including the compacted prefix. */
   get count(): number {
     return this.#count
   }
@@ -50,14 +50,14 @@ export class RecordSizes {
     return this.#chunks[Math.floor(at / CHUNK_LENGTH) - this.#firstChunk]?.[at & CHUNK_MASK] ?? 0
   }
 
-  /** Forgets everything from `count` on. */
+  /** Drops the sizes at or after `count`. */
   truncate(count: number): void {
     assert(count >= this.#start && count <= this.#count, 'a cut shortens', { count, was: this.#count })
     this.#count = count
     this.#chunks.length = Math.ceil(count / CHUNK_LENGTH) - this.#firstChunk
   }
 
-  /** Forgets everything before `start`; frees whole chunks. */
+  /** Drops the sizes before `start`, and frees whole chunks. */
   forgetTo(start: number): void {
     assert(start >= this.#start && start <= this.#count, 'what is forgotten was held', { start })
     this.#start = start

@@ -1,10 +1,10 @@
 /**
- * What a leader sends at the end of a step: new entries as far as each peer's window lets them, heartbeats, and
- * the commit index when no append will carry it soon. A heartbeat follows the last append that was sent, so a
- * peer that missed one refuses the heartbeat, and so the loss is seen within a round without any timer for it.
+ * Decides what the leader sends at the end of a step: new entries within each peer's window, heartbeats, and the
+ * commit index if no append will carry it soon. A heartbeat refers to the last entry sent, so a peer that missed an
+ * append rejects it. A loss is thus detected within one round, without a retransmission timer.
  *
- * Megabytes may be on their way before that heartbeat. So another one goes beside them, which speaks only of what the
- * peer has confirmed: by it the peer knows its leader lives, and the leader knows its majority, whatever the load.
+ * That heartbeat may be queued after megabytes of entries. A second heartbeat therefore bypasses the queue and refers
+ * only to acknowledged entries. It maintains the peer's election timer and the leader's quorum under any load.
  */
 import { logIndex, type LogIndex } from '../base/brand.ts'
 import type { Core, Leading } from './core.ts'
@@ -13,7 +13,7 @@ import type { Progress } from './progress.ts'
 import { offerSnapshot } from './snapshot.ts'
 import type { AppendOut, AppendReply } from './types.ts'
 
-/** Sends to every peer what it may get now. */
+/** Sends each peer whatever its flow control allows. */
 export function replicate(core: Core, leading: Leading, isProposalDue: boolean): void {
   for (const progress of leading.progress.values()) {
     offerSnapshot(core, progress)
@@ -27,8 +27,8 @@ export function replicate(core: Core, leading: Leading, isProposalDue: boolean):
 }
 
 /**
- * Where a peer that refused may agree with this log at the latest: not after its hint, and not in a term that
- * is higher than the hint's, since the peer has no such entry before it. Always before the refused index.
+ * The last index at which a rejecting peer's log can match this one. It is before the rejected index, not after the
+ * hint, and not in a term above the hint's, because the peer has no such entry up to the hint.
  */
 export function meetingPoint(log: Log, refusal: AppendReply): LogIndex {
   const before = logIndex(refusal.index - 1)
@@ -36,8 +36,8 @@ export function meetingPoint(log: Log, refusal: AppendReply): LogIndex {
 }
 
 /**
- * Everything is committed and the peer has it all, but does not know: followers apply, and serve reads of what
- * was just made, as soon as they know. Under load the next append carries the commit index, so this says no.
+ * Whether the peer has the whole log but does not know that it is committed. Reporting this promptly allows followers
+ * to apply and serve recent writes. Under load it is false, and the next append carries the commit index.
  */
 function isCommitNews(core: Core, progress: Progress): boolean {
   const { lastIndex } = core.log
@@ -56,14 +56,14 @@ function sendEntries(core: Core, leading: Leading, progress: Progress): void {
   }
 }
 
-/** A heartbeat that may overtake what is on its way. */
+/** A heartbeat that may overtake in-flight appends. */
 function sendBeat(core: Core, leading: Leading, progress: Progress): void {
   const prevIndex = progress.matchIndex
   if (prevIndex < core.log.base.index) return
   core.out.send(progress.peer, append(core, leading, { prevIndex, last: prevIndex, mayOvertake: true }))
 }
 
-/** An append of `nextIndex..last`: none of them for a heartbeat. */
+/** Sends the entries `nextIndex..last`; an empty range is a heartbeat. */
 function sendAppend(core: Core, leading: Leading, progress: Progress, last: LogIndex): void {
   const prevIndex = logIndex(progress.nextIndex - 1)
   progress.toldCommit(core.commitIndex)

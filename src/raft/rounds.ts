@@ -1,18 +1,18 @@
 /**
- * The rounds of one leader. A round begins with each tick and with each batch of reads; every append carries the
- * latest one and every answer echoes it. So an answer proves that its sender followed this leader after the round
- * began, however late it arrives (thesis 6.4).
+ * A leader's heartbeat rounds. Each tick and each batch of reads starts a round. Every append carries the latest round
+ * and every reply echoes it, so even a delayed reply proves that its sender followed this leader after the round began
+ * (thesis 6.4).
  */
 import { assert } from '../base/assert.ts'
 
-/** Counts rounds, and knows which of them began within the last ticks. */
+/** Counts rounds and tracks which are recent. */
 export class Rounds {
   /** The round that began with each of the last ticks. */
   readonly #tickRounds: Float64Array
   #ticks = 0
   #current = 0
 
-  /** `recentTicks`: an answer counts as recent for so many ticks. */
+  /** A round counts as recent for `recentTicks` ticks. */
   constructor(recentTicks: number) {
     assert(recentTicks >= 1, 'what is recent lasts for a tick')
     this.#tickRounds = new Float64Array(recentTicks)
@@ -38,7 +38,7 @@ export class Rounds {
     this.#tickRounds[this.#ticks % this.#tickRounds.length] = this.begin()
   }
 
-  /** Did the round begin within the last `recentTicks` ticks? All of a young leader's have. */
+  /** Whether the round began within the last `recentTicks` ticks. Always true for a new leader. */
   isRecent(round: number): boolean {
     return round >= (this.#tickRounds[(this.#ticks + 1) % this.#tickRounds.length] ?? 0)
   }

@@ -1,7 +1,7 @@
 /**
  * The rules that keep a group available when a durable write takes longer than an election timeout. They change only
- * when a node campaigns, grants a pre-vote or steps down, so safety does not depend on them. With fast disks they have no
- * effect (docs/decisions/0037-slow-disks.md).
+ * when a node campaigns, grants a pre-vote or steps down, so safety does not depend on them. With fast disks they have
+ * no effect (docs/decisions/0037-slow-disks.md).
  */
 import type { NodeId } from '../base/brand.ts'
 import type { Core, Leading } from './core.ts'
@@ -15,7 +15,7 @@ const EXTENSION_TIMEOUTS_MAX = 6
 const SLOWER_FACTOR = 8
 /** A leader steps down after a write of this many times `electionTicksMax`, whatever the other disks do. */
 const HUNG_TIMEOUTS = 16
-/** An idle group takes no new samples, so one of this age, in units of `electionTicksMax`, no longer prevents a transfer. */
+/** An idle group takes no samples, so a sample this old (in `electionTicksMax`) no longer prevents a transfer. */
 const STALE_TIMEOUTS = 5
 
 /**
@@ -40,7 +40,7 @@ export function isLeaderDiskTooSlow(core: Core, leading: Leading): boolean {
   const { electionTicksMax } = core.options
   if (leading.progress.size === 0 || !core.isDiskStalled(electionTicksMax)) return false
   const hungTicks = HUNG_TIMEOUTS * electionTicksMax
-  // The lead of a voter over a hung disk: `quorumReached` finds the largest value that a majority reaches.
+  // Each voter's margin over a hung disk: `quorumReached` finds the largest value that a majority reaches.
   const lead = quorumReached(core.membership.current, (voter) =>
     Math.max(0, hungTicks - SLOWER_FACTOR * ackTicksOf(leading, voter)),
   )
@@ -55,7 +55,7 @@ export function isFastEnoughToLead(core: Core, leading: Leading, voter: NodeId):
   return ELECTION_WRITES * ackTicksOf(leading, voter) < electionTicksMin
 }
 
-/** How long a peer takes to acknowledge entries. Infinite for the leader itself and for a peer that does not replicate. */
+/** A peer's acknowledgement latency. Infinite for the leader itself and for a peer that is not replicating. */
 function ackTicksOf({ progress, rounds }: Leading, voter: NodeId): number {
   const peer = progress.get(voter)
   if (peer?.state !== 'replicate' || !rounds.isRecent(peer.heardRound)) return Infinity

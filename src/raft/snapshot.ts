@@ -1,6 +1,6 @@
 /**
- * A log that forgets its beginning (thesis 5): a peer that needs what is forgotten is sent the machine's state instead.
- * The core says who needs one and decides on the other side whether one is taken; the shell moves the bytes.
+ * Snapshots for peers that need compacted entries (thesis 5). The core decides which peer needs one and whether a
+ * received one is installed; the shell transfers the bytes.
  */
 import { logIndex, type LogIndex, type NodeId } from '../base/brand.ts'
 import type { Core } from './core.ts'
@@ -10,7 +10,7 @@ import { isWhole } from './membership.ts'
 import type { Progress } from './progress.ts'
 import type { InstallSnapshot } from './types.ts'
 
-/** Names a peer that needs a state, once. Any state at or behind the mark will do. */
+/** Requests a snapshot transfer, once, if the peer needs one. Any snapshot at or after the mark is sufficient. */
 export function offerSnapshot(core: Core, progress: Progress): void {
   const index = neededState(core, progress)
   if (index === 0 || !progress.mustRestore(index)) return
@@ -19,8 +19,8 @@ export function offerSnapshot(core: Core, progress: Progress): void {
 }
 
 /**
- * The first entry whose state helps the peer: the base of this log if it needs what is forgotten. A peer that has nothing
- * is helped by any state once the log is long, since it would apply all of it entry by entry. 0: it needs none.
+ * The lowest snapshot index that helps the peer, or 0 if it needs none. A peer that needs compacted entries needs the
+ * base. If the log is long, any snapshot helps an empty peer, which would otherwise apply every entry.
  */
 function neededState({ log, commitIndex, options }: Core, { nextIndex }: Progress): LogIndex {
   if (nextIndex <= log.base.index) return log.base.index
@@ -28,20 +28,20 @@ function neededState({ log, commitIndex, options }: Core, { nextIndex }: Progres
   return logIndex(nextIndex === 1 && isLong ? 1 : 0)
 }
 
-/** A state was sent, or could not be. */
+/** A snapshot transfer has succeeded or failed. */
 export function onSnapshotReported(core: Core, peer: NodeId, index: LogIndex, ok: boolean): void {
   if (index <= core.log.lastIndex) core.leading?.progress.get(peer)?.restored(index, ok)
 }
 
-/** Does the message say something that can be? */
+/** Whether the message is well formed. */
 export function isPossible({ term, mark }: InstallSnapshot): boolean {
   return mark.index >= 1 && mark.term >= 1 && mark.term <= term && isWhole(mark.configuration)
 }
 
 /**
- * The leader's state lies ready here. One that is not ahead of what is committed is passed over and answered. If the
- * log holds the very entry, the state says only that it is committed, and what follows stays. Else the log and the
- * state change places: what follows such a place in another log was never committed (thesis 5.3).
+ * Handles a fully received snapshot. One at or below the commit index is only acknowledged. If the log contains its
+ * last entry, that entry is committed and later entries are kept. Otherwise the snapshot replaces the log: entries
+ * after a conflict were never committed (thesis 5.3).
  */
 export function onInstallSnapshot(core: Core, from: NodeId, { term, mark }: InstallSnapshot): void {
   leaveLostTerm(core, { term })
@@ -52,7 +52,7 @@ export function onInstallSnapshot(core: Core, from: NodeId, { term, mark }: Inst
     if (core.log.matches(mark.index, mark.term)) core.commitTo(mark.index)
     else core.restore(mark)
   }
-  // A leader has all that is committed.
+  // The leader has all committed entries.
   if (core.commitIndex > following.verifiedIndex) following.verifiedIndex = core.commitIndex
   following.ackDue = true
 }

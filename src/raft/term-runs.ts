@@ -1,16 +1,15 @@
 /**
- * Which term each entry of the log is of, as runs: terms only grow along the log, and a term has many
- * entries, so a few numbers describe a log of any length. Before the runs stands a base, whose term is known and
- * before which everything is forgotten.
+ * The term of each log entry, run-length encoded. Terms never decrease and each has many entries, so a few numbers
+ * describe a log of any length. The runs follow a base entry whose term is known; earlier entries are compacted.
  */
 import { assert } from '../base/assert.ts'
 import { logIndex, type LogIndex, type Term } from '../base/brand.ts'
 import type { EntryMark, TermRun } from './types.ts'
 
-/** The runs of one log, in order. Asking takes logarithmic time in the number of terms. */
+/** The runs of one log, in order. A lookup is logarithmic in the number of terms. */
 export class TermRuns {
   #base: EntryMark
-  // Rule: both grow strictly, and have the same length. All are after the base.
+  // Rule: both are strictly increasing and of equal length. All runs start after the base.
   #firsts: LogIndex[] = []
   #terms: Term[] = []
 
@@ -23,12 +22,12 @@ export class TermRuns {
     return this.#base
   }
 
-  /** The term of the last run; that of the base without one. */
+  /** The term of the last run, or of the base if there are no runs. */
   get lastTerm(): Term {
     return this.#terms.at(-1) ?? this.#base.term
   }
 
-  /** The entry at `index` begins a new run or goes on with the last one. */
+  /** Adds the entry at `index`, which starts a new run or extends the last one. */
   extend(index: LogIndex, entryTerm: Term): void {
     const last = this.lastTerm
     assert(entryTerm >= 1, 'an entry has a term')
@@ -39,7 +38,7 @@ export class TermRuns {
     this.#terms.push(entryTerm)
   }
 
-  /** Forgets everything from `index` on. */
+  /** Removes the entries at or after `index`. */
   truncateFrom(index: LogIndex): void {
     while (this.#firsts.length > 0 && (this.#firsts.at(-1) ?? 0) >= index) {
       this.#firsts.pop()
@@ -47,7 +46,7 @@ export class TermRuns {
     }
   }
 
-  /** Forgets everything up to `index`, which becomes the base. */
+  /** Compacts up to `index`, which becomes the base. */
   forgetTo(index: LogIndex): void {
     assert(index >= this.#base.index, 'the base moves forward', { index })
     this.#base = { index, term: this.termAt(index) }
@@ -57,15 +56,15 @@ export class TermRuns {
     this.#terms.splice(0, count)
   }
 
-  /** The term at `index`, which is the base or after it. The caller knows that the log reaches `index`. */
+  /** The term at `index`. The caller guarantees that `index` is between the base and the last entry. */
   termAt(index: LogIndex): Term {
     assert(index >= this.#base.index, 'the term is not forgotten', { index, base: this.#base.index })
     return this.#terms[this.#runAt(index)] ?? this.#base.term
   }
 
   /**
-   * The largest index from 0 to `index` whose term is at most `limit`. Of what is forgotten no terms are known: an
-   * answer before the base says no more than that there is none from the base on.
+   * The largest index up to `index` whose term is at most `limit`. Compacted terms are unknown, so a result before the
+   * base means only that there is no such index at or after the base.
    */
   lastAtMost(index: LogIndex, limit: Term): LogIndex {
     if (index < this.#base.index) return index
@@ -77,7 +76,7 @@ export class TermRuns {
     return this.#base.term <= limit ? last : logIndex(this.#base.index - 1)
   }
 
-  /** The number of the run that holds `index`: -1 before all. The last run is the common case. */
+  /** The number of the run that contains `index`, or -1 if it precedes all runs. The last run is the common case. */
   #runAt(index: LogIndex): number {
     let low = 0
     let high = this.#firsts.length

@@ -1,9 +1,9 @@
 /**
- * Handing leadership over (thesis 3.10): the leader takes no more proposals, brings the target up to date and asks
- * it to stand at once. If no election ends its term within an election timeout, it takes proposals again.
+ * Leadership transfer (thesis 3.10): the leader refuses proposals, brings the target up to date and asks it to campaign
+ * immediately. If its term has not ended within an election timeout, it accepts proposals again.
  *
- * A leader also hands over by itself to a voter that is preferred to it. A priority is a wish: it never keeps a
- * voter from standing, since of two that live the less wanted one may be the only one that has what is committed.
+ * A leader also starts a transfer to a voter with a higher priority. Priority never prevents a voter from campaigning,
+ * because the lower-priority one of two survivors may be the only one with all committed entries.
  */
 import type { NodeId } from '../base/brand.ts'
 import type { Core, Leading } from './core.ts'
@@ -13,13 +13,10 @@ import { isJoint } from './membership.ts'
 import { isFastEnoughToLead } from './slow-disks.ts'
 import type { TimeoutNow } from './types.ts'
 
-/**
- * After a hand-over to a preferred voter that failed, so many election timeouts pass until the next: each costs a
- * pause of the proposals.
- */
+/** Election timeouts to wait after a failed transfer to a preferred voter, because each attempt pauses proposals. */
 const PREFER_PAUSE = 16
 
-/** Begins to hand over, or says why not. */
+/** Starts a transfer, or reports why it is refused. */
 export function onTransfer(core: Core, to: NodeId | 0): void {
   const { leading } = core
   if (leading === null) return core.out.transferEnded({ type: 'refused', reason: 'this node does not lead' })
@@ -29,7 +26,7 @@ export function onTransfer(core: Core, to: NodeId | 0): void {
   if (target !== 0) leading.transfer = { to: target, isOwn: false, sinceTick: core.ticks, isSent: false }
 }
 
-/** The voter that answers and has most of the log; 0 when nobody answers. The first of several equal ones. */
+/** The responsive voter with the highest match index (the first on a tie); 0 if no voter responds. */
 export function bestTarget(core: Core, leading: Leading): NodeId | 0 {
   let best: NodeId | 0 = 0
   let bestIndex = -1
@@ -43,7 +40,7 @@ export function bestTarget(core: Core, leading: Leading): NodeId | 0 {
   return best
 }
 
-/** A tick of a leader: a hand-over that takes too long is given up, and one to a preferred voter may begin. */
+/** A tick on the leader: aborts an overdue transfer, or may start one to a preferred voter. */
 export function tickTransfer(core: Core, leading: Leading): void {
   const { transfer } = leading
   if (transfer === null) return handToPreferred(core, leading)
@@ -53,7 +50,7 @@ export function tickTransfer(core: Core, leading: Leading): void {
   else core.out.transferEnded({ type: 'givenUp', to: transfer.to })
 }
 
-/** Once an election timeout the leader looks for a preferred voter that has caught up and has a group at rest. */
+/** Looks for a caught-up preferred voter once per election timeout, unless a membership change is in progress. */
 function handToPreferred(core: Core, leading: Leading): void {
   const { priorities, electionTicksMax } = core.options
   if (priorities === undefined || core.ticks < leading.preferAtTick) return
@@ -70,7 +67,7 @@ function handToPreferred(core: Core, leading: Leading): void {
   leading.transfer = { to: preferred, isOwn: true, sinceTick: core.ticks, isSent: false }
 }
 
-/** The end of a step: the target is told as soon as it has everything. */
+/** Sends TimeoutNow at the end of a step, once the target has the whole log. */
 export function advanceTransfer(core: Core, leading: Leading): void {
   const { transfer } = leading
   if (transfer === null || transfer.isSent) return
@@ -79,7 +76,7 @@ export function advanceTransfer(core: Core, leading: Leading): void {
   core.out.send(transfer.to, { type: 'timeoutNow', term: core.term })
 }
 
-/** The leader of this term wants this node to lead: it asks for votes at once. */
+/** Campaigns immediately at the current leader's request. */
 export function onTimeoutNow(core: Core, from: NodeId, message: TimeoutNow): void {
   const isWanted = message.term === core.term && core.role === 'follower' && core.leader === from
   const isReady = !core.isStopping && !core.isBehind && !core.isDiskStalled(core.options.electionTicksMin)

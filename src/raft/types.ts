@@ -1,35 +1,34 @@
 /**
- * The values that go into and come out of the Raft core. The core decides order and durability rules and
- * never sees bytes: an entry's payload is opaque, only its size counts.
+ * The inputs and outputs of the Raft core. The core decides ordering and durability and never sees bytes: a payload is
+ * opaque except for its size.
  *
- * The disk is a peer. The core hands out writes and hears of their completion as an input, and holds back by
- * itself every message and every count that depends on a write. So whatever stands in `Ready.send` may leave
- * at once (thesis 10.2.1: the leader sends appends while its own write is under way and counts itself only
- * when it is done).
+ * The disk is treated as a peer. The core issues writes, receives their completions as inputs, and itself holds back
+ * every message and count that depends on a write. Everything in `Ready.send` may therefore be sent immediately (thesis
+ * 10.2.1: the leader replicates in parallel with its own write, and counts itself only once that is durable).
  */
 import type { LogIndex, NodeId, Term } from '../base/brand.ts'
 
-/** Who decides and who only listens (thesis 4). A voter of either set is no learner of the same set's time. */
+/** The group's voters and learners (thesis 4). `voters` and `learners` are disjoint. */
 export interface Configuration {
   readonly voters: readonly NodeId[]
-  /** The voters before a change that is under way, who decide too; empty outside of a change (thesis 4.3). */
+  /** The old voters during joint consensus, whose majority is also required; otherwise empty (thesis 4.3). */
   readonly votersOutgoing: readonly NodeId[]
-  /** They get the log, and never count (thesis 4.2.1). */
+  /** Learners receive the log but never count towards a quorum (thesis 4.2.1). */
   readonly learners: readonly NodeId[]
-  /** What the shell keeps beside them, such as addresses: handed on unread. Never changed. */
+  /** Immutable data of the shell, such as addresses. Opaque to the core. */
   readonly details?: Uint8Array
 }
 
-/** A configuration and the index of its entry; 0 for the one that the group began with. */
+/** A configuration and the index of its entry; 0 for the initial configuration. */
 export interface ConfigurationAt {
   readonly index: LogIndex
   readonly configuration: Configuration
 }
 
-/** The content of an entry. `size` is what the whole record takes in the log, in bytes. */
+/** The content of an entry. `size` is the size of the whole record in bytes. */
 export interface Payload {
   readonly size: number
-  /** Only in the entry of a configuration, which has no other content. All else is opaque. */
+  /** Set only in a configuration entry, which has no other content. */
   readonly configuration?: Configuration
 }
 
@@ -39,7 +38,7 @@ export interface Entry {
   readonly payload: Payload
 }
 
-/** What must be durable before anything that depends on it (thesis 3.8). `votedFor` 0 is nobody. */
+/** State that must be durable before anything that depends on it (thesis 3.8). `votedFor` is 0 without a vote. */
 export interface HardState {
   readonly term: Term
   readonly votedFor: NodeId | 0
@@ -69,7 +68,7 @@ export interface Vote {
   readonly term: Term
   readonly lastIndex: LogIndex
   readonly lastTerm: Term
-  /** The leader itself wants this election: who is in contact with it votes all the same (thesis 4.2.3). */
+  /** The leader requested this election, so nodes in contact with it still vote (thesis 4.2.3). */
   readonly transfer: boolean
 }
 
@@ -77,28 +76,25 @@ export interface VoteReply {
   readonly type: 'voteReply'
   readonly term: Term
   readonly granted: boolean
-  /**
-   * The voter may have lost what it had acknowledged: its vote counts only where all vote the same. Not there
-   * means no.
-   */
+  /** The voter may have lost acknowledged entries, so its vote counts only in a unanimous election. Default: false. */
   readonly inDoubt?: boolean
 }
 
-/** A place in the log. (0, 0) is before the first entry. */
+/** Identifies a log entry. (0, 0) precedes the first entry. */
 export interface EntryMark {
   readonly index: LogIndex
   readonly term: Term
 }
 
-/** The state of the machine after the entry at `index`, and who belonged to the group then. */
+/** Identifies a snapshot: its last entry, and the configuration in effect there. */
 export interface SnapshotMark extends EntryMark {
   readonly configuration: Configuration
 }
 
 /**
- * InstallSnapshot (thesis 5.3). Out: the receiver needs the state at `mark` or later, as the log before it is
- * forgotten here; the shell sends one beside the messages and says how that ended by `snapshotReported`. In: the
- * whole of a state lies ready; whether it is taken shows in the write of the same step.
+ * InstallSnapshot (thesis 5.3). Outgoing: the receiver needs a snapshot at `mark` or later; the shell sends one out of
+ * band and reports the result with `snapshotReported`. Incoming: a complete snapshot has been received; the write of
+ * the same step shows whether it is installed.
  */
 export interface InstallSnapshot {
   readonly type: 'installSnapshot'
@@ -107,13 +103,13 @@ export interface InstallSnapshot {
   readonly mark: SnapshotMark
 }
 
-/** TimeoutNow: the leader of this term asks the receiver, which has its whole log, to lead (thesis 3.10). */
+/** TimeoutNow: the leader asks the receiver, which has its whole log, to campaign (thesis 3.10). */
 export interface TimeoutNow {
   readonly type: 'timeoutNow'
   readonly term: Term
 }
 
-/** What all appends share. `round` is echoed, so that an old answer confirms nothing new. */
+/** The common fields of appends. Replies echo `round`, so that a stale reply confirms nothing new. */
 interface AppendHead {
   readonly term: Term
   readonly prevIndex: LogIndex
@@ -122,24 +118,23 @@ interface AppendHead {
   readonly round: number
 }
 
-/** AppendEntries as the leader's core asks for it: the shell adds the bytes of first..last (thesis 3.5). */
+/** An outgoing AppendEntries. The shell adds the bytes of `first..last` (thesis 3.5). */
 export interface AppendOut extends AppendHead {
   readonly type: 'append'
   /** `prevIndex + 1`. */
   readonly first: LogIndex
   /** `first - 1` for a heartbeat. */
   readonly last: LogIndex
-  /** A heartbeat that names only what the peer has confirmed: it need not wait behind the appends before it. */
+  /** A heartbeat that refers only to acknowledged entries, so it may overtake earlier appends. */
   readonly mayOvertake: boolean
 }
 
-/** AppendEntries as the follower's core gets it. `entries` follow `prevIndex` without a gap. */
+/** An incoming AppendEntries. `entries` follow `prevIndex` without a gap. */
 export interface AppendIn extends AppendHead {
   readonly type: 'append'
   readonly entries: readonly Entry[]
 }
 
-/** The answer to an append. */
 export interface AppendReply {
   readonly type: 'appendReply'
   readonly term: Term
@@ -151,12 +146,12 @@ export interface AppendReply {
   readonly result: 'matched' | 'rejected'
   /** matched: durable and verified up to here. rejected: the `prevIndex` that was refused. */
   readonly index: LogIndex
-  /** rejected: where the leader should look next, and the term there (fast back-up, thesis 3.5 end). */
+  /** rejected: the index that the leader should try next, and its term (fast backtracking, thesis 3.5, end). */
   readonly hintIndex: LogIndex
   readonly hintTerm: Term
 }
 
-/** What goes over the wire as it is. */
+/** Messages that are sent unchanged. */
 export type PlainMessage = PreVote | PreVoteReply | Vote | VoteReply | AppendReply | TimeoutNow
 export type OutMessage = PlainMessage | AppendOut | InstallSnapshot
 export type InMessage = PlainMessage | AppendIn | InstallSnapshot
@@ -166,7 +161,7 @@ export interface Envelope {
   readonly message: OutMessage
 }
 
-/** The members that a change leads to. */
+/** The target of a membership change. */
 export interface Target {
   readonly voters: readonly NodeId[]
   readonly learners: readonly NodeId[]
@@ -176,30 +171,30 @@ export interface Target {
 
 export type Input =
   /**
-   * A fixed step of monotonic time has passed. `isBehind`: much of what may be applied is not, so that this node could
-   * not serve for a while if it led.
+   * A fixed interval of monotonic time has passed. `isBehind`: the node has an apply backlog, so it could not serve for
+   * a while if elected.
    */
   | { readonly type: 'tick'; readonly isBehind?: boolean }
-  /** Payloads to append, in order. Refused as a whole run when this node does not lead, or hands over. */
+  /** Payloads to append, in order. All are refused on a non-leader or during a leadership transfer. */
   | { readonly type: 'propose'; readonly payloads: readonly Payload[] }
-  /** Make these the members, in one change. The outcome stands in `Ready.changes`. */
+  /** Changes the membership to this target. The outcome is reported in `Ready.changes`. */
   | ({ readonly type: 'changeMembers' } & Target)
   /**
-   * Let another voter lead; 0: whoever has most of the log. Proposals are refused meanwhile. The outcome stands
+   * Transfers leadership; 0 selects the most up-to-date voter. Proposals are refused meanwhile. The outcome is reported
    * in `Ready.transfers`.
    */
   | { readonly type: 'transfer'; readonly to: NodeId | 0 }
   /**
-   * Find an index such that a machine which has applied it may serve these reads (thesis 6.4). Requests of one step
-   * share a round. Each id ends once, in `Ready.reads` or in `Ready.readsRefused`.
+   * Requests the index that a state machine must have applied to serve these reads (thesis 6.4). Requests of one step
+   * share a round. Each id is reported exactly once, in `Ready.reads` or `Ready.readsRefused`.
    */
   | { readonly type: 'readIndex'; readonly ids: readonly number[] }
   /**
-   * Entries up to here, all of them applied and in the tables' durable state, are no longer needed: a peer that
-   * lacks them gets a snapshot.
+   * Compacts the log up to `index`. These entries must be applied and durable in the tables. A peer that lacks them gets
+   * a snapshot.
    */
   | { readonly type: 'forget'; readonly index: LogIndex }
-  /** The sending of a snapshot to a peer ended; `ok`: the peer has the state at `index` or will soon. */
+  /** A snapshot transfer has ended. `ok`: the peer has the snapshot at `index`, or will soon. */
   | {
       readonly type: 'snapshotReported'
       readonly peer: NodeId
@@ -209,30 +204,26 @@ export type Input =
   | { readonly type: 'message'; readonly from: NodeId; readonly message: InMessage }
   /** The write with this id, and all before it, are durable. */
   | { readonly type: 'persisted'; readonly write: number }
-  /** What was sent to this peer may be lost: its connection broke, or an append could not be built. */
+  /** Messages to this peer may be lost: its connection broke, or an append could not be built. */
   | { readonly type: 'unreachable'; readonly peer: NodeId }
-  /** An append of this term with the entries up to `last` cannot be sent: one is damaged, and no peer gave a copy. */
+  /** An append of this term up to `last` cannot be sent: an entry is corrupt, and no peer supplied a copy. */
   | { readonly type: 'damaged'; readonly term: Term; readonly last: LogIndex }
   /**
-   * This peer's process is gone: its connections closed and a new one is refused. Never said because of
-   * silence. If it is the leader, an election begins soon instead of after a timeout.
+   * The peer's process has exited: its connections closed and a new one was refused. Silence alone never causes this
+   * input. If the peer was the leader, an election starts without waiting for the timeout.
    */
   | { readonly type: 'gone'; readonly peer: NodeId }
-  /** This process ends soon: from now on the node votes and follows as ever, and does not ask to lead. */
+  /** This process is shutting down. The node still votes and follows, but no longer campaigns. */
   | { readonly type: 'stopping' }
 
 /**
- * What the disk must do, in this order: hard state, then restore, then cut, then entries; durable as a whole before
- * `persisted`. Writes are issued in the order of their ids. A later write's cut may drop entries of an
- * earlier one that is not yet done.
+ * One disk write, executed in this order: hard state, restore, truncation, entries. All of it must be durable before
+ * `persisted`. Writes are issued in id order. A later write may truncate the entries of an earlier, pending one.
  */
 export interface Write {
   readonly id: number
   readonly hardState: HardState | null
-  /**
-   * Put this state in the place of tables and log, as one: after a crash either all of it is there or nothing. The
-   * log is empty then, and its next entry follows the mark.
-   */
+  /** Replaces the tables and the log with this snapshot, atomically across crashes. The log continues after the mark. */
   readonly restore: SnapshotMark | null
   /** Remove this index and everything after it before appending; `null` when nothing is removed. */
   readonly truncateFrom: LogIndex | null
@@ -244,28 +235,28 @@ export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader'
 export interface RoleChange {
   readonly role: Role
   readonly term: Term
-  /** 0 while nobody is known to lead. */
+  /** 0 while the leader is unknown. */
   readonly leader: NodeId | 0
-  /** Why, in words, for the log line of the change. */
+  /** A human-readable reason, for logging. */
   readonly reason: string
 }
 
-/** How a change of members that was asked for here ended. */
+/** The outcome of a membership change that was requested on this node. */
 export type ChangeOutcome =
-  /** Nothing happened, and why, in words. */
+  /** The request had no effect. */
   | { readonly type: 'refused'; readonly reason: string }
-  /** The configuration is as asked for, committed. */
+  /** The requested configuration is committed. */
   | { readonly type: 'changed'; readonly configuration: Configuration }
-  /** This node leads no more: the next leader may go on with the change, or may never have heard of it. */
+  /** This node lost leadership. The next leader may or may not complete the change. */
   | { readonly type: 'unknown' }
 
-/** How a transfer of leadership ended that was asked for here. */
+/** The outcome of a leadership transfer that was requested on this node. */
 export type TransferOutcome =
-  /** Nothing happened, and why, in words. */
+  /** The request had no effect. */
   | { readonly type: 'refused'; readonly reason: string }
-  /** This node leads no more. That `to` will is most likely, not sure. */
+  /** This node stepped down. `to` is likely, but not certain, to be the next leader. */
   | { readonly type: 'left'; readonly to: NodeId }
-  /** `to` did not take over within an election timeout: this node goes on leading. */
+  /** `to` did not take over within an election timeout, so this node remains leader. */
   | { readonly type: 'givenUp'; readonly to: NodeId }
 
 /** A read that may be served by a machine that has applied `index`. */
@@ -277,38 +268,38 @@ export interface ReadIndex {
 /** The result of one step. */
 export interface Ready {
   readonly write: Write | null
-  /** May leave at once, in this order for each peer. */
+  /** May be sent immediately, in this order for each peer. */
   readonly send: readonly Envelope[]
-  /** Entries up to here may be applied: min(commitIndex, durable here). Never goes back. */
+  /** Entries up to here may be applied: min(commit index, durable index). Never decreases. */
   readonly applyTo: LogIndex
   readonly commitIndex: LogIndex
   /** The last change of role, term or known leader in this step. */
   readonly roleChange: RoleChange | null
-  /** Proposals that were not appended: this node does not lead, or hands over. Nothing happened to them. */
+  /** Proposals refused without effect, because this node is not the leader or is transferring leadership. */
   readonly refused: readonly Payload[]
-  /** The configuration that counts from now on; `null` when it is the same as before. */
+  /** The configuration now in effect; `null` if unchanged. */
   readonly configuration: ConfigurationAt | null
   /** Outcomes of `changeMembers`, in order. */
   readonly changes: readonly ChangeOutcome[]
   /** Outcomes of `transfer`, in order. */
   readonly transfers: readonly TransferOutcome[]
   readonly reads: readonly ReadIndex[]
-  /** Peers that were found to lack what they had acknowledged in this term. */
+  /** Peers found to have lost entries that they acknowledged in this term. */
   readonly losses: readonly PeerLoss[]
-  /** Ids of `readIndex` that this node cannot answer, as it does not lead or leads no more. */
+  /** The `readIndex` ids refused because this node is not, or is no longer, the leader. */
   readonly readsRefused: readonly number[]
 }
 
-/** A peer whose disk lost entries behind `after` that it had confirmed. */
+/** A peer that lost acknowledged entries after the index `after`. */
 export interface PeerLoss {
   readonly peer: NodeId
   readonly after: LogIndex
 }
 
-/** What the leader knows of one peer, for status and metrics. */
+/** The leader's view of one peer, for status and metrics. */
 export interface PeerProgress {
   readonly peer: NodeId
-  /** `snapshot`: it needs what is forgotten here, and the shell sends it a state. */
+  /** `snapshot`: the peer needs compacted entries, and the shell is sending it a snapshot. */
   readonly state: 'probe' | 'replicate' | 'snapshot'
   readonly matchIndex: LogIndex
   readonly nextIndex: LogIndex
@@ -318,29 +309,29 @@ export interface PeerProgress {
   readonly silentTicks: number
 }
 
-/** The part of the status that costs nothing to ask for. */
+/** The part of the status that is cheap to compute. */
 export interface RaftHead {
   readonly role: Role
   readonly term: Term
   readonly leader: NodeId | 0
-  /** Everything up to here is forgotten. */
+  /** The log is compacted up to here. */
   readonly baseIndex: LogIndex
   readonly lastIndex: LogIndex
   readonly commitIndex: LogIndex
-  /** The newest in the log. */
+  /** The latest configuration in the log. */
   readonly configuration: ConfigurationAt
 }
 
 export interface RaftStatus extends RaftHead {
   readonly id: NodeId
-  /** Who has this node's vote in the term; 0: nobody yet. */
+  /** This node's vote in the current term; 0 if none. */
   readonly votedFor: NodeId | 0
   readonly durableIndex: LogIndex
   /** Entries that this node acknowledged in terms up to this one may be lost; `null` when none are. */
   readonly doubtTerm: Term | null
-  /** How much this node is wanted as leader. */
+  /** This node's leadership priority. */
   readonly priority: number
-  /** Whom this leader is handing over to; 0: nobody. */
+  /** The target of the leadership transfer in progress; 0 if none. */
   readonly transferTo: NodeId | 0
   readonly peers: readonly PeerProgress[]
 }
@@ -353,11 +344,11 @@ export interface TermRun {
 
 export interface RaftOptions {
   readonly id: NodeId
-  /** Who founded the group. Empty for a node that is to join: it hears from the leader who belongs to it. */
+  /** The initial voters. Empty on a joining node, which learns the configuration from the leader. */
   readonly voters: readonly NodeId[]
   /**
-   * How much each member is wanted as leader; absent: 0. A wish and no veto: every voter stands when no leader is
-   * heard, and a leader hands over to a voter of a higher priority that has caught up (DLedger: preferredLeaderId).
+   * Leadership priorities, 0 by default. Any voter may campaign, but a leader transfers leadership to a caught-up voter
+   * with a higher priority (DLedger: preferredLeaderId).
    */
   readonly priorities?: ReadonlyMap<NodeId, number>
   /** Seed of the election timeouts. */
@@ -370,28 +361,28 @@ export interface RaftOptions {
   readonly inflightBytesMax: number
   readonly appendEntriesMax: number
   readonly appendBytesMax: number
-  /** A peer that has nothing gets a state instead of more entries than this; absent: it gets them all. */
+  /** An empty peer gets a snapshot if more entries than this are committed. Default: no limit. */
   readonly emptyPeerEntriesMax?: number
-  /** What recovery found. All of it is durable. */
+  /** The recovered state, all of it durable. */
   readonly recovered: {
     readonly hardState: HardState
-    /** Entries acknowledged in terms up to this one may be lost (doubt.ts). Not there means none. */
+    /** Entries acknowledged in terms up to this one may be lost (doubt.ts). Absent if not in doubt. */
     readonly doubtTerm?: Term | null
-    /** The log holds what follows this place; absent: it holds everything. */
+    /** The log starts after this entry. Absent if the log is uncompacted. */
     readonly base?: EntryMark
     readonly lastIndex: LogIndex
-    /** The runs after the base; the first one begins right behind it. */
+    /** The runs after the base; the first starts immediately after it. */
     readonly termRuns: readonly TermRun[]
     /**
-     * The configurations in the log, oldest first; absent when it has none. If the log has a base, the first one is
-     * the one that counted there.
+     * The configurations in the log, oldest first; absent if there are none. If the log has a base, the first is the one in
+     * effect there.
      */
     readonly configurations?: readonly ConfigurationAt[]
     /** Everything up to here is known to be committed, since the tables hold it. */
     readonly appliedIndex: LogIndex
     /**
-     * The record size of a stored entry in bytes, or an upper bound of it. The core asks while it runs, for recovered
-     * entries and for those it appended long ago, so that it need not keep a size for each.
+     * The record size of a stored entry in bytes, or an upper bound. The core calls it at run time for recovered and old
+     * entries, so that it need not keep every size.
      */
     readonly sizeOf: (index: LogIndex) => number
   }
