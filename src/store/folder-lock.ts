@@ -2,7 +2,7 @@
  * Ensures that only one process uses a data directory. The kernel lock `lock.kernel` is authoritative, and is taken
  * before any other write.
  *
- * Release 0.1.0 does not know that lock, so its protocol is followed too. A file `lock.<number>` names the owner by
+ * The first release does not know that lock, so its protocol is followed too. A file `lock.<number>` names the owner by
  * pid, start time and boot id, which are meaningful only within one pid namespace. A member of that release in another
  * namespace is detected by LevelDB's locks on its databases.
  *

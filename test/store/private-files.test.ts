@@ -26,7 +26,7 @@ function addFile(path: string, mode: number): void {
   chmodSync(path, mode)
 }
 
-/** As release 0.1.0 leaves it in a directory that the operator created. */
+/** As the first release leaves it in a directory that the operator created. */
 function releasedDirectory(): string {
   const directory = openDirectory()
   addFile(join(directory, 'identity.json'), 0o600)
