@@ -1,7 +1,7 @@
 /**
- * The boundary between requests and the replicated log. Raft and `apply` run only in their own loop, which stops the
- * member on any error. Storage also runs on a request's stack, where a front end would catch a violated invariant and
- * go on. So every such call passes through here, and the member is stopped before the caller sees the error.
+ * Stops the member when storage violates an invariant during a request. Raft and `apply` run in their own loop, which
+ * stops the member on any error. Storage also runs on a request's stack, where a front end would catch the error and
+ * continue. Every such call passes through here, so the member stops before the caller sees the error.
  */
 import { InvariantError } from '../base/assert.ts'
 import type { LogBytes } from './log/log-bytes.ts'

@@ -1,16 +1,16 @@
-/** What the replicated log counts and times, in milliseconds. Filled by the loop, once an entry or a write. */
+/** Counters and latencies (in milliseconds) of the replicated log, updated once per entry or write. */
 import type { LogIndex } from '../base/brand.ts'
 import { Counter, Histogram } from '../base/metrics.ts'
 import type { Clock } from '../base/ports.ts'
 import type { RoleChange } from '../raft/types.ts'
 import type { LogChange } from './log/log-store.ts'
 
-/** From a fast disk's sync to a stalled one's. */
+/** The buckets range from a fast disk's sync to a stalled one's. */
 const LATENCY_BOUNDS_MS = [0.25, 0.5, 1, 2, 3, 5, 7, 10, 20, 50, 100, 200, 500, 1000, 3000]
-/** Entries on their way that are timed; beyond it some are not. */
+/** At most this many in-flight entries are timed. */
 const TIMED_MAX = 4096
 
-/** Commands on their way, as `Proposals` has them. */
+/** The pending commands in `Proposals`. */
 export interface CommandQueue {
   readonly waitingCount: number
   readonly waitingBytes: number
@@ -19,7 +19,7 @@ export interface CommandQueue {
 
 const NO_COMMANDS: CommandQueue = { waitingCount: 0, waitingBytes: 0, appendedBytes: 0 }
 
-/** An entry of this leader on its way. */
+/** An in-flight entry of this leader. */
 interface Timed {
   readonly index: LogIndex
   readonly madeMono: number
@@ -27,27 +27,26 @@ interface Timed {
 }
 
 export class LogMetrics {
-  /** What waits now to become an entry, or to be answered. */
+  /** Commands that wait to be appended or answered. */
   readonly queue: CommandQueue
-  /** An entry, from the turn that made it to its commands' answers. */
+  /** From an entry's creation until its commands are answered. */
   readonly appendMs = new Histogram(LATENCY_BOUNDS_MS)
   /** One write and its fdatasync. */
   readonly syncMs = new Histogram(LATENCY_BOUNDS_MS)
-  /** An entry, from the turn that made it until a majority had it on disk. */
+  /** From an entry's creation until it is durable on a majority. */
   readonly quorumMs = new Histogram(LATENCY_BOUNDS_MS)
-  /** An entry, from being committed to being applied here. */
+  /** From an entry's commit until it is applied locally. */
   readonly applyMs = new Histogram(LATENCY_BOUNDS_MS)
   readonly entriesMade = new Counter()
   readonly bytesWritten = new Counter()
-  /** Elections that this member began, and those that it won. */
   readonly electionsBegun = new Counter()
   readonly electionsWon = new Counter()
-  /** How often this member saw another leader than before. */
+  /** Leader changes that this member has observed. */
   readonly leaderChanges = new Counter()
-  /** Commands that were refused because too much waited, or this member did not lead. */
+  /** Commands refused because the queue was full, or because this member was not the leader. */
   readonly refusedBusy = new Counter()
   readonly refusedNotLeader = new Counter()
-  /** Oldest first: committed ones, then those that are not. */
+  /** Oldest first: committed entries, then uncommitted ones. */
   #timed: Timed[] = []
   #committed = 0
   #lastLeader = 0
@@ -94,7 +93,7 @@ export class LogMetrics {
     this.leaderChanges.add()
   }
 
-  /** Runs a write of the log and counts it. Resolves with how long it took. */
+  /** Runs and records a log write. Resolves with its duration. */
   async timeWrite(clock: Clock, changes: readonly LogChange[], write: () => Promise<void>): Promise<number> {
     const began = clock.mono()
     await write()

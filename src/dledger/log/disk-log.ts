@@ -1,6 +1,6 @@
 /**
- * The disk's side of the log: executes cuts and appends, each durable when it resolves. Knows how far the
- * disk is, nothing of indexes. Rule: one call at a time; the synced mark is never above the durable end.
+ * Executes truncations and appends on disk; each is durable when it resolves. It tracks byte positions, not indexes.
+ * Rule: one call at a time; the synced mark is never above the durable end.
  */
 import { assert } from '../../base/assert.ts'
 import { type LogIndex, type LogPosition, logPosition } from '../../base/brand.ts'
@@ -8,22 +8,22 @@ import type { LogRecord } from './files/record-codec.ts'
 import { type LogShape, placeRecord, type SegmentFiles } from './files/segment.ts'
 import type { SyncedMark } from './files/synced-mark.ts'
 
-/** A cut of the in-memory log that the disk must follow. Hand it to `LogStore.write` in its place, once. */
+/** A truncation of the in-memory log. Pass it to `LogStore.write` exactly once, in order. */
 export interface LogCut {
   readonly index: LogIndex
-  /** The end of the last record that stays. */
+  /** The end of the last retained record. */
   readonly position: LogPosition
 }
 
-/** What one Raft `Write` changes: first the cut, then the records. */
+/** The changes of one Raft `Write`: first the truncation, then the records. */
 export interface LogChange {
   readonly cut: LogCut | null
   readonly records: readonly LogRecord[]
 }
 
 /**
- * Makes one cut and one append of changes that follow each other: a record that a later change cuts off is
- * left out. `cutAt` is where the disk's log must end first, `null` when nothing is cut.
+ * Merges consecutive changes into one truncation and one append, omitting records that a later change truncates.
+ * `cutAt` is the position to truncate to first, or `null`.
  */
 export function mergeChanges(changes: readonly LogChange[]): {
   readonly cutAt: LogPosition | null
@@ -42,7 +42,7 @@ export function mergeChanges(changes: readonly LogChange[]): {
 }
 
 export class DiskLog {
-  /** For reads of what is below `end`. */
+  /** For reads below `end`. */
   readonly files: SegmentFiles
   readonly #mark: SyncedMark
   readonly #shape: LogShape
@@ -56,12 +56,12 @@ export class DiskLog {
     this.#end = end
   }
 
-  /** All below is durable. Goes down as soon as a cut begins. */
+  /** Everything below is durable. It decreases as soon as a truncation starts. */
   get end(): LogPosition {
     return this.#end
   }
 
-  /** Ends the log at `position`, durably: the mark first, so that it never stands above the log's end. */
+  /** Truncates durably at `position`. The mark is lowered first, so that it never exceeds the log's end. */
   async cut(position: LogPosition): Promise<void> {
     assert(position <= this.#end, 'a cut shortens the log', { position, end: this.#end })
     this.#end = position
@@ -69,7 +69,7 @@ export class DiskLog {
     await this.files.truncate(position)
   }
 
-  /** Appends records that continue the log. A full segment is durable before the next one is made. */
+  /** Appends records that continue the log. A full segment is durable before the next one is created. */
   async append(records: readonly LogRecord[]): Promise<void> {
     const { segmentBytes, recordBytesMax, writeBytesMax } = this.#shape
     let group: Uint8Array[] = []

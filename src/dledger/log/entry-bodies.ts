@@ -1,6 +1,6 @@
 /**
- * The bodies of entries in the log store, for the apply lane. What is no longer in memory is read with what follows it: a
- * member that starts again may have tens of thousands of small entries to apply before it can lead.
+ * Supplies entry bodies from the log store to the apply lane. Disk reads use read-ahead, because a restarted member may
+ * have tens of thousands of small entries to apply before it can lead.
  */
 import { broken } from '../../base/assert.ts'
 import type { LogIndex, LogPosition } from '../../base/brand.ts'
@@ -9,13 +9,11 @@ import type { LogStore } from './log-store.ts'
 import { RECORD_HEADER_BYTES, recordStarts } from './files/record-codec.ts'
 
 const NOTHING = new Uint8Array(0)
-/** Bytes of entries that are read together. */
 const AHEAD_BYTES_MAX = 1024 * 1024
 
-/** Records that were read together, one behind the other. */
+/** Consecutive records from one read. */
 interface Ahead {
   readonly first: number
-  /** Where each of them begins. */
   readonly starts: ReturnType<typeof recordStarts>
   readonly records: Uint8Array
 }

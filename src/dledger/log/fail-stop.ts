@@ -1,11 +1,10 @@
 /**
- * The rule for a disk that failed under Raft state: the first failure ends everything. Nothing is retried,
- * since a failed fsync marks the lost pages clean, and nothing more is acknowledged.
+ * Makes the first disk failure under Raft state permanent. Nothing more is acknowledged, and nothing is retried,
+ * because a failed fsync marks the lost pages clean.
  */
 import { InvariantError } from '../../base/assert.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 
-/** Lets work through until the first failure, and nothing after it. */
 export class FailStop {
   readonly #what: string
   readonly #onFailure: ((error: BrokerError) => void) | undefined
@@ -21,15 +20,15 @@ export class FailStop {
     return this.#failure !== undefined
   }
 
-  /** Throws STORAGE_FAILED when something failed before. */
+  /** Throws STORAGE_FAILED after any earlier failure. */
   check(): void {
     if (this.#failure === undefined) return
     throw new BrokerError('STORAGE_FAILED', this.#failure.message, { cause: this.#failure })
   }
 
   /**
-   * Records a failure of `doing` and returns the error to throw: its outcome is `unknown`, since the bytes
-   * may be on the disk. Our own broken rules pass through as they are.
+   * Records a failure of `doing` and returns the error to throw. Its outcome is `unknown`, because the bytes may be on
+   * disk. An `InvariantError` is returned unchanged.
    */
   fail(doing: string, cause: unknown): Error {
     if (cause instanceof InvariantError) return cause

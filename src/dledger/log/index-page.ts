@@ -5,7 +5,7 @@ const FIRST_CAPACITY = 64
 /** Estimated size of the page's objects, so that a cache of tiny pages is bounded too. */
 const OVERHEAD_BYTES = 512
 
-/** What stays in memory of every page. It locates the page and authenticates it, wherever it is read from. */
+/** The part of a page that always stays in memory. It locates the page and verifies it, whatever its source. */
 export interface PageSummary {
   /** The start of the segment. */
   readonly start: number
@@ -107,7 +107,7 @@ export class IndexPage {
   }
 }
 
-/** The last place in an ascending list whose key is not above `wanted`, -1 when all are. */
+/** The last offset in an ascending list whose key is at most `wanted`; -1 if there is none. */
 export function lastNotAbove(length: number, wanted: number, keyAt: (at: number) => number): number {
   let low = 0
   let high = length

@@ -1,16 +1,15 @@
 /**
- * The file `log/base`: where the log begins on this member once its oldest segments are gone, and what its first
- * record continues. Replaced as a whole before the segments below it are removed. Without the file the log
- * begins at position 0.
+ * The file `log/base`, which records where this member's log starts after retention, and the record before that. It is
+ * replaced atomically before the segments below it are deleted. Without the file, the log starts at position 0.
  *
  * ```
  *  0  u32  magic "DLBS"
  *  4  u32  format version, 2
- *  8  u64  position of the first record that is kept: the start of a segment
+ *  8  u64  position of the first retained record: the start of a segment
  * 16  u64  index of the record before it
  * 24  u64  term of that record
- * 32  u32  its header CRC, which is the chain of the first record kept
- * 36  u64  index of the configuration that counted there; 0 for the one that the group began with
+ * 32  u32  its header CRC, which is the chain of the first retained record
+ * 36  u64  index of the configuration in effect there; 0 for the initial one
  * 44  u32  length of that configuration (configuration-codec.ts), 0 without one
  * 48  u32  CRC-32 of the configuration
  * 52        8 zero bytes
@@ -18,8 +17,8 @@
  * 64       the configuration
  * ```
  *
- * The same again at 65,536, so that one bad sector loses nothing. Version 1 has zeros from 36 to 60, no
- * configuration, and its copy at 4,096; a program that knows only that one refuses the later.
+ * A second copy at 65,536 protects against a bad sector. Version 1 has zeros from 36 to 60, no configuration, and its
+ * copy at 4,096. A binary that supports only version 1 refuses version 2.
  */
 import { assert } from '../../base/assert.ts'
 import { type LogIndex, type LogPosition, logIndex, logPosition, type Term, term } from '../../base/brand.ts'
@@ -32,7 +31,7 @@ import { readIfReadable } from '../../store/read-fully.ts'
 import { decodeConfiguration, encodeConfiguration } from '../membership/configuration-codec.ts'
 import { LOG_FOLDER } from './files/segment.ts'
 
-/** The path of the file below the data folder. */
+/** Relative to the data directory. */
 export const LOG_BASE_PATH = `${LOG_FOLDER}/base`
 /** "DLBS". */
 export const LOG_BASE_MAGIC = 0x444c4253
@@ -40,10 +39,10 @@ export const LOG_BASE_MAGIC = 0x444c4253
 const VERSION = 2
 const CRC_AT = 60
 const HEAD_BYTES = 64
-/** Where the copies stand, by version. */
+/** The offset of the second copy, in versions 2 and 1. */
 const COPY_AT = 65_536
 const OLD_COPY_AT = 4096
-/** What is read for a copy, each by itself: where the disk cannot read one, the other counts. */
+/** The ranges to try. They are read separately, so that an unreadable copy does not hide the other. */
 const COPIES = [
   { at: 0, bytesMax: OLD_COPY_AT },
   { at: 0, bytesMax: COPY_AT },
@@ -53,17 +52,17 @@ const COPIES = [
 const HIGH_HALF_MAX = 0x1f_ffff
 const NOTHING = new Uint8Array(0)
 
-/** Where a log begins, and the record before that, which every member had committed. */
+/** The start of a log, and the committed record before it. */
 export interface LogBase {
   readonly position: LogPosition
   readonly index: LogIndex
   readonly term: Term
   readonly chain: number
-  /** The configuration that counted there; `null` for the one that the group began with. */
+  /** The configuration in effect there; `null` for the initial one. */
   readonly configuration: ConfigurationAt | null
 }
 
-/** The base of a log that lost nothing. */
+/** The base of an uncompacted log. */
 export const NO_BASE: LogBase = {
   position: logPosition(0),
   index: logIndex(0),
@@ -92,7 +91,7 @@ export async function readLogBase(disk: Disk): Promise<LogBase> {
   )
 }
 
-/** Replaces the base, durably. What fails before the rename leaves the old one in place. */
+/** Durably replaces the base. A failure before the rename leaves the old one in place. */
 export async function writeLogBase(disk: Disk, base: LogBase): Promise<void> {
   const path = `${LOG_BASE_PATH}.new`
   const file = await disk.open(path, { create: true })
@@ -107,7 +106,7 @@ export async function writeLogBase(disk: Disk, base: LogBase): Promise<void> {
   await disk.syncFolder(LOG_FOLDER)
 }
 
-/** One copy of the content of the file, as members send it to each other. */
+/** Encodes one copy. Members also exchange the base in this format. */
 export function encodeLogBase(base: LogBase): Uint8Array {
   const { configuration } = base
   const body = configuration === null ? NOTHING : encodeConfiguration(configuration.configuration)
@@ -128,7 +127,7 @@ export function encodeLogBase(base: LogBase): Uint8Array {
   return bytes
 }
 
-/** What one copy of the content says; `undefined` when it is damaged. */
+/** Decodes one copy; `undefined` if it is corrupt. */
 export function decodeLogBase(bytes: Uint8Array): LogBase | undefined {
   if (bytes.byteLength < HEAD_BYTES) return undefined
   const view = viewOf(bytes.subarray(0, HEAD_BYTES))

@@ -1,6 +1,6 @@
 /**
- * Bytes inside of records, as message pointers name them: a place and a size, anywhere in one record. What comes from
- * the disk was checked as a whole record. Nobody changes what he gets here.
+ * Reads the byte ranges that message pointers refer to: a position and a size within one record. Data from disk is
+ * verified as a whole record. Callers must not modify the results.
  */
 import { assert } from '../../base/assert.ts'
 import type { LogPosition } from '../../base/brand.ts'
@@ -17,7 +17,7 @@ export interface LogBytesOptions {
   readonly cache: TailCache
   readonly reader: LogReader
   readonly failStop: FailStop
-  /** Below it the disk holds what the index says. */
+  /** Below this position, the disk matches the index. */
   readonly safeEnd: () => number
 }
 
@@ -28,13 +28,13 @@ export class LogBytes {
     this.#options = options
   }
 
-  /** A copy, from memory or from the disk: a view would keep a whole slab from being used again. Errors as `LogReader`. */
+  /** Returns a copy, because a view would prevent the reuse of a whole slab. Errors as in `LogReader`. */
   async read(position: number, size: number): Promise<Uint8Array> {
     this.#options.failStop.check()
     return this.cached(position, size) ?? smallCopy(await this.#load(position, size))
   }
 
-  /** As `read`, for who reads them at once: when the caller has given the loop back, they may be others. Cheaper. */
+  /** As `read`, but without the copy: the bytes are valid only until the caller yields. */
   async skim(position: number, size: number): Promise<Uint8Array> {
     this.#options.failStop.check()
     return this.glance(position, size) ?? this.#load(position, size)

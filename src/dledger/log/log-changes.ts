@@ -1,4 +1,4 @@
-/** What the core wants written, as records: the log in memory follows it at once, the disk by the changes made here. */
+/** Converts the core's writes into records. The in-memory log changes immediately; the disk follows by `LogChange`. */
 import { assert } from '../../base/assert.ts'
 import type { Clock } from '../../base/ports.ts'
 import { isNoop } from '../../raft/index.ts'
@@ -9,7 +9,7 @@ import type { LogChange, LogStore } from './log-store.ts'
 import type { CommandBatch, EncodedCommand, Proposals } from '../replication/proposals.ts'
 import type { LogRecord } from './files/record-codec.ts'
 
-/** An entry of the leader before it has a record: the commands and who waits for them. */
+/** The payload of a leader's entry before it has a record: the commands and their pending replies. */
 export interface BatchPayload<Reply> extends Payload {
   readonly batch: CommandBatch<Reply>
   readonly body: EncodedCommand
@@ -28,7 +28,7 @@ export class LogChanges<Reply> {
     this.#clock = clock
   }
 
-  /** Follows the core in the in-memory log and tells what the disk must do. */
+  /** Applies a write to the in-memory log and returns the change for the disk. */
   of(write: Write): LogChange | null {
     const received: LogRecord[] = []
     const made: Entry[] = []

@@ -1,10 +1,10 @@
 /**
- * Where each record is, and its header CRC. The CRC stands for the whole history up to the record, so whatever is read
- * back later is compared to it.
+ * The log index: the position and header CRC of each record. The CRC identifies the whole history up to its record, so
+ * every later read is verified against it.
  *
- * The index is divided into pages. Only the tail and a small cache of pages are in memory; of any other page there is a
- * summary of three numbers, by which page-loader.ts reads it back. A page leaves the tail only when it is settled:
- * committed and durable, so that it never changes.
+ * The index is paged. Only the tail and a small page cache are in memory; every other page has a three-number summary,
+ * with which page-loader.ts reloads it. A page leaves the tail only once it is settled: committed and durable, and
+ * therefore immutable.
  */
 import { assert, broken } from '../../base/assert.ts'
 import { type LogIndex, type LogPosition, logIndex, logPosition, type Term } from '../../base/brand.ts'
@@ -31,7 +31,7 @@ export const INDEX_LIMITS: IndexLimits = {
   cacheBytesMax: INDEX_CACHE_BYTES_MAX,
 }
 
-/** Where a record is and what it must look like. */
+/** A record's location and its expected header values. */
 export interface RecordPlace {
   readonly index: number
   readonly position: number
@@ -51,11 +51,11 @@ interface SegmentPart {
   readonly offsets: number[]
   readonly chains: number[]
   readonly checksums: number[]
-  /** `withdrawn`: deleted on purpose, so that the next start scans the segment. */
+  /** `withdrawn`: deleted deliberately, so that the next startup scans the segment. */
   indexFile: IndexFileLayout | 'missing' | 'withdrawn'
 }
 
-/** Rule: indexes go from the base to `lastIndex` without a gap, positions only go up, terms never go down. */
+/** Rule: indexes are contiguous from the base to `lastIndex`, positions increase, and terms never decrease. */
 export class RecordIndex {
   readonly #segmentBytes: number
   #base: LogBase
@@ -68,11 +68,11 @@ export class RecordIndex {
   /** No segment before this position lacks an index file. */
   #indexedEnd = 0
   readonly #runs: TermRun[] = []
-  /** The one that counts at the base, unless it is the first of all, and those in the log. */
+  /** The configuration in effect at the base (unless it is the initial one), then those in the log. */
   #configurations: ConfigurationAt[]
   #lastIndex: number
 
-  /** An index of no record, for a log that begins at `base`. */
+  /** An empty index for a log that starts at `base`. */
   constructor(segmentBytes: number, base: LogBase = NO_BASE, limits = INDEX_LIMITS) {
     this.limits = limits
     this.#cache = new PageCache(limits.cacheBytesMax)
@@ -109,8 +109,8 @@ export class RecordIndex {
   }
 
   /**
-   * The configurations of the group: the one that counts at the base, unless it is the one that the group began with,
-   * then those in the log. A live list: copy it to keep it.
+   * The configuration in effect at the base (unless it is the initial one), then those in the log. A live list: copy it
+   * to keep it.
    */
   get configurations(): readonly ConfigurationAt[] {
     return this.#configurations
@@ -126,7 +126,7 @@ export class RecordIndex {
     return false
   }
 
-  /** Adds the next record. `position` is where the layout puts it. */
+  /** Adds the next record. `position` must come from `placeRecord`. */
   append(
     recordTerm: Term,
     position: number,
@@ -151,7 +151,7 @@ export class RecordIndex {
     }
   }
 
-  /** Forgets `index` and everything behind it. */
+  /** Removes the records at or after `index`. */
   cut(index: number): void {
     assert(index > this.#base.index && index <= this.#lastIndex + 1, 'a cut is inside the log', { index })
     if (index > this.#lastIndex) return
@@ -210,7 +210,7 @@ export class RecordIndex {
     }
   }
 
-  /** Keeps a loaded page for a while. */
+  /** Adds a loaded page to the cache. */
   cache(page: IndexPage): void {
     this.#cache.put(page)
   }
@@ -226,7 +226,7 @@ export class RecordIndex {
     return page.endOf(index) - page.positionOf(index)
   }
 
-  /** Where the record ends. That of the base: where the log begins. Its page must be in memory. */
+  /** The end of the record, or the start of the log for the base. Its page must be in memory. */
   endOf(index: number): LogPosition {
     if (index === this.#base.index) return this.#base.position
     return logPosition(this.#pageOf(index).endOf(index))
@@ -239,7 +239,7 @@ export class RecordIndex {
     return logPosition(start + (index === firstIndex + count - 1 ? end : offset))
   }
 
-  /** The chain that the record behind `index` must have. 0 for index 0. Its page must be in memory. */
+  /** The chain required of the record after `index`; 0 for index 0. Its page must be in memory. */
   headerCrcOf(index: number): number {
     if (index === this.#base.index) return this.#base.chain
     return this.#pageOf(index).headerCrcOf(index)
@@ -287,7 +287,7 @@ export class RecordIndex {
     return page === undefined ? undefined : logIndex(page.indexAt(position))
   }
 
-  /** The first record of the first segment that starts at or behind `position`; behind the last one when none does. */
+  /** The first record of the first segment that starts at or after `position`; `lastIndex + 1` if there is none. */
   firstOfSegmentFrom(position: number): LogIndex {
     const before = this.#partNotAbove(position - 1)
     return logIndex(before === undefined ? this.#base.index + 1 : before.firstIndex + before.count)
@@ -299,7 +299,7 @@ export class RecordIndex {
     return firstIndex + count - 1
   }
 
-  /** Takes over the segment that follows, from its index file. Only applied segments have one. */
+  /** Adds the next segment from its index file. Only applied segments have one. */
   adopt(segment: IndexedSegment): void {
     const { start, firstIndex, count, used, runs, configurations, offsets, chains, checksums } = segment
     assert(start >= this.end && firstIndex === this.#lastIndex + 1, 'segments follow each other', { start })
@@ -337,7 +337,7 @@ export class RecordIndex {
     return typeof file === 'object' ? file : undefined
   }
 
-  /** The segment's index file was written. False when it is no longer wanted. */
+  /** Records that the segment's index file was written. Returns false if the file is no longer needed. */
   noteIndexFile(start: number, layout: IndexFileLayout): boolean {
     const part = this.#partNotAbove(start)
     if (part?.indexFile !== 'missing') return false
@@ -354,13 +354,13 @@ export class RecordIndex {
     this.#indexedEnd = 0
   }
 
-  /** The segment of `position` must have no index file at the next start. */
+  /** The segment of `position` must have no index file at the next startup. */
   withdrawIndexFile(position: number): void {
     const part = this.#partNotAbove(position)
     if (part !== undefined) part.indexFile = 'withdrawn'
   }
 
-  /** What the index file of the segment at `start` says beside its pages. */
+  /** The content of the segment's index file other than its pages. */
   factsOf(start: number): SegmentFacts {
     const { firstIndex, count, used, chains } = this.#partAt(start)
     const last = firstIndex + count - 1
@@ -376,7 +376,7 @@ export class RecordIndex {
     }
   }
 
-  /** What the base is when the log begins at `start`, where a record stands first in its segment. */
+  /** The base that the log would have if it started with the segment at `start`. */
   baseAt(start: number): LogBase {
     const { firstIndex, chains } = this.#partAt(start)
     const before = firstIndex - 1
@@ -389,7 +389,7 @@ export class RecordIndex {
     }
   }
 
-  /** Forgets everything before the base, which `baseAt` gave. */
+  /** Drops everything before `base`, which must come from `baseAt`. */
   dropBelow(base: LogBase): void {
     assert(base.index >= this.#base.index, 'a log does not begin earlier again', { index: base.index })
     while ((this.#parts[0]?.start ?? base.position) < base.position) this.#parts.shift()

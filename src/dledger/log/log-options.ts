@@ -1,4 +1,4 @@
-/** How a log is opened: what its owner gives, and the checks of it that need no log. */
+/** The options for opening a log, and the checks made while opening it. */
 import { assert } from '../../base/assert.ts'
 import type { LogIndex, Term } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -10,28 +10,28 @@ import type { FetchedLog, LogSource } from '../repair/repair-codec.ts'
 import { RECORD_HEADER_BYTES } from './files/record-codec.ts'
 import { LOG_FOLDER, type LogShape, segmentStartOf } from './files/segment.ts'
 
-/** Where damage of the log is repaired from. */
+/** The source for repairing a corrupt log. */
 export interface LogRepair {
   readonly source: LogSource
-  /** Ends the waiting for a peer. */
+  /** Aborts the wait for a peer. */
   readonly signal: AbortSignal
   /**
-   * Called when recovery is about to wait for a peer, with what answers the peers meanwhile (repair-server.ts):
-   * they may be damaged elsewhere and wait for this member. Afterwards `LogStore.serve` answers.
+   * Called before recovery waits for a peer, with a function that serves repair requests meanwhile (repair-server.ts):
+   * a peer may be corrupt elsewhere and waiting for this member. After recovery, `LogIntegrity.serve` takes over.
    */
   readonly recovering: (serve: (first: LogIndex, bytesMax: number) => Promise<FetchedLog>) => void
 }
 
-/** How a log is opened. Sizes are given by tests only, and never change for a log. */
+/** Only tests set the sizes, which never change for a given log. */
 export interface LogStoreOptions {
   readonly clock: Clock
-  /** True on the first start of a folder: makes an empty log. False: a missing log is refused. */
+  /** True creates an empty log, on a directory's first start. If false, a missing log is an error. */
   readonly create: boolean
   /** The term on this member's disk; 0 if not given. */
   readonly term?: Term
-  /** Everything up to here is committed, as the tables know; 0 if not given. */
+  /** The tables prove that everything up to here is committed. Default: 0. */
   readonly committedIndex?: LogIndex
-  /** If not given, damage is refused. */
+  /** Without it, a corrupt log fails to open. */
   readonly repair?: LogRepair
   /** Called once, with STORAGE_FAILED, when the store is poisoned (also from its background work). */
   readonly onFailure?: (error: BrokerError) => void
@@ -43,7 +43,7 @@ export interface LogStoreOptions {
   readonly indexLimits?: IndexLimits
 }
 
-/** The sizes of the log. Throws CONFIG_INVALID when they do not fit each other. */
+/** The sizes of the log. Throws CONFIG_INVALID if they are inconsistent. */
 export function shapeOf(options: LogStoreOptions): LogShape {
   const shape = {
     segmentBytes: options.segmentBytes ?? SEGMENT_BYTES,
@@ -59,21 +59,21 @@ export function shapeOf(options: LogStoreOptions): LogShape {
   return shape
 }
 
-/** Throws CONFIG_INVALID when the log was made with segments of another size. */
+/** Throws CONFIG_INVALID if the log was created with a different segment size. */
 export function checkSegmentBytes(made: number, wanted: number): void {
   if (made === wanted) return
   const message = `The log was made with segments of ${made} bytes and cannot be used with ${wanted}.`
   throw new BrokerError('CONFIG_INVALID', message)
 }
 
-/** Throws DATA_DAMAGED when the log begins behind what the tables know: entries between were lost. */
+/** Throws DATA_DAMAGED if the log starts after the tables' applied index, so that the entries in between are lost. */
 export function checkReach(base: LogBase, appliedIndex: LogIndex | undefined): void {
   if (appliedIndex === undefined || appliedIndex >= base.index) return
   const message = `The log begins behind entry ${base.index} but the tables know only entry ${appliedIndex}: they are lost or an older copy.`
   throw new BrokerError('DATA_DAMAGED', message)
 }
 
-/** Makes the folder of a new log. Throws FOLDER_REFUSED when it holds a log. */
+/** Creates the directory of a new log. Throws FOLDER_REFUSED if it already contains one. */
 export async function refuseExisting(disk: Disk): Promise<void> {
   await disk.makeFolder(LOG_FOLDER)
   await disk.syncFolder('.')

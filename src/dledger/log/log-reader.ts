@@ -1,8 +1,6 @@
 /**
- * Reading records back from the segment files. Every record that was read is compared to its entry in the
- * index, so wrong bytes of the disk are never passed on, and a message is never taken from a record that
- * rotted. Records that messages were read from stay in memory for a while: who reads old messages reads them
- * one after the other.
+ * Reads records from the segment files. Every record is verified against the index, so corrupt bytes are never
+ * returned. Records read for their messages are cached, because consumers of a backlog read sequentially.
  */
 import { assert, broken, InvariantError } from '../../base/assert.ts'
 import { bufferPool } from '../../base/buffer-pool.ts'
@@ -31,7 +29,7 @@ interface Reading {
   readonly done: Promise<void>
 }
 
-/** Repairs those of the records that are damaged; false when that was not possible. */
+/** Repairs the corrupt ones among these records. Resolves with false if it cannot. */
 export type Mend = (places: readonly RecordPlace[]) => Promise<boolean>
 
 /** Consecutive records, at least one. */
@@ -43,9 +41,8 @@ export interface Located {
 }
 
 /**
- * Reads what the disk holds. Its calls reject with DATA_DAMAGED when the disk gives other bytes than were
- * written, STORAGE_FAILED when it gives none, CANCELLED when the log was cut meanwhile, and CLOSED when it was closed.
- * Before either of the first two the records are repaired, if they can be, and read once more.
+ * Reads reject with DATA_DAMAGED on corruption, STORAGE_FAILED on an I/O error, CANCELLED after a concurrent
+ * truncation, and CLOSED after close. On corruption or EIO, the records are first repaired if possible and read again.
  */
 export class LogReader {
   readonly #files: SegmentFiles
@@ -72,14 +69,14 @@ export class LogReader {
     this.#pages = this.#pagesAsIs
   }
 
-  /** The in-memory log ends before `index` now. */
+  /** Records that the in-memory log was truncated at `index`. */
   noteCut(index: number): void {
     this.#cutCount++
     this.#cache.cut(index)
     this.#underWay.clear()
   }
 
-  /** From now on damage is repaired. */
+  /** Enables repair. */
   repairWith(mend: Mend, headers: HeaderSource): void {
     this.#mend = mend
     this.#pages = new PageLoader(this.#files, this.#index, headers)
@@ -91,14 +88,14 @@ export class LogReader {
   }
 
   /**
-   * Those of `first` to `last` that fit `bytesMax`, at least one. Returns a promise only if a page must be loaded; the
-   * log may have changed by the time the caller continues, which `checkHeld` detects.
+   * Locates the records from `first` to `last` that fit `bytesMax`, at least one. Returns a promise only if a page must
+   * be loaded; the log may have changed by the time the caller continues, which `checkHeld` detects.
    */
   locate(first: number, last: number, bytesMax: number): Located | Promise<Located> {
     return this.#locate(this.#pages, { places: [], end: first, bytes: 0 }, last, bytesMax)
   }
 
-  /** As `locate`, and asks no peer. */
+  /** As `locate`, but without repair from peers. */
   locateAsIs(first: number, last: number, bytesMax: number): Located | Promise<Located> {
     return this.#locate(this.#pagesAsIs, { places: [], end: first, bytes: 0 }, last, bytesMax)
   }
@@ -121,7 +118,7 @@ export class LogReader {
     }
   }
 
-  /** As `readInto`, and repairs nothing. */
+  /** As `readInto`, but without repair. */
   async readAsIs(known: readonly RecordPlace[], into: Uint8Array): Promise<void> {
     this.checkHeld(known)
     const cutsBefore = this.#cutCount
@@ -142,10 +139,7 @@ export class LogReader {
     }
   }
 
-  /**
-   * One whole record that is on the disk, not to be changed. It must be read at once: when the caller has given the loop
-   * back, its memory may hold another one.
-   */
+  /** Reads one whole record from disk. The bytes are read-only, and valid only until the caller yields. */
   async record(place: RecordPlace): Promise<Uint8Array> {
     const cached = this.cached(place.index)
     if (cached !== undefined) return cached
@@ -154,7 +148,7 @@ export class LogReader {
     return reading.record
   }
 
-  /** As `record`, when it was read lately. */
+  /** As `record`, but only from the cache. */
   cached(index: number): Uint8Array | undefined {
     return this.#cache.get(index)
   }
@@ -222,7 +216,7 @@ export class LogReader {
   }
 
   #runAt(start: number, end: number): Run {
-    // Peers may still ask while a member ends, or when its recovery has failed.
+    // Peers may still send requests during shutdown, or after recovery has failed.
     if (this.#files.isClosed) throw new BrokerError('CLOSED', 'The log is closed.')
     const file = this.#files.pin(start) ?? broken('what is read has a segment', { start })
     return { file, position: start, size: end - start }
@@ -257,7 +251,7 @@ function cutMeanwhile(cause: unknown): BrokerError {
   return new BrokerError('CANCELLED', 'The log was cut while it was read.', { cause })
 }
 
-/** Whether an error says that the disk no longer holds what was written to it. */
+/** Whether an error indicates corrupt or unreadable data on disk. */
 export function isDamage(error: unknown): boolean {
   return error instanceof BrokerError && (error.code === 'DATA_DAMAGED' || hasCode(error.cause, 'EIO'))
 }

@@ -1,26 +1,26 @@
 /**
- * Reading the log back at a start. Every record is checked from the first to the last: header and body CRC,
- * chain, index, position, term. Full segments that were applied to the end are taken from their index files.
+ * Recovers the log at startup. Every record is verified in order: header and body CRC, chain, index, position and term.
+ * Full, completely applied segments are loaded from their index files instead.
  *
- * What is wrong at position P is cut as the torn tail of a write that was under way when all of this holds:
+ * A fault at position P is truncated as a torn write if all of these hold:
  *
- * 1. The sound log before P reaches the synced mark: below it everything was durable.
- * 2. P is in the last segment: a segment is durable before the next one is made.
- * 3. No more than one write's bytes follow P: a write begins only after the one before it was durable, so
- *    whatever stands further behind P shows that P was durable.
+ * 1. The intact log before P reaches the synced mark, below which everything was durable.
+ * 2. P is in the last segment, because a segment is durable before the next one is created.
+ * 3. At most one write's bytes follow P. A write starts only after the previous one is durable, so any further bytes
+ *    prove that P was durable.
  *
- * Where the file ends inside the record at P, that is all: each sync makes the file's size durable, so this record was
- * never synced, and nobody was told of it. Anything else may be rot of the last write nevertheless. So the doubt is made
- * durable first, and this member gives no vote of its own weight before it holds again what it may have lost
+ * If the file ends inside the record at P, nothing is lost: each sync persists the file size, so the record was never
+ * synced or acknowledged. Any other fault could also be later corruption of the last write. The member then durably
+ * records that it is in doubt before truncating, and its vote has less weight until it regains what it may have lost
  * (doubt-file.ts, raft/doubt.ts).
  *
- * Everything else that is wrong was durable once and is never cut: it is repaired from a peer, for as long as
- * that takes, and refused with DATA_DAMAGED where there are no peers. The same holds for a log that ends below
- * the mark or below what the tables know. One exception: where the committed log has another record before the
- * hole, what is from there on here was never committed, and goes.
+ * All other faults are in data that was durable, and are never truncated. They are repaired from a peer, however long
+ * that takes; without peers, recovery fails with DATA_DAMAGED. The same applies to a log that ends below the mark or
+ * the tables' applied index. One exception: if the committed log has a different record before the gap, the local
+ * records from there on were never committed, and the log is truncated.
  *
- * What stays above the mark is written once more and synced before it counts as durable: a process that died
- * of a failed fsync leaves pages behind that look written, are clean, and are not on the disk.
+ * Records above the mark are rewritten and synced before they count as durable, because a failed fsync leaves clean
+ * pages in the page cache that are not on disk.
  */
 import { broken } from '../../base/assert.ts'
 import type { LogIndex, Term } from '../../base/brand.ts'
@@ -37,10 +37,10 @@ import { readSegmentIndex } from './files/segment-index.ts'
 import { LOG_FOLDER, type LogShape, SegmentFiles, segmentPath, segmentStart } from './files/segment.ts'
 import type { SyncedMark } from './files/synced-mark.ts'
 
-/** How much is copied at once. */
+/** The buffer size for rewriting records above the mark. */
 const COPY_BYTES = 4 * 1024 * 1024
 
-/** What recovery gives. All records of `index` are durable. */
+/** All records in `index` are durable. */
 export interface RecoveredLog {
   readonly files: SegmentFiles
   readonly index: RecordIndex
@@ -48,12 +48,12 @@ export interface RecoveredLog {
   readonly repaired: number
 }
 
-/** Where damage is repaired from while the log is recovered. */
+/** The source for repairs during recovery. */
 export interface RecoveryRepair {
   readonly source: LogSource
-  /** Ends the waiting for a peer. */
+  /** Aborts the wait for a peer. */
   readonly signal: AbortSignal
-  /** Called before the first repair, with what is sound so far: peers may be damaged elsewhere and ask. */
+  /** Called before the first repair with the intact prefix, which peers that are corrupt elsewhere may request. */
   readonly begins: (files: SegmentFiles, index: RecordIndex) => void
 }
 
@@ -70,13 +70,13 @@ export interface RecoveryOptions {
   readonly doubt: DoubtFile
   /** The term on this member's disk. */
   readonly term: Term
-  /** Everything up to here is committed, as the tables know. */
+  /** The tables prove that everything up to here is committed. */
   readonly committedIndex: LogIndex
-  /** `undefined`: damage is refused. */
+  /** If `undefined`, corruption fails the recovery. */
   readonly repair: RecoveryRepair | undefined
 }
 
-/** Recovers the log. Throws DATA_DAMAGED, or what the disk throws. */
+/** Throws DATA_DAMAGED, or the disk's error. */
 export async function recoverLog(options: RecoveryOptions): Promise<RecoveredLog> {
   const files = await SegmentFiles.open(options.disk, options.shape, options.base.position)
   const recovery = new Recovery(options, files)
@@ -130,13 +130,13 @@ class Recovery {
     return { files: this.#files, index: this.#index, repaired: this.#repaired }
   }
 
-  /** A doubt of this recovery is over when the log ends with records of its own, whatever was repaired before. */
+  /** Clears a doubt raised by this recovery if the log ends with local records rather than repaired ones. */
   async #settleDoubt(): Promise<void> {
     const isOwnEnd = this.#index.lastIndex > (this.#filler?.lastFilled ?? 0)
     if (isOwnEnd && !this.#wasInDoubt) await this.#options.doubt.clear()
   }
 
-  /** The next thing that is wrong: with the records, or that the log is too short. */
+  /** The next fault: an invalid record, or a log that ends too early. */
   async #nextFault(): Promise<ScanFault | undefined> {
     const fault = await this.#scan.toFault()
     if (fault !== undefined) return fault
@@ -185,7 +185,7 @@ class Recovery {
     return filled
   }
 
-  /** The caller shortens the files then. */
+  /** The caller then truncates the files. */
   async #cutTail(fault: ScanFault): Promise<void> {
     const phrase = 'torn tail of the log cut'
     if (fault.isUnfinished !== true) return this.#cut(fault, phrase)
@@ -193,7 +193,7 @@ class Recovery {
     this.#options.logger.warn({ ...this.#factsOf(fault), inDoubt: false }, phrase)
   }
 
-  /** Makes known, durably, that records may be lost; the caller shortens the files then. */
+  /** Durably records that entries may be lost. The caller then truncates the files. */
   async #cut(fault: ScanFault, phrase: string): Promise<void> {
     const { doubt, mark, logger, term } = this.#options
     await doubt.raise(term)
@@ -217,7 +217,7 @@ class Recovery {
   }
 }
 
-/** Writes what stands in [start, end) once more over itself and syncs it. The last segment is synced anyway. */
+/** Rewrites [start, end) in place and syncs it. The last segment is synced even if the range is empty. */
 async function writeAgain(
   files: SegmentFiles,
   start: number,

@@ -1,6 +1,6 @@
 /**
- * Walks over the records of the log as the disk holds them and checks each that is not known from an index file: header and body CRC, chain, index,
- * position, term. It stops at the first thing that is wrong and can go on from there when that was repaired.
+ * Scans the log on disk and verifies each record that no index file covers: header and body CRC, chain, index, position
+ * and term. It stops at the first fault, and can resume there after a repair.
  */
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import type { DiskFile } from '../../base/ports.ts'
@@ -13,23 +13,23 @@ import { checkRecord, type RecordCheck, type RecordHeader } from './files/record
 import type { IndexedSegment } from './files/segment-index.ts'
 import { type LogShape, placeRecord, type SegmentFiles, segmentStart } from './files/segment.ts'
 
-/** How much is read at once at most. A larger record is read whole. */
+/** The maximum read size. A larger record is still read whole. */
 const SCAN_BYTES = 4 * 1024 * 1024
-/** The first read after a fault: the next fault may be near. Each further one is twice as large. */
+/** The first read after a fault is small, because the next fault may be near. Each further read doubles. */
 const FIRST_BYTES = 64 * 1024
-/** How much is read at once where a larger read failed: what a disk loses as a whole. */
+/** The read size after a larger read has failed: one disk sector. */
 const SMALL_BYTES = 4096
 
-/** Where the records stop making sense, and why. */
+/** The first invalid position, and the reason. */
 export interface ScanFault {
-  /** Where the next record should stand, as far as the files tell: only its own size would tell for sure. */
+  /** Where the next record should be, judging by the files. Only its size would determine that with certainty. */
   readonly position: number
   readonly reason: string
-  /** The file ends inside the record that begins there. Nothing that stands of it is wrong. */
+  /** The file ends inside the record at this position, and no error was found in the part that exists. */
   readonly isUnfinished?: true
 }
 
-/** What is known of the full segment at `start` without reading it. */
+/** Loads the index file of the full segment at `start`. */
 export type KnownSegments = (start: number) => Promise<IndexedSegment | undefined>
 
 export class LogScan {
@@ -39,8 +39,8 @@ export class LogScan {
   readonly #known: KnownSegments
 
   /**
-   * Begins behind the last record of `index` and adds to it what is sound. The records of a full segment that is
-   * known are not read: readings of them are compared to what is known, and so are those of the scrub.
+   * Starts after the last record of `index`, and adds the intact records to it. A segment with an index file is not
+   * read; later reads and the scrub verify it against the index.
    */
   constructor(files: SegmentFiles, index: RecordIndex, shape: LogShape, known: KnownSegments) {
     this.#known = known
@@ -49,7 +49,7 @@ export class LogScan {
     this.#shape = shape
   }
 
-  /** Goes on to the first fault, or to the end of the log: `undefined`. */
+  /** Scans to the next fault. Returns `undefined` at the end of the log. */
   async toFault(): Promise<ScanFault | undefined> {
     for (;;) {
       const position = await this.#next()
@@ -60,7 +60,7 @@ export class LogScan {
     }
   }
 
-  /** Where the next record stands if there is one; `undefined` at the end of the last file. */
+  /** The position of the next record; `undefined` at the end of the last file. */
   async #next(): Promise<number | undefined> {
     const { segmentBytes } = this.#shape
     const end: number = this.#index.end
@@ -70,12 +70,12 @@ export class LogScan {
     const next = end === start ? end : start + segmentBytes
     const left = this.#files.count - next / segmentBytes
     if (left <= 0) return undefined
-    // A file that was made for a write that never came holds nothing that could be wrong.
+    // An empty last file is not a fault: it was created for a write that never happened.
     const isEmptyLast = left === 1 && (await this.#files.at(next)?.size()) === 0
     return isEmptyLast ? undefined : next
   }
 
-  /** Takes a full segment from its index file, when that fits what is before it and the segment's size. */
+  /** Loads a full segment from its index file, if that matches the preceding records and the segment's size. */
   async #adoptKnown(position: number): Promise<boolean> {
     const { segmentBytes } = this.#shape
     const index = this.#index
@@ -117,7 +117,7 @@ export class LogScan {
     return undefined
   }
 
-  /** A sound record that cannot be understood was written by a newer program. */
+  /** An intact record that cannot be decoded was written by a newer version. */
   #configurationIn(header: RecordHeader, window: Window, offset: number): Configuration | undefined {
     const configuration = configurationIn(header, window.bytes, offset - window.start)
     if (typeof configuration !== 'string') return configuration
@@ -164,8 +164,8 @@ class Window {
   }
 
   /**
-   * Moves to `offset` with at least `needed` bytes, fewer only at the file's end. Where a large read fails a
-   * small one is tried, so that a bad sector costs only the records in it. Returns why it failed.
+   * Reads at least `needed` bytes at `offset`, or up to the end of the file. A failed large read is retried as a small
+   * one, so that a bad sector affects only the records in it. Returns the reason for a failure.
    */
   async fill(offset: number, needed: number): Promise<string | undefined> {
     const left = this.#size - offset

@@ -1,4 +1,4 @@
-/** Where the log begins on this member, and how its oldest segments go. */
+/** Tracks the start of this member's log and deletes its oldest segments. */
 import { assert } from '../../base/assert.ts'
 import { type LogIndex, logIndex, type LogPosition } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -10,7 +10,6 @@ import type { RecordIndex } from './log-index.ts'
 import type { LogReader } from './log-reader.ts'
 import { type LogShape, type SegmentFiles, segmentStart } from './files/segment.ts'
 
-/** The parts of an open log that its start is made of. */
 export interface LogStartParts {
   readonly disk: Disk
   readonly index: RecordIndex
@@ -18,7 +17,7 @@ export interface LogStartParts {
   readonly files: SegmentFiles
   readonly shape: LogShape
   readonly failStop: FailStop
-  /** All below is on the disk. */
+  /** Everything below this position is durable. */
   readonly durableEnd: () => number
 }
 
@@ -29,36 +28,35 @@ export class LogStart {
     this.#log = log
   }
 
-  /** What is kept of the log in memory, in positions, and the size of its segments. */
+  /** The position range of the in-memory log, and its segment size. */
   get span(): { readonly start: LogPosition; readonly end: LogPosition; readonly segmentBytes: number } {
     const { index, shape } = this.#log
     return { start: index.base.position, end: index.end, segmentBytes: shape.segmentBytes }
   }
 
-  /** Where the log begins. */
   get base(): LogBase {
     return this.#log.index.base
   }
 
-  /** The sizes that the log was made with. */
+  /** The sizes with which the log was created. */
   get shape(): LogShape {
     return this.#log.shape
   }
 
   /**
-   * Where the record ends; the start of the log for what stands below it. `index` must not be behind the log. For an
-   * applied record whose index page is not in memory it may be an earlier position in the same segment.
+   * The end of the record, or the start of the log for a deleted one. `index` must not exceed the last index. For an
+   * applied record whose index page is not in memory, the result may be an earlier position in the same segment.
    */
   endOf(index: LogIndex): LogPosition {
     return this.#log.index.endAtLeast(Math.max(index, this.#log.index.base.index))
   }
 
-  /** The first record kept in the segment of `position` or a later one; behind the last one when there is none. */
+  /** The first retained record in the segment of `position` or a later one; `lastIndex + 1` if there is none. */
   firstOfSegment(position: LogPosition): LogIndex {
     return this.#log.index.firstOfSegmentFrom(segmentStart(position, this.#log.shape.segmentBytes))
   }
 
-  /** The first record kept that starts at or behind the position; behind the last one when none does. */
+  /** The first retained record that starts at or after `position`; `lastIndex + 1` if there is none. */
   async firstFrom(position: LogPosition): Promise<LogIndex> {
     const { index, reader, shape } = this.#log
     const first = position % shape.segmentBytes === 0 ? undefined : index.pageAt(position)
@@ -68,16 +66,16 @@ export class LogStart {
     return logIndex(page.positionOf(holder) === position ? holder : holder + 1)
   }
 
-  /** Whether a segment stands wholly below `position`, so that `dropBelow` removes something. */
+  /** Whether a whole segment is below `position`, so that `dropBelow` would delete it. */
   canDropBelow(position: LogPosition): boolean {
     return segmentStart(position, this.#log.shape.segmentBytes) > this.#log.index.base.position
   }
 
   /**
-   * Removes the segments that stand wholly below `position`, durably: first the new start of the log is made
-   * known, then they go, the oldest first. Reads under way go on; later ones of what is gone are refused. All
-   * below `position` is committed and applied for good. Rejects with ENOSPC, and changes nothing, when the new
-   * start cannot be written; with STORAGE_FAILED otherwise. One call at a time.
+   * Durably deletes the segments entirely below `position`, oldest first, after persisting the new base. Reads in
+   * progress continue; later reads of deleted data are refused. Everything below `position` must be committed and durably
+   * applied. Rejects with ENOSPC, without effect, if there is no space for the new base, and otherwise with
+   * STORAGE_FAILED. One call at a time.
    */
   async dropBelow(position: LogPosition): Promise<void> {
     const { disk, index, files, shape, failStop, durableEnd } = this.#log
@@ -95,7 +93,7 @@ export class LogStart {
     }
   }
 
-  /** What a read of something below the start is told. */
+  /** The error for a read below the start of the log. */
   gone(what: string): BrokerError {
     const start = this.#log.index.base.position
     return new BrokerError('CANCELLED', `The log begins at position ${start} now; ${what} is gone.`)

@@ -1,10 +1,10 @@
 /**
- * The log of this member on its disk, and the in-memory picture of it. The picture moves at once
- * (`prepareRecord`, `adopt`), the disk follows through `write`, one write in flight. Reads see the picture:
- * what the disk does not have yet is held in the tail cache.
+ * This member's log, on disk and in memory. The in-memory log changes immediately (`prepareRecord`, `adopt`), and the
+ * disk follows through `write`, with one write in flight. Reads see the in-memory log, because the tail cache holds the
+ * records that are not on disk yet.
  *
- * The first failed write or sync poisons the store: every later call fails with STORAGE_FAILED and nothing
- * is tried again, since the page cache no longer tells what the disk holds.
+ * The first failed write or sync poisons the store: every later call fails with STORAGE_FAILED. Nothing is retried,
+ * because the page cache no longer reflects the disk.
  */
 import { assert } from '../../base/assert.ts'
 import { bufferPool } from '../../base/buffer-pool.ts'
@@ -43,7 +43,6 @@ export type { Acceptance } from '../replication/record-run.ts'
 
 const NO_COMMANDS = new Uint8Array(0)
 
-/** What opening a log gives. */
 interface OpenedLog {
   readonly disk: Disk
   readonly index: RecordIndex
@@ -62,13 +61,13 @@ export class LogStore {
   readonly #cache: TailCache
   readonly #failStop: FailStop
   readonly #shape: LogShape
-  /** Cuts of the picture that the disk has not followed yet, oldest first. */
+  /** In-memory truncations not yet applied to the disk, oldest first. */
   readonly #cuts: LogCut[] = []
   /** Where the log begins. */
   readonly start: LogStart
-  /** What stands inside of records. */
+  /** Reads byte ranges within records. */
   readonly bytes: LogBytes
-  /** Index files, for the next start. */
+  /** Writes index files, for the next startup. */
   readonly indexer: SegmentIndexer
   /** Doubt, damage and repair. */
   readonly care: LogIntegrity
@@ -93,9 +92,9 @@ export class LogStore {
   }
 
   /**
-   * Recovers the log: checks every record, cuts a torn tail, repairs what else is damaged, makes all that stays
-   * durable. Throws DATA_DAMAGED for a log that is damaged where it was durable or missing, FOLDER_REFUSED when
-   * `create` finds a log, CONFIG_INVALID for sizes that do not fit, and STORAGE_FAILED.
+   * Recovers the log: verifies the records, truncates a torn tail, repairs other corruption and syncs the result. Throws
+   * DATA_DAMAGED if the log is missing or durable records are corrupt, FOLDER_REFUSED if `create` finds a log,
+   * CONFIG_INVALID for inconsistent sizes, and STORAGE_FAILED.
    */
   static async open(disk: Disk, options: LogStoreOptions, logger: Logger): Promise<LogStore> {
     const shape = shapeOf(options)
@@ -108,7 +107,7 @@ export class LogStore {
       checkSegmentBytes(mark.segmentBytes, shape.segmentBytes)
       const base = await readLogBase(disk)
       checkReach(base, options.committedIndex)
-      // The mark may be older: whoever wrote the base knew that everything up to there was durable.
+      // The mark may lag: everything below the base was durable when the base was written.
       if (mark.position < base.position) await mark.set(base.position)
       const current = options.term ?? term(0)
       const committedIndex = options.committedIndex ?? logIndex(0)
@@ -162,8 +161,8 @@ export class LogStore {
   }
 
   /**
-   * The configurations in memory, oldest first, the one at the base of the log included unless it is the one that the
-   * group began with. A live list: copy it to keep it.
+   * The configuration in effect at the base (unless it is the initial one), then those in the in-memory log. A live
+   * list: copy it to keep it.
    */
   get configurations(): readonly ConfigurationAt[] {
     return this.#index.configurations
@@ -179,7 +178,7 @@ export class LogStore {
     return this.#index.heldBytes
   }
 
-  /** Whether `sizeOf` and `positionOf` answer for the record. They always do for one that was never applied. */
+  /** Whether `sizeOf` and `positionOf` may be called for the record. Always true for an unapplied record. */
   isIndexInMemory(index: LogIndex): boolean {
     return index > this.#index.base.index && this.#index.residentPage(index) !== undefined
   }
@@ -194,7 +193,7 @@ export class LogStore {
     return this.isIndexInMemory(index) ? this.sizeOf(index) : this.#shape.recordBytesMax
   }
 
-  /** Where the record's header stands. See `isIndexInMemory`. */
+  /** The position of the record's header. See `isIndexInMemory`. */
   positionOf(index: LogIndex): LogPosition {
     return this.#index.positionOf(index)
   }
@@ -205,15 +204,14 @@ export class LogStore {
     return logIndex(this.#index.lastOfSegment(index))
   }
 
-  /** 0 for index 0. `index` must not be behind the log. */
+  /** 0 for index 0. `index` must not exceed the last index. */
   termOf(index: LogIndex): Term {
     return this.#index.termOf(index)
   }
 
   /**
-   * Appends a record to the in-memory log, as a leader: one buffer, one copy of `body`, one CRC over it.
-   * `index` is `lastIndex + 1`. The caller hands its bytes to `write` later. `configuration` is what the body holds
-   * when that is not commands.
+   * Appends a leader's record to the in-memory log, with one buffer, one copy of `body` and one CRC pass. `index` must
+   * be `lastIndex + 1`. The caller later passes the record to `write`. `configuration` is set if the body encodes one.
    */
   prepareRecord(
     term: Term,
@@ -243,10 +241,10 @@ export class LogStore {
   }
 
   /**
-   * Splits and checks records sent by a peer, which follow an entry of term `prevTerm` (0 before the first).
-   * When this log holds that entry, the records must continue it exactly. When it does not, Raft refuses the
-   * append by itself, or the entry is in an append before that is not adopted yet: then `adopt` checks it.
-   * The records are views of `bytes`, which must not change any more. Changes nothing.
+   * Splits and verifies records from a peer, without changing the log. They follow an entry of term `prevTerm` (0 at the
+   * start of the log). If this log has that entry, the records must continue it exactly. Otherwise either Raft rejects
+   * the append, or the entry is in an earlier append that is not adopted yet and `adopt` does the check. The records are
+   * views of `bytes`, which must not change afterwards.
    */
   acceptRecords(bytes: Uint8Array, prevTerm: Term): Acceptance {
     return splitRecords(bytes, prevTerm, this.#shape, (firstIndex) => {
@@ -260,8 +258,8 @@ export class LogStore {
   }
 
   /**
-   * Cuts the in-memory log from `truncateFrom` on (`null`: no cut) and appends accepted records to it. Returns
-   * the cut for `write`. Throws DATA_DAMAGED, and changes nothing, when the records do not continue this log.
+   * Truncates the in-memory log at `truncateFrom`, unless that is `null`, and appends accepted records. Returns the
+   * truncation for `write`. Throws DATA_DAMAGED, without effect, if the records do not continue this log.
    */
   adopt(records: readonly LogRecord[], truncateFrom: LogIndex | null): LogCut | null {
     this.#failStop.check()
@@ -275,10 +273,9 @@ export class LogStore {
   }
 
   /**
-   * Brings the disk up to changes of the in-memory log, in order. Resolves when all are durable, cuts before
-   * what stands behind them. Calls come one at a time and together hold every change, each once. All changes
-   * of one call cost one write and one fdatasync (one more for each WRITE_BYTES_MAX and each new segment, and
-   * a few for a cut).
+   * Persists changes of the in-memory log in order; a truncation is durable before the records after it. Calls must not
+   * overlap, and must pass every change exactly once. A call costs one write and one fdatasync, plus one for each
+   * WRITE_BYTES_MAX and each new segment, and a few for a truncation.
    */
   async write(changes: readonly LogChange[]): Promise<void> {
     this.#failStop.check()
@@ -295,9 +292,8 @@ export class LogStore {
   }
 
   /**
-   * The raw records `first` to `last`, one behind the other, as many as fit `bytesMax` but at least one.
-   * Throws DATA_DAMAGED when the disk gives other bytes than were written, STORAGE_FAILED when it gives
-   * none, and CANCELLED when the log was cut meanwhile.
+   * The concatenated raw records from `first` to `last` that fit `bytesMax`, at least one. Throws DATA_DAMAGED on
+   * corruption, STORAGE_FAILED on an I/O error, and CANCELLED after a concurrent truncation.
    */
   async readRecords(first: LogIndex, last: LogIndex, bytesMax: number): Promise<Uint8Array> {
     this.#failStop.check()
@@ -317,8 +313,8 @@ export class LogStore {
   }
 
   /**
-   * The raw records `first` to `last` when all are in memory, one by one: views, not to be changed. The caller holds
-   * them, and may release them to `bufferPool`.
+   * Read-only views of the raw records from `first` to `last`, if all are in memory. They are held for the caller, who
+   * may release them to `bufferPool`.
    */
   cachedRecords(first: LogIndex, last: LogIndex): readonly Uint8Array[] | undefined {
     if (first <= this.#index.base.index) return undefined
@@ -332,13 +328,13 @@ export class LogStore {
     return records
   }
 
-  /** The commands in one record, checked; none in that of a configuration. Errors as `readRecords`. */
+  /** The verified commands of one record; empty for a configuration. Errors as in `readRecords`. */
   async readBody(index: LogIndex): Promise<Uint8Array> {
     if (this.isConfiguration(index)) return NO_COMMANDS
     return (await this.readRecords(index, index, 0)).subarray(RECORD_HEADER_BYTES)
   }
 
-  /** Waits for the write under way, makes the synced mark durable and closes the files. */
+  /** Waits for the write in progress, syncs the mark and closes the files. */
   async close(): Promise<void> {
     await this.#writing?.catch(() => undefined)
     await this.indexer.drained()
@@ -374,7 +370,7 @@ export class LogStore {
     await this.#diskLog.append(records)
   }
 
-  /** Below this the disk holds what the picture says. */
+  /** Below this position, the disk matches the in-memory log. */
   #safeEnd(): number {
     let end: number = this.#diskLog.end
     for (const cut of this.#cuts) end = Math.min(end, cut.position)

@@ -35,7 +35,7 @@ export async function openOfflineLog(
   const files = await SegmentFiles.open(disk, shape, base.position)
   try {
     const index = new RecordIndex(shape.segmentBytes, base)
-    // Nothing is cut here, so no page has to stay in memory.
+    // This log is never truncated, so no page has to stay in memory.
     index.settle(Number.MAX_SAFE_INTEGER)
     const fault = await new LogScan(files, index, shape, () => Promise.resolve(undefined)).toFault()
     const isDamaged =

@@ -15,7 +15,7 @@ import type { RecordIndex } from './log-index.ts'
 /** Headers are read in windows of this size, which skip the bodies of large records. */
 const WINDOW_BYTES = 64 * 1024
 
-/** What the header of a record must say. */
+/** The expected values of a record header. */
 export interface WantedHeader {
   readonly index: number
   readonly position: number

@@ -1,4 +1,4 @@
-/** What a member keeps of the log, as whoever decides about retention sees it, and what it removes of it. */
+/** The retention policy's view of this member's log, and the trigger for deleting old segments. */
 import type { LogIndex, LogPosition } from '../../base/brand.ts'
 import type { JobHealth } from '../../base/job-health.ts'
 import type { PeerProgress } from '../../raft/types.ts'
@@ -10,7 +10,7 @@ import type { LogStore } from './log-store.ts'
 const READ_BYTES_MAX = 64 * 1024
 
 export interface RetainedLogOptions extends FloorKeeperOptions {
-  /** What the leader knows of the others. */
+  /** The leader's replication progress for each peer. */
   readonly peers: () => readonly PeerProgress[]
 }
 
@@ -33,7 +33,7 @@ export class RetainedLog {
     return this.#floor.checkpoint
   }
 
-  /** From where to where this member has the log, and the size of its segments. */
+  /** The position range of this member's log, and its segment size. */
   get span(): { readonly start: LogPosition; readonly end: LogPosition; readonly segmentBytes: number } {
     return this.#log.start.span
   }
@@ -70,19 +70,19 @@ export class RetainedLog {
     }
   }
 
-  /** Entries were applied: what the machine needs no more can go, and a full segment may be complete. */
+  /** Call it after applying entries: segments may have become deletable, or ready for an index file. */
   look(): void {
     this.#floor.look()
     this.#log.indexer.look(this.#options.machine.appliedIndex)
   }
 
-  /** Time has passed: what could not go before may go now. */
+  /** Retries postponed work periodically. */
   tick(): void {
     this.#floor.tick()
     this.#log.indexer.look(this.#options.machine.appliedIndex)
   }
 
-  /** Resolves when nothing is under way. */
+  /** Resolves when no work is in progress. */
   async drained(): Promise<void> {
     await this.#floor.drained()
   }

@@ -1,7 +1,7 @@
 /**
- * Cluster ids after a recovery from a lost majority: `<original id>.r<generation>-<8 random hex digits>`. Every member
- * of a recovered cluster, also one that joins later, can tell from the id alone that a peer belongs to a cluster that it
- * superseded. The random part keeps two recoveries of one cluster apart. Pure.
+ * Cluster ids after a recovery from a lost majority: `<original id>.r<generation>-<8 random hex digits>`. From the id
+ * alone, every member of the recovered cluster, even one that joins later, recognizes a peer of a superseded cluster.
+ * The random part distinguishes two recoveries of one cluster. Pure.
  */
 import { assert } from '../../base/assert.ts'
 
@@ -11,7 +11,7 @@ const ROOT_CHARACTERS_MAX = 80
 /** Part of the peer protocol: a member that is refused with this prefix fences its data directory. */
 const SUPERSEDED = 'Superseded by a recovery'
 
-/** The id of the cluster that a recovery makes of `clusterId`. `random` is 8 hex digits. */
+/** The cluster id after a recovery of `clusterId`. `random` is 8 hex digits. */
 export function successorOf(clusterId: string, random: string): string {
   const { root, generation } = lineageOf(clusterId)
   const successor = `${root}.r${generation + 1}-${random}`
@@ -25,7 +25,7 @@ export function supersedes(clusterId: string, other: string): boolean {
   return own.root === its.root && own.generation > its.generation
 }
 
-/** What a member of the superseded cluster `other` is told. */
+/** The refusal sent to a member of the superseded cluster `other`. */
 export function supersededReason(clusterId: string, other: string): string {
   return `${SUPERSEDED}: cluster "${other}" lost its majority and continues as "${clusterId}". Stop this member; it can return under a new id with an empty data folder and "join: ${clusterId}"`
 }

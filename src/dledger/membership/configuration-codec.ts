@@ -1,17 +1,17 @@
 /**
- * The body of a record that holds a configuration of the group, not commands: who votes, who voted before a change
- * that is under way, who listens, and details about them that the core hands on unread (member-details.ts).
+ * The body of a configuration record: voters, outgoing voters, learners, and member details that are opaque to the Raft
+ * core (member-details.ts).
  *
  * ```
  *  0  u16  version, 1
  *  2  u16  count of voters
- *  4  u16  count of voters before the change, 0 outside of one
+ *  4  u16  count of outgoing voters, 0 unless the configuration is joint
  *  6  u16  count of learners
  *  8       u32 each: their ids, in this order
  *  .       details, to the end
  * ```
  *
- * Rule: with the header of a record it is as long as `configurationRecordBytes` of src/raft says.
+ * Rule: the record's size, including its header, equals `configurationRecordBytes` in src/raft.
  */
 import { type NodeId, nodeId } from '../../base/brand.ts'
 import { BytesError, Reader, Writer } from '../../base/bytes.ts'
@@ -28,7 +28,7 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
   return writer.done()
 }
 
-/** The details are a copy. Throws `BytesError` for bytes that are no configuration, or one of a newer program. */
+/** Copies the details. Throws `BytesError` for malformed bytes or a newer version. */
 export function decodeConfiguration(bytes: Uint8Array): Configuration {
   const reader = new Reader(bytes)
   const version = reader.uint16()

@@ -1,12 +1,12 @@
-/** Configurations as the log holds them: the bodies of records of a kind of their own. */
+/** Extracts the configuration from a log record. */
 import { BytesError } from '../../base/bytes.ts'
 import type { Configuration } from '../../raft/types.ts'
 import { decodeConfiguration } from './configuration-codec.ts'
 import { RECORD_HEADER_BYTES, RECORD_KIND, type RecordHeader } from '../log/files/record-codec.ts'
 
 /**
- * The configuration in the sound record that begins at `at`; `undefined` for a record of another kind, a reason for
- * a body that makes no sense here. Never throws.
+ * The configuration in the verified record at `at`. Returns `undefined` for another kind of record, and the reason if
+ * the body cannot be decoded. Never throws.
  */
 export function configurationIn(
   header: RecordHeader,

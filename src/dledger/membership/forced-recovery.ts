@@ -1,6 +1,6 @@
 /**
- * Recovery from a permanently lost majority, on a stopped survivor: it becomes the only voter of a successor cluster and
- * commits its whole log at its next start (docs/decisions/0036). Each step is durable before the next:
+ * Recovers from a permanently lost majority, on a stopped survivor. It becomes the only voter of a successor cluster
+ * and commits its whole log at its next start (docs/decisions/0036). Each step is durable before the next:
  *
  * 1. The identity gets the successor's cluster id. From here on no old member exchanges an entry or a vote with it.
  * 2. The term advances.
@@ -28,13 +28,13 @@ export interface ForcedRecovery {
   readonly identity: Identity
   /** The successor's id (cluster-lineage.ts). */
   readonly clusterId: string
-  /** Where the survivor is reached from now on. */
+  /** The survivor's addresses after the recovery. */
   readonly own: MemberAddresses
   /** The tables have applied the log up to here. */
   readonly appliedIndex: LogIndex
 }
 
-/** Returns the id for the next new member. Throws DATA_DAMAGED, before step 1, for a damaged log; and STORAGE_FAILED. */
+/** Returns the id for the next new member. Throws STORAGE_FAILED, or DATA_DAMAGED (before step 1) for a corrupt log. */
 export async function forceSingleVoter(recovery: ForcedRecovery): Promise<number> {
   const { disk, clock, logger, shape, identity, clusterId, own, appliedIndex } = recovery
   assert(own.id === identity.memberId, 'the survivor keeps its id')

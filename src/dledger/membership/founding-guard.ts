@@ -1,9 +1,9 @@
 /**
  * Keeps members with emptied data directories from founding a second, empty group (docs/decisions/0036). A founder
- * with an empty log cannot tell a new group from one whose data it has lost; only a peer that remembers it can.
+ * with an empty log cannot distinguish a new group from one whose data it has lost; only a peer that remembers it can.
  *
- * - It ignores Raft messages until every other founder has accepted its directory. Founders that stay unreachable are
- *   waited for only FOUNDING_WAIT_MS; one that refuses it is waited for without limit.
+ * - It ignores Raft messages until every other founder has accepted its directory. It waits FOUNDING_WAIT_MS for an
+ *   unreachable founder, and indefinitely for one that refuses it.
  * - A permanent refusal fences the directory durably if the log is empty, or if a recovery superseded the cluster. A
  *   restart while the refusing peer is down then changes nothing. Other directories may hold the last copy of some
  *   entries, and the refusal may be the peer's mistake, so they are refused only until the next start.
@@ -31,7 +31,7 @@ export class FoundingGuard {
   /** The founders that have not accepted this directory. Empty once the member takes part. */
   readonly #pending = new Map<NodeId, 'unreachable' | 'refusing'>()
 
-  /** `failed` hears that a fence could not be written. With `awaitsAll`, unreachable founders are awaited without limit. */
+  /** `failed` is called if a fence cannot be written. `awaitsAll` waits indefinitely for unreachable founders. */
   constructor(storage: GuardedStorage, clock: Clock, failed: (error: unknown) => void, awaitsAll = false) {
     this.#storage = storage
     this.#clock = clock
@@ -42,7 +42,7 @@ export class FoundingGuard {
     for (const id of members) if (id !== memberId) this.#pending.set(id, 'unreachable')
   }
 
-  /** Whether the member may hear Raft messages. Once true, it stays true. */
+  /** Whether the member may process Raft messages. Once true, it stays true. */
   admitsRaft(): boolean {
     if (this.#pending.size === 0) return true
     if (this.#clock.mono() < this.#waitEndMono || [...this.#pending.values()].includes('refusing'))

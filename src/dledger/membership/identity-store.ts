@@ -1,7 +1,7 @@
 /**
- * Who this data folder belongs to, how often it was started, and which folders its peers had: the file
- * `identity.json`. It is replaced as a whole (new file, fsync, rename, fsync of the folder), so it is never
- * torn. It is the last file that the making of a folder writes: where it stands, all others must stand.
+ * The file `identity.json`, which records the data directory's owner, its start count and its peers' directories. It
+ * is replaced atomically (write, fsync, rename, fsync of the directory). It is the last file written when a directory
+ * is initialized, so if it exists, all the others must exist too.
  */
 import { z } from 'zod'
 import { assert } from '../../base/assert.ts'
@@ -13,56 +13,55 @@ import { readFully } from '../../store/read-fully.ts'
 import { supersedes } from './cluster-lineage.ts'
 import type { MemberAddresses } from './member-details.ts'
 
-/** The path of the file below the data folder. */
+/** Relative to the data directory. */
 export const IDENTITY_PATH = 'identity.json'
-/** The newest version of a data folder that is known here. Only a fenced folder has it. */
+/** The newest supported data directory version. Only a fenced directory has it. */
 export const FORMAT_VERSION = 3
 /** The log may hold configurations of the group. */
 const CONFIGURATIONS_VERSION = 2
 const FIRST_VERSION = 1
 
-/** One start of one data folder. A member whose folder is lost comes back with another `folderId`. */
+/** One start of one data directory. A member that loses its directory returns with a different `folderId`. */
 export interface FolderStart {
   readonly folderId: string
-  /** Grows by one at each start of the folder. The first start is 1. */
+  /** Incremented at each start, from 1. */
   readonly startCount: number
 }
 
-/** The last start of a peer's folder that was met, and which process it was: a copy starts as another one. */
+/** The last observed start of a peer's directory. `processId` distinguishes a copy of the directory. */
 export interface PeerStart extends FolderStart {
   readonly processId: string
 }
 
-/** What a folder says about itself. */
 export interface Identity extends FolderStart {
   readonly formatVersion: number
   readonly clusterId: string
   readonly group: string
   readonly memberId: NodeId
-  /** Who founded the group, ascending; empty for a member that joined it later. Who belongs to it is in the log. */
+  /** The founders, ascending; empty on a member that joined later. The current membership is in the log. */
   readonly members: readonly NodeId[]
-  /** Configurations in the log up to this index are of another group, from whose saved state this one was made. */
+  /** Configurations up to this index belong to the group from whose backup this one was restored. */
   readonly foundedAt?: number | undefined
-  /** Where the members were reached when this one last heard of a change; not there before the first one. */
+  /** The members' addresses as of the last known membership change; absent before the first. */
   readonly known?: readonly MemberAddresses[] | undefined
-  /** Why the group refused this folder for good. A member does not start on it. */
+  /** Why the group permanently refused this directory. A member does not start on a fenced directory. */
   readonly fenced?: string | undefined
-  /** The last start of each peer that was met, by member id. */
+  /** The last observed start of each peer, by member id. */
   readonly peers: Readonly<Record<string, PeerStart>>
 }
 
-/** What the configuration says that the folder is. */
+/** The identity that the configuration file expects. */
 export interface IdentityExpected {
-  /** `undefined`: any cluster will do, for a folder that exists. So does one that supersedes this id. */
+  /** For an existing directory, `undefined` accepts any cluster. A cluster that supersedes this id is also accepted. */
   readonly clusterId?: string | undefined
   readonly group: string
   readonly memberId: NodeId
-  /** Only for a new folder: as in `Identity`. */
+  /** Used only for a new directory; as in `Identity`. */
   readonly members: readonly NodeId[]
   readonly foundedAt?: number
 }
 
-/** Whether a peer's folder is the one that is remembered. `reason` is one sentence. */
+/** Whether a peer's directory is the recorded one. `reason` is one sentence. */
 export type PeerVerdict = { readonly type: 'ok' } | { readonly type: 'refused'; readonly reason: string }
 
 const ID_SCHEMA = z.int().min(1).transform(nodeId)
@@ -85,9 +84,9 @@ const IDENTITY_SCHEMA = z.strictObject({
 export class IdentityStore {
   readonly #disk: Disk
   #identity: Identity
-  /** What the file holds. */
+  /** The identity on disk. */
   #written: Identity
-  /** The last replacement of the file: they follow one another. */
+  /** The latest replacement of the file. Replacements are serialized. */
   #replacing: Promise<void> = Promise.resolve()
 
   private constructor(disk: Disk, identity: Identity) {
@@ -97,9 +96,9 @@ export class IdentityStore {
   }
 
   /**
-   * Reads the identity and counts this start durably. `undefined` when the folder has none: then make the
-   * log and the meta file, and after them call `create`. Throws FOLDER_REFUSED when the folder belongs to
-   * another cluster, group, member or newer program or is fenced, DATA_DAMAGED when it is not readable.
+   * Reads the identity and durably increments the start count. Returns `undefined` if there is none; the caller then
+   * creates the log and the meta file, and calls `create` last. Throws FOLDER_REFUSED if the directory is fenced or
+   * belongs to another cluster, group, member or a newer version, and DATA_DAMAGED if the file is unreadable.
    */
   static async load(disk: Disk, expected: IdentityExpected): Promise<IdentityStore | undefined> {
     const identity = await IdentityStore.read(disk, expected)
@@ -112,7 +111,7 @@ export class IdentityStore {
     return new IdentityStore(disk, started)
   }
 
-  /** As `load`, for a member that does not start: writes nothing, and accepts a fenced folder. */
+  /** As `load`, for a member that does not start: writes nothing, and accepts a fenced directory. */
   static async read(disk: Disk, expected: IdentityExpected): Promise<Identity | undefined> {
     if (!(await disk.list('.')).includes(IDENTITY_PATH)) return undefined
     const identity = parseIdentity(await readText(disk))
@@ -120,7 +119,7 @@ export class IdentityStore {
     return identity
   }
 
-  /** Moves the folder of a stopped member to the successor of its cluster, atomically. Lifts a fence. */
+  /** Atomically moves a stopped member's directory to the successor of its cluster, and removes any fence. */
   static async succeed(disk: Disk, identity: Identity, clusterId: string): Promise<void> {
     assert(supersedes(clusterId, identity.clusterId), 'a folder moves only to a successor', { clusterId })
     await replaceFile(disk, {
@@ -131,7 +130,7 @@ export class IdentityStore {
     })
   }
 
-  /** Writes the identity of a new folder, the last step of its making. `folderId` must be unique for ever. */
+  /** Writes the identity, as the last step of initializing a directory. `folderId` must never be reused. */
   static async create(disk: Disk, expected: IdentityExpected, folderId: string): Promise<IdentityStore> {
     assert(folderId.length > 0, 'a folder has an id')
     const names = await disk.list('.')
@@ -159,9 +158,9 @@ export class IdentityStore {
   }
 
   /**
-   * Compares what a peer says about its folder with what is remembered, and remembers it durably before it
-   * answers ok. Refused: another folder than before (its votes and entries may be lost), or an earlier start
-   * of it or the same one in another process (an old copy was put back). Throws STORAGE_FAILED.
+   * Checks a peer's directory against the recorded one, and records it durably before returning `ok`. Refuses a
+   * different directory, whose votes and entries may be lost, and a restored copy: an earlier start count, or the same
+   * count from another process. Throws STORAGE_FAILED.
    */
   async meetPeer(peer: NodeId, start: PeerStart): Promise<PeerVerdict> {
     const known = this.#identity.peers[String(peer)]
@@ -183,7 +182,7 @@ export class IdentityStore {
     return { type: 'ok' }
   }
 
-  /** Remembers durably where the members are reached, from the first change on. Throws STORAGE_FAILED. */
+  /** Durably records the members' addresses after a membership change. Throws STORAGE_FAILED. */
   async rememberMembers(known: readonly MemberAddresses[]): Promise<void> {
     if (JSON.stringify(known) !== JSON.stringify(this.#identity.known)) {
       const formatVersion = Math.max(this.#identity.formatVersion, CONFIGURATIONS_VERSION)
@@ -193,7 +192,7 @@ export class IdentityStore {
     await this.#replacing
   }
 
-  /** Durably keeps any member from starting on this folder again. The first reason stays. Throws STORAGE_FAILED. */
+  /** Durably prevents any further start on this directory. The first reason is kept. Throws STORAGE_FAILED. */
   async fence(reason: string): Promise<void> {
     if (this.#identity.fenced === undefined) {
       this.#identity = { ...this.#identity, formatVersion: FORMAT_VERSION, fenced: reason }
@@ -202,7 +201,7 @@ export class IdentityStore {
     await this.#replacing
   }
 
-  /** Brings the file up to the identity in memory, unless it is. Fails for ever after a failure. */
+  /** Writes the in-memory identity if it has changed. After one failure, all later calls fail. */
   async #replaceAfter(before: Promise<void>): Promise<void> {
     await before
     const identity = this.#identity
@@ -212,7 +211,7 @@ export class IdentityStore {
   }
 }
 
-/** Each start of a folder is one process: the same count in another process is a copy of the folder. */
+/** Each start is one process, so the same count from another process indicates a copy of the directory. */
 function isOlder(start: PeerStart, known: PeerStart): boolean {
   if (start.startCount !== known.startCount) return start.startCount < known.startCount
   return start.processId !== known.processId
@@ -261,7 +260,7 @@ function checkIdentity(found: Identity, expected: IdentityExpected): void {
   }
 }
 
-/** Reads the file's text. Throws DATA_DAMAGED for anything that is no identity, FOLDER_REFUSED for a newer one. */
+/** Throws DATA_DAMAGED for a malformed identity, and FOLDER_REFUSED for a newer version. */
 function parseIdentity(text: string): Identity {
   try {
     const read: unknown = JSON.parse(text)

@@ -11,7 +11,7 @@ export interface NewMember {
   readonly logger: Logger
   readonly segmentBytes: number
   readonly identity: IdentityExpected
-  /** Unique for ever. */
+  /** Must never be reused. */
   readonly folderId: string
 }
 

@@ -1,10 +1,9 @@
 /**
- * Who belongs to the group, as far as this member knows, and where the others are reached. Three sources, the newer
- * ones first: what a peer told of a configuration that this member's log does not have yet, the newest configuration in
- * the log, and the last committed one. Before the log has any: those who founded the group, with the addresses of the
- * configuration file.
+ * This member's view of the group's members and their addresses. It has three sources, newest first: a configuration
+ * reported by a peer that is not in the local log yet, the latest one in the log, and the last committed one. Until the
+ * log has a configuration, it uses the founders with the addresses from the configuration file.
  *
- * It decides whom to dial and whom to let in, never who votes: that is the core's, by its log alone. Pure.
+ * It decides which peers to dial and admit. The Raft core alone decides who votes, from its log. Pure.
  */
 import { assert } from '../../base/assert.ts'
 import { type LogIndex, logIndex, type NodeId, nodeId } from '../../base/brand.ts'
@@ -18,23 +17,23 @@ import {
   type MemberDetails,
 } from './member-details.ts'
 
-/** A member as the newest configuration has it. */
+/** A member of the newest configuration. */
 export interface KnownMember extends MemberDetails {
-  /** `leaving`: votes until the change that is under way is over. */
+  /** `leaving`: an outgoing voter, which votes until the current change completes. */
   readonly role: 'voter' | 'learner' | 'leaving'
 }
 
 /**
- * Whether an id may talk to this member. `newcomer`: an id higher than any that is known here, so this member's log may
- * be the older one; it may greet and tell what it knows, and nothing else. `removed`: no member, and never one again.
- * `stranger`: no member, as far as is known.
+ * Whether an id may communicate with this member. `newcomer`: higher than any known id, so the local log may be
+ * outdated; it may only greet and report its configuration. `removed`: permanently removed. `stranger`: not a member,
+ * as far as is known.
  */
 export type Standing = 'member' | 'newcomer' | 'removed' | 'stranger'
 
-/** What the log says. */
+/** The membership according to the log. */
 export interface LoggedMembers {
   readonly latest: ConfigurationAt
-  /** The one that counts at the commit index. */
+  /** The configuration in effect at the commit index. */
   readonly committed: Configuration
 }
 
@@ -46,8 +45,8 @@ export class KnownMembers {
   #heard: ConfigurationAt | null = null
 
   /**
-   * `founders` are those of this folder's identity, empty for a member that joined; `file` is where the configuration
-   * file says that members are reached, which counts until a configuration tells.
+   * `founders` come from the directory's identity, and are empty on a member that joined. `file` has the addresses from
+   * the configuration file, which apply until a configuration supplies others.
    */
   constructor(founders: readonly NodeId[], file: readonly MemberAddresses[]) {
     const configuration = { voters: founders, votersOutgoing: [], learners: [] }
@@ -55,13 +54,13 @@ export class KnownMembers {
     this.#logged = { latest: { index: logIndex(0), configuration }, committed: configuration }
   }
 
-  /** The log says something else than before. */
+  /** Adopts a changed membership from the log. */
   follow(logged: LoggedMembers): void {
     this.#logged = logged
     if (this.#heard !== null && !isNews(this.#heard, logged.latest)) this.#heard = null
   }
 
-  /** A peer told its newest configuration. True when that is news. */
+  /** Records the newest configuration of a peer. Returns whether it was adopted. */
   hear(at: ConfigurationAt): boolean {
     if (!isNews(at, this.#logged.latest) || at.configuration.voters.length === 0) return false
     if (this.#heard !== null && at.index < this.#heard.index) return false
@@ -70,42 +69,42 @@ export class KnownMembers {
   }
 
   /**
-   * Everything up to `index` is committed and in this log: a configuration that was heard of and is not there never
-   * counted. True when that is news.
+   * Everything up to `index` is committed locally, so a reported configuration in that range that the log lacks never
+   * committed. Returns true if one was discarded.
    */
   appliedTo(index: LogIndex): boolean {
     if (this.#heard === null || index < this.#heard.index) return false
-    // Who joins and was not told yet who belongs to the group has only what it heard.
+    // A joining member whose log has no configuration yet has only the reported one.
     if (this.#logged.latest.configuration.voters.length === 0) return false
     this.#heard = null
     return true
   }
 
-  /** This member leads: no configuration is newer than its own. */
+  /** This member is the leader, so no configuration is newer than its own. */
   lead(): void {
     this.#heard = null
   }
 
-  /** Everybody of the newest configuration in this member's log, in the order of their ids. */
+  /** The members of the latest configuration in the local log, by id. */
   get inLog(): readonly KnownMember[] {
     return this.#membersOf(this.#logged.latest.configuration)
   }
 
-  /** Everybody of the newest configuration that is known, in the order of their ids. */
+  /** The members of the newest known configuration, by id. */
   get members(): readonly KnownMember[] {
     return this.#membersOf(this.#newest.configuration)
   }
 
   /**
-   * Whose logs together have all that was committed: the members of the newest configuration that is known. Before
-   * somebody was left out of it, a majority of the others had everything. Before any is known: whom to ask.
+   * The members whose logs together contain all committed entries: those of the newest known configuration, because a
+   * majority of them had everything before any member was removed. If no configuration is known, the peers to ask.
    */
   get holders(): readonly KnownMember[] {
     const { members } = this
     return members.length > 0 ? members : this.reach
   }
 
-  /** Everybody whom this member may have to talk to, also by configurations that a change may come back to. */
+  /** Every member that this one may need to contact, including those of configurations that a change may revert to. */
   get reach(): readonly KnownMember[] {
     const reach = new Map<NodeId, KnownMember>()
     for (const configuration of this.#sources()) {
@@ -114,7 +113,7 @@ export class KnownMembers {
       }
     }
     if (reach.size > 0) return [...reach.values()]
-    // Nobody is known yet: the file says whom to ask.
+    // No member is known yet, so use those from the configuration file.
     return this.#file.map((member) => ({ ...plain(member), role: 'learner' }))
   }
 
@@ -125,7 +124,7 @@ export class KnownMembers {
     return isSure ? 'removed' : 'stranger'
   }
 
-  /** This member once belonged to the group, as its log knows for sure, and does no more. */
+  /** Whether the committed log proves that `id` has been removed from the group. */
   isRemoved(id: NodeId): boolean {
     const { latest, committed } = this.#logged
     if (latest.index === 0 || !this.#isCommitted || id > this.#detailsOf(latest.configuration).highestId)
@@ -133,7 +132,7 @@ export class KnownMembers {
     return !committed.learners.includes(id) && !votersOf(committed).includes(id)
   }
 
-  /** The newest configuration with everything that is known of its members, to be told to peers and changed. */
+  /** The newest configuration with all known member details, for reporting to peers and as the basis of changes. */
   get told(): ConfigurationAt {
     const { index, configuration } = this.#newest
     const details = encodeDetails({ highestId: this.highestId, members: this.members })
@@ -186,7 +185,7 @@ export class KnownMembers {
   }
 }
 
-/** Is a peer's configuration newer than this member's own? One without voters was never told who they are. */
+/** Whether a peer's configuration is newer than the local one. Any is newer than one without voters. */
 function isNews(at: ConfigurationAt, own: ConfigurationAt): boolean {
   return at.index > own.index || own.configuration.voters.length === 0
 }

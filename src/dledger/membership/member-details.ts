@@ -1,14 +1,13 @@
 /**
- * What a configuration says of its members beside their ids: how they are reached, which data folder is theirs, and
- * what a learner is to become. It stands in the log with the configuration (configuration-codec.ts, details), so that
- * every member learns it from there.
+ * The member details in a configuration: addresses, data directory id, and a learner's intended role. They are
+ * replicated in the log with the configuration (configuration-codec.ts, details).
  *
  * ```
  *  0  u16  version, 1
  *  2  u16  count of members
- *  4  u32  the highest id that ever belonged to the group: no id is given twice
- *  8       for each: u32 id, u8 goal (0 none, 1 voter), u32 the voter whose place it takes (0 nobody),
- *          u16 length and text each: address for members, address for clients, id of its data folder
+ *  4  u32  the highest id that ever belonged to the group: ids are never reused
+ *  8       for each: u32 id, u8 goal (0 none, 1 voter), u32 the voter that it replaces (0 none),
+ *          u16 length and text each: peer address, client address, data directory id
  * ```
  */
 import { type NodeId, nodeId } from '../../base/brand.ts'
@@ -16,20 +15,19 @@ import { BytesError, Reader, Writer } from '../../base/bytes.ts'
 
 const VERSION = 1
 
-/** Where a member is reached, as `host:port`. */
+/** A member's addresses, as `host:port`. */
 export interface MemberAddresses {
   readonly id: NodeId
   readonly peer: string
   readonly client: string
 }
 
-/** One member. */
 export interface MemberDetails extends MemberAddresses {
-  /** Made with its data folder; empty when it was not known. Only this folder is let in under the id. */
+  /** The id of its data directory; empty if unknown. Only this directory is admitted under the member's id. */
   readonly folderId: string
-  /** `voter`: a learner that is to vote as soon as it has caught up. */
+  /** `voter`: a learner that is promoted as soon as it has caught up. */
   readonly goal: 'none' | 'voter'
-  /** The voter that goes when this learner becomes one; 0: nobody goes. */
+  /** The voter that is removed when this learner is promoted; 0 if none. */
   readonly replaces: NodeId | 0
 }
 
@@ -50,7 +48,7 @@ export function encodeDetails({ highestId, members }: GroupDetails): Uint8Array 
   return writer.done()
 }
 
-/** Throws `BytesError` for bytes that are none, or of a newer program. */
+/** Throws `BytesError` for malformed bytes or a newer version. */
 export function decodeDetails(bytes: Uint8Array): GroupDetails {
   const reader = new Reader(bytes)
   const version = reader.uint16()

@@ -1,6 +1,6 @@
 /**
- * Judges who may talk to this member, one greeting of a peer after the other, and remembers durably first: it must
- * belong to the group, or be newer than what this member knows of it, and come with the data folder that is its own.
+ * Admits or refuses peers, one greeting at a time. A peer must be a member, or newer than the locally known membership,
+ * and must present its own data directory. The directory is recorded durably before the peer is accepted.
  */
 import type { NodeId } from '../../base/brand.ts'
 import type { IdentityStore } from './identity-store.ts'
@@ -18,9 +18,9 @@ export class PeerAdmission {
   readonly #own: Pick<PeerIdentity, 'folderId'>
   readonly #members: KnownMembers
   readonly #remembered = new Map<NodeId, RememberedPeer>()
-  /** The folders of all that were let in, also of those that are not remembered. */
+  /** The directories of all admitted peers, including those not recorded durably. */
   readonly #met = new Map<NodeId, string>()
-  /** The highest level of formats that each of them knew when it greeted last. */
+  /** The highest format level that each peer supported at its last greeting. */
   readonly #levels = new Map<NodeId, number>()
   /** The level that the group uses; 0 while this member does not know. */
   readonly #groupLevel: () => number
@@ -42,17 +42,17 @@ export class PeerAdmission {
     }
   }
 
-  /** The data folder of a member that was ever let in here. */
+  /** The data directory id of a previously admitted member. */
   folderOf(id: NodeId): string | undefined {
     return this.#met.get(id)
   }
 
-  /** The highest level of formats that the program of a member knows; `undefined` before it greeted. */
+  /** The highest format level that a member's binary supports; `undefined` before its first greeting. */
   levelOf(id: NodeId): number | undefined {
     return this.#levels.get(id)
   }
 
-  /** `accepted` only after what must be remembered is durable. */
+  /** Resolves as `accepted` only once the peer's record is durable. */
   judge(greeting: PeerGreeting): Promise<Verdict> {
     const verdict = this.#last.then(() => this.#judge(greeting))
     this.#last = verdict.catch(() => undefined)
@@ -69,7 +69,7 @@ export class PeerAdmission {
     const { verdict, remember } = admit(before, greeting, this.#own)
     if (!verdict.accepted) return verdict
     this.#met.set(id, greeting.folderId)
-    // Until it belongs to the group it may come with another folder the next time.
+    // A newcomer may still change its directory until it becomes a member.
     if (standing === 'newcomer' || remember === undefined || remember === before) return verdict
     const met = await this.#identity.meetPeer(id, remember)
     if (met.type === 'refused') return { accepted: false, reason: met.reason, folderRefused: true }
@@ -77,7 +77,7 @@ export class PeerAdmission {
     return verdict
   }
 
-  /** A program that does not know what stands in the log would stop at it. It may come back as a newer one. */
+  /** A binary that cannot read the log's formats would stop on them. The peer may return after an upgrade. */
   #levelFault({ fromId, level }: PeerGreeting): Verdict | null {
     const used = this.#groupLevel()
     if (level >= used) return null
@@ -85,7 +85,7 @@ export class PeerAdmission {
     return { accepted: false, reason, folderRefused: false }
   }
 
-  /** What the group knows of the member, before what this one remembers of it. */
+  /** Checks the greeting against the group's configuration, before the local record of the peer is consulted. */
   #faultOf({ fromId: id, folderId }: PeerGreeting, standing: string): Verdict | null {
     if (standing === 'stranger') {
       return { accepted: false, reason: `Member ${id} does not belong to this group`, folderRefused: false }

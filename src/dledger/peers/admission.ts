@@ -1,30 +1,29 @@
 /**
- * Whether a peer's data folder is the one that belongs to the member. A member that comes back with an older
- * or an empty folder has forgotten votes and acknowledged entries; let in, it could help to elect a leader
- * that misses acknowledged messages. So it is refused for good and has to be replaced.
- * Pure.
+ * Checks that a peer runs on its own, current data directory. A member that returns with an older or empty directory
+ * has lost votes and acknowledged entries, and could help to elect a leader that lacks acknowledged messages. It is
+ * refused permanently and must be replaced. Pure.
  */
 import type { PeerGreeting, PeerIdentity, Verdict } from './api.ts'
 
-/** What is remembered of a member. */
+/** The recorded identity of a peer. */
 export interface RememberedPeer {
   readonly folderId: string
-  /** The highest start count that it came with. */
+  /** The highest start count observed. */
   readonly startCount: number
-  /** The process that came with it. */
+  /** The process that presented that count. */
   readonly processId: string
 }
 
-/** The verdict and, when accepted, what to remember from now on: the same object when nothing is new. */
+/** The verdict, and the identity to record: the same object as before if nothing changed. */
 export interface Admission {
   readonly verdict: Verdict
   readonly remember: RememberedPeer | undefined
 }
 
 /**
- * Judges a greeting whose cluster, group and members are right. All connections of one process come with the
- * same start count and process id and are accepted; a start count that another process came with before is an
- * older copy of the folder. `own` is this member: a peer that shows this member's own folder is a copy of it.
+ * Checks a greeting whose cluster, group and member ids are valid. All connections of one process have the same start
+ * count and process id. A start count already seen from another process indicates an older copy of the directory. A
+ * peer that presents this member's directory id (`own`) runs on a copy of it.
  */
 export function admit(
   remembered: RememberedPeer | undefined,

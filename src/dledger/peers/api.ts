@@ -1,7 +1,6 @@
 /**
- * What the transport between the members of a group takes, tells and promises, as types. The transport is
- * allowed to lose anything and to lose it silently: Raft repairs that. What it never does is to hand over
- * bytes twice, out of order, cut, merged, or from somebody else than the member it names.
+ * The types and guarantees of the transport between the members of a group. The transport may silently lose any
+ * message, which Raft tolerates. It never duplicates, reorders, truncates or merges messages, or misreports the sender.
  */
 import type { NodeId } from '../../base/brand.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
@@ -9,8 +8,8 @@ import type { Signal } from '../../base/signal.ts'
 import type { PeerTls } from './peer-tls.ts'
 
 /**
- * `raft` carries Raft messages one way, log records in them; `beat` those few that must not wait behind such;
- * `call` carries requests one way and their answers back; `bulk` the same for what is large and has time.
+ * `raft` carries one-way Raft messages, including log records, and `beat` the few that must not queue after those.
+ * `call` carries requests and their replies, and `bulk` large ones that are not urgent.
  */
 export const PEER_CHANNELS = ['raft', 'beat', 'call', 'bulk'] as const
 export type PeerChannel = (typeof PEER_CHANNELS)[number]
@@ -24,54 +23,54 @@ export interface GroupIdentity {
   readonly clusterId: string
 }
 
-/** Who opened the connection: `out` this member, `in` the peer. */
+/** The side that opened the connection: `out` is this member, `in` is the peer. */
 export type Direction = 'out' | 'in'
 
-/** Where a member listens for the others. */
+/** A member's peer listener address. */
 export interface PeerAddress {
   readonly id: NodeId
   readonly host: string
   readonly port: number
-  /** Tried in turn with the address above. The greeting proves who answers, so a stale one does no harm. */
+  /** Tried alternately with the address above. The greeting identifies the peer, so a stale address is harmless. */
   readonly fallback?: { readonly host: string; readonly port: number } | undefined
 }
 
-/** What tells one run of a member on its data folder from every other run, and from copies of the folder. */
+/** Distinguishes one run of a member from its other runs, and from copies of its data directory. */
 export interface PeerIdentity {
-  /** Made once, when the member's data folder was made. */
+  /** Generated once, when the data directory is created. */
   readonly folderId: string
-  /** Counts the starts on this folder, from 1. Durable before the transport starts. */
+  /** Counts the starts on this directory, from 1. Durable before the transport starts. */
   readonly startCount: number
   /**
-   * Made by chance at each start of the program. Tells two processes apart that come with the same start
-   * count, which is what happens when a folder is set back by exactly one start.
+   * Random for each process. It distinguishes two processes with the same start count, which occurs when a directory is
+   * rolled back by exactly one start.
    */
   readonly processId: string
-  /** The highest level of formats that the program knows: `broker/machine/levels.ts`. */
+  /** The highest format level that the binary supports: `broker/machine/levels.ts`. */
   readonly level: number
 }
 
-/** What a peer said of itself, after cluster, group and members were found right. */
+/** A peer's greeting, after its cluster, group and member ids were validated. */
 export interface PeerGreeting extends PeerIdentity {
   readonly fromId: NodeId
   readonly channel: PeerChannel
-  /** Program version, for people. Empty when this member called and the peer answered. */
+  /** The software version, for display. Empty on a connection that this member opened. */
   readonly version: string
 }
 
-/** The answer to a greeting. `folderRefused`: for good, the folder is not the one that belongs to the member. */
+/** The reply to a greeting. `folderRefused`: the refusal is permanent, because the data directory is invalid. */
 export type Verdict =
   | { readonly accepted: true }
   | { readonly accepted: false; readonly reason: string; readonly folderRefused: boolean }
 
 /**
- * How a connection ended. `closed`: the peer closed it, as the system does for a process that died. `reset`:
- * the system says that it is broken. `silent`: nothing was heard for `silenceMs`. `broken`: the peer sent
- * what is not allowed. `replaced`: the peer opened a newer one. `local`: this member closed it.
+ * How a connection ended. `closed`: by the peer, or by its OS after the process died. `reset`: the OS reported an
+ * error. `silent`: nothing was received for `silenceMs`. `broken`: the peer violated the protocol. `replaced`: the peer
+ * opened a newer connection. `local`: this member closed it.
  */
 export type Ending = 'closed' | 'reset' | 'silent' | 'broken' | 'replaced' | 'local'
 
-/** What happens to the connections. `up` and `down` come in pairs for each peer, channel and direction. */
+/** `up` and `down` occur in pairs for each peer, channel and direction. */
 export type ConnectionEvent =
   | {
       readonly type: 'up'
@@ -88,7 +87,7 @@ export type ConnectionEvent =
       readonly reason: string
     }
   | {
-      /** A try to connect failed before the greeting was answered. */
+      /** A connection attempt failed before the greeting was answered. */
       readonly type: 'unreached'
       readonly peer: NodeId
       readonly channel: PeerChannel
@@ -100,40 +99,40 @@ export type ConnectionEvent =
       readonly peer: NodeId
       readonly channel: PeerChannel
       readonly direction: Direction
-      /** `own`: the peer does not take this member. `peer`: this member does not take the peer. */
+      /** `own`: the peer refused this member. `peer`: this member refused the peer. */
       readonly refused: 'own' | 'peer'
       readonly reason: string
       readonly folderRefused: boolean
     }
 
-/** What the shell does with what comes in. All of them are called on the event loop, never from inside a send. */
+/** The shell's handlers for incoming traffic. They are called from the event loop, never from inside a send. */
 export interface PeerHandlers {
   /**
-   * Judges who wants to talk, on every connection, both of those that come in and of the peer that answered
-   * a call of ours. Remembering must be durable before `accepted`, or a restart forgets it (admission.ts).
+   * Admits or refuses the peer of every connection, incoming or outgoing. Its identity must be recorded durably before
+   * `accepted`, so that it survives a restart (admission.ts).
    */
   judgePeer(greeting: PeerGreeting): Verdict | Promise<Verdict>
   /**
-   * One Raft message, in the order in which the peer sent them. `body` shares a buffer of up to 64 KiB with
-   * its neighbours unless it is larger: nobody writes into it later, but who keeps a small one keeps all.
+   * Handles one Raft message, in the order sent. A `body` of up to 64 KiB shares a buffer with neighbouring messages.
+   * The buffer is never overwritten, but retaining a small body retains all of it.
    */
   onRaft(from: NodeId, body: Uint8Array): void
   /**
-   * One call. Rejecting with a `BrokerError` sends code, outcome and message to the caller. `signal` aborts
-   * when the caller gave up or its connection is gone; what the handler then answers is dropped. The same
-   * rule for `body` as above. The bytes given back are not changed any more.
+   * Handles one call. Rejecting with a `BrokerError` sends its code, outcome and message to the caller. `signal` aborts
+   * when the caller cancels or disconnects, and a later reply is dropped. `body` is shared as in `onRaft`. The returned
+   * bytes must not be modified afterwards.
    */
   onCall(from: NodeId, kind: number, body: Uint8Array, signal: Signal): Promise<readonly Uint8Array[]>
-  /** Told of each queued reply. What it returns is called once, when the reply is written or its connection has ended. */
+  /** Called for each queued reply. The returned function runs once, when the reply is written or its connection ends. */
   readonly holdReply?: (kind: number, reply: readonly Uint8Array[]) => (() => void) | undefined
   onConnection(event: ConnectionEvent): void
 }
 
 export interface PeerTransportOptions {
   readonly ownId: NodeId
-  /** The members of the group at first: see `PeerTransport.setMembers`. The own one may be among them. */
+  /** The initial members, which may include this one. See `PeerTransport.setMembers`. */
   readonly members: readonly PeerAddress[]
-  /** Others may greet too, and are judged by `judgePeer` alone. Not there: only members. */
+  /** Whether non-members may greet too, subject only to `judgePeer`. Default: false. */
   readonly isOpen?: boolean
   /** Port 0 takes any free one; see `PeerTransport.port`. */
   readonly listen: { readonly host: string; readonly port: number }
@@ -142,17 +141,17 @@ export interface PeerTransportOptions {
   /** For a dialer on the `cluster` channel: its own group. `clusterId` and `group` then name the group that it dials. */
   readonly origin?: GroupIdentity
   readonly identity: PeerIdentity
-  /** Program version, for people. */
+  /** The software version, for display. */
   readonly version: string
   readonly clock: Clock
   readonly logger: Logger
   /** Seed of the jitter of redials. */
   readonly seed: number
-  /** The pause before dialling again: doubles from `min` to `max`, less up to half of it by chance. */
+  /** The redial backoff. It doubles from `min` to `max`, and jitter subtracts up to half. */
   readonly redialMs: { readonly min: number; readonly max: number }
   /** From the first SYN to the answer to the greeting. */
   readonly connectTimeoutMs: number
-  /** A connection on which nothing comes in for so long is destroyed and dialled again. About one election. */
+  /** A connection that receives nothing for this long is destroyed and redialled. About one election timeout. */
   readonly silenceMs: number
   /** Called when a connection that has not greeted is closed because there are too many of them. */
   readonly onCrowded?: () => void
@@ -160,15 +159,11 @@ export interface PeerTransportOptions {
   readonly tls?: () => PeerTls | undefined
 }
 
-/** How a call is limited, and which way it goes. */
 export interface CallOptions {
   readonly timeoutMs: number
   /** `call` if not given. */
   readonly channel?: 'call' | 'bulk'
   readonly signal?: Signal
-  /**
-   * So long the call still takes its answer after `signal` aborted, for the answer may have left before the peer heard of
-   * that. Not at all if not given.
-   */
+  /** How long a reply is still accepted after `signal` aborts, because it may already be in flight. Default: 0. */
   readonly lingerMs?: number
 }

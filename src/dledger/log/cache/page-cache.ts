@@ -1,4 +1,4 @@
-/** Index pages that were used recently, by first index, up to a number of bytes. Evicts the least recently used. */
+/** An LRU cache of index pages, keyed by first index and limited in bytes. */
 import type { IndexPage } from '../index-page.ts'
 
 export class PageCache {

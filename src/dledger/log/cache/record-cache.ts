@@ -1,6 +1,4 @@
-/**
- * Old records that were read lately, by index, up to a number of bytes. The one unused longest goes first.
- */
+/** An LRU cache of old records, keyed by index and limited in bytes. */
 import { bufferPool } from '../../../base/buffer-pool.ts'
 
 export class RecordCache {
@@ -25,7 +23,7 @@ export class RecordCache {
     return record
   }
 
-  /** Keeps a record, and holds its memory meanwhile. One that is larger than the whole cache is not kept. */
+  /** Caches a record and holds its pooled buffer. A record larger than the whole cache is skipped. */
   put(index: number, record: Uint8Array): void {
     this.#drop(index)
     if (sizeOf(record) > this.#bytesMax) return
@@ -38,7 +36,7 @@ export class RecordCache {
     }
   }
 
-  /** Forgets `first` and everything behind it. */
+  /** Drops the records at or after `first`. */
   cut(first: number): void {
     for (const index of this.#records.keys()) {
       if (index >= first) this.#drop(index)
@@ -54,7 +52,7 @@ export class RecordCache {
   }
 }
 
-/** All of its memory, which may be more than the record. */
+/** The size of the underlying buffer, which may exceed the record. */
 function sizeOf({ buffer }: Uint8Array): number {
   return buffer.byteLength
 }

@@ -1,13 +1,12 @@
 /**
- * Memory for records that are kept in the order of the log and let go from the oldest on: they share large pieces,
- * slabs. Memory that is made for each record and left to the collector costs a busy member more than all its other work
- * on records.
+ * A slab allocator for records that are retained in log order and released oldest first. Allocating and
+ * garbage-collecting a buffer per record would cost a busy member more than all its other work on records.
  */
 import { bufferPool } from '../../../base/buffer-pool.ts'
 
 export class RecordSlabs {
   readonly #slabBytes: number
-  /** The slab that is being filled, which is held meanwhile, and how far it is. */
+  /** The slab being filled, which this class holds, and its fill level. */
   #filling: Uint8Array | undefined
   #end = 0
 
@@ -15,7 +14,7 @@ export class RecordSlabs {
     this.#slabBytes = slabBytes
   }
 
-  /** Copies bytes into a slab. What is larger than half of one is returned as it is. The caller holds what he gets. */
+  /** Copies bytes into a slab, unless they exceed half a slab. The caller must release the result. */
   keep(bytes: Uint8Array): Uint8Array {
     const size = bytes.byteLength
     const kept = size > this.#slabBytes / 2 ? bytes : this.#copy(bytes, size)

@@ -1,27 +1,27 @@
 /**
- * The newest records of the log in memory, without a gap up to the last one. Replication and delivery read
- * from here. Rule: a record that the disk does not hold yet is never dropped, whatever the limit says.
+ * Caches a contiguous tail of the log for replication and delivery. Rule: a record that is not yet durable is never
+ * evicted, whatever the limit.
  *
- * Until the disk holds a record it stays in the memory that it came in, which is being written and sent from. Then it
- * moves into slabs. All that memory is held here and used again (buffer-pool.ts), but for records that were cut off: the
- * disk may still be writing them.
+ * Until it is durable, a record stays in its original buffer, from which it is written and sent. Then it moves into a
+ * slab. All these buffers are held here and reused (buffer-pool.ts), except those of truncated records, which the disk
+ * may still be writing.
  */
 import { assert } from '../../../base/assert.ts'
 import { bufferPool } from '../../../base/buffer-pool.ts'
 import type { LogRecord } from '../files/record-codec.ts'
 import { RecordSlabs } from './record-slabs.ts'
 
-/** How many dropped places may stand at the list's front before it is moved together. */
+/** The number of empty leading slots tolerated before the list is compacted. */
 const FRONT_MAX = 1024
 const SLAB_BYTES_MAX = 4 * 1024 * 1024
 
 export class TailCache {
   readonly #bytesMax: number
-  /** Places in front of the oldest record are empty. */
+  /** Slots before the oldest record are empty. */
   #records: (LogRecord | undefined)[] = []
-  /** The place of the oldest record kept. */
+  /** The slot of the oldest cached record. */
   #front = 0
-  /** The place of the oldest record that is not in the slabs. */
+  /** The slot of the oldest record that is not in a slab. */
   #moved = 0
   #bytes = 0
   readonly #slabs: RecordSlabs
@@ -40,17 +40,14 @@ export class TailCache {
     return this.#records.length - this.#front
   }
 
-  /**
-   * The record at `index`, `undefined` when it is not kept. Its bytes may only be read before the caller gives the loop
-   * back, unless it holds them.
-   */
+  /** The cached record at `index`. Its bytes are valid only until the caller yields, unless the caller holds them. */
   get(index: number): LogRecord | undefined {
     const first = this.#records[this.#front]
     if (first === undefined || index < first.index) return undefined
     return this.#records[this.#front + index - first.index]
   }
 
-  /** The oldest index kept, `undefined` when nothing is. */
+  /** The oldest cached index; `undefined` if the cache is empty. */
   get firstIndex(): number | undefined {
     return this.#records[this.#front]?.index
   }
@@ -65,7 +62,7 @@ export class TailCache {
     this.#bytes += record.size
   }
 
-  /** Drops `index` and everything behind it. */
+  /** Drops the records at or after `index`. */
   cut(index: number): void {
     for (let last = this.#records.at(-1); this.count > 0 && last !== undefined; last = this.#records.at(-1)) {
       if (last.index < index) break
@@ -76,7 +73,7 @@ export class TailCache {
     if (this.count === 0) this.#clearFront()
   }
 
-  /** The disk holds everything below `safeEnd`. Drops the oldest records of that until the limit holds. */
+  /** Evicts the oldest records until the limit is met, but only below `safeEnd`, the durable end. */
   shrink(safeEnd: number): void {
     this.#move(safeEnd)
     while (this.#bytes > this.#bytesMax) {
@@ -90,7 +87,7 @@ export class TailCache {
     if (this.#front > FRONT_MAX && this.#front * 2 > this.#records.length) this.#clearFront()
   }
 
-  /** The bytes from `position` on, when one kept record holds all of them. To be read as those of `get`. */
+  /** The bytes at `position`, if one cached record contains them all. Valid for as long as those of `get`. */
   bytesAt(position: number, size: number): Uint8Array | undefined {
     let low = this.#front
     let high = this.#records.length

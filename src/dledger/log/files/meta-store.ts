@@ -1,11 +1,10 @@
 /**
- * Term and vote of this member, in the file `meta`: two slots (slot-pair.ts), the first value is the term,
- * the second the vote, 0 for nobody.
+ * Stores this member's term and vote in the file `meta`. It has two slots (slot-pair.ts), each with the term as its
+ * first value and the vote (0 for none) as its second.
  *
- * Each save writes both slots, one after the other, each durable before the next step. So whatever single
- * slot is torn by a crash or rots later, the other one holds every vote that was told to anybody: a member
- * never votes twice in a term and its term never goes down (thesis 3.8). When no slot is whole the member is
- * refused instead of starting as if new.
+ * A save writes and syncs both slots in turn. If one slot is torn or later corrupted, the other still has every vote
+ * that was sent, so the member never votes twice in a term and its term never decreases (thesis 3.8). If neither slot
+ * is intact, the member refuses to start.
  */
 import { assert } from '../../../base/assert.ts'
 import { nodeId, term } from '../../../base/brand.ts'
@@ -15,16 +14,15 @@ import type { HardState } from '../../../raft/types.ts'
 import { FailStop } from '../fail-stop.ts'
 import { otherSlot, readSlots, type Slot, type SlotNumber, writeSlot } from './slot-pair.ts'
 
-/** The path of the file below the data folder. */
+/** Relative to the data directory. */
 export const META_PATH = 'meta'
 /** "DLMT". */
 export const META_MAGIC = 0x444c4d54
 /** A save syncs each of the two slots in turn. */
 export const SYNCS_PER_SAVE = 2
 
-/** How the file is opened. */
 export interface MetaStoreOptions {
-  /** True on the first start of a folder: makes the file. False: a missing file is refused. */
+  /** True creates the file, on a directory's first start. If false, a missing file is an error. */
   readonly create: boolean
   /** Called once, with STORAGE_FAILED, when a save fails. */
   readonly onFailure?: (error: BrokerError) => void
@@ -45,8 +43,8 @@ export class MetaStore {
   }
 
   /**
-   * `create` makes the file, for the first start of a folder only: it throws FOLDER_REFUSED when a term is
-   * there already. Otherwise a missing or unreadable file is DATA_DAMAGED. Throws STORAGE_FAILED.
+   * With `create`, throws FOLDER_REFUSED if a term is already stored. Without it, a missing or unreadable file is
+   * DATA_DAMAGED. Throws STORAGE_FAILED.
    */
   static async open(disk: Disk, options: MetaStoreOptions, logger: Logger): Promise<MetaStore> {
     const failStop = new FailStop('the meta store', options.onFailure)
@@ -63,14 +61,14 @@ export class MetaStore {
     }
   }
 
-  /** What is durable. */
+  /** The durable term and vote. */
   get hardState(): HardState {
     return this.#hardState
   }
 
   /**
-   * Resolves when `state` is durable. One call at a time. Rule: the term never goes down, and within a term
-   * a vote is given once. Throws STORAGE_FAILED; after the first failure for ever.
+   * Resolves when `state` is durable. One call at a time. Rule: the term never decreases, and a vote never changes within
+   * a term. Throws STORAGE_FAILED, permanently after the first failure.
    */
   async save(state: HardState): Promise<void> {
     this.#failStop.check()
@@ -120,7 +118,7 @@ async function openFile<T>(
     }
     const { newest, number, other } = found
     if (other?.sequence !== newest.sequence) logger.warn({ slot: otherSlot(number) }, 'meta slot repaired')
-    // What was read may only stand in the page cache, left by a save that failed: make it durable first.
+    // After a failed save, the slot may exist only in the page cache. Make it durable before using it.
     const renewed = { ...newest, sequence: newest.sequence + 1 }
     await saveBoth(file, renewed, otherSlot(number))
     return make(file, renewed)

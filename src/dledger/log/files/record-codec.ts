@@ -1,6 +1,6 @@
 /**
- * The bytes of one record of the log: a header of 64 bytes and an opaque body. A no-op of Raft has an empty
- * body. Records are equal on every member, byte for byte, so a follower checks and stores what it is sent.
+ * The format of a log record: a 64-byte header and an opaque body, which is empty for a Raft no-op. Records are
+ * byte-identical on all members, so a follower verifies and stores them as received.
  *
  * ```
  *  0  u32  magic "DLR1": the format and its version
@@ -9,14 +9,14 @@
  * 16  u64  index
  * 24  u64  position of this record in the log
  * 32  u32  CRC-32 of the body
- * 36  u32  chain: the header CRC of the record before, 0 for the first record of the log
- * 40  u8   kind: 0 commands or nothing, 1 a configuration of the group (configuration-codec.ts)
+ * 36  u32  chain: the header CRC of the previous record, 0 for the first record of the log
+ * 40  u8   kind: 0 commands or no-op, 1 a configuration of the group (configuration-codec.ts)
  * 41       19 zero bytes
  * 60  u32  header CRC-32 of the 60 bytes before it
  * ```
  *
- * The header CRC covers the body CRC and the chain, so it stands for the whole history up to its record:
- * bytes that were valid in another history, or at another place, never continue this one.
+ * The header CRC covers the body CRC and the chain, so it identifies the whole history up to its record. A record from
+ * another history or position is never accepted as a continuation of this log.
  */
 import { assert } from '../../../base/assert.ts'
 import {
@@ -38,7 +38,7 @@ export const RECORD_MAGIC = 0x444c5231
 /** The chain of the first record of a log. */
 export const CHAIN_START = 0
 
-/** What the body of a record is: commands for the machine (a no-op has none), or a configuration. */
+/** A body holds either state machine commands (none for a no-op) or a configuration. */
 export const RECORD_KIND = { commands: 0, configuration: 1 } as const
 export type RecordKind = (typeof RECORD_KIND)[keyof typeof RECORD_KIND]
 
@@ -46,7 +46,7 @@ const KIND_AT = 40
 const HEADER_CRC_AT = 60
 const HIGH_HALF_MAX = 0x1f_ffff
 
-/** What a header says. Rule: its CRC was right when this was made. */
+/** A parsed header. Rule: its CRC has been verified. */
 export interface RecordHeader {
   /** Bytes of the whole record, header included. */
   readonly length: number
@@ -63,34 +63,34 @@ export interface RecordHeader {
 export interface LogRecord extends Payload {
   readonly index: LogIndex
   readonly term: Term
-  /** Where the header stands in the log. The body stands `RECORD_HEADER_BYTES` behind it. */
+  /** The position of the header. The body starts `RECORD_HEADER_BYTES` later. */
   readonly position: LogPosition
   /** `bytes.byteLength`. */
   readonly size: number
   readonly headerCrc: number
   readonly chain: number
-  /** Header and body. Never changed. */
+  /** Header and body. Immutable. */
   readonly bytes: Uint8Array
 }
 
-/** The outcome of looking at bytes that should be a record. `needed` counts from the record's start. */
+/** The result of verifying a record. `needed` counts from the record's start. */
 export type RecordCheck =
   | { readonly type: 'ok'; readonly header: RecordHeader }
   | { readonly type: 'torn'; readonly needed: number }
   | { readonly type: 'bad'; readonly reason: string }
 
-/** What the record at this place must say to continue the log. */
+/** The header values that the next record of the log must have. */
 export interface RecordExpected {
   readonly index: number
   readonly position: number
   readonly chain: number
-  /** Terms never go down along the log (thesis 3.5). */
+  /** Terms never decrease along the log (thesis 3.5). */
   readonly termMin: number
 }
 
 /**
- * Writes the header of a record whose body already stands behind the first 64 bytes of `record`.
- * Returns the header CRC, which is the chain of the next record.
+ * Writes the header into the first 64 bytes of `record`, which must already contain the body. Returns the header CRC,
+ * which is the chain of the next record.
  */
 export function encodeHeader(
   record: Uint8Array,
@@ -99,7 +99,7 @@ export function encodeHeader(
     readonly index: number
     readonly position: number
     readonly chain: number
-    /** Not there: commands. */
+    /** Default: commands. */
     readonly kind?: RecordKind
   },
 ): number {
@@ -121,7 +121,7 @@ export function encodeHeader(
   return headerCrc
 }
 
-/** Reads the header at `at`. Never throws, whatever the bytes are. `torn`: fewer than 64 bytes are there. */
+/** Parses the header at `at`. Never throws. `torn`: fewer than 64 bytes are available. */
 export function parseHeader(bytes: Uint8Array, at = 0): RecordCheck {
   if (bytes.byteLength - at < RECORD_HEADER_BYTES) return { type: 'torn', needed: RECORD_HEADER_BYTES }
   const view = viewOf(bytes)
@@ -167,7 +167,7 @@ export function recordStarts(records: Uint8Array): { readonly at: number; readon
   return starts
 }
 
-/** Whether a header continues the log as expected. Returns the reason why not. */
+/** The reason why a header does not continue the log, or `undefined` if it does. */
 function mismatch(header: RecordHeader, expected: RecordExpected): string | undefined {
   if (header.index !== expected.index) return `its index is ${header.index} instead of ${expected.index}`
   if (header.position !== expected.position) {
@@ -180,8 +180,8 @@ function mismatch(header: RecordHeader, expected: RecordExpected): string | unde
 }
 
 /**
- * Checks the record at `at` from head to end: header and body CRC, and that it continues the log as
- * `expected`. Never throws. `torn` means that the bytes end before the record does.
+ * Verifies both CRCs of the record at `at`, and that it continues the log as `expected`. Never throws. `torn` means
+ * that the bytes end before the record does.
  */
 export function checkRecord(bytes: Uint8Array, at: number, expected: RecordExpected): RecordCheck {
   const parsed = parseHeader(bytes, at)
@@ -206,7 +206,7 @@ function bad(reason: string): RecordCheck {
   return { type: 'bad', reason }
 }
 
-/** Eight bytes as a whole number, -1 beyond 2^53. */
+/** Reads a u64; returns -1 if it is not a safe integer. */
 function uint53(view: DataView, at: number): number {
   const high = view.getUint32(at)
   return high > HIGH_HALF_MAX ? -1 : high * 0x1_0000_0000 + view.getUint32(at + 4)

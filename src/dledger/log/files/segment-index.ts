@@ -1,7 +1,7 @@
 /**
- * The index of a full segment, in a file beside it: `log/<start>.index`. A start reads it instead of the segment, and
- * pages are loaded from it on demand. It is written when everything in the segment is applied, so nothing of it is ever
- * cut. A missing or damaged file is rebuilt from the segment. Neither reading nor writing holds the whole file in memory.
+ * The index file of a full segment, `log/<start>.index`. Startup reads it instead of the segment, and pages are loaded
+ * from it on demand. It is written once the whole segment is applied, so its records are never truncated. A missing or
+ * corrupt file is rebuilt from the segment. Neither reading nor writing holds the whole file in memory.
  *
  * ```
  *  0  u32  magic "DLSI"
@@ -11,16 +11,16 @@
  * 24  u32  where its last record ends, from the start of the segment
  * 28  u32  chain of its first record
  * 32  u32  count of records, 1 or more
- * 36  u32  count of runs of terms, 1 or more
- * 40       for each run of terms: u64 index of its first record here, u64 term
+ * 36  u32  count of term runs, 1 or more
+ * 40       for each term run: u64 index of its first record here, u64 term
  *  .       for each record: u32 offset in the segment
  *  .       for each record: u32 header CRC
  *  .  u32  count of configurations among the records
  *  .       for each: u64 index, u32 length, body (configuration-codec.ts)
- *  .  u32  CRC-32 of all before
+ *  .  u32  CRC-32 of all preceding bytes
  * ```
  *
- * Version 1 ends after the header CRCs: when it was written no record held a configuration.
+ * Version 1 predates configuration records and omits their count and list.
  */
 import { type LogIndex, logIndex, type LogPosition, logPosition, term } from '../../../base/brand.ts'
 import { BytesError, Reader, Writer } from '../../../base/bytes.ts'
@@ -42,10 +42,10 @@ const HEADER_BYTES = 40
 const RUN_BYTES = 16
 const WORD_BYTES = 4
 const CRC_BYTES = 4
-/** Pages that one read of a start covers. */
+/** Pages per read at startup. */
 const PAGES_PER_READ = 64
 
-/** What an index file says of its segment, beside the pages. */
+/** The content of an index file other than its pages. */
 export interface SegmentFacts {
   readonly start: LogPosition
   readonly firstIndex: LogIndex
@@ -76,7 +76,7 @@ export interface IndexedSegment extends SegmentFacts {
   readonly lastPage: IndexPage
 }
 
-/** Writes the file of a segment, page by page. Its name is not made durable: a lost file is written again. */
+/** Writes a segment's index file page by page. The rename is not synced, because a lost file is rebuilt. */
 export async function writeSegmentIndex(
   disk: Disk,
   facts: SegmentFacts,

@@ -1,6 +1,6 @@
 /**
- * Writes the index files of segments that are full and applied to the end (segment-index.ts), one after the other, in
- * the background, and writes again those that were found damaged. Without its file a segment is only slower to read.
+ * Writes the index files of full, completely applied segments (segment-index.ts), one at a time in the background, and
+ * rebuilds corrupt ones. A segment without an index file is only slower to read.
  */
 import { rethrowInvariant } from '../../../base/assert.ts'
 import type { LogIndex } from '../../../base/brand.ts'
@@ -34,7 +34,7 @@ export class SegmentIndexer {
     this.health = new JobHealth('segment_index', 'segment index not written', options)
   }
 
-  /** Everything up to `applied` was applied: its index may leave memory, and a segment may be complete. */
+  /** Reports progress of the applied index, which may free index pages and complete a segment. */
   look(applied: LogIndex): void {
     const { index, durableIndex, clock } = this.#options
     index.settle(Math.min(applied, durableIndex()))
@@ -47,7 +47,7 @@ export class SegmentIndexer {
     })
   }
 
-  /** Resolves when nothing is under way. */
+  /** Resolves when no write is in progress. */
   async drained(): Promise<void> {
     while (this.#working !== undefined) await this.#working
   }

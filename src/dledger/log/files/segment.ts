@@ -1,22 +1,21 @@
 /**
- * The segment files of the log. The log is one space of bytes, cut into files: segment k holds the positions
- * from k * SEGMENT_BYTES on, in `log/<start as 20 digits>.segment`. A record never spans two segments: one
- * that does not fit into the rest starts at the next segment. So the files follow from the records alone and
- * are equal on every member. Files are not preallocated.
+ * The segment files of the log. The log is one byte address space: segment k starts at position k * SEGMENT_BYTES and
+ * is stored in `log/<start as 20 digits>.segment`. A record that does not fit into the rest of a segment starts the
+ * next one. The records alone thus determine the files, which are identical on all members. Files are not preallocated.
  */
 import { assert, rethrowInvariant } from '../../../base/assert.ts'
 import type { Disk, DiskFile } from '../../../base/ports.ts'
 import { hasCode } from '../../../store/has-code.ts'
 
-/** The folder of the log below the data folder. */
+/** Relative to the data directory. */
 export const LOG_FOLDER = 'log'
 
 /** Sizes that the layout and its recovery depend on. They never change for a log. */
 export interface LogShape {
   readonly segmentBytes: number
-  /** A whole record is at most this large. */
+  /** The maximum record size, including the header. */
   readonly recordBytesMax: number
-  /** A write is at most this large before it is synced. Rule: more than a record. */
+  /** The maximum number of bytes written between syncs. Rule: larger than `recordBytesMax`. */
   readonly writeBytesMax: number
 }
 
@@ -33,7 +32,7 @@ export function segmentIndexPath(start: number): string {
   return `${LOG_FOLDER}/${String(start).padStart(20, '0')}.index`
 }
 
-/** The start that a file name of the log folder tells, `undefined` for any other file. */
+/** The start position in a segment's file name; `undefined` for any other file. */
 export function segmentStartOf(name: string): number | undefined {
   const digits = NAME.exec(name)?.[1]
   return digits === undefined ? undefined : Number(digits)
@@ -44,7 +43,7 @@ export function segmentStart(position: number, segmentBytes: number): number {
   return position - (position % segmentBytes)
 }
 
-/** Where a record of `length` bytes goes when the log ends at `end`: there, or at the next segment. */
+/** The position of a new record of `length` bytes: the log's `end` if it fits, otherwise the next segment. */
 export function placeRecord(end: number, length: number, segmentBytes: number): number {
   assert(length <= segmentBytes, 'a record fits a segment', { length, segmentBytes })
   const used = end % segmentBytes
@@ -52,22 +51,22 @@ export function placeRecord(end: number, length: number, segmentBytes: number): 
 }
 
 /**
- * The open files of all segments. Rule: after recovery there is no gap from the first on. Changes come one at
- * a time; reads, and `mend` of what is not being changed, may come beside them.
+ * The open segment files. Rule: after recovery they are contiguous. Changes run one at a time; reads, and `mend` of
+ * bytes that are not being changed, may run concurrently.
  */
 export class SegmentFiles {
   readonly #disk: Disk
   readonly #shape: LogShape
   /** `undefined` where a file is missing. */
   readonly #files: (DiskFile | undefined)[] = []
-  /** How many segments were before the first one here. */
+  /** The segment number of `#files[0]`. */
   #first: number
-  /** How many reads are under way in a file. */
+  /** The number of reads in progress for each file. */
   readonly #pins = new Map<DiskFile, number>()
-  /** Files that were removed while they were read: the last read closes them. */
+  /** Files that were deleted during a read. The last read closes them. */
   readonly #removed = new Set<DiskFile>()
   readonly #mends = new Set<Promise<void>>()
-  /** The room of removed files is given back one after the other. */
+  /** The space of deleted files is freed one file at a time. */
   #discarding: Promise<void> = Promise.resolve()
   #isClosed = false
 
@@ -78,8 +77,8 @@ export class SegmentFiles {
   }
 
   /**
-   * Opens the segments that exist from `start` on, the start of a segment. Older ones are what a crash left of
-   * a removal: they are removed, durably. A file that is no segment of this shape is left alone.
+   * Opens the segments at or after `start`, a segment boundary. Older ones are left over from an interrupted deletion
+   * and are deleted durably. Files that are not segments of this shape are ignored.
    */
   static async open(disk: Disk, shape: LogShape, start = 0): Promise<SegmentFiles> {
     const files = new SegmentFiles(disk, shape, start)
@@ -104,12 +103,12 @@ export class SegmentFiles {
     return this.#disk
   }
 
-  /** How many segments there are and were from position 0 on, missing and removed ones among them. */
+  /** The number of segments since position 0, including missing and deleted ones. */
   get count(): number {
     return this.#first + this.#files.length
   }
 
-  /** The file that holds `position`, `undefined` when it is missing or behind the last. */
+  /** The file that contains `position`; `undefined` if it is missing or past the last one. */
   at(position: number): DiskFile | undefined {
     return this.#files[Math.floor(position / this.#shape.segmentBytes) - this.#first]
   }
@@ -133,8 +132,8 @@ export class SegmentFiles {
   }
 
   /**
-   * Removes the segments before `start`, the oldest first, each durably, so that no crash leaves a gap. Reads
-   * that are under way in them go on.
+   * Deletes the segments before `start`, oldest first and each durably, so that a crash leaves no gap. Reads in
+   * progress continue.
    */
   async dropBelow(start: number): Promise<void> {
     const end = start / this.#shape.segmentBytes
@@ -151,12 +150,12 @@ export class SegmentFiles {
     }
   }
 
-  /** Nobody waits for it, also no end of the log, and it may fail: the system frees what is left when the process ends. */
+  /** Never awaited, even by `close`, and may fail: the OS frees any remaining space when the process exits. */
   #discard(file: DiskFile): void {
     this.#discarding = this.#discarding.then(() => file.discard()).catch(rethrowInvariant)
   }
 
-  /** Others may remove it at the same time, and it may just be written under its first name (segment-index.ts). */
+  /** The file may be deleted concurrently, or still have its temporary name (segment-index.ts). */
   async #removeIndex(start: number): Promise<void> {
     const path = segmentIndexPath(start)
     for (const one of [path, `${path}.new`]) {
@@ -173,10 +172,7 @@ export class SegmentFiles {
     await this.#disk.syncFolder(LOG_FOLDER)
   }
 
-  /**
-   * Writes chunks at `position`, all inside one segment, and resolves when they are durable. A new segment's
-   * name is durable too.
-   */
+  /** Writes chunks within one segment. Resolves when they, and a new segment's directory entry, are durable. */
   async write(chunks: readonly Uint8Array[], position: number): Promise<void> {
     const offset = position % this.#shape.segmentBytes
     const existing = this.at(position)
@@ -194,15 +190,15 @@ export class SegmentFiles {
   }
 
   /**
-   * Writes `bytes` over what stands at `position`, durably, all inside one segment; makes the file when it is
-   * missing. It uses a file handle of its own: the system tells each handle once that a sync lost pages, and
-   * what tells this one must not be hidden from the handle that appends. What was removed is not mended.
+   * Durably overwrites bytes within one segment, and creates the file if it is missing. A segment that retention has
+   * deleted is skipped. It opens its own handle, because the kernel reports a failed sync once per handle, and the
+   * appending handle must see the error too.
    */
   async mend(bytes: Uint8Array, position: number): Promise<void> {
     await this.#besideRemovals(position, () => this.#mend(bytes, position))
   }
 
-  /** Removes the index file of the segment that holds `position`, durably: the next start reads the segment itself. */
+  /** Durably deletes the index file of the segment at `position`, so that the next startup scans the segment. */
   async dropIndex(position: number): Promise<void> {
     const start = segmentStart(position, this.#shape.segmentBytes)
     await this.#besideRemovals(position, async () => {
@@ -211,7 +207,7 @@ export class SegmentFiles {
     })
   }
 
-  /** Works on a segment that stays until that is done; on none that was removed. */
+  /** Runs `run` unless the segment has been deleted, and delays its deletion until `run` finishes. */
   async #besideRemovals(position: number, run: () => Promise<void>): Promise<void> {
     if (position < this.#first * this.#shape.segmentBytes) return
     const work = run()
@@ -240,7 +236,7 @@ export class SegmentFiles {
     }
   }
 
-  /** Ends one segment at `position`, durably: what stands behind it there is of no record. */
+  /** Durably truncates one segment at `position`. Bytes after this position belong to no record. */
   async trim(position: number): Promise<void> {
     const file = this.at(position)
     if (file === undefined) return
@@ -249,14 +245,13 @@ export class SegmentFiles {
   }
 
   /**
-   * Ends the log at `end`, durably. Files go one by one from the newest and each removal is made durable, so
-   * that no crash leaves a gap between segments. A segment without a byte left goes too. The last file becomes
-   * shorter in steps: a crash may leave zeros from a step's start to the old end of the file, and with the
-   * rest of the record that it cuts through they must not be more than one write, which is what recovery
-   * takes for torn.
+   * Durably truncates the log at `end`. Segments, including one left empty, are deleted newest first and each durably,
+   * so that a crash leaves no gap. The last file shrinks in steps, because a crash may leave zeros from the step's start
+   * to the old end. These zeros and the partial record before them must fit one write, or recovery would not accept them
+   * as a torn tail.
    */
   async truncate(end: number): Promise<void> {
-    // What is being mended may be what is cut.
+    // A repair in progress may target the truncated range.
     while (this.#mends.size > 0) await Promise.allSettled(this.#mends)
     const keep = Math.ceil(end / this.#shape.segmentBytes)
     while (this.count > keep && this.#files.length > 0) {
@@ -278,7 +273,7 @@ export class SegmentFiles {
     } while (size > wanted)
   }
 
-  /** From then on there is no file at any position. */
+  /** Once closed, no position has a file. */
   get isClosed(): boolean {
     return this.#isClosed
   }

@@ -1,6 +1,6 @@
 /**
- * A small file with two slots, each in its own 4 KiB, for facts that change often. While one
- * slot is being written nothing touches the sector of the other, so a torn write never loses the fact.
+ * A small file with two slots, each in its own 4 KiB block, for frequently updated values. Writing one slot never
+ * touches the other's sector, so a torn write cannot destroy both.
  *
  * ```
  *  0  u32  magic of the file's kind
@@ -17,7 +17,7 @@ import { crc32 } from '../../../base/crc32.ts'
 import type { DiskFile } from '../../../base/ports.ts'
 import { readIfReadable } from '../../../store/read-fully.ts'
 
-/** The distance of the two slots: what Linux and large disks write as a whole. */
+/** The distance between the slots: the write unit of Linux and of large disks. */
 export const SLOT_BYTES = 4096
 
 const CONTENT_BYTES = 64
@@ -25,22 +25,19 @@ const CRC_AT = 60
 const VERSION = 1
 const HIGH_HALF_MAX = 0x1f_ffff
 
-/** What a slot holds. */
 export interface Slot {
   readonly sequence: number
   readonly first: number
   readonly second: number
 }
 
-/** Which of the two slots. */
 export type SlotNumber = 0 | 1
 
-/** The other one of the two slots. */
 export function otherSlot(slot: SlotNumber): SlotNumber {
   return slot === 0 ? 1 : 0
 }
 
-/** The bytes of a slot, zeros behind its content. */
+/** Encodes a slot, padded with zeros. */
 export function encodeSlot(magic: number, slot: Slot): Uint8Array {
   const bytes = new Uint8Array(SLOT_BYTES)
   const view = viewOf(bytes)
@@ -64,7 +61,7 @@ export function decodeSlot(magic: number, bytes: Uint8Array, at: number): Slot |
   return { sequence, first, second }
 }
 
-/** Writes one slot in its place. Not durable before the file's `sync`. */
+/** Writes one slot. It is not durable until the file is synced. */
 export async function writeSlot(
   file: DiskFile,
   magic: number,
@@ -75,8 +72,8 @@ export async function writeSlot(
 }
 
 /**
- * Reads both slots, each by itself, so that a bad sector costs one: the newest of those that are whole, and where it
- * stands. `undefined` when none is.
+ * Returns the newest intact slot and its number; `undefined` if neither is intact. The slots are read separately, so
+ * that a bad sector affects only one.
  */
 export async function readSlots(
   file: DiskFile,

@@ -1,13 +1,13 @@
 /**
- * The file `log/synced` (slot-pair.ts): a position up to which the log is known to be durable, and the size
- * of the log's segments, which never changes. Recovery needs it to tell a
- * torn tail, which is cut, from damage of acknowledged records, which is refused.
+ * The file `log/synced` (slot-pair.ts), which stores a position up to which the log is known to be durable, and the
+ * log's fixed segment size. Recovery uses the mark to distinguish a torn tail, which it truncates, from corruption of
+ * acknowledged records, which it must not.
  *
- * Rule: mark <= the durable end of the log, on the disk at every moment. So the mark follows the log's sync,
- * and goes down durably before the log is cut.
+ * Rule: on disk, mark <= the durable end of the log at all times. The mark therefore advances after the log's sync,
+ * and is lowered durably before a truncation.
  *
- * The mark is written a few times a second without sync, which survives a killed process, and made durable
- * about once a second. Between two syncs only one of the two slots is touched, so the other is always whole.
+ * The mark is written several times a second without a sync, which survives a process crash, and synced about once a
+ * second. Only one slot is written between two syncs, so the other is always intact.
  */
 import { assert } from '../../../base/assert.ts'
 import { type LogPosition, logPosition } from '../../../base/brand.ts'
@@ -17,32 +17,32 @@ import type { FailStop } from '../fail-stop.ts'
 import { LOG_FOLDER } from './segment.ts'
 import { otherSlot, readSlots, type Slot, type SlotNumber, writeSlot } from './slot-pair.ts'
 
-/** The path of the file below the data folder. */
+/** Relative to the data directory. */
 export const SYNCED_MARK_PATH = `${LOG_FOLDER}/synced`
 /** "DLSM". */
 export const SYNCED_MARK_MAGIC = 0x444c534d
 
 /** The mark is written at most this often. */
 const WRITE_EVERY_MS = 50
-/** And made durable at most this often. */
+/** The mark is synced at most this often. */
 const SYNC_EVERY_MS = 1000
 
 export class SyncedMark {
-  /** What the log was made with. */
+  /** The segment size with which the log was created. */
   readonly segmentBytes: number
   readonly #file: DiskFile
   readonly #clock: Clock
   readonly #failStop: FailStop
   #sequence: number
-  /** The slot that the next write goes to: never the newest durable one. */
+  /** The slot for the next write; never the newest durable one. */
   #slot: SlotNumber
-  /** What the mark should say. */
+  /** The latest value, which may not be written yet. */
   #position: number
   #written: number
   #durable: number
   #syncedAt: number
   #cancelTimer: (() => void) | undefined
-  /** The timer waits for nothing but the next sync. */
+  /** The timer is armed only for the next sync. */
   #isOnlyForSync = false
   #underWay: Promise<void> | undefined
   #closed = false
@@ -65,7 +65,7 @@ export class SyncedMark {
     this.#syncedAt = clock.mono()
   }
 
-  /** Makes the file for an empty log, durably. */
+  /** Durably creates the file for an empty log. */
   static async create(
     disk: Disk,
     clock: Clock,
@@ -85,7 +85,7 @@ export class SyncedMark {
     return new SyncedMark(file, clock, failStop, { sequence: 2, first: 0, second: segmentBytes, number: 1 })
   }
 
-  /** Reads the mark of an existing log. Throws DATA_DAMAGED when neither slot is whole. */
+  /** Reads the mark of an existing log. Throws DATA_DAMAGED if neither slot is intact. */
   static async open(disk: Disk, clock: Clock, failStop: FailStop): Promise<SyncedMark> {
     const names = await disk.list(LOG_FOLDER)
     if (!names.includes('synced')) {
@@ -100,7 +100,6 @@ export class SyncedMark {
     return new SyncedMark(file, clock, failStop, { ...found.newest, number: found.number })
   }
 
-  /** What the mark says. */
   get position(): LogPosition {
     return logPosition(this.#position)
   }
@@ -113,7 +112,7 @@ export class SyncedMark {
     if (this.#underWay === undefined) this.#arm()
   }
 
-  /** Sets the mark in both slots, durably: before a cut below it, or after recovery. */
+  /** Durably sets both slots, before a truncation below the mark or after recovery. */
   async set(position: LogPosition): Promise<void> {
     this.#disarm()
     while (this.#underWay !== undefined) await this.#underWay
@@ -124,7 +123,7 @@ export class SyncedMark {
     }
   }
 
-  /** Makes the last advance durable, if the store is sound, and closes the file. */
+  /** Syncs the last advance, unless the store has failed, and closes the file. */
   async close(): Promise<void> {
     this.#closed = true
     this.#disarm()
@@ -157,7 +156,7 @@ export class SyncedMark {
   /** Never rejects: a failure goes to the store's `FailStop`. */
   async #flush(): Promise<void> {
     try {
-      // The caller stores this promise before the end below clears it again.
+      // Yield, so that the caller stores this promise before `finally` clears it.
       await Promise.resolve()
       if (this.#failStop.failed) return
       if (this.#written !== this.#position) await this.#write()
