@@ -19,7 +19,7 @@ const OPEN_LISTENER = 'anyone who can reach the client port has full access'
 const RECOVERY_USER =
   'a recovery user is active; remove auth.recoveryUserFile and send SIGHUP when you are done'
 
-/** What the configuration says about access, across reloads and across the lives of a member. */
+/** The access settings and the audit log. They survive reloads and a reopening of the member. */
 export class AccessSetup {
   readonly audit: AuditLog
   settings: AccessSettings
@@ -67,7 +67,7 @@ export class AccessSetup {
 
 export interface MemberAccessOptions {
   readonly setup: AccessSetup
-  /** With the address that the client port is bound to. */
+  /** `listen.client` must be the address that the client port is bound to. */
   readonly config: BrokerConfig
   readonly directory: UserDirectory
   readonly barrier: ReadBarrier
@@ -75,7 +75,7 @@ export interface MemberAccessOptions {
   readonly logger: Logger
 }
 
-/** The decision point of one life of a member. */
+/** The access control of an open member. A reopened member gets a new one. */
 export class MemberAccess {
   readonly control: AccessControl
   readonly #options: MemberAccessOptions
@@ -96,7 +96,7 @@ export class MemberAccess {
     })
   }
 
-  /** Call it once the member takes part in its group. */
+  /** Call it once the broker has started. */
   start(): void {
     this.#options.setup.onReload = () => this.#apply()
     this.#apply()
@@ -108,7 +108,7 @@ export class MemberAccess {
     this.control.audit.flush()
   }
 
-  /** Sentences for `status`. */
+  /** The security notes that `status` shows. */
   notes(): readonly string[] {
     const { config, directory } = this.#options
     const { mode } = this.control

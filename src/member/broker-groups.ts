@@ -16,7 +16,7 @@ import type { RunHere } from '../routing/router.ts'
 import type { ByteBudget } from '../rpc/limits/byte-budget.ts'
 import { ForwardedCalls } from './forwarded-calls.ts'
 
-/** A group is unavailable after this many of the longest election timeouts without a leader: one vote may split. */
+/** A group is unavailable after this many maximum election timeouts without a leader, allowing for a split vote. */
 const GRACE_ELECTIONS = 2
 const LOOKUP_MS_MAX = 2_000
 
@@ -29,7 +29,7 @@ export interface BrokerGroupsOptions {
   readonly link: PeerLink
   readonly access: AccessControl
   readonly runHere: RunHere
-  /** A read barrier of the own group. */
+  /** A read barrier in this member's group. */
   readonly barrier: (signal: AbortSignal) => Promise<void>
   readonly budget: ByteBudget
   readonly nameServers: NameServerClients
@@ -52,7 +52,7 @@ export class MemberBrokerGroups {
     this.forwarded = new ForwardedCalls(group, access, options.runHere)
     this.links = new Links({
       ownGroup: group,
-      // The file's address, because the log keeps the old one after a move until `member update` runs.
+      // Uses the configured address, because after a move the log keeps the old one until `member update` runs.
       self: () => ({ id, peer: members.find((member) => member.id === id)?.peer ?? '' }),
       directory: () => broker.brokerGroups,
       transport: link.transport,
@@ -76,7 +76,7 @@ export class MemberBrokerGroups {
     broker.brokerGroups.onChange(() => this.links.followDirectory())
   }
 
-  /** Call it once the peer port listens and the methods are served. */
+  /** Call it once the peer port is listening and the methods are registered. */
   start(): void {
     const { broker, clock, logger } = this.#options
     this.links.start()
@@ -91,7 +91,7 @@ export class MemberBrokerGroups {
     this.#refreshing = refresh.run(this.#stop.signal)
   }
 
-  /** Resolves when the refresh has ended, which may take until the broker has closed. */
+  /** Resolves when the directory refresh has stopped, which may not happen until the broker has closed. */
   close(): Promise<void> {
     this.#stop.abort(new BrokerError('CLOSED', 'the member stops'))
     this.routes.close()

@@ -1,4 +1,4 @@
-/** What the broker of a member stands on: its files, its links and its configuration. */
+/** Builds the options of a member's broker and Raft core from its storage, peer link and configuration. */
 import { randomInt } from 'node:crypto'
 import { nodeId, type NodeId } from '../base/brand.ts'
 import type { BrokerConfig } from '../config/config.ts'
@@ -25,7 +25,7 @@ export interface BrokerParts {
   readonly raft: Raft
   readonly clock: Clock
   readonly logger: Logger
-  /** Asks a producer what became of a transaction. */
+  /** Asks a producer for the outcome of a transaction. */
   readonly relay: BrokerOptions['relay']
   readonly admit: NonNullable<BrokerOptions['admit']>
 }
@@ -69,7 +69,7 @@ export function brokerOptions(parts: BrokerParts): BrokerOptions {
   }
 }
 
-/** The Raft core of a member, from what its storage holds. */
+/** Creates the Raft core from the state recovered from storage. */
 export function openRaft({ id, raft: times }: BrokerConfig, storage: MemberStorage): Raft {
   const { log, meta, machine, identity, configurations } = storage
   return new Raft({

@@ -1,4 +1,4 @@
-/** What a member serves on its client port: its services, and what tools ask any gRPC server. */
+/** Assembles the methods of the client port: the member's services, plus gRPC health and reflection. */
 import { administrationRules } from '../admin/grpc/access-rules.ts'
 import { clusterRules } from '../admin/grpc/cluster-service.ts'
 import type { AccessControl } from '../auth/access-control.ts'
@@ -19,7 +19,7 @@ import type { Method } from '../rpc/service.ts'
 import type { GroupCluster } from '../routing/group-cluster.ts'
 import { type CheckOptions, checkedMethods } from '../rpc/checks/checked-methods.ts'
 
-/** The services as health and reflection name them. */
+/** The service names that health and reflection report. */
 const SERVICES = [
   'apache.rocketmq.v2.MessagingService',
   'apache.rocketmq.v2.Admin',
@@ -36,7 +36,7 @@ const SERVICES = [
   'grpc.health.v1.Health',
 ] as const
 
-/** The calls that a member serves beyond its connection limit. */
+/** These calls are served even when the connection limit is exceeded. */
 export const STATUS_PATHS: ReadonlySet<string> = new Set([
   '/dledger.v1.Admin/DescribeMember',
   '/grpc.health.v1.Health/Check',
@@ -48,14 +48,13 @@ export interface ClientPortOptions {
   readonly cluster: GroupCluster
   readonly access: AccessControl
   readonly view: MachineView
-  /** The methods of the services. */
   readonly served: readonly Method[]
   readonly namespaces: NamespaceOptions
-  /** Receives the methods for forwarded calls, whose names are qualified already. */
+  /** Receives the methods that serve forwarded calls, in which names are already qualified. */
   readonly serveForwarded?: (methods: readonly Method[]) => void
 }
 
-/** All methods, behind access control. A member is healthy while it takes part in its group and knows who leads. */
+/** Wraps all methods in access control. A member is healthy while it participates in its group and knows the leader. */
 export function clientPort(
   options: ClientPortOptions,
 ): Pick<RpcServerOptions, 'methods' | 'admit' | 'isEnforcing'> {
@@ -70,14 +69,14 @@ export function clientPort(
   const guarded = guard(methods, rules, access)
   options.serveForwarded?.(checkedMethods(guarded, CHECKS))
   return {
-    // A request is scanned first, then its names are qualified, and then the guard sees them.
+    // The order is: scan the request, qualify its names, then check access against the qualified names.
     methods: checkedMethods(withNamespaces(guarded, options.namespaces), CHECKS),
     admit: admission(methods, rules, access),
     isEnforcing: () => access.mode === 'enforce',
   }
 }
 
-/** The rule of every method on the client port. Only health is open. */
+/** The access rule of every method on the client port. Only health checks need no credentials. */
 export function clientPortRules(view: Pick<MachineView, 'topicById'>): AccessRules {
   return new Map<string, AccessRule>([
     ...messagingRules(),

@@ -9,10 +9,10 @@ import { addressOf } from '../routing/peer-link.ts'
 import type { AccessSetup } from './access.ts'
 import type { MemberTls } from './own-certificate.ts'
 
-/** The same distance from `src/member`, `dist/member` and the bundles in `dist/cli`. */
+/** The relative path is the same from `src/member`, `dist/member` and the bundles in `dist/cli`. */
 const FILES_DIRECTORY = fileURLToPath(new URL('../../dist/console', import.meta.url))
 
-/** The parts of a member process that outlast a reopening. */
+/** The parts of a member process that survive a reopening of the member. */
 export interface ProcessParts {
   readonly config: BrokerConfig
   readonly tls: MemberTls

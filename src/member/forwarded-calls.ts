@@ -80,12 +80,12 @@ export class ForwardedCalls implements LinkServices {
     }
   }
 
-  /** Sets the methods of `methodCall`, which must be behind `guard`. */
+  /** Sets the methods that `methodCall` dispatches to. They must already be wrapped by `guard`. */
   serve(guarded: readonly Method[]): void {
     this.#methods = new Map(guarded.flatMap((one) => (one.type === 'unary' ? [[one.path, one.handle]] : [])))
   }
 
-  /** A refusal is thrown, not encoded, because only the forwarding member knows whether an earlier attempt took effect. */
+  /** Throws a refusal instead of encoding it: only the forwarding member knows if an earlier attempt took effect. */
   clientCall(
     group: string,
     caller: WireCaller,
@@ -117,7 +117,7 @@ export class ForwardedCalls implements LinkServices {
     signal: Signal,
   ): Promise<Uint8Array> {
     if (this.#methods === undefined) throw new BrokerError('NO_LEADER', 'this member is still starting')
-    // Messaging has its own call, and its methods would route the request again.
+    // Messaging calls must use `clientCall`, because the client port's methods would route the request again.
     const handle = path.startsWith(PREFIX) ? undefined : this.#methods.get(path)
     if (handle === undefined) {
       throw new BrokerError(
@@ -133,7 +133,7 @@ export class ForwardedCalls implements LinkServices {
     }
   }
 
-  /** Members of one group trust each other, also while they change their mode one at a time. */
+  /** Members of the same group trust each other, even during a rolling change of `auth.mode`. */
   authorizeMember(group: string, caller: WireCaller, kind: number): void {
     const control = this.#control
     if (control.mode !== 'enforce' || group === this.#ownGroup) return

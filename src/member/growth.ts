@@ -26,13 +26,13 @@ export interface GrowthOptions {
 }
 
 export interface MemberGrowth {
-  /** Those of `dledger.v1.Cluster`. */
+  /** The methods of `dledger.v1.Cluster`. */
   readonly methods: readonly Method[]
-  /** Resolves after `stop` has aborted, which may take until the broker has closed. */
+  /** Resolves after `stop` has aborted, possibly only once the broker has closed. */
   readonly stopped: Promise<void>
 }
 
-/** Starts to answer the other groups, and to watch for the removal of the own one and for new topics. */
+/** Starts serving the other broker groups, and watches for this group's removal and for new topics. */
 export function openGrowth(options: GrowthOptions, stop: AbortSignal): MemberGrowth {
   const { broker, facts, catalog, ledgers, links, peerTls, clock, logger } = options
   const { ownGroup } = links

@@ -1,4 +1,4 @@
-/** What the leader parts of client calls work with on one member. */
+/** Builds the context in which the leader side of client calls runs. */
 import { assert } from '../base/assert.ts'
 import type { BrokerConfig } from '../config/config.ts'
 import type { Broker } from '../broker/broker.ts'
@@ -11,9 +11,9 @@ export interface LeaderContextOptions {
   readonly config: BrokerConfig
   readonly broker: Broker
   readonly budget: ByteBudget
-  /** Where clients reach the members, `host:port`. */
+  /** The client addresses of the members, as `host:port`. */
   readonly clientAddresses: () => readonly string[]
-  /** Makes a topic with the defaults; resolves when the members serve it. */
+  /** Creates a topic with default settings. Resolves when the members serve it. */
   readonly createTopic: (name: string) => Promise<unknown>
 }
 

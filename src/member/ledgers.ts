@@ -1,4 +1,4 @@
-/** The ledgers of one member: their service, what of it the leader does, and the way to the leader. */
+/** Wires a member's ledger service, its leader side, and the forwarding of calls to the leader. */
 import type { AccessControl } from '../auth/access-control.ts'
 import { authenticateCall } from '../auth/grpc-caller.ts'
 import { AccessRefusal } from '../auth/refusal.ts'
@@ -84,7 +84,7 @@ export function ledgerMethods(
   }).methods()
 }
 
-/** A caller without valid credentials is the empty user, because a call without an identity has a member's privileges. */
+/** Maps invalid credentials to the empty user, because a call without an identity has a member's privileges. */
 function identityOf(access: AccessControl, context: CallContext): CallerIdentity {
   const caller = authenticateCall(access, context)
   return caller instanceof AccessRefusal ? { user: '', address: hostOf(context.peer) } : caller.identity

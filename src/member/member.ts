@@ -1,6 +1,6 @@
 /**
- * One member of a broker group as a process runs it: storage, peers, the replicated log with the broker on it,
- * the facade on the client port, registration with the name servers. Put together here and nowhere else.
+ * Assembles one member of a broker group: storage, peer links, the replicated log and its broker, the front ends on
+ * the client port, and registration with the name servers. This is the only composition root.
  */
 import { nodeId, type NodeId } from '../base/brand.ts'
 import type { BrokerConfig, LogLevel } from '../config/config.ts'
@@ -76,37 +76,34 @@ import { clusterOf, clusterWide } from '../admin/grpc/cluster-wide.ts'
 import { clusterWideApache } from '../proxy/admin/cluster-calls.ts'
 import { answerLookUps } from '../admin/grpc/member-look-ups.ts'
 
-/** What is in the log of a leader that stops gets this long to be answered before another one is to lead. */
+/** How long a stopping leader waits for its pending entries to be answered before it transfers leadership. */
 const HAND_OVER_MS = 1_000
-/** Calls under way get this long when a member stops. */
+/** How long calls in progress may take to finish when the member stops. */
 const CLOSE_GRACE_MS = 3_000
 
-/** What the starter of a member hears. */
+/** Callbacks to the code that started the member. */
 export interface MemberEvents {
   roleChanged(change: RoleChange): void
-  /** The state of the group is to take the place of what the member has: it is to be closed and opened again. */
+  /** A state transfer has completed. The member must be closed and reopened to install the received state. */
   stateTaken(): void
-  /** An operator asks for more or fewer lines in the log. */
+  /** An operator has requested another log level. */
   setLogLevel(level: LogLevel): void
   /** A super user asks for the configuration in effect. */
   effectiveConfig(): readonly EffectiveValue[]
-  /** The member cannot go on. Unless this is `TablesDamaged`, the process must end with a code other than 0. */
+  /** A fatal error. Unless it is `TablesDamaged`, the process must exit with a nonzero code. */
   failed(error: unknown): void
 }
 
-/** A member that runs. */
 export interface RunningMember {
-  /** Registers with these name servers from now on. */
+  /** Replaces the name servers that the member registers with. */
   setNameServers(nameServers: readonly string[]): void
-  /** Before a planned `close`: lets classic clients move to other members, unless `hurry` aborts. */
+  /** Gives classic clients time to move to other members before a planned `close`. `hurry` ends the wait. */
   drain(hurry: AbortSignal): Promise<void>
-  /**
-   * Stops it in order: another member leads, no new calls, running calls end, everything is written and closed.
-   */
+  /** Stops gracefully: transfers leadership, refuses new calls, finishes running ones, then flushes and closes. */
   close(): Promise<void>
 }
 
-/** Opens a member for one life of it. Throws `BrokerError` with one sentence when it cannot start. */
+/** Opens and starts a member once. Throws a `BrokerError` with a one-sentence message if it cannot start. */
 export async function openMember(
   config: BrokerConfig,
   clock: Clock,
@@ -415,7 +412,7 @@ class Member implements RunningMember {
     })
     this.#groups.start()
     this.#broker.brokerGroups.onChange(() => this.#registrar.poke())
-    // Last, so that clients reach who is to lead, and wait while it applies what is left of the log.
+    // Starts after the ports open, so that clients can reach a new leader and wait while it applies its backlog.
     await this.#broker.start()
     this.#access.start()
     this.#remoting.start()
@@ -535,7 +532,7 @@ class Member implements RunningMember {
     await this.#scrubbing
     this.#broker.ledger.requests.stopping()
     await this.#broker.ledger.handOver(AbortSignal.timeout(HAND_OVER_MS))
-    // Clients hear first that they are to go elsewhere, and then ask there for messages.
+    // Redirects clients before ending their polls, so that they poll another member next.
     const closed = this.#rpc?.close(CLOSE_GRACE_MS)
     this.#proxy.endPolls()
     await this.#remoting.close(CLOSE_GRACE_MS)
@@ -629,7 +626,7 @@ class Member implements RunningMember {
     )
   }
 
-  /** What this member does for the others. */
+  /** The handlers of calls from the other members of this group. */
   #handlers(): InternalHandlers {
     const { budget } = this.#overload
     return {

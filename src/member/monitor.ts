@@ -65,7 +65,7 @@ export class MemberMonitor {
     this.methods = monitorMethods(this.#monitor, access)
   }
 
-  /** The process is about to stop as planned. */
+  /** Records that a planned shutdown has begun. */
   stopping(): void {
     this.#options.journal.addEvent('memberStopping')
   }
@@ -102,7 +102,7 @@ export class MemberMonitor {
   }
 }
 
-/** Every version without the monitor serves this call, and those without access control serve it in plaintext. */
+/** Every version that lacks the monitor serves this call. Versions that lack access control serve it in plaintext. */
 async function describeAt(address: string): Promise<MemberStatus> {
   const done = new AbortController()
   const client = openClient<AdminCalls>({ service: 'dledger.v1.Admin', address, signal: done.signal })

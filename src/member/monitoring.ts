@@ -13,17 +13,17 @@ import { addressOf } from '../routing/peer-link.ts'
 import { openConsole, type ProcessParts } from './console.ts'
 import { bindEndpoint } from './listen-addresses.ts'
 
-/** What an open member reports. */
+/** The data that an open member provides to the listener. */
 export interface Monitored extends ConsoleBackend {
   metrics(): string | Promise<string>
-  /** Why it cannot serve clients; `undefined` when it can. */
+  /** The reason why the member cannot serve clients, or `undefined` if it can. */
   unready(): string | undefined
-  /** A connection to the listener was closed because there are too many. */
+  /** Called when the listener closes a connection that exceeds its connection limit. */
   refused(): void
 }
 
 export class Monitoring {
-  /** It outlasts a reopened member, so that its counter is never reset. */
+  /** Survives a reopening of the member, so that its counter is never reset. */
   readonly defects: DefectLog
   readonly #unsubscribe: () => void
   /** The open member, or the reason why there is none. */

@@ -1,6 +1,6 @@
 /**
- * The certificate of a member process and the TLS mode of its client port. They outlast a reopening of the member, so
- * files that were refused in between cannot stop it.
+ * The certificate of a member process and the TLS mode of its client port. They survive a reopening of the member, so
+ * invalid files that appeared on disk in the meantime cannot prevent it.
  */
 import { join } from 'node:path'
 import type { Clock, Logger } from '../base/ports.ts'
@@ -64,7 +64,7 @@ export class MemberTls {
     return { ...this.certificates.current, mode: this.#mode }
   }
 
-  /** Gives `listener` the settings now and after each change. It replaces the previous listener. */
+  /** Calls `listener` with the settings now and after each change. It replaces the previous listener. */
   follow(listener: (tls: ServerTls) => void): void {
     this.#listener = listener
     listener(this.clientPort)
@@ -83,7 +83,7 @@ export class MemberTls {
     }
   }
 
-  /** The expiry times, and whether the files on disk are refused. */
+  /** Reports the expiry times, and whether the files on disk were rejected. */
   metrics(): Family[] {
     const { certificateMs, authorityMs } = this.certificates.expiry
     const expiry = (certificate: string, ms: number | undefined) =>

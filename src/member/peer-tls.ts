@@ -1,4 +1,4 @@
-/** The settings that a member process uses toward its peers and name servers. They follow reloads and the certificate. */
+/** A member's TLS settings toward its peers and name servers. They track reloads and certificate changes. */
 import { isDeepStrictEqual } from 'node:util'
 import { openPeerPortNote } from '../admin/status/peer-notes.ts'
 import type { AuthMode, BrokerConfig, PeerTlsConfig, PeerTlsMode } from '../config/config.ts'
@@ -32,7 +32,7 @@ export class MemberPeerTls {
     return this.#config.mode
   }
 
-  /** The note about a peer port that accepts plaintext, if there is one. `listen` is its bind address. */
+  /** A warning if the peer port accepts plaintext. `listen` is its bind address. */
   portNotes(listen: string, authMode: AuthMode): string[] {
     const { host } = addressOf(listen)
     const note = openPeerPortNote({
@@ -49,7 +49,7 @@ export class MemberPeerTls {
     listener()
   }
 
-  /** Applies a reloaded section, after the certificate that goes with it. */
+  /** Applies a reloaded `peerTls` section. Apply the matching certificate first. */
   set(config: PeerTlsConfig): void {
     if (isDeepStrictEqual(config, this.#config)) return
     this.#config = config

@@ -1,4 +1,4 @@
-/** The queries of one member: the folder of its message index, which may be lost at any time, and the operations on it. */
+/** Wires a member's message queries and manages the directory of its message index, which can always be rebuilt. */
 import { join } from 'node:path'
 import type { LogIndex } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
@@ -13,13 +13,13 @@ import { DEFER_OLDER_FILES } from '../store/table-verifier.ts'
 import { QueryAdmin } from '../admin/query-admin.ts'
 import type { Rebuilds } from '../dledger/tables/rebuilds.ts'
 
-/** The folder below the data folder. */
+/** Relative to the data directory. */
 const FOLDER = 'index'
 
 export interface MemberQueriesOptions {
   readonly dataFolder: string
   readonly broker: Broker
-  /** How far a read must see that begins now, as the leader says. */
+  /** Asks the leader for the index that a linearizable read starting now must wait for. */
   readonly readIndex: () => Promise<LogIndex>
   readonly rebuilds: Rebuilds
   readonly clock: Clock
@@ -56,7 +56,7 @@ export class MemberQueries {
     this.#running = index.run(this.#stop.signal)
   }
 
-  /** An index that does not open is rebuilt. Throws STORAGE_FAILED when that does not work either. */
+  /** Rebuilds an index that fails to open. Throws STORAGE_FAILED if that fails too. */
   static async open(options: MemberQueriesOptions): Promise<MemberQueries> {
     const { broker, clock, logger } = options
     const directory = new IndexDirectory(options)
@@ -75,7 +75,7 @@ export class MemberQueries {
     return new MemberQueries(directory, index, reader, options)
   }
 
-  /** Before the log closes. */
+  /** Call it before the log closes. */
   async close(): Promise<void> {
     this.#stop.abort()
     await this.#running

@@ -28,7 +28,7 @@ import { type OtherProtocol, type RpcServer, startRpcServer } from '../rpc/trans
 import type { MemberQueries } from './queries.ts'
 import { type FeatureParts, openFeatures, type RemotingFeatures } from './remoting-features.ts'
 
-/** The parts of the member that the features work with. */
+/** The parts of the member that the features depend on. */
 export interface MemberRemotingOptions {
   readonly config: BrokerConfig
   readonly broker: Broker
@@ -45,7 +45,7 @@ export interface MemberRemotingOptions {
   readonly logger: Logger
 }
 
-/** Every member has one, with or without listeners, because any member can lead and get forwarded requests. */
+/** Exists even without listeners, because any member can become the leader and receive forwarded requests. */
 export class MemberRemoting {
   readonly group: GroupRequests
   readonly server: RemotingServer
@@ -95,7 +95,7 @@ export class MemberRemoting {
     return { ...advertisedAddresses(remoting, port), isLeaving, connections: this.server.connectionCount }
   }
 
-  /** For the client port, if it serves this protocol too. */
+  /** The protocol handler for the client port, if Remoting shares that port. */
   get clientPortProtocol(): OtherProtocol | undefined {
     const { remoting, listen } = this.#options.config
     const port = remoting && addressOf(remoting.listen).port

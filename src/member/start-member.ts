@@ -1,7 +1,7 @@
 /**
- * A member over its lives in one process. When it has taken a state from the others it is closed and opened again:
- * tables and log are put in place by the same steps that a crash in between would leave to the next start. Damaged tables
- * are rebuilt the same way.
+ * Starts a member, and reopens it within the process when needed. After a state transfer the member is closed and
+ * reopened, so the received tables and log are installed by the same steps as in crash recovery. Damaged tables are
+ * rebuilt the same way.
  */
 import { randomUUID } from 'node:crypto'
 import { Journal } from '../admin/monitor/journal.ts'
@@ -17,7 +17,7 @@ import { Monitoring } from './monitoring.ts'
 import type { MemberTls } from './own-certificate.ts'
 import { Rebuilds } from '../dledger/tables/rebuilds.ts'
 
-/** Starts a member. Throws `BrokerError` with one sentence when it cannot start. */
+/** Throws a `BrokerError` with a one-sentence message if the member cannot start. */
 export async function startMember(
   config: BrokerConfig,
   clock: Clock,
@@ -63,7 +63,7 @@ export async function startMember(
 class MemberLives implements RunningMember {
   readonly #monitoring: Monitoring
   readonly #open: (config: BrokerConfig, reopen: () => void) => Promise<RunningMember>
-  /** Hears that a later life could not begin. */
+  /** Called when reopening the member fails. */
   onFailure: (error: unknown) => void = () => undefined
   #life: Promise<RunningMember> | null = null
   #renewing: Promise<void> = Promise.resolve()

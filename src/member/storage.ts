@@ -1,8 +1,8 @@
 /**
- * Opens what a member keeps in its data folder, in the order that a crash at any point allows: lock, identity,
- * vote, tables, machine, log. The tables come before the
- * log, since they know how far it is committed. A folder without identity is made new only when the configuration founds a
- * cluster, or joins one under a new id; otherwise it is refused, since an empty folder may have held votes and messages.
+ * Opens the contents of a member's data directory in a crash-safe order: lock, identity, vote, tables, machine, log.
+ * The tables precede the log because they record how far it is committed. A directory without an identity is
+ * initialized only if the configuration founds a cluster or joins one under a new id. Otherwise it is refused, because
+ * an empty directory may once have held votes and messages.
  */
 import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
@@ -32,14 +32,14 @@ import { DEFER_OLDER_FILES } from '../store/table-verifier.ts'
 import { Scrub } from '../dledger/repair/scrub.ts'
 import { ScrubFile } from '../dledger/repair/scrub-file.ts'
 
-/** Everything that was opened; closed by the member. */
+/** The open stores. The member closes them. */
 export interface MemberStorage {
   readonly disk: Disk
   readonly lock: FolderLock
   readonly identity: IdentityStore
   readonly meta: MetaStore
   readonly log: LogStore
-  /** The configurations of this group in the log. */
+  /** This group's Raft configurations in the log. */
   readonly configurations: readonly ConfigurationAt[]
   readonly kv: Kv
   readonly machine: BrokerMachine
@@ -48,18 +48,18 @@ export interface MemberStorage {
   readonly rebuilds: Rebuilds
 }
 
-/** What storage needs of the link to the other members. */
+/** The part of the peer link that storage uses. */
 export interface StorageLink {
-  /** Called as soon as the identity of the folder is known, before anything is repaired. */
+  /** Called as soon as the identity of the directory is known, before any repair. */
   open(identity: IdentityStore): void
   repair(): LogRepair
   states(): Pick<StateOptions, 'link' | 'source'>
 }
 
 /**
- * Throws FOLDER_REFUSED, DATA_DAMAGED or STORAGE_FAILED with one sentence for a person. `onFailure` hears of
- * a failure of the disk under the log or the vote later on, after which the member must stop. A log that is
- * damaged is repaired over `link`, as long as that takes. Tables that are damaged or missing are rebuilt.
+ * Throws FOLDER_REFUSED, DATA_DAMAGED or STORAGE_FAILED with a one-sentence message for the operator. `onFailure`
+ * reports a later disk failure of the log or the vote, after which the member must stop. A damaged log is repaired over
+ * `link`, without a deadline. Damaged or missing tables are rebuilt.
  */
 export async function openStorage(
   config: BrokerConfig,
@@ -134,7 +134,7 @@ export async function openStorage(
   return { disk, lock, identity, meta, log, configurations, kv, machine, ledgers, rebuilds }
 }
 
-/** A file that names others than the founders is meant for another group, or was to change this one. */
+/** Refuses a member list that differs from the founders: it belongs to another group, or tries to change this one. */
 function checkFounders(founders: readonly NodeId[], file: readonly NodeId[]): void {
   if (founders.length === 0 || founders.join() === file.join()) return
   const [were, are] = [founders.join(', '), file.join(', ')]
@@ -150,7 +150,7 @@ function emptyFolder(config: BrokerConfig): BrokerError {
 }
 
 const HOUR_MS = 3_600_000
-/** What is kept is read so many times at least before it goes. */
+/** The scrub reads retained data at least this many times before retention deletes it. */
 const READS_MIN = 3
 
 /** One pass takes the configured period, or a third of the retention time if that is less. */

@@ -1,7 +1,7 @@
 /**
- * The leader's admission by memory. Every member holds the same replicated state, and a follower cannot refuse it, so
- * the leader admits what fits the smallest limit in the group. Only sends and ledger appends are refused:
- * acknowledgements, administration and background jobs free memory or need little.
+ * Memory-based admission control on the leader. Every member holds the same replicated state, and a follower cannot
+ * refuse it, so the leader admits only what fits the smallest limit in the group. Only sends and ledger appends are
+ * refused: acknowledgements, administration and background jobs free memory or need little.
  */
 import { rethrowInvariant } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
@@ -12,38 +12,37 @@ import type { MemoryReport } from '../../routing/internal-calls.ts'
 import { RefusalLog } from '../../rpc/limits/refusal-log.ts'
 import { SendQuota } from './send-quota.ts'
 
-/** The interval at which the leader asks the other members. */
+/** The interval at which the leader polls the other members for their memory reports. */
 export const ASK_EVERY_MS = 1_000
-/** The in-flight slots while memory is exhausted. Groups that acknowledge still make progress. */
+/** The limit on in-flight messages while memory is exhausted. Consumer groups that acknowledge still make progress. */
 export const IN_FLIGHT_EXHAUSTED = 2_048
 
-/** What the admission needs. */
 export interface GroupMemoryOptions {
   readonly ownId: NodeId
   readonly own: () => MemoryReport
   readonly peers: () => readonly NodeId[]
   /** Rejects if the member does not answer, with NOT_IMPLEMENTED if its version is too old. */
   readonly ask: (peer: NodeId) => Promise<MemoryReport>
-  /** The messages in the deduplication window. */
+  /** The number of message ids in the deduplication window. */
   readonly dedupeIds: () => number
   readonly setInFlightCapacity: (messages: number) => void
   readonly clock: Clock
   readonly logger: Logger
 }
 
-/** Started while the member leads. */
+/** Runs only while the member is the leader. */
 export class GroupMemory {
-  /** Sends beyond the rate that the deduplication window allows. */
+  /** Sends refused for exceeding the rate that the deduplication window allows. */
   readonly throttled: RefusalLog
-  /** Sends and appends while a member's memory was exhausted. */
+  /** Sends and appends refused while a member's memory was exhausted. */
   readonly refused: RefusalLog
   readonly #options: GroupMemoryOptions
-  /** A silent member keeps its limit, because it will apply the same entries when it returns. */
+  /** An unreachable member keeps its last limit, because it will apply the same entries when it returns. */
   readonly #limits = new Map<NodeId, number>()
   #quota: { readonly bucket: SendQuota; readonly refusal: BrokerError } | undefined
   #peerRefusal: BrokerError | null = null
   #ownRefusal: BrokerError | undefined
-  /** Changes with leadership, so that a round of an earlier term has no effect. */
+  /** Changes with leadership, so that a polling round from an earlier term has no effect. */
   #epoch = 0
   #cancelTimer: () => void = () => undefined
 

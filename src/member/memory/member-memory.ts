@@ -12,20 +12,18 @@ import type { ProcessMemory } from './process-memory.ts'
 
 const PREFIX = 'rocketmq_dledger_memory_'
 
-/** What the memory of a member depends on. */
 export interface MemberMemoryOptions {
   readonly config: Pick<BrokerConfig, 'id' | 'memory' | 'clients'>
   readonly machine: BrokerMachine
   readonly process: ProcessMemory
   readonly peers: () => readonly NodeId[]
   readonly ask: (peer: NodeId) => Promise<MemoryReport>
-  /** More messages may be in flight than before, so waiting receivers may be served. */
+  /** Called when the in-flight limit rises, so that waiting receivers can be served. */
   readonly capacityRose: () => void
   readonly clock: Clock
   readonly logger: Logger
 }
 
-/** One for each member. */
 export class MemberMemory {
   readonly guard: MemoryGuard
   readonly group: GroupMemory
@@ -58,12 +56,12 @@ export class MemberMemory {
     })
   }
 
-  /** What the leader needs to know about this member. */
+  /** The report that the leader polls. */
   report(): MemoryReport {
     return { limitBytes: this.#plan.limitBytes, isExhausted: this.guard.isExhausted }
   }
 
-  /** A sentence with a remedy for a limit that is too small, and for each kind of refusal in the last minute. */
+  /** Describes, with a remedy, a limit that is too small and each kind of refusal in the last minute. */
   problems(): string[] {
     const { throttled, refused } = this.group
     const problems = this.#fault === undefined ? [] : [this.#fault]

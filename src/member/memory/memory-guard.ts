@@ -16,17 +16,16 @@ export const SAMPLE_MS = 25
 const LIVE_SHARE = 7 / 8
 /** The share of V8's own heap limit that counts as full. */
 const HEAP_LIMIT_SHARE = 7 / 8
-/** While memory is exhausted, a collection at this interval finds out whether it still is. */
+/** While memory is exhausted, the guard collects at this interval to detect recovery. */
 export const RECHECK_MS = 1_000
 /** The pause after a collection, as a multiple of its duration. */
 const PAUSE_FACTOR = 3
-/** Above this share of the limit, each `GROWTH_BYTES` of further resident memory count as exhaustion for `RECHECK_MS`. */
+/** Above this share of the limit, each further `GROWTH_BYTES` of resident memory means exhaustion for `RECHECK_MS`. */
 const RESIDENT_SHARE = 7 / 8
 const GROWTH_BYTES = 1024 * 1024
 /** Above `RESIDENT_SHARE`, allocating this share of the working memory ends the pause after a collection. */
 const URGENT_SHARE = 1 / 8
 
-/** What a guard needs. */
 export interface MemoryGuardOptions {
   readonly plan: MemoryPlan
   readonly process: ProcessMemory
@@ -103,7 +102,7 @@ export class MemoryGuard {
     return Math.max(this.#workingBytes / plan.workingBytes, heapBytes / (HEAP_LIMIT_SHARE * heapLimitBytes))
   }
 
-  /** A flood allocates more during one pause than is left below the limit. */
+  /** Whether to skip the pause: a burst can allocate more during one pause than remains below the limit. */
   #isUrgent({ anonymousBytes }: MemorySample): boolean {
     const { limitBytes, workingBytes } = this.#options.plan
     const allocatedBytes = this.#workingBytes - this.#survivingBytes

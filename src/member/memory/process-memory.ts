@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 
-/** Bytes. The heap and the buffers include garbage. */
+/** The heap and buffer sizes include garbage. */
 export interface MemorySample {
   readonly heapBytes: number
   /** V8 ends the process when the heap reaches this size. */
@@ -22,7 +22,6 @@ export interface ProcessMemory {
 
 let collectGarbage: (() => void) | undefined
 
-/** The memory of this process. */
 export const PROCESS_MEMORY: ProcessMemory = {
   sample() {
     const heap = getHeapStatistics()

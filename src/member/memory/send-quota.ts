@@ -1,6 +1,6 @@
 /**
  * Bounds the deduplication window by bounding the send rate, since the window itself is replicated and must not shrink.
- * It is a token bucket whose burst and whose refill over one window add up to the ids that fit in memory. Pure.
+ * It is a token bucket: the burst plus the refill over one window equals the number of ids that fit in memory. Pure.
  */
 import { SEND_BURST_SHARE, sendRateOf } from '../../base/memory-plan.ts'
 
@@ -13,7 +13,7 @@ export class SendQuota {
   #tokens: number
   #refilledMono: number
 
-  /** `ids` are in the window already. They count as just sent, so a new leader grants no second burst. */
+  /** `ids` is the current size of the window. Those ids count as just sent, so a new leader grants no second burst. */
   constructor(idsMax: number, ids: number, nowMono: number) {
     this.idsMax = idsMax
     this.#burst = idsMax * SEND_BURST_SHARE
