@@ -1,11 +1,11 @@
-/** The group as one access point, for clients that do not say which address they used. */
+/** Describes the group as one access point, for requests that do not state which address the client used. */
 import { isIP } from 'node:net'
 import type { Endpoints } from '../rpc/generated/apache-definition.ts'
 
 /** apache.rocketmq.v2.AddressScheme. */
 const SCHEMES = { IPv4: 1, IPv6: 2, DOMAIN_NAME: 3 } as const
 
-/** All members as one access point; several names are not allowed in one, so only the first is given then. */
+/** Combines the members' addresses. An access point allows only one domain name, so only the first is used. */
 export function accessPoint(
   addresses: readonly { readonly host: string; readonly port: number }[],
 ): Endpoints {

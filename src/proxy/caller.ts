@@ -1,4 +1,4 @@
-/** Who is calling, read from what the transport knows of a call. */
+/** Identifies the calling client from the metadata of a call. */
 import type { Principal } from '../auth/principal.ts'
 import { CLIENT_ID_BYTES_MAX } from '../base/limits.ts'
 import { Code } from '../rpc/generated/apache-enums.ts'
@@ -9,7 +9,7 @@ import { refuse } from './refusal.ts'
 
 const HEADER_CHARACTERS_MAX = 256
 
-/** The client, as its metadata names it. */
+/** The client, as its metadata describes it. */
 export interface Caller {
   readonly clientId: string
   readonly language: string
@@ -17,11 +17,11 @@ export interface Caller {
   readonly userAgent: string
   /** The user at the start of the call; absent unless the call was authenticated. */
   readonly principal?: Principal
-  /** What another broker group authorizes. Absent outside a cluster. */
+  /** The identity that another broker group authorizes. Absent outside a cluster. */
   readonly identity?: CallerIdentity
 }
 
-/** Throws `Refusal` CLIENT_ID_REQUIRED. Nothing else about the metadata is required or believed. */
+/** Throws `Refusal` CLIENT_ID_REQUIRED. No other metadata is required or trusted. */
 export function callerOf(context: CallContext): Caller {
   const clientId = context.metadata('x-mq-client-id') ?? ''
   if (clientId === '') refuse(Code.CLIENT_ID_REQUIRED, 'the header x-mq-client-id is missing')
@@ -41,7 +41,7 @@ function header(context: CallContext, name: string): string {
   return value.length > HEADER_CHARACTERS_MAX ? value.slice(0, HEADER_CHARACTERS_MAX) : value
 }
 
-/** What the leader is told of the call. The router fills in the time that is left at each try. */
+/** The call header for the leader. The router fills in `remainingMs` on each attempt. */
 export function headOf(caller: Caller, method: LeaderMethod, requestKey: Uint8Array): GroupCallHead {
   return {
     method,

@@ -1,7 +1,7 @@
 /**
- * QueryRoute on a member of a cluster: the queues of every broker group that holds the topic, at the client's own access
- * point. The route ignores which groups are up or draining: the member chooses the group of each send, and several
- * official clients never update a route or drop their consumers of a queue that disappears from it.
+ * QueryRoute in a cluster: the queues of every broker group that holds the topic, at the client's own access point.
+ * The route ignores which groups are up or draining, because the member chooses the group of each send, and several
+ * official clients either never update a route or drop their consumers of a queue that disappears from it.
  */
 import { BrokerError } from '../base/errors.ts'
 import { checkTopic } from '../base/request-rules.ts'
@@ -20,7 +20,7 @@ import { OK } from './status.ts'
 /** The share of the remaining time that an automatic creation may take. The rest is for the lookup after it. */
 const CREATE_SHARE = 0.7
 
-/** The response. Throws `Refusal`, TOPIC_NOT_FOUND, and NO_LEADER if only a group that is down could have the topic. */
+/** Throws `Refusal`, TOPIC_NOT_FOUND, or NO_LEADER if only an unavailable group could have the topic. */
 export async function clusterRoute(
   groups: GroupRouters,
   context: LeaderContext,
@@ -47,8 +47,9 @@ export async function clusterRoute(
 }
 
 /**
- * Runs only after every group has denied the topic. The leader of each active group creates its own shard, under its own
- * configuration and policies. An automatic topic is NORMAL and has no placement, so concurrent creations agree.
+ * Runs only after every group has reported the topic absent. The leader of each active group creates its own shard,
+ * under its own configuration and policies. An automatic topic is NORMAL and has no placement, so concurrent creations
+ * agree.
  */
 async function create(
   groups: GroupRouters,

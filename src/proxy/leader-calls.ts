@@ -1,4 +1,4 @@
-/** The leader parts of all calls, and the one way to run them: here, or for another node that forwards. */
+/** Dispatches the leader side of every client call, whether it arrived here or was forwarded by another member. */
 import { ackMessage, ackRefusal } from './receive/ack-message.ts'
 import { awaitMessages } from './receive/await-messages.ts'
 import type { CallHead, LeaderMethod } from '../routing/call-head.ts'
@@ -53,10 +53,9 @@ const PARTS: Readonly<Record<LeaderMethod, LeaderPart>> = {
 }
 
 /**
- * Runs a call's leader part on this node and returns the bytes of each response message. What the call
- * itself did wrong is such a response too. Throws `BrokerError` for what another try may mend (this node does
- * not lead, or no longer, or the outcome is unknown) and for what the leader does not take at this moment: who
- * brought the call knows whether an earlier try may have worked.
+ * Runs the leader side of a call and returns the encoded response messages. An invalid request also yields a response.
+ * Throws `BrokerError` for retryable errors (this member is not the leader, or the outcome is unknown) and for
+ * transient refusals, because only the routing member knows whether an earlier attempt may have taken effect.
  */
 export async function runLeaderCall(
   context: LeaderContext,
@@ -67,7 +66,7 @@ export async function runLeaderCall(
   const { operations, clock } = context
   const violation = leaderCallViolation(head.method, request)
   if (violation !== undefined) return [violationReply(violation)]
-  // A client that says goodbye is not seen once more.
+  // A termination notice must not refresh the client's liveness.
   if (head.clientId !== '' && head.method !== 'notifyTermination') operations.clientSeen(head.clientId)
   try {
     return await PARTS[head.method](context, head, request, signal)
@@ -77,7 +76,7 @@ export async function runLeaderCall(
   }
 }
 
-/** The response messages that say nothing but why a call did not go well. */
+/** The response messages of a failed call, in the form that its method requires. */
 export function refusalReply(
   method: LeaderMethod,
   request: Uint8Array,

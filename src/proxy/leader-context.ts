@@ -1,4 +1,4 @@
-/** What the leader parts of the calls work with, on the node that leads. */
+/** The dependencies and the signature of the leader side of client calls. */
 import type { Millis } from '../base/brand.ts'
 import type { Clock } from '../base/ports.ts'
 import type { Signal } from '../base/signal.ts'
@@ -12,7 +12,7 @@ import type { Endpoints } from '../rpc/generated/apache-definition.ts'
 import type { ByteBudget } from '../rpc/limits/byte-budget.ts'
 import type { CallHead } from '../routing/call-head.ts'
 
-/** This member's own parts. Made once and shared by all calls. */
+/** Created once per member and shared by all calls. */
 export interface LeaderContext {
   readonly operations: LeaderOperations
   readonly offsets: OffsetOperations
@@ -22,27 +22,27 @@ export interface LeaderContext {
   readonly watchers?: Pick<Watchers, 'watch'>
   readonly view: MachineView
   readonly clock: Clock
-  /** Messages are charged to it before they are read from the log. Without one, reads are not limited. */
+  /** Messages are charged to this budget before they are read from the log. Without it, reads are unlimited. */
   readonly budget?: ByteBudget
-  /** Log time. Messages are stored with it, since their time to live and their retention end by it. */
+  /** Log time. Messages are stamped with it, because time to live and retention are measured in log time. */
   readonly now: () => Millis
-  /** Where this member serves clients, `host:port`: delivered messages name it as the place they come from. */
+  /** This member's client address, as `host:port`. Delivered messages carry it as their store host. */
   readonly storeHost: string
   /** The name of the broker group, the same on all its members. */
   readonly brokerName: string
-  /** How far ahead a message may be due. */
+  /** The maximum delay of a message. */
   readonly delayMsMax: number
-  /** Where clients reach the group: only for requests that do not say which address they used. */
+  /** The group's access point, used only for requests that do not state which address the client used. */
   readonly advertised: () => Endpoints
-  /** How long a transaction is open before its first check, when its message does not say. */
+  /** The delay before a transaction's first check, unless its message specifies one. */
   readonly checkAfterMs: number
-  /** Makes a topic that a route was asked for; `null` unless topics are configured to be made so. */
+  /** Creates a topic on a route query; `null` if automatic topic creation is disabled. */
   readonly createTopic: ((name: string) => Promise<unknown>) | null
 }
 
 /**
- * A call's part at the leader: the bytes of each response message. Throws `Refusal` and `BrokerError`. The
- * signal aborts when nobody waits for the answer any more.
+ * The leader side of a call. Returns the encoded response messages, and throws `Refusal` or `BrokerError`. The signal
+ * aborts when the caller stops waiting.
  */
 export type LeaderPart = (
   context: LeaderContext,

@@ -29,11 +29,11 @@ const PROCESSORS: Readonly<Record<string, Processor>> = {
 const SERVICE_PROCESSORS: Readonly<Record<string, Processor>> = { Query: 'query_message', Ledger: 'ledger' }
 const STATUS_NAMES = namesOf(Code)
 const GRPC_NAMES = namesOf(GrpcCode)
-/** The tags of field 1 of a response, its `Status`, and of field 1 of that, the code. */
+/** The tags of a response's `Status` and of the code inside it. Both are field 1. */
 const STATUS_TAG = 0x0a
 const CODE_TAG = 0x08
 
-/** The same methods, measured. Health checks and reflection are left out. */
+/** Wraps the methods with request metrics, except health checks and reflection. */
 export function metered(methods: readonly Method[], meter: RequestMeter, clock: Clock): Method[] {
   return methods.map((method) => {
     if (method.type === 'flow' || method.type === 'bidi' || method.path.startsWith('/grpc.')) return method
@@ -94,7 +94,7 @@ function hasStatus(reply: Uint8Array): boolean {
   return reply[0] === STATUS_TAG
 }
 
-/** Reads the code in place. Every encoder of this server writes the status first, and its code first in it. */
+/** Reads the code without decoding. Every encoder in this server writes the status first, starting with its code. */
 function statusOf(reply: Uint8Array | undefined): string {
   if (reply === undefined || !hasStatus(reply)) return 'UNKNOWN'
   let at = 1

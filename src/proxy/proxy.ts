@@ -1,6 +1,6 @@
 /**
- * The door of the gRPC facade: every method of apache.rocketmq.v2.MessagingService on one node. It serves any
- * client without having seen it before; what matters is known from the request, the group and the log.
+ * The gRPC front end: serves every method of apache.rocketmq.v2.MessagingService on one member. It needs no prior
+ * contact with a client, because all required state comes from the request, the group and the log.
  */
 import type { AccessControl } from '../auth/access-control.ts'
 import { RECEIVERS_PARKED_MAX, REQUEST_BYTES_WAITING_MAX, REQUESTS_WAITING_MAX } from '../base/limits.ts'
@@ -44,24 +44,24 @@ import { Telemetry } from './session/telemetry.ts'
 import { isPassing } from '../routing/retry.ts'
 
 const PREFIX = '/apache.rocketmq.v2.MessagingService'
-/** How long the facade goes on to tell the leader what no client waits for. */
+/** The timeout of background calls to the leader, for which no client waits. */
 const BACKGROUND_MS = 30_000
 const BACKGROUND_CALLS_MAX = 10_000
 const NOTHING = new Uint8Array(0)
-/** Who calls when the node itself has something to tell. */
+/** The caller of calls that the member itself originates. */
 const NOBODY: Caller = { clientId: '', language: '', clientVersion: '', userAgent: '' }
 const OK_REPLY = statusReply(OK)
 const refuseUntaken: NotTakenReply = (reason, message) => statusReply(notTaken(reason, message))
 
-/** What a facade stands on. The limits are those of `base/limits.ts` unless a test sets others. */
+/** The limits default to those of `base/limits.ts`. Only tests override them. */
 export interface ProxyOptions {
   readonly cluster: Cluster
-  /** This node's own: used while it leads, and to answer from what it knows. */
+  /** This member's context, used while it is the leader and to answer from local state. */
   readonly context: LeaderContext
   readonly logger: Logger
-  /** The same one that guards `methods` with `messagingRules`. */
+  /** Must be the instance that guards `methods` with `messagingRules`. */
   readonly access?: AccessControl
-  /** The other broker groups. Without it the proxy serves only its own. */
+  /** The other broker groups. Without it, the proxy serves only the local group. */
   readonly groups?: ClusterAccess
   readonly consumerGroupPeers?: ConsumerGroupPeers | undefined
   readonly requestsMax?: number
@@ -69,10 +69,10 @@ export interface ProxyOptions {
   readonly receiversMax?: number
 }
 
-/** Answers from this node's own state; `undefined` when only the leader can. Throws `Refusal`. */
+/** Answers from local state, or returns `undefined` if only the leader can answer. Throws `Refusal`. */
 type AnswerHere = (context: LeaderContext, request: Uint8Array) => Uint8Array | undefined
 
-/** The facade of one node. Closed by its maker, after the server that calls its methods. */
+/** One for each member. Its creator closes it after closing the server that calls its methods. */
 export class Proxy {
   /** For the server of `src/rpc`. */
   readonly methods: readonly Method[]
@@ -90,7 +90,7 @@ export class Proxy {
   readonly #calls: Admission
   readonly #receives: Admission
   readonly #parked: ParkedPolls
-  /** The time of each call that no client waits for. */
+  /** The deadlines of the background calls in progress. */
   readonly #untold = new Set<Deadline>()
   readonly #background = new Admission(BACKGROUND_CALLS_MAX, REQUEST_BYTES_WAITING_MAX)
   #isClosed = false
@@ -139,7 +139,7 @@ export class Proxy {
     this.methods = this.#methods()
   }
 
-  /** What the facade is busy with, for metrics and tests. */
+  /** The current load, for metrics and tests. */
   get load(): { readonly calls: number; readonly receives: number; readonly telemetrySessions: number } {
     return {
       calls: this.#calls.count,
@@ -153,27 +153,27 @@ export class Proxy {
     return this.#groups?.isJoined === true ? this.#groups : undefined
   }
 
-  /** The clients with a stream on this node. */
+  /** The clients with a telemetry stream on this member. */
   get sessions(): ClientSessions {
     return this.#telemetry.sessions
   }
 
-  /** What can be asked of them. */
+  /** The commands that can be sent to those clients. */
   get commands(): ClientCommands {
     return this.#telemetry.commands
   }
 
-  /** Topics or groups changed on this node: clients whose settings depend on it are told. */
+  /** Pushes new settings to the clients that a change of topics or groups affects. */
   catalogChanged(): void {
     this.#telemetry.groupsChanged()
   }
 
-  /** The node stops: polls that wait for messages are answered now, without any. */
+  /** Ends all waiting long polls without messages. Called on shutdown. */
   endPolls(): void {
     this.#parked.end()
   }
 
-  /** Gives up what no client waits for. Resolves when nothing of it is left. */
+  /** Cancels the background calls and waits until they have ended. */
   async close(): Promise<void> {
     this.#handedOver.flush()
     this.#isClosed = true
@@ -207,7 +207,7 @@ export class Proxy {
       unary('GetOffset', this.#atLeader('getOffset')),
       unary('QueryOffset', this.#atLeader('queryOffset')),
       unary('SyncLiteSubscription', this.#atLeader('syncLite')),
-      // No client gains anything from an error here, and some leave a node that gives one.
+      // An error here helps no client, and some clients abandon a member that returns one.
       unary('Heartbeat', this.#atLeader('heartbeat', OK_REPLY)),
       unary('NotifyClientTermination', this.#atLeader('notifyTermination', OK_REPLY)),
       stream('ReceiveMessage', this.#receive()),
@@ -226,7 +226,7 @@ export class Proxy {
       admission: this.#receives,
       requestKeys: this.#requestKeys,
       parked: this.#parked,
-      // Not repeated: meanwhile the message may be with another consumer under the same attempt.
+      // Never retried: by then another consumer may hold the message under the same attempt number.
       release: (head, request) => this.#tell(head, request, false),
       handedOver: (handles) => this.#handedOver.add(handles),
     })
@@ -243,7 +243,7 @@ export class Proxy {
     })
   }
 
-  /** Answers with what the leader says; with `unreached`, if given, when no leader can be asked in time. */
+  /** Returns the leader's response, or `unreached`, if given, when no leader is reachable in time. */
   #atLeader(method: LeaderMethod, unreached?: Uint8Array): UnaryMethod {
     return async (context, request) => {
       try {
@@ -285,7 +285,7 @@ export class Proxy {
     }
   }
 
-  /** Answers from this node's state, or asks the leader about what it does not know. */
+  /** Answers from local state if possible, and otherwise asks the leader. */
   #hereOrAtLeader(method: LeaderMethod, answer: AnswerHere): UnaryMethod {
     return async (context, request) => {
       try {
@@ -324,7 +324,7 @@ export class Proxy {
       if (groups.length > 0) {
         return await this.#inOrder(groups, request, patience, async (all) => firstOf(await route(all)))
       }
-      // The transport joins a request of several frames in pooled memory. An answered send has been copied into the log.
+      // The transport joins a multi-frame request in pooled memory. An answered send has been copied into the log.
       const isRecycled = method === 'sendMessage' && this.joined === undefined
       if (isRecycled) bufferPool.hold(request)
       const reply = firstOf(await route(request))
@@ -335,7 +335,7 @@ export class Proxy {
     }
   }
 
-  /** Sends after those of the same message groups that are under way. What waits counts as what is under way. */
+  /** Sends after the earlier sends of the same message groups. Waiting sends count against the admission limits. */
   async #inOrder(
     groups: readonly string[],
     request: Uint8Array,
@@ -364,7 +364,7 @@ export class Proxy {
     return this.joined && this.#consumers
   }
 
-  /** Brings a call to the leader of each broker group that it concerns. */
+  /** Routes a call to the leader of each broker group that it concerns. */
   #route(call: RoutedCall): Promise<readonly Uint8Array[]> {
     const { joined } = this
     const cluster = this.#consumers
@@ -381,7 +381,7 @@ export class Proxy {
     return firstOf(refusalReply(method, request, statusOf(error), this.#options.context.clock.wall()))
   }
 
-  /** Tells the leader something that no client waits for. */
+  /** Sends a background call to the leader. No client waits for it. */
   #tell(head: CallHead, request: Uint8Array, repeatable: boolean): void {
     if (this.#isClosed) return
     const { clock } = this.#options.context

@@ -1,6 +1,6 @@
 /**
- * QueryAssignment: every consumer gets one assignment that stands for all queues of the
- * group, and of a fifo group one for each queue, whoever asks; the pop lock keeps consumers apart.
+ * QueryAssignment: every consumer gets one assignment that represents all queues, or one per queue in a FIFO group.
+ * All consumers get the same answer, because claims (RocketMQ's pop lock) keep their deliveries apart.
  */
 import { BrokerError } from '../base/errors.ts'
 import { checkGroup, checkTopic } from '../base/request-rules.ts'
@@ -18,10 +18,10 @@ import type { RoutedCall } from '../routing/router.ts'
 import type { ClusterConsumers } from './receive/groups/cluster-consumers.ts'
 import { OK } from './status.ts'
 
-/** The id of the queue that stands for all. */
+/** The queue id that represents all queues. */
 const ALL_QUEUES = -1
 
-/** The leader's part: only for topics that the client's node does not know. */
+/** The leader side, used only for topics that the client's member does not know. */
 export const queryAssignment: LeaderPart = async (context, _head, request) => {
   const wish = assignmentRequests.decode(request)
   const name = checkedTopic(wish)
@@ -30,14 +30,14 @@ export const queryAssignment: LeaderPart = async (context, _head, request) => {
   return [assignmentReply(context, wish, topic)]
 }
 
-/** The answer of a node that knows the topic; `undefined` when it does not. Throws `Refusal`. */
+/** Answers from local state, or returns `undefined` if the topic is unknown here. Throws `Refusal`. */
 export function assignmentHere(context: LeaderContext, request: Uint8Array): Uint8Array | undefined {
   const wish = assignmentRequests.decode(request)
   const topic = context.view.topic(checkedTopic(wish))
   return topic === undefined ? undefined : assignmentReply(context, wish, topic)
 }
 
-/** In a cluster: the assignments of every broker group that has the topic open for receiving, also of one that is down. */
+/** In a cluster: the assignments of every broker group in which the topic is readable, even one that is down. */
 export async function clusterAssignment(
   cluster: ClusterConsumers,
   context: LeaderContext,

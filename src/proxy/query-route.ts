@@ -1,6 +1,6 @@
 /**
- * QueryRoute: all queues of a topic, at exactly the address that the client
- * itself used. The answer is the same on every node and whoever leads, so that no client ever has to move.
+ * QueryRoute: all queues of a topic, at exactly the address that the client used. The response is the same on every
+ * member and under every leader, so a client never has to switch endpoints.
  */
 import { BrokerError } from '../base/errors.ts'
 import { checkTopic } from '../base/request-rules.ts'
@@ -14,21 +14,21 @@ import { routeRequests, routeResponses } from './codecs.ts'
 import type { LeaderContext, LeaderPart } from './leader-context.ts'
 import { OK } from './status.ts'
 
-/** The leader's part: only for topics that the client's node does not know. */
+/** The leader side, used only for topics that the client's member does not know. */
 export const queryRoute: LeaderPart = async (context, head, request) => {
   const wish = routeRequests.decode(request)
   const topic = await topicAtLeader(context, checkTopic(wish.topic?.name), head.isConfined === true)
   return [routeReply(context, wish, topic)]
 }
 
-/** The answer of a node that knows the topic; `undefined` when it does not. Throws `Refusal`. */
+/** Answers from local state, or returns `undefined` if the topic is unknown here. Throws `Refusal`. */
 export function routeHere(context: LeaderContext, request: Uint8Array): Uint8Array | undefined {
   const wish = routeRequests.decode(request)
   const topic = context.view.topic(checkTopic(wish.topic?.name))
   return topic === undefined ? undefined : routeReply(context, wish, topic)
 }
 
-/** The topic, made if that is configured. Throws TOPIC_NOT_FOUND, but only when it is sure. */
+/** Finds the topic, or creates it if so configured. Throws TOPIC_NOT_FOUND only after confirming its absence. */
 async function topicAtLeader(context: LeaderContext, name: string, isConfined: boolean): Promise<TopicView> {
   const known = context.view.topic(name) ?? (await confirmedTopic(context, name))
   if (known !== undefined) return known
@@ -41,7 +41,7 @@ async function topicAtLeader(context: LeaderContext, name: string, isConfined: b
   return made
 }
 
-/** Two routes may ask for the same new topic at once. */
+/** Ignores TOPIC_EXISTS, because concurrent route queries may create the same topic. */
 async function createOnce(create: (name: string) => Promise<unknown>, name: string): Promise<void> {
   try {
     await create(name)
@@ -50,7 +50,7 @@ async function createOnce(create: (name: string) => Promise<unknown>, name: stri
   }
 }
 
-/** The topic after a round through the log: absent means that it did not exist when it was asked for. */
+/** Looks up the topic after a read barrier, so `undefined` means that it did not exist when the call began. */
 export async function confirmedTopic(
   { operations, view }: { operations: LeaderContext['operations']; view: MachineView },
   name: string,
@@ -74,7 +74,7 @@ function routeReply(context: LeaderContext, wish: QueryRouteRequest, topic: Topi
   })
 }
 
-/** The one broker that clients ever see: the group by its name, reached where they reached it. */
+/** Presents the group as a single broker, with the group's name and the endpoints that the client used. */
 export function brokerOf(
   { brokerName, advertised }: Pick<LeaderContext, 'brokerName' | 'advertised'>,
   asked: Endpoints | null,

@@ -1,4 +1,4 @@
-/** What the facade refuses by itself, with the code that a client is told. Pure. */
+/** The error for requests that the proxy itself refuses, with the status code for the client. Pure. */
 
 /** A request that breaks a rule of apache.rocketmq.v2. Becomes a status in the body of the response. */
 export class Refusal extends Error {
@@ -12,7 +12,7 @@ export class Refusal extends Error {
   }
 }
 
-/** Refuses: throws `Refusal`. */
+/** Throws `Refusal`. */
 export function refuse(code: number, message: string): never {
   throw new Refusal(code, message)
 }

@@ -1,4 +1,4 @@
-/** Applies the scan of requests to apache.rocketmq.v2: how it refuses, and what a leader checks again. */
+/** Applies the request scan to apache.rocketmq.v2: the form of its refusals, and the leader's second check. */
 import type { BrokerError } from '../base/errors.ts'
 import type { LeaderMethod } from '../routing/call-head.ts'
 import { violationOf } from '../rpc/checks/checked-methods.ts'
@@ -9,10 +9,10 @@ import { METRICS_EXPORT_PATH } from './session/metrics-export.ts'
 import { statusOf } from './status.ts'
 import { statusReply } from './status-reply.ts'
 
-/** A send is cut and never decoded, and an export of metrics is dropped. */
+/** These requests are never decoded: a send is split as raw bytes, and a metrics export is discarded. */
 export const UNDECODED_PATHS = ['/apache.rocketmq.v2.MessagingService/SendMessage', METRICS_EXPORT_PATH]
 
-/** The request of each leader call. `null`: a send, or bytes that a member encoded itself. */
+/** The request type of each leader call; `null` for a send, or for bytes that a member encoded itself. */
 const REQUESTS: Readonly<Record<LeaderMethod, string | null>> = {
   sendMessage: null,
   receiveMessage: 'ReceiveMessageRequest',
@@ -56,7 +56,7 @@ export function apacheRefusal(call: CallDefinition, error: BrokerError): Uint8Ar
   return call.path.startsWith('/apache.') && hasStatus ? violationReply(error) : undefined
 }
 
-/** Only a status: other refusals repeat parts of the request, which must not be decoded here. */
+/** Returns only a status. Other refusals echo parts of the request, but this request must not be decoded. */
 export function violationReply(error: BrokerError): Uint8Array {
   const isTooLarge = error instanceof TooManyItems && error.code === 'BAD_REQUEST'
   return statusReply(isTooLarge ? { code: Code.PAYLOAD_TOO_LARGE, message: error.message } : statusOf(error))

@@ -1,6 +1,6 @@
 /**
- * The one table from what went wrong to the status that a client is told, in the body of the response. The
- * codes are those of `apache.rocketmq.v2.Code`. Pure.
+ * The only mapping from errors to the status in the body of a client's response. The codes are those of
+ * `apache.rocketmq.v2.Code`. Pure.
  */
 import { BytesError } from '../base/bytes.ts'
 import { asBrokerError } from '../base/defects.ts'
@@ -15,7 +15,6 @@ export interface ClientStatus {
   readonly message: string
 }
 
-/** The status of everything that went well. */
 export const OK: ClientStatus = { code: Code.OK, message: 'OK' }
 
 const CODES: Readonly<Record<ErrorCode, number>> = {
@@ -64,8 +63,8 @@ const CODES: Readonly<Record<ErrorCode, number>> = {
 }
 
 /**
- * The status for what was thrown. An outcome that is unknown is always PROXY_TIMEOUT: never a failure.
- * Anything that is not a refusal is reported as a defect.
+ * The status for a thrown error. An unknown outcome is always PROXY_TIMEOUT, never a definite failure. An unexpected
+ * error is reported as a defect.
  */
 export function statusOf(error: unknown): ClientStatus {
   if (error instanceof Refusal) return { code: error.code, message: error.message }
@@ -75,13 +74,13 @@ export function statusOf(error: unknown): ClientStatus {
   return { code, message: clientMessageOf(failure) }
 }
 
-/** The status for a request that the server did not take: surely nothing of it was done. */
+/** The status for a request that the server rejected before handling it, so it certainly had no effect. */
 export function notTaken(reason: NotTakenReason, message: string): ClientStatus {
   if (reason === 'unauthenticated') return { code: Code.UNAUTHORIZED, message }
   return { code: reason === 'tooLarge' ? Code.PAYLOAD_TOO_LARGE : Code.TOO_MANY_REQUESTS, message }
 }
 
-/** The common status of all entries of an answer: MULTIPLE_RESULTS when they differ. */
+/** The status shared by all entries of a response, or MULTIPLE_RESULTS if they differ. */
 export function commonStatus(entries: readonly ClientStatus[]): ClientStatus {
   const [first] = entries
   if (first === undefined) return { code: Code.INTERNAL_SERVER_ERROR, message: 'no entries' }

@@ -1,4 +1,4 @@
-/** Owns what the facade does beside answering calls, so that no promise floats. */
+/** Owns the proxy's background work, so that no promise floats. */
 import { asBrokerError } from '../base/defects.ts'
 import type { Logger } from '../base/ports.ts'
 
@@ -15,7 +15,7 @@ export class Tasks {
     return this.#running.size
   }
 
-  /** Takes over a promise whose failure nobody is told of: `phrase` is logged with it. */
+  /** Takes ownership of a promise. A rejection is only logged, with `phrase` as the message. */
   add(work: Promise<unknown>, phrase: string): void {
     const task = work.then(
       () => undefined,
@@ -28,7 +28,7 @@ export class Tasks {
     void task.finally(() => this.#running.delete(task))
   }
 
-  /** Resolves when everything that was added is over. */
+  /** Resolves when all tasks added so far have settled. */
   async idle(): Promise<void> {
     await Promise.all(this.#running)
   }

@@ -1,4 +1,4 @@
-/** What the proxy needs of access control after the guard has allowed a call: whose call it is, and what else it may do. */
+/** Access control after the guard has allowed a call: the caller's identity and any further permissions. */
 import type { AccessControl } from '../../auth/access-control.ts'
 import { authenticateCall } from '../../auth/grpc-caller.ts'
 import { onGroup, onTopic, type Permission } from '../../auth/permission.ts'
@@ -24,7 +24,7 @@ import {
 } from '../codecs.ts'
 import { refuse } from '../refusal.ts'
 
-/** For each call that can create a topic or group automatically, the permission that this needs. */
+/** For each call that can create a topic or group automatically, the permission that the creation requires. */
 const CREATES: Readonly<Partial<Record<LeaderMethod, (request: Uint8Array) => Permission>>> = {
   queryRoute: (request) => onTopic(routeRequests.decode(request).topic?.name ?? '', 'Create'),
   heartbeat: createsGroup(heartbeatRequests),
@@ -41,7 +41,7 @@ const WITH_RECEIPT_HANDLES: ReadonlySet<LeaderMethod> = new Set([
   'forwardDead',
 ])
 
-/** One for each member. Without an `AccessControl`, or while its mode is `off`, it changes and restricts nothing. */
+/** One for each member. It has no effect without an `AccessControl`, or while the mode is `off`. */
 export class CallerAccess {
   readonly #control: AccessControl | undefined
   readonly #cluster: { readonly directory: GroupDirectory } | undefined
@@ -53,9 +53,8 @@ export class CallerAccess {
   }
 
   /**
-   * The caller. An authenticated client has its owned id (base/client-id.ts).
-   * Claims, lite subscriptions, telemetry sessions and deduplication are thereby separate for each user, on
-   * every member. Throws `Refusal`.
+   * Identifies the caller. An authenticated client's id is scoped to its user (base/client-id.ts), which separates
+   * claims, lite subscriptions, telemetry sessions and deduplication by user on every member. Throws `Refusal`.
    */
   identify(context: CallContext): Caller {
     const caller = this.#authenticate(context)
@@ -90,7 +89,7 @@ export class CallerAccess {
     return this.#control?.mayReceive(principal, ...needs) ?? true
   }
 
-  /** The head, marked as confined if the leader has to restrict the call (`confinement.ts`). */
+  /** Returns the head, marked as confined if the leader must restrict the call (`confinement.ts`). */
   confine(head: GroupCallHead, caller: Caller, request: Uint8Array): GroupCallHead {
     if (this.#control?.mode !== 'enforce' || caller.principal?.isSuper === true) return head
     const create = CREATES[head.method]

@@ -1,6 +1,6 @@
 /**
- * The leader's checks for a confined call (`CallHead.isConfined`). The client's member authorizes the names in a request.
- * Whether those names exist, and which topic a receipt handle belongs to, is decided here, because that member may lag.
+ * The leader's checks for a confined call (`CallHead.isConfined`). The client's member authorizes the names in a
+ * request, but it may lag, so the leader decides whether they exist and which topic a receipt handle belongs to.
  */
 import { confirmGroup } from '../../broker/catalog/auto-creation.ts'
 import { isRetryTopic } from '../../broker/machine/catalog/topics.ts'
@@ -15,9 +15,9 @@ export function requireGroup({ operations, view }: LeaderContext, group: string)
 }
 
 /**
- * True if a confined call presents a handle of a topic other than the one that it names. Handles carry no signature, so
- * a member of a group can compute one for any message that the group holds. A retry topic belongs to its group: it holds
- * the group's redriven dead letters, which keep the name of their original topic.
+ * True if a confined call presents a handle of a topic other than the one that it names. Handles are not signed, so a
+ * consumer can compute one for any message that its group holds. A retry topic is exempt because it belongs to the
+ * group: it holds the group's redriven dead letters, which keep the name of their original topic.
  */
 export function isOfOtherTopic(view: MachineView, head: CallHead, receipt: Receipt, topic: string): boolean {
   if (head.isConfined !== true) return false

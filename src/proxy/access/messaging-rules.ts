@@ -76,7 +76,7 @@ export function messagingRules(): AccessRules {
   ])
 }
 
-/** `reply` is for responses that repeat parts of the request. All others, TelemetryCommand too, have the status in field 1. */
+/** `reply` is for responses that echo the request. All others, including TelemetryCommand, need only status field 1. */
 function rule<Request extends object>(
   requests: MessageCodec<Request>,
   needs: (request: Request) => readonly Permission[],
@@ -131,7 +131,7 @@ function joins({ group }: { readonly group?: Named }): Permission[] {
   return nameOf(group) === '' ? [] : [onGroup(nameOf(group), 'Sub')]
 }
 
-/** Settings register a producer for transaction checks, or fix where a group starts in each topic. */
+/** Settings register a producer for transaction checks, or set a group's start position in each topic. */
 function announces(settings: Settings): Permission[] {
   const { subscription } = settings
   if (subscription === undefined) return publishedTopics(settings).map((topic) => onTopic(topic, 'Pub'))

@@ -1,4 +1,4 @@
-/** Who may call `apache.rocketmq.v2.Admin`. A refusal is the status UNAUTHORIZED in the response, as in RocketMQ. */
+/** The access rules of `apache.rocketmq.v2.Admin`. As in RocketMQ, a refusal is the response status UNAUTHORIZED. */
 import { onCluster, onEvery, onGroup, onSome, onTopic, type Permission } from '../../auth/permission.ts'
 import type { Principal } from '../../auth/principal.ts'
 import type { AccessRefusal, RefusalReason } from '../../auth/refusal.ts'
@@ -86,7 +86,7 @@ function listsSubscriptions({ topic, group }: Subscription): readonly Permission
   return [topic === undefined ? onSome('Group', 'Get') : onTopic(nameOf(topic), 'Get')]
 }
 
-/** The subscriptions of a topic are those of the groups that the caller may describe. */
+/** A listing by topic includes only the groups that the caller may describe. */
 function sees(caller: Principal, request: Subscription, subscription: SubscriptionInfo | null): boolean {
   return request.group !== undefined || caller.may(onGroup(nameOf(subscription?.group), 'Get'))
 }

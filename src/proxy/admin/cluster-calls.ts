@@ -1,7 +1,7 @@
 /**
- * `apache.rocketmq.v2.Admin` on a joined member: each broker group answers for itself, and the answers are merged. A read
- * that lacks a group returns what is known, with the status MULTIPLE_RESULTS. ChangeLogLevel and GetProxyRuntimeStats
- * concern the member that is called, and AdminSendMessage is routed like any send.
+ * `apache.rocketmq.v2.Admin` in a cluster: each broker group answers for itself, and the answers are merged. If a group
+ * does not answer, a read returns the partial result with the status MULTIPLE_RESULTS. ChangeLogLevel and
+ * GetProxyRuntimeStats apply only to the called member, and AdminSendMessage is routed like any send.
  */
 import { listClients, verifyMessage } from '../../admin/cluster/clients.ts'
 import { describeGroup, resetOffsets } from '../../admin/cluster/consumer-groups.ts'
@@ -196,7 +196,7 @@ function merged<N extends Name>(
   }
 }
 
-/** Throws a status other than OK, which stays available as the cause. */
+/** Throws a `BrokerError` for a status other than OK, with the original status as its cause. */
 async function ask<N extends Name>(on: GroupClient, name: N, request: Request<N>): Promise<Response<N>> {
   const response = await on.service<ApacheAdminCalls>(SERVICE)(name, request as Draft<Request<N>>)
   const { code, message } = response.status ?? OK
@@ -225,7 +225,7 @@ function total(accumulations: readonly GroupAccumulation[]): GroupAccumulation {
   }
 }
 
-/** Whole pages of the groups, by name, as long as they fit. The scroll id holds that of each group that has more. */
+/** Joins the groups' whole pages in name order while they fit. The scroll id holds each unfinished group's own id. */
 async function queryMessage(
   cluster: GroupClients,
   request: ListMessageRequest,

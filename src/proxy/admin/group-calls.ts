@@ -1,4 +1,4 @@
-/** The calls of apache.rocketmq.v2.Admin about how far groups are. */
+/** The calls of apache.rocketmq.v2.Admin about the progress of consumer groups. */
 import { type Millis, queueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { GroupQueueStatus } from '../../broker/catalog/catalog-admin.ts'
@@ -16,13 +16,13 @@ import type { ConnectedClient } from '../../rpc/generated/clients-types.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import { durationOf } from '../../rpc/durations.ts'
 
-/** Reads of what is stored, on this member. */
+/** Read access to this member's stored messages. */
 export interface StoredTimes {
   readonly view: MachineView
   readonly reader: MessageReader
 }
 
-/** The backlog as a whole, by topic and by lite topic; only of these, if any are named. */
+/** The backlog in total, by topic and by lite topic. `topics` and `liteTopic` restrict it, if given. */
 export async function describeAccumulation(
   times: StoredTimes,
   queues: readonly GroupQueueStatus[],
@@ -74,7 +74,7 @@ async function accumulation(
   }
 }
 
-/** The times that a queue covers, and where the group is in them. */
+/** The time range of a queue's messages, and the group's position in it. */
 export async function timeSpan(times: StoredTimes, queue: GroupQueueStatus): Promise<Draft<QueueTimeSpan>> {
   const live = queueAt(times.view, queue)
   const end = (live?.nextOffset ?? 0) - 1
@@ -86,7 +86,7 @@ export async function timeSpan(times: StoredTimes, queue: GroupQueueStatus): Pro
   }
 }
 
-/** When the message before the first one that is not consumed was stored, and how old that one is. */
+/** The store time of the message before the committed offset, and the age of the first unconsumed message. */
 async function timesOf(
   times: StoredTimes,
   queue: GroupQueueStatus,
@@ -107,7 +107,7 @@ function queueAt(
   return number === undefined ? undefined : view.queue(number)
 }
 
-/** When the message at an offset was stored; 0 when there is none. */
+/** The store time of the message at an offset, or 0 if there is none. */
 async function storedMs(
   { view, reader }: StoredTimes,
   { topic, queueId }: GroupQueueStatus,
@@ -120,7 +120,7 @@ async function storedMs(
   return (header?.storedAtMs ?? 0) as Millis | 0
 }
 
-/** What the broker knows of a connected consumer: no library tells more. Throws CLIENT_NOT_FOUND. */
+/** Built from the broker's own data, because no client library reports more. Throws CLIENT_NOT_FOUND. */
 export function runningInfo(
   client: ConnectedClient | undefined,
   queues: readonly GroupQueueStatus[],

@@ -24,7 +24,7 @@ const sendRequests = codecOf<{ readonly messages: readonly Message[] }>(
   'apache.rocketmq.v2.SendMessageRequest',
 )
 
-/** One page. Throws TOPIC_NOT_FOUND and BAD_REQUEST. */
+/** Returns one page. Throws TOPIC_NOT_FOUND and BAD_REQUEST. */
 export async function listMessages(
   queries: Queries,
   request: ListMessageRequest,
@@ -59,7 +59,7 @@ export async function listMessages(
   return { messages: answer.messages.slice(skip).map(asMessage), scrollId }
 }
 
-/** The messages from `start` on that fit an answer, at least one. The scroll id says how many are passed then. */
+/** The messages from `start` that fit in a response, at least one. The scroll id is the index of the next one. */
 async function whatFits(
   queries: Queries,
   places: readonly MessagePlace[],
@@ -77,7 +77,7 @@ async function whatFits(
   return { messages: page, scrollId: '' }
 }
 
-/** What the scroll id of a query by id or key says. Throws BAD_REQUEST for one that is none of ours. */
+/** The number of results to skip, from the scroll id of a query by id or key. Throws BAD_REQUEST if it is invalid. */
 function passedBy({ scrollId }: ListMessageRequest): number | undefined {
   if (!scrollId) return undefined
   if (/^\d+$/.test(scrollId)) return Number(scrollId)
@@ -110,19 +110,19 @@ function pageOf({ maxMessageNums, pageNum, pageSize }: ListMessageRequest): { sk
   return { skip, count: size }
 }
 
-/** Throws BAD_REQUEST for a scroll id that is none of ours. */
+/** Throws BAD_REQUEST for an invalid scroll id. */
 function placesOf(scrollId: string): readonly QueuePlace[] {
   try {
     const places = JSON.parse(Buffer.from(scrollId, 'base64url').toString()) as readonly QueuePlace[]
     const isWhole = (number: unknown): boolean => Number.isSafeInteger(number)
     if (places.every(({ queueId, offset }) => isWhole(queueId) && isWhole(offset))) return places
   } catch {
-    // Said below.
+    // Reported below.
   }
   throw new BrokerError('BAD_REQUEST', 'the scroll id is not one that was answered')
 }
 
-/** A SendMessageRequest with the one message, and its id: the sender's, or a new one. */
+/** Builds a SendMessageRequest with one message. Generates a message id if the sender supplied none. */
 export function sendRequestOf(
   request: AdminSendMessageRequest,
   { nowMs, host }: { readonly nowMs: number; readonly host: string },

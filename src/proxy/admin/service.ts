@@ -1,6 +1,6 @@
 /**
- * `apache.rocketmq.v2.Admin` on every member: the administration of the public contract. Reads see all that was
- * acknowledged before them. What goes wrong is said in the status of the answer, as the contract wants it.
+ * Serves RocketMQ's `apache.rocketmq.v2.Admin` on every member. Reads see every write that was acknowledged before
+ * them. As the protocol requires, errors are reported in the status of the response.
  */
 import { assert } from '../../base/assert.ts'
 import type { LogLevel } from '../../config/config.ts'
@@ -37,9 +37,9 @@ import { describeTopicStatus, topicOf, topicRoute } from './topic-calls.ts'
 import { Traffic } from './traffic.ts'
 
 const READ_MS_MAX = 10_000
-/** As the contract numbers them. */
+/** Indexed by the protocol's level numbers. */
 const LEVELS: readonly LogLevel[] = ['debug', 'debug', 'info', 'warn', 'error']
-/** Who sends when an operator does. */
+/** The client id of messages that an operator sends. */
 const SENDER = 'admin'
 
 /** The field that every response but `ChangeLogLevelResponse` has. */
@@ -60,7 +60,7 @@ export interface ApacheAdminOptions {
   readonly clock: Clock
   readonly cluster: string
   readonly brokerName: string
-  /** Where this member serves clients, `host:port`. */
+  /** This member's client address, as `host:port`. */
   readonly address: string
 }
 
@@ -154,7 +154,7 @@ export class ApacheAdmin {
     })
   }
 
-  /** An answer from this member's own state, once it holds all that was acknowledged before. */
+  /** Answers from this member's state after a read barrier. */
   #read<T extends object>(make: (signal: AbortSignal) => T | Promise<T>): Promise<T & Answered> {
     const { brokerAdmin } = this.#options
     return answered(async () => {
@@ -183,7 +183,7 @@ export class ApacheAdmin {
     return {}
   }
 
-  /** The status is the client's own. */
+  /** Returns the status that the client reported. */
   async #verify(
     { clientId, topic, messageId }: VerifyMessageRequest,
     signal: AbortSignal,
@@ -216,7 +216,7 @@ export class ApacheAdmin {
   }
 }
 
-/** The answer with status OK unless it has one of its own, or only the status of what went wrong. */
+/** Adds the status OK to a response that has no status. On an error, the response holds only the error's status. */
 async function answered<T extends object>(make: () => Promise<T>): Promise<T & Answered> {
   try {
     return { status: OK, ...(await make()) }

@@ -1,6 +1,6 @@
 /**
- * The calls of apache.rocketmq.v2.Admin about subscriptions and connected consumers: what groups read, by the log, and
- * what their members say, by their streams. Pure.
+ * The calls of apache.rocketmq.v2.Admin about subscriptions and connected consumers. They combine the topics that
+ * groups read, from the replicated state, with the settings that consumers report over telemetry. Pure.
  */
 import { MESSAGE_TYPE_LITE } from '../../broker/machine/index.ts'
 import type { GroupView, MachineView } from '../../broker/machine/view.ts'
@@ -15,7 +15,7 @@ import type { ConnectedClient } from '../../rpc/generated/clients-types.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import { durationOf } from '../../rpc/durations.ts'
 
-/** As in the definition file. Members of a group share its messages; of lite topics each reads those it chose. */
+/** Message models of the protocol. Consumers share their group's messages, or each reads its chosen lite topics. */
 const CLUSTERING = 1
 const LITE_SELECTIVE = 3
 const ALL = { type: 1, expression: '*' }
@@ -27,7 +27,7 @@ interface Reading {
   readonly messageModel: number
 }
 
-/** Each group and topic once; both may be asked for. */
+/** Lists each pair of group and topic once. The request may filter by both. */
 export function listSubscription(
   view: MachineView,
   clients: readonly ConnectedClient[],
@@ -40,7 +40,7 @@ export function listSubscription(
   }
 }
 
-/** Each connected client with each of its subscriptions that is asked for. */
+/** Lists each connected client once for each of its subscriptions that matches the request. */
 export function describeSubscription(
   view: MachineView,
   clients: readonly ConnectedClient[],

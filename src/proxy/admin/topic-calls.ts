@@ -1,4 +1,4 @@
-/** The calls of apache.rocketmq.v2.Admin about topics: what a topic is, and its route in RocketMQ's older form. */
+/** The calls of apache.rocketmq.v2.Admin about topics: their attributes, and routes in RocketMQ's classic form. */
 import { BrokerError } from '../../base/errors.ts'
 import { LITE_EXPIRATION_UNIT_MS } from '../../base/limits.ts'
 import {
@@ -17,7 +17,7 @@ import type { Resource } from '../../rpc/generated/apache-definition.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import { durationOf } from '../../rpc/durations.ts'
 
-/** RocketMQ's bits of a permission: 4 read, 2 write. */
+/** RocketMQ's permission bits: 4 read, 2 write. */
 const PERM_BITS: Readonly<Record<number, number>> = {
   [PERMISSION_READ]: 4,
   [PERMISSION_WRITE]: 2,
@@ -51,7 +51,7 @@ export function describeTopicStatus(topic: TopicView): Draft<DescribeTopicStatus
   }
 }
 
-/** `address`: where this member serves clients. The JSON of RocketMQ's TopicRouteData. */
+/** The route as the JSON of RocketMQ's TopicRouteData. `address` is this member's client address. */
 export function topicRoute(
   topic: TopicView,
   { cluster, brokerName, address }: { cluster: string; brokerName: string; address: string },

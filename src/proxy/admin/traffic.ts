@@ -1,4 +1,4 @@
-/** How many messages a second a group takes and hands out, from its counts at two times. */
+/** Computes a broker group's inbound and outbound message rates from two samples of its offsets. */
 import { allQueuesOf } from '../../broker/catalog/topic-queues.ts'
 import type { MachineView } from '../../broker/machine/view.ts'
 
@@ -10,7 +10,7 @@ interface Sample {
   readonly handedOut: number
 }
 
-/** Rates between the calls that ask for them, over a second at least. */
+/** Measures between successive calls of `rates`, over at least one second. */
 export class Traffic {
   readonly #view: MachineView
   readonly #mono: () => number
@@ -23,7 +23,7 @@ export class Traffic {
     this.#last = this.#sample()
   }
 
-  /** Messages a second that were stored, and that were handed out for the first time. */
+  /** Stored messages and first deliveries per second. */
   rates(): { readonly inTps: number; readonly outTps: number } {
     const now = this.#sample()
     const ms = now.mono - this.#last.mono

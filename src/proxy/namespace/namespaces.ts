@@ -31,7 +31,7 @@ export function withNamespaces(
   return isolate ? isolateNamespaces(methods) : watchNamespaces(methods, sharedNames)
 }
 
-/** The methods with each namespace confined to its own names. Calls without a namespace pass unchanged. */
+/** Wraps the methods to confine each namespace to its own names. Calls without a namespace pass unchanged. */
 export function isolateNamespaces(methods: readonly Method[]): Method[] {
   return methods.map((method) => {
     const layout = METHOD_LAYOUTS.get(method.path)
@@ -39,7 +39,7 @@ export function isolateNamespaces(methods: readonly Method[]): Method[] {
   })
 }
 
-/** The methods, unchanged in behaviour, reporting the names that clients use to `names`. */
+/** Wraps the methods to report the names that clients use to `names`. Their behaviour is unchanged. */
 export function watchNamespaces(methods: readonly Method[], names: SharedNames): Method[] {
   return methods.map((method) => {
     const layout = METHOD_LAYOUTS.get(method.path)?.request

@@ -14,7 +14,7 @@ import { statusBytes } from '../status-reply.ts'
 import type { Field, Layout } from './layouts.ts'
 import { checkNamespace, qualify, unqualify } from './qualified-name.ts'
 
-/** Bounds how much a request can grow: the fields of one request that are or contain a name. */
+/** The most fields of one request that are or contain a name. It bounds how much rewriting can grow a request. */
 export const NAME_FIELDS_MAX = 32_768
 
 /** Errors about a name. The client knows the name without its namespace, so their messages state the namespace. */

@@ -5,9 +5,9 @@
 import type { Clock, Logger } from '../../base/ports.ts'
 import { NAMESPACE_LENGTH_MAX } from './qualified-name.ts'
 
-/** How long a use counts. Running clients repeat their route queries and heartbeats at least twice a minute. */
+/** How long a use is remembered. Running clients repeat their route queries and heartbeats at least twice a minute. */
 export const USE_WINDOW_MS = 10 * 60_000
-/** The most recently used names that are remembered. */
+/** Only this many of the most recently used names are tracked. */
 export const NAMES_TRACKED_MAX = 10_000
 /** The most shared names that are reported at a time, which also bounds the log lines of one window. */
 export const SHARED_NAMES_MAX = 100

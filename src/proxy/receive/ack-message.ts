@@ -1,4 +1,4 @@
-/** AckMessage at the leader. Each entry has its own status; a repeat is OK. */
+/** AckMessage at the leader. Each entry has its own status, and a repeated acknowledgement succeeds. */
 import { checkGroup, checkTopic } from '../../base/request-rules.ts'
 import type { Receipt } from '../../broker/machine/commands.ts'
 import { readHandle } from './issued-handle.ts'
@@ -14,7 +14,7 @@ import { statusReply } from '../status-reply.ts'
 
 const INVALID = invalidHandle('expired')
 
-/** The leader part: one status for each entry, in order. Throws `Refusal` for what no ack may ask. */
+/** Returns one status per entry, in order. Throws `Refusal` for an invalid request. */
 export const ackMessage: LeaderPart = async (context, head, request) => {
   const { operations, view } = context
   const wish = ackRequests.decode(request)
@@ -33,7 +33,7 @@ export const ackMessage: LeaderPart = async (context, head, request) => {
   return [ackReply(wish, statuses, commonStatus(statuses))]
 }
 
-/** The answer when the whole request goes one way: clients look at the entries before the status above. */
+/** Refuses a whole request. Every entry repeats the status, because clients check entries before the overall status. */
 export function ackRefusal(request: Uint8Array, status: ClientStatus): Uint8Array {
   const wish = readable(ackRequests, request)
   if (wish === undefined) return statusReply(status)

@@ -1,14 +1,14 @@
-/** The leader's part of a wait without a claim. The request is a `ReceiveMessageRequest`; the reply is one byte. */
+/** Waits at the leader for messages without claiming them. Takes a `ReceiveMessageRequest` and returns one byte. */
 import { BrokerError } from '../../base/errors.ts'
 import type { Readiness } from '../../broker/consume/watchers.ts'
 import { receiveRequests } from '../codecs.ts'
 import type { LeaderPart } from '../leader-context.ts'
 import { wishOf } from './receive-message.ts'
 
-/** By their numbers on the wire. */
+/** Indexed by wire value. */
 const READINESS: readonly Readiness[] = ['idle', 'ready', 'held']
 
-/** Answers when a receive with the same request would find work, or when the call's time is over. */
+/** Answers when a receive with the same request would find work, or when the deadline expires. */
 export const awaitMessages: LeaderPart = async ({ watchers, clock }, head, request, signal) => {
   if (watchers === undefined) throw new BrokerError('NOT_IMPLEMENTED', 'this member serves no cluster')
   const readiness = await watchers.watch({
@@ -21,7 +21,7 @@ export const awaitMessages: LeaderPart = async ({ watchers, clock }, head, reque
   return [Uint8Array.of(READINESS.indexOf(readiness))]
 }
 
-/** Reads the reply. A refusal counts as `ready`: the receive that follows is refused in the form that clients expect. */
+/** Decodes the reply. A refusal counts as `ready`, so that the next receive reports it in the form clients expect. */
 export function readinessOf([reply]: readonly Uint8Array[]): Readiness {
   return (reply?.byteLength === 1 ? READINESS[reply[0] ?? 0] : undefined) ?? 'ready'
 }

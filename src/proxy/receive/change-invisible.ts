@@ -1,4 +1,4 @@
-/** ChangeInvisibleDuration at the leader: put a delivery off, or make it visible now. */
+/** ChangeInvisibleDuration at the leader: postpones a redelivery, or makes the message visible immediately. */
 import { INVISIBLE_MS_MAX } from '../../base/limits.ts'
 import { checkGroup, checkTopic } from '../../base/request-rules.ts'
 import { issueHandle, readHandle } from './issued-handle.ts'
@@ -13,7 +13,7 @@ import { refuse } from '../refusal.ts'
 import { OK, type ClientStatus } from '../status.ts'
 import { statusReply } from '../status-reply.ts'
 
-/** The leader part: answers with the handle to use from now on. Throws `Refusal` INVALID_RECEIPT_HANDLE and others. */
+/** Returns the handle to use from now on. Throws `Refusal` INVALID_RECEIPT_HANDLE and others. */
 export const changeInvisible: LeaderPart = async (context, head, request) => {
   const { operations, view } = context
   const wish = changeRequests.decode(request)
@@ -25,7 +25,7 @@ export const changeInvisible: LeaderPart = async (context, head, request) => {
   const receipt = readHandle(context, wish.receiptHandle)
   if (receipt === undefined) return refuseHandle('unreadable')
   if (receipt.groupId !== view.group(group)?.id) {
-    // A member that was deposed may not know the group: then this throws.
+    // A deposed leader may not know the group. In that case this throws.
     await operations.confirmAbsent()
     if (receipt.groupId !== view.group(group)?.id) {
       refuseHandle('otherGroup')
@@ -41,7 +41,7 @@ export const changeInvisible: LeaderPart = async (context, head, request) => {
   return [changeResponses.encode({ status: OK, receiptHandle: issueHandle(context, changed.receipt) })]
 }
 
-/** The answer to what was refused: three official clients take the handle whatever the status says. */
+/** A refusal echoes the old handle, because three official clients adopt the returned one regardless of the status. */
 export function changeRefusal(request: Uint8Array, status: ClientStatus): Uint8Array {
   const wish = readable(changeRequests, request)
   if (wish === undefined) return statusReply(status)

@@ -1,7 +1,7 @@
 /**
- * Makes the stream item that carries a message to a consumer: the client's bytes as they were stored, with
- * `system_properties` built anew. Fields are not patched by appending a second copy of a sub-message: one
- * official client overwrites instead of merging.
+ * Builds the stream item that delivers a message to a consumer: the producer's stored bytes, with `system_properties`
+ * rebuilt. Appending a second copy of the sub-message would not work, because one official client overwrites instead
+ * of merging.
  */
 import { hash } from 'node:crypto'
 import { broken } from '../../base/assert.ts'
@@ -23,7 +23,7 @@ export interface Delivery {
   readonly offset: number
   /** 1 at the first delivery. */
   readonly attempt: number
-  /** `null` for a message that is only read. */
+  /** `null` for a message that is read without a claim. */
   readonly receiptHandle: string | null
   readonly storeHost: string
   /** The dead letter topic that it was read from; `null` for an ordinary topic. */
@@ -45,7 +45,7 @@ const INVISIBLE_DURATION = 15
 const DELIVERY_ATTEMPT = 16
 const DEAD_LETTER_QUEUE = 20
 
-/** What the broker says itself, whatever the sender said. */
+/** The fields that the broker sets, overriding the sender's values. */
 const OWN_FIELDS: ReadonlySet<number> = new Set([
   BODY_DIGEST,
   BODY_ENCODING,
@@ -61,11 +61,11 @@ const OWN_FIELDS: ReadonlySet<number> = new Set([
 ])
 const OWN_FIELD_MASK = [...OWN_FIELDS].reduce((mask, field) => mask | (1 << field), 0)
 
-// Used again for each message: writing is synchronous and what was written is copied out.
+// Reused for every message, which is safe because writing is synchronous and the result is copied out.
 const system = new WireWriter(1024)
 const nested = new WireWriter(64)
 
-/** The bytes of `ReceiveMessageResponse{message}`. Throws DATA_DAMAGED when the stored bytes are no message. */
+/** Encodes `ReceiveMessageResponse{message}`. Throws DATA_DAMAGED if the stored bytes are not a valid message. */
 export function deliverMessage(delivery: Delivery): Uint8Array {
   const header = readStoredHeader(delivery.stored)
   if (header === undefined) throw new BrokerError('DATA_DAMAGED', 'the log holds bytes that are no message')
@@ -117,7 +117,7 @@ function writeSystemProperties(raw: Uint8Array, header: StoredHeader, delivery: 
   system.number(BODY_ENCODING, encoding === Encoding.ENCODING_UNSPECIFIED ? Encoding.IDENTITY : encoding)
   system.number(MESSAGE_TYPE, header.messageType)
   const storedAt = writeMillis(nested.clear(), header.storedAtMs).view()
-  // One official client needs a time of birth.
+  // One official client requires `born_timestamp`.
   if (!born) system.bytes(BORN_TIMESTAMP, storedAt)
   system.bytes(STORE_TIMESTAMP, storedAt)
   system.text(STORE_HOST, delivery.storeHost)
@@ -128,7 +128,7 @@ function writeSystemProperties(raw: Uint8Array, header: StoredHeader, delivery: 
   return messageId
 }
 
-/** Adds where the message comes from to `system`, and returns the dead letter topic as a Resource. */
+/** Adds the original topic and message id to `system`, and returns the dead letter topic as a `Resource`. */
 function deadLetter(raw: Uint8Array, messageId: Uint8Array, topic: string): Uint8Array {
   nested.clear().text(1, topicOf(raw)).bytes(2, messageId)
   system.bytes(DEAD_LETTER_QUEUE, nested.view())
@@ -149,7 +149,10 @@ function topicOf(raw: Uint8Array): string {
   return ''
 }
 
-/** `message = 2 {` the raw fields, field 3 from `system`, and field 1 from `topic` if given `}`. `classic`, if given, replaces the classic part. */
+/**
+ * Encodes the item's `message` (field 2) from the raw fields, with field 3 taken from `system`. If given, `topic`
+ * replaces field 1 and `classic` replaces the classic part.
+ */
 function join(raw: Uint8Array, topic: Uint8Array | null, classic: Uint8Array | null): Uint8Array {
   const kept: number[] = []
   let keptBytes = classic?.byteLength ?? 0
@@ -159,7 +162,7 @@ function join(raw: Uint8Array, topic: Uint8Array | null, classic: Uint8Array | n
     if (classic !== null && (reader.field === CLASSIC_PART_FIELD || reader.field === RESERVED_PROPERTY_FIELD))
       continue
     keptBytes += reader.valueEnd - reader.fieldStart
-    // Neighbours become one range.
+    // Merges adjacent ranges.
     if (kept[kept.length - 1] === reader.fieldStart) kept[kept.length - 1] = reader.valueEnd
     else kept.push(reader.fieldStart, reader.valueEnd)
   }
@@ -175,7 +178,7 @@ function join(raw: Uint8Array, topic: Uint8Array | null, classic: Uint8Array | n
   return item
 }
 
-/** Bytes of a length-delimited field with a number below 16. */
+/** The encoded size of a length-delimited field whose number is below 16. */
 function fieldBytes(length: number): number {
   return 1 + varintBytes(length) + length
 }
@@ -194,7 +197,7 @@ function write(into: Uint8Array, at: number, bytes: Uint8Array): number {
   return at + bytes.byteLength
 }
 
-/** The receipt handle in an item that `deliverMessage` made; `undefined` for other items. */
+/** The receipt handle in an item built by `deliverMessage`; `undefined` for other items. */
 export function receiptHandleOf(item: Uint8Array): string | undefined {
   let at: readonly [start: number, end: number] | undefined = [0, item.byteLength]
   for (const field of [2, 3, RECEIPT_HANDLE]) {

@@ -1,11 +1,11 @@
 /**
- * Tells the leader which messages were handed to their clients, a while later and many at a time: most are
- * acknowledged by then. Only for messages that the leader renews, which it does from then on.
+ * Reports to the leader which auto-renewed messages reached their clients, so that it starts renewing their claims.
+ * Reports are delayed and batched, because most messages are acknowledged in the meantime.
  */
 import type { Clock } from '../../base/ports.ts'
 
 const TELL_EVERY_MS = 2_000
-/** Told at once when so many wait. */
+/** This many pending handles trigger an immediate flush. */
 const HANDLES_MAX = 4_096
 
 export class DeliveryReports {
@@ -25,7 +25,6 @@ export class DeliveryReports {
     else this.#cancelTimer ??= this.#clock.timer(TELL_EVERY_MS, () => this.flush())
   }
 
-  /** Tells what waits. */
   flush(): void {
     this.#cancelTimer?.()
     this.#cancelTimer = null

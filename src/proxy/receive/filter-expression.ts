@@ -1,4 +1,4 @@
-/** The filter that a client's expression asks for: of a receive, a pull or a subscription. */
+/** Parses the filter expression of a receive, a pull or a subscription. */
 import { BrokerError } from '../../base/errors.ts'
 import type { MessageFilter } from '../../broker/filter/message-filter.ts'
 import { parseFilter } from '../../broker/filter/parse-filter.ts'
@@ -6,7 +6,7 @@ import type { FilterExpression } from '../../rpc/generated/apache-definition.ts'
 import { Code, FilterType } from '../../rpc/generated/apache-enums.ts'
 import { refuse } from '../refusal.ts'
 
-/** What a client asks for; everything without an expression. Throws `Refusal` ILLEGAL_FILTER_EXPRESSION. */
+/** An absent expression matches everything. Throws `Refusal` ILLEGAL_FILTER_EXPRESSION. */
 export function filterOf(expression: FilterExpression | null): MessageFilter {
   try {
     return parseFilter(expression?.type === FilterType.SQL ? 'sql' : 'tag', expression?.expression ?? '')

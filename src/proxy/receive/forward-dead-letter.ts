@@ -1,6 +1,6 @@
 /**
- * ForwardMessageToDeadLetterQueue at the leader: a receiver gives a message up. Receivers ask
- * again until they hear that it is well, so a message that is over is well; one client sends no receipt handle.
+ * ForwardMessageToDeadLetterQueue at the leader: a consumer gives up on a message. Clients retry until they get OK, so
+ * the call succeeds for a message that is already settled. One client sends no receipt handle.
  */
 import { checkGroup, checkTopic } from '../../base/request-rules.ts'
 import { readHandle } from './issued-handle.ts'
@@ -30,7 +30,7 @@ export const forwardDead: LeaderPart = async (context, head, request) => {
     refuse(Code.ILLEGAL_MESSAGE_ID, 'the request names neither a receipt handle nor a message')
   }
   const isOfGroup = (): boolean => receipt === undefined || receipt.groupId === view.group(group)?.id
-  // A member that was deposed may not know the group: then this throws.
+  // A deposed leader may not know the group. In that case this throws.
   if (!isOfGroup() || view.group(group) === undefined) await operations.confirmAbsent()
   if (!isOfGroup()) refuseHandle('otherGroup')
   if (receipt !== undefined && isOfOtherTopic(view, head, receipt, topic)) refuseHandle('otherTopic')

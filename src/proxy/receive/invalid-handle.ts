@@ -1,6 +1,6 @@
 /**
- * The statuses for a receipt handle that is not accepted. Each text contains the name of the code: official clients put
- * only the number and the text into their errors, and programs match on the name.
+ * The statuses for an invalid receipt handle. Each message contains the name of the code, because official clients put
+ * only the number and the message into their errors, and applications match on the name.
  */
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import { refuse } from '../refusal.ts'

@@ -6,7 +6,7 @@ import type { LeaderContext } from '../leader-context.ts'
 
 type Issuer = Pick<LeaderContext, 'view' | 'brokerName'>
 
-/** The handle of a delivery of this group. */
+/** Encodes the handle of a delivery by this broker group. */
 export function issueHandle({ view, brokerName }: Issuer, receipt: Receipt): string {
   const handle = encodeReceiptHandle(receipt)
   return view.brokerGroups.groups.size === 0 ? handle : withGroup(handle, brokerName)

@@ -1,6 +1,6 @@
 /**
- * UpdateOffset, GetOffset and QueryOffset at the leader: offsets that a group keeps itself, and where a queue begins
- * and ends. An offset is the next message to read.
+ * UpdateOffset, GetOffset and QueryOffset at the leader: the offsets that consumers commit themselves, and the bounds
+ * of a queue. An offset denotes the next message to read.
  */
 import { wouldCreateGroup } from '../../broker/catalog/auto-creation.ts'
 import { millis } from '../../base/brand.ts'
@@ -25,7 +25,7 @@ import { statusReply } from '../status-reply.ts'
 
 const OK_REPLY = statusReply(OK)
 
-/** Stores how far a group has read a queue. */
+/** Commits a group's offset in a queue. */
 export const updateOffset: LeaderPart = async (context, head, request) => {
   const wish = updateOffsetRequests.decode(request)
   const group = checkGroup(wish.group?.name)
@@ -36,14 +36,14 @@ export const updateOffset: LeaderPart = async (context, head, request) => {
   return [OK_REPLY]
 }
 
-/** Answers with what was stored, or how far the group has consumed by receiving. */
+/** Returns the committed offset, or else the group's progress through ReceiveMessage. */
 export const getOffset: LeaderPart = async ({ offsets }, _head, request) => {
   const wish = getOffsetRequests.decode(request)
   const offset = await offsets.getOffset(checkGroup(wish.group?.name), checkQueue(wish.messageQueue))
   return [getOffsetResponses.encode({ status: OK, offset })]
 }
 
-/** Answers with the first offset of a queue, its end, or the first message stored at or after a time. */
+/** Returns a queue's first offset, its end offset, or the offset of the first message stored at or after a time. */
 export const queryOffset: LeaderPart = async ({ offsets }, _head, request) => {
   const wish = queryOffsetRequests.decode(request)
   const offset = await offsets.queryOffset(checkQueue(wish.messageQueue), policyOf(wish))
@@ -58,7 +58,7 @@ export function checkQueue(queue: MessageQueue | null): QueueName {
   return { topic, queueId }
 }
 
-/** Throws `Refusal` ILLEGAL_OFFSET for what no queue can have. */
+/** Throws `Refusal` ILLEGAL_OFFSET unless the offset is a non-negative safe integer. */
 export function checkOffset(offset: number): number {
   if (!Number.isSafeInteger(offset) || offset < 0) refuse(Code.ILLEGAL_OFFSET, `there is no offset ${offset}`)
   return offset

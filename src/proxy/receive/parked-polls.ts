@@ -1,13 +1,13 @@
-/** The polls that wait on this node for messages, so that none holds up a node that stops. */
+/** Tracks the long polls that wait on this member, so that they do not delay its shutdown. */
 import type { Clock } from '../../base/ports.ts'
 import type { Deadline } from '../../routing/deadline.ts'
 
-/** Messages for a poll that began so shortly before may be on their way to it: nobody else would get them for long. */
+/** A poll this recent may have messages in transit. Ending it would leave them invisible to other consumers. */
 const YOUNG_MS = 100
 
 export class ParkedPolls {
   readonly #clock: Pick<Clock, 'mono' | 'timer'>
-  /** And since when. */
+  /** The monotonic start time of each poll. */
   readonly #waiting = new Map<Deadline, number>()
   #isOver = false
 
@@ -15,7 +15,7 @@ export class ParkedPolls {
     this.#clock = clock
   }
 
-  /** Takes over the time of a poll until it `leaves`. It ends at once when the node stops already. */
+  /** Tracks a poll's deadline until `leave`. During shutdown, the poll ends immediately. */
   enter(patience: Deadline): void {
     if (this.#isOver) patience.abandon()
     else this.#waiting.set(patience, this.#clock.mono())
@@ -25,9 +25,7 @@ export class ParkedPolls {
     this.#waiting.delete(patience)
   }
 
-  /**
-   * Ends all polls, young ones a moment later, and each that still comes: they are answered as if their time were over.
-   */
+  /** Ends all current and future polls as if they had timed out. Recent ones get `YOUNG_MS` more. */
   end(): void {
     this.#isOver = true
     this.#endThoseOf(this.#clock.mono() - YOUNG_MS)

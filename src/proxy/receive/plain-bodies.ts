@@ -12,11 +12,11 @@ export function hasCompressedBody(messages: readonly WithStored[]): boolean {
   return messages.some(({ stored }) => classicCompressionOf(stored) !== undefined)
 }
 
-/** The first messages, at least one, that still fit a reply once decompressed. The caller gives the others back. */
+/** The leading messages, at least one, that fit in a reply once decompressed. The caller releases the rest. */
 export async function withPlainBodies<Message extends WithStored>(
   messages: readonly Message[],
 ): Promise<Message[]> {
-  // Copies: the log's memory may be reused while a library loads.
+  // Copied, because the log's buffers may be reused while a decompression library loads.
   const copies = messages.map((message) => ({ ...message, stored: new Uint8Array(message.stored) }))
   const fitting: Message[] = []
   const budget = new DecompressionBudget()

@@ -1,8 +1,8 @@
 /**
- * How long an empty receive waits (RocketMQ `ReceiveMessageActivity`), with two rules of
- * our own: a time that is asked for is kept, where RocketMQ makes it one of 5 to 20 s, and the answer always
- * leaves the client time to get it, because one official client sets its deadline to the polling time itself
- * and another one connects within it. So a near deadline shortens the wait, where RocketMQ refuses.
+ * Computes how long an empty receive waits. It differs from RocketMQ's `ReceiveMessageActivity` in two ways:
+ * - The requested time is honoured, whereas RocketMQ clamps it to between 5 and 20 s.
+ * - A near deadline shortens the wait, whereas RocketMQ refuses the call. The response must arrive in time, although
+ *   one official client sets its deadline to the polling time itself and another connects within that time.
  *
  * Pure.
  */
@@ -15,23 +15,22 @@ import {
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import { refuse } from '../refusal.ts'
 
-/** Half the request timeout of the official clients: what a client that names no polling time keeps back. */
+/** Half the official clients' request timeout. It is subtracted from the deadline if no polling time is given. */
 const REQUEST_TIMEOUT_HALF_MS = 1500
-/** Clients before this version know no ILLEGAL_POLLING_TIME. Compared as text, as RocketMQ does. */
+/** Older clients do not know ILLEGAL_POLLING_TIME. Versions are compared as strings, as in RocketMQ. */
 const POLLING_CODE_SINCE = '5.0.3'
 
-/** What decides how long an empty receive waits. */
 export interface PollingQuestion {
   /** `long_polling_timeout` of the request; `undefined` when it has none. */
   readonly askedMs: number | undefined
-  /** Until the client's deadline; Infinity without one. */
+  /** The time until the client's deadline; Infinity without one. */
   readonly remainingMs: number
   readonly clientVersion: string
 }
 
 /**
- * Milliseconds until an empty answer is due. Throws `Refusal` ILLEGAL_POLLING_TIME (BAD_REQUEST for old
- * clients) when the polling time is not short and the deadline leaves no time to wait.
+ * Milliseconds until an empty response is due. Throws `Refusal` ILLEGAL_POLLING_TIME (BAD_REQUEST for old clients) if
+ * the polling time is at least `POLLING_MS_MIN` and the deadline leaves no time to wait.
  */
 export function pollingMs({ askedMs, remainingMs, clientVersion }: PollingQuestion): number {
   const polling =

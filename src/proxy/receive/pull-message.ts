@@ -1,6 +1,6 @@
 /**
- * PullMessage at the leader: messages of one queue from an offset on, which stay where they are.
- * The answer is a status, the messages, and the offset to go on from.
+ * PullMessage at the leader: reads one queue from an offset without claiming messages. The response is a status, the
+ * messages, and the next offset.
  */
 import { wouldCreateGroup } from '../../broker/catalog/auto-creation.ts'
 import { RECEIVE_MESSAGES_MAX } from '../../base/limits.ts'
@@ -20,10 +20,10 @@ import { statusReply } from '../status-reply.ts'
 
 const OK_ITEM = statusReply(OK)
 
-/** What a pull asks for, checked. */
+/** A validated pull request. */
 export type PullWish = Omit<PullRequest, 'pollUntilMono' | 'signal' | 'memory'>
 
-/** Waits for a first message until the call's time is over. */
+/** Waits for the first message until the deadline. */
 export const pullMessage: LeaderPart = async (context, head, request, signal) => {
   const { offsets, clock, storeHost, budget } = context
   const wish = pullWishOf(pullRequests.decode(request))
@@ -41,7 +41,7 @@ export const pullMessage: LeaderPart = async (context, head, request, signal) =>
   return [OK_ITEM, ...messages.map((message) => itemOf(message, storeHost)), next]
 }
 
-/** Throws `Refusal` for what no pull may ask. */
+/** Throws `Refusal` for an invalid request. */
 export function pullWishOf(request: PullMessageRequest): PullWish {
   return {
     group: checkGroup(request.group?.name),

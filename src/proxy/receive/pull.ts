@@ -1,7 +1,6 @@
 /**
- * PullMessage at the client's node: how long it may wait, and that the leader is asked again, wherever it is, as long
- * as there is time. An answer without messages means that the leader had none; that no leader could be asked, or that
- * this node stops, is said.
+ * PullMessage on the client's member: computes the wait, and retries at the current leader until the deadline. An empty
+ * response means that the leader had no messages. An unreachable leader or a shutdown is reported as an error.
  */
 import { ANSWER_BEFORE_DEADLINE_MS, POLLING_MS_MAX } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'
@@ -19,10 +18,9 @@ import type { Router } from '../../routing/router.ts'
 import { statusOf } from '../status.ts'
 import { statusReply } from '../status-reply.ts'
 
-/** What the way to the leader and back may take beside the time that a pull waits for messages. */
+/** The allowance for the round trip to the leader, in addition to the polling time. */
 const ANSWER_MS = 3_000
 
-/** What pulls work with. */
 export interface PullOptions {
   readonly access: CallerAccess
   readonly router: Pick<Router, 'call'>
@@ -32,7 +30,7 @@ export interface PullOptions {
   readonly parked: ParkedPolls
 }
 
-/** Answers as soon as there are messages, and otherwise when the asked polling time is over; none is no time. */
+/** Responds as soon as there are messages, or else after the requested polling time, which defaults to zero. */
 export function pullMethod(options: PullOptions): ServerStreamMethod {
   const { access, router, clock, admission, parked } = options
   return async (context, request) => {
@@ -55,7 +53,7 @@ export function pullMethod(options: PullOptions): ServerStreamMethod {
   }
 }
 
-/** Throws `Refusal` for what no pull may ask, before anything waits. */
+/** Also validates the request, so that an invalid one throws `Refusal` before any wait. */
 function pollMsOf({ deadlineMono }: CallContext, clock: Clock, request: Uint8Array): number {
   const wish = pullRequests.decode(request)
   pullWishOf(wish)
@@ -64,7 +62,7 @@ function pollMsOf({ deadlineMono }: CallContext, clock: Clock, request: Uint8Arr
   return Math.max(0, Math.min(asked, POLLING_MS_MAX, left))
 }
 
-/** How long the answer may take when the polling time is over, before the client's deadline. */
+/** The time allowed for the response after the polling time, within the client's deadline. */
 function answerMs({ deadlineMono }: CallContext, clock: Clock, pollMs: number): number {
   const left = deadlineMono - clock.mono() - pollMs
   return Math.max(0, Math.min(ANSWER_MS, left - Math.min(ANSWER_BEFORE_DEADLINE_MS, left / 2)))

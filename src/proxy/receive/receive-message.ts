@@ -1,4 +1,4 @@
-/** ReceiveMessage at the leader: what is asked, and the items of the answer. */
+/** ReceiveMessage at the leader: validates the request, claims messages and builds the response items. */
 import { wouldCreateGroup } from '../../broker/catalog/auto-creation.ts'
 import { INVISIBLE_MS_MAX, INVISIBLE_MS_MIN, RECEIVE_MESSAGES_MAX, RENEW_MS } from '../../base/limits.ts'
 import { checkGroup, checkTopic } from '../../base/request-rules.ts'
@@ -18,13 +18,13 @@ import { refuse } from '../refusal.ts'
 import { OK, type ClientStatus } from '../status.ts'
 import { deliveryTimestampItem, statusReply } from '../status-reply.ts'
 
-/** How a receive ends that found nothing until its polling time. */
+/** The status of a receive that found nothing within its polling time. */
 export const NO_NEW_MESSAGE: ClientStatus = { code: Code.MESSAGE_NOT_FOUND, message: 'no new message' }
 
 const OK_ITEM = statusReply(OK)
 const EMPTY_ITEM = Buffer.from(statusReply(NO_NEW_MESSAGE))
 
-/** What a receive asks for, checked. */
+/** A validated receive request. */
 export interface ReceiveWish {
   readonly group: string
   readonly topic: string
@@ -34,7 +34,7 @@ export interface ReceiveWish {
   readonly autoRenew: boolean
 }
 
-/** Messages that were chosen when nobody waits for them any more are given back. */
+/** Releases any messages that were claimed after the caller stopped waiting. */
 export const receiveMessage: LeaderPart = async (context, head, request, signal) => {
   const { operations, clock } = context
   const wish = wishOf(receiveRequests.decode(request))
@@ -51,7 +51,7 @@ export const receiveMessage: LeaderPart = async (context, head, request, signal)
       ...wish,
     })
   } finally {
-    // The transport charges the reply before the event loop turns.
+    // The transport charges the reply to the budget in the same turn of the event loop.
     memory?.release()
   }
   if (hasCompressedBody(messages)) {
@@ -68,7 +68,7 @@ export const receiveMessage: LeaderPart = async (context, head, request, signal)
   return [OK_ITEM, ...messages.map((message) => itemOf(message, context)), ...end(clock.wall())]
 }
 
-/** Throws `Refusal` for what no receive may ask. */
+/** Throws `Refusal` for an invalid request. */
 export function wishOf(request: ReceiveMessageRequest): ReceiveWish {
   const topic = checkTopic(request.messageQueue?.topic?.name)
   const group = checkGroup(request.group?.name)
@@ -82,14 +82,14 @@ export function wishOf(request: ReceiveMessageRequest): ReceiveWish {
   }
 }
 
-/** What a client is told that wants to hide a message for longer than it can. */
+/** The error message for an invisible time above the maximum. */
 export function tooLarge(invisibleMs: number): string {
   return `the invisibleTime is too large: ${invisibleMs} ms, at most ${INVISIBLE_MS_MAX}`
 }
 
 function invisibleMsOf(request: ReceiveMessageRequest): number {
   const ms = durationMs(request.invisibleDuration) ?? 0
-  // Clients look for these words.
+  // Clients match on this wording.
   if (ms < INVISIBLE_MS_MIN) {
     const text = `the invisibleTime is too small: ${ms} ms, at least ${INVISIBLE_MS_MIN}`
     refuse(Code.ILLEGAL_INVISIBLE_TIME, text)
@@ -98,7 +98,7 @@ function invisibleMsOf(request: ReceiveMessageRequest): number {
   return ms
 }
 
-/** The items of an answer without messages. */
+/** The items of a response without messages. */
 export function emptyItems(nowMs: number): readonly Uint8Array[] {
   return statusItems(NO_NEW_MESSAGE, nowMs)
 }
@@ -108,7 +108,7 @@ export function isEmpty(items: readonly Uint8Array[]): boolean {
   return items[0] !== undefined && EMPTY_ITEM.equals(items[0])
 }
 
-/** The items of an answer that is only a status. */
+/** The items of a response that has only a status. */
 export function statusItems(status: ClientStatus, nowMs: number): readonly Uint8Array[] {
   return [statusReply(status), ...end(nowMs)]
 }

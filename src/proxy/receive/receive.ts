@@ -1,6 +1,6 @@
 /**
- * ReceiveMessage at the client's node: how long it waits, that an empty answer comes neither early nor late
- * whatever happens to the leader, and that messages which no client got go back at once.
+ * ReceiveMessage on the client's member. An empty response arrives exactly at the polling time, whatever happens to the
+ * leader, and messages that never reached the client are released immediately.
  */
 import { hash } from 'node:crypto'
 import type { Clock } from '../../base/ports.ts'
@@ -24,15 +24,14 @@ import { statusOf } from '../status.ts'
 import type { ClusterConsumers } from './groups/cluster-consumers.ts'
 import { isPassing } from '../../routing/retry.ts'
 
-/** The leader answers when the polling time is over; this much later the client's node does it itself. */
+/** If the leader has not responded this long after the polling time, the client's member responds itself. */
 const BACKSTOP_MS = 30
-/** An empty answer that comes too early is held back, and after this time asked for again. */
+/** A premature empty response is withheld, and the receive is retried after this delay. */
 const AGAIN_MS = 20
 
 /** In a cluster, a claim that follows the end of a wait may take this long. */
 const CLUSTER_BACKSTOP_MS = 350
 
-/** What receives work with. */
 export interface ReceiveOptions {
   readonly access: CallerAccess
   readonly router: Router
@@ -42,13 +41,13 @@ export interface ReceiveOptions {
   readonly admission: Admission
   readonly requestKeys: RequestKeys
   readonly parked: ParkedPolls
-  /** Gives claims back. Nothing waits for it. */
+  /** Releases claims in the background. */
   release(head: CallHead, request: Uint8Array): void
-  /** Messages that the leader renews were handed to their client. */
+  /** Reports that auto-renewed messages reached their client. */
   handedOver(handles: readonly string[]): void
 }
 
-/** Answers with messages as soon as there are some, and otherwise with MESSAGE_NOT_FOUND at the polling time. */
+/** Responds with messages as soon as there are any, or else with MESSAGE_NOT_FOUND after the polling time. */
 export function receiveMethod(options: ReceiveOptions): ServerStreamMethod {
   return async (context, request) => {
     let head: CallHead | undefined
@@ -67,10 +66,7 @@ export function receiveMethod(options: ReceiveOptions): ServerStreamMethod {
   }
 }
 
-/**
- * A receive that is tried again under the attempt id of one whose answer was lost has the same key, so that it gets the
- * same messages.
- */
+/** A retry with the same attempt id gets the same key, and therefore the messages of the lost response. */
 function requestKeyOf(
   { requestKeys }: ReceiveOptions,
   caller: Caller,
@@ -81,7 +77,7 @@ function requestKeyOf(
   return hash('sha256', parts.join('\0'), 'buffer').subarray(0, REQUEST_KEY_BYTES)
 }
 
-/** Throws `Refusal` for what no receive may ask, before anything waits. */
+/** Also validates the request, so that an invalid one throws `Refusal` before any wait. */
 function pollMsOf(
   { clock }: ReceiveOptions,
   context: CallContext,
@@ -95,7 +91,7 @@ function pollMsOf(
   return polling
 }
 
-/** The items of the answer. Throws what is no matter of leadership. */
+/** Returns the response items. Throws only errors that are unrelated to leadership. */
 async function receive(
   options: ReceiveOptions,
   context: CallContext,
@@ -118,8 +114,8 @@ async function receive(
       if (clock.mono() >= pollUntilMono) return emptyItems(clock.wall())
     }
   } catch (error) {
-    // An interrupted receive ends empty, not with an error. One that cannot wait here is an error:
-    // after an empty answer its client would ask again at once.
+    // An interrupted receive ends with an empty response. One that cannot wait here fails instead,
+    // because its client would retry immediately after an empty response.
     const isInterrupted = isPassing(error) && patience.over !== undefined
     if (isInterrupted || context.signal.aborted) return emptyItems(clock.wall())
     throw error
@@ -157,7 +153,7 @@ function attempt(
   return cluster.fanIn.receive(call, wish, pollUntilMono)
 }
 
-/** Messages that surely never left for the client are given back; the others wait for their invisible time. */
+/** Messages that were certainly never sent are released. The others stay claimed for their invisible time. */
 function reply(
   options: ReceiveOptions,
   head: CallHead,
@@ -174,7 +170,7 @@ function reply(
   }
 }
 
-/** Makes the messages among the items visible again at once: their client never got them. */
+/** Makes the messages in `items` visible again immediately, because their client never received them. */
 function giveBack(options: ReceiveOptions, head: CallHead, items: readonly Uint8Array[]): void {
   const handles = handlesOf(items)
   if (handles.length === 0) return
@@ -184,8 +180,8 @@ function giveBack(options: ReceiveOptions, head: CallHead, items: readonly Uint8
 }
 
 /**
- * The same for an answer that was lost. A receive with an attempt id may be tried again under the same key, and its client
- * has the messages then.
+ * Releases the claims of a lost response by request key. A receive with an attempt id is skipped, because its client
+ * may retry under the same key and then hold the messages.
  */
 function giveBackUnseen(options: ReceiveOptions, head: CallHead, request: Uint8Array): void {
   const { attemptId = '', group } = receiveRequests.decode(request)

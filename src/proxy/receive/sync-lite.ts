@@ -1,4 +1,4 @@
-/** SyncLiteSubscription at the leader: which lite topics of a topic a client reads. */
+/** SyncLiteSubscription at the leader: updates the set of lite topics that a client subscribes to. */
 import {
   checkGroup,
   checkInteger,
@@ -50,7 +50,7 @@ export const syncLite: LeaderPart = async (context, head, request) => {
   return [OK_REPLY]
 }
 
-/** The last offset that a group had is where it is anyway. */
+/** The policy LAST maps to `null`, because a group resumes from its last offset by default. */
 function startOf(option: OffsetOption | undefined): SyncLiteRequest['start'] {
   switch (option?.offsetType) {
     case 'policy':

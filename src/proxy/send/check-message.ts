@@ -1,6 +1,6 @@
 /**
- * What a message must keep to be stored, checked in the order of RocketMQ's `SendMessageActivity` and
- * `GrpcValidator`, and of what type it is. The topic's own rules are the caller's.
+ * Validates a message, in the order of RocketMQ's `SendMessageActivity` and `GrpcValidator`, and determines its type.
+ * The caller checks the rules that depend on the topic.
  *
  * Pure.
  */
@@ -24,13 +24,10 @@ import { checkLiteTopic } from '../../base/request-rules.ts'
 
 const RECOVERY_MS_MAX = 3600_000
 const MESSAGE_GROUP_BYTES_MAX = 63
-/** At most 30,000 years: it can be added to a time. */
+/** At most 15 digits (about 30,000 years), so that adding it to a timestamp gives a safe integer. */
 const TIME_TO_LIVE = /^[1-9]\d{0,14}$/
 
-/**
- * The type of the message. Throws `Refusal` with the code of the first rule that it breaks. `nowMs` is log
- * time.
- */
+/** Returns the message type. Throws `Refusal` with the code of the first violated rule. `nowMs` is log time. */
 export function checkMessage(message: MessageScan, nowMs: number, delayMsMax: number): number {
   checkBody(message)
   checkProperties(message)
@@ -49,7 +46,7 @@ export function checkMessage(message: MessageScan, nowMs: number, delayMsMax: nu
   return type
 }
 
-/** Whether the message has what its type cannot do without. */
+/** Whether the message has the field that its type requires. */
 function hasFieldOf(type: number, message: MessageScan): boolean {
   const { messageGroup, liteTopic } = message
   switch (type) {
@@ -69,8 +66,8 @@ function hasFieldOf(type: number, message: MessageScan): boolean {
 }
 
 /**
- * The type that the message's fields make it (RocketMQ: TRANSACTION before DELAY, FIFO, PRIORITY, LITE), and
- * otherwise the one that the client says: a message is never stored as what it is not.
+ * The type that the message's fields imply, in RocketMQ's precedence (TRANSACTION, DELAY, FIFO, PRIORITY, LITE), or
+ * else the declared type. A message is never stored under a type that contradicts its fields.
  */
 export function messageTypeOf(message: MessageScan): number {
   if (message.messageType === MessageType.TRANSACTION) return MessageType.TRANSACTION
@@ -173,7 +170,7 @@ function checkMessageId({ bytes, messageId: { start, end } }: MessageScan): void
   }
 }
 
-/** The rules of fields that belong to the other types. */
+/** Checks the fields that are specific to types other than NORMAL. */
 function checkTyped(message: MessageScan, nowMs: number, delayMsMax: number): void {
   const { bytes, messageGroup, liteTopic } = message
   if (message.messageType === MessageType.TRANSACTION && message.recoveryMs > RECOVERY_MS_MAX) {

@@ -1,6 +1,6 @@
 /**
- * Makes stored messages out of the bytes of a SendMessageRequest without decoding it: finds and checks each
- * message, writes its header, and passes the client's bytes on as they are.
+ * Splits a SendMessageRequest into stored messages without decoding it: locates and validates each message, writes its
+ * header, and passes the client's bytes on unchanged.
  *
  * Pure.
  */
@@ -26,15 +26,15 @@ import { MessageScan } from './scan-message.ts'
 import { WIRE_BYTES, WireError, WireReader } from '../../base/wire.ts'
 import { statusOf } from '../status.ts'
 
-/** The messages of one request, ready to be stored in one piece. Their raw bytes are views of the request. */
+/** The messages of one request, ready to be stored atomically. Their raw bytes are views of the request. */
 export interface CutRequest extends SendRequest {
-  /** The clients' message ids, in order: views of the request. */
+  /** The client's message ids, in order, as views of the request. */
   readonly messageIds: readonly Uint8Array[]
 }
 
 /**
- * Throws `Refusal` with the code of the first rule that is broken; then nothing of the request is stored.
- * `checkAfterMs`: until the first check of a transaction whose message does not say.
+ * Throws `Refusal` with the code of the first violated rule, in which case nothing is stored. `checkAfterMs` is the
+ * default delay before a transaction's first check.
  */
 export function cutSendRequest(
   request: Uint8Array,
@@ -44,7 +44,7 @@ export function cutSendRequest(
   checkAfterMs = 0,
 ): CutRequest {
   try {
-    // A plain view: cutting pieces off a Buffer costs more.
+    // A subarray of a plain view is cheaper than one of a Buffer.
     const plain = new Uint8Array(request.buffer, request.byteOffset, request.length)
     return cut(plain, clientId, { nowMs, delayMsMax, checkAfterMs })
   } catch (error) {
@@ -69,7 +69,7 @@ export function sendTopicOf(request: Uint8Array): string {
   }
 }
 
-/** Throws `Refusal` for a `WireError` or an invalid name, and any other error as it is. */
+/** Converts a `WireError` or an invalid name to a `Refusal`, and rethrows any other error. */
 export function refuseMalformed(error: unknown): never {
   if (error instanceof WireError) refuse(Code.MESSAGE_CORRUPTED, `the message is malformed: ${error.message}`)
   if (error instanceof BrokerError) refuse(statusOf(error).code, error.message)
@@ -119,7 +119,7 @@ function cut(bytes: Uint8Array, clientId: string, times: Times): CutRequest {
   return { topic: resource?.name ?? '', count, messageTypes, liteTopics, messages, bytes: length, messageIds }
 }
 
-/** Start and end of each message, one after the other. */
+/** The start and end position of each message, as a flat list of pairs. */
 export function messageRanges(bytes: Uint8Array): number[] {
   const reader = new WireReader(bytes)
   const ranges: number[] = []
@@ -143,7 +143,7 @@ interface Resource {
   readonly namespaceBytes: Uint8Array
 }
 
-/** One read from a connection holds many requests, usually of one client to one topic. */
+/** A one-entry cache: one socket read holds many requests, usually from one client to one topic. */
 let lastResource: Resource | undefined
 
 function resourceOf(scan: MessageScan, clientId: string): Resource {
@@ -174,11 +174,11 @@ function sameBytes(bytes: Uint8Array, start: number, end: number, other: Uint8Ar
   return true
 }
 
-/** What the messages of a request have in common. */
+/** The time parameters shared by the messages of a request. */
 interface Times {
   readonly nowMs: number
   readonly delayMsMax: number
-  /** Until the first check of a transaction that does not say. */
+  /** The default delay before a transaction's first check. */
   readonly checkAfterMs: number
 }
 
@@ -218,7 +218,7 @@ function liteTopicOf({ bytes, liteTopic }: MessageScan): string {
 
 const NOT_TYPED = {}
 
-/** What the header of a message that is not NORMAL says beside: see `stored-message.ts`. */
+/** The additional header fields of types other than NORMAL; see `stored-message.ts`. */
 function typedFields(
   messageType: number,
   scan: MessageScan,
@@ -233,7 +233,7 @@ function typedFields(
     case MessageType.LITE:
       return { hash: hash64(bytes.subarray(liteTopic.start, liteTopic.end)) }
     case MessageType.DELAY:
-      // Rounded up: never early.
+      // Rounded up, so that delivery is never early.
       return { value: Math.max(0, Math.ceil(scan.deliveryMs)) }
     case MessageType.TRANSACTION:
       return { value: Math.ceil(scan.recoveryMs > 0 ? scan.recoveryMs : checkAfterMs) }

@@ -1,6 +1,6 @@
 /**
- * EndTransaction at the leader. Whoever knows the transaction id may end the transaction, at any
- * time while it is open. A resolution that is not specified leaves it open: it is checked again when that is due.
+ * EndTransaction at the leader. Any client that knows the id may end an open transaction at any time. An unspecified
+ * resolution leaves the transaction open until its next check.
  */
 import { groupOfHandle, withoutGroup } from '../../base/group-handle.ts'
 import { checkTopic } from '../../base/request-rules.ts'
@@ -14,7 +14,7 @@ import { statusReply } from '../status-reply.ts'
 
 const OK_REPLY = statusReply(OK)
 
-/** The leader part. Throws `Refusal` and INVALID_TRANSACTION_ID. */
+/** Throws `Refusal` and INVALID_TRANSACTION_ID. */
 export const endTransaction: LeaderPart = async ({ operations, brokerName }, _head, request) => {
   const wish = endTransactionRequests.decode(request)
   const topic = checkTopic(wish.topic?.name)

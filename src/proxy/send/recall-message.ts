@@ -1,4 +1,4 @@
-/** RecallMessage at the leader: takes a delayed message back that is not due yet. */
+/** RecallMessage at the leader: cancels a delayed message that is not due yet. */
 import { utf8Text } from '../../base/bytes.ts'
 import { groupOfHandle, withoutGroup } from '../../base/group-handle.ts'
 import { checkTopic } from '../../base/request-rules.ts'
@@ -9,7 +9,7 @@ import { parseRecallHandle } from '../../broker/message/recall-handle.ts'
 import { refuse } from '../refusal.ts'
 import { OK } from '../status.ts'
 
-/** The leader part: answers with the message's id. A message that was taken back before is answered the same. */
+/** Returns the message id. Recalling a message again gives the same response. */
 export const recallMessage: LeaderPart = async ({ operations, brokerName }, head, request) => {
   const wish = recallRequests.decode(request)
   const topic = checkTopic(wish.topic?.name)

@@ -1,7 +1,7 @@
 /**
- * Where the parts of one `Message` of a SendMessageRequest are, found without decoding it. The scan also
- * makes sure that every official client can decode the message when it gets it back: known fields have
- * their wire type, texts are UTF-8, times are in range. Fields that are not known may hold anything.
+ * Locates the parts of one `Message` in a SendMessageRequest without decoding it. The scan also ensures that every
+ * official client can decode the message on delivery: known fields have the right wire type, strings are UTF-8, and
+ * times are in range. Unknown fields may hold anything.
  *
  * Pure.
  */
@@ -15,8 +15,8 @@ const TIME = 3
 const OPAQUE = 4
 
 /**
- * What SystemProperties holds in which field. OPAQUE is length-delimited and never delivered: body_digest,
- * store_timestamp, store_host, receipt_handle, invisible_duration and dead_letter_queue are the broker's.
+ * The kind of each SystemProperties field, by number. OPAQUE fields are length-delimited and never delivered, because
+ * the broker owns body_digest, store_timestamp, store_host, receipt_handle, invisible_duration and dead_letter_queue.
  */
 const SYSTEM_KINDS: readonly number[] = (() => {
   const kinds: number[] = Array.from({ length: 23 }, () => 0)
@@ -34,13 +34,13 @@ const SECONDS_MIN = -62_135_596_800
 const SECONDS_MAX = 253_402_300_799
 const NANOS_MAX = 999_999_999
 
-/** A range of bytes: `start` inclusive, `end` exclusive. Both 0: the field is absent. */
+/** A byte range with `start` inclusive and `end` exclusive. Both are 0 if the field is absent. */
 interface Range {
   start: number
   end: number
 }
 
-/** One object is used for all messages of a request. Ranges are positions in the request's bytes. */
+/** Reused for all messages of a request. Ranges are positions in the request's bytes. */
 export class MessageScan {
   readonly bytes: Uint8Array
   readonly #outer: WireReader
@@ -56,16 +56,16 @@ export class MessageScan {
   readonly messageId: Range = { start: 0, end: 0 }
   readonly messageGroup: Range = { start: 0, end: 0 }
   readonly liteTopic: Range = { start: 0, end: 0 }
-  /** The value of the user property that says how long the message lives. */
+  /** The value of the time-to-live user property. */
   readonly timeToLive: Range = { start: 0, end: 0 }
-  /** User properties, and the bytes of their names and values. */
+  /** The number of user properties, and the total size of their names and values. */
   propertyCount = 0
   propertyBytes = 0
   keyCount = 0
   keyBytes = 0
-  /** As the client says, 0 when it says nothing. */
+  /** The type that the client declared, or 0 if it declared none. */
   messageType = 0
-  /** -1 when absent: a negative priority is none. */
+  /** -1 when absent. Any negative priority counts as absent. */
   priority = -1
   /** Milliseconds; NaN when absent. */
   deliveryMs = Number.NaN
@@ -78,7 +78,7 @@ export class MessageScan {
     this.#time = new WireReader(bytes)
   }
 
-  /** Scans the message in `[start, end)`. Throws `WireError` for what no client could decode. */
+  /** Scans the message in `[start, end)`. Throws `WireError` if clients could not decode it. */
   scan(start: number, end: number): void {
     this.#clear(start, end)
     const outer = this.#outer
@@ -125,7 +125,7 @@ export class MessageScan {
   #topic(start: number, end: number): void {
     const inner = this.#inner
     inner.reset(start, end)
-    // An empty name has a range too, so that a second topic is found.
+    // An empty name also gets a range, so that a duplicate topic field is detected.
     set(this.topic, end, end)
     while (inner.next()) {
       if (inner.field > 2) continue
@@ -194,7 +194,7 @@ export class MessageScan {
     else if (at.field === 19) this.recoveryMs = ms
   }
 
-  /** A Timestamp or a Duration. */
+  /** Reads a Timestamp or a Duration. */
   #millis(start: number, end: number): number {
     const time = this.#time
     time.reset(start, end)
@@ -228,7 +228,7 @@ function set(range: Range, start: number, end: number): void {
   range.end = end
 }
 
-/** Merging two copies of a part is legal in protobuf, and some clients merge otherwise than others. */
+/** Refuses a duplicate field. Protobuf allows duplicates, but clients differ in how they merge them. */
 function once(first: boolean): void {
   if (!first) throw new WireError('a part of the message is there twice')
 }

@@ -1,7 +1,7 @@
 /**
- * Sends to one message group wait for each other (`send-order.ts`). So that a client which does not wait for answers is not
- * held to one message a round, the send whose turn it is takes those right behind it along: their requests, one after the
- * other, are the bytes of one request, which is stored whole or not at all.
+ * Batches the sends that queue up for one message group (`send-order.ts`), so that a pipelining client is not limited
+ * to one message per round trip. The send at the head of the queue carries those directly after it: their concatenated
+ * requests form one valid request, which is stored atomically.
  */
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import { BATCH_MESSAGES_MAX, ENTRY_BYTES_TARGET } from '../../base/limits.ts'
@@ -12,7 +12,7 @@ import { Refusal } from '../refusal.ts'
 import { SendOrder } from './send-order.ts'
 import { isPassing } from '../../routing/retry.ts'
 
-/** `SendMessageRequest.messages`, and the answer's status and entries. */
+/** Field numbers: `SendMessageRequest.messages`, and the status and entries of the response. */
 const MESSAGES = 1
 const STATUS = 1
 const ENTRIES = 2
@@ -20,29 +20,29 @@ const STATUS_CODE = 1
 
 /** A send that waits for its turn. */
 interface Waiting {
-  /** `undefined` when it belongs to several message groups: then nobody takes it along, nor what is behind it. */
+  /** `undefined` if the send spans several message groups. A batch then ends before it. */
   readonly request: Uint8Array | undefined
-  /** It went along: it may be stored. */
+  /** It was included in a batch, so it may have been stored. */
   taken: boolean
-  /** What it was answered when it went along. */
+  /** Its share of the batch's response. */
   answer: Uint8Array | undefined
 }
 
-/** One for each node. */
+/** One for each member. */
 export class SendBatcher {
   readonly #order = new SendOrder()
-  /** By message group, in the order of their turns. */
+  /** The waiting sends of each message group, in order. */
   readonly #waiting = new Map<string, Set<Waiting>>()
 
-  /** Message groups with sends under way. */
+  /** The number of message groups with sends in progress. */
   get groups(): number {
     return this.#order.groups
   }
 
   /**
-   * Sends a request after all that came before it in one of its message groups, alone or with those behind it. What went
-   * along and got no answer is sent again in its turn: it has the same message ids. Without `resends` its outcome
-   * stays unknown instead, because in a cluster the second send could reach another broker group. Throws as `SendOrder.run`.
+   * Sends a request after all earlier ones of its message groups, alone or batched with later ones. A batched request
+   * that got no response is resent in its own turn with the same message ids. If `resends` is false, its outcome stays
+   * unknown instead, because in a cluster the resend could reach another broker group. Throws as `SendOrder.run`.
    */
   async run(
     groups: readonly string[],
@@ -77,7 +77,7 @@ export class SendBatcher {
     }
   }
 
-  /** Those that can go along with a request. */
+  /** The waiting sends that can be batched with `request`. */
   #behind(group: string, request: Uint8Array): Waiting[] {
     const others: Waiting[] = []
     let bytes = request.byteLength
@@ -106,7 +106,7 @@ export class SendBatcher {
   }
 }
 
-/** The answer to `request`; `undefined` when it has to be sent alone. The others find theirs when it is their turn. */
+/** Returns the response to `request`, or `undefined` if it must be sent alone. The others get theirs in `answer`. */
 async function sendTogether(
   own: Waiting,
   request: Uint8Array,
@@ -127,10 +127,10 @@ async function sendTogether(
   })
   const answers = answer && cutAnswer(answer, requests.map(countOf))
   if (answer !== undefined && answers === undefined && isUnknown(answer)) {
-    // One of them met a defect, perhaps after they were stored. Sent alone, only that one fails.
+    // One request hit a defect, possibly after the batch was stored. Sent separately, only that one fails.
     own.taken = true
   } else if (answers === undefined) {
-    // Refused: something of one of them is wrong, or the leader does not take so much, and nothing was stored this time.
+    // Refused, because one request is invalid or the batch is too large. This attempt stored nothing.
     restore()
   }
   for (const [i, one] of others.entries()) one.answer = answers?.[i + 1]
@@ -147,7 +147,7 @@ function isUnknown(answer: Uint8Array): boolean {
   return false
 }
 
-/** Cuts a `SendMessageResponse` into one for each request; `undefined` when it has not an entry for each message. */
+/** Splits a `SendMessageResponse` into one per request; `undefined` unless it has one entry per message. */
 function cutAnswer(answer: Uint8Array, counts: readonly number[]): Uint8Array[] | undefined {
   const reader = new WireReader(answer)
   let status: Uint8Array = new Uint8Array()
@@ -162,7 +162,7 @@ function cutAnswer(answer: Uint8Array, counts: readonly number[]): Uint8Array[] 
   return counts.map((count) => Buffer.concat([status, ...entries.slice(start, (start += count))]))
 }
 
-/** How many messages a request holds. It was read before. */
+/** Counts the messages of a request that has already been parsed once. */
 function countOf(request: Uint8Array): number {
   const reader = new WireReader(request)
   let count = 0

@@ -1,4 +1,4 @@
-/** SendMessage at the leader: cut, store all or none, answer with the clients' own ids. */
+/** SendMessage at the leader: splits the request, stores it atomically, and responds with the client's message ids. */
 import { BrokerError } from '../../base/errors.ts'
 import { withGroup } from '../../base/group-handle.ts'
 import type { SendResult } from '../../broker/leader-port.ts'
@@ -12,11 +12,11 @@ import { WireWriter } from '../../base/wire-writer.ts'
 const OK_BYTES = statusBytes(OK)
 const NO_RESULT: Partial<SendResult> = {}
 
-// Used again for each answer: writing is synchronous and what was written is copied out.
+// Reused for every response, which is safe because writing is synchronous and the result is copied out.
 const reply = new WireWriter(1024)
 const entry = new WireWriter(512)
 
-/** The leader part. Throws `Refusal` for the first rule that is broken; then nothing of the request is stored. */
+/** Throws `Refusal` for the first violated rule, in which case nothing is stored. */
 export const sendMessage: LeaderPart = async (context, head, request) => {
   const cut = cutSendRequest(request, head.clientId, context.now(), context.delayMsMax, context.checkAfterMs)
   try {

@@ -1,6 +1,6 @@
 /**
- * Keeps a client's sends to one message group behind each other on this node: one that comes while another is under
- * way waits for its answer. So a send that is tried again at a new leader is never overtaken by a later one.
+ * Serializes a client's sends to one message group on this member: each waits for the response to the previous one. A
+ * send that is retried at a new leader is therefore never overtaken by a later one.
  */
 import { BrokerError } from '../../base/errors.ts'
 import { WIRE_BYTES, WireError, WireReader } from '../../base/wire.ts'
@@ -11,22 +11,22 @@ const TOPIC = 1
 const TOPIC_NAME = 2
 const SYSTEM_PROPERTIES = 3
 const MESSAGE_GROUP = 17
-/** What is longer is refused by the leader. */
+/** Longer names are truncated here, because the leader refuses them anyway. */
 const TEXT_BYTES_MAX = 256
 
-/** One for each node. */
+/** One for each member. */
 export class SendOrder {
-  /** When the last send of each message group, and all before it, are over. */
+  /** For each message group, resolves when its latest send and all earlier ones have finished. */
   readonly #last = new Map<string, Promise<void>>()
 
-  /** Message groups with sends under way. */
+  /** The number of message groups with sends in progress. */
   get groups(): number {
     return this.#last.size
   }
 
   /**
-   * Runs `send` after all that came before it in one of the message groups. Throws `BrokerError`, outcome none, when
-   * the call's time is over before its turn.
+   * Runs `send` after all earlier sends of its message groups. Throws `BrokerError` with outcome none if the deadline
+   * expires before its turn.
    */
   async run<T>(groups: readonly string[], patience: Deadline, send: () => Promise<T>): Promise<T> {
     const before = groups.map((group) => this.#last.get(group)).filter((last) => last !== undefined)
@@ -59,8 +59,8 @@ export class SendOrder {
 }
 
 /**
- * The message groups of a `SendMessageRequest`, each once, as texts that are different for other clients and topics.
- * Empty without any, and for bytes that the leader will refuse.
+ * The distinct message groups of a `SendMessageRequest`, as keys that include the client id and the topic. Empty if
+ * there are none, or if the request is malformed, which the leader will report.
  */
 export function messageGroupsOf(request: Uint8Array, clientId: string): readonly string[] {
   let groups: Set<string> | undefined
@@ -84,7 +84,7 @@ export function messageGroupsOf(request: Uint8Array, clientId: string): readonly
   return groups === undefined ? [] : [...groups]
 }
 
-/** The text at `field` of the part at `partField`, a character a byte; empty when it is absent. */
+/** Reads `field` of the sub-message at `partField` as one character per byte; empty if it is absent. */
 function textIn(
   bytes: Uint8Array,
   message: WireReader,

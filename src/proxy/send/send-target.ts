@@ -1,4 +1,4 @@
-/** Reads from a SendMessageRequest what decides its broker group, without decoding it. Pure. */
+/** Extracts the fields that determine a SendMessageRequest's broker group, without decoding it. Pure. */
 import { FNV_START, fnv, hash64, mix } from '../../base/hash64.ts'
 import type { SendTarget } from '../../routing/groups/send-choice.ts'
 import { Code, MessageType } from '../../rpc/generated/apache-enums.ts'
@@ -32,15 +32,15 @@ function targetOf(bytes: Uint8Array): SendTarget {
     const type = messageTypeOf(scan)
     if (type !== MessageType.FIFO && type !== MessageType.LITE) continue
     const { start, end } = type === MessageType.FIFO ? scan.messageGroup : scan.liteTopic
-    // The leader names what is wrong with a message that lacks its key.
+    // A message that lacks its key is left for the leader to refuse.
     if (end > start) orderedKeys.push(hash64(bytes.subarray(start, end)))
   }
   return { topic, orderedKeys, spread }
 }
 
 /**
- * A delayed or transactional message can have a message group without being ordered. `SendBatcher` merges such sends, so
- * they are spread by that group: a repeat must find the same broker group whether it travels alone or merged.
+ * A delayed or transactional message can have a message group without being ordered. `SendBatcher` merges such sends,
+ * so they are spread by message group: a retry must reach the same broker group whether it is sent alone or merged.
  */
 function spreadOf({ bytes, messageGroup, messageId }: MessageScan): number {
   const { start, end } = messageGroup.end > messageGroup.start ? messageGroup : messageId

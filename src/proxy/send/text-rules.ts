@@ -1,6 +1,6 @@
 /**
- * Rules over the bytes of a text, for the hot path: what RocketMQ's `GrpcValidator` asks of tags, keys,
- * properties and ids. The bytes are UTF-8, which was checked before.
+ * Byte-level versions, for the hot path, of the checks that RocketMQ's `GrpcValidator` applies to tags, keys,
+ * properties and ids. The input must already be validated as UTF-8.
  *
  * Pure.
  */
@@ -20,13 +20,13 @@ export function hasControl(bytes: Uint8Array, start: number, end: number): boole
   return false
 }
 
-/** Whether the text holds the sign that separates tags in a filter. */
+/** Whether the text contains `|`, which separates tags in a filter. */
 export function hasPipe(bytes: Uint8Array, start: number, end: number): boolean {
   for (let at = start; at < end; at += 1) if (bytes[at] === PIPE) return true
   return false
 }
 
-/** Nothing but white space, or nothing at all. */
+/** Whether the text is empty or only white space. */
 export function isBlank(bytes: Uint8Array, start: number, end: number): boolean {
   const first = bytes[start] as number
   if (end > start && first > SPACE && first < DELETE) return false

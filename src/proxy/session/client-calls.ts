@@ -1,6 +1,6 @@
 /**
- * What clients tell of themselves, at the leader: heartbeats, what a telemetry stream announces, signs of
- * life, claims that never reached their client, and the end.
+ * The leader side of client lifecycle calls: heartbeats, subscriptions from telemetry, liveness reports, delivery
+ * reports, the release of undelivered claims, and termination.
  */
 import { checkGroup } from '../../base/request-rules.ts'
 import { wouldCreateGroup } from '../../broker/catalog/auto-creation.ts'
@@ -16,7 +16,7 @@ import { statusReply } from '../status-reply.ts'
 
 const OK_REPLY = statusReply(OK)
 
-/** Fixes where a consumer's group starts, if nothing did so before. Producers have no group. */
+/** Sets the start position of a consumer's group, unless it is already set. Producers have no group. */
 export const heartbeat: LeaderPart = async (context, head, request) => {
   const { group } = heartbeatRequests.decode(request)
   if (group === undefined) return [OK_REPLY]
@@ -26,7 +26,7 @@ export const heartbeat: LeaderPart = async (context, head, request) => {
   return [OK_REPLY]
 }
 
-/** `request` is a `Subscription` with names that were checked: what a consumer's settings say it reads. */
+/** `request` is the `Subscription` from a consumer's settings. Its names are already validated. */
 export const contact: LeaderPart = async (context, head, request) => {
   const { group, subscriptions: entries } = subscriptions.decode(request)
   const topics = entries.map(({ topic }) => topic?.name ?? '')
@@ -36,12 +36,12 @@ export const contact: LeaderPart = async (context, head, request) => {
   return []
 }
 
-/** The sign of life itself is taken from the head of every call. */
+/** Does nothing, because `runLeaderCall` records the client's liveness from the head of every call. */
 export const clientSeen: LeaderPart = () => Promise.resolve([])
 
 /**
- * `request` is an `AckMessageRequest` whose handles were never handed to their client. Without handles it names the group
- * of a receive with the key of this call, whose answer was lost.
+ * `request` is an `AckMessageRequest` whose handles never reached their client. Without handles, it names the group of
+ * a receive whose response was lost, and this call carries that receive's request key.
  */
 export const release: LeaderPart = async (context, { requestKey }, request) => {
   const { operations, view } = context
@@ -52,7 +52,7 @@ export const release: LeaderPart = async (context, { requestKey }, request) => {
   return []
 }
 
-/** `request` is an `AckMessageRequest` whose handles were handed to their clients. */
+/** `request` is an `AckMessageRequest` whose handles reached their clients. */
 export const handedOver: LeaderPart = async (context, _head, request) => {
   await context.operations.handedOver(receiptsOf(context, ackRequests.decode(request).entries))
   return []
@@ -70,7 +70,7 @@ function heldUnder(view: MachineView, requestKey: Uint8Array, groupName: string)
   return view.claimsOfRequest(requestKey).map((claim) => ({ ...claim, groupId: group.id }))
 }
 
-/** What the client holds becomes visible again. */
+/** Makes the messages that the client holds visible again. */
 export const notifyTermination: LeaderPart = async ({ operations }, head, request) => {
   const { group } = terminationRequests.decode(request)
   const name = group === undefined || group.name === '' ? null : checkGroup(group.name)

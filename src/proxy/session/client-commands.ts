@@ -1,7 +1,6 @@
 /**
- * What the broker asks of clients over their telemetry streams: what became of a transaction,
- * where a client's threads are, what it does with a message, to connect anew. Answers carry the number of their
- * question, and count only from the client that was asked.
+ * The commands that the broker sends to clients over their telemetry streams: check a transaction, print a stack trace,
+ * verify a message, reconnect. A reply carries its command's nonce, and is accepted only from the addressed client.
  */
 import { onTopic, onGroup, type Permission } from '../../auth/permission.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -16,7 +15,7 @@ import { OK } from '../status.ts'
 import { statusBytes } from '../status-reply.ts'
 import { WireWriter } from '../../base/wire-writer.ts'
 
-/** How long an answer is waited for, as RocketMQ's proxy does. */
+/** The reply timeout, the same as in RocketMQ's proxy. */
 const ANSWER_MS = 5_000
 const QUESTIONS_MAX = 1_000
 
@@ -25,7 +24,7 @@ const STATUS = 1
 const RECOVER_ORPHANED_TRANSACTION = 5
 const VERIFY_MESSAGE = 7
 
-/** Where a message stands that a client is shown. */
+/** A message to send to a client in a command, and its location. */
 export interface ShownMessage {
   /** The stored message, header and raw bytes. */
   readonly stored: Uint8Array
@@ -34,7 +33,7 @@ export interface ShownMessage {
   readonly offset: number
 }
 
-/** What a client says of a message that it was to try. */
+/** A client's result for a message that it was asked to verify. */
 export interface VerifyAnswer {
   /** A `Code` of apache.rocketmq.v2. */
   readonly code: number
@@ -46,7 +45,7 @@ interface Question {
   readonly answer: (command: TelemetryCommand) => void
 }
 
-/** Sends commands to the clients of one node. */
+/** Sends commands to the clients of one member. */
 export class ClientCommands {
   readonly #sessions: ClientSessions
   readonly #clock: Clock
@@ -63,8 +62,8 @@ export class ClientCommands {
   }
 
   /**
-   * Asks one producer of the topic what became of a transaction. False when none has a stream here. The check contains
-   * the message, so it goes only to a producer that has Pub on the topic at this moment.
+   * Asks one producer of the topic for the outcome of a transaction. False if none has a stream here. The check
+   * contains the message, so it goes only to a producer that currently has Pub on the topic.
    */
   check(topic: string, transactionId: string, stored: Uint8Array): boolean {
     const producers = this.#sessions.producersOf(topic, this.#clock.mono())
@@ -76,14 +75,14 @@ export class ClientCommands {
     return producers.some((session) => this.push(session, bytes, publish))
   }
 
-  /** Sends what the client has not asked for, if its user may receive it now. False if it was not sent. */
+  /** Sends an unsolicited command if the client's user may currently receive it. False if it was not sent. */
   push({ caller, stream, settings }: Session, bytes: Uint8Array, ...needs: readonly Permission[]): boolean {
     const group = settings.subscription?.group?.name
     const all = group === undefined ? needs : [onGroup(group, 'Sub'), ...needs]
     return this.#access.mayReceive(caller, ...all) && stream.send(bytes)
   }
 
-  /** The text of a client's threads. Throws CLIENT_NOT_FOUND when the client has no stream here, and TIMEOUT. */
+  /** The client's thread stack traces. Throws CLIENT_NOT_FOUND if the client has no stream here, and TIMEOUT. */
   async stack(clientId: string): Promise<string> {
     const answer = await this.#ask(clientId, (nonce) =>
       telemetryCommands.encode({
@@ -95,7 +94,7 @@ export class ClientCommands {
     return answer.threadStackTrace?.threadStackTrace ?? answer.status?.message ?? ''
   }
 
-  /** Has a client try a message, and says what came of it. Throws as `stack`. */
+  /** Asks a client to consume a message as a test, and returns its result. Throws as `stack`. */
   async verify(clientId: string, message: ShownMessage): Promise<VerifyAnswer> {
     const answer = await this.#ask(
       clientId,
@@ -106,7 +105,7 @@ export class ClientCommands {
     return { code: answer.status?.code ?? Code.OK, message: answer.status?.message ?? '' }
   }
 
-  /** Tells a client to connect anew. It answers nothing. Throws CLIENT_NOT_FOUND. */
+  /** Asks a client to reconnect. There is no reply. Throws CLIENT_NOT_FOUND. */
   reconnect(clientId: string): void {
     const nonce = this.#nextNonce()
     const sent = this.push(
@@ -120,7 +119,7 @@ export class ClientCommands {
     if (!sent) throw notHere(clientId)
   }
 
-  /** Tells a client that it reads a lite topic no more. It answers nothing. */
+  /** Notifies a client that its subscription to a lite topic has ended. There is no reply. */
   unsubscribeLite(clientId: string, liteTopic: string): void {
     const session = this.#sessions.ofClient(clientId)
     if (session === undefined) return
@@ -134,9 +133,9 @@ export class ClientCommands {
     )
   }
 
-  /** A command from a client that is no settings. What nobody waits for is dropped. */
+  /** Handles a client command other than settings. An unexpected reply is dropped. */
   answered(clientId: string, command: TelemetryCommand): void {
-    // One official client answers a verification with the command of the question.
+    // One official client replies to a verification with `verifyMessageCommand` instead of a result.
     const { threadStackTrace, verifyMessageResult, verifyMessageCommand } = command
     const nonce = (threadStackTrace ?? verifyMessageResult ?? verifyMessageCommand)?.nonce
     if (nonce === undefined) return

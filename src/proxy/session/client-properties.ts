@@ -1,6 +1,6 @@
 /**
- * What a client may say of itself in `client_properties` of its settings: the limits of the definition file, which the
- * Java library checks in the same way before it sends them.
+ * Validates the `client_properties` of a client's settings against the limits in the protocol definition. The Java
+ * client applies the same checks before it sends them.
  *
  * Pure.
  */
@@ -14,7 +14,7 @@ const VALUE_LENGTH_MAX = 256
 const BYTES_MAX = 4 * 1024
 const KEY = /^[a-zA-Z][a-zA-Z0-9_.-]*$/
 const RESERVED_PREFIX = 'rocketmq.'
-/** Below this a length takes one byte on the wire, and two above: no pair is longer than 16 KiB. */
+/** A length below this takes one varint byte. Any other takes two, because no pair exceeds 16 KiB. */
 const SHORT_LENGTH_END = 128
 
 /** Throws INVALID_CLIENT_PROPERTIES for a map that is too large or has an illegal pair. */
@@ -35,7 +35,7 @@ export function checkClientProperties(properties: Readonly<Record<string, string
   if (bytes > BYTES_MAX) refuseProperties(`together they have at most ${BYTES_MAX} bytes, not ${bytes}`)
 }
 
-/** A field of protobuf with this many bytes in it: its tag, its length, and they. */
+/** The encoded size of a length-delimited protobuf field: tag, length and content. */
 function fieldBytes(length: number): number {
   return 1 + (length < SHORT_LENGTH_END ? 1 : 2) + length
 }

@@ -1,31 +1,30 @@
 /**
- * The clients that have a telemetry stream on this node: who they are, what they publish or read, and which of them
- * publishes a topic. Nothing here outlives the streams, and nothing that a client must rely on depends on it.
+ * The clients that have a telemetry stream on this member, with their settings and an index of producers by topic. This
+ * state lasts only as long as the streams, and no guarantee to clients depends on it.
  */
 import type { GroupPolicy } from '../../broker/machine/catalog/group-policy.ts'
 import type { Settings } from '../../rpc/generated/apache-definition.ts'
 import type { BidiStream } from '../../rpc/service.ts'
 import type { Caller } from '../caller.ts'
 
-/** A client that is silent for so long is asked last (RocketMQ: channelExpiredTimeout). */
+/** A producer that has been silent this long is asked last (RocketMQ: channelExpiredTimeout). */
 const SILENT_MS = 120_000
 
 /** One stream whose client has sent settings. */
 export interface Session {
   readonly caller: Caller
   readonly stream: BidiStream
-  /** Where the client is, `host:port`. */
+  /** The client's address, as `host:port`. */
   readonly peer: string
-  /** In monotonic time. */
   readonly connectedMono: number
-  /** When the client was heard of last, in monotonic time. */
+  /** The monotonic time of the client's latest activity. */
   heardMono: number
   settings: Settings
-  /** What its group's policy was when it was told. */
+  /** The group policy that was last sent to the client. */
   policy: GroupPolicy | undefined
 }
 
-/** All sessions of one node, the latest of each client id. */
+/** The latest session of each client id on this member. */
 export class ClientSessions {
   readonly #byClient = new Map<string, Session>()
   readonly #producers = new Map<string, Set<Session>>()
@@ -42,7 +41,7 @@ export class ClientSessions {
     return this.#byClient.get(clientId)
   }
 
-  /** Takes a session in, or takes over the settings that it sends anew. */
+  /** Adds a session, or updates its settings. */
   put(session: Session, settings: Settings): void {
     const { clientId } = session.caller
     const before = this.#byClient.get(clientId)
@@ -56,7 +55,7 @@ export class ClientSessions {
     }
   }
 
-  /** The stream is over. A later one of the same client stays. */
+  /** Removes a session whose stream has ended. A newer session of the same client is kept. */
   remove(session: Session): void {
     const { clientId } = session.caller
     if (this.#byClient.get(clientId) !== session) return
@@ -69,10 +68,7 @@ export class ClientSessions {
     if (session !== undefined) session.heardMono = mono
   }
 
-  /**
-   * The producers of a topic in the order in which they are to be asked: each in its turn, those that were not heard
-   * of lately last.
-   */
+  /** The producers of a topic in the order in which to ask them: round-robin, with silent ones last. */
   producersOf(topic: string, mono: number): readonly Session[] {
     const producers = this.#producers.get(topic)
     if (producers === undefined) return []
@@ -95,7 +91,7 @@ export class ClientSessions {
   }
 }
 
-/** The topics that a producer says it publishes; none for a consumer. */
+/** The topics that a producer's settings declare; none for a consumer. */
 export function publishedTopics({ publishing, subscription }: Settings): readonly string[] {
   if (subscription !== undefined || publishing === undefined) return []
   return publishing.topics.map(({ name }) => name).filter((name) => name.trim() !== '')

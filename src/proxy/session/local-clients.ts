@@ -17,7 +17,7 @@ const KINDS: Readonly<Record<number, string>> = {
 
 const LANGUAGES = new Map<number, string>(Object.entries(Language).map(([name, number]) => [number, name]))
 
-/** Adapts the sessions of the proxy on member `memberId` to the port of administration. */
+/** Adapts the proxy's sessions on member `memberId` to the `LocalClients` interface of administration. */
 export function localClients(
   { sessions, commands }: { readonly sessions: ClientSessions; readonly commands: ClientCommands },
   memberId: number,
@@ -33,7 +33,7 @@ export function localClients(
   }
 }
 
-/** One client of a member, at a monotonic time of it. */
+/** Describes a session as of the member's monotonic time `mono`. */
 export function connectedClient(session: Session, memberId: number, mono: number): ConnectedClient {
   const { caller, peer, settings } = session
   const { subscription, publishing, userAgent } = settings

@@ -1,16 +1,15 @@
 /**
- * The export call of OpenTelemetry: accepted and dropped. One official client only starts with its metrics
- * on, and sends them to the address that its settings name, which is ours.
+ * Accepts and discards OpenTelemetry metrics exports. One official client starts only with metrics enabled, and sends
+ * them to the address in its settings, which is the broker's.
  */
 import type { Method } from '../../rpc/service.ts'
 
-/** The full path of the method. */
 export const METRICS_EXPORT_PATH = '/opentelemetry.proto.collector.metrics.v1.MetricsService/Export'
 
 /** `ExportMetricsServiceResponse` without a partial failure. */
 const ACCEPTED = new Uint8Array(0)
 
-/** The method: answers every export with an empty response. */
+/** Answers every export with an empty response. */
 export function metricsExportMethod(): Method {
   return {
     type: 'unary',

@@ -1,6 +1,6 @@
 /**
- * What a client gets back for its settings: its own, with the server's fields filled in as each language and
- * kind of client needs them.
+ * Builds the response to a client's settings: the same settings, with the server's fields filled in as each client
+ * language and type requires.
  *
  * Pure.
  */
@@ -24,15 +24,15 @@ const DEFAULT_POLICY = plainPolicy(DELIVERY_ATTEMPTS_DEFAULT)
 /** No client needs a longer list. */
 const DELAYS_MAX = 64
 
-/** RocketMQ's delays between the deliveries of a message, in seconds; whole ones, as the Python client needs. */
+/** RocketMQ's redelivery delays, in whole seconds because the Python client requires that. */
 const DELAYS_S: readonly number[] = [
   1, 5, 10, 30, 60, 120, 180, 240, 300, 360, 420, 480, 540, 600, 1200, 1800, 3600, 7200,
 ]
 
-/** The last Node client that takes seconds of a backoff for milliseconds. */
+/** The last Node client version that misreads the seconds of a backoff as milliseconds. */
 const NODE_UNIT_FAULT_LAST = [1, 0, 8] as const
 
-/** The settings to answer with. Everything that is not the server's to say is as the client sent it. */
+/** Fields that the server does not own are returned as the client sent them. */
 export function mergeSettings(settings: Settings, group: GroupPolicy | undefined): Draft<Settings> {
   const { publishing, subscription } = settings
   const metric = metricOf(settings)
@@ -62,13 +62,13 @@ function mergeSubscription(subscription: Subscription, group: GroupPolicy): Subs
     fifo: group.fifo,
     receiveBatchSize: RECEIVE_MESSAGES_MAX,
     longPollingTimeout: durationOf(POLLING_MS_DEFAULT),
-    // Without these two the lite consumers of some languages fail or never start; others do not read them.
+    // Without these two fields, the lite consumers of some languages fail or never start. Others ignore them.
     liteSubscriptionQuota: attributesOf(group).liteSubscriptionQuota,
     maxLiteTopicSize: LITE_TOPIC_NAME_BYTES_MAX,
   }
 }
 
-/** Node clients only know the exponential form, Python clients only the customized one, others know both. */
+/** Node clients support only the exponential form, Python clients only the customized one, and others both. */
 function consumerBackoff({ userAgent }: Settings, { attemptsMax, backoff }: GroupPolicy): RetryPolicy {
   if (userAgent?.language !== Language.NODE_JS) {
     const next = delaysMsOf(backoff, attemptsMax).map(durationOf)
@@ -77,7 +77,7 @@ function consumerBackoff({ userAgent }: Settings, { attemptsMax, backoff }: Grou
   return exponential(attemptsMax, exponentialOf(backoff), hasNodeUnitFault(userAgent.version) ? 1000 : 1)
 }
 
-/** The delays one after the other; the last one holds for all further deliveries. */
+/** The delays in order. The last one applies to all further deliveries. */
 function delaysMsOf(backoff: RetryBackoff, attemptsMax: number): readonly number[] {
   if (backoff.kind === 'default') return DELAYS_S.map((seconds) => seconds * 1000)
   if (backoff.kind === 'list') return backoff.delaysMs
@@ -90,7 +90,7 @@ function delaysMsOf(backoff: RetryBackoff, attemptsMax: number): readonly number
   return delays
 }
 
-/** A list becomes the exponential form that begins and ends as it does. */
+/** Approximates a list by the exponential backoff with the same first and maximum delay. */
 function exponentialOf(backoff: RetryBackoff): typeof CONSUMER_BACKOFF {
   if (backoff.kind === 'default') return CONSUMER_BACKOFF
   if (backoff.kind === 'exponential') {
@@ -120,7 +120,7 @@ function exponential(
   }
 }
 
-/** Whether a Node client of this version is told a thousand times the delay to wait the right one. */
+/** Whether a Node client of this version must be sent delays multiplied by 1,000 to wait for the right time. */
 function hasNodeUnitFault(version: string): boolean {
   const parts = /^v?(\d+)\.(\d+)\.(\d+)/.exec(version)
   if (parts === null) return true
@@ -131,7 +131,7 @@ function hasNodeUnitFault(version: string): boolean {
   return true
 }
 
-/** The Python push consumer only starts with metrics on; all others are told to keep theirs. */
+/** The Python push consumer starts only with metrics enabled. They are disabled for all other clients. */
 function metricOf({ userAgent, clientType, accessPoint }: Settings): Metric {
   const push = clientType === ClientType.PUSH_CONSUMER || clientType === ClientType.LITE_PUSH_CONSUMER
   if (userAgent?.language === Language.PYTHON && push && accessPoint !== undefined) {

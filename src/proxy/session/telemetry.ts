@@ -1,6 +1,6 @@
 /**
- * Telemetry: answers settings at once, whatever the state of the cluster, and keeps the
- * stream only to push other settings later. Nothing else depends on it: a client without a stream is served.
+ * Telemetry: responds to settings immediately, whatever the state of the cluster, and keeps the stream open to push
+ * changed settings later. Nothing else depends on the stream: a client without one is still served.
  */
 import { checkGroup, checkTopic } from '../../base/request-rules.ts'
 import type { GroupPolicy } from '../../broker/machine/index.ts'
@@ -29,29 +29,28 @@ import { Refusal, refuse } from '../refusal.ts'
 import { mergeSettings } from './settings.ts'
 import { OK } from '../status.ts'
 
-/** Settings are kept as long as their stream, so they may not be endless. */
+/** Settings stay in memory as long as their stream, so their size is limited. */
 const SETTINGS_BYTES_MAX = 128 * 1024
-/** Settings that could not be pushed, as while this member's users may be outdated, are tried again after this time. */
+/** The retry delay after a failed push of settings, for example while this member's users may be outdated. */
 const PUSH_RETRY_MS = 1_000
 
-/** What the streams need of the rest of the facade. */
 export interface TelemetryOptions {
   group(name: string): GroupView | undefined
   /** In a cluster: the policies of consumer groups that this broker group lacks. */
   readonly remote?: () => Pick<ClusterConsumers, 'policyOf' | 'cachedPolicy'> | undefined
-  /** Whether a group reads lite topics; `undefined` when it has read nothing yet, as far as this node knows. */
+  /** Whether a group reads lite topics; `undefined` if, as far as this member knows, it has read nothing yet. */
   readsLite(group: string): boolean | undefined
-  /** A consumer announced itself. Must not throw, and nothing waits for it. */
+  /** Called when a consumer sends its settings. Must not throw, and is not awaited. */
   announced(caller: Caller, subscription: Subscription): void
-  /** A producer announced itself. */
+  /** Called when a producer sends its settings. */
   seen(caller: Caller): void
   readonly access?: CallerAccess
   readonly clock: Clock
-  /** Where this member serves clients, `host:port`. */
+  /** This member's client address, as `host:port`. */
   readonly storeHost: string
 }
 
-/** All telemetry streams of one node. */
+/** All telemetry streams of one member. */
 export class Telemetry {
   readonly #options: TelemetryOptions
   readonly #access: CallerAccess
@@ -65,7 +64,7 @@ export class Telemetry {
     this.commands = new ClientCommands(this.sessions, options.clock, options.storeHost, this.#access)
   }
 
-  /** Pushes settings to the clients whose group has changed since they were told. */
+  /** Pushes settings to the clients whose group policy has changed since the last push. */
   groupsChanged(): void {
     for (const session of this.sessions.all()) {
       const policy = this.#policy(session.settings)
@@ -84,7 +83,7 @@ export class Telemetry {
     })
   }
 
-  /** The method. Ends with OK when the client half-closes; fails with INVALID_ARGUMENT for illegal settings. */
+  /** Ends with OK when the client half-closes, and fails with INVALID_ARGUMENT for illegal settings. */
   readonly handle: BidiMethod = async (context, stream) => {
     const caller = this.#callerOf(context, stream)
     let session: Session | undefined
@@ -124,7 +123,7 @@ export class Telemetry {
     }
   }
 
-  /** A client without an id is told so and its stream stays open, as RocketMQ does. */
+  /** As in RocketMQ, a client without an id gets an error status and its stream stays open. */
   #callerOf(context: CallContext, stream: BidiStream): Caller | undefined {
     try {
       return this.#access.identify(context)
@@ -135,7 +134,7 @@ export class Telemetry {
     }
   }
 
-  /** Lite topics are read by consumers made for them, and by those alone (RocketMQ: checked at registration). */
+  /** Lite consumers read only lite topics, and only they may read them. RocketMQ checks this at registration. */
   #checkKind(settings: Settings | undefined): void {
     const group = settings?.subscription?.group?.name
     const kind = settings?.clientType
@@ -173,7 +172,7 @@ function decoded(bytes: Uint8Array): TelemetryCommand {
   return orInvalid(() => telemetryCommands.decode(bytes))
 }
 
-/** The settings in a command, which has so many bytes; `undefined` for every other command. */
+/** The validated settings in a command whose encoded size is `bytes`; `undefined` for any other command. */
 function settingsOf({ settings }: TelemetryCommand, bytes: number): Settings | undefined {
   return orInvalid(() => {
     if (settings === undefined) return undefined
@@ -184,7 +183,7 @@ function settingsOf({ settings }: TelemetryCommand, bytes: number): Settings | u
   })
 }
 
-/** Illegal client properties have a code of their own, which the end of a stream cannot tell: a status goes before it. */
+/** Illegal client properties have their own code, which a gRPC status cannot carry, so a status is sent first. */
 function checkProperties(settings: Settings | undefined, stream: BidiStream): void {
   if (settings === undefined) return
   orInvalid(() => {
@@ -201,7 +200,7 @@ function statusOf({ code, message }: Refusal): Buffer {
   return telemetryCommands.encode({ status: { code, message } })
 }
 
-/** What a client does wrong here ends its stream. */
+/** Converts a client error to INVALID_ARGUMENT, which ends the stream. */
 function orInvalid<T>(read: () => T): T {
   try {
     return read()
@@ -217,7 +216,7 @@ function orInvalid<T>(read: () => T): T {
   }
 }
 
-/** Throws for settings that RocketMQ refuses, but passes blank topics over: old Node clients send one. */
+/** Throws for settings that RocketMQ refuses, but ignores blank topics, because old Node clients send one. */
 function checked(settings: Settings): Settings {
   const { publishing, subscription } = settings
   if (subscription !== undefined) {

@@ -1,4 +1,4 @@
-/** What a proxy needs to serve consumers in a cluster. */
+/** The routing, fan-in and policy cache with which a proxy serves consumers in a cluster. */
 import type { Clock } from '../../../base/ports.ts'
 import type { ConsumerGroupPeers } from '../../../broker/consume/cluster-start.ts'
 import type { GroupPolicy } from '../../../broker/machine/index.ts'

@@ -2,8 +2,8 @@
  * The call with which a member asks the other broker groups about a consumer group.
  *
  *   request  text16 consumer group, text16 topic (empty for none), u8 the flags that the caller knows (absent: 1)
- *   reply    empty if the group has no copy; otherwise u8 flags (1 reads the topic, 2 automatic), u64 age of its start in ms,
- *            u8 version and body of the `createGroup` command that creates an equal copy
+ *   reply    empty if the group has no copy; otherwise u8 flags (1 reads the topic, 2 automatic), u64 age of its start
+ *            in ms, u8 version and body of the `createGroup` command that creates an equal copy
  */
 import type { Millis } from '../../../base/brand.ts'
 import { BytesError, Reader, Writer } from '../../../base/bytes.ts'
@@ -27,7 +27,7 @@ const TIMEOUT_MS = 1_000
 const READS_TOPIC = 1
 const AUTOMATIC = 2
 
-/** Asks the other groups, and answers their questions from `view`. */
+/** Queries the other groups, and answers their queries from `view`. */
 export class ConsumerGroupCopies implements ConsumerGroupPeers {
   readonly #links: GroupLinks
   readonly #routes: TopicRoutes
@@ -64,7 +64,7 @@ export class ConsumerGroupCopies implements ConsumerGroupPeers {
     }
   }
 
-  /** No copy or one; `undefined` if the group did not answer. */
+  /** Zero or one copies; `undefined` if the group did not answer. */
   async #ask(name: string, request: Uint8Array): Promise<ConsumerGroupCopy[] | undefined> {
     if (!this.#links.isAvailable(name)) return undefined
     try {

@@ -35,7 +35,7 @@ export class ConsumerRouting {
     this.#clock = clock
   }
 
-  /** Records that the groups of a topic need the client's signs of life. */
+  /** Records that the client reads the topic, so that the topic's broker groups get its heartbeats. */
   reads(clientId: string, topic: string): void {
     const topics = this.#topics.get(clientId) ?? new Set<string>()
     if (topics.size === 0 && this.#topics.size >= CLIENTS_MAX) this.#topics.clear()
@@ -72,7 +72,7 @@ export class ConsumerRouting {
     return route
   }
 
-  /** The own group refuses a handle that names an unknown one. */
+  /** The broker group that issued a handle. An unknown issuer maps to the local group, which refuses the handle. */
   #issuer(handle: string): string {
     const group = groupOfHandle(handle)
     return group !== undefined && this.#groups.has(group) ? group : this.#groups.links.ownGroup
@@ -154,7 +154,7 @@ export class ConsumerRouting {
     return this.#toAll(call, shards, new Set(shards))
   }
 
-  /** A queue without a known broker name is the own group's, or else that of the topic's first group. */
+  /** A queue without a broker name goes to the local group if it has the topic, or else to the topic's first group. */
   async #atQueue(
     call: Call,
     { messageQueue }: { readonly messageQueue: MessageQueue | null },
@@ -166,7 +166,10 @@ export class ConsumerRouting {
     return this.#at(shards.includes(ownGroup) ? ownGroup : (shards[0] ?? ownGroup), call)
   }
 
-  /** Every group gets the whole subscription, so a change of placement needs no new one. An addition needs its owners. */
+  /**
+   * Every group gets the whole subscription, so a placement change needs no new one. An addition must reach the groups
+   * that own the added lite topics.
+   */
   async #syncLite(call: Call): Promise<Items> {
     const { topic, action, liteTopicSet } = codecs.syncLiteRequests.decode(call.request)
     const route = await this.routeOf(call, topic?.name)
@@ -190,7 +193,7 @@ export class ConsumerRouting {
     return []
   }
 
-  /** A heartbeat or termination goes to the groups of the client's topics; if none is known, every group hears of it. */
+  /** Sends a heartbeat or termination to the groups of the client's topics, or to all groups if no topic is known. */
   #toReaders(call: Call, wish: { readonly group?: unknown }): Promise<Items> {
     const { clientId, method } = call.head
     const topics = wish.group === undefined ? [] : [...(this.#topics.get(clientId) ?? [])]
@@ -207,14 +210,14 @@ export class ConsumerRouting {
     // The consumer may have received through another member.
     if (isEnd && wish.group !== undefined) return this.#toAll(call, [...directory.groups.keys()], new Set())
     if (wish.group === undefined) return this.#at(ownGroup, call)
-    // Any group may be renewing its claims. Unlike a heartbeat, this sign of life creates no consumer group.
+    // Any group may be renewing the client's claims. Unlike a heartbeat, `clientSeen` creates no consumer group.
     const seen: Call = { ...call, head: { ...call.head, method: 'clientSeen' } }
     const others = this.#available(directory.groups.keys()).filter((group) => group !== ownGroup)
     const told = others.map((group) => this.#leg(group, seen))
     return Promise.all([this.#at(ownGroup, call), ...told]).then(([reply]) => reply)
   }
 
-  /** The first refusal, or else the first answer. A group that is not reached fails the call only if it is required. */
+  /** Returns the first refusal, or else the first reply. An unreachable group fails the call only if it is required. */
   async #toAll(call: Call, groups: readonly string[], required: ReadonlySet<string>): Promise<Items> {
     const asked = [...new Set([...required, ...this.#available(groups)])]
     const results = await Promise.all(asked.map((group) => this.#leg(group, call)))

@@ -1,6 +1,6 @@
 /**
  * A receive in a cluster. It waits at every broker group of the topic without claiming, and then claims at one of them.
- * Groups with work take turns. A group that is down delays nobody once that is known, and is watched for its return.
+ * Groups with work are served round-robin. A group known to be down adds no delay, and is watched until it returns.
  */
 import { BrokerError } from '../../../base/errors.ts'
 import type { Clock } from '../../../base/ports.ts'
@@ -18,7 +18,7 @@ import type { ReceiveMessageRequest } from '../../../rpc/generated/apache-servic
 import { readinessOf } from '../await-messages.ts'
 import { emptyItems, isEmpty } from '../receive-message.ts'
 
-/** How long the first look waits for a group that has failed unnoticed. */
+/** How long the initial probe waits for a group whose failure has not been detected yet. */
 const PROBE_MS_MAX = 500
 /** A claim waits this long for a busy queue or the disk, and twice as long after each empty result. */
 const CLAIM_WAIT_MS = { first: 25, max: 200 }
@@ -32,7 +32,7 @@ type Items = readonly Uint8Array[]
 export class FanIn {
   readonly #groups: GroupRouters
   readonly #clock: Clock
-  /** The receive is admitted once, whatever the number of its calls. */
+  /** Unlimited, because the receive is admitted once regardless of how many calls it makes. */
   readonly #legs = new Admission(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY)
   /** The group of the latest claim, by consumer group and topic. */
   readonly #turns = new Map<string, string>()
@@ -42,14 +42,14 @@ export class FanIn {
     this.#clock = clock
   }
 
-  /** The items of the answer. A group's refusal is the answer only if no other group has a message in time. */
+  /** Returns the response items. A group's refusal is returned only if no other group has a message in time. */
   async receive(call: Call, wish: ReceiveMessageRequest, pollUntilMono: number): Promise<Items> {
     const topic = wish.messageQueue?.topic?.name ?? ''
     const route = this.#groups.routes.cached(topic) ?? (await this.#groups.lookUpFor(topic, call))
     if (route === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(topic))
     const shards = readableGroups(route)
     const named = wish.messageQueue?.broker?.name ?? ''
-    // Only push consumers ask for renewal, and they poll the assignments of all groups at once.
+    // Only push consumers request renewal, and they poll the assignments of all groups concurrently.
     if (wish.autoRenew && shards.includes(named)) return this.#groups.routerOf(named).call(call)
     call.admission.enter(call.request.byteLength)
     try {
@@ -80,7 +80,7 @@ export class FanIn {
       const result = await this.#claim(call, group, waitMs)
       if (result instanceof BrokerError) {
         // A claim with an unknown outcome is being released under this key, so the key is not used there again.
-        // A claim that did nothing, as during an election, leaves the group under watch.
+        // After a claim that had no effect, as during an election, the group is still watched.
         if (result.outcome === 'unknown' || !isPassing(result)) excluded.add(group)
         if (!isPassing(result)) refusal = result
       } else if (result.length > 2) return result
@@ -94,7 +94,7 @@ export class FanIn {
     return refusal ?? emptyItems(this.#clock.wall())
   }
 
-  /** The groups with work now, in turn. One that holds the messages of an earlier attempt comes first. */
+  /** The groups that have work now, in round-robin order. Those holding an earlier attempt's messages come first. */
   async #probe(call: Call, key: string, shards: readonly string[]): Promise<string[]> {
     const live = shards.filter((group) => this.#groups.links.isAvailable(group))
     const limitMs = Math.min(PROBE_MS_MAX, call.patience.remainingMs() / 2)
@@ -105,7 +105,7 @@ export class FanIn {
     return [...held, ...ready.filter((group) => group > last), ...ready.filter((group) => group <= last)]
   }
 
-  /** The first group that gets work; none if the polling time ends or the route changes before. */
+  /** Waits for the first group that has work. Returns none if the polling time ends or the route changes first. */
   async #watch(call: Call, topic: string, open: readonly string[], untilMono: number): Promise<string[]> {
     const stop = new Aborter()
     const end = (): void => stop.abort(new BrokerError('CANCELLED', 'the wait is over'))
@@ -168,7 +168,7 @@ export class FanIn {
   }
 }
 
-/** If the topic is closed for receiving everywhere: all its groups, which refuse. */
+/** If the topic is readable nowhere, returns all its groups, so that they refuse the receive. */
 function readableGroups({ shards }: TopicRoute): string[] {
   const open = shards.filter(
     ({ permission }) => permission === Permission.READ || permission === Permission.READ_WRITE,

@@ -1,6 +1,6 @@
 /**
- * Passes the takeovers of lite topics to the other broker groups, because the previous subscriber can have its telemetry
- * stream on any of them. Delivery is best effort, and each group that holds the subscription reports the takeover.
+ * Announces takeovers of lite topics to the other broker groups, because the previous subscriber's telemetry stream may
+ * be on any of them. Delivery is best effort, and each group that holds the subscription reports the takeover.
  *
  *   request  u32 count, then for each takeover 8 bytes client hash, text16 lite topic
  *   reply    empty
@@ -16,7 +16,7 @@ const CALL_KIND = 49
 const TIMEOUT_MS = 2_000
 const CLIENT_HASH_BYTES = 8
 
-/** Notifies the clients on all members of the own broker group. */
+/** Notifies the clients on all members of the local broker group. */
 type Notify = (taken: readonly LiteTaken[]) => void
 
 /** One for each member. */
@@ -35,7 +35,7 @@ export class LiteTakeovers {
     })
   }
 
-  /** Notifies the clients of the whole cluster. Nothing waits for it. */
+  /** Notifies the clients of the whole cluster, without waiting for the result. */
   announce(taken: readonly LiteTaken[]): void {
     this.#notify(taken)
     const { directory, ownGroup } = this.#links
