@@ -1,4 +1,4 @@
-/** Who may call `dledger.v1.Ledger`. An append never creates a ledger, so it needs no Create. */
+/** The access rules of `dledger.v1.Ledger`. An append never creates a ledger, so it needs no Create permission. */
 import { onCluster, onLedger, onSome, type Permission } from '../auth/permission.ts'
 import { type AccessRule, type AccessRules, typedRules } from '../auth/rule.ts'
 import { BrokerError } from '../base/errors.ts'
@@ -41,13 +41,13 @@ export function ledgerRules(): AccessRules {
   )
   return new Map<string, AccessRule>([
     ...decoded,
-    // The handler's own parser, so that the two cannot disagree about the name.
+    // Uses the handler's own parser, so that the two cannot disagree about the name.
     [`/${SERVICE}/Append`, { requires: (bytes) => [onLedger(cutAppend(bytes).ledger, 'Pub')] }],
     [`/${SERVICE}/AppendStream`, { requires: streamedAppend }],
   ])
 }
 
-/** A request without a name goes to the last ledger that was named. The handler fails an invalid one by itself. */
+/** A request without a name goes to the most recently named ledger. The handler itself fails an invalid request. */
 function streamedAppend(bytes: Buffer): readonly Permission[] {
   try {
     const { ledger } = cutAppend(bytes)

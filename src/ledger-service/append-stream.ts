@@ -1,11 +1,13 @@
 /**
- * Appending through a stream: requests go to the leader without waiting for one another, what waits becomes one
- * command, and results come back in the order of the requests.
+ * Streaming appends: requests are pipelined to the leader, waiting requests are batched into one command, and results
+ * return in request order.
  *
- * Promise: entries stand in the ledger in the order of their requests. So what failed is sent again only when nothing
- * that was sent after it may have happened without it: what surely did not happen, when all behind it surely did
- * not; what has a key and an unknown outcome, also when what is unknown behind it was asked of the same leader in
- * the same term. Requests for a ledger of another broker group are sent one command at a time.
+ * Guarantee: entries appear in the ledger in request order. A failed request is therefore retried only if no later
+ * request can have taken effect without it:
+ * - With outcome `none`: only if all later requests also have outcome `none`.
+ * - With a key and an unknown outcome: also if the later unknown ones went to the same leader in the same term.
+ *
+ * Requests for a ledger of another broker group are sent one command at a time.
  */
 import { bufferPool } from '../base/buffer-pool.ts'
 import { asBrokerError } from '../base/defects.ts'
@@ -16,40 +18,39 @@ import { bodyOf, type CutAppend, cutAppend } from './cut-append.ts'
 import type { LedgerAnswer, LedgerRequest } from './leader-calls.ts'
 import { isPassing } from '../routing/retry.ts'
 
-/** The client is not read from while so many of its requests or bytes are under way. */
+/** Reading from the client pauses while this many of its requests or bytes are outstanding. */
 const UNDER_WAY_MAX = 4_096
 const UNDER_WAY_BYTES_MAX = 16 * 1024 * 1024
-/** A request that no leader has taken for so long has failed. */
+/** A request fails if no leader has accepted it within this time. */
 const REQUEST_MS_MAX = 10_000
-/** While there is no leader, it is looked for so often. */
+/** The retry interval while there is no leader. */
 const LEADER_WAIT_MS = 200
 
-/** What a request ends with. */
 export type AppendOutcome = LedgerAnswer | BrokerError
 
 /** Appends of one stream to ledgers that may be in other broker groups. */
 export interface RemoteAppends {
   covers(ledger: string): boolean
-  /** Appends the requests, all of one ledger, as one command. It retries by itself: a `BrokerError` is final. */
+  /** Appends requests to one ledger as one command. It retries internally, so a `BrokerError` is final. */
   append(cuts: readonly CutAppend[], dueMono: number): Promise<LedgerAnswer>
 }
 
 export interface AppendStreamOptions {
   /**
-   * Asks the leader of a term once, in the order of the calls. Throws `BrokerError`; outcome `none` only if nothing
-   * happened.
+   * Makes one attempt at the leader of `term`, preserving call order. Throws `BrokerError`, with outcome `none` only if
+   * the request had no effect.
    */
   readonly askOnce: (request: LedgerRequest, remainingMs: number, term: number) => Promise<LedgerAnswer>
-  /** The way to ledgers that this member does not hold. */
+  /** Handles appends to ledgers that this member does not hold. */
   readonly remote?: RemoteAppends | undefined
-  /** The newest term that is known. */
+  /** The latest known term. */
   readonly term: () => number
-  /** Resolves at the next change of leadership, or after so many milliseconds. */
+  /** Resolves at the next change of leadership, or after `ms`. */
   readonly leaderChange: (ms: number) => Promise<void>
-  /** Throws BUSY when the member holds too much, and counts what it lets in. */
+  /** Admits and counts a request's bytes. Throws BUSY if the member is over its limits. */
   readonly enter: (bytes: number) => void
   readonly leave: (bytes: number) => void
-  /** Makes a response message of results. */
+  /** Encodes results as one response message. */
   readonly encode: (results: readonly AppendOutcome[]) => Uint8Array
   readonly mono: () => number
   /** Calls back at the end of this turn of the event loop. */
@@ -62,10 +63,10 @@ interface Request {
   outcome: AppendOutcome | undefined
 }
 
-/** Requests that travel as one command. */
+/** A batch of requests that is sent as one command. */
 interface Group {
   readonly requests: readonly Request[]
-  /** In which the leader was asked. */
+  /** The term in which the batch was sent. */
   readonly term: number
   settled: boolean
 }
@@ -76,15 +77,15 @@ export class AppendStream {
   #ledger = ''
   /** Not sent yet, in order. */
   #waiting: Request[] = []
-  /** Sent, and not reported yet, in order. */
+  /** Sent but not yet reported, in order. */
   #sent: Group[] = []
-  /** All whose results are not reported, in order. */
+  /** All requests whose results are not yet reported, in order. */
   #open: Request[] = []
   #openBytes = 0
   #turnScheduled = false
-  /** `holding`: something has to be sent again, so nothing new is sent until all that was sent has ended. */
+  /** `holding`: a retry is needed, so nothing new is sent until all outstanding batches have settled. */
   #state: 'open' | 'holding' | 'recovering' | 'remote' = 'open'
-  /** Groups that may be sent again, and what they failed with. */
+  /** Failed batches that may be retried, with their errors. */
   readonly #kept = new Map<Group, BrokerError>()
   #wakeReader: () => void = () => undefined
 
@@ -93,7 +94,7 @@ export class AppendStream {
     this.#options = options
   }
 
-  /** Serves the stream. Resolves when the client has half-closed and every result is on its way. */
+  /** Serves the stream. Resolves when the client has half-closed and every result has been queued for sending. */
   async run(): Promise<void> {
     for await (const bytes of this.#stream) {
       this.#take(bytes)
@@ -118,7 +119,7 @@ export class AppendStream {
     this.#later()
   }
 
-  /** A request that is refused before it is sent has its outcome already. */
+  /** An invalid or unadmitted request is returned with its outcome already set. */
   #requestOf(bytes: Buffer): Request {
     const dueMono = this.#options.mono() + REQUEST_MS_MAX
     try {
@@ -143,7 +144,7 @@ export class AppendStream {
     })
   }
 
-  /** Reports what is known and sends what waits. */
+  /** Reports the available results and sends the waiting requests. */
   #turn(): void {
     this.#report()
     if (this.#state === 'holding' && this.#sent.every((group) => group.settled)) void this.#recover()
@@ -192,16 +193,16 @@ export class AppendStream {
       if (cut === null) continue
       this.#openBytes -= cut.raw.byteLength
       this.#options.leave(cut.raw.byteLength)
-      // What failed may still be on its way.
+      // A failed request may still be queued for sending, so its buffer must not be reused.
       if (!(outcome instanceof BrokerError)) bufferPool.release(cut.raw)
     }
-    // Only from the front: what went well behind something else tells that this must not be sent again.
+    // Drops batches only from the front: a later success is the evidence that an earlier batch must not be retried.
     while (this.#sent[0]?.requests.every((one) => one.outcome !== undefined) === true) this.#sent.shift()
     this.#stream.send(this.#options.encode(results))
     this.#wakeReader()
   }
 
-  /** What waits at the front: one request, or several that ask nothing but to be stored. */
+  /** The next batch: either one request, or several that have neither a key nor a condition. */
   #nextGroup(): Group | undefined {
     const [first] = this.#waiting
     if (first?.cut == null) return undefined
@@ -256,7 +257,7 @@ export class AppendStream {
   #failed(group: Group, error: BrokerError): void {
     group.settled = true
     const [first] = group.requests
-    // Together they may not fit where some of them do.
+    // Some of the requests may fit although the whole batch does not.
     const isSplit = group.requests.length > 1 && error.code === 'LIMIT_REACHED'
     const isWorthIt = isSplit || error.code === 'BUSY' || isPassing(error)
     const isSafe = error.outcome === 'none' || first?.cut?.key != null
@@ -269,8 +270,8 @@ export class AppendStream {
   }
 
   /**
-   * Everything that was sent has ended. What may be sent again is, one request after the other; what stands before
-   * it and was kept has failed.
+   * Runs once all outstanding batches have settled. Retries, one request at a time, the longest suffix that is safe to
+   * retry. Kept batches before that suffix fail with their errors.
    */
   async #recover(): Promise<void> {
     this.#state = 'recovering'
@@ -280,7 +281,7 @@ export class AppendStream {
     for (const group of [...this.#sent].reverse()) {
       const error = this.#kept.get(group)
       if (error === undefined) break
-      // Something behind it may have happened: then it must not come after that.
+      // If a later batch may have taken effect, retrying this one could reorder the entries.
       const isBefore = error.outcome === 'unknown' && group.term === unknownTerm
       if (unknownTerm !== undefined && !isBefore) break
       if (error.outcome === 'unknown') unknownTerm = group.term
@@ -304,11 +305,11 @@ export class AppendStream {
     }
   }
 
-  /** Sends one request until it has an outcome. */
+  /** Retries one request until it has a final outcome. */
   async #patiently(request: Request): Promise<void> {
     const { cut, dueMono } = request
     if (cut === null) return
-    // For good: an earlier try may still be on its way to a leader that does not answer.
+    // Never released, because an earlier attempt may still be queued for an unresponsive leader.
     bufferPool.hold(cut.raw)
     const body = bodyOf([cut])
     while (request.outcome === undefined) {

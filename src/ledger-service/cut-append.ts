@@ -1,7 +1,4 @@
-/**
- * Finds the entries in the bytes of an AppendRequest, which go into the log as they came: nothing is decoded or
- * copied together.
- */
+/** Locates the entries in an encoded AppendRequest, whose bytes go into the log without decoding or copying. */
 import { createHash } from 'node:crypto'
 import { utf8Text } from '../base/bytes.ts'
 import { crc32 } from '../base/crc32.ts'
@@ -16,7 +13,7 @@ import {
 import { WIRE_BYTES, WIRE_VARINT, WireError, WireReader } from '../base/wire.ts'
 import { type AppendBody, encodeAppendBody, KEY_HASH_BYTES } from './machine/append-codec.ts'
 
-/** The calls whose requests `cutAppend` bounds. */
+/** The calls whose request limits `cutAppend` enforces. */
 export const APPEND_PATHS = ['/dledger.v1.Ledger/Append', '/dledger.v1.Ledger/AppendStream']
 
 /** Field numbers of dledger.v1.AppendRequest. */
@@ -25,7 +22,7 @@ const FIELD_ENTRIES = 2
 const FIELD_EXPECTED = 3
 const FIELD_KEY = 4
 
-/** An append as its client asked for it. */
+/** A parsed append request. */
 export interface CutAppend {
   /** Empty when the request names none. */
   readonly ledger: string
@@ -33,7 +30,7 @@ export interface CutAppend {
   readonly places: readonly number[]
   readonly raw: Uint8Array
   readonly expectedLast: number | null
-  /** `null` without one. */
+  /** The idempotency key, or `null` without one. */
   readonly key: Uint8Array | null
 }
 
@@ -87,7 +84,7 @@ function refuse(message: string): never {
   throw new BrokerError('BAD_REQUEST', message)
 }
 
-/** Several appends without key or condition, or a single one, as one body for the log. */
+/** Builds one log body from a single append, or from several that have neither a key nor a condition. */
 export function bodyOf(appends: readonly CutAppend[]): AppendBody {
   const [first] = appends
   if (appends.length === 1 && first !== undefined) {

@@ -1,6 +1,6 @@
 /**
- * Has entries that ledgers hold from below a rising floor appended again, page by page, whatever their age: what a
- * ledger holds was admitted when it was appended. Half of the time the log belongs to others.
+ * Re-appends, page by page, the ledger entries below the next log floor, regardless of their age, because they were
+ * admitted when first appended. It sleeps as long as each proposal took, so it uses the log at most half of the time.
  */
 import type { LogPosition } from '../base/brand.ts'
 import { getUint64, setUint64, viewOf } from '../base/bytes.ts'
@@ -45,7 +45,7 @@ export class EntryMover implements PartMover {
     await this.#propose()
   }
 
-  /** A page with the bytes of what its ledger still holds; `undefined` when nothing of it is below any more. */
+  /** Reads a page and its retained entries; `undefined` if none of them is below `target` any more. */
   async #read({ ledgerId, firstIndex }: LedgerPagePlace, target: number): Promise<PageToMove | undefined> {
     const { view, log } = this.#options
     const heldFrom = (): number => Math.max(view.ledgerById(ledgerId)?.firstIndex ?? 0, firstIndex)

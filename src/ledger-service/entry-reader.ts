@@ -1,4 +1,4 @@
-/** Finds entries by their indexes: pointers from a page, bytes from the log, from memory where possible. */
+/** Reads ledger entries by index: pointers from a page, and bodies from the log or its cache. */
 import { ledgerIndex, type LedgerIndex, type Millis } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { LedgerLog } from './ledger-log.ts'
@@ -15,7 +15,7 @@ export interface StoredEntry {
 
 const NOTHING = new Uint8Array(0)
 
-/** What of the log a reader needs. */
+/** The part of the log that a reader uses. */
 export interface ReadableLog extends Pick<LedgerLog, 'cachedRow' | 'readRow'> {
   readonly bytes: Pick<LedgerLog['bytes'], 'cached' | 'read'>
 }
@@ -30,8 +30,8 @@ export class EntryReader {
   }
 
   /**
-   * Some entries from `from` on, up to `last` and about so many bytes: at least one, unless the ledger does not hold
-   * `from` any more or moved it up meanwhile. Throws DATA_DAMAGED and STORAGE_FAILED.
+   * Reads entries from `from`, up to `last` and about `bytesMax` bytes. Returns at least one, unless `from` was deleted
+   * or moved up in the meantime. Throws DATA_DAMAGED and STORAGE_FAILED.
    */
   async entries(id: LedgerId, from: number, last: number, bytesMax: number): Promise<StoredEntry[]> {
     const page = this.#view.pageAt(id, from)
@@ -39,7 +39,7 @@ export class EntryReader {
     const { firstIndex } = page
     const end = Math.min(page.endIndex, last + 1)
     const pointers = await this.pointers(id, page)
-    // Pointers to what the ledger let go meanwhile may lead anywhere.
+    // Pointers to entries that were deleted during the read may be dangling.
     if (pointers === undefined || this.#view.pageAt(id, from) === undefined) return []
     const entries: StoredEntry[] = []
     let bytes = 0
@@ -55,7 +55,7 @@ export class EntryReader {
     return entries
   }
 
-  /** `undefined` when the entry is gone or stands elsewhere by now: then it is to be looked up again. */
+  /** `undefined` if the entry has been deleted or moved, in which case the caller must look it up again. */
   async #read(id: LedgerId, index: number, position: number, size: number): Promise<Uint8Array | undefined> {
     try {
       return await this.#log.bytes.read(position, size)
@@ -82,7 +82,7 @@ export class EntryReader {
     return endIndex
   }
 
-  /** The pointers of a page; `undefined` when it has gone meanwhile. Throws DATA_DAMAGED and STORAGE_FAILED. */
+  /** The pointers of a page; `undefined` if it has been deleted. Throws DATA_DAMAGED and STORAGE_FAILED. */
   async pointers(id: LedgerId, page: LedgerPageView): Promise<Uint8Array | undefined> {
     if (page.pointers !== undefined) return page.pointers
     const row = this.#log.cachedRow(page.key) ?? (await this.#log.readRow(page.key))

@@ -15,7 +15,7 @@ import {
 import type { LedgerLeader } from './ledger-leader.ts'
 import type { LedgerCluster } from './service.ts'
 
-/** The broker group as the router of ledger calls sees it. `leader` returns 0 while no leader is known. */
+/** Adapts the broker group for the router of ledger calls. `leader` returns 0 while no leader is known. */
 export function ledgerCluster(
   cluster: Pick<Cluster, 'leaderPlace' | 'leaderChange'>,
   leader: () => NodeId | 0,

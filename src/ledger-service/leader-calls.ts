@@ -1,16 +1,16 @@
 /**
- * What a member asks the leader for ledgers, and how it travels between members:
+ * The ledger calls from a member to its leader, and their wire format:
  *
  *   0  u8   version, 1
  *   1  u8   method: 1 append, 2 command, 3 confirm
- *   2  u32  milliseconds that are left
- *   6  u64  the term in which the leader must lead, 0 for any
- *  14       append: name of the ledger (u16 length), body (`machine/append-codec.ts`, any ledger id)
- *           command: a command of ledgers with its header, as it goes into the log
+ *   2  u32  remaining time in milliseconds
+ *   6  u64  the term that the leader must have, 0 for any
+ *  14       append: ledger name (u16 length), body (`machine/append-codec.ts`, any ledger id)
+ *           command: a ledger command with its header, as stored in the log
  *           confirm: nothing
  *
  * answer: u64 index of the log entry, u64 value, u32 count, u64 stamp, u8 repeated. The value is the first index of
- * an append and the oldest one after a trim.
+ * an append, or the oldest remaining index after a trim.
  */
 import type { LogIndex, Millis } from '../base/brand.ts'
 import { BytesError, Reader, Writer } from '../base/bytes.ts'
@@ -29,13 +29,13 @@ export interface LedgerHead {
   readonly method: keyof typeof METHODS
   readonly remainingMs: number
   /**
-   * Only a leader of this term may take the call; 0: any. What one leader is asked in one term, one call after the
-   * other, stands in its log in this order, so if a later one survives the earlier ones do.
+   * Only the leader of this term may accept the call; 0 means any term. Successive calls to one leader in one term
+   * enter its log in order, so if a later one survives, so do the earlier ones.
    */
   readonly term: number
 }
 
-/** What is asked. `byteLength` is about the memory that it holds. */
+/** `byteLength` approximates the memory that the request holds. */
 export type LedgerRequest =
   | {
       readonly type: 'append'
@@ -46,7 +46,7 @@ export type LedgerRequest =
   | { readonly type: 'command'; readonly byteLength: number; readonly command: LedgerCommand }
   | { readonly type: 'confirm'; readonly byteLength: number }
 
-/** What the leader answers. Fields that say nothing are 0. */
+/** The leader's answer. Fields that do not apply are 0. */
 export interface LedgerAnswer {
   readonly index: LogIndex
   readonly value: number
@@ -55,7 +55,7 @@ export interface LedgerAnswer {
   readonly repeated: boolean
 }
 
-/** A call as the bytes of a member's call to another one. Bodies of entries are not copied. */
+/** Encodes a call for the peer link, without copying entry bodies. */
 export function encodeLedgerCall(head: LedgerHead, request: LedgerRequest): readonly Uint8Array[] {
   const into = new Writer(64).uint8(VERSION).uint8(METHODS[request.type])
   into.uint32(Math.min(Math.max(Math.trunc(head.remainingMs), 0), 0xffff_ffff)).uint64(head.term)
@@ -71,13 +71,13 @@ export function encodeLedgerCall(head: LedgerHead, request: LedgerRequest): read
   }
 }
 
-/** A call as it was asked. */
+/** A decoded call. */
 export interface LedgerCall {
   readonly term: number
   readonly request: LedgerRequest
 }
 
-/** Reads a call. Throws `BytesError`. What is kept of an append is a view of `bytes`, but for its head. */
+/** Throws `BytesError`. An append's body is a view of `bytes`, except for its header, which is copied. */
 export function decodeLedgerCall(bytes: Uint8Array): LedgerCall {
   const reader = new Reader(bytes)
   if (reader.uint8() !== VERSION) throw new BytesError('a ledger call of an unknown version')
@@ -115,7 +115,7 @@ export function encodeLedgerAnswer(answer: LedgerAnswer): Uint8Array {
   return into.uint8(answer.repeated ? 1 : 0).done()
 }
 
-/** Reads an answer. Throws `BytesError`. */
+/** Throws `BytesError`. */
 export function decodeLedgerAnswer(bytes: Uint8Array): LedgerAnswer {
   const reader = new Reader(bytes)
   const answer = {

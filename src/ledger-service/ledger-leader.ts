@@ -1,4 +1,4 @@
-/** What the leader does for ledgers: looks the ledger up, proposes, and turns the machine's reply into an answer. */
+/** The leader side of ledger calls: looks up the ledger, proposes a command, and converts the machine's reply. */
 import { unreachable } from '../base/assert.ts'
 import type { LogIndex, Millis } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
@@ -15,11 +15,11 @@ import type { LedgersView } from './machine/view.ts'
 export interface LedgerLeaderOptions {
   readonly view: LedgersView
   readonly log: LedgerLog
-  /** The term of this member. */
+  /** This member's current term. */
   readonly term: () => number
   /** Throws DISK_FULL when there is no room for entries. */
   readonly requireSpace: () => void
-  /** Throws LIMIT_REACHED when no more may be kept. */
+  /** Throws LIMIT_REACHED when the limit on retained data is reached. */
   readonly room: Pick<RetainedBudget, 'admitEntries'>
 }
 
@@ -33,8 +33,8 @@ export class LedgerLeader {
   }
 
   /**
-   * Appends reach the log in the order of the calls. Throws `BrokerError`: NOT_LEADER (outcome none or unknown), also
-   * in another term than `term` unless that is 0, BUSY, DISK_FULL and what the machine refuses.
+   * Appends reach the log in call order. Throws `BrokerError`: BUSY, DISK_FULL, the machine's refusals, and NOT_LEADER
+   * (outcome none or unknown), which includes the case that a nonzero `term` is not the current term.
    */
   async run(request: LedgerRequest, term: number): Promise<LedgerAnswer> {
     const { log } = this.#options
@@ -48,7 +48,7 @@ export class LedgerLeader {
         const { id } = view.ledger(request.ledger) ?? (await this.#missing(request.ledger))
         const append = (): Promise<LedgerAnswer> => this.#propose(encodeAppend(id, body))
         const [head] = body.chunks
-        // What is stored already needs no room: whoever has lost the answer is told the same again.
+        // A repeat stores nothing, so it bypasses the limit. A client that lost the answer gets it again.
         if (head !== undefined && view.isRepeat(id, head)) return append()
         return room.admitEntries(body.size, append)
       }
@@ -62,15 +62,15 @@ export class LedgerLeader {
   }
 
   /**
-   * Says that there is no such ledger, once it is sure to lead still, so that a deposed leader denies nothing. A
-   * ledger that was made meanwhile does not count: the append would stand behind others that came after it.
+   * Throws LEDGER_NOT_FOUND after confirming leadership, so that a deposed leader never reports a ledger as missing. A
+   * ledger created in the meantime is ignored, because this append would land after appends that were requested later.
    */
   async #missing(name: string): Promise<never> {
     await confirmLeadership(this.#options.log)
     return ledgerMissing(name)
   }
 
-  /** A large ledger is deleted in steps, so that no entry does the work of a million. */
+  /** A large ledger is deleted in steps, which bounds the work of applying one log entry. */
   async #command(command: LedgerCommand): Promise<LedgerAnswer> {
     for (;;) {
       const { index, reply } = await this.#replyTo(encodeLedgerCommand(command))
@@ -93,7 +93,7 @@ export class LedgerLeader {
   }
 }
 
-/** Throws LEDGER_NOT_FOUND with what a person should do about it. */
+/** Throws LEDGER_NOT_FOUND with a hint on how to create the ledger. */
 export function ledgerMissing(name: string): never {
   const hint = `to create it: dledger-cli ledger create ${name}`
   throw new BrokerError('LEDGER_NOT_FOUND', `ledger "${name}" does not exist; ${hint}`)

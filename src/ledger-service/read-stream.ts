@@ -1,4 +1,4 @@
-/** Reading: entries from an index or a time on, in order, never beyond what is committed and applied here. */
+/** Streams a ledger's entries in order from an index or a time, never beyond what this member has applied. */
 import { BrokerError } from '../base/errors.ts'
 import { LEDGER_ENTRY_BYTES_MAX } from '../base/limits.ts'
 import type { ReplyMemory } from '../base/memory-port.ts'
@@ -10,7 +10,7 @@ import { ledgerMissing } from './ledger-leader.ts'
 import type { LedgersView, LedgerView } from './machine/view.ts'
 import type { TailWatch } from './tail-watch.ts'
 
-/** About the bytes of entries in one response message. A larger entry is sent alone. */
+/** The target size of the entries in one response message. A larger entry is sent alone. */
 const RESPONSE_BYTES = 512 * 1024
 
 export interface ReadOptions {
@@ -22,9 +22,8 @@ export interface ReadOptions {
 }
 
 /**
- * Sends what was asked for. Resolves when all of it was sent or nobody wants it any more. Throws LEDGER_NOT_FOUND
- * and INDEX_OUT_OF_RANGE, also when the ledger loses in the meantime what is to be read next, and BUSY
- * when there is no memory for a response.
+ * Resolves when the requested range has been sent or the client has cancelled. Throws LEDGER_NOT_FOUND and
+ * INDEX_OUT_OF_RANGE, also if the next entry is deleted during the read, and BUSY if there is no memory for a response.
  */
 export async function readStream(options: ReadOptions, request: ReadRequest, flow: Flow): Promise<void> {
   const { view, watch, memory } = options
@@ -47,7 +46,7 @@ export async function readStream(options: ReadOptions, request: ReadRequest, flo
   }
 }
 
-/** Reads and queues one response. Returns before the client takes it, so that only the queued copy stays in memory. */
+/** Reads and queues one response. Returns before the client reads it, so that only the queued copy stays in memory. */
 async function sendEntries(
   { reader, codec }: ReadOptions,
   { fromTimeMs }: ReadRequest,
@@ -55,7 +54,7 @@ async function sendEntries(
   { id, first, last }: { readonly id: number; readonly first: number; readonly last: number },
 ): Promise<{ readonly count: number; readonly hasRoom: Promise<boolean> }> {
   const found = await reader.entries(id, first, last, RESPONSE_BYTES)
-  // A time that is still to come starts at the end of the ledger, and more may be appended before it.
+  // A read from a future time starts at the end of the ledger, so entries appended before that time are skipped.
   const entries = fromTimeMs === undefined ? found : found.filter((one) => one.appendedAtMs >= fromTimeMs)
   const hasRoom = entries.length === 0 ? Promise.resolve(true) : flow.send(codec.encode({ entries }))
   return { count: found.length, hasRoom }

@@ -1,6 +1,6 @@
 /**
- * `dledger.v1.Ledger` on every member: appending and changing is done by the leader, wherever it is; reading is done
- * here, after the leader has said how far.
+ * Serves `dledger.v1.Ledger` on every member. Appends and other changes are forwarded to the leader. Reads are served
+ * locally, after the member has applied the leader's read index.
  */
 import type { LogIndex } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
@@ -55,7 +55,7 @@ const reads = codecOf<ReadResponse>('dledger.v1.ReadResponse')
 const appends = codecOf<AppendResponse>('dledger.v1.AppendResponse')
 const results = codecOf<AppendStreamResponse>('dledger.v1.AppendStreamResponse')
 
-/** The group as the ledgers of one member see it. */
+/** The broker group as seen by the router of ledger calls. */
 export type LedgerCluster = Cluster<LedgerHead, LedgerRequest, LedgerAnswer>
 
 export interface LedgerServiceOptions {
@@ -63,12 +63,12 @@ export interface LedgerServiceOptions {
   readonly log: LedgerLog
   readonly leaderPart: LedgerLeader
   readonly cluster: LedgerCluster
-  /** Changes of the group under the ledgers. */
+  /** The handlers for changes of the broker group's membership and leadership. */
   readonly members: TypedHandlers<MembersCalls>
   readonly clock: Clock
-  /** Streamed appends and reads from the log are charged to it. Without one, reads are limited by count only. */
+  /** Streamed appends and log reads are charged to this budget. Without it, reads are limited by count only. */
   readonly budget?: ByteBudget
-  /** Who leads, as this member knows it. */
+  /** The leader and term, as known to this member. */
   readonly leadership: () => { readonly leader: number; readonly term: number }
   /** Calls back at the end of this turn of the event loop. */
   readonly schedule?: (run: () => void) => void
@@ -96,7 +96,7 @@ export class LedgerService {
     this.#reader = new EntryReader(options.view, options.log)
   }
 
-  /** These ledgers got or lost entries on this member. */
+  /** Wakes the readers of ledgers that gained or lost entries on this member. */
   changed(ids: ReadonlySet<LedgerId>): void {
     this.#watch.changed(ids)
   }
@@ -107,7 +107,7 @@ export class LedgerService {
     return this.#options.view.ledger(name) !== undefined
   }
 
-  /** The methods for this group's ledgers. `remoteOf` gives an append stream its way to other groups. */
+  /** The methods for this group's ledgers. `remoteOf` connects an append stream to other groups. */
   methods(remoteOf?: (context: CallContext) => RemoteAppends): readonly Method[] {
     const handlers = this.#handlers()
     return Object.entries(callsOf(SERVICE)).map(([name, call]): Method => {
@@ -191,7 +191,7 @@ export class LedgerService {
       },
       enter: (bytes) => {
         this.#admission.enter(bytes)
-        // The stream was charged for these bytes until now.
+        // Takes over the charge for these bytes from the stream, so it must not be refused.
         budget?.overdraw(bytes)
       },
       leave: (bytes) => {
@@ -205,7 +205,7 @@ export class LedgerService {
     return streaming.run()
   }
 
-  /** One try at the leader, wherever it is. */
+  /** Makes one attempt at the leader, local or remote. */
   async #askOnce(request: LedgerRequest, remainingMs: number, term: number): Promise<LedgerAnswer> {
     const { cluster, leaderPart } = this.#options
     if (remainingMs <= 0)
@@ -259,7 +259,7 @@ export class LedgerService {
     }
   }
 
-  /** After it this member knows everything that was acknowledged before. */
+  /** A read barrier: waits until this member has applied every write that was acknowledged before the call. */
   async #catchUp(context: Caller): Promise<void> {
     const { index } = await this.#ask(context, { type: 'confirm', byteLength: 0 }, true)
     await this.#waitApplied(context, index)
@@ -281,7 +281,7 @@ export class LedgerService {
     return answer
   }
 
-  /** Asks the leader, and again as long as nothing happened, or if that does no harm. */
+  /** Calls the leader. Retries after outcome none, and after an unknown outcome only if `repeatable`. */
   async #ask(context: Caller, request: LedgerRequest, repeatable: boolean): Promise<LedgerAnswer> {
     const { clock } = this.#options
     const patience = new Deadline(clock, dueMonoOf(context.deadlineMono, clock.mono()))
@@ -315,7 +315,7 @@ export class LedgerService {
 
 const NEVER_ABORTED = new AbortController().signal
 
-/** A failure of the promise as the end of its call. */
+/** Converts a `BrokerError` rejection to the gRPC failure that ends the call. */
 export async function told<T>(promise: Promise<T>): Promise<T> {
   try {
     return await promise

@@ -1,4 +1,4 @@
-/** Lets entries go that are over by age, also in ledgers that nobody appends to: by a command of the leader. */
+/** On the leader, proposes the deletion of expired entries, so that ledgers without appends also expire them. */
 import type { Millis } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import { JobHealth } from '../base/job-health.ts'
@@ -32,7 +32,7 @@ export class Sweeper {
     })
   }
 
-  /** Looks once and then every second. */
+  /** Checks immediately and then every second. */
   async start(): Promise<void> {
     await this.#look()
     if (this.#stopped) return

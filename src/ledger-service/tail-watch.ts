@@ -1,4 +1,4 @@
-/** Readers at the end of a ledger, who wait for its next change. */
+/** Tracks the readers that wait at the end of a ledger for its next change. */
 import type { LedgerId } from './machine/commands.ts'
 
 export class TailWatch {
@@ -21,7 +21,7 @@ export class TailWatch {
     })
   }
 
-  /** These ledgers got or lost entries. */
+  /** Wakes the readers of ledgers that gained or lost entries. */
   changed(ids: ReadonlySet<LedgerId>): void {
     for (const id of ids) for (const wake of this.#waiting.get(id) ?? []) wake()
   }

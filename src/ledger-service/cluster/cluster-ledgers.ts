@@ -44,7 +44,7 @@ export interface ClusterLedgersOptions {
   readonly view: Pick<LedgersView, 'ledger'>
   readonly links: LedgerLinks
   readonly identityOf: (context: CallContext) => CallerIdentity
-  /** Whether another group has forwarded the call, which is then for this group alone. */
+  /** Whether another group forwarded the call. Such a call applies only to this group. */
   readonly isForwarded: (context: CallContext) => boolean
   readonly clock: Clock
 }

@@ -30,7 +30,7 @@ export type LedgerLinks = Pick<
   'ownGroup' | 'directory' | 'isAvailable' | 'call' | 'callMethod' | 'answer'
 >
 
-/** Whether the own group has the ledger, confirmed by its leader. */
+/** Whether the local group has the ledger, as confirmed by its leader. */
 export type Holds = (caller: { deadlineMono: number; signal: Signal }, name: string) => Promise<boolean>
 
 interface Reservation {
@@ -44,7 +44,7 @@ export class LedgerLocator {
   readonly #holds: Holds
   readonly #clock: Clock
   readonly #locations = new Map<string, string>()
-  /** Used on the leader of the first group by name, which serializes the creations of one name. */
+  /** Used only on the leader of the first group in name order, which serializes the creations of each name. */
   readonly #reservations = new Map<string, Reservation>()
 
   constructor(links: LedgerLinks, holds: Holds, clock: Clock) {
@@ -58,8 +58,8 @@ export class LedgerLocator {
   }
 
   /**
-   * Runs `use` with the group of the ledger, and once more if the cached group no longer has it. Throws LEDGER_NOT_FOUND
-   * only if every group denies having the ledger.
+   * Runs `use` with the ledger's group, and once more if the cached group no longer has the ledger. Throws
+   * LEDGER_NOT_FOUND only if every group reports it absent.
    */
   async withGroup<T>(name: string, signal: Signal, use: (group: string) => Promise<T>): Promise<T> {
     const cached = this.#locations.get(name)
@@ -189,7 +189,7 @@ export class LedgerLocator {
     if (this.#reservations.size >= RESERVATIONS_MAX) {
       throw new BrokerError('BUSY', `at most ${RESERVATIONS_MAX} ledgers can be created at a time`)
     }
-    // Creations in one group may overlap. Then neither knows when the other ends, so the reservation only expires.
+    // Overlapping creations in one group cannot know when the other ends, so their reservation can only expire.
     const owner = held === undefined || held.token === token ? token : ''
     this.#reservations.set(name, { group, token: owner, untilMono: nowMono + RESERVATION_MS })
     return group

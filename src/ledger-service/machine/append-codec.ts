@@ -1,15 +1,15 @@
 /**
- * An append as it stands in the log: what the machine must know, and the bytes that came from the client, which
- * hold the entries somewhere and are not copied together.
+ * The log format of an append: a header for the machine, followed by the client's raw bytes. The entries stay at their
+ * original offsets in those bytes and are not copied.
  *
  *   0  u32  ledger id
- *   4  u8   flags: 1 it has an expected last index, 2 it has an idempotency key
+ *   4  u8   flags: 1 has an expected last index, 2 has an idempotency key
  *   5  u8   0, u16 0
  *   8  u64  expected last index, 0 without one
  *  16  16   hash of the idempotency key, zeros without one
- *  32  u32  CRC-32 of the entries one after the other when there is a key, else 0
- *  36  u32  how many entries
- *  40       for each entry: u32 where it starts in the raw bytes, u32 its size
+ *  32  u32  CRC-32 of the concatenated entries if there is a key, else 0
+ *  36  u32  entry count
+ *  40       for each entry: u32 offset in the raw bytes, u32 size
  *   .       raw bytes
  */
 import { assert } from '../../base/assert.ts'
@@ -21,32 +21,29 @@ import { LEDGER_COMMAND_VERSION, LEDGER_KINDS } from './command-codec.ts'
 import type { LedgerId } from './commands.ts'
 
 export const APPEND_HEADER_BYTES = 40
-/** For each entry: where it starts and how long it is. */
+/** The size of one entry's offset and size fields. */
 export const APPEND_PLACE_BYTES = 8
-/** Bytes of a hash of an idempotency key. */
+/** The size of the hash of an idempotency key. */
 export const KEY_HASH_BYTES = 16
 
 const FLAG_EXPECTED = 1
 const FLAG_KEY = 2
 
-/** What an append asks beside storing its entries. */
+/** The optional condition and idempotency key of an append. */
 export interface AppendTerms {
-  /** The ledger must end here: 0 when it must never have had an entry. */
+  /** The index that the ledger must end at; 0 requires that it has never had an entry. */
   readonly expectedLast: number | null
   readonly key: { readonly hash: Uint8Array; readonly crc: number } | null
 }
 
-/** An append without its ledger: what is known before the leader is asked. */
+/** An encoded append without its ledger id, which the leader fills in. */
 export interface AppendBody {
   readonly size: number
   /** The first chunk has room for the ledger's id. */
   readonly chunks: readonly Uint8Array[]
 }
 
-/**
- * Puts the body together. `places` holds start and size of each entry in the raw chunks as if they stood in one
- * piece; they are not copied.
- */
+/** `places` holds each entry's offset and size within the concatenated `raw` chunks. The chunks are not copied. */
 export function encodeAppendBody(
   terms: AppendTerms,
   places: readonly number[],
@@ -73,7 +70,7 @@ export function encodeAppendBody(
   return { size: head.byteLength + rawBytes, chunks: [head, ...raw] }
 }
 
-/** Makes the command of a body whose chunks nobody else uses: the ledger's id is written into the first. */
+/** Builds the command. It writes the ledger id into the first chunk of `body`, so the chunks must not be shared. */
 export function encodeAppend(ledgerId: LedgerId, body: AppendBody): EncodedCommand {
   const header = smallBytes(COMMAND_HEADER_BYTES)
   const view = viewOf(header)
@@ -86,17 +83,17 @@ export function encodeAppend(ledgerId: LedgerId, body: AppendBody): EncodedComma
   return { size: header.byteLength + body.size, chunks: [header, head, ...raw] }
 }
 
-/** An append that is looked at where it stands in an entry of the log. */
+/** An append, parsed in place within a log entry. */
 export interface AppendPlace {
   readonly ledgerId: LedgerId
   readonly expectedLast: number | null
   readonly hasKey: boolean
   readonly crc: number
   readonly count: number
-  /** Where the places of the entries start in the log entry, and where the raw bytes do. */
+  /** The offsets, within the log entry, of the offset and size table and of the raw bytes. */
   readonly placesAt: number
   readonly rawAt: number
-  /** Bytes of all entries together. */
+  /** The total size of the entries. */
   readonly bytes: number
 }
 
@@ -105,7 +102,7 @@ export function hasKey(head: DataView): boolean {
   return (head.getUint8(4) & FLAG_KEY) !== 0
 }
 
-/** Reads the append in `[start, end)` of an entry; `undefined` when it is none. */
+/** Parses the append in `[start, end)` of a log entry; `undefined` if it is malformed. */
 export function readAppend(entry: DataView, start: number, end: number): AppendPlace | undefined {
   if (end - start < APPEND_HEADER_BYTES || entry.getUint32(start + 8) > 0x1f_ffff) return undefined
   const flags = entry.getUint8(start + 4)

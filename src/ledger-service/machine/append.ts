@@ -1,4 +1,4 @@
-/** Appending: entries that stand in the log become pointers of a ledger, all of them or none. */
+/** Applies an append: atomically adds pointers to its entries in the log to the ledger. */
 import { ledgerIndex, type LogPosition, type Millis } from '../../base/brand.ts'
 import { LEDGER_PAGES_MAX } from '../../base/limits.ts'
 import { APPEND_PLACE_BYTES, type AppendPlace, hasKey, readAppend } from './append-codec.ts'
@@ -8,9 +8,7 @@ import type { LedgerState } from './state.ts'
 
 const KEY_AT = 16
 
-/**
- * Applies the append whose body is `[start, end)` of an entry, whose first byte stands at `position` in the log.
- */
+/** The body is `[start, end)` of the log entry, and `position` is the log position of the entry's first byte. */
 export function append(
   state: LedgerState,
   entry: DataView,
@@ -37,7 +35,7 @@ export function append(
   return store(state, ledger, place, entry, start, position, now)
 }
 
-/** Whether the append with this head, whatever ledger stands in it, would store nothing: its key was used before. */
+/** Whether the append's idempotency key was already used, so it would store nothing. Ignores the id in `head`. */
 export function isRepeat(state: LedgerState, ledgerId: LedgerId, head: DataView, now: Millis): boolean {
   return hasKey(head) && state.keys.find(ledgerId, head, KEY_AT, now) !== undefined
 }

@@ -1,4 +1,4 @@
-/** Making, deleting, trimming and expiring ledgers. */
+/** Applies the commands that create, delete, trim and expire ledgers. */
 import { unreachable } from '../../base/assert.ts'
 import type { Millis } from '../../base/brand.ts'
 import {
@@ -23,7 +23,7 @@ import type { LedgerState } from './state.ts'
 
 const DONE: LedgerReply = { part: 'ledger', type: 'done' }
 
-/** Applies any command but an append. */
+/** Applies any decoded command. Appends and moves are applied elsewhere. */
 export function applyLedgerCommand(state: LedgerState, command: LedgerCommand, now: Millis): LedgerReply {
   switch (command.type) {
     case 'createLedger':
@@ -57,7 +57,7 @@ function expireLedgers(state: LedgerState): LedgerReply {
   return DONE
 }
 
-/** Making a ledger that is there, with the same retention, answers the same. */
+/** Idempotent: succeeds if the ledger already exists with the same retention. */
 function createLedger(state: LedgerState, command: CreateLedger, now: Millis): LedgerReply {
   const { name, retention } = command
   if (!isName(LEDGER_NAME, name)) {

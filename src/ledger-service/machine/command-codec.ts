@@ -1,6 +1,6 @@
 /**
- * Commands of ledgers as bytes. Each stands behind the header of all commands (u8 kind, u8 version, u16 0, u32
- * length of the body). Kinds from 64 on are the ledgers'; each is at version 1:
+ * The log format of ledger commands. Each follows the common command header (u8 kind, u8 version, u16 0, u32 body
+ * length). Kinds from 64 upward belong to ledgers, and all are at version 1:
  *
  *  64 append         see `append-codec.ts`
  *  65 createLedger   name, u64 entries max, u64 bytes max, u64 age max in ms (0: none), u8 drop oldest
@@ -16,7 +16,7 @@ import type { LedgerCommand } from './commands.ts'
 import { commandReader } from '../../broker/machine/codec/command-reader.ts'
 import { NEWEST_LEVEL } from '../../broker/machine/levels.ts'
 
-/** The number of each kind of command in the log. Numbers are never given to another kind. */
+/** The number of each kind of command in the log. Numbers are never reassigned. */
 export const LEDGER_KINDS = {
   append: 64,
   createLedger: 65,
@@ -28,7 +28,7 @@ export const LEDGER_KINDS = {
 
 export const LEDGER_COMMAND_VERSION = 1
 
-/** Turns a command into bytes with its header. */
+/** Encodes a command, including its header. */
 export function encodeLedgerCommand(command: LedgerCommand): EncodedCommand {
   const into = new Writer(64)
   into.uint8(LEDGER_KINDS[command.type]).uint8(LEDGER_COMMAND_VERSION).uint16(0).uint32(0)
@@ -59,7 +59,7 @@ function writeBody(into: Writer, command: LedgerCommand): void {
   }
 }
 
-/** Reads the body of a command that is no append. Throws `BytesError`. */
+/** Decodes the body of a command other than an append or a move. Throws `BytesError`. */
 export function decodeLedgerCommand(kind: number, body: Uint8Array, level = NEWEST_LEVEL): LedgerCommand {
   const reader = commandReader(body, level)
   const command = readBody(kind, reader)

@@ -1,20 +1,20 @@
-/** The commands of ledgers in the log, what applying them answers, and their bytes before they are applied. */
+/** The types of ledger commands and of the replies to them. */
 import type { LedgerIndex, Millis } from '../../base/brand.ts'
 import type { ErrorCode } from '../../base/errors.ts'
 import type { PartReply } from '../../base/state-machine.ts'
 
-/** The number of a ledger in its group, never used again after a deletion. */
+/** A ledger's id within its broker group. It is never reused after a deletion. */
 export type LedgerId = number
 
 /** How long entries are kept. */
 export interface Retention {
-  /** At most so many entries. 1 or more. */
+  /** The maximum number of entries, at least 1. */
   readonly entriesMax: number
-  /** At most so many bytes of entries. 1 or more. */
+  /** The maximum total size of the entries, at least 1. */
   readonly bytesMax: number
-  /** Entries are kept so long in log time; 0: until something else ends them. */
+  /** The maximum age of an entry in log time; 0 for no age limit. */
   readonly ageMsMax: number
-  /** At the limit: the oldest entries go. Otherwise appends are refused. */
+  /** Whether a full ledger deletes its oldest entries instead of refusing appends. */
   readonly dropOldest: boolean
 }
 
@@ -24,25 +24,25 @@ export interface CreateLedger {
   readonly retention: Retention
 }
 
-/** Deletes a ledger, or lets its entries go and is to be repeated: it is answered `trimmed` then. */
+/** Deletes a ledger. The reply `trimmed` means that pages remain and the command must be repeated. */
 export interface DeleteLedger {
   readonly type: 'deleteLedger'
   readonly name: string
 }
 
-/** Entries before `firstIndex` are let go. A ledger that begins later already stays as it is. */
+/** Deletes the entries before `firstIndex`. It has no effect on a ledger that already begins later. */
 export interface TrimLedger {
   readonly type: 'trimLedger'
   readonly name: string
   readonly firstIndex: number
 }
 
-/** Lets everything go that is over by age at this entry's stamp. */
+/** Deletes the entries that have exceeded their maximum age when this command is applied. */
 export interface ExpireLedgers {
   readonly type: 'expireLedgers'
 }
 
-/** The commands that are decoded before they are applied. An append is applied where it stands. */
+/** The commands that are decoded before they are applied. An append is applied in place instead. */
 export type LedgerCommand = CreateLedger | DeleteLedger | TrimLedger | ExpireLedgers
 
 /** The append was applied, now or before. */
@@ -53,11 +53,11 @@ export interface Appended extends PartReply {
   readonly count: number
   /** Log time of the append. */
   readonly stampMs: Millis
-  /** The key was known: this is the answer of the first append. */
+  /** The idempotency key was already used, and this is the reply to the original append. */
   readonly repeated: boolean
 }
 
-/** What applying a command of ledgers answers. */
+/** The result of applying a ledger command. */
 export type LedgerReply =
   | Appended
   | (PartReply & {
@@ -70,12 +70,11 @@ export type LedgerReply =
   | (PartReply & { readonly part: 'ledger'; readonly type: 'trimmed'; readonly firstIndex: LedgerIndex })
   | (PartReply & { readonly part: 'ledger'; readonly type: 'done' })
 
-/** Whether the reply of a part is one of the ledgers. */
 export function isLedgerReply(reply: PartReply): reply is LedgerReply {
   return reply.part === 'ledger'
 }
 
-/** The answer of a command that changed nothing. */
+/** The reply to a refused command, which changed nothing. */
 export function ledgerRefused(code: ErrorCode, message: string): LedgerReply {
   return { part: 'ledger', type: 'refused', code, message }
 }

@@ -1,4 +1,4 @@
-/** The door of the ledger machine: what the service and the tools may use of it. */
+/** The public interface of the ledger machine, for the service and the tools. */
 export {
   type AppendBody,
   type AppendTerms,

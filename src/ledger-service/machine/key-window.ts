@@ -1,9 +1,9 @@
 /**
- * The idempotency keys of the latest appends, so that an append that a client repeats, at whatever leader, is
- * answered like the first time and stores nothing.
+ * The idempotency keys of recent appends. A retried append gets the original reply and stores nothing, even under a
+ * different leader.
  *
- * Slot: four words of the key's hash, the first mixed with the ledger's id; CRC-32 of the entries; how many; the
- * first one's index (2 words); stamp (2).
+ * Slot, in 32-bit words: key hash (4, the first XORed with the ledger id), CRC-32 of the entries (1), entry count (1),
+ * first index (2), stamp (2).
  */
 import { ledgerIndex, type LedgerIndex, type Millis } from '../../base/brand.ts'
 import { LEDGER_KEYS_MAX, LEDGER_KEYS_MS } from '../../base/limits.ts'
@@ -16,7 +16,7 @@ import { TABLE_LEDGER_KEY } from './tables.ts'
 
 const TWO_32 = 0x1_0000_0000
 
-/** What the first append with a key was answered. */
+/** The result of the first append with a given key. */
 export interface RememberedAppend {
   readonly crc: number
   readonly count: number
@@ -32,7 +32,7 @@ export class KeyWindow extends SlotWindow {
     this.reindex()
   }
 
-  /** The append that had the key whose hash stands at `at` of `entry`. */
+  /** Finds an earlier append by the key hash at offset `at` of `entry`. */
   find(ledgerId: LedgerId, entry: DataView, at: number, now: Millis): RememberedAppend | undefined {
     const a = (entry.getUint32(at) ^ ledgerId) >>> 0
     const b = entry.getUint32(at + 4)
@@ -62,7 +62,7 @@ export class KeyWindow extends SlotWindow {
     }
   }
 
-  /** Remembers an append that `find` did not know. */
+  /** Records an append that `find` did not find. */
   remember(ledgerId: LedgerId, entry: DataView, at: number, append: RememberedAppend): void {
     const sequence = this.pushSlot(append.stampMs)
     const { words } = this.ring
@@ -78,7 +78,7 @@ export class KeyWindow extends SlotWindow {
     this.addToIndex(this.ring.slotOf(sequence))
   }
 
-  /** What is inconsistent: for checks only, it walks. */
+  /** The violated invariants. It scans all keys, so it is only for consistency checks. */
   faults(): string[] {
     const { ring } = this
     if (this.#index.size !== ring.head - ring.tail) return ['the index knows each remembered key once']

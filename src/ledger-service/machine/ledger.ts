@@ -1,5 +1,5 @@
 /**
- * One ledger: entries with dense indexes from 1, of which the oldest go by its retention or by a trim.
+ * One ledger: entries with consecutive indexes from 1. Retention or a trim deletes the oldest ones.
  *
  * Ledger row: u8 version, u8 when full (0 refuse, 1 drop the oldest), u16 0, u64 entries max, u64 bytes max,
  * u64 age max in ms (0: none), u64 created at, u64 first index, u64 next index, u64 bytes of all entries ever
@@ -23,18 +23,18 @@ import { LedgerPage } from './page.ts'
 import { TABLE_LEDGER } from './tables.ts'
 import type { LedgerView } from './view.ts'
 
-/** Dropped places in front of the pages are cleared at this many. */
+/** The page array is compacted once this many dropped pages have accumulated at its front. */
 const FRONT_MAX = 1024
 
-/** The pages of all ledgers together. */
+/** Accounting for the pages of all ledgers. */
 export interface PageBook {
   readonly rows: RowLedger
-  /** How many pages there are. */
+  /** The number of pages. */
   count: number
-  /** Entries in all pages, and their bytes. */
+  /** The number and total size of the entries in all pages. */
   entries: number
   bytes: number
-  /** Pages that are full and were not handed out yet. */
+  /** Full pages whose rows have not yet been drained to the tables. */
   filled: LedgerPage[]
 }
 
@@ -43,19 +43,19 @@ export class Ledger extends Row implements LedgerView {
   readonly name: string
   readonly retention: Retention
   readonly createdAt: Millis
-  /** Rule: firstIndex <= nextIndex. Equal: no entry is there. */
+  /** Rule: firstIndex <= nextIndex. They are equal when the ledger is empty. */
   firstIndex = ledgerIndex(1)
   nextIndex = ledgerIndex(1)
-  /** Bytes of all entries that were ever appended. */
+  /** The total size of all entries ever appended. */
   bytesEnd = 0
   readonly #book: PageBook
   /**
-   * Places before `#front` are dropped. Rule: pages have no holes, and the last one ends at `nextIndex`. A command
-   * drops a bounded number of them, so pages that hold nothing any more may still stand in front.
+   * Elements before `#front` are dropped. Rule: pages have no gaps, and the last one ends at `nextIndex`. A command
+   * drops a bounded number of pages, so pages without retained entries may remain at the front.
    */
   #pages: LedgerPage[] = []
   #front = 0
-  /** Where the lowest entry stands; `undefined` while it is to be looked for. */
+  /** The cached lowest log position of any entry; `undefined` when it must be recomputed. */
   #lowest: LogPosition | undefined
 
   constructor(id: LedgerId, name: string, retention: Retention, createdAt: Millis, book: PageBook) {
@@ -71,12 +71,12 @@ export class Ledger extends Row implements LedgerView {
     return this.nextIndex - this.firstIndex
   }
 
-  /** Bytes of the entries in the pages that are there: what a trim leaves of a page counts with it. */
+  /** The size of the entries in the remaining pages. A partly trimmed page counts in full. */
   get bytes(): number {
     return this.bytesEnd - (this.#firstPage?.bytesBefore ?? this.bytesEnd)
   }
 
-  /** Where the lowest bytes stand that the ledger still needs; `undefined` without an entry. */
+  /** The lowest log position that the ledger still needs; `undefined` if it has no entries. */
   get neededFrom(): LogPosition | undefined {
     this.#lowest ??= this.#findLowest()
     return this.#lowest
@@ -91,7 +91,7 @@ export class Ledger extends Row implements LedgerView {
     return lowest
   }
 
-  /** Pages with entries that stand below a position of the log. */
+  /** The pages with entries below a log position. */
   *pagesBelow(position: LogPosition): Generator<LedgerPage> {
     for (let at = this.#front; at < this.#pages.length; at++) {
       const page = this.#pages[at] as LedgerPage
@@ -99,7 +99,7 @@ export class Ledger extends Row implements LedgerView {
     }
   }
 
-  /** The log time of the newest entry, 0 when none is there. */
+  /** The log time of the newest entry, or 0 if there is none. */
   get lastStampMs(): Millis {
     return this.#pages.at(-1)?.lastStampMs ?? (0 as Millis)
   }
@@ -108,12 +108,12 @@ export class Ledger extends Row implements LedgerView {
     return this.#pages[this.#front]
   }
 
-  /** Bytes at which a page is full. */
+  /** The total entry size at which a page is full. */
   get #pageBytes(): number {
     return Math.min(LEDGER_PAGE_BYTES, this.retention.bytesMax / LEDGER_PAGES_PER_BYTES_MAX)
   }
 
-  /** The most pages that entries of this count and size together can open. */
+  /** An upper bound on the pages that `count` entries with a total size of `bytes` can add. */
   pagesFor(count: number, bytes: number): number {
     return Math.min(count, 1 + Math.ceil(count / LEDGER_PAGE_POINTERS) + Math.ceil(bytes / this.#pageBytes))
   }
@@ -136,14 +136,14 @@ export class Ledger extends Row implements LedgerView {
   }
 
   /**
-   * The entries of a page, of `bytes` together, stand elsewhere now: all that it holds, or the first ones of a page
-   * that still grows. A page that changed otherwise since it was read stays as it is.
+   * Points a page at the new location of its entries, whose total size is `bytes`. The move covers the whole page, or a
+   * prefix of a page that is still growing. It is ignored if the page has changed in any other way since it was read.
    */
   relocate({ firstIndex, lowestPosition, pointers }: MovedPage, bytes: number): void {
     const page = this.pageAt(Math.max(firstIndex, this.firstIndex))
     if (page?.firstIndex !== firstIndex || page.lowestPosition !== lowestPosition) return
     const count = pointers.byteLength / LEDGER_POINTER_BYTES
-    // Only what is full may have left the memory, on one member earlier than on another.
+    // A full page may have been evicted, at a different time on each member, so it can only be moved as a whole.
     const isFull = this.#isFull(page)
     if ((isFull && count !== page.count) || page.bytesOfFirst(count) !== bytes) return
     page.relocate(pointers)
@@ -156,7 +156,7 @@ export class Ledger extends Row implements LedgerView {
     return page.count === LEDGER_PAGE_POINTERS || page.bytes >= this.#pageBytes
   }
 
-  /** The page that holds an index, `undefined` outside of the ledger. */
+  /** The page that holds an index; `undefined` outside the ledger. */
   pageAt(index: number): LedgerPage | undefined {
     if (index < this.firstIndex || index >= this.nextIndex) return undefined
     return this.#pages[this.#binarySearch((page) => page.endIndex > index)]
@@ -167,7 +167,7 @@ export class Ledger extends Row implements LedgerView {
     return this.#pages[this.#binarySearch((page) => page.lastStampMs >= timeMs)]
   }
 
-  /** The first place for which `holds`, which holds for all places behind it as well. */
+  /** The first array index at which `holds` is true. `holds` must also be true for all later pages. */
   #binarySearch(holds: (page: LedgerPage) => boolean): number {
     let low = this.#front
     let high = this.#pages.length
@@ -179,7 +179,7 @@ export class Ledger extends Row implements LedgerView {
     return low
   }
 
-  /** Lets go what retention lets go at this log time. Bytes and age: only whole pages. */
+  /** Applies retention at this log time. The size and age limits delete only whole pages. */
   expire(now: Millis): void {
     const { entriesMax, bytesMax, ageMsMax, dropOldest } = this.retention
     let first: number = this.firstIndex
@@ -194,7 +194,7 @@ export class Ledger extends Row implements LedgerView {
     this.moveFirst(first)
   }
 
-  /** Whether `expire` would let something go by age, or drop pages that hold nothing any more. */
+  /** Whether `expire` would delete entries by age, or drop pages that have no retained entries. */
   isOver(now: Millis): boolean {
     const page = this.#firstPage
     if (page === undefined) return false
@@ -202,7 +202,7 @@ export class Ledger extends Row implements LedgerView {
     return page.endIndex <= this.firstIndex || (ageMsMax > 0 && page.lastStampMs + ageMsMax <= now)
   }
 
-  /** Entries before `first` are gone, and some of the pages that hold nothing any more. */
+  /** Deletes the entries before `first`, and drops a bounded number of pages that have no retained entries. */
   moveFirst(first: number): void {
     if (first > this.firstIndex) {
       assert(first <= this.nextIndex, 'a ledger begins at or before its end')
@@ -225,7 +225,7 @@ export class Ledger extends Row implements LedgerView {
     this.#front = 0
   }
 
-  /** Deletes the ledger. False when pages are left, of which it has dropped some: then again. */
+  /** Deletes the ledger. Returns false if some pages remain, in which case it must be called again. */
   remove(): boolean {
     this.moveFirst(this.nextIndex)
     if (this.pageCount > 0) return false
@@ -233,7 +233,7 @@ export class Ledger extends Row implements LedgerView {
     return true
   }
 
-  /** Takes over pages that were read, in their order. Returns what is wrong. */
+  /** Adopts the loaded pages, which must be in order. Returns the inconsistency that it finds, if any. */
   restore(pages: readonly LedgerPage[]): string | undefined {
     let end: number = pages[0]?.firstIndex ?? this.nextIndex
     let bytes = pages[0]?.bytesBefore ?? this.bytesEnd
@@ -256,7 +256,7 @@ export class Ledger extends Row implements LedgerView {
       : 'a ledger lacks its first page'
   }
 
-  /** Rules that do not hold, as sentences. */
+  /** The violated invariants. */
   faults(): string[] {
     const faults: string[] = []
     const pages = this.#pages.slice(this.#front)

@@ -1,6 +1,6 @@
 /**
- * Rebuilds the ledgers from their rows, which come from a disk: a row that does not fit is reported, left out,
- * and counts for the digest as it is, so that any change of a byte shows.
+ * Rebuilds the ledgers from their rows on disk. An invalid row is reported and skipped, but still counts toward the
+ * digest unchanged, so that any corrupted byte is detected.
  */
 import { ledgerIndex, type Millis } from '../../base/brand.ts'
 import { BytesError, Reader } from '../../base/bytes.ts'
@@ -13,7 +13,7 @@ import { TABLE_LEDGER, TABLE_LEDGER_KEY, TABLE_LEDGER_META, TABLE_LEDGER_PAGE } 
 
 const KEY_START = 2
 
-/** Takes rows in any order; `finish` builds the state once. */
+/** Accepts rows in any order. Call `finish` once to build the state. */
 export class LedgerLoader {
   readonly #state: LedgerState
   readonly #ledgers: Ledger[] = []
@@ -24,7 +24,7 @@ export class LedgerLoader {
     this.#state = state
   }
 
-  /** Takes one row of a table of ledgers. Throws `BytesError` and `UnknownVersionError`. */
+  /** Adds one row of a ledger table. Throws `BytesError` and `UnknownVersionError`. */
   add(table: number, key: Uint8Array, value: Uint8Array): void {
     readRowVersion(new Reader(value), table)
     switch (table) {
@@ -82,7 +82,7 @@ export class LedgerLoader {
     this.#state.rows.restore(page, key, value)
   }
 
-  /** Puts everything together. Returns what is wrong. */
+  /** Assembles the state and returns the inconsistencies that it finds. */
   finish(): string[] {
     const state = this.#state
     const problems: string[] = []

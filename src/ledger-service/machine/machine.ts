@@ -1,6 +1,6 @@
 /**
- * The ledger machine: what the commands of ledgers mean. It stands beside the broker machine in the same log and
- * shares its rows, its digest, its log time and its applied index (`MachinePart`).
+ * The state machine that applies ledger commands. It is a `MachinePart` of the broker machine, and shares its log,
+ * rows, digest, log time and applied index.
  */
 import { assert } from '../../base/assert.ts'
 import type { LogPosition, Millis } from '../../base/brand.ts'
@@ -24,7 +24,7 @@ export class LedgerMachine implements MachinePart, LedgersView {
   /** Log time of the last entry; 0 until one was applied. */
   #now = 0 as Millis
 
-  /** `rows` are those of the machine that it is a part of. */
+  /** `rows` belongs to the enclosing broker machine. */
   constructor(rows: RowLedger, keysMax?: number) {
     this.#state = new LedgerState(rows, keysMax)
   }
@@ -166,7 +166,7 @@ export class LedgerMachine implements MachinePart, LedgersView {
     }
   }
 
-  /** Ledgers that got or lost entries since the last call, and forgets them. */
+  /** Returns and clears the set of ledgers that gained or lost entries since the last call. */
   takeChanged(): ReadonlySet<LedgerId> {
     const { changed } = this.#state
     if (changed.size > 0) this.#state.changed = new Set()

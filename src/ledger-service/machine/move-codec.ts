@@ -1,13 +1,13 @@
 /**
- * Entries that are needed from below a rising floor, appended again: what the pages that lead to them are to hold, and
- * the bytes of the entries one after the other.
+ * The log format of a move, which re-appends entries that are still needed from below the next floor. It holds the new
+ * pointers of their pages, followed by the concatenated entries.
  *
- *   0  u32  how many pages, and for each:
- *           u32 ledger id, u64 index of its first entry, u64 lowest position at which an entry of it stood,
- *           u32 how many pointers, pointers as in the row of a page, whose positions count from the raw bytes on
+ *   0  u32  page count, and for each page:
+ *           u32 ledger id, u64 index of its first entry, u64 lowest position of its entries before the move,
+ *           u32 pointer count, pointers as in a page row, with positions relative to the start of the raw bytes
  *   .       raw bytes
  *
- * Entries in front that the ledger holds no more have a pointer and no bytes.
+ * Leading entries that the ledger has already deleted have a pointer but no bytes.
  */
 import { BytesError, getUint64, Reader, setUint64, viewOf, Writer } from '../../base/bytes.ts'
 import { LEDGER_PAGE_POINTERS, LEDGER_POINTER_BYTES } from '../../base/limits.ts'
@@ -17,22 +17,22 @@ import type { LedgerId } from './commands.ts'
 
 const PAGE_HEAD_BYTES = 24
 
-/** A page whose entries were appended again. */
+/** A page whose entries were re-appended. */
 export interface MovedPage {
   readonly ledgerId: LedgerId
   readonly firstIndex: number
-  /** Where its lowest entry stood: a page that was moved meanwhile is another one. */
+  /** The page's lowest position before the move. A mismatch shows that it was moved in the meantime. */
   readonly lowestPosition: number
   /** `LEDGER_POINTER_BYTES` for each entry. */
   readonly pointers: Uint8Array
 }
 
-/** The same, with the bytes to which the pointers lead, counted from their beginning on. */
+/** A page with the bytes of its entries. The pointers are relative to the start of `raw`. */
 export interface PageToMove extends MovedPage {
   readonly raw: Uint8Array
 }
 
-/** Changes the pointers: their positions count from the raw bytes of all pages on. */
+/** Mutates the pointers, making them relative to the concatenated raw bytes of all pages. */
 export function encodeMove(pages: readonly PageToMove[]): EncodedCommand {
   const into = new Writer(1024)
   into.uint8(LEDGER_KINDS.moveEntries).uint8(LEDGER_COMMAND_VERSION).uint16(0).uint32(0).uint32(pages.length)
@@ -49,7 +49,7 @@ export function encodeMove(pages: readonly PageToMove[]): EncodedCommand {
   return { size, chunks: [head, ...pages.map(({ raw }) => raw)] }
 }
 
-/** Reads a body that stands at `position` of the log, where its pointers then lead. Throws `BytesError`. */
+/** Decodes a body stored at log `position`, and converts its pointers to log positions. Throws `BytesError`. */
 export function decodeMove(body: Uint8Array, position: number): readonly MovedPage[] {
   const reader = new Reader(body)
   const count = reader.uint32()

@@ -1,11 +1,11 @@
-/** Entries that were appended again above a rising floor: their ledgers lead to the new place from this entry on. */
+/** Applies a move: points ledger pages at the copies of their entries that were re-appended above the next floor. */
 import { LEDGER_POINTER_BYTES } from '../../base/limits.ts'
 import { viewOf } from '../../base/bytes.ts'
 import type { LedgerReply } from './commands.ts'
 import { decodeMove } from './move-codec.ts'
 import type { LedgerState } from './state.ts'
 
-/** `position` is where the body stands in the log. Pages that went or changed meanwhile are passed over. */
+/** `position` is the log position of the body. Pages that were deleted or changed in the meantime are skipped. */
 export function moveEntries(state: LedgerState, body: Uint8Array, position: number): LedgerReply {
   for (const page of decodeMove(body, position)) {
     state.byId.get(page.ledgerId)?.relocate(page, sizeOf(page.pointers))

@@ -1,13 +1,12 @@
 /**
- * Pointers of a ledger's entries into the log, in pages that are rows of a table. A page is full at 256
- * pointers, or when the bodies that it points to are large together, so that retention, which lets whole pages
- * go, is fine enough. Of each page what follows is kept in memory; its pointers only until it is full and
- * handed out to the table.
+ * Pages of pointers from a ledger's entries into the log. Each page is one table row. A page is full at 256 pointers,
+ * or earlier if its entries are large, so that retention, which deletes whole pages, stays fine-grained. A page's
+ * summary stays in memory; its pointers stay only until it is full and its row has been drained to the tables.
  *
  * Page row:                                     Pointer, 24 bytes:
  *   0  u8   version, 1                            0  u64  position of the entry's first byte in the log
  *   1  u8   0                                     8  u32  size of the entry
- *   2  u16  how many pointers                    12  u32  0
+ *   2  u16  pointer count                        12  u32  0
  *   4  u32  0                                    16  u64  log time at which it was appended
  *   8  u64  bytes of the ledger's entries before it
  *  16       pointers
@@ -23,7 +22,7 @@ import { ledgerPageKey, TABLE_LEDGER_PAGE } from './tables.ts'
 const PAGE_HEADER_BYTES = 16
 const POINTERS_AT_FIRST = 32
 
-/** Where an entry's bytes stand and when it was appended. */
+/** An entry's location in the log and its append time. */
 export interface EntryPointer {
   readonly position: LogPosition
   readonly size: number
@@ -34,9 +33,9 @@ export interface EntryPointer {
 export class LedgerPage extends Row {
   readonly ledgerId: number
   readonly firstIndex: LedgerIndex
-  /** Bytes of all entries of the ledger before this page, those that are gone included. */
+  /** The total size of the ledger's entries before this page, including deleted ones. */
   readonly bytesBefore: number
-  /** No entry of the page stands below. */
+  /** The lowest log position of the page's entries. */
   lowestPosition = Number.MAX_SAFE_INTEGER as LogPosition
   count = 0
   bytes = 0
@@ -50,7 +49,7 @@ export class LedgerPage extends Row {
     this.bytesBefore = bytesBefore
   }
 
-  /** Reads a page row back, with its pointers. Throws `BytesError`. */
+  /** Decodes a page row, including its pointers. Throws `BytesError`. */
   static read(ledgerId: number, firstIndex: LedgerIndex, row: Uint8Array): LedgerPage {
     const pointers = pointersIn(row)
     if (pointers === undefined || pointers.byteLength === 0) {
@@ -83,7 +82,7 @@ export class LedgerPage extends Row {
     this.lastStampMs = stampMs
   }
 
-  /** Bytes of the first entries; `undefined` when there are fewer, or when they are not all and not in memory. */
+  /** The size of the first `count` entries; `undefined` if there are fewer, or if a proper prefix is not in memory. */
   bytesOfFirst(count: number): number | undefined {
     if (count === this.count) return this.bytes
     const pointers = this.pointers
@@ -101,8 +100,8 @@ export class LedgerPage extends Row {
   }
 
   /**
-   * Entries of the page stand elsewhere now: these are the pointers to all of them, or to the first ones while the
-   * rest is in memory. Sizes and times are what they were.
+   * Replaces the pointers after a move: all of them, or a prefix if the rest is in memory. Sizes and times are
+   * unchanged.
    */
   relocate(pointers: Uint8Array): void {
     const [count, bytes] = [this.count, this.bytes]
@@ -124,7 +123,7 @@ export class LedgerPage extends Row {
     this.#pointers = larger
   }
 
-  /** The page takes no more and its row was handed out: from now on its pointers are read from the table. */
+  /** Evicts the pointers of a full page whose row has been drained. They are read from the table from then on. */
   release(): void {
     this.#pointers = undefined
   }
@@ -152,7 +151,7 @@ export class LedgerPage extends Row {
   }
 }
 
-/** The pointers in the bytes of a page row; `undefined` when the bytes are none. */
+/** The pointers in a page row; `undefined` if the row is malformed. */
 export function pointersIn(row: Uint8Array): Uint8Array | undefined {
   if (row.byteLength < PAGE_HEADER_BYTES || row[0] !== ROW_VERSION) return undefined
   const count = viewOf(row).getUint16(2)
@@ -161,7 +160,7 @@ export function pointersIn(row: Uint8Array): Uint8Array | undefined {
   return fits ? pointers : undefined
 }
 
-/** One of several pointers. Throws `BytesError` when it is no pointer. */
+/** Decodes the pointer in `slot`. Throws `BytesError` if it is out of range. */
 export function pointerAt(pointers: Uint8Array, slot: number): EntryPointer {
   const view = viewOf(pointers)
   const at = slot * LEDGER_POINTER_BYTES

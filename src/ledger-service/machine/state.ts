@@ -1,5 +1,5 @@
 /**
- * The whole state of the ledger machine. The files with the commands change it; `machine.ts` feeds it.
+ * The complete state of the ledger machine. `machine.ts` dispatches commands to the modules that change it.
  *
  * Meta row: u8 version, u8 0, u16 0, u32 next ledger id, u64 head and u64 tail of the ring of keys.
  */
@@ -13,13 +13,13 @@ import { KeyWindow } from './key-window.ts'
 import type { Ledger, PageBook } from './ledger.ts'
 import { TABLE_LEDGER_META } from './tables.ts'
 
-/** What belongs to no single ledger. There is a row from the first ledger on. */
+/** The state that all ledgers share. Its row exists once the first ledger has been created. */
 export class LedgerMeta extends Row {
   nextId: LedgerId = 1
   keysHead = 0
   keysTail = 0
 
-  /** Reads the row back. Throws `BytesError`. */
+  /** Decodes the row. Throws `BytesError`. */
   restore(value: Uint8Array): void {
     const reader = new Reader(value, 4)
     const [nextId, head, tail] = [reader.uint32(), reader.uint64(), reader.uint64()]
@@ -53,12 +53,12 @@ export class LedgerState {
   readonly #byName = new Map<string, Ledger>()
   /** The format level before the entry that is being applied. */
   level = FIRST_LEVEL
-  /** Ledgers that got entries or lost some, since they were last taken. */
+  /** The ledgers that gained or lost entries since the last `takeChanged`. */
   changed = new Set<LedgerId>()
-  /** What the ages of entries are measured against while an entry of the log is applied. */
+  /** The time against which ages are measured while the current log entry is applied. */
   expiryTime = 0 as Millis
 
-  /** `keysMax` can be made small for tests; all members must have the same. */
+  /** Tests may lower `keysMax`. It must be the same on all members. */
   constructor(rows: RowLedger, keysMax?: number) {
     this.rows = rows
     this.keys = new KeyWindow(rows, keysMax)

@@ -1,6 +1,6 @@
 /**
- * The tables of the ledger machine. They stand beside the broker's under the same first byte, so that rows of
- * both are one set: loaded, snapshotted and digested together.
+ * The tables of the ledger machine. Their keys have the same first byte as the broker's tables, so the rows of both
+ * are loaded, snapshotted and digested together.
  *
  *   table             rest of the key                       one row for
  *    64 ledger meta                                         all ledgers together

@@ -1,6 +1,6 @@
 /**
- * What the service may read of the ledger machine. Read-only and synchronous; the objects are the machine's own
- * and must not be changed or kept across an `await`.
+ * The service's read-only, synchronous view of the ledger machine. The objects belong to the machine and must not be
+ * changed or kept across an `await`.
  */
 import type { LedgerIndex, LogPosition, Millis } from '../../base/brand.ts'
 import type { LedgerId, Retention } from './commands.ts'
@@ -10,7 +10,7 @@ export interface LedgerView {
   readonly name: string
   readonly retention: Retention
   readonly createdAt: Millis
-  /** The oldest entry that is there. Equal to `nextIndex` when none is. */
+  /** The index of the oldest retained entry. Equal to `nextIndex` if the ledger is empty. */
   readonly firstIndex: LedgerIndex
   /** The index that the next entry gets. */
   readonly nextIndex: LedgerIndex
@@ -19,11 +19,11 @@ export interface LedgerView {
   readonly lastStampMs: Millis
 }
 
-/** Pointers that stand together. */
+/** A page of pointers to consecutive entries. */
 export interface LedgerPageView {
   readonly firstIndex: LedgerIndex
   readonly endIndex: LedgerIndex
-  /** No entry of the page stands below. */
+  /** The lowest log position of the page's entries. */
   readonly lowestPosition: LogPosition
   /** The key of the row that holds the pointers. */
   readonly key: Uint8Array
@@ -31,7 +31,7 @@ export interface LedgerPageView {
   readonly pointers: Uint8Array | undefined
 }
 
-/** Names a page. */
+/** Identifies a page. */
 export interface LedgerPagePlace {
   readonly ledgerId: LedgerId
   readonly firstIndex: LedgerIndex
@@ -45,13 +45,13 @@ export interface LedgersView {
   pageAt(id: LedgerId, index: number): LedgerPageView | undefined
   /** The first page with an entry that was appended at or after a log time; `undefined` without one. */
   pageAtTime(id: LedgerId, timeMs: number): LedgerPageView | undefined
-  /** Pages with entries that stand below a position of the log. */
+  /** The pages with entries below a log position. */
   pagesBelow(position: LogPosition): Iterable<LedgerPagePlace>
-  /** Whether an append has a key that was used before, so that nothing of it is stored. `head`: its first chunk. */
+  /** Whether an append's idempotency key was already used, so it would store nothing. `head` is its first chunk. */
   isRepeat(id: LedgerId, head: Uint8Array): boolean
-  /** Whether entries are over by age at this log time. */
+  /** Whether any ledger has expired entries at this log time, or pages left to drop. */
   isExpiryDue(now: Millis): boolean
 }
 
-/** What the ledgers hold of everything that has a count limit. */
+/** The current usage of each ledger resource that has a count limit. */
 export type LedgerCounts = Readonly<Record<'ledgers' | 'ledgerPages' | 'ledgerIds', number>>
