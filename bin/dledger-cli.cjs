@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** Starts the program `dledger-cli` after what must hold before anything else does: enough threads, a new Node. */
+/** Starts `dledger-cli`, after sizing the libuv thread pool and checking the Node version. */
 'use strict'
 
 process.env.UV_THREADPOOL_SIZE = process.env.UV_THREADPOOL_SIZE || '16'

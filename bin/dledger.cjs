@@ -1,13 +1,13 @@
 #!/usr/bin/env node
-/** Starts the program `dledger` after what must hold before anything else does: enough threads, a new Node. */
+/** Starts `dledger`, after sizing the libuv thread pool, tuning V8 and checking the Node version. */
 'use strict'
 
 process.env.UV_THREADPOOL_SIZE = process.env.UV_THREADPOOL_SIZE || '16'
-// V8 starts a full collection once the heap and the buffers beside it have doubled. The heap of a member is small and
-// messages pass through its buffers, so it would do little else: a follower spent half of its time on that.
+// By default V8 starts a full collection once the heap and external buffers have doubled. A member's heap is small and
+// messages flow through buffers, so collections would dominate: they took half of a follower's time.
 const v8 = require('node:v8')
 v8.setFlagsFromString('--heap-growing-percent=200')
-// What outlives a collection in one busy moment, V8 puts beside the small collections for good. In one process of four
-// that were the calls themselves: 10 MB/s of garbage for the next full collection, and small ones five times as long.
+// After a burst, V8 may allocate short-lived objects directly in the old generation from then on. In one process in
+// four this hit the per-call objects, adding 10 MB/s of old garbage and making minor collections five times slower.
 v8.setFlagsFromString('--no-allocation-site-pretenuring')
 require('./launch.cjs')('dledger')

@@ -1,4 +1,4 @@
-/** What both programs share: refuse an old Node and a project that is not built in one sentence, then go. */
+/** The launcher of both binaries. It reports an unsupported Node or a missing build, or else loads the entry point. */
 'use strict'
 
 const { existsSync } = require('node:fs')
@@ -23,7 +23,7 @@ module.exports = function launch(program) {
   })
 }
 
-/** A checkout can be built. An installed package has no sources, so it must be packed again. */
+/** A checkout can be built, but an installed package has no sources and must be packed again. */
 function buildFault(program) {
   if (existsSync(path.join(ROOT, 'scripts', 'build.mjs'))) {
     return `${program} is not built yet: run "npm run build" in ${ROOT}`

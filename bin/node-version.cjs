@@ -1,7 +1,7 @@
-/** The versions of Node that run this project. Written so that very old ones can still read it. */
+/** Checks the Node version. It uses old syntax, so that very old versions can still parse it. */
 'use strict'
 
-/** One sentence when this Node is not supported, otherwise an empty text. Keep it equal to `engines` in package.json. */
+/** An error message if the version is unsupported, or else ''. Keep it in sync with `engines` in package.json. */
 module.exports.nodeFault = function nodeFault(version) {
   var running = version || process.versions.node
   var parts = running.split('.').map(Number)

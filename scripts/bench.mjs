@@ -1,4 +1,4 @@
-/** `npm run bench -- NAME`: sets the project up, compiles the benches and runs one. */
+/** `npm run bench -- NAME`: sets the project up, compiles the benchmarks and runs one. */
 import { compileTool, runNode, setUp } from './setup.mjs'
 
 setUp()

@@ -1,6 +1,6 @@
 /**
- * `node scripts/bundle-console.mjs [FOLDER]`: bundles src/console into FOLDER/console (default: dist/console). The result
- * is index.html, licenses.txt, and one script, style sheet and icon in assets/, each named by a hash of its content.
+ * `node scripts/bundle-console.mjs [DIR]`: bundles src/console into DIR/console (default: dist/console). The result is
+ * index.html, licenses.txt, and one script, style sheet and icon in assets/, each named by a hash of its content.
  */
 import { createHash } from 'node:crypto'
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

@@ -1,13 +1,13 @@
 /**
- * `node scripts/bundle.mjs FOLDER`: joins the compiled modules in FOLDER that each program loads into a few files.
- * Node spends a third of the start of a member on finding and reading 450 of them. Packages stay where they are.
+ * `node scripts/bundle.mjs DIR`: bundles the compiled modules in DIR into a few files for each binary. Unbundled, Node
+ * spends a third of a member's startup time resolving and reading 450 modules. Packages stay external.
  */
 import { join } from 'node:path'
 import { rolldown } from 'rolldown'
 
 const PROGRAMS = ['dledger', 'dledger-cli']
 
-// Beside the programs: what a module finds by its own place, such as the definition files, is as far from there.
+// Bundles are written beside the entry points, so that module-relative paths, such as to .proto files, still resolve.
 const folder = join(process.argv[2] ?? 'dist', 'cli')
 const bundle = await rolldown({
   input: Object.fromEntries(PROGRAMS.map((name) => [name, join(folder, `${name}.js`)])),

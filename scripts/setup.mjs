@@ -1,6 +1,6 @@
 /**
- * Brings a clone to the point where it runs: packages installed, sources compiled. Does only what has changed
- * since the last time, and says what it waits for. Plain Node: it runs before anything is installed.
+ * Makes a clone runnable: installs the packages and compiles the sources. It skips steps whose inputs are unchanged and
+ * prints its progress. It uses only Node built-ins, because it runs before anything is installed.
  */
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
@@ -20,19 +20,19 @@ import { fileURLToPath } from 'node:url'
 
 const { nodeFault } = createRequire(import.meta.url)('../bin/node-version.cjs')
 
-/** The folder of the project. */
+/** The project's root directory. */
 export const ROOT = dirname(dirname(fileURLToPath(import.meta.url)))
 
 const INSTALL_MARK = join(ROOT, 'node_modules', '.dledger-setup')
 const TSC = join(ROOT, 'node_modules', 'typescript', 'bin', 'tsc')
 
-/** What each script that runs on the compiler's output does. */
+/** The scripts that run on the compiler's output, by their progress message. */
 const BUNDLERS = {
   'joining the files of each program': join('scripts', 'bundle.mjs'),
   'bundling the console': join('scripts', 'bundle-console.mjs'),
 }
 
-/** Installs and builds what is not up to date. Ends the process with one sentence when that fails. */
+/** Installs and builds whatever is out of date. On failure, prints the error and exits. */
 export function setUp() {
   const fault = nodeFault()
   if (fault !== '') giveUp(fault)
@@ -75,9 +75,9 @@ function build(out, inputs, emit) {
   if (textOf(mark) === wanted) return
   const next = `${out}-next-${process.pid}`
   emit(next)
-  // Somebody else did the same meanwhile, and may run it already.
+  // Another process finished the same build in the meantime, and its output may already be in use.
   if (textOf(mark) === wanted) return remove(next)
-  // Sources look for the definition files and the version beside their folder.
+  // The code expects the .proto files and package.json beside its `src` directory.
   if (existsSync(join(ROOT, next, 'src'))) {
     for (const name of ['proto', 'package.json']) symlinkSync(join('..', name), join(ROOT, next, name))
   }
@@ -86,8 +86,8 @@ function build(out, inputs, emit) {
 }
 
 /**
- * Puts a finished folder in the place of another at once: what runs never sees a half one. Others may do the same at the same
- * time; what they are still writing is left alone.
+ * Replaces `out` with the finished directory `next` by renaming, so that no process sees a partial build. Concurrent
+ * builds are safe: temporary directories are removed only if their process has exited.
  */
 function replace(out, next) {
   const old = `${out}-next-old-${process.pid}`
@@ -101,7 +101,7 @@ function replace(out, next) {
   }
 }
 
-/** Does nothing when the one is not there, or the other is. */
+/** Does nothing if `from` is missing or `to` already exists. */
 function move(from, to) {
   try {
     renameSync(join(ROOT, from), join(ROOT, to))
@@ -123,7 +123,7 @@ function remove(name) {
   rmSync(join(ROOT, name), { recursive: true, force: true })
 }
 
-/** Runs a Node program in the project's folder with its output shown; returns its exit code. */
+/** Runs a Node script in the project root with inherited stdio, and returns its exit code. */
 export function runNode(args, env = {}) {
   const { status, error } = spawnSync(process.execPath, args, {
     cwd: ROOT,
@@ -139,7 +139,7 @@ function install() {
   if (textOf(INSTALL_MARK) === wanted) return
   if (!installedAsLocked()) {
     const flags = ['ci', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund']
-    // The npm that runs this script passes on its own settings, such as those of `npm install -g` or `npm pack --dry-run`.
+    // Overrides settings inherited from a parent npm, such as those of `npm install -g` or `npm pack --dry-run`.
     const overrides = [
       '--include=dev',
       '--include=optional',
@@ -154,7 +154,7 @@ function install() {
   writeFileSync(INSTALL_MARK, wanted)
 }
 
-/** Whether somebody else, for example `npm ci`, has already installed exactly what the lock file says. */
+/** Whether the installed packages already match the lock file, for example after a manual `npm ci`. */
 function installedAsLocked() {
   const there = textOf(join(ROOT, 'node_modules', '.package-lock.json'))
   if (there === '') return false
@@ -168,7 +168,7 @@ function installedAsLocked() {
   )
 }
 
-/** npm as a Node program, so that no shell is needed: the npm that runs us, or the one beside this Node. */
+/** The path of npm's entry script, so that no shell is needed: the parent npm, or the one beside this Node. */
 function npmProgram() {
   const beside = dirname(process.execPath)
   const places = [
