@@ -1,5 +1,5 @@
 /**
- * Waits until the process that started it has ended, however that was: then its standard input ends. Removes what is left.
+ * Cleans up after its parent process, however that ends. It detects the end when its standard input closes.
  *
  *   node caretaker.js PID HOSTS_FILE
  */

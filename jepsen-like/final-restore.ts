@@ -8,12 +8,12 @@ import type { History, HistoryEvent, Phase } from './history.ts'
 import { type Judgement, type Machine, verdictOfSlow } from './verdict.ts'
 
 const JUDGE = 'final restore'
-/** Its name among the faults of a history, so that checkers of timeliness know of the outage. */
+/** The restore is recorded as a fault with this name, so that timing checkers allow for the outage. */
 const FAULT = 'final-restore'
 
 export interface FinalRestore {
   readonly clusters: readonly Cluster[]
-  /** Replaces the groups by restored ones, and returns what it did once they serve. */
+  /** Replaces the groups with restored ones. Resolves to a description once they serve. */
   readonly restore: () => Promise<string>
   readonly histories: readonly History[]
   readonly machine: () => Machine

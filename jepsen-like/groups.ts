@@ -1,4 +1,7 @@
-/** One run on several broker groups: unordered, FIFO, forwarded and classic messages, under outages, restores and changes of the cluster. */
+/**
+ * One run on several broker groups: unordered, FIFO, forwarded and classic messages, under outages, restores and
+ * changes of the cluster.
+ */
 import { sleep } from '../bench/children.ts'
 import { messageOf } from '../src/base/errors.ts'
 import { Prng } from '../src/base/prng.ts'
@@ -117,7 +120,7 @@ async function run(at: RunPlace): Promise<RunReport> {
   }
 }
 
-/** Of each group that has more than one member. */
+/** Compares the digests within each group that has more than one member. */
 function judgeDigests({ groups }: Topology, judge: string): Promise<Judgement[]> {
   const replicated = [...groups].filter(([, group]) => group.members.length > 1)
   return Promise.all(
@@ -128,7 +131,7 @@ function judgeDigests({ groups }: Topology, judge: string): Promise<Judgement[]>
   )
 }
 
-/** Runs the faults one at a time. The verdict is false if a change fails, a member exits or a group does not recover. */
+/** Runs the faults one at a time. Fails if a change fails, a member exits or a group does not recover. */
 async function inject(
   { options }: RunPlace,
   faults: readonly GroupFault[],

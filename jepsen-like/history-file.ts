@@ -1,6 +1,6 @@
 /**
- * Keeps a history in a file and not in memory, one event a line: an hour's run has millions of them. A run that is cut
- * short leaves what was seen until then.
+ * Stores a history in a file, one event per line, because an hour's run has millions of events. An interrupted run
+ * leaves the events recorded so far.
  */
 import { appendFileSync, closeSync, openSync, readSync } from 'node:fs'
 import type { EventStore, HistoryEvent } from './history.ts'
@@ -13,7 +13,7 @@ export class HistoryFile implements EventStore {
   readonly #path: string
   #fresh: HistoryEvent[] = []
 
-  /** Makes the file, and appends what is new every second. */
+  /** Creates the file, and appends new events every second. */
   constructor(path: string) {
     this.#path = path
     appendFileSync(path, '')
@@ -24,7 +24,7 @@ export class HistoryFile implements EventStore {
     this.#fresh.push(event)
   }
 
-  /** Appends what is new now, for a process that ends. */
+  /** Appends the buffered events now, for example before the process exits. */
   write(): void {
     if (this.#fresh.length === 0) return
     appendFileSync(this.#path, this.#fresh.map((event) => `${JSON.stringify(event)}\n`).join(''))

@@ -12,7 +12,7 @@ export type {
   SeenMessage,
 } from '../src/cli/verify/checkers/history.ts'
 
-/** Operations that succeeded; those that wait for something to come do not count. */
+/** The number of successful operations, excluding receives, pulls, scans and transaction checks. */
 export function acknowledgedIn(history: readonly HistoryEvent[]): number {
   const waiting = new Set<number>()
   let count = 0

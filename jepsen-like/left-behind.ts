@@ -1,4 +1,4 @@
-/** Removes what runs leave on this host, and what they did to others. */
+/** Removes what runs leave on this host, and heals the faults that they injected on other hosts. */
 import { spawn } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { removeImages } from './cluster/image-disks.ts'
@@ -7,8 +7,8 @@ import { endProcesses, unmarked } from './cluster/processes.ts'
 import { removeThrottles } from './cluster/throttle.ts'
 
 /**
- * Ends the processes and removes the namespaces, control groups and disks of one maker, or of all makers that are gone.
- * Returns the names of the namespaces.
+ * Kills the processes and removes the namespaces, control groups and disks of supervisor `maker`, or of all dead
+ * supervisors. Returns the names of the namespaces.
  */
 export function removeLeft(maker?: number): readonly string[] {
   if (process.platform === 'linux') endProcesses(maker)
@@ -20,8 +20,8 @@ export function removeLeft(maker?: number): readonly string[] {
 }
 
 /**
- * Starts a process that removes what is left of this one if it cannot do so itself (caretaker.ts). `hostsFile` names the hosts
- * whose network is to be healed then; empty for none. Returns what ends it when everything was removed.
+ * Starts a process that cleans up if this one dies first (caretaker.ts). `hostsFile` lists the hosts whose network it
+ * must heal, and may be an empty string. Returns a function that stops it, to be called after a normal cleanup.
  */
 export function startCaretaker(hostsFile: string): () => void {
   const program = fileURLToPath(new URL('./caretaker.js', import.meta.url))

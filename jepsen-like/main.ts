@@ -1,6 +1,6 @@
 /**
- * `npm run jepsen`: makes the network namespaces of a run, runs it where its clients are, and removes everything
- * again, however the run ends. If this process is killed a caretaker does it, and if that is killed too the next start.
+ * `npm run jepsen`: creates a run's network namespaces, executes the run in the clients' namespace, and always cleans
+ * up. If this process is killed, the caretaker cleans up; if that is killed too, the next invocation does.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
@@ -52,7 +52,7 @@ function clean(): void {
   for (const name of removeLeft()) console.log(`removed the namespace ${name} and ended what ran in it`)
 }
 
-/** Many runs, each with a supervisor of its own. However they end badly, how to repeat them is told. */
+/** Executes many runs, each with its own supervisor. On any failure, prints the command that repeats them. */
 async function many(
   name: 'broken' | 'campaign',
   program: (folder: string, options: RunOptions) => Promise<number>,
@@ -72,7 +72,7 @@ async function many(
 }
 
 async function supervise(program: string, asked: RunOptions): Promise<void> {
-  // The last release may predate the security settings, so a secure run upgrades only from a build that it is given.
+  // The last release may predate the security settings, so a secure run upgrades only from an explicit build.
   const options = program === 'run' && !asked.secure ? withOlder(asked, projectFolder()) : asked
   // The clients' namespace cannot reach a Maven repository.
   if (options.workloads.includes(CLASSIC_ORDERLY.name)) await apacheJars('')
@@ -94,14 +94,14 @@ async function supervise(program: string, asked: RunOptions): Promise<void> {
     removeLeft(process.pid)
     endCaretaker()
   })
-  // Ctrl-C may reach the program below too; when it has ended, this process ends.
+  // Ctrl-C may also reach the child. This process exits after the child does.
   let child: ChildProcess | undefined
   onEndSignal((signal) => (child === undefined ? process.exit(1) : child.kill(signal)))
   const spaces =
     why === '' ? makeNamespaces(program === 'groups' ? hostCountOf(options.members) : MEMBERS) : undefined
   const nodesText = isElsewhere ? readFileSync(options.nodes, 'utf8') : spaces?.nodesText
   if (nodesText !== undefined) writeFileSync(nodesFile, nodesText)
-  // What a run left there whose machine lost its power.
+  // Heal any faults left by a run whose machine lost power.
   if (isElsewhere) healNow(nodesFile)
   const clientHost = spaces?.clientHost ?? '127.0.0.1'
   const hosts = [clientHost, ...(spaces?.members ?? []).map(({ host }) => host)]
@@ -120,10 +120,10 @@ async function supervise(program: string, asked: RunOptions): Promise<void> {
   child.once('exit', (code) => (process.exitCode = code ?? 1))
 }
 
-/** What to do when this process is to end. It goes on until its children have ended, and cleans up after them. */
+/** Installs the termination handler. The process keeps running until its children exit, and then cleans up. */
 function onEndSignal(act: (signal: NodeJS.Signals) => void): void {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-    // The benches' children (bench/children.ts) end with their parent at once: here that would leave some behind.
+    // Remove the handlers of bench/children.ts, which exit immediately and would leave processes behind.
     process.removeAllListeners(signal)
     process.on(signal, act)
   }

@@ -1,4 +1,4 @@
-/** The name server of a run: whether it tells clients and tools of the group, also after it was killed. */
+/** Checks that a run's name server reports the broker group, even after it was killed. */
 import type { ChildProcess } from 'node:child_process'
 import { sleep } from '../bench/children.ts'
 import { BrokerError } from '../src/base/errors.ts'
@@ -8,7 +8,7 @@ import type { BrokerGroup } from '../src/rpc/generated/namesrv-types.ts'
 const POLL_MS = 200
 const CALL_MS = 2_000
 
-/** Its process changes with each start. */
+/** `process` changes with each start. */
 export interface NameServer {
   readonly address: string
   process: ChildProcess
@@ -16,8 +16,8 @@ export interface NameServer {
 }
 
 /**
- * Waits until the name server at `address` tells of these members, this leader, and topics. Returns an empty text then, or
- * what it told last when the time is over.
+ * Waits until the name server at `address` reports these members, this leader and some topics. Returns an empty string
+ * on success, or a description of its last answer on timeout.
  */
 export async function unservedBy(
   address: string,

@@ -47,7 +47,7 @@ export interface RunOptions {
   readonly workloads: readonly string[]
   readonly rate: number
   readonly rounds: number
-  /** Of each broker group, in a run on several. */
+  /** The members per broker group in a multi-group run. */
   readonly members: number
   readonly runs: number
   /** How many of a campaign's runs are executed; at least `runs` means all. */
@@ -57,15 +57,15 @@ export interface RunOptions {
   readonly once: boolean
   /** The group enforces authentication, requires TLS and isolates namespaces. */
   readonly secure: boolean
-  /** Empty for the project's own. */
+  /** The build directory, or empty for this project's build. */
   readonly build: string
-  /** The file that names the hosts of a group that runs already; empty when the run makes its own. */
+  /** The file that lists the hosts of an existing group, or empty if the run starts its own. */
   readonly nodes: string
   /** Empty when nothing is upgraded. */
   readonly upgradeFrom: string
   /** A key of `BOUNDARIES`; empty for a group whose counters start at zero. */
   readonly startNear: string
-  /** Of broken builds, those with one of these texts in their name, with commas. */
+  /** Comma-separated substrings that select broken builds by name. */
   readonly only: string
 }
 
@@ -76,7 +76,7 @@ export type Command =
   | { readonly type: 'list' }
   | { readonly type: 'clean' }
 
-/** What the arguments ask for, or the sentence of what is wrong with them. */
+/** Returns the parsed command, or an error message. */
 export function commandOf(args: readonly string[]): Command | string {
   try {
     const { values, positionals } = parseArgs({
@@ -177,7 +177,7 @@ export function commandLineOfGroups({
   return [line, ...(once ? ['--once'] : []), ...(build === '' ? [] : [`--build ${build}`])].join(' ')
 }
 
-/** The command line that repeats many runs. */
+/** The command line that repeats `broken` or `campaign`. */
 export function commandLineOfMany(name: 'broken' | 'campaign', options: RunOptions): string {
   const { seed, rate, runs, sample, only, ci, upgradeFrom } = options
   const own = name === 'campaign' ? [`--runs ${runs}`] : only === '' ? [] : [`--only ${only}`]

@@ -1,9 +1,9 @@
-/** Names of what a run makes in a group: a group that somebody else runs keeps them, and may see many runs. */
+/** Unique names for a run's resources, because an externally managed group keeps them across runs. */
 import { randomBytes } from 'node:crypto'
 
 const RUN = randomBytes(4).toString('hex')
 
-/** A name of a topic, group or ledger that no other run has. */
+/** A topic, group or ledger name that is unique to this run. */
 export function ownName(name: string): string {
   return `jepsen-${RUN}-${name}`
 }

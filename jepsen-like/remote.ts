@@ -1,4 +1,4 @@
-/** A group that somebody else runs, on hosts of the file that the fault scripts read: only its network is broken. */
+/** An externally managed group on the hosts of the fault scripts' nodes file. Only network faults apply to it. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { adminOf } from '../bench/admin.ts'
@@ -16,7 +16,7 @@ interface Host {
   readonly command: string
 }
 
-/** Asks each member of the file who it is and waits until all of them are well. Nobody can start or end them from here. */
+/** Queries each listed member's id and waits until the group is healthy. The run cannot start or stop the members. */
 export async function remoteCluster(nodesFile: string): Promise<Cluster> {
   const hosts = hostsIn(readFileSync(nodesFile, 'utf8'))
   const members = await Promise.all(
@@ -38,7 +38,7 @@ export async function remoteCluster(nodesFile: string): Promise<Cluster> {
   return cluster
 }
 
-/** Who the member at an address says that it is. Rejects with `SlowStart` when nobody answers there for a while. */
+/** The id of the member at an address. Rejects with `SlowStart` if it does not answer in time. */
 async function idAt(endpoint: string): Promise<number> {
   const end = performance.now() + ANSWER_MS_MAX
   while (performance.now() < end) {
@@ -49,16 +49,13 @@ async function idAt(endpoint: string): Promise<number> {
   throw new SlowStart(`no member answers at ${endpoint}`)
 }
 
-/**
- * Whether the kernel of every member's host can delay and lose packets (netem). Tried there, in a network namespace that is
- * gone at once.
- */
+/** Whether every member's host supports netem (packet delay and loss), tested in a temporary network namespace. */
 export async function haveNetem(nodesFile: string): Promise<boolean> {
   const hosts = hostsIn(readFileSync(nodesFile, 'utf8'))
   return (await Promise.all(hosts.map(({ command }) => succeedsAt(command, TRY_NETEM)))).every(Boolean)
 }
 
-/** Runs a line of shell where `command` leads. */
+/** Runs a shell line on the host that the prefix `command` reaches. */
 function succeedsAt(command: string, line: string): Promise<boolean> {
   const child = spawn('sh', ['-c', `exec ${command} sh -s`], { stdio: ['pipe', 'ignore', 'ignore'] })
   child.stdin.on('error', () => undefined)
@@ -66,7 +63,7 @@ function succeedsAt(command: string, line: string): Promise<boolean> {
   return new Promise((resolve) => child.once('exit', (code) => resolve(code === 0)))
 }
 
-/** The members that the file names; hosts of clients have no port. */
+/** The members that the file lists. Lines without a port are client hosts. */
 export function hostsIn(text: string): readonly Host[] {
   return text.split('\n').flatMap((line) => {
     const [endpoint = '', ...command] = line.trim().split(/\s+/)
@@ -75,8 +72,8 @@ export function hostsIn(text: string): readonly Host[] {
 }
 
 /**
- * A process here that ends when nobody listens on the member's port any more. What runs on the host waits for the end of its
- * input meanwhile, and so is gone with the connection, however that ends.
+ * A local process that exits when the member's port has no listener. The remote script also waits for the end of its
+ * input, so it exits whenever the connection ends.
  */
 function watched({ endpoint, command }: Host): ChildProcess {
   const { port } = splitEndpoint(endpoint) ?? { port: 0 }
@@ -86,7 +83,7 @@ function watched({ endpoint, command }: Host): ChildProcess {
   return child
 }
 
-/** One line of shell: it ends when nobody listens on the port, or with its input. */
+/** A shell line that exits when the port has no listener or its input ends. */
 export function watchScript(port: number): string {
   const listens = `ss -ltnH 'sport = :${port}' | grep -q .`
   return `{ while ${listens}; do sleep 1; done; kill $$; } & cat >/dev/null 2>&1; kill $!; exit\n`

@@ -1,4 +1,4 @@
-/** What runs on one broker group and on several share: starting the workloads, and writing the report. */
+/** Code shared by single-group and multi-group runs: starting the workloads, and writing the report. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { SlowStart } from '../bench/cluster.ts'
@@ -15,7 +15,7 @@ import type { Judgement, Machine, Verdict } from './verdict.ts'
 import { WORKLOADS } from './workloads/all.ts'
 import type { RunningWorkload, WorkloadSetting } from './workloads/workload.ts'
 
-/** A machine on which the harness stood still for more of the run than this is too busy to tell slow from stuck. */
+/** If the harness stalls for a larger share of the run, the machine is too busy to distinguish slow from stuck. */
 const BUSY_SHARE = 0.1
 const EXIT_CODES = new Map<Verdict, number>([
   [true, 0],
@@ -29,7 +29,7 @@ export interface Running {
   readonly run: RunningWorkload
 }
 
-/** Each with a history of its own, in the folder of the run. */
+/** Starts each workload with its own history file in the run's directory. */
 export async function startWorkloads(
   { options, folder }: RunPlace,
   setting: Omit<WorkloadSetting, 'history' | 'rate'>,
@@ -47,7 +47,7 @@ export async function startWorkloads(
   )
 }
 
-/** Lets the workloads read their topics again, unless there is a reason why messages are rightly gone. */
+/** The workloads reread their topics, unless `whyGone` explains why messages were legitimately deleted. */
 export async function rereadAll(
   running: readonly Running[],
   whyGone: string | undefined,
@@ -78,7 +78,7 @@ export function conclude(report: RunReport, { options, folder }: RunPlace): neve
   process.exit(options.ci && report.verdict === 'unknown' ? 0 : EXIT_CODES.get(report.verdict))
 }
 
-/** A group that did not start in time says nothing, as on a machine that has no time for it. */
+/** Exits with the verdict `unknown` if the group did not start in time, because the machine may be overloaded. */
 export function notBegun(error: unknown): never {
   if (!(error instanceof SlowStart)) throw error
   console.error(error.message)

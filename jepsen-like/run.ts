@@ -1,6 +1,6 @@
 /**
- * One run, where its clients are: starts the group, runs workloads and faults, restores the group from a backup,
- * drains, judges, and writes the report. The exit code is the verdict.
+ * One run, in the clients' namespace: starts the group, runs workloads and faults, restores the group from a backup,
+ * drains, checks the histories and writes the report. The exit code is the verdict.
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -32,12 +32,12 @@ import { readDigests } from './status.ts'
 import { type Judgement, type Machine, verdictOfSlow, worstVerdict } from './verdict.ts'
 
 const BACK_MS_MAX = 10_000
-/** Of all operations, at most this part may be of unknown outcome: the judges know less with each. */
+/** The maximum share of operations with an unknown outcome, each of which weakens the checks. */
 const UNKNOWN_SHARE_MAX = 0.01
 const SETTLE_MS_MAX = 30_000
-/** Members tell a name server of themselves every thirty seconds. */
+/** Members register with a name server every 30 seconds. */
 const NAMES_MS_MAX = 40_000
-/** Clients go on writing after the last fault, to see that they can. */
+/** Clients keep writing for this long after the last fault, to verify recovery. */
 const AFTER_LAST_MS = 1_000
 
 const place = placeOf(process.argv.slice(2))
@@ -52,7 +52,7 @@ async function run(at: RunPlace): Promise<RunReport> {
   const classic = scene.nameServer && { nameServer: scene.nameServer.address, folder }
   const running = await startWorkloads(at, { addresses: scene.cluster.addresses(), log: stage.log, classic })
   const histories = running.map(({ history }) => history)
-  // What the group was founded with stays: a power cut takes what came later.
+  // Make the initial setup durable, so that a power cut loses only later writes.
   scene.disks?.sync()
   const prng = new Prng(options.seed)
   const nemesis = new Nemesis(scene, possible, histories, prng.split())
@@ -77,7 +77,7 @@ async function run(at: RunPlace): Promise<RunReport> {
     : noFinalRestore(options.nodes === '' ? 'the group did not recover' : 'the members run on other hosts')
   if (digestsBefore !== undefined) judgements.push({ ...digestsBefore, judge: 'digests before the restore' })
   judgements.push(restored)
-  // A group that never became well hands out nothing: what is missing is not called lost then.
+  // A group that did not recover delivers nothing, which must not be reported as loss.
   const serves = !nemesis.gaveUp && restored.verdict === true
   if (serves) await Promise.all(running.map((one) => one.run.drain()))
   if (serves && canRestore) {
@@ -97,7 +97,7 @@ async function run(at: RunPlace): Promise<RunReport> {
   }
   const isUp = serves && ended.length === 0
   const [machine, stillness] = [machineOf(stalls, options), stalls.words()]
-  // Of all histories only one at a time is in memory.
+  // Load only one history into memory at a time.
   const counts = running.map(({ run: one, history }) => {
     const { events } = history
     const found = one.judge(events, machine.stoodStill)
@@ -147,7 +147,7 @@ function availabilityOf(history: readonly HistoryEvent[], stalls: Stalls, machin
   return checkAvailability(history, { pauseMsMax, backMsMax: BACK_MS_MAX, stalls: stalls.all, machine })
 }
 
-/** At the end the name server must tell of the group, whether or not it was killed. */
+/** At the end the name server must report the group, whether or not it was killed. */
 async function judgeNames(scene: Scene, machine: Machine): Promise<readonly Judgement[]> {
   const { nameServer, cluster } = scene
   if (nameServer === undefined) return []
@@ -158,7 +158,7 @@ async function judgeNames(scene: Scene, machine: Machine): Promise<readonly Judg
   return [{ judge, verdict: verdictOfSlow('outage', machine), stories: [why] }]
 }
 
-/** At the end the group must be well, and all members must have what is committed. */
+/** At the end the group must be healthy, and all members must have every committed entry. */
 async function settledJudgement(scene: Scene, machine: () => Machine): Promise<Judgement> {
   try {
     await scene.settled(SETTLE_MS_MAX)

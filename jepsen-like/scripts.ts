@@ -1,4 +1,4 @@
-/** Runs the fault scripts (scripts/*), the same ones that a person runs by hand. */
+/** Runs the fault scripts (scripts/*), which an operator can also run by hand. */
 import { execFile, spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { projectFolder } from '../bench/children.ts'
@@ -7,10 +7,10 @@ import { splitEndpoint } from '../src/config/config.ts'
 
 const SCRIPT_MS_MAX = 15_000
 
-/** Ctrl-C may hit the script too: then it runs again. */
+/** Ctrl-C may also kill the script, so it is retried. */
 const HEAL_TRIES = 5
 
-/** Runs one script over the nodes of `nodesFile`. Rejects with what it said when it fails. */
+/** Runs one script on the nodes of `nodesFile`. Rejects with its error output if it fails. */
 export function runScript(nodesFile: string, name: string, ...args: readonly string[]): Promise<string> {
   return new Promise((resolve, reject) => {
     const options = { env: environment(nodesFile), timeout: SCRIPT_MS_MAX }
@@ -21,12 +21,12 @@ export function runScript(nodesFile: string, name: string, ...args: readonly str
   })
 }
 
-/** By what the scripts find a member without asking who is where: its address. */
+/** The member's host address, by which the scripts find it without querying the group. */
 export function hostOf({ clientAddress }: Pick<Member, 'clientAddress'>): string {
   return splitEndpoint(clientAddress)?.host ?? ''
 }
 
-/** Ends all faults of the scripts before it returns, for a process that ends. Says so when a host did not answer. */
+/** Heals all script faults synchronously, for exit handlers. Prints a warning if it fails. */
 export function healNow(nodesFile: string): void {
   for (let tried = 0; tried < HEAL_TRIES; tried++) {
     const options = { env: environment(nodesFile), timeout: SCRIPT_MS_MAX, stdio: 'inherit' } as const

@@ -37,7 +37,7 @@ export interface SecureConfig {
 /** The user of the workloads. A process executes one run, and sets this only if the run is secure. */
 let workloadUser: Credentials | undefined
 
-/** Generates the files of a secure run below its folder. The environment is for the process that executes the run. */
+/** Generates a secure run's files in its directory. The environment is for the process that executes the run. */
 export async function generateSecurity(
   runFolder: string,
   memberCount: number,
@@ -74,7 +74,7 @@ export function workloadNamespace(): string {
   return workloadUser === undefined ? '' : NAMESPACE
 }
 
-/** The name by which administration knows a topic or group of a workload. */
+/** The name of a workload's topic or group in administrative calls. */
 export function storedName(name: string, isSecure = workloadUser !== undefined): string {
   return isSecure ? qualify(NAMESPACE, name) : name
 }

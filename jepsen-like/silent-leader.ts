@@ -1,7 +1,7 @@
 /**
- * The leader falls silent, again and again, under load through the two other members: all its packets vanish
- * both ways, without a reset. How long is no send acknowledged? A send is tried at most three times, as clients
- * do. Runs where the clients are (place.ts).
+ * Measures how long sends go unacknowledged when the leader becomes unreachable. Each round drops all of the leader's
+ * packets, without a TCP reset, under load through the other two members. As with real clients, a send has at most
+ * three attempts. Runs in the clients' namespace (place.ts).
  */
 import { sleep } from '../bench/children.ts'
 import { type Cluster, startMembers } from '../bench/cluster.ts'
@@ -16,7 +16,7 @@ const SENDS_PER_SECOND = 500
 const ATTEMPTS = 3
 const SECONDS = 4
 const WARM_SECONDS = 1
-/** The cut comes this long into the measured seconds, plus up to as much again. */
+/** The leader is isolated at a random time between one and two times this long into the measurement. */
 const CUT_AFTER_MS = 600
 
 const { members, nodesFile, folder, options } = placeOf(process.argv.slice(2))

@@ -1,4 +1,4 @@
-/** Everything that a run lets clients and faults at: the group, its disks, a name server, the switch for slow ways. */
+/** The system under test: the group, its disks, a name server, and the switch that simulates slow links. */
 import type { ChildProcess } from 'node:child_process'
 import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -33,14 +33,14 @@ const CLASSIC_DRAIN_MS = 2_000
 const MIB = 1024 * 1024
 const SEGMENT_BYTES = 64 * MIB
 const RETENTION_BYTES = 128 * MIB
-/** How often at most a member looks for rot in all of its log during a run, and how long that takes at least. */
+/** The maximum number of full log scrubs per member and run, and the minimum period of one. */
 const SCRUBS_MAX = 60
 const SCRUB_MS_MIN = 3_000
 
 /**
- * A disk may be filled to its end, rot is looked for all the time, and who forgets a transaction is asked soon. So little
- * of the log is kept that it fits the disks (cluster/image-disks.ts) however long a run is. In a long one it is read less
- * often: each 14 MB a second took 8 % of a processor from each member.
+ * Disks may be filled completely, scrubbing is continuous, and open transactions are checked early. Retention keeps the
+ * log within the disks (cluster/image-disks.ts) however long the run. Long runs scrub less often, because each 14 MB/s
+ * of scrubbing costs a member 8% of a core.
  */
 export function configOf({ seconds }: Pick<RunOptions, 'seconds'>): Readonly<Record<string, unknown>> {
   const scrubPeriodMs = Math.max(SCRUB_MS_MIN, Math.round((seconds * 1_000) / SCRUBS_MAX))
@@ -62,7 +62,7 @@ export class Stage {
     this.#can = new Set(can)
   }
 
-  /** Starts everything, or finds what others have started, and waits until the group is well. */
+  /** Starts everything, or connects to an existing group, and waits until the group is healthy. */
   static async set(place: RunPlace): Promise<Stage> {
     const { members, nodesFile, clientHost, folder, options, secureConfig } = place
     if (options.nodes !== '') return Stage.#elsewhere(place)
@@ -124,7 +124,7 @@ export class Stage {
     return this.#can.has(needs)
   }
 
-  /** The log of the group, if its members were started from here. */
+  /** The group's log, if this run started its members. */
   get log(): OwnLog | undefined {
     if (!this.#can.has('own members')) return undefined
     const { cluster, dataFolder } = this.scene
@@ -136,7 +136,7 @@ export class Stage {
     }
   }
 
-  /** What has to be said of the stage itself. */
+  /** Reports failures of the test infrastructure itself. */
   judge(): readonly Judgement[] {
     if (this.#lineSwitch === undefined || isAlive(this.#lineSwitch)) return []
     const stories = ['the switch for slow and flaky ways ended: see switch.log']
@@ -165,7 +165,7 @@ async function age(
   await cluster.healthy()
 }
 
-/** The folder of the build that members begin with: that of many runs, or one that is made for this run. */
+/** The directory of the members' initial build: `from` if it is already a build, otherwise one built for this run. */
 function olderBuild(folder: string, from: string): string {
   if (from === '' || existsSync(programOf(from))) return from
   const own = join(folder, 'older')
@@ -173,7 +173,7 @@ function olderBuild(folder: string, from: string): string {
   return own
 }
 
-/** What is slow or flaky passes through it (scripts/slow, scripts/flaky). */
+/** Starts the switch that carries slow and lossy traffic (scripts/slow, scripts/flaky). */
 function startSwitch(folder: string, host: string, file: string): ChildProcess {
   const program = fileURLToPath(new URL('./cluster/user-switch.js', import.meta.url))
   return startLogged([program, host, String(SWITCH_PORT), file], join(folder, 'switch.log'))

@@ -1,6 +1,6 @@
 /**
- * Notes when this process itself stood still. A machine with too little time for its processes makes every group
- * look slow; what it took from the harness it took from the members too.
+ * Detects stalls of this process. An overloaded machine makes any group look slow, and a stall of the harness implies
+ * that the members were starved too.
  */
 
 const POLL_MS = 20
@@ -25,7 +25,7 @@ export class Stalls {
     }, POLL_MS).unref()
   }
 
-  /** The part of the time so far in which it stood still, 0 to 1. */
+  /** The fraction of the elapsed time spent stalled. */
   share(): number {
     const still = this.all.reduce((sum, { begin, end }) => sum + end - begin, 0)
     return still / Math.max(1, performance.now() - this.#since)

@@ -18,12 +18,12 @@ const VERDICT_MS_MAX = 30_000
 const VERDICT_POLL_MS = 200
 /** Members detect a silent peer within an election timeout, which is at most 900 ms. */
 const DETECTION_MS = 1_000
-/** Shorter than the CLI's limit, so that a silent member does not prolong the fault. A timeout only worsens the verdict. */
+/** Below the CLI's timeout, so that a silent member does not prolong the fault. Timeouts only worsen the verdict. */
 const ASK_MS_DURING_FAULT = 500
 
 /**
- * Waits, while `faults` are in effect on a group of three, until `status` reports no better a state than they allow. Returns
- * what it reported, and rejects if it stays optimistic.
+ * While `faults` are active in a group of three, waits until `status` reports no better a state than they allow.
+ * Returns that report, and rejects if it stays optimistic.
  */
 export async function expectFaultsReported(
   addresses: readonly string[],
@@ -66,7 +66,7 @@ async function untilStatus(
   }
 }
 
-/** The digests of all members, or of one broker group's, asked again for a while until they can be compared. */
+/** The digests of all members, or of one broker group's. Retries for a while until they are comparable. */
 export async function readDigests(
   addresses: readonly string[],
   name?: string,
@@ -88,7 +88,7 @@ function askDigests(
   const args = [cli, 'status', '--json', '--endpoints', addresses.join(',')]
   return new Promise((resolve) => {
     execFile(process.execPath, args, { timeout: CLI_MS_MAX }, (_error, out) => {
-      // The exit code tells how the group is; here only what it says counts.
+      // The exit code reflects the group's health. Only the output matters here.
       const { groups } = JSON.parse(out) as { groups: { group: string; members: Partial<MemberDigests>[] }[] }
       const members = groups.flatMap((one) => (name === undefined || one.group === name ? one.members : []))
       resolve(members.map(({ id = 0, digests = [] }) => ({ id, digests })))

@@ -1,26 +1,26 @@
-/** What a judge can say, and how several judgements become one. Pure. */
+/** The verdicts of checkers, and how they are combined. Pure. */
 import type { Verdict } from '../src/cli/verify/checkers/queue.ts'
 
 export type { Verdict }
 
-/** What one judge says of a run. `stories`: each violation, or why nothing can be said, in a sentence. */
+/** One checker's result. `stories` has one sentence per violation, or per reason why the result is unknown. */
 export interface Judgement {
   readonly judge: string
   readonly verdict: Verdict
   readonly stories: readonly string[]
 }
 
-/** What is known of the machine that a run had. */
+/** The condition of the machine that executed a run. */
 export interface Machine {
-  /** The harness itself was seen to stand still for too much of the run (stalls.ts). */
+  /** The harness itself stalled for too much of the run (stalls.ts). */
   readonly stoodStill: boolean
-  /** Others use it too (`--ci`), so that its disks pause by themselves now and then. */
+  /** The machine is shared (`--ci`), so its disks may pause for reasons outside the run. */
   readonly isShared: boolean
 }
 
 /**
- * What slowness says. `pause`: writes paused for some seconds longer than the fault allows, and came back. `outage`: they did
- * not come back in time, or the group never became well; no shared machine excuses that unless it was seen to stand still.
+ * The verdict on slowness. `pause`: writes paused for longer than the fault allows, and resumed. `outage`: they did not
+ * resume in time, or the group never recovered. A shared machine excuses a pause; only stalls excuse an outage.
  */
 export function verdictOfSlow(
   what: 'pause' | 'outage',
@@ -30,8 +30,8 @@ export function verdictOfSlow(
 }
 
 /**
- * What it says that fewer writes were acknowledged than a run needs: that the group did not take them, if most were refused or
- * never answered; otherwise that the run was short, which proves nothing.
+ * The verdict on too few acknowledged writes. It is false if most writes were refused or unanswered and the harness did
+ * not stall. Otherwise the run proves nothing.
  */
 export function verdictOfFew(
   acknowledged: number,
@@ -41,7 +41,7 @@ export function verdictOfFew(
   return others > acknowledged && !machine.stoodStill ? false : 'unknown'
 }
 
-/** The worst of some verdicts: one `false` is enough, then one `unknown`. Without any it is `unknown`. */
+/** The worst verdict: `false`, then `unknown`, then `true`. An empty list is `unknown`. */
 export function worstVerdict(verdicts: readonly Verdict[]): Verdict {
   if (verdicts.includes(false)) return false
   return verdicts.length === 0 || verdicts.includes('unknown') ? 'unknown' : true

@@ -1,6 +1,6 @@
 /**
- * `npm run jepsen -- broken`: breaks every known broken build, and says which bugs were found out and how. The same runs on
- * the sound build are the control: what they show too gives no bug away.
+ * `npm run jepsen -- broken`: runs each deliberately broken build, and reports which bugs were detected and how. The
+ * same run on the correct build is the control: a violation that it also shows does not count.
  */
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -13,14 +13,14 @@ import type { Summary } from '../report/summary.ts'
 import { BROKEN, type Broken } from './list.ts'
 
 const AT_A_TIME = 2
-/** The bug is there from the start; the run goes on until all its faults have struck. */
+/** Short, because the bug is present from the start and the run continues until all its faults have been injected. */
 const SECONDS_MIN = 8
 
 /** One line of the table. */
 export interface Caught {
   readonly name: string
   readonly bug: string
-  /** The violation that gives it away, or why there is none. */
+  /** The violation that exposes the bug, or why there is none. */
   readonly words: string
   readonly isCaught: boolean
   readonly seconds: number
@@ -47,7 +47,7 @@ export async function breakAll(folder: string, options: RunOptions): Promise<num
   return isWell ? 0 : 1
 }
 
-/** Those with one of these texts in their names, with commas between them; all for an empty one. */
+/** The builds whose names contain one of the comma-separated strings, or all builds for an empty string. */
 export function chosenOf(only: string): readonly Broken[] {
   const parts = only.split(',')
   return BROKEN.filter(({ name }) => parts.some((part) => name.includes(part)))
@@ -84,7 +84,7 @@ export function argsOf(
 
 const controls = new Map<string, Promise<Ended>>()
 
-/** The same run on the sound build; builds that are broken in the same way share one. */
+/** The same run on the correct build. Broken builds with the same arguments share one control run. */
 function controlOf(folder: string, { name }: Broken, args: readonly string[]): Promise<Ended> {
   const key = args.join(' ')
   const control = controls.get(key) ?? runOne(folder, { name: `sound-${name}`, args })
@@ -92,13 +92,13 @@ function controlOf(folder: string, { name }: Broken, args: readonly string[]): P
   return control
 }
 
-/** The story of a violation that this bug must lead to. */
+/** The first line of the violation that this bug must cause, if the run reported it. */
 function shownBy({ shows }: Broken, { judgements }: Summary): string | undefined {
   const stories = judgements.filter(({ verdict }) => verdict === false).flatMap((one) => one.stories)
   return stories.find((story) => shows.test(story))?.split('\n')[0]
 }
 
-/** Caught: the verdict is false, and one of its violations is the one that this bug must lead to. */
+/** A bug is caught if the verdict is false and the violations include the expected one. */
 function judge(broken: Broken, { summary, folder, seconds, page: own }: Ended): Caught {
   const facts = { name: broken.name, bug: broken.bug, seconds, page: own }
   if (summary === undefined) return { ...facts, isCaught: false, words: `no verdict: see ${folder}` }

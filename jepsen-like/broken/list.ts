@@ -1,6 +1,6 @@
 /**
- * Builds of the broker with a known bug each, and the short run that shows it. A judge that has never found anything
- * proves nothing: every one of these must be found out, and by the right violation.
+ * Broker builds with one known bug each, and the short run that exposes it. They test the checkers: every bug must be
+ * detected, and by the expected violation.
  */
 import type { SourceEdit } from '../builds/sources.ts'
 
@@ -9,11 +9,11 @@ export interface Broken {
   /** What the build does wrong, in a sentence. */
   readonly bug: string
   readonly mutants: readonly SourceEdit[]
-  /** Names as on the command line of a run. Each fault strikes as often as it is there. No workload: a run on several groups. */
+  /** Names as on the command line. Each fault is injected once per mention. No workload means a multi-group run. */
   readonly workload?: string
   readonly nemesis: string
   readonly startNear?: string
-  /** What one of the stories of the verdict must say. */
+  /** The pattern that one of the reported violations must match. */
   readonly shows: RegExp
 }
 
@@ -29,7 +29,7 @@ export const BROKEN: readonly Broken[] = [
     ),
     workload: 'offsets',
     nemesis: 'power-cut-all',
-    // Or all know that a record was there, and wait for one that still has it.
+    // "did not settle": all members know that a record existed, and wait for a peer that still has it.
     shows: /lost|is the place of|did not settle/,
   },
   {

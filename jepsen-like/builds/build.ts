@@ -1,6 +1,6 @@
 /**
- * Builds of the broker that are not this one, each in a folder of its own that looks like the project's: with
- * deliberate bugs, or of an older commit. Members are started from it (`--build`, `--upgrade-from`).
+ * Builds other versions of the broker, with deliberate bugs or from an older commit, each in a directory laid out like
+ * the project's. Members run them with `--build` and `--upgrade-from`.
  */
 import { execFileSync } from 'node:child_process'
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
@@ -16,7 +16,7 @@ export const LAST_RELEASE = { commit: 'c1e02927a05f6f20ea9d34df3c2a390be24ae22b'
 const UPGRADE = 'rolling-upgrade'
 const FOLDERS = ['bin', 'proto']
 
-/** Builds the sources of `root` with all these bugs in them. Throws with what the compiler says. */
+/** Builds the sources at `root` with all these bugs applied. Throws with the compiler's output on failure. */
 export function buildBroken(root: string, folder: string, bugs: readonly SourceEdit[]): void {
   mkdirSync(folder, { recursive: true })
   copySources(root, folder)
@@ -28,14 +28,14 @@ export function buildBroken(root: string, folder: string, bugs: readonly SourceE
   finish(root, folder)
 }
 
-/** The options with the last release to upgrade from, when a rolling upgrade is among the faults and no build is given. */
+/** Defaults `upgradeFrom` to the last release if the faults include a rolling upgrade. */
 export function withOlder(options: RunOptions, root: string): RunOptions {
   const { faults, upgradeFrom, nodes } = options
   if (upgradeFrom !== '' || nodes !== '' || !faults.includes(UPGRADE)) return options
   return { ...options, upgradeFrom: lastTag(root) }
 }
 
-/** The last tag before this commit, empty when there is none: only what was released must go on with newer members. */
+/** The last tag before this commit, or empty. Only releases must interoperate with newer members. */
 function lastTag(root: string): string {
   try {
     const args = ['-C', root, 'describe', '--tags', '--abbrev=0', 'HEAD^']
@@ -47,8 +47,8 @@ function lastTag(root: string): string {
 }
 
 /**
- * Builds what a commit, branch or tag of the project's repository holds, with the packages of today. A package that only
- * a released version needs (`selfsigned`) therefore stays among the development dependencies.
+ * Builds a commit, branch or tag of the repository against the current `node_modules`. A package that only a released
+ * version needs (`selfsigned`) therefore remains a development dependency.
  */
 export function buildCommit(root: string, folder: string, commit: string): void {
   mkdirSync(folder, { recursive: true })

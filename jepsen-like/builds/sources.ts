@@ -20,14 +20,14 @@ export function mutated(text: string, { file, from, to }: SourceEdit): string {
   return text.replace(from, () => to)
 }
 
-/** Copies the sources of the project at `root`, and what the compiler must know of them, to the folder `place`. */
+/** Copies the sources and compiler configuration at `root` to the directory `place`. */
 export function copySources(root: string, place: string): void {
   for (const name of ['src', 'tsconfig.json', 'tsconfig.build.json', 'package.json']) {
     cpSync(join(root, name), join(place, name), { recursive: true })
   }
 }
 
-/** Runs the compiler of the project at `root` on the sources at `place`; returns its complaints, '' without any. */
+/** Compiles the sources at `place` with the compiler at `root`. Returns its errors, or '' on success. */
 export function compileAt(root: string, place: string, flags: readonly string[]): string {
   const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc')
   const args = [tsc, ...flags, '--pretty', 'false', '-p', join(place, 'tsconfig.build.json')]

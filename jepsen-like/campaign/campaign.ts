@@ -1,6 +1,6 @@
 /**
- * `npm run jepsen -- campaign`: many short runs, two at a time, with every kind of fault and every workload, and one
- * verdict over all. A run that is false makes it false; so do numbers that were not reached, but for `--ci`.
+ * `npm run jepsen -- campaign`: many short runs, two at a time, that cover every fault and workload, with one overall
+ * verdict. The campaign fails if a run's verdict is false or, except with `--ci`, if a coverage target is missed.
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -21,7 +21,7 @@ import { dealt, sampleOf, secureOf, type Scenario } from './plan.ts'
 const AT_A_TIME = 2
 const NOT_BEGUN = 2
 const SECONDS_MIN = 12
-/** No run begins after this long, so that a slow machine ends in time too. */
+/** No run starts after this time, so that the campaign also finishes in time on a slow machine. */
 const LAST_BEGIN_MS = 10 * 60_000
 
 /** Returns the exit code. */
@@ -48,7 +48,7 @@ export async function campaign(folder: string, asked: RunOptions): Promise<numbe
   const text = textOf(ended, aims, leftOut(options.faults, FAULTS, isPossible))
   writeFileSync(join(folder, 'summary.txt'), text)
   const failed = ended.filter((run) => verdictOf(run) === false).length
-  // How much a shared machine gets done in the time is no fault of the group.
+  // Missed targets on a shared machine reflect the machine's speed, not the broker's.
   const missed = options.ci ? 0 : aims.filter(({ isMet }) => !isMet).length
   const isWell = failed + missed === 0 && ended.length > 0
   const rows = ended.map((run) => ({
@@ -65,7 +65,7 @@ export async function campaign(folder: string, asked: RunOptions): Promise<numbe
   return isWell ? 0 : 1
 }
 
-/** The older build is made once for all runs. */
+/** Builds the older version once for all runs. */
 function withOneBuild(folder: string, options: RunOptions): RunOptions {
   if (options.upgradeFrom === '') return options
   const older = join(folder, 'older')
@@ -73,7 +73,7 @@ function withOneBuild(folder: string, options: RunOptions): RunOptions {
   return { ...options, upgradeFrom: older }
 }
 
-/** Tells which faults are possible here. */
+/** Returns a predicate for the faults that this host supports. */
 function possibleFor({ upgradeFrom }: RunOptions): (fault: Fault) => boolean {
   const isAlone = noNamespaces() !== ''
   return ({ needs }) => {
@@ -93,7 +93,7 @@ function argsOf(
   return [...what, ...how, ...older, ...aged, ...(secure ? ['--secure'] : []), ...(ci ? ['--ci'] : [])]
 }
 
-/** A run that ended without a summary is false, something of it broke; but for one that never began. */
+/** A run without a summary counts as false, or as unknown if its group never started. */
 function verdictOf({ summary, code }: Ended): Verdict {
   return summary?.verdict ?? (code === NOT_BEGUN ? 'unknown' : false)
 }
@@ -103,7 +103,7 @@ function lineOf(run: Ended): string {
   return `${head}  ${wordsOf(run).join('\n          ')}`
 }
 
-/** What was done to the run, and each thing about it that is not well. */
+/** The run's faults, and the findings of every checker that did not pass. */
 function wordsOf({ summary, folder }: Ended): string[] {
   if (summary === undefined) return [`ended without a verdict: see ${folder}`]
   const stories = summary.judgements

@@ -1,4 +1,4 @@
-/** What many runs together must have seen, so that their verdict says something. Pure. */
+/** The coverage targets that a campaign must meet for its verdict to be meaningful. Pure. */
 import type { Summary } from '../report/summary.ts'
 
 const FAULTS_MIN = 100
@@ -9,7 +9,7 @@ const IMPORTANT_SHARE_MIN = 0.5
 const MINUTES_MAX = 12
 const UNKNOWN_PERCENT_MAX = 1
 
-/** One number beside its bound. */
+/** A measured value and its bound. */
 export interface Aim {
   readonly what: string
   readonly value: number
@@ -18,8 +18,8 @@ export interface Aim {
 }
 
 /**
- * What a run did whose verdict is unknown proves nothing, so it does not count; but for its operations of unknown outcome,
- * which may be why. `runsMin`: how many were planned; `leaderKinds`: the kinds of faults that hit leaders.
+ * A run with an unknown verdict proves nothing and is not counted, except for its operations of unknown outcome, which
+ * may be the cause. `runsMin` is the planned number of runs; `leaderKinds` are the faults that target leaders.
  */
 export function aimsOf(
   runs: readonly Summary[],

@@ -1,11 +1,11 @@
-/** Many short runs that together hold every kind of fault and every workload: who gets what, drawn from a seed. Pure. */
+/** Distributes all faults and workloads over the runs of a campaign, from a seed. Pure. */
 import type { Prng } from '../../src/base/prng.ts'
 import type { Target } from '../nemesis/fault.ts'
 import { STORAGE_FAULTS } from '../nemesis/storage-faults.ts'
 
-/** How often each kind is dealt, by whom it hits. */
+/** How often each fault is scheduled, by its target. */
 const TIMES: Readonly<Record<Target, number>> = { leader: 3, majority: 2, all: 2, follower: 1, none: 1 }
-/** Exceptions: what must be seen more often, and what is mild or takes long. */
+/** Overrides for faults that need more coverage, and for mild or slow ones. */
 const OWN_TIMES = new Map([
   ['power-cut-all', 6],
   ['restart-leader', 2],
@@ -23,7 +23,7 @@ const STORAGE_SETTINGS = [
   ['over-budget', '2^32'],
   ['conservation', '2^32'],
 ] as const
-/** Beside the first, which is in every run: writes are looked at there. */
+/** Each run has one of these in addition to `FIRST_WORKLOAD`, on which write pauses are measured. */
 const WORKLOADS = [
   'fifo',
   'delay',
@@ -43,10 +43,10 @@ const FIRST_WORKLOAD = 'queue'
 
 export interface Scenario {
   readonly seed: number
-  /** Each strikes once. */
+  /** Each is injected once. */
   readonly faults: readonly string[]
   readonly workloads: readonly string[]
-  /** As `--start-near`; empty for a young group. */
+  /** As `--start-near`; empty for a group whose counters start at zero. */
   readonly startNear: string
 }
 
@@ -56,8 +56,8 @@ interface Dealable {
 }
 
 /**
- * Deals the whole deck of faults to `count` runs, as evenly as it goes. The storage faults go to the first runs, which are
- * on old groups under retention pressure: these take longest, and only there is the start of the log gone.
+ * Distributes the faults evenly over `count` runs. Storage faults go to the first runs, which use aged groups under
+ * retention pressure: these take longest, and only they have deleted the start of the log.
  */
 export function dealt(prng: Prng, kinds: readonly Dealable[], count: number): readonly Scenario[] {
   const storage = kinds
@@ -88,8 +88,8 @@ export function sampleOf(plan: readonly Scenario[], count: number): readonly Sce
 }
 
 /**
- * The scenarios that run with `--secure`: every fourth, from the second, or all. Nothing is drawn, so the faults of a seed
- * stay the same. Rolling upgrades stay open, because the older build may predate the security settings.
+ * The scenarios that run with `--secure`: all, or every fourth from the second. The choice is not random, so a seed's
+ * faults stay the same. Rolling upgrades are excluded, because the older build may predate the security settings.
  */
 export function secureOf(scenarios: readonly Scenario[], all: boolean): ReadonlySet<Scenario> {
   const possible = scenarios.filter(({ faults }) => !faults.includes('rolling-upgrade'))

@@ -1,4 +1,4 @@
-/** What a run asks of the group itself. Topics and groups are made before a workload starts: any member takes these calls then. */
+/** A run's administrative calls. Topics and groups are created before a workload starts, through any member. */
 import { securityOf } from '../../bench/client-security.ts'
 import type { AdminCalls } from '../../src/rpc/generated/admin-types.ts'
 import { openClient } from '../../src/rpc/client.ts'
@@ -18,7 +18,7 @@ export async function createTopic(address: string, name: string, type: number, q
   )
 }
 
-/** A group whose messages of one message group come one after the other. */
+/** Creates a consumer group that receives each message group in order. */
 export function createFifoGroup(address: string, name: string): Promise<void> {
   return createGroup(address, { name, fifo: true })
 }
@@ -40,7 +40,7 @@ export async function startForward(address: string, from: string, to: string): P
   await admin.call('StartForward', { from: storedName(from), to: storedName(to) }, { timeoutMs: CALL_MS })
 }
 
-/** Asks the member at `address` once to let another one lead. */
+/** Asks the member at `address`, without retries, to transfer leadership to member `id`. */
 export async function transferTo(address: string, id: number): Promise<void> {
   await using members = openClient<MembersCalls>({
     service: 'dledger.v1.Members',

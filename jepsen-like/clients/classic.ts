@@ -1,4 +1,4 @@
-/** A light classic client: it finds queues through a name server, and makes each Remoting request once. */
+/** A light classic client: it finds queues through a name server, and never retries a Remoting request. */
 import { BrokerError, messageOf } from '../../src/base/errors.ts'
 import type { Command, Request } from '../../src/remoting/codec/command.ts'
 import { decodeFastjson } from '../../src/remoting/codec/fastjson.ts'
@@ -13,7 +13,7 @@ const PULL_FLAGS = 2 | 4
 const SUSPEND_MS = 1_000
 const REQUEST_MS_MAX = 3_000
 const PULL_MESSAGES_MAX = 32
-/** In a stored message whose hosts are IPv4. */
+/** Field offsets in a stored message with IPv4 host addresses. */
 const QUEUE_OFFSET_AT = 20
 const BODY_LENGTH_AT = 84
 
@@ -41,7 +41,7 @@ interface Route {
   }[]
 }
 
-/** Its calls reject with a `BrokerError`. A classic response does not tell whether a request took effect. */
+/** Calls reject with a `BrokerError`. A classic error response does not show whether the request took effect. */
 export class ClassicClient {
   readonly #topic: string
   readonly #group: string

@@ -1,4 +1,4 @@
-/** The light client of the workloads: each call of apache.rocketmq.v2 once, at one member. */
+/** The workloads' light client: sends each apache.rocketmq.v2 call to one member, without retries. */
 import { randomBytes, randomUUID } from 'node:crypto'
 import { crc32 } from '../../src/base/crc32.ts'
 import { MessageIds } from '../../src/client/message-id.ts'
@@ -26,12 +26,12 @@ const LITE_COMPLETE_ADD = 2
 
 const ids = new MessageIds(randomBytes(6).toString('hex'), process.pid, Date.now())
 
-/** An id that a message keeps however often it is sent. */
+/** A message keeps its id across retries. */
 export function newMessageId(): string {
   return ids.next()
 }
 
-/** What to send: the key is the body. */
+/** A message to send. The key is its body. */
 export interface LightMessage {
   readonly key: string
   readonly messageId: string
@@ -46,7 +46,7 @@ export interface LightMessage {
   readonly paddingBytes?: number
 }
 
-/** A message that was taken, and what proves it. */
+/** A received message with its receipt handle. */
 export interface Taken extends SeenMessage {
   readonly messageId: string
   readonly receiptHandle: string
@@ -55,12 +55,12 @@ export interface Taken extends SeenMessage {
 export class LightClient {
   readonly #client: RovingClient<MessagingServiceCalls>
 
-  /** As `RovingClient`. */
+  /** The parameters are those of `RovingClient`. */
   constructor(addresses: readonly string[], first: number, clientId?: string) {
     this.#client = new RovingClient(SERVICE, addresses, first, CALL_MS, clientId)
   }
 
-  /** `value` is where the message stands; and the id of its transaction if it has one. */
+  /** `value` is the queue offset. `transactionId` is empty unless the message is transactional. */
   async send(
     topic: string,
     message: LightMessage,
@@ -135,7 +135,7 @@ export class LightClient {
     await this.#client.call('SyncLiteSubscription', request, ({ status }) => throwIfBad(status))
   }
 
-  /** What stands in queue 0 from an offset on. */
+  /** Reads queue 0 from an offset. */
   async pull(
     topic: string,
     group: string,
@@ -166,7 +166,7 @@ export class LightClient {
     )
   }
 
-  /** Where queue 0 ends. */
+  /** The end offset of queue 0. */
   async lengthOf(topic: string): Promise<number> {
     const request = { messageQueue: { topic: resource(topic), id: 0 }, queryOffsetPolicy: OFFSET_AT_END }
     const { offset } = await this.#client.call('QueryOffset', request, ({ status }) => throwIfBad(status))

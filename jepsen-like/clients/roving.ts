@@ -1,6 +1,6 @@
 /**
- * A client of one service that asks one member at a time and never repeats a call by itself: what became of each
- * call is for the workload to write down. After an error that is about the member, the next call asks another.
+ * A client of one service that calls one member at a time and never retries, so that the workload can record each
+ * call's outcome. After an error that is specific to the member, the next call goes to another one.
  */
 import { BrokerError, type ErrorCode, messageOf } from '../../src/base/errors.ts'
 import { openClient, type StreamingClient } from '../../src/rpc/client.ts'
@@ -27,8 +27,8 @@ export class RovingClient<Calls extends CallTypes> {
   #at: number
 
   /**
-   * `first` is the place of the member that is asked first, counted on beyond the end of the list. Two with one
-   * `clientId` are one client to the broker: what one sent the other may repeat.
+   * `first` is the index of the first member to call, modulo the list's length. Instances with the same `clientId` are
+   * one client to the broker, so one may retry the other's sends.
    */
   constructor(
     service: string,
@@ -44,7 +44,7 @@ export class RovingClient<Calls extends CallTypes> {
     this.#at = first % addresses.length
   }
 
-  /** Rejects with `BrokerError`; `check` throws one for an answer that tells of a failure. */
+  /** Rejects with a `BrokerError`. `check` throws one for a response that reports a failure. */
   call<Name extends keyof Calls & string>(
     name: Name,
     request: Draft<Calls[Name]['request']>,
@@ -57,7 +57,7 @@ export class RovingClient<Calls extends CallTypes> {
     })
   }
 
-  /** The same for a call with a streamed response; the broker may wait for `waitMs` before it answers. */
+  /** Like `call`, for a streamed response. The broker may wait for `waitMs` before it answers. */
   collect<Name extends keyof Calls & string>(
     name: Name,
     request: Draft<Calls[Name]['request']>,
@@ -97,12 +97,12 @@ export class RovingClient<Calls extends CallTypes> {
   }
 }
 
-/** Whether grpc-js says that it had no connection for a call. */
+/** Whether grpc-js reports that it had no connection for a call. */
 export function hadNoConnection(error: unknown): boolean {
   return messageOf(error).includes(NO_CONNECTION)
 }
 
-/** A call for which there was no connection was not sent by grpc-js: nothing happened. */
+/** Without a connection grpc-js did not send the call, so its outcome is `none`. */
 function neverSent(error: unknown): unknown {
   if (!(error instanceof BrokerError) || !hadNoConnection(error)) return error
   return new BrokerError(error.code, error.message, { outcome: 'none', cause: error })

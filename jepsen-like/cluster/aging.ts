@@ -1,6 +1,6 @@
 /**
- * Makes a new group look years old: every counter stands just below a boundary, so that a short run crosses it. The data
- * directories are rewritten with this build's own writers, into what a member has after retention.
+ * Makes a new group look years old: every counter starts just below a boundary, so that a short run crosses it. This
+ * build's own writers rewrite the data directories into the state that a member has after retention.
  */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'

@@ -11,7 +11,7 @@ export interface RestorableGroup {
   readonly buildOf: (id: number) => string
 }
 
-/** What `snapshot save --json` reports of the end of the saved log. Without `tail` it ends at the applied index. */
+/** The end of the saved log, as `snapshot save --json` reports it. Without `tail` it ends at the applied index. */
 interface Saved {
   readonly appliedIndex: number
   readonly term: number
@@ -19,9 +19,9 @@ interface Saved {
 }
 
 /**
- * All members crash and each is saved. The backup with the most recent log holds everything that was acknowledged (Raft's
- * election restriction), so every directory is replaced by a restore of it. The caller starts the members. Returns which
- * backup was used; rejects with `BrokenPromise`, and leaves the directories alone, if no majority could be saved.
+ * Kills all members and backs up each. The backup with the most up-to-date log holds everything that was acknowledged
+ * (Raft's election restriction), so every directory is restored from it. The caller starts the members. Returns which
+ * backup was used. Rejects with `BrokenPromise`, leaving the directories unchanged, if no majority could be saved.
  */
 export async function restoreFromBackup(group: RestorableGroup, clusterId: string): Promise<string> {
   const { cluster, dataFolder, buildOf } = group
@@ -39,7 +39,7 @@ export async function restoreFromBackup(group: RestorableGroup, clusterId: strin
     )
     const backups = saves.flatMap((save) => (save.status === 'fulfilled' ? [save.value] : []))
     const [newest] = backups.sort((a, b) => b.lastTerm - a.lastTerm || b.lastIndex - a.lastIndex)
-    // A member that an earlier fault has damaged may refuse. Any majority still has everything that was acknowledged.
+    // An earlier fault may have made a member's backup fail. Any majority still has every acknowledged entry.
     if (newest === undefined || 2 * backups.length <= members.length) {
       const reasons = saves.flatMap((save) => (save.status === 'rejected' ? [String(save.reason)] : []))
       throw new BrokenPromise(`no majority could be saved: ${reasons.join('; ')}`)

@@ -3,7 +3,7 @@ import { closeSync, existsSync, fstatSync, openSync, readdirSync, readSync, writ
 import { basename, join } from 'node:path'
 import type { Prng } from '../../src/base/prng.ts'
 
-/** The paths of the segments of the log in a data folder, the oldest first. */
+/** The paths of the log segments in a data directory, oldest first. */
 export function segmentsOf(dataFolder: string): string[] {
   const folder = join(dataFolder, 'log')
   const names = readdirSync(folder).filter((name) => name.endsWith('.segment'))
@@ -11,8 +11,8 @@ export function segmentsOf(dataFolder: string): string[] {
 }
 
 /**
- * Flips one bit in each of `count` bytes of the newest segment that begins below the position `endMax` of the log, all of
- * them below it. Returns how many: 0 when nothing is there.
+ * Flips `count` random bits below log position `endMax`, in the newest segment that starts below it. Returns the number
+ * of flips, which is 0 if there is no such data.
  */
 export function flipBits(
   dataFolder: string,
@@ -25,17 +25,20 @@ export function flipBits(
   return flipIn(path, prng, count, 0, endMax - startOf(path))
 }
 
-/** What a member has twice, and where the copies begin (docs/reference/storage-formats.md). Each has 64 bytes that count. */
+/**
+ * Files with two copies of their content, and the offset of each copy (docs/reference/storage-formats.md). The first
+ * `COPY_BYTES` of a copy are significant.
+ */
 const COPIES = [
   ['meta', [0, 4_096]],
   ['log/synced', [0, 4_096]],
   ['log/base', [0, 65_536]],
 ] as const
 const COPY_BYTES = 64
-/** What a member can do without. */
+/** Files that a member can do without. */
 const SPARE = /^(scrub|doubt|\d+\.index)$/
 
-/** Flips a bit of one copy of what a member has twice, and of all small files that it can do without. Returns their names. */
+/** Flips a bit in one copy of each two-copy file, and in each dispensable file. Returns the file names. */
 export function rotSpareCopies(dataFolder: string, prng: Prng): string[] {
   const copied = COPIES.flatMap(([name, places]) => {
     const at = prng.pick(places)
@@ -45,7 +48,7 @@ export function rotSpareCopies(dataFolder: string, prng: Prng): string[] {
   return [...copied, ...spare.flatMap((name) => flipIfThere(dataFolder, `log/${name}`, prng))]
 }
 
-/** Flips a bit in both copies of one thing without which a member must not start. Returns the name of its file. */
+/** Flips a bit in both copies of one file, after which the member must refuse to start. Returns the file name. */
 export function rotBothCopies(dataFolder: string, prng: Prng): string {
   const [name, places] = prng.pick(COPIES.filter(([file]) => existsSync(join(dataFolder, file))))
   for (const at of places) flipIn(join(dataFolder, name), prng, 1, at, at + COPY_BYTES)
@@ -57,7 +60,7 @@ function flipIfThere(dataFolder: string, name: string, prng: Prng, start = 0, en
   return existsSync(path) && flipIn(path, prng, 1, start, end) > 0 ? [name] : []
 }
 
-/** Flips one bit in each of `count` bytes from `start` to `end`, or to the end of the file. Returns how many. */
+/** Flips `count` random bits between `start` and `end` or the end of the file. Returns the number of flips. */
 export function flipIn(
   path: string,
   prng: Prng,
@@ -78,7 +81,7 @@ export function flipIn(
   return flips
 }
 
-/** A segment is named by the position at which it begins. */
+/** A segment is named after its start position. */
 export function startOf(path: string): number {
   return Number.parseInt(basename(path), 10)
 }

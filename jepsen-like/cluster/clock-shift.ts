@@ -1,6 +1,6 @@
 /**
- * Loaded by a member before its program (`node --import`): its wall clock is off by as many milliseconds as a file says,
- * and follows the file while it runs. The monotonic clock stays right, as it does on a host whose time is set.
+ * Preloaded into a member (`node --import`) to shift its wall clock by the milliseconds given in a file, which it
+ * polls. The monotonic clock is unaffected, as on a host whose time is set.
  */
 import { readFileSync } from 'node:fs'
 
@@ -17,6 +17,6 @@ function look(): void {
   try {
     offMs = Number(readFileSync(file, 'utf8')) || 0
   } catch {
-    // Nobody has set it yet.
+    // No offset has been set yet.
   }
 }

@@ -7,7 +7,7 @@ import { flipIn } from './bit-rot.ts'
 
 export type Store = 'tables' | 'index'
 
-/** Opens and closes a store of a stopped member, as any restart does: LevelDB then writes its log into a table file. */
+/** Opens and closes a stopped member's store, as a restart does, so that LevelDB flushes its log to a table file. */
 export async function flushStore(dataFolder: string, store: Store): Promise<void> {
   const level = new Level(join(dataFolder, store))
   try {
@@ -29,7 +29,7 @@ export function deleteStore(dataFolder: string, store: Store): void {
   rmSync(join(dataFolder, store), { recursive: true, force: true })
 }
 
-/** A running member may compact the file away at any moment. */
+/** A running member's compaction may delete the file at any moment. */
 function flipIfPresent(path: string, prng: Prng, count: number): number {
   try {
     return flipIn(path, prng, count, 0)

@@ -1,6 +1,6 @@
 /**
- * The frames that a tunnel hands to the switch of our own. The kernel leaves the checksum of what it sends itself to
- * the network card; here there is none, so the switch has to fill it in. Pure.
+ * Parses the frames that the tunnel delivers to the user-space switch, and fills in their checksums. The kernel
+ * offloads checksums to the network card, and there is none here. Pure.
  *
  *   0   VXLAN header (RFC 7348), 8 bytes
  *   8   Ethernet: destination, source, type
@@ -12,10 +12,10 @@ const IP = ETHERNET + 14
 const IPV4 = 0x0800
 const TCP = 6
 const UDP = 17
-/** The first four bytes of the hardware addresses that namespaces of ours have in the tunnel. */
+/** The first four bytes of the MAC addresses that the run's namespaces use in the tunnel. */
 export const OUR_HARDWARE = [0x02, 0x64, 0x6c, 0x6a] as const
 
-/** From whom to whom, as the last numbers of their addresses; `undefined` for what is none of ours. */
+/** The source and destination as the last bytes of their addresses, or `undefined` for a foreign frame. */
 export function wayOf(frame: Buffer): { readonly from: number; readonly to: number } | undefined {
   if (frame.length < IP + 20) return undefined
   const ours = OUR_HARDWARE.every(
@@ -24,7 +24,7 @@ export function wayOf(frame: Buffer): { readonly from: number; readonly to: numb
   return ours ? { to: frame[ETHERNET + 5] ?? 0, from: frame[ETHERNET + 11] ?? 0 } : undefined
 }
 
-/** Fills in the checksum of TCP and UDP over IPv4 (RFC 1071), in place. Leaves other and broken packets as they are. */
+/** Fills in the TCP or UDP checksum over IPv4 (RFC 1071) in place. Other and malformed packets are left unchanged. */
 export function fillChecksum(frame: Buffer): void {
   if (frame.readUInt16BE(IP - 2) !== IPV4) return
   const head = ((frame[IP] ?? 0) & 15) * 4

@@ -1,8 +1,7 @@
 /**
- * A disk of its own for each member: an ext4 file system in a file, mounted over the loop device. The file holds
- * exactly what reached the disk, so a power cut is a copy of it taken while nobody writes: what was not synced is
- * still in the file system's memory and is lost. Only root may; mounted inside a namespace of `ip netns exec`, it
- * is gone with the last process there.
+ * One disk per member: an ext4 image mounted on a loop device. The image holds exactly what reached the disk, so a copy
+ * taken while no process writes simulates a power cut: unsynced data is still in the page cache and is lost. Requires
+ * root. A mount made under `ip netns exec` disappears with the last process in that namespace.
  */
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statfsSync } from 'node:fs'
@@ -12,20 +11,20 @@ import type { Prng } from '../../src/base/prng.ts'
 import { isLeftBy, prefixOf } from './makers.ts'
 import { type Tail, tailsOf, tear } from './torn-write.ts'
 
-/** Room for what a member keeps however long the run is (stage.ts), and for its tables beside. */
+/** Enough for a member's retained log (stage.ts) and its tables, however long the run. */
 const DISK_SIZE = '448M'
-/** The file system syncs by itself only after this long, so that nothing survives by its kindness. */
+/** The journal commit interval. It is long so that unsynced data does not survive by accident. */
 const COMMIT_SECONDS = 600
-/** What `FS_IOC_SHUTDOWN` of Linux is asked for, with the flag that writes nothing more: not even the journal. */
+/** A Perl script that issues Linux's `FS_IOC_SHUTDOWN` with the flag that flushes nothing, not even the journal. */
 const SHUT_DOWN =
   'my $how = pack("L", 2); open(F, "<", $ARGV[0]) or die $!; ioctl(F, 0x8004587d, $how) or die $!'
 
-/** Where images are kept in memory: a run is about the faults that it makes, not about a host's disk that is busy. */
+/** Images are kept in memory, so that a busy host disk does not add faults of its own. */
 const MEMORY = '/dev/shm'
-/** With less room there they lie on the disk; in a container it is often tiny. */
+/** With less free space, as is common in containers, images are kept on disk. */
 const MEMORY_BYTES_MIN = 4 * 1024 ** 3
 
-/** Where the images of the run of this maker lie. */
+/** The directory for the images of the run that process `maker` supervises. */
 export function imagesFolder(maker: number): string {
   return join(hasRoom(MEMORY) ? MEMORY : tmpdir(), `${prefixOf(maker)}disks`)
 }
@@ -36,7 +35,7 @@ function hasRoom(folder: string): boolean {
   return bavail * bsize >= MEMORY_BYTES_MIN
 }
 
-/** Removes the images of one maker, or of all makers that are gone. */
+/** Removes the images created by process `maker`, or by all dead processes. */
 export function removeImages(maker?: number): void {
   for (const folder of [MEMORY, tmpdir()].filter((one) => existsSync(one))) {
     for (const name of readdirSync(folder)) {
@@ -49,17 +48,17 @@ export class ImageDisks {
   readonly #folder: string
   readonly #images: string
   readonly #ids = new Set<number>()
-  /** What was written last, by member, while its power is off. */
+  /** The file tails of each member whose power is off. */
   readonly #tails = new Map<number, readonly Tail[]>()
 
-  /** The mount points lie in `folder`, the images in `images`. */
+  /** The mount points are in `folder`, the images in `images`. */
   constructor(folder: string, images = folder) {
     this.#folder = folder
     this.#images = images
     for (const one of [folder, images]) mkdirSync(one, { recursive: true })
   }
 
-  /** Makes the disk of member `id`, mounts it and returns its folder. A disk that is mounted already is kept. */
+  /** Creates and mounts the disk of member `id`, unless it is already mounted. Returns its mount point. */
   make(id: number): string {
     if (this.#ids.has(id)) return this.folder(id)
     run('truncate', '-s', DISK_SIZE, this.#image(id))
@@ -79,20 +78,20 @@ export class ImageDisks {
     return readFileSync(`/sys/class/block/${basename(device)}/dev`, 'utf8').trim()
   }
 
-  /** Everything written so far is on the disks. */
+  /** Syncs all disks. */
   sync(): void {
     for (const id of this.#ids) run('sync', '--file-system', this.folder(id))
   }
 
-  /** Keeps what is on the disk at this moment. Nobody may write to it meanwhile. */
+  /** Saves the disk's current image. No process may write to it meanwhile. */
   freeze(id: number): void {
     this.#keep(id)
     this.#tails.set(id, tailsOf(this.folder(id)))
   }
 
   /**
-   * Puts the disk back to what `freeze` kept. No process may use it. With a generator some sectors of what was written
-   * and not synced are on the disk all the same; returns how many.
+   * Reverts the disk to the image that `freeze` saved. No process may be using it. With `prng`, some unsynced sectors
+   * survive as a torn write. Returns their number.
    */
   thaw(id: number, prng?: Prng): number {
     this.#mountKept(id)
@@ -101,18 +100,18 @@ export class ImageDisks {
     return sectors
   }
 
-  /** From now on every access fails with EIO, and what was not synced is gone. */
+  /** Makes every access fail with EIO, and discards unsynced data. */
   fail(id: number): void {
     run('perl', '-e', SHUT_DOWN, this.folder(id))
   }
 
-  /** A disk that failed works again. No process may use it. */
+  /** Repairs a failed disk. No process may be using it. */
   mend(id: number): void {
     this.#keep(id)
     this.#mountKept(id)
   }
 
-  /** The disk is gone for good, with all that was on it. */
+  /** Destroys the disk and its contents. */
   lose(id: number): void {
     run('umount', '--lazy', this.folder(id))
     rmSync(this.#image(id), { force: true })
@@ -127,7 +126,7 @@ export class ImageDisks {
     run('cp', '--sparse=always', this.#image(id), `${this.#image(id)}-cut`)
   }
 
-  /** Always a copy: processes in other namespaces still have the old file system mounted, and it would be found again. */
+  /** Always mounts a copy: other namespaces still have the old file system mounted, and it would be reused. */
   #mountKept(id: number): void {
     run('umount', this.folder(id))
     renameSync(`${this.#image(id)}-cut`, this.#image(id))

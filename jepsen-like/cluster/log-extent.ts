@@ -9,8 +9,8 @@ export interface LogExtent {
 }
 
 /**
- * `start`: below it at least one member has deleted the log. `end`: a majority has the log up to it. Returns undefined
- * while the log of some member cannot be read, as when its disk has failed or is being replaced.
+ * At least one member has deleted the log below `start`, and a majority has it up to `end`. Returns `undefined` while
+ * any member's log is unreadable, as when its disk has failed or is being replaced.
  */
 export function extentOf(dataFolders: readonly string[]): LogExtent | undefined {
   const extents = dataFolders.flatMap((folder) => memberExtent(folder) ?? [])

@@ -1,13 +1,13 @@
-/** Names of what runs make on this host, network namespaces and control groups: `dlj-`, the maker's process id, `-`. */
+/** Names a run's host resources, such as network namespaces and control groups, `dlj-PID-...` after their creator. */
 
 const PREFIX = 'dlj-'
 
-/** What the names of everything start with that the process `maker` makes. */
+/** The name prefix of everything that process `maker` creates. */
 export function prefixOf(maker: number): string {
   return `${PREFIX}${maker}-`
 }
 
-/** Whether the name is of something that this maker made, or without one, of something whose maker is gone. */
+/** Whether process `maker` created the named resource or, without `maker`, whether its creator is dead. */
 export function isLeftBy(name: string, maker?: number): boolean {
   const found = /^dlj-(\d+)-/.exec(name)?.[1]
   if (found === undefined) return false

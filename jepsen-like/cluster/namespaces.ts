@@ -1,6 +1,6 @@
 /**
- * Network namespaces for one run: one with an address of its own for each member, one for the client, and one
- * that holds the bridge between them. Nothing of it touches the host's own network. Only root may.
+ * The network namespaces of a run: one with its own address per member, one for the clients, and one for the bridge
+ * between them. The host's own network is untouched. Requires root.
  */
 import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
@@ -12,23 +12,22 @@ import { endAll, pause } from './processes.ts'
 
 const CLIENT_PORT = 8081
 const PEER_PORT = 40911
-/** Where the switch of our own listens, on the client's address. */
+/** The port of the user-space switch, on the clients' address. */
 export const SWITCH_PORT = 4789
 const TRIES_MAX = 5
 /** Where `ip netns` keeps its names. */
 const FOLDER = '/run/netns'
 
-/** The namespaces of one run. */
 export interface Namespaces {
   readonly members: readonly MemberPlace[]
-  /** What a command line starts with to run where the clients are, and their address. */
+  /** The command prefix that runs a program in the clients' namespace, and that namespace's address. */
   readonly clientPrefix: readonly string[]
   readonly clientHost: string
   /** The text of the file that the fault scripts read (scripts/lib.sh). */
   readonly nodesText: string
 }
 
-/** Why there can be no namespaces here; empty when there can. */
+/** The reason why namespaces are unavailable, or empty if they are available. */
 export function noNamespaces(): string {
   if (process.platform !== 'linux') return 'network namespaces need Linux'
   if (process.getuid?.() !== 0) return 'network namespaces need root'
@@ -40,7 +39,7 @@ export function noNamespaces(): string {
   }
 }
 
-/** Makes the namespaces of this process. Ends with `removeNamespaces`, also when this throws. */
+/** Creates this process's namespaces. The caller must call `removeNamespaces`, even if this throws. */
 export function makeNamespaces(count: number): Namespaces {
   const own = prefixOf(process.pid)
   const bridge = `${own}sw`
@@ -60,7 +59,7 @@ export function makeNamespaces(count: number): Namespaces {
   return { members, clientPrefix, clientHost, nodesText: `${lines.join('\n')}\n` }
 }
 
-/** Ends every process in the namespaces of one maker, or of all makers that are gone, and removes them. */
+/** Removes the namespaces created by process `maker`, or by all dead processes, and kills the processes in them. */
 export function removeNamespaces(maker?: number): string[] {
   const names = ip('netns', 'list')
     .split('\n')
@@ -71,7 +70,7 @@ export function removeNamespaces(maker?: number): string[] {
   return names
 }
 
-/** `ip netns VERB NAME`; empty when somebody else removes that namespace at the same time. */
+/** Runs `ip netns VERB NAME`. Returns an empty string if another process removes the namespace concurrently. */
 function about(verb: 'pids' | 'del', name: string): string {
   for (let tried = 1; ; tried++) {
     try {
@@ -88,7 +87,7 @@ function addressOf(place: number): string {
   return `198.18.0.${place}`
 }
 
-/** One namespace with an interface on the bridge; returns the prefix for command lines there. */
+/** Creates a namespace with an interface on the bridge. Returns the command prefix that runs a program in it. */
 function plug(bridge: string, name: string, port: string, address: string): readonly string[] {
   ip('netns', 'add', name)
   ip('-n', bridge, 'link', 'add', port, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', name)
@@ -100,8 +99,8 @@ function plug(bridge: string, name: string, port: string, address: string): read
 }
 
 /**
- * The tunnel to the switch of our own (user-switch.ts): what is routed into `vx0` reaches the switch at
- * `switchHost`, and comes out of the other's `vx0`. Nothing is routed there until a script does so.
+ * Creates the tunnel to the user-space switch (user-switch.ts). Packets routed into `vx0` reach the switch at
+ * `switchHost` and leave through the destination's `vx0`. Only the fault scripts add such routes.
  */
 function tunnel(places: readonly MemberPlace[], switchHost: string): void {
   const hardware = (id: number): string =>
@@ -128,7 +127,7 @@ function tunnel(places: readonly MemberPlace[], switchHost: string): void {
   }
 }
 
-/** A signal to our process group, as Ctrl-C is, may hit the program too: then it runs again. */
+/** Retries if `ip` was killed by a signal to the process group, such as Ctrl-C. */
 function ip(...args: readonly string[]): string {
   for (let tried = 1; ; tried++) {
     try {

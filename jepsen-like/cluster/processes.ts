@@ -1,6 +1,6 @@
 /**
- * The processes of a run, wherever they are: each has the name of its maker in its environment, which it has from its parent.
- * Only Linux shows that.
+ * Finds and kills the processes of a run by an inherited environment variable that names the run's supervisor
+ * (`maker`). Linux only.
  */
 import { readdirSync, readFileSync } from 'node:fs'
 import { isLeftBy, prefixOf } from './makers.ts'
@@ -9,7 +9,7 @@ const MARK = 'DLEDGER_RUN_MAKER'
 const ROUNDS_MAX = 50
 const PAUSE_MS = 20
 
-/** Every process that this one starts from now on, and all that those start, is its own. */
+/** Marks all future descendants of this process as its own. */
 export function markChildren(): void {
   process.env[MARK] = prefixOf(process.pid)
 }
@@ -20,7 +20,7 @@ export function unmarked(): NodeJS.ProcessEnv {
   return others
 }
 
-/** Ends every process of one maker, or of all makers that are gone. */
+/** Kills the descendants of process `maker`, or of all dead supervisors. */
 export function endProcesses(maker?: number): void {
   endAll(() =>
     readdirSync('/proc')
@@ -29,7 +29,7 @@ export function endProcesses(maker?: number): void {
   )
 }
 
-/** Kills until nobody is left: a process may be starting another one meanwhile. */
+/** Repeats until no process is left, because a process may start another meanwhile. */
 export function endAll(pidsOf: () => readonly number[]): void {
   for (let round = 0; round < ROUNDS_MAX; round++) {
     const pids = pidsOf().filter((pid) => pid !== process.pid)
@@ -39,7 +39,7 @@ export function endAll(pidsOf: () => readonly number[]): void {
   }
 }
 
-/** Waits a moment, for a process that ends and cannot wait otherwise. */
+/** Sleeps synchronously, for exit handlers, which cannot await. */
 export function pause(): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, PAUSE_MS)
 }
@@ -50,7 +50,7 @@ function markOf(pid: string): string {
     const environment = readFileSync(`/proc/${pid}/environ`, 'latin1').split('\0')
     return environment.find((entry) => entry.startsWith(`${MARK}=`))?.slice(MARK.length + 1) ?? ''
   } catch {
-    // It has ended, or is somebody else's.
+    // The process has exited, or belongs to another user.
     return ''
   }
 }
@@ -59,6 +59,6 @@ function kill(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL')
   } catch {
-    // It ended by itself meanwhile.
+    // The process has already exited.
   }
 }

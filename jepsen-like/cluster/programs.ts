@@ -1,9 +1,9 @@
-/** What Node runs for each member: a build of the broker, and before it a clock that can be set wrong. */
+/** The Node arguments of each member: a broker build, and a preloaded module that can shift its clock. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { projectFolder } from '../../bench/children.ts'
 
-/** What Node runs to start a member of the build in this folder. */
+/** The broker's entry point in a build directory. */
 export function programOf(folder: string): string {
   return join(folder, 'bin', 'dledger.cjs')
 }
@@ -15,8 +15,8 @@ export class Programs {
   readonly #upgraded = new Set<number>()
 
   /**
-   * `folder` holds the files by which clocks are set. Members run the build in `build`, this project's if that is
-   * empty; with `older` they begin with that one until they are upgraded.
+   * `folder` holds the clock offset files. Members run `build`, or this project's build if it is empty. If `older` is
+   * set, they run that build until they are upgraded.
    */
   constructor(folder: string, build: string, older: string) {
     this.#folder = folder
@@ -30,22 +30,22 @@ export class Programs {
     return ['--import', clock.href, programOf(this.buildOf(id))]
   }
 
-  /** The folder of the build that the member starts with next. */
+  /** The directory of the build for the member's next start. */
   buildOf(id: number): string {
     return this.isNewer(id) ? this.#build : (this.#older ?? this.#build)
   }
 
-  /** Whether the next start of the member is with the newer build, or there is only one. */
+  /** Whether the member's next start uses the newer build, or there is only one build. */
   isNewer(id: number): boolean {
     return this.#older === undefined || this.#upgraded.has(id)
   }
 
-  /** The next start of the member is with the newer build. */
+  /** Selects the newer build for the member's next start. */
   upgrade(id: number): void {
     this.#upgraded.add(id)
   }
 
-  /** The member's wall clock is off by so much from now on. */
+  /** Sets the offset of the member's wall clock. */
   setClock(id: number, offMs: number): void {
     writeFileSync(this.#clockFile(id), String(offMs))
   }

@@ -1,4 +1,4 @@
-/** Small disks for tests: file systems in memory, mounted in a temporary folder. Only root may mount. */
+/** Small disks for tests: tmpfs mounts in a temporary directory. Requires root. */
 import { execFileSync } from 'node:child_process'
 import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, statfsSync, writeSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -12,7 +12,7 @@ process.on('exit', () => {
   for (const folder of mounted) unmount(folder)
 })
 
-/** Why small disks cannot be used here; empty when they can. */
+/** The reason why small disks are unavailable, or empty if they are available. */
 export const NO_SMALL_DISKS =
   process.platform === 'linux' && process.getuid?.() === 0 ? '' : 'only root may mount'
 
@@ -20,12 +20,12 @@ export class SmallDisks {
   readonly #root = mkdtempSync(join(tmpdir(), 'dledger-disks-'))
   readonly #bytes: number
 
-  /** Each disk has `bytes`. */
+  /** `bytes` is the size of each disk. */
   constructor(bytes: number) {
     this.#bytes = bytes
   }
 
-  /** Makes one and returns its folder. */
+  /** Creates a disk and returns its mount point. */
   mount(name: string): string {
     const folder = join(this.#root, name)
     mkdirSync(folder)
@@ -34,14 +34,14 @@ export class SmallDisks {
     return folder
   }
 
-  /** Unmounts all of them, whatever still uses them. */
+  /** Unmounts all disks, even those still in use. */
   close(): void {
     for (const folder of mounted) if (folder.startsWith(this.#root)) unmount(folder)
     rmSync(this.#root, { recursive: true, force: true })
   }
 }
 
-/** Fills the disk of this folder until at most `leaveBytes` are free. */
+/** Fills the disk that holds `folder` until at most `leaveBytes` are free. */
 export function fill(folder: string, leaveBytes: number): void {
   const file = openSync(join(folder, FILLER), 'a')
   try {
@@ -53,7 +53,7 @@ export function fill(folder: string, leaveBytes: number): void {
   }
 }
 
-/** Takes away what `fill` wrote. */
+/** Removes the data that `fill` wrote. */
 export function clear(folder: string): void {
   rmSync(join(folder, FILLER))
 }

@@ -1,7 +1,6 @@
 /**
- * Slow disks: a control group that lets its processes do only so many writes a second on one device. Version 1
- * (`blkio`) and 2 (`io`). A network namespace hides the file system of control groups, so it is reached through the
- * supervisor's. Only root may.
+ * Slows disks with a control group that limits write IOPS on one device, in cgroup v1 (`blkio`) or v2 (`io`). A network
+ * namespace hides the cgroup file system, so it is accessed through the supervisor's root. Requires root.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -11,18 +10,18 @@ export class Throttle {
   readonly #root: string
   readonly #prefix: string
 
-  /** `supervisor`: the process that made the run, and names its groups. */
+  /** `supervisor` is the id of the process that created the run. The control groups are named after it. */
   constructor(supervisor: number) {
     this.#root = rootOf(join('/proc', String(supervisor), 'root', 'sys', 'fs', 'cgroup'))
     this.#prefix = prefixOf(supervisor)
   }
 
-  /** Whether this host can do it. */
+  /** Whether this host supports throttling. */
   get isPossible(): boolean {
     return this.#root !== ''
   }
 
-  /** Slows what the process writes to the device (MAJOR:MINOR) from now on. Returns what ends that. */
+  /** Throttles the process's writes to the device (MAJOR:MINOR). Returns a function that lifts the limit. */
   slow(pid: number, device: string, writesPerSecond: number): () => void {
     const group = join(this.#root, `${this.#prefix}${pid}`)
     mkdirSync(group, { recursive: true })
@@ -36,7 +35,7 @@ export class Throttle {
   }
 }
 
-/** Removes the groups of one maker, or of all makers that are gone. Their processes have ended before. */
+/** Removes the control groups created by process `maker`, or by all dead processes. They must be empty. */
 export function removeThrottles(maker?: number): void {
   const root = rootOf('/sys/fs/cgroup')
   if (root === '') return
@@ -47,12 +46,12 @@ function removeGroup(folder: string): void {
   try {
     rmdirSync(folder)
   } catch (error) {
-    // Somebody else may remove it at the same time.
+    // Another process may remove it concurrently.
     if (existsSync(folder)) throw error
   }
 }
 
-/** Where groups for writes are made below this mount; empty when that is not possible. */
+/** The directory under this mount for I/O control groups, or empty if they are unavailable. */
 function rootOf(mount: string): string {
   if (process.getuid?.() !== 0) return ''
   if (existsSync(join(mount, 'blkio', 'blkio.throttle.write_iops_device'))) return join(mount, 'blkio')

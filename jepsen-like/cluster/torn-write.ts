@@ -1,6 +1,6 @@
 /**
- * Torn writes: a disk that loses its power has some sectors of what was on its way and not others, in any order. Takes the
- * ends of the files that a member appends to before the cut, and puts some of their sectors back after it.
+ * Simulates torn writes: a disk that loses power persists an arbitrary subset of the sectors in flight. Saves the tails
+ * of a member's append-only files before the power cut, and writes some of their sectors back afterwards.
  */
 import {
   closeSync,
@@ -17,19 +17,19 @@ import type { Prng } from '../../src/base/prng.ts'
 import { segmentsOf } from './bit-rot.ts'
 
 const SECTOR_BYTES = 512
-/** A write of the log is not longer, nor is a log of the tables. */
+/** An upper bound on one log write and on a LevelDB log file. */
 const TAIL_BYTES = 8 * 1024 * 1024
-/** What part of the sectors of a file comes back: hardly any, half, or nearly all. */
+/** The fraction of a file's lost sectors that is written back. */
 const SHARES = [0.05, 0.5, 0.95]
 
-/** The end of a file as the system showed it: `bytes` from `start` on. */
+/** The tail of a file, including unsynced data: `bytes` from offset `start`. */
 export interface Tail {
   readonly path: string
   readonly start: number
   readonly bytes: Buffer
 }
 
-/** The ends of the newest log file, and of the logs of the tables, below the folder of a disk. */
+/** The tails of the newest log segment and of the LevelDB logs on a disk. */
 export function tailsOf(diskFolder: string): readonly Tail[] {
   const data = join(diskFolder, 'data')
   const tables = ['tables', 'index'].flatMap((name) => levelLogsIn(join(data, name)))
@@ -52,8 +52,8 @@ function tailOf(path: string): Tail {
 }
 
 /**
- * Of what the files held and have lost, some sectors come back, the others are zeros. Returns how many came back: at least
- * one of each file that lost something.
+ * Writes back some of the sectors that the files lost, leaving zeros in the gaps. Returns how many it wrote: at least
+ * one for each file that lost data.
  */
 export function tear(tails: readonly Tail[], prng: Prng): number {
   return tails.reduce((sum, tail) => sum + (existsSync(tail.path) ? tearOne(tail, prng) : 0), 0)
@@ -71,7 +71,7 @@ function tearOne({ path, start, bytes }: Tail, prng: Prng): number {
   return back.length
 }
 
-/** The sectors of a file from one place to another; of the first and the last only what lies between. */
+/** Splits a byte range at sector boundaries. The first and last pieces may be partial sectors. */
 function sectorsIn(from: number, to: number): { readonly at: number; readonly end: number }[] {
   const sectors: { at: number; end: number }[] = []
   for (let at = from; at < to; ) {

@@ -1,7 +1,7 @@
 /**
- * A switch in user space, for kernels without netem: hosts send what is to be slow or flaky through a VXLAN tunnel
- * to this program, which holds each frame back, or drops it, and sends it on. Reads who is how slow from a file of
- * lines `FROM TO DELAY_MS JITTER_MS LOSS_PERCENT` with addresses; the last line of a pair holds.
+ * A user-space switch for kernels without netem. Hosts route slow or lossy traffic through a VXLAN tunnel to this
+ * program, which delays or drops each frame. It reads the link settings from a file of lines
+ * `FROM TO DELAY_MS JITTER_MS LOSS_PERCENT`, where FROM and TO are addresses. The last line for a pair wins.
  *
  *   node user-switch.js HOST PORT FILE
  */
@@ -35,7 +35,7 @@ socket.on('message', (frame) => {
   const quality = way === undefined ? undefined : pairs.get(`${way.from} ${way.to}`)
   if (quality === undefined || Math.random() * 100 < quality.loss) return
   fillChecksum(frame)
-  // Frames whose delays differ overtake each other, as on a bad line.
+  // Jitter reorders frames, as on a bad link.
   const delayMs = quality.delayMs + (Math.random() * 2 - 1) * quality.jitterMs
   setTimeout(() => socket.send(frame, Number(port), quality.host), Math.max(0, delayMs))
 })

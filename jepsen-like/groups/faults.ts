@@ -1,4 +1,4 @@
-/** What happens to a cluster of broker groups during a run: outages, and changes of its size. */
+/** The faults of a multi-group run: outages, and changes of the cluster's size. */
 import { adminOf } from '../../bench/admin.ts'
 import { sleep } from '../../bench/children.ts'
 import { openClient } from '../../src/rpc/client.ts'
@@ -9,15 +9,15 @@ import { FIFO_TOPIC } from '../workloads/fifo.ts'
 import { FORWARD_SOURCE, QUEUE_TOPIC } from '../workloads/queue.ts'
 import { ADDED_GROUP, FIRST_GROUPS, type Topology } from './topology.ts'
 
-/** The target of the forward is not named: extending its source must bring it along. */
+/** The forward's target is omitted: extending its source must extend it too. */
 const TOPICS = [QUEUE_TOPIC, FIFO_TOPIC, FORWARD_SOURCE, CLASSIC_TOPIC]
 const OUTAGE_MS = 12_000
-/** The FIFO workload leaves some messages unacknowledged for two invisible times, and a fence has to outlast that. */
+/** Must exceed two invisibility periods, for which the FIFO workload leaves some messages unacknowledged. */
 const FENCE_MS = 45_000
 const CALL_MS_MAX = 2 * FENCE_MS
 const CHANGE_MS_MAX = 90_000
 const POLL_MS = 500
-/** Consumers stop this long before a change of placement and resume this long into it, so that every key has a backlog. */
+/** Consumers pause from this long before a placement change until this long into it, so every key has a backlog. */
 const BACKLOG_MS = 2_000
 
 export interface GroupScene {
@@ -31,15 +31,15 @@ export interface GroupScene {
 export interface GroupFault {
   readonly name: string
   readonly about: string
-  /** An outage of the victim, of all groups or of the name server, or a change of the cluster, which happens once. */
+  /** An outage of the victim, of all groups or of the name server, or a one-time change of the cluster. */
   readonly type: 'group' | 'cluster' | 'name server' | 'change'
   readonly needsHosts: boolean
-  /** Returns when the fault has lasted its time. Rejects if the cluster does not do what the operator asks. */
+  /** Resolves when the fault's duration has passed. Rejects if an administrative operation fails. */
   readonly strike: (scene: GroupScene) => Promise<void>
   readonly repair?: (scene: GroupScene) => Promise<void>
 }
 
-/** In the order of a run. */
+/** In the order of execution. */
 export const GROUP_FAULTS: readonly GroupFault[] = [
   {
     name: 'kill-group',

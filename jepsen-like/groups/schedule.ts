@@ -4,7 +4,7 @@ import type { GroupFault } from './faults.ts'
 
 /**
  * Each outage once, then the first change, then random outages while `hasTime` holds, then the remaining changes. The
- * random outages therefore meet the cluster at its largest.
+ * random outages therefore occur while the cluster is at its largest.
  */
 export function* scheduleOf(
   faults: readonly GroupFault[],

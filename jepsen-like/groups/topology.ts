@@ -23,7 +23,6 @@ export function hostCountOf(members: number): number {
   return NAMES.length * members + 1
 }
 
-/** What a topology needs to know of its run. */
 interface TopologyPlace {
   /** `undefined`: on loopback. */
   readonly members: readonly MemberPlace[] | undefined
@@ -65,7 +64,7 @@ export class Topology {
     return topology
   }
 
-  /** The members of the first groups, alternating between the groups, so that a client's next address is in the other one. */
+  /** The members of the first groups, interleaved so that a client's next address is in the other group. */
   get clientAddresses(): string[] {
     return Array.from({ length: this.#run.options.members }, (_, n) =>
       FIRST_GROUPS.flatMap((name) => this.group(name).addresses()[n] ?? []),

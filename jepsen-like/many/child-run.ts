@@ -1,4 +1,4 @@
-/** Runs of their own processes, namespaces and folders, a few at a time, for what judges many runs together. */
+/** Executes runs a few at a time, each with its own processes, namespaces and directory. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -8,26 +8,26 @@ import { SUMMARY_FILE, type Summary } from '../report/summary.ts'
 const children = new Set<ChildProcess>()
 const stopped = new AbortController()
 
-/** What is to be run: a name for its folder, and the command line of `npm run jepsen --`. */
+/** A run's directory name, and its arguments for `npm run jepsen --`. */
 export interface Plan {
   readonly name: string
   readonly args: readonly string[]
 }
 
-/** `summary` is missing when the run ended without one; its output is in `output.txt` of the folder. */
+/** `summary` is `undefined` if the run ended without one. The run's output is in `output.txt` in `folder`. */
 export interface Ended {
   readonly plan: Plan
-  /** The exit code; 2 without a summary: the group did not even start in time. */
+  /** The exit code. 2 without a summary means that the group did not start in time. */
   readonly code: number
   readonly summary: Summary | undefined
-  /** Holds everything of the run. */
+  /** Contains all files of the run. */
   readonly folder: string
-  /** Its own page, from the folder that the runs share; empty without one. */
+  /** The path of the run's HTML report, relative to the runs' shared directory, or empty if there is none. */
   readonly page: string
   readonly seconds: number
 }
 
-/** Runs one below `folder`. */
+/** Executes one run in a subdirectory of `folder`. */
 export async function runOne(folder: string, plan: Plan): Promise<Ended> {
   const own = join(folder, plan.name)
   mkdirSync(own, { recursive: true })
@@ -59,7 +59,7 @@ export async function runOne(folder: string, plan: Plan): Promise<Ended> {
   }
 }
 
-/** Does `work` for the list, `atATime` together, until `endRuns`. Returns the answers in the order of the list. */
+/** Calls `work` for each item, `atATime` concurrently, until `endRuns`. Returns the results in list order. */
 export async function workOff<T, Answer>(
   list: readonly T[],
   atATime: number,
@@ -77,7 +77,7 @@ export async function workOff<T, Answer>(
   return answers.filter((answer) => answer !== undefined)
 }
 
-/** Ends the runs that are under way, each of which removes what it made, and begins no more. */
+/** Terminates the runs in progress, which clean up after themselves, and starts no more. */
 export function endRuns(): void {
   stopped.abort()
   for (const child of children) child.kill('SIGTERM')

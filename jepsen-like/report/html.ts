@@ -1,4 +1,4 @@
-/** A run as one page that needs nothing else: faults on a timeline, throughput and latency below, the words. Pure. */
+/** Renders a run as a self-contained page: a fault timeline, throughput and latency plots, and the summary. Pure. */
 import type { FaultWindow } from '../checkers/availability.ts'
 import { escaped, page } from './page.ts'
 import { type Second, secondsOf } from './series.ts'
@@ -9,7 +9,7 @@ const LEFT = 190
 const ROW = 18
 const PLOT = 120
 
-/** `text` is the summary in words, shown as it is. */
+/** `text` is the text summary, shown verbatim. */
 export function htmlReport(report: RunReport, text: string): string {
   const { history, availability, verdict } = report
   const begin = history[0]?.ts ?? 0
@@ -41,7 +41,7 @@ export function htmlReport(report: RunReport, text: string): string {
   return page(verdict, `${drawings.join('\n')}\n<pre>${escaped(text)}</pre>`)
 }
 
-/** One row a kind: light from begin to healed, dark while the fault is at work. Hovering tells whom it hit. */
+/** One row per fault: light until it is healed, dark while it is active. The tooltip names its target. */
 function timeline(windows: readonly FaultWindow[], x: (ts: number) => number): string {
   const kinds = [...new Set(windows.map((window) => window.fault))]
   const rows = kinds.map((kind, n) => {

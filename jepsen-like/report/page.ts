@@ -1,4 +1,4 @@
-/** The frame of every page that a run leaves: self-contained, no server. Pure. */
+/** The shared layout of the self-contained HTML reports. Pure. */
 import type { Verdict } from '../verdict.ts'
 
 const COLOURS = { true: '#1a7f37', false: '#cf222e', unknown: '#9a6700' } as const
@@ -19,11 +19,11 @@ ${body}
 `
 }
 
-/** One row of a table: a verdict, where to read more of it, and words. */
+/** A table row: a verdict, a link to its details, and a description. */
 export interface Row {
   readonly verdict: Verdict
   readonly name: string
-  /** The path of a page, from this one; empty without one. */
+  /** A path relative to this page, or empty for no link. */
   readonly link: string
   readonly words: readonly string[]
 }

@@ -1,4 +1,4 @@
-/** What is drawn of a history: writes acknowledged and their latency, second by second. Pure. */
+/** The plotted series of a history: acknowledged writes and their latency per second. Pure. */
 import { type HistoryEvent, isWrite } from '../history.ts'
 
 /** One second of a run. Latencies in milliseconds, 0 without writes. */
@@ -8,7 +8,7 @@ export interface Second {
   readonly max: number
 }
 
-/** Seconds from `begin`, in milliseconds of the history's clock. A write counts where it was acknowledged. */
+/** `begin` is in milliseconds of the history's clock. A write counts in the second of its acknowledgement. */
 export function secondsOf(history: readonly HistoryEvent[], begin: number): Second[] {
   const invoked = new Map<number, number>()
   const latencies: number[][] = []

@@ -1,4 +1,4 @@
-/** A run in numbers, for programs: `summary.json`. */
+/** The machine-readable result of a run: `summary.json`. */
 import { FAULTS } from '../nemesis/faults.ts'
 import type { Target } from '../nemesis/fault.ts'
 import type { Verdict } from '../verdict.ts'
@@ -8,7 +8,7 @@ export const SUMMARY_FILE = 'summary.json'
 
 export interface Summary {
   readonly verdict: Verdict
-  /** What each judge found. */
+  /** The findings of each checker. */
   readonly judgements: readonly {
     readonly judge: string
     readonly verdict: Verdict
@@ -16,10 +16,10 @@ export interface Summary {
   }[]
   /** Operations of all clients that were acknowledged. */
   readonly operations: number
-  /** Operations that change something, and how many of them have an unknown outcome. */
+  /** The number of mutating operations, and of those with an unknown outcome. */
   readonly changes: number
   readonly unknown: number
-  /** Each fault that was injected, in order, and whom it hit. */
+  /** The injected faults and their targets, in order. */
   readonly faults: readonly { readonly name: string; readonly target: Target }[]
   readonly pauses: readonly { readonly name: string; readonly ms: number }[]
   readonly again: string

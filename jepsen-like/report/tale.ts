@@ -1,17 +1,14 @@
-/**
- * Tells more of a violation than its name: when what happened to the messages that it names, and which faults were at
- * work then. Pure.
- */
+/** Annotates a violation with the timeline of the messages that it names, and the faults active at each event. Pure. */
 import { type FaultWindow, windowsOf } from '../checkers/availability.ts'
 import type { HistoryEvent, Operation } from '../history.ts'
 import type { Judgement } from '../verdict.ts'
 
-/** Of so many messages of a judgement the events are told, and of each so many at its begin and at its end. */
+/** The number of messages shown per violation, and of first and last events shown per message. */
 const KEYS_MAX = 4
 const FIRST_MAX = 5
 const LAST_MAX = 7
 
-/** The same judgement; if it is false, each story goes on with the events of what it names, a line each. */
+/** If the verdict is false, appends to each violation the events of the keys that it names, one per line. */
 export function withTales(judgement: Judgement, history: readonly HistoryEvent[]): Judgement {
   if (judgement.verdict !== false) return judgement
   const words = new Set(judgement.stories.flatMap(namesIn))
@@ -23,13 +20,13 @@ export function withTales(judgement: Judgement, history: readonly HistoryEvent[]
   return { ...judgement, stories }
 }
 
-/** What may be names of something in the history: `event 12`, and every word, since keys have no spaces. */
+/** Possible references to the history: `event 12`, and every word, because keys contain no spaces. */
 function namesIn(story: string): string[] {
   const words = story.split(/\s+/).map((word) => word.replace(/[;:,.]+$/, ''))
   return [...(story.match(/event \d+/g) ?? []), ...words]
 }
 
-/** What the history says of each of the words that is a key. */
+/** The event lines for each of the words that is a key or names an event. */
 function linesOf(history: readonly HistoryEvent[], words: ReadonlySet<string>): Map<string, string[]> {
   const windows = windowsOf(history)
   const operations = new Map<number, Operation>()
@@ -62,7 +59,7 @@ function linesOf(history: readonly HistoryEvent[], words: ReadonlySet<string>): 
   return lines
 }
 
-/** The operation with what it was given, but for its key. */
+/** The operation and its arguments, except the key. */
 function detailsOf({ f, ...given }: Operation): string {
   const details = Object.entries(given).filter(([name]) => name !== 'key')
   return [f, ...details.map(([name, value]) => `${name} ${String(value)}`)].join(' ')

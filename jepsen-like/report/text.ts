@@ -1,24 +1,23 @@
-/** A run in words. Pure. */
+/** The text report of a run. Pure. */
 import { ackTimes } from '../../src/cli/verify/checkers/pauses.ts'
 import type { Availability } from '../checkers/availability.ts'
 import type { Known } from '../checkers/known.ts'
 import type { HistoryEvent } from '../history.ts'
 import type { Judgement, Verdict } from '../verdict.ts'
 
-/** Wider than the name of any judge. */
+/** Wider than any checker's name. */
 const NAME_WIDTH = 24
 
-/** Everything that a report tells. */
 export interface RunReport {
   readonly verdict: Verdict
   readonly judgements: readonly Judgement[]
   readonly availability: Availability
-  /** Of the first workload. */
+  /** The history of the first workload. */
   readonly history: readonly HistoryEvent[]
   /** Operations of all workloads that were acknowledged. */
   readonly operations: number
   readonly known: Known
-  /** Which faults were asked for and are not possible here, and why; sentences. */
+  /** Sentences that name the requested faults that this host does not support, and why. */
   readonly leftOut: readonly string[]
   /** The command line that repeats the run. */
   readonly again: string

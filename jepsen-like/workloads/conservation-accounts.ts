@@ -1,4 +1,4 @@
-/** What the conservation workloads owe to each consumer group and what the groups got, and the verdict on it. */
+/** Tracks the messages owed and delivered to each consumer group in the conservation workloads, and checks them. */
 import { checkConservation, type Delivery, type OwedMessage, type Period } from '../checkers/conservation.ts'
 import { type Inspection, removalsOf } from '../checkers/expiry.ts'
 import { type Judgement, worstVerdict } from '../verdict.ts'
@@ -11,9 +11,9 @@ const JUDGED_MIN = 50
 export class Account {
   readonly group: string
   readonly topic: string
-  /** Messages that the group processed and, if true, took from its dead-letter queue. */
+  /** The messages that the group processed. The value is true if the message came from its dead-letter queue. */
   readonly processed = new Map<string, boolean>()
-  /** Messages known to be in flight, parked or dead-lettered: retention must move them up, whatever the size of the log. */
+  /** Messages known to be in flight, parked or dead-lettered. Retention must move them up, whatever the log's size. */
   readonly held = new Set<string>()
 
   constructor(group: string, topic: string) {
@@ -45,7 +45,7 @@ export class Accounts {
     this.#messages.push(message)
   }
 
-  /** How many deliveries are still owed that retention does not excuse. */
+  /** The number of outstanding deliveries, excluding messages that retention was allowed to delete. */
   get missing(): number {
     const expired = new Set(this.#removals().map(({ key }) => key))
     return this.#accounts.reduce((sum, { topic, processed, held }) => {
@@ -55,7 +55,7 @@ export class Accounts {
     }, 0)
   }
 
-  /** `drains`: the period in which all groups consumed until nothing more came, if there was one. */
+  /** `drains` holds the period, if any, in which all groups consumed until no more messages arrived. */
   judge(judge: string, drains: readonly Period[]): Judgement {
     const removals = this.#removals()
     const { retentionBytes, retentionMs } = this.#log

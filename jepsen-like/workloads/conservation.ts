@@ -1,7 +1,7 @@
 /**
- * Every kind of message under retention pressure. Large messages keep the log at its retention size while groups consume
- * promptly, late, or not at all. In the end every group drains, and each acknowledged message must have been delivered,
- * dead-lettered or expired. Only the clients and the sizes of the log files are evidence.
+ * Every kind of message under retention pressure. Large messages keep the log at its retention size while groups
+ * consume promptly, late or not at all. At the end every group drains, and each acknowledged message must have been
+ * delivered, dead-lettered or expired. The only evidence is the clients' observations and the sizes of the log files.
  */
 import { sleep } from '../../bench/children.ts'
 import { BrokerError } from '../../src/base/errors.ts'
@@ -23,18 +23,18 @@ type Content = Omit<LightMessage, 'messageId' | 'type' | 'dueMs'> & { readonly d
 
 const MIB = 1024 * 1024
 const KINDS = Object.keys(TYPES) as readonly Kind[]
-/** Of the rate of the run, for all kinds together. */
+/** The share of the run's rate for all kinds together. */
 const SHARE = 0.4
 const FILL_MIB_PER_SECOND = 10
 const DELAYS_MS = [300, 2_000, 9_000]
 /** Longer than any run. */
 const NEVER_DUE_MS = 23 * 3_600_000
 const LANES = ['a', 'b', 'c']
-/** Messages of each sort that stand at the start of the log and wait there for the whole run. */
+/** The number of messages of each kind that are written first and stay pending for the whole run. */
 const STANDING = 10
 const BATCH = 32
 const WAIT_MS = 1_000
-/** Consumers and the count of missing messages need no more than this. */
+/** The polling interval of consumers and of the count of missing messages. */
 const POLL_MS = 250
 const ACK_TRIES = 3
 
@@ -74,11 +74,11 @@ class ConservationRun implements RunningWorkload {
   readonly #crew: Crew
   readonly #pressure: LogPressure
   readonly #accounts: Accounts
-  /** Beyond its move budget retention may give up held messages, so these are then owed only until they expire. */
+  /** Beyond its move budget retention may drop held messages, so they are then owed only until they expire. */
   readonly #isOverBudget: boolean
   /** Commits the transactions that stay open during the run. */
   readonly #commits: (() => Promise<void>)[] = []
-  /** Starts the consumers that come only for the drain. */
+  /** Starts the consumers that run only during the drain. */
   readonly #lateConsumers: (() => void)[] = []
   readonly #drains: Period[] = []
   #clients = 0
@@ -111,7 +111,7 @@ class ConservationRun implements RunningWorkload {
     this.#fill()
   }
 
-  /** Retention needs one leader for ten seconds. Later faults then meet moved-up messages and a log without its start. */
+  /** Retention needs a stable leader for ten seconds. Later faults then hit moved-up messages and a compacted log. */
   async midway(): Promise<void> {
     await this.#pressure.filled()
     await this.#pressure.deleted()
@@ -145,7 +145,7 @@ class ConservationRun implements RunningWorkload {
     return [this.#accounts.judge(this.#name, this.#drains), this.#pressure.judge(wasBusy)]
   }
 
-  /** A FIFO consumer acknowledges the first message of a lane and leaves. The others stay parked, with none in flight. */
+  /** A FIFO consumer acks the first message of a lane and leaves. The others stay parked, with none in flight. */
   async #parkMessages(): Promise<void> {
     const account = await this.#subscribe('parked', TOPICS.parked, { fifo: true })
     const [client, process] = [this.#client(), this.#crew.process()]
@@ -187,7 +187,7 @@ class ConservationRun implements RunningWorkload {
     this.#lateConsumers.push(() => this.#consume(account, `%DLQ%${account.group}`, reader))
   }
 
-  /** A group keeps most filler in flight and dead-letters the rest, and large delayed messages come due among the small ones. */
+  /** A group holds most filler in flight and dead-letters the rest. Large delayed messages mix with small ones. */
   async #exhaustBudget(): Promise<void> {
     const group = await this.#createGroup('filler-failing', { attemptsMax: 1 })
     const [receiver, sender] = [this.#client(), this.#client()]
@@ -213,7 +213,7 @@ class ConservationRun implements RunningWorkload {
     })
   }
 
-  /** Over budget, a quarter of the first filling never comes due, which leaves less of the budget for the rest. */
+  /** When over budget, a quarter of the initial filler never comes due, which leaves less budget for the rest. */
   #fill(): void {
     const client = this.#client()
     this.#crew.sends(1, FILL_MIB_PER_SECOND, async (_, process, round) => {

@@ -1,4 +1,4 @@
-/** Loops that receive and acknowledge what comes, and know what of the acknowledged sends has not come yet. */
+/** Consumer loops that receive and ack messages, and track the acknowledged sends not yet delivered. */
 import { BrokerError } from '../../src/base/errors.ts'
 import type { SeenMessage } from '../history.ts'
 import type { Crew } from './crew.ts'
@@ -8,13 +8,13 @@ const WAIT_MS = 1_000
 export const INVISIBLE_MS = 10_000
 const ACK_TRIES = 3
 
-/** What is read from where. `count` loops, `batch` messages at a time. */
+/** `count` loops receive up to `batch` messages at a time. */
 export interface ConsumerOptions {
   readonly topic: string
   readonly group: string
   readonly count: number
   readonly batch: number
-  /** What is not acknowledged, so that it comes again. */
+  /** Selects the messages to leave unacknowledged, so that they are redelivered. */
   readonly leaves?: (message: SeenMessage) => boolean
   /** While this holds, no receive begins. */
   readonly isPaused?: (() => boolean) | undefined
@@ -48,7 +48,7 @@ export class Consumers {
     })
   }
 
-  /** A send was acknowledged, so its message must come. */
+  /** Records an acknowledged send, whose message must be delivered. */
   expect(key: string): void {
     if (!this.#received.has(key)) this.#missing.add(key)
   }

@@ -1,6 +1,6 @@
 /**
- * The logical processes of a workload: loops that send until they are told to stop and loops that receive until the
- * end, each with a client of its own, and every operation written down as it begins and ends.
+ * The logical processes of a workload: sender loops that run until stopped and receiver loops that run until the end,
+ * each with its own client. The start and end of every operation are recorded in the history.
  */
 import { sleep } from '../../bench/children.ts'
 import { BrokerError } from '../../src/base/errors.ts'
@@ -9,15 +9,15 @@ import type { Answer, Operation } from '../history.ts'
 import type { WorkloadSetting } from './workload.ts'
 
 const PAUSE_MS = 50
-/** Repeats of one operation go on for this long at most. */
+/** The maximum time for retrying one operation. */
 const REPEAT_MS_MAX = 60_000
-/** After the run, an operation that does not succeed is given up sooner. */
+/** The shorter retry limit after sending has stopped. */
 const LAST_REPEATS_MS = 15_000
-/** What is missing and has not come for this long never comes: a message is somebody else's for ten seconds at most. */
+/** Missing messages count as lost after this long without a delivery. A claim hides a message for ten seconds. */
 const NOTHING_CAME_MS = 30_000
 const DRAIN_MS_MAX = 90_000
 
-/** One operation at a time; after one of unknown outcome the number is another. */
+/** A process runs one operation at a time. After an unknown outcome it takes a new number. */
 export interface Process {
   number: number
 }
@@ -40,7 +40,7 @@ export class Crew {
     return { number: this.#numbers++ }
   }
 
-  /** A client that asks the n-th member first; closed with the crew. */
+  /** A client that calls the n-th member first. `end` closes it. */
   light(n: number, clientId?: string): LightClient {
     return this.owned(new LightClient(this.setting.addresses, n, clientId))
   }
@@ -50,7 +50,7 @@ export class Crew {
     return closable
   }
 
-  /** `count` loops that call `step` again and again, all together `rate` times a second, until `stopSending`. */
+  /** Starts `count` loops that call `step` at a combined `rate` per second, until `stopSending`. */
   sends(
     count: number,
     rate: number,
@@ -69,7 +69,7 @@ export class Crew {
     for (let n = 0; n < count; n++) this.#senders.push(loop(n))
   }
 
-  /** `count` loops that go on until `end`. A step that achieved nothing returns false and is followed by a pause. */
+  /** Starts `count` loops that run until `end`. A step that makes no progress returns false, and the loop pauses. */
   receives(count: number, step: (n: number, process: Process) => Promise<boolean>): void {
     const loop = async (n: number): Promise<void> => {
       const process = this.process()
@@ -78,7 +78,7 @@ export class Crew {
     for (let n = 0; n < count; n++) this.#receivers.push(loop(n))
   }
 
-  /** One attempt. Returns its answer, or the error that it ended with. */
+  /** Makes one attempt. Returns its result or its error. */
   async once<T extends Answer>(
     process: Process,
     operation: Operation,
@@ -97,7 +97,7 @@ export class Crew {
     }
   }
 
-  /** Repeats what may be repeated while nobody knows what became of it, or the group cannot do it at the moment. */
+  /** Retries an idempotent operation while its outcome is unknown or its error is transient. */
   async untilKnown<T extends Answer>(
     process: Process,
     operation: Operation,
@@ -124,7 +124,7 @@ export class Crew {
     }
   }
 
-  /** Several operations that are one call, tried at most `tries` times. */
+  /** Records several operations that share one call, which is attempted at most `tries` times. */
   async together(
     process: Process,
     operations: readonly Operation[],
@@ -161,12 +161,12 @@ export class Crew {
     await Promise.all(this.#senders)
   }
 
-  /** As `drained`. */
+  /** See `drained`. */
   drain(missing: () => number): Promise<boolean> {
     return drained(missing)
   }
 
-  /** Ends the receivers and closes all clients. */
+  /** Stops the receivers and closes all clients. */
   async end(): Promise<void> {
     this.#receiving = false
     await Promise.all(this.#receivers)
@@ -174,7 +174,7 @@ export class Crew {
   }
 }
 
-/** What a history keeps of an answer. */
+/** The fields of an answer that the history records. */
 function noted({ seen, value, id }: Answer): Answer {
   return {
     ...(seen === undefined ? {} : { seen }),
@@ -183,14 +183,14 @@ function noted({ seen, value, id }: Answer): Answer {
   }
 }
 
-/** Whether the same may succeed soon, here or at another member. */
+/** Whether a retry may succeed, at this member or another. */
 function isPassing({ outcome, code }: BrokerError): boolean {
   return outcome === 'unknown' || code === 'BUSY' || code === 'NO_LEADER' || code === 'CLOSED'
 }
 
 /**
- * Waits until nothing is missing any more, or nothing comes any more: then what is missing is lost. False when things still
- * came when the time for it was over.
+ * Waits until no message is missing, or until deliveries stop, in which case the missing messages are lost. Returns
+ * false if messages were still arriving at the timeout.
  */
 export async function drained(missing: () => number): Promise<boolean> {
   const end = performance.now() + DRAIN_MS_MAX

@@ -1,4 +1,4 @@
-/** Every message is sent more than once under its id, at several members and later again: it is stored once. */
+/** Sends every message several times with the same id, to different members and again later. It must be stored once. */
 import { sleep } from '../../bench/children.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import { checkLog } from '../checkers/log.ts'
@@ -45,7 +45,7 @@ class DedupeRun implements RunningWorkload {
       operation: (from) => ({ f: 'pull', from }),
       read: (from) => puller.pull(TOPIC, READERS, from, PULL_BATCH, PULL_MS),
     })
-    // One client with two connections: a message id is known together with who sent it.
+    // One client id on two connections, because message ids are deduplicated per sender.
     const firsts = Array.from({ length: SENDERS }, (_, n) => crew.light(n, `jepsen-dedupe-${n}`))
     const seconds = Array.from({ length: SENDERS }, (_, n) => crew.light(n + 1, `jepsen-dedupe-${n}`))
     crew.sends(SENDERS, setting.rate * SHARE, async (n, process, round) => {
@@ -57,7 +57,7 @@ class DedupeRun implements RunningWorkload {
         const { value, messageId } = await client.send(TOPIC, message)
         return { value, id: messageId }
       }
-      // Both at once: whoever comes second must be answered like the first.
+      // Two concurrent sends: the later one must get the same reply as the earlier one.
       const sending = crew.untilKnown(process, { f: 'send', key }, () => sendBy(first))
       const twin = crew.untilKnown(crew.process(), { f: 'repeat', key }, () => sendBy(second))
       const [sent] = await Promise.all([sending, twin])

@@ -1,4 +1,4 @@
-/** Delayed messages: none may come early, and all come. */
+/** Delayed messages: all must be delivered, and none early. */
 import { BrokerError } from '../../src/base/errors.ts'
 import { checkDelays } from '../checkers/delays.ts'
 import { createTopic } from '../clients/admin.ts'
@@ -18,7 +18,7 @@ const SENDERS = 6
 const RECEIVERS = 2
 const BATCH = 32
 const SHARE = 0.1
-/** Delays in turn; some are over while a fault is at work, some much later. */
+/** Used in rotation, so that some delays expire during a fault and some much later. */
 export const DELAYS_MS = [300, 1_000, 2_500, 5_000, 9_000]
 const EARLY_MS_MAX = 20
 const LATE_MS_MAX = 10_000
@@ -79,7 +79,7 @@ class DelayRun implements RunningWorkload {
   }
 }
 
-/** What came early or late, and how late the rest was. */
+/** The early and late deliveries, and lateness statistics. */
 export function delayFindings(events: readonly HistoryEvent[], wasBusy: boolean): MoreFindings {
   const { early, late, lateness } = checkDelays(events, { earlyMsMax: EARLY_MS_MAX, lateMsMax: LATE_MS_MAX })
   const { count, p50, p99, max } = lateness

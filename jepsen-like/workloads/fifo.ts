@@ -1,4 +1,4 @@
-/** Message groups: each lane sends one message after the other, and several consumers must get them in that order. */
+/** Message groups: each lane sends sequentially, and several consumers must receive its messages in that order. */
 import { BrokerError } from '../../src/base/errors.ts'
 import { outOfTurn } from '../../src/cli/verify/checkers/order.ts'
 import { createFifoGroup, createTopic } from '../clients/admin.ts'
@@ -18,12 +18,12 @@ const FIFO = 2
 const LANES = 12
 const RECEIVERS = 3
 const BATCH = 16
-/** Of the rate of the run. */
+/** This workload's share of the run's rate. */
 const SHARE = 0.2
 const ACKNOWLEDGED_MIN = 50
 /**
- * Of so many messages of a lane two are not acknowledged at first. Behind the first one others gather, so the second is
- * in the middle of a batch.
+ * Two in this many messages of a lane are not acked on their first attempt. A backlog builds up after the first, so the
+ * second is in the middle of a batch.
  */
 const LEFT_EVERY = 200
 const LEFT = [20, 25]
@@ -57,7 +57,7 @@ class FifoRun implements RunningWorkload {
     })
     const broken = new Set<number>()
     this.#crew.sends(LANES, setting.rate * SHARE, async (n, process, round) => {
-      // A lane whose message may still come later is over: what follows could be before it.
+      // A lane stops after a failed send, which might still be stored after its successors.
       if (broken.has(n)) return
       const lane = `lane${n}`
       const message = { key: `${lane}:${round}`, messageId: newMessageId(), type: 'fifo', lane } as const
@@ -94,7 +94,7 @@ class FifoRun implements RunningWorkload {
   }
 }
 
-/** Lanes do not leave theirs at the same time. */
+/** Staggered, so that lanes do not leave messages unacknowledged at the same time. */
 function isLeft({ key, attempt }: SeenMessage): boolean {
   const [lane, number] = key.slice('lane'.length).split(':').map(Number)
   const place = ((number ?? 0) + (lane ?? 0) * 15) % LEFT_EVERY

@@ -1,4 +1,4 @@
-/** What the workloads make of the findings of their checkers. Pure. */
+/** Turns the findings of the workloads' checkers into verdicts. Pure. */
 import type { LogFindings } from '../checkers/log.ts'
 import { checkQueue, type QueueRules } from '../../src/cli/verify/checkers/queue.ts'
 import { stuckIn } from '../checkers/stuck.ts'
@@ -6,24 +6,24 @@ import type { HistoryEvent } from '../history.ts'
 import { type Judgement, verdictOfFew } from '../verdict.ts'
 
 const EXAMPLES_MAX = 5
-/** A receive whose answer was lost holds its messages for the invisible time; of the next one it may happen again. */
+/** A receive whose response is lost hides its messages for the invisibility period. This may happen twice in a row. */
 const STUCK_TIMES = 2
 
-/** What besides is known of a run. */
+/** Additional findings of a workload. */
 export interface MoreFindings {
-  /** Violations, and how many there are of each kind in one sentence. */
+  /** Violations: one sentence per kind, with its count. */
   readonly bad?: readonly string[]
-  /** Why nothing can be said, if nothing was bad. */
+  /** Reasons that make the verdict unknown if there is no violation. */
   readonly doubts?: readonly string[]
-  /** The machine had too little time for all, so slowness proves nothing. */
+  /** The machine was overloaded, so slowness proves nothing. */
   readonly wasBusy?: boolean
-  /** Messages may have waited so much longer behind others that were not acknowledged on purpose. */
+  /** The extra time that messages may have waited behind deliberately unacknowledged ones. */
   readonly waitedMs?: number
-  /** What is worth telling and no violation. */
+  /** Information that does not affect the verdict. */
   readonly notes?: readonly string[]
 }
 
-/** Judges what was sent, received and acknowledged. */
+/** Checks a history of sends, receives and acks. */
 export function judgeQueue(
   judge: string,
   history: readonly HistoryEvent[],
@@ -51,7 +51,7 @@ export function judgeQueue(
   return { judge, verdict: doubts.length === 0 || 'unknown', stories: [...doubts, ...notes] }
 }
 
-/** Judges what was written to a log and read from it. */
+/** Judges the findings on a log's writes and reads. */
 export function judgeLog(
   judge: string,
   found: LogFindings,
@@ -72,7 +72,7 @@ export function judgeLog(
   return { judge, verdict: doubts.length === 0 || 'unknown', stories: doubts }
 }
 
-/** That too few writes were acknowledged, as a violation or as a doubt; `others` failed or have an unknown outcome. */
+/** Reports too few acknowledged writes as a violation or a doubt. `others` counts failed and unknown writes. */
 function fewOf(
   what: string,
   acknowledged: number,
@@ -85,7 +85,7 @@ function fewOf(
   return isBad ? { bad: words, doubts: [] } : { bad: [], doubts: words }
 }
 
-/** How many there are, and the first few; nothing when there are none. */
+/** Formats the number of cases and the first few. Returns an empty list if there are none. */
 export function story(what: string, cases: readonly string[]): string[] {
   if (cases.length === 0) return []
   const more = cases.length > EXAMPLES_MAX ? ' ...' : ''

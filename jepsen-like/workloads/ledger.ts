@@ -1,4 +1,4 @@
-/** The ledger: appends with and without a key for repeats, compare-and-append, and reads to the end at every member. */
+/** A ledger: appends with and without an idempotency key, compare-and-append, and reads to the end at every member. */
 import { BrokerError } from '../../src/base/errors.ts'
 import { securityOf } from '../../bench/client-security.ts'
 import { openClient } from '../../src/rpc/client.ts'
@@ -41,7 +41,7 @@ type Client = RovingClient<LedgerCalls>
 class LedgerRun implements RunningWorkload {
   readonly #crew: Crew
   readonly #readers: LogReader[]
-  /** The last index that anybody was told: what compare-and-append expects. */
+  /** The highest index acknowledged to any client, which compare-and-append expects. */
   #last = 0
   #drained = false
 
@@ -65,7 +65,7 @@ class LedgerRun implements RunningWorkload {
       if (appender === undefined) return
       const expected = round % 3 === 1 ? this.#last : undefined
       const operation = { f: 'append', key, ...(expected === undefined ? {} : { expected }) } as const
-      // Only an append with a key may be repeated.
+      // Only an append with a key may be retried.
       const answer =
         round % 3 === 0
           ? await crew.untilKnown(process, operation, () => this.#append(appender, key, undefined, key))

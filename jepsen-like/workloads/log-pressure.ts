@@ -1,4 +1,4 @@
-/** Watches the members' log files, so that a workload can keep the log at its retention size and see retention work. */
+/** Watches the members' log files, so that a workload can keep the log at its retention size and observe retention. */
 import { sleep } from '../../bench/children.ts'
 import type { Inspection } from '../checkers/expiry.ts'
 import { extentOf } from '../cluster/log-extent.ts'
@@ -8,7 +8,7 @@ import type { OwnLog } from './workload.ts'
 const INSPECT_MS = 200
 /** The log is filled this far beyond the retention size, and no further: the disks of a run are small. */
 const EXCESS_BYTES = 4 * 1024 * 1024
-/** A leader looks at retention every ten seconds, and a member deletes segments after its next sync of the tables. */
+/** A leader runs retention every ten seconds, and a member deletes segments after its next sync of the tables. */
 const SHRINK_MS_MAX = 45_000
 const FILL_MS_MAX = 90_000
 
@@ -39,14 +39,14 @@ export class LogPressure {
     await this.#until(() => !this.hasRoom || this.#deletedBytes > 0, FILL_MS_MAX)
   }
 
-  /** Waits until retention has deleted a segment, for as long as that may take. */
+  /** Waits until retention has deleted a segment, or for `SHRINK_MS_MAX`. */
   async deleted(): Promise<void> {
     await this.#until(() => this.#deletedBytes > 0, SHRINK_MS_MAX)
   }
 
   /**
-   * With no fault at work and no more load, waits until the log is within its retention size. A log that is half moved-up
-   * messages may stay larger: with `mayExceed` it is enough that a segment was deleted.
+   * Waits, after faults and load have stopped, until the log is within its retention size. A log that is half moved-up
+   * messages may stay larger, so with `mayExceed` one deleted segment is enough.
    */
   async shrunk(mayExceed: boolean): Promise<void> {
     const hasShrunk = (): boolean =>

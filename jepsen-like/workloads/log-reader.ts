@@ -1,13 +1,13 @@
-/** Reads a log from its first place to its end, on and on, so that at the end everything acknowledged was read. */
+/** Reads a log continuously from its start, so that every acknowledged write is eventually read. */
 import { BrokerError } from '../../src/base/errors.ts'
 import type { Operation, SeenMessage } from '../history.ts'
 import type { Crew } from './crew.ts'
 
 export interface LogReaderOptions {
-  /** The place of the first entry. */
+  /** The offset or index of the first entry. */
   readonly first: number
   readonly operation: (from: number) => Operation
-  /** What stands from a place on; may wait. */
+  /** Reads the entries from `from` on. May wait for new ones. */
   readonly read: (from: number) => Promise<readonly SeenMessage[]>
 }
 
@@ -29,12 +29,12 @@ export class LogReader {
     })
   }
 
-  /** A write was acknowledged at this place, so it must be read. */
+  /** Records a write acknowledged at `at`, which must be read. */
   expect(at: number): void {
     this.#acknowledged = Math.max(this.#acknowledged, at)
   }
 
-  /** How many places up to the last one that must be read are still ahead. */
+  /** The number of unread entries up to the last acknowledged one. */
   get missing(): number {
     return Math.max(0, this.#acknowledged + 1 - this.#next)
   }

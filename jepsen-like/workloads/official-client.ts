@@ -1,17 +1,17 @@
-/** The official Node client as tests with real processes use it. */
+/** Wrappers around the official Node client for tests with real processes. */
 import { type BaseClientOptions, Producer, SimpleConsumer } from 'rocketmq-client-nodejs'
 import { sleep } from '../../bench/children.ts'
 import { hadNoConnection } from '../clients/roving.ts'
 import { History } from '../history.ts'
 import { workloadNamespace, workloadSecurity } from '../security.ts'
 
-/** Logical processes of the history: the receiving loops come after this, their acks after the other. */
+/** The first logical process numbers of the receive loops and of their acks in the history. */
 const CONSUMER_PROCESS = 1_000_000
 const ACK_PROCESS = 2_000_000
 
 const SILENT = { info() {}, warn() {}, error() {}, debug() {}, close() {} }
 
-/** A message as a consumer got it. */
+/** A message as a consumer received it. */
 export interface Delivered {
   readonly body: string
   readonly attempt: number
@@ -24,7 +24,7 @@ export const UNKNOWN = 0
 export const COMMIT = 1
 export const ROLLBACK = 2
 
-/** `check` says what is to become of a transaction, by the body of its half message, when the broker asks. */
+/** `check` answers the broker's transaction checks, given the body of the half message. */
 export async function startProducer(
   endpoint: string,
   topic: string,
@@ -39,7 +39,7 @@ export async function startProducer(
   return producer
 }
 
-/** Receives and acknowledges until stopped; what goes wrong on the way is tried again, as a user would. */
+/** Receives and acks until stopped, and retries after errors as an application would. */
 export class DrainingConsumer {
   readonly delivered: Delivered[] = []
   readonly #bodies = new Set<string>()
@@ -77,7 +77,7 @@ export class DrainingConsumer {
     return draining
   }
 
-  /** Different bodies that came so far. */
+  /** The distinct bodies received so far. */
   bodies(): ReadonlySet<string> {
     return this.#bodies
   }
@@ -116,7 +116,7 @@ export class DrainingConsumer {
         this.#history.ok(process, ref)
         return
       } catch (error) {
-        // The library makes this call once, so without a connection nothing happened.
+        // The library does not retry this call, so without a connection it had no effect.
         this.#history[hadNoConnection(error) ? 'fail' : 'info'](process, ref, String(error))
         await sleep(100)
       }

@@ -1,4 +1,4 @@
-/** The sorts of messages that the official client sends: how one is sent, and what is judged beside the queue. */
+/** The message types that the official client sends: how each is sent, and its checks beyond the queue checker's. */
 import type { Producer } from 'rocketmq-client-nodejs'
 import { outOfTurn } from '../../src/cli/verify/checkers/order.ts'
 import { asSends } from '../checkers/transactions.ts'
@@ -7,12 +7,12 @@ import { DELAYS_MS, delayFindings } from './delay.ts'
 import { type MoreFindings, story } from './judges.ts'
 import { FATES, transactionFindings } from './transactions.ts'
 
-/** One loop that sends. */
+/** One sender loop. */
 export interface Sender {
   readonly producer: Producer
-  /** Of the messages of one lane each was acknowledged before the next was sent. */
+  /** Within a lane, each message is acknowledged before the next is sent. */
   readonly lane: string
-  /** One call of the library, written down; `undefined` when nobody knows what became of it. */
+  /** Makes and records one library call. Returns `undefined` if its outcome is unknown. */
   readonly call: <T>(operation: Operation, attempt: () => Promise<T>) => Promise<T | undefined>
 }
 
@@ -21,15 +21,15 @@ export interface Sort {
   readonly about: string
   /** As in apache.rocketmq.v2.MessageType. */
   readonly messageType: number
-  /** Loops at each member, and which part of the rate of the run they all send. */
+  /** The loops per member, and their combined share of the run's rate. */
   readonly loopsEach: number
   readonly share: number
   readonly acknowledgedMin: number
-  /** Sends one message with the key for body. Returns whether it must come now. */
+  /** Sends one message whose body is the key. Returns whether it must now be delivered. */
   send(sender: Sender, topic: string, key: string): Promise<boolean>
-  /** What is judged beside the queue, of the history as it is. */
+  /** Additional checks, on the unconverted history. */
   readonly findings: (events: readonly HistoryEvent[], wasBusy: boolean) => MoreFindings
-  /** The history as one of sends, if it is not. */
+  /** Converts the history to plain sends for the queue checker, if needed. */
   readonly asSends?: (events: readonly HistoryEvent[]) => readonly HistoryEvent[]
 }
 
@@ -96,12 +96,12 @@ export const SORTS: readonly Sort[] = [
   },
 ]
 
-/** How the transaction of a message is to end. */
+/** The planned resolution of a message's transaction. */
 export function fateOf(key: string): Fate {
   return oneOf(FATES, key)
 }
 
-/** One of the list after the other, by the number of the message in its lane. */
+/** Rotates through the list by the message's number in its lane. */
 function oneOf<T>(list: readonly T[], key: string): T {
   return list[Number(key.split(':')[1]) % list.length] as T
 }

@@ -16,11 +16,11 @@ import type { RunningWorkload, Workload, WorkloadSetting } from './workload.ts'
 const FIFO = 2
 const INVISIBLE_MS = 15_000
 /**
- * A library that stays with a dead node fails again at once, and each time one more outcome is unknown. So a loop goes on
- * only when its node answers again, asked this often.
+ * The library keeps calling a dead node, and each failure adds an unknown outcome. A loop therefore resumes only when
+ * its node answers again, which it polls at this interval.
  */
 const PAUSE_MS = 1_500
-/** Processes of this workload come after those of its consumer. */
+/** The first logical process number of the senders, above those of the consumer. */
 const PROCESS = 10_000_000
 
 export const OFFICIAL_WORKLOADS: readonly Workload[] = SORTS.map((sort) => ({
@@ -42,7 +42,7 @@ class OfficialRun implements RunningWorkload {
   readonly #sort: Sort
   readonly #topic: string
   readonly #producers: Producer[] = []
-  /** Acknowledged, and not known to have come. */
+  /** Messages that are acknowledged but not known to be delivered. */
   readonly #missing = new Set<string>()
   #consumer: DrainingConsumer | undefined
   #loops: Promise<void>[] = []
@@ -56,7 +56,7 @@ class OfficialRun implements RunningWorkload {
     this.#topic = topic
   }
 
-  /** All producers are there to be asked before the first message. */
+  /** Starts all producers before the first send, so that they can answer transaction checks. */
   async begin(group: string): Promise<void> {
     const { addresses, history, rate } = this.#setting
     const check = (key: string): number => answerOf(history, this.#nextProcess++, key, fateOf(key))
@@ -100,7 +100,7 @@ class OfficialRun implements RunningWorkload {
     return [judgeQueue(name, asSends?.(events) ?? events, rules, { ...findings(events, wasBusy), wasBusy })]
   }
 
-  /** One message after the other through one member, in a new lane after each call of unknown outcome. */
+  /** Sends sequentially through one member, and starts a new lane after each unknown outcome. */
   async #send(n: number, pauseMs: number): Promise<void> {
     const place = n % this.#producers.length
     const producer = this.#producers[place]
@@ -115,7 +115,7 @@ class OfficialRun implements RunningWorkload {
         history.ok(process, ref)
         return answer
       } catch (error) {
-        // Also when there was no connection: the library may have sent it before, over another one.
+        // Unknown even without a connection: the library may have sent an earlier attempt over another one.
         history.info(process, ref, String(error))
         process = this.#nextProcess++
         ;[failures, number] = [failures + 1, 0]
@@ -134,7 +134,7 @@ class OfficialRun implements RunningWorkload {
 
   async #answersAgain(address: string): Promise<void> {
     while (this.#sending && (await adminOf(address).describeMember()) === undefined) await sleep(PAUSE_MS)
-    // The library has to find out too.
+    // Give the library time to reconnect.
     await sleep(PAUSE_MS)
   }
 }

@@ -1,6 +1,6 @@
 /**
- * A queue as a log: sends whose place is known, pulls with offsets that the clients hold, the end of the queue, and
- * offsets that groups store, each of which is a register.
+ * Treats a queue as a log: sends that return their offsets, pulls from client-held offsets, and queries of the end
+ * offset. Each stored group offset is checked as a linearizable register.
  */
 import { BrokerError } from '../../src/base/errors.ts'
 import { checkLog } from '../checkers/log.ts'
@@ -23,11 +23,11 @@ const SHARE = 0.15
 const PULL_BATCH = 64
 const PULL_MS = 500
 const LENGTHS_PER_SECOND = 90
-/** Each register is written and read by this many clients until so much was answered, then comes the next one. */
+/** This many clients read and write one register, and move to the next after `REGISTER_OPERATIONS` successes. */
 const REGISTER_CLIENTS = 6
 const REGISTER_OPERATIONS = 60
 const REGISTER_OPERATIONS_PER_SECOND = 90
-/** Registers are offsets of a queue, so there must be so many messages before. */
+/** Register values are queue offsets, so this many messages must exist first. */
 const VALUES = 50
 const ACKNOWLEDGED_MIN = 50
 
@@ -46,7 +46,7 @@ export const OFFSETS: Workload = {
 class OffsetsRun implements RunningWorkload {
   readonly #crew: Crew
   readonly #reader: LogReader
-  /** Reads and writes of registers that succeeded. What fails does not count: a register must outlive its outage. */
+  /** Successful register operations. Failures do not count, so that a register stays in use across an outage. */
   #answered = 0
   #drained = false
 
@@ -82,7 +82,7 @@ class OffsetsRun implements RunningWorkload {
       )
       if (!(sent instanceof BrokerError)) this.#reader.expect(sent.value)
     })
-    // One stays at each member: a leader of before is asked too, until it knows better.
+    // One client is pinned to each member, so that a deposed leader is queried too.
     const lookers = this.#crew.setting.addresses.map((address) =>
       this.#crew.owned(new LightClient([address], 0)),
     )
@@ -105,7 +105,7 @@ class OffsetsRun implements RunningWorkload {
       if (turn % 2 === 0) {
         const value = 1 + (turn % (VALUES - 1))
         const write = { f: 'write', key: group, value } as const
-        // Once, not until it is known: a repeat would be another write.
+        // No retries: a retry would be a second write.
         await this.#crew.once(process, write, async () => {
           await client.updateOffset(TOPIC, group, value)
           this.#answered++
@@ -121,12 +121,12 @@ class OffsetsRun implements RunningWorkload {
     })
   }
 
-  /** The name of the register of this moment, or of an earlier one: they are numbered from 0. */
+  /** The name of a register, by default the current one. Registers are numbered from 0. */
   #register(number = Math.floor(this.#answered / REGISTER_OPERATIONS)): string {
     return ownName(`register-${number}`)
   }
 
-  /** Nobody looks at a register when its time is over, so each is read once more: it holds what was written last. */
+  /** Reads every register once more, because earlier ones are no longer read and must still hold their last write. */
   async #readAll(): Promise<void> {
     const [client, process] = [this.#crew.light(0), this.#crew.process()]
     for (let number = 0; number * REGISTER_OPERATIONS <= this.#answered; number++) {
@@ -137,7 +137,7 @@ class OffsetsRun implements RunningWorkload {
     }
   }
 
-  /** What a group stored; 0 for nothing yet. */
+  /** The group's stored offset, or 0 if there is none. */
   async #stored(client: ReturnType<Crew['light']>, group: string): Promise<number> {
     try {
       return await client.getOffset(TOPIC, group)

@@ -1,4 +1,4 @@
-/** Send with retry, receive and acknowledge, with the light client: several senders and receivers. */
+/** Several light clients that send with retries, receive and ack. */
 import { BrokerError } from '../../src/base/errors.ts'
 import { createGroup, createTopic, startForward } from '../clients/admin.ts'
 import { newMessageId } from '../clients/light.ts'
@@ -82,7 +82,7 @@ class QueueRun implements RunningWorkload {
       count: RECEIVERS,
       batch: BATCH,
     })
-    // With several groups, a client's retry may store a second copy in another group. Without retries, every copy is a fault.
+    // With several groups, a retry may store a second copy in another group. Without retries, any duplicate is a bug.
     const method = setting.groups === undefined ? 'untilKnown' : 'once'
     this.#crew.sends(SENDERS, setting.rate * flow.share, async (n, process, round) => {
       const message = { key: `s${n}-${round}`, messageId: newMessageId() }

@@ -1,7 +1,7 @@
 /**
- * The whole chain: a shop takes orders with transactions, its store ships what was paid and tells bookkeeping, which
- * books it. Every hand-over is a message, and each is acknowledged only when its work is done. Some sellers fall silent
- * after the customer paid; then the broker asks. In the end what was paid must be what was shipped and booked.
+ * An end-to-end order pipeline: a shop takes orders with transactions, a warehouse ships paid orders, and bookkeeping
+ * records the shipments. Each step is a message, acked only after it is processed. Some sellers never end their
+ * transaction, so the broker checks it. At the end the paid, shipped and booked orders must be the same.
  */
 import type { Producer } from 'rocketmq-client-nodejs'
 import { BrokerError } from '../../src/base/errors.ts'
@@ -27,7 +27,7 @@ const WORKERS = 3
 const BATCH = 16
 const WAIT_MS = 1_000
 const SHARE = 0.2
-/** One order in so many is refused, and of one in so many nobody tells the broker what became of it. */
+/** One order in `REFUSED` is declined, and for one in `SILENT` the seller never ends the transaction. */
 const REFUSED = 5
 const SILENT = 7
 const PAID_MIN = 30
@@ -49,7 +49,7 @@ class ShopRun implements RunningWorkload {
   readonly #crew: Crew
   readonly #shop = new Shop()
   readonly #producers: Producer[] = []
-  /** The store tells of a shipment under the same message id, however often it does. */
+  /** The message id of each order's shipment, which is reused for every resend. */
   readonly #shipments = new Map<string, string>()
   #drained = false
 
@@ -78,7 +78,7 @@ class ShopRun implements RunningWorkload {
     })
   }
 
-  /** The half message first, then the customer's money, then the broker hears of it. */
+  /** Sends the half message, takes the payment, and then ends the transaction. */
   async #sell(client: LightClient, process: Process, number: number): Promise<void> {
     const order = `order-${number}:${1 + (number % 97)}`
     const message = { key: order, messageId: newMessageId(), type: 'transaction' } as const
@@ -94,7 +94,7 @@ class ShopRun implements RunningWorkload {
     })
   }
 
-  /** Each message is acknowledged when its work is done; else it comes again. */
+  /** Acks each message only after `work` succeeds, so that it is otherwise redelivered. */
   #consume(topic: string, group: string, work: (order: string, client: LightClient) => Promise<void>): void {
     const clients = Array.from({ length: WORKERS }, (_, n) => this.#crew.light(n))
     this.#crew.receives(WORKERS, async (n) => {

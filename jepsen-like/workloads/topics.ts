@@ -1,4 +1,4 @@
-/** Topics created under fire, each used at once, and all looked for on every member at the end. */
+/** Creates topics during faults, uses each immediately, and looks all of them up on every member at the end. */
 import { adminOf } from '../../bench/admin.ts'
 import { sleep } from '../../bench/children.ts'
 import { BrokerError } from '../../src/base/errors.ts'
@@ -86,7 +86,7 @@ class TopicsRun implements RunningWorkload {
     }
   }
 
-  /** A send right after. Only "no such topic" is a fault; that a send cannot be done now is not. */
+  /** Sends right after creation. Only `TOPIC_NOT_FOUND` is a violation; other errors are not. */
   async #use(key: string): Promise<void> {
     const { history } = this.#setting
     const ref = history.invoke(PROCESS, { f: 'use', key })

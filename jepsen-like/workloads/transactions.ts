@@ -1,6 +1,6 @@
 /**
- * Transactions: half messages that their sender commits or rolls back, and some that it forgets, about which the
- * broker asks. The light client sends; producers of the official client, one at each member, are there to be asked.
+ * Transactions that the sender commits, rolls back or leaves open for the broker to check. The light client sends, and
+ * one official producer per member answers the checks.
  */
 import type { Producer } from 'rocketmq-client-nodejs'
 import { BrokerError } from '../../src/base/errors.ts'
@@ -23,7 +23,7 @@ const SENDERS = 6
 const RECEIVERS = 2
 const BATCH = 32
 const SHARE = 0.1
-/** Fates in turn; what a check decides takes a slot in memory until then. */
+/** Used in rotation. A transaction that waits for a check occupies a slot in memory until then. */
 export const FATES: readonly Fate[] = [
   'commit',
   'rollback',
@@ -63,7 +63,7 @@ class TransactionsRun implements RunningWorkload {
     })
   }
 
-  /** Without somebody to ask, the broker asks nobody; so they come before the first half message. */
+  /** The broker checks only with connected producers, so they start before the first half message. */
   async startCheckers(): Promise<void> {
     const { addresses, rate } = this.#crew.setting
     for (const address of addresses) {
@@ -116,14 +116,14 @@ class TransactionsRun implements RunningWorkload {
   }
 }
 
-/** What the broker is answered when it asks about a message, and writes that down. */
+/** Answers a transaction check and records it in the history. */
 export function answerOf(history: History, process: number, key: string, fate?: Fate): number {
   const commit = fate?.endsWith('rollback') === false
   history.ok(process, history.invoke(process, { f: 'check', key, commit }))
   return commit ? COMMIT : ROLLBACK
 }
 
-/** What was seen before its commit, and how many checks there were. */
+/** The messages delivered before their commit, and the number of checks. */
 export function transactionFindings(events: readonly HistoryEvent[]): MoreFindings {
   const checks = events.filter((event) => event.t === 'invoke' && event.v.f === 'check').length
   return {

@@ -1,12 +1,11 @@
-/** What clients do during a run. */
+/** The interface of a workload: what clients do during a run. */
 import type { History, HistoryEvent } from '../history.ts'
 import type { Judgement } from '../verdict.ts'
 
-/** Where and how much. */
 export interface WorkloadSetting {
   readonly addresses: readonly string[]
   readonly history: History
-  /** Sends a second, of all clients together. */
+  /** Sends per second, over all clients. */
   readonly rate: number
   /** Omitted for a group that the run did not start. */
   readonly log?: OwnLog | undefined
@@ -24,26 +23,26 @@ export interface OwnLog {
   readonly dataFolders: () => readonly string[]
 }
 
-/** A topic as it is created. `messageType` is as in apache.rocketmq.v2.MessageType. */
+/** A topic to create. `messageType` is as in apache.rocketmq.v2.MessageType. */
 export interface TopicSpec {
   readonly name: string
   readonly messageType: number
   readonly queueCount: number
 }
 
-/** A workload that runs: it is told when to stop, then drains, then ends, then judges what its clients saw. */
+/** A started workload. The run stops its senders, drains it, ends it, and then checks its history. */
 export interface RunningWorkload {
   /** The second half of the faults waits for this: a state that the group reaches only in a period without faults. */
   midway?(): Promise<void>
-  /** No new sends; those under way end. */
+  /** Starts no more sends, and waits for those in progress. */
   stopSending(): Promise<void>
-  /** Receives until everything that was acknowledged came, or nothing more can come. The group is well now. */
+  /** Receives until every acknowledged message has arrived or deliveries stop. The group is healthy by then. */
   drain(): Promise<void>
   /** Reads everything that was acknowledged once more. Called after the drain, if no message may have been deleted. */
   reread?(): Promise<Judgement>
-  /** Ends what is left. */
+  /** Stops the remaining clients. */
   end(): Promise<void>
-  /** Says what it thinks of its whole history. On a machine that was too busy, lateness is the machine's. */
+  /** Checks the complete history. If `wasBusy`, lateness is attributed to the machine. */
   judge(events: readonly HistoryEvent[], wasBusy: boolean): readonly Judgement[]
 }
 

@@ -12,7 +12,7 @@ import { HANDOVER_MS_MAX, Recorder } from './recorder.ts'
 const NAME = 'classic-orderly'
 const LANES = 12
 const QUEUES = 8
-/** Of the rate of the run. */
+/** This workload's share of the run's rate. */
 const SHARE = 0.5
 const START_MS_MAX = 60_000
 const STOP_MS_MAX = 30_000

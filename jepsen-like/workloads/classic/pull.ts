@@ -18,7 +18,7 @@ const QUEUES = 2
 /** One for each queue of three broker groups. */
 const RECEIVERS = 3 * QUEUES
 const SENDERS = 2
-/** Of the rate of the run. */
+/** This workload's share of the run's rate. */
 const SHARE = 0.2
 const ROUTE_MS = 1_000
 /** As the Java client's latency fault tolerance does, a producer avoids a broker group that has just failed. */
