@@ -1,41 +1,41 @@
 /**
- * What a campaign is to show: how many seeds and hours, what clients did in them, which faults struck and which rare
- * states were reached. A run that lacks something says so. It fails, even if all of its seeds hold, unless it lacks
- * only what more time would have shown: seeds and hours, and what is rare as long as there are too few of these.
+ * The coverage targets of a campaign: seeds, simulated hours, client operations, injected faults and rare states.
+ * A campaign that misses a target reports it and fails, even if every seed passes, unless more time would have met the
+ * target. That applies to seeds and hours, and to rare events while there are too few seeds.
  */
 import { MARKS } from './marks.ts'
 
 export type Ring = 'core' | 'node'
 
-/** What a campaign did in one ring. */
+/** The totals of a campaign in one ring. */
 export interface RingSums {
   readonly seeds: number
   readonly simulatedMs: number
-  /** Of seeds with enough operations of clients, the minutes in which a fault struck. */
+  /** The minutes with at least one fault, summed over the seeds with enough client operations. */
   readonly countedMs: number
-  /** Faults that struck and rare states that were reached, by name. */
+  /** Counts of injected faults and of rare states reached, by name. */
   readonly counts: Readonly<Record<string, number>>
 }
 
 export interface Sums {
   readonly rings: Readonly<Record<Ring, RingSums>>
-  /** How many seeds ran twice, to the same story. */
+  /** The number of seeds that ran twice to check determinism. */
   readonly twice: number
 }
 
-/** Time counts only where clients have so many answers a second. */
+/** A seed's time counts only if its clients receive at least this many replies per second. */
 export const OPERATIONS_PER_SECOND_MIN = 20
 
 const SEEDS_MIN = 1000
 const HOURS_MIN = 150
-/** The part of seeds and hours that whole members have at least, with the real files of the log. */
+/** The minimum share of seeds and hours in the node ring, which runs the production log code. */
 const NODE_PART_MIN = 1 / 3
 const FAULTS_MIN = 20_000
 const FAULTS_EACH_MIN = 100
 const TWICE_PART_MIN = 0.02
 const HOUR_MS = 3_600_000
 
-/** Every fault that a ring knows, as it is counted. */
+/** The tally names of each ring's faults. */
 const FAULTS: Readonly<Record<Ring, readonly string[]>> = {
   core: [
     'message lost',
@@ -126,14 +126,14 @@ const REACHED: Readonly<Record<Ring, readonly string[]>> = {
   ],
 }
 
-/** Something that a campaign lacks. */
+/** A missed target. */
 export interface Lack {
   readonly text: string
-  /** A faster machine, or more time, would have shown it. */
+  /** A faster machine, or more time, would have met the target. */
   readonly isOfSpeed: boolean
 }
 
-/** What a campaign lacks; nothing when it shows all. */
+/** The targets that a campaign has missed. */
 export function lacking({ rings, twice }: Sums): readonly Lack[] {
   const both = [rings.core, rings.node]
   const seeds = both.reduce((sum, ring) => sum + ring.seeds, 0)
@@ -142,7 +142,7 @@ export function lacking({ rings, twice }: Sums): readonly Lack[] {
   const need = (what: string, is: number, least: number, isOfSpeed = false): void => {
     if (is < least) lacks.push({ text: `${what}: ${round(is)} of at least ${round(least)}`, isOfSpeed })
   }
-  // So much of it is enough for the seeds that there were.
+  // A count that is proportional to the seeds that ran is attributed to lack of time.
   const needInAll = (what: string, is: number, least: number): void => {
     need(what, is, least, seeds < SEEDS_MIN && is >= Math.floor((least * seeds) / SEEDS_MIN))
   }
@@ -163,7 +163,7 @@ export function lacking({ rings, twice }: Sums): readonly Lack[] {
   return lacks
 }
 
-/** How many faults struck. */
+/** The total number of injected faults. */
 export function struck(rings: Sums['rings']): number {
   const counts = Object.values(rings).flatMap((ring) => Object.entries(ring.counts))
   return counts.reduce((sum, [name, count]) => (name.startsWith('fault: ') ? sum + count : sum), 0)

@@ -1,6 +1,6 @@
 /**
- * The part of a simulated client that sends with priorities, and whose group does what few groups do: it keeps offsets
- * of its own, renews what it holds, begins anew somewhere else, and gets its dead letters back.
+ * The part of a simulated client that sends priority messages and exercises the less common group operations: storing
+ * offsets, renewing claims, resetting offsets and redriving dead letters.
  */
 import { millis, queueOffset, type Millis } from '../../src/base/brand.ts'
 import { Writer } from '../../src/base/bytes.ts'
@@ -38,7 +38,7 @@ export class AlertClient {
     this.#number = number
   }
 
-  /** What it says next; `null` when it has nothing to say. */
+  /** The next call, or `null` if there is nothing to do. */
   choose(machine: BrokerMachine, now: Millis, prng: Prng): AlertCall | null {
     const topic = machine.topic(ALERT_TOPIC)
     if (topic === undefined) {
@@ -63,7 +63,7 @@ export class AlertClient {
     return plain(redrive(machine, group, topic))
   }
 
-  /** The call had an answer. */
+  /** Records the reply to a call. */
   answered({ command, ids }: AlertCall, reply: Reply | undefined): void {
     if (reply?.type === 'sent') this.acknowledged.push(...ids)
     if (reply?.type !== 'claimed' || command.type !== 'claim') return
@@ -99,20 +99,20 @@ export class AlertClient {
     return { type: 'ack', request: this.#request(), receipts }
   }
 
-  /** What the leader does for clients that live; some of it was never to be renewed, or is over. */
+  /** Renews claims as the leader does for live clients, including some that have ended or are not renewable. */
   #renew(prng: Prng): Command | null {
     const deliveries = this.#receipts.slice(-prng.below(6, 1))
     return deliveries.length === 0 ? null : { type: 'renew', invisibleMs: millis(5000), deliveries }
   }
 
-  /** Now and then an offset that the queue does not have yet. */
+  /** Sometimes stores an offset beyond the end of the queue. */
   #keepOffset(machine: BrokerMachine, group: GroupView, topic: TopicView, prng: Prng): Command {
     const queue = prng.pick(topic.queues)
     const offset = queueOffset(prng.below((machine.queue(queue)?.nextOffset ?? 0) + 3))
     return { type: 'updateOffset', request: this.#request(), groupId: group.id, queue, offset }
   }
 
-  /** A little before or behind where the group stands. */
+  /** Resets to an offset near the group's cursor. */
   #reset(machine: BrokerMachine, group: GroupView, topic: TopicView, prng: Prng): Command {
     const queues = topic.queues
       .filter(() => prng.chance(0.5))
@@ -132,12 +132,11 @@ export class AlertClient {
   }
 }
 
-/** The priority that a message of this id is sent with. */
 export function priorityOfId(id: number): number {
   return id % PRIORITIES
 }
 
-/** What an operator does: the oldest dead letters go back to the group, as long as their pointers are in memory. */
+/** Redrives the oldest dead letters whose pointers are in memory, as an operator would. */
 function redrive(machine: BrokerMachine, group: GroupView, topic: TopicView): Command | null {
   const queue = machine.topic(DEAD_LETTER_PREFIX + ALERT_GROUP)?.queues[0]
   const view = queue === undefined ? undefined : machine.queue(queue)

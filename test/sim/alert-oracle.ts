@@ -1,19 +1,19 @@
 /**
- * Follows the committed log and knows what is promised to a group that keeps offsets, renews, begins anew and gets dead
- * letters back, without the broker's code.
+ * Checks stored offsets, renewals, offset resets and redrives against the committed log, independently of the broker's
+ * code.
  */
 import { assert } from '../../src/base/assert.ts'
 import type { ClaimedMessage, Command, Delivery, Receipt, Reply } from '../../src/broker/machine/commands.ts'
 import type { BrokerMachine } from '../../src/broker/machine/index.ts'
 import { ALERT_ATTEMPTS_MAX, ALERT_GROUP, ALERT_QUEUES, priorityOfId } from './alert-client.ts'
 
-/** After a reset attempts begin at 1 again; the upper half of their numbers counts resets. */
+/** Attempts restart at 1 after a reset; the upper 16 bits of an attempt number count the resets. */
 const RESET = 65_536
 
-/** A message that the group was given. */
+/** A message that was delivered to the group. */
 interface Held {
   attempt: number
-  /** Until when it is invisible, in log time. */
+  /** The end of its invisibility, in log time. */
   until: number
   isRenewed: boolean
   /** Acked, or a dead letter. */
@@ -23,19 +23,19 @@ interface Held {
 interface Queue {
   length: number
   resets: number
-  /** What the group said itself. */
+  /** The offset that the group stored. */
   kept: number | null
   /** By offset. */
   readonly held: Map<number, Held>
 }
 
 export class AlertOracle {
-  /** The numbers of the topic's queues by their ids, once a member knows them. */
+  /** The topic's queue numbers by queue id, once a member knows them. */
   queues: readonly number[] = []
-  /** Log time without the time in which nobody led: claims go by it. */
+  /** Log time excluding leaderless periods. Claims use this clock. */
   #now = 0
   readonly #byId: readonly Queue[] = Array.from({ length: ALERT_QUEUES }, newQueue)
-  /** What came back from the dead letters stands in a queue of its own. */
+  /** The separate queue of redriven messages. */
   readonly #back = newQueue()
   #backNumber: number | null = null
   readonly #requests = new Set<string>()
@@ -45,7 +45,7 @@ export class AlertOracle {
   #resets = 0
   #renewed = 0
 
-  /** What the seed has reached. */
+  /** Coverage counts of this seed. */
   get counts(): { readonly resets: number; readonly redriven: number; readonly renewed: number } {
     return { resets: this.#resets, redriven: this.#redriven, renewed: this.#renewed }
   }
@@ -54,7 +54,7 @@ export class AlertOracle {
     return this.#ids.has(id)
   }
 
-  /** `ids` are those of a send; `null` for a command that is not of these clients. */
+  /** `ids` are the message ids of a send, or `null` if the command is not from an alert client. */
   observe(command: Command, reply: Reply, now: number, ids: readonly number[] | null): void {
     this.#now = now
     if (command.type === 'deadLetter') this.#buried(command.queue, command.items)
@@ -65,7 +65,7 @@ export class AlertOracle {
     else if ('request' in command) this.#asked(command, reply)
   }
 
-  /** The last checks. */
+  /** The final checks. */
   finish(machine: BrokerMachine): void {
     const group = machine.group(ALERT_GROUP)
     for (const [queueId, { kept }] of this.#byId.entries()) {
@@ -81,7 +81,7 @@ export class AlertOracle {
 
   #asked(command: Command & { readonly request: Uint8Array }, reply: Reply): void {
     const name = command.request.join()
-    // A repeat changes nothing: judged by what comes after it.
+    // A retry must change nothing, which the checks of later commands verify.
     if (this.#requests.has(name)) return
     if (reply.type !== 'refused') this.#requests.add(name)
     if (command.type === 'claim' && reply.type === 'claimed') {

@@ -1,10 +1,9 @@
 /**
- * A small machine with all that makes exactly-once hard: numbered commands of clients that repeat what had no
- * known outcome. It stores each number once and answers a repeat with the place of the first.
+ * A small state machine for testing exactly-once appends. Clients number their commands and retry after an unknown
+ * outcome; the machine stores each number once and answers a retry with the original `place`.
  *
- * An entry is a run of commands: u32 client, u32 number, u16 length, filling. Rows: one a client, and one for
- * the whole. A command of the client FLOOR_CLIENT moves the floor of the log instead, to the position that is its
- * number.
+ * An entry is a sequence of commands: u32 client, u32 number, u16 length, padding. There is one row per client and one
+ * for global state. A command from `FLOOR_CLIENT` instead raises the log floor to the position given as its number.
  */
 import { assert } from '../../src/base/assert.ts'
 import { logIndex, logPosition, type LogIndex, type LogPosition } from '../../src/base/brand.ts'
@@ -14,14 +13,13 @@ import type { KvWrite } from '../../src/base/ports.ts'
 import type { EntryMeta, MachineDigests, StateMachine } from '../../src/base/state-machine.ts'
 import type { Row } from './tables.ts'
 
-/** A client's command. */
 export interface AppendCommand {
   readonly client: number
-  /** From 1 on, one after the other. */
+  /** Consecutive, starting at 1. */
   readonly number: number
 }
 
-/** `place` counts everything stored, from 1 on; 0: a later number of the client is known already. */
+/** `place` is the 1-based rank among all stored commands, or 0 if the client has already stored a later number. */
 export interface AppendReply {
   readonly place: number
   readonly repeated: boolean
@@ -32,11 +30,11 @@ interface Last {
   readonly place: number
 }
 
-/** Who moves the floor: no client that stores anything. */
+/** The pseudo-client whose commands raise the floor and store nothing. */
 export const FLOOR_CLIENT = 0xffff_ffff
 
 const WHOLE_KEY = Uint8Array.of(0)
-/** Of a command, before its filling. */
+/** The size of a command without its padding. */
 const HEAD_BYTES = 10
 const CLIENT_KEY = 1
 
@@ -68,7 +66,7 @@ export class AppendMachine implements StateMachine<AppendReply> {
     return this.#floor
   }
 
-  /** How many commands it has stored: the place of the last one. */
+  /** The number of stored commands, which is also the `place` of the last one. */
   get stored(): number {
     return this.#stored
   }
@@ -123,7 +121,7 @@ export class AppendMachine implements StateMachine<AppendReply> {
   }
 }
 
-/** The bytes of one command. Written by hand, as the simulator spends much of its time here. */
+/** Encodes one command. Hand-written because this is a hot path of the simulator. */
 export function encodeAppend({ client, number }: AppendCommand, filling: number): Uint8Array {
   const bytes = new Uint8Array(HEAD_BYTES + filling).fill(number, HEAD_BYTES)
   setUint32(bytes, 0, client)

@@ -1,7 +1,6 @@
 /**
- * Clients of the append machine, and what a history of their calls must show: what was acknowledged is in the
- * log once and where it was said to be, each client's commands stand in its order, and what was answered
- * before another call began stands before it.
+ * Clients of the append machine, and the checks on their history. An acknowledged command is stored once, at the
+ * reported place. Each client's commands keep their order. A command acknowledged before another began precedes it.
  */
 import { assert } from '../../src/base/assert.ts'
 import type { LogIndex } from '../../src/base/brand.ts'
@@ -16,7 +15,7 @@ import {
 import type { Row } from './tables.ts'
 import type { Action, Asked, Workload } from './workload.ts'
 
-/** One acknowledged call. Times are counted in answers and calls of all clients. */
+/** An acknowledged call. Times are logical: a counter of the calls and replies of all clients. */
 interface Answered {
   readonly client: number
   readonly number: number
@@ -28,9 +27,9 @@ interface Answered {
 interface Open {
   readonly number: number
   readonly filling: number
-  /** When the client began with this number; repeats do not change it. */
+  /** The time of the first attempt; retries do not change it. */
   readonly begun: number
-  /** An earlier try had no known outcome. */
+  /** An earlier attempt had an unknown outcome. */
   mayBeThere: boolean
 }
 
@@ -40,13 +39,12 @@ export class AppendWorkload implements Workload<AppendReply, AppendMachine> {
   readonly #numbers = new Map<number, number>()
   readonly #open = new Map<number, Open>()
   readonly #answered: Answered[] = []
-  /** What the log stores, in its order, each number once: the model, built from the bytes alone. */
+  /** The model: the deduplicated commands in log order, built from the entry bytes alone. */
   readonly #stored: number[] = []
-  /** Numbers of which every try was told that nothing happened. */
+  /** Commands for which every attempt had the outcome `none`. */
   readonly #refused = new Set<number>()
   readonly #last = new Map<number, number>()
 
-  /** How many calls were acknowledged. */
   get acknowledgedCount(): number {
     return this.#answered.length
   }
@@ -126,7 +124,7 @@ export class AppendWorkload implements Workload<AppendReply, AppendMachine> {
   }
 }
 
-/** A name of its own for each command: its client above its number. */
+/** A unique key for a command: the client in the high bits, the number in the low 32. */
 function nameOf(client: number, number: number): number {
   return client * 2 ** 32 + number
 }

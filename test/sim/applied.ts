@@ -1,6 +1,6 @@
 /**
- * Compares what the members' machines make of the log: the same replies and the same digest at the same index,
- * also after a restart from rows. Hands each entry to the workload once, in order.
+ * Checks that all state machines produce the same replies and digest at the same index, also after a restart from rows.
+ * Passes each entry to the workload once, in order.
  */
 import { assert } from '../../src/base/assert.ts'
 import type { LogIndex } from '../../src/base/brand.ts'
@@ -15,7 +15,7 @@ interface Seen<Reply> {
 export class AppliedChecker<Reply, Machine extends StateMachine<Reply>> {
   readonly #workload: Workload<Reply, Machine>
   readonly #seen: Seen<Reply>[] = []
-  /** Where each machine was compared last: without an entry in between it is the same. */
+  /** The index at which each machine was last compared, to skip machines that have applied nothing since. */
   readonly #compared = new WeakMap<Machine, LogIndex>()
 
   constructor(workload: Workload<Reply, Machine>) {
@@ -33,7 +33,7 @@ export class AppliedChecker<Reply, Machine extends StateMachine<Reply>> {
     this.#workload.observe(index, data, replies)
   }
 
-  /** The digest of a machine after `drain`. */
+  /** Compares the machine's digest with the first one recorded at the same index. */
   compare(machine: Machine): void {
     if (this.#compared.get(machine) === machine.appliedIndex) return
     this.#compared.set(machine, machine.appliedIndex)
@@ -46,7 +46,7 @@ export class AppliedChecker<Reply, Machine extends StateMachine<Reply>> {
   }
 }
 
-/** Do two answers say the same, all the way down? */
+/** Deep equality. */
 function isSame(one: unknown, other: unknown): boolean {
   if (one === other) return true
   if (typeof one !== 'object' || typeof other !== 'object' || one === null || other === null) return false

@@ -1,4 +1,4 @@
-/** What all clients of the simulated broker are made of: stored messages, and choices as the leader makes them. */
+/** Helpers for the simulated broker's clients: building stored messages, and planning claims as the leader does. */
 import { logPosition, type Millis } from '../../src/base/brand.ts'
 import { utf8 } from '../../src/base/bytes.ts'
 import { crc32 } from '../../src/base/crc32.ts'
@@ -12,10 +12,10 @@ import {
 } from '../../src/broker/machine/queue/stored-message.ts'
 import { ALL_MESSAGES } from '../../src/broker/filter/tag-filter.ts'
 
-/** Stands for a pointer that is not in memory: planning needs no more than that there is one. */
+/** A placeholder for a pointer that is not in memory. Planning only needs the pointer to exist. */
 export const SOME_POINTER: Pointer = { position: logPosition(0), size: 1, tagHash: 0 }
 
-/** The message of this id. With a value it is of another type than NORMAL. */
+/** Builds the stored message for an id. Types other than NORMAL need a `value`. */
 export function storedMessage(
   id: number,
   messageType = MESSAGE_TYPE_NORMAL,
@@ -43,7 +43,7 @@ export function storedMessage(
   return message
 }
 
-/** What the leader would hand out to a receiver of a group that reads in no order. */
+/** Plans a claim for a non-FIFO consumer group, as the leader would. */
 export function planClaim(
   machine: BrokerMachine,
   names: { readonly topic: string; readonly group: string },

@@ -1,6 +1,6 @@
 /**
- * One client of the simulated broker: sends, receives, acks, and repeats whatever had no known outcome, with the
- * same ids and request keys, as real clients do.
+ * A client of the simulated broker: sends, receives and acks. Like a real client, it retries after an unknown outcome
+ * with the same ids and request keys.
  */
 import { plainPolicy } from '../../src/broker/machine/catalog/group-policy.ts'
 import { millis, queueOffset, type Millis } from '../../src/base/brand.ts'
@@ -25,23 +25,23 @@ const ATTEMPTS_MAX = 4
 export interface Call {
   readonly command: Command
   readonly ids: readonly number[]
-  /** Whose it is, when it is not about the topic of all others: see `order-client.ts`, `alert-client.ts` and `lite-client.ts`. */
+  /** Set if the call is from `order-client.ts`, `alert-client.ts` or `lite-client.ts`, which have their own topics. */
   readonly part?: 'order' | 'alert' | 'lite'
 }
 
-/** What is known beside a member's machine. */
+/** Information that a member's state machine does not provide. */
 export interface Known {
-  /** All timers that members told of so far. */
+  /** All timers that members have reported so far. */
   readonly timers: readonly Timer[]
   readonly sent: SentLookup
 }
 
-/** Says one thing at a time and remembers what it was told. */
+/** Has one call outstanding at a time. */
 export class BrokerClient {
   readonly #number: number
   #requests = 0
   #messages = 0
-  /** What had no known outcome and is said again. */
+  /** The outstanding call, which is retried until it gets a reply. */
   #open: Call | null = null
   #receipts: Receipt[] = []
   readonly #transactions: TransactionNumber[] = []
@@ -58,9 +58,7 @@ export class BrokerClient {
     this.lite = new LiteClient(number)
   }
 
-  /**
-   * The next call, chosen by what the asked member's machine shows.
-   */
+  /** The next call, chosen from the state of the contacted member. */
   next(machine: BrokerMachine, known: Known, now: Millis, prng: Prng): Call {
     if (this.#open === null && prng.chance(0.25)) {
       const call = this.order.choose(machine, known.sent, now, prng)
@@ -78,7 +76,7 @@ export class BrokerClient {
     return this.#open
   }
 
-  /** The call had an answer: it is over. */
+  /** Records the reply and completes the call. */
   answered(call: Call, reply: Reply | undefined): void {
     this.#open = null
     if (call.part !== undefined) return this[call.part].answered(call, reply)
@@ -129,7 +127,7 @@ export class BrokerClient {
     return { command: { type: 'send', topicId, count, messages: messages.done().slice() }, ids }
   }
 
-  /** Ends a transaction, often one that was ended before, or checks as the leader does, sometimes from an old view. */
+  /** Ends a transaction, often one that has already ended, or checks due ones as the leader does, from any view. */
   #transaction(machine: BrokerMachine, topicId: number, now: Millis, prng: Prng): Command | null {
     if (prng.chance(0.3)) {
       const due = machine.dueTransactions(topicId, now, 5)
@@ -142,7 +140,7 @@ export class BrokerClient {
     return { type: 'endTransaction', transaction, topicId, resolution: prng.pick(['commit', 'rollback']) }
   }
 
-  /** What the leader's timer driver does, and recalls; now and then too early, too late or once more. */
+  /** Fires timers as the leader's timer driver does, or recalls one; sometimes early, late or twice. */
   #timer(timers: readonly Timer[], now: Millis, prng: Prng): Command | null {
     const known = timers.slice(-40)
     if (known.length === 0) return null
@@ -170,9 +168,9 @@ export class BrokerClient {
 
   #ack(prng: Prng): Command | null {
     if (this.#receipts.length === 0) return null
-    // Old receipts are often late, new ones seldom.
+    // Old receipts have often expired, new ones rarely.
     const receipts = this.#receipts.splice(prng.chance(0.3) ? 0 : -3, prng.below(4, 1))
-    // Now and then a receipt is used twice, as a client does that has lost count.
+    // Sometimes a receipt is used twice, as by a faulty client.
     if (prng.chance(0.1)) this.#receipts.push(...receipts)
     return { type: 'ack', request: this.#request(), receipts }
   }
@@ -197,7 +195,7 @@ function plain(command: Command): Call {
   return { command, ids: [] }
 }
 
-/** What the leader's deadline driver does: messages without attempts left go where the dead letters are. */
+/** Dead-letters messages with no attempts left, as the leader's deadline driver does. */
 function deadLetter(machine: BrokerMachine, now: Millis): Command | null {
   const [first, ...others] = machine.exhausted(now, 5)
   if (first === undefined) return null

@@ -1,6 +1,6 @@
 /**
- * Follows the committed log and knows what the broker promises of it, without the broker's code: a message sent
- * twice stands once, a message in flight is held by one receiver, an acknowledged one is never handed out again.
+ * Checks the broker's guarantees against the committed log, independently of the broker's code: a message sent twice is
+ * stored once, a message in flight has one consumer, and an acked message is never redelivered.
  */
 import { assert } from '../../src/base/assert.ts'
 import { DEDUPE_MS } from '../../src/base/limits.ts'
@@ -15,35 +15,35 @@ export interface SentId {
 
 interface Held {
   attempt: number
-  /** Until when it is invisible, in log time without the time in which nobody led. */
+  /** The end of its invisibility, in log time excluding leaderless periods. */
   until: number
   readonly request: string
 }
 
 type Replied<Type extends Reply['type']> = Extract<Reply, { type: Type }>
 
-/** The state that the promises are about, built from commands and replies alone. */
+/** A model of the broker's state, built from commands and replies alone. */
 export class BrokerOracle {
   /** Log time. */
   #now = 0
-  /** Without the time in which nobody led: claims and repeats go by it. */
+  /** Log time excluding leaderless periods. Claims and deduplication use this clock. */
   #led = 0
-  /** Where each sent message stands, by its id. */
+  /** The location of each sent message, by id. */
   readonly #stored = new Map<number, SentMessage>()
-  /** When it was stored, likewise: a repeat is known for a while. */
+  /** When each message was stored, by id, because deduplication expires. */
   readonly #storedAt = new Map<number, number>()
   /** How many messages each queue holds. */
   readonly #lengths = new Map<number, number>()
   readonly #held = new Map<string, Held>()
   readonly #attempts = new Map<string, number>()
   readonly #ended = new Set<string>()
-  /** What each claim was given. */
+  /** The messages that each claim request returned. */
   readonly #claims = new Map<string, readonly string[]>()
-  /** Acks that were valid, so that a repeat of the request is known. */
+  /** The results of ack and `changeInvisible` requests, to recognize retries. */
   readonly #acks = new Map<string, readonly boolean[]>()
   readonly #timers = new Map<number, { readonly dueMs: number; state: 'waits' | 'came' | 'recalled' }>()
   readonly transactions = new TransactionOracle()
-  /** The queue that the next message comes into. */
+  /** The queue that receives the next message. */
   #nextQueue = 0
   #fired = 0
   #recalled = 0
@@ -51,7 +51,7 @@ export class BrokerOracle {
   #acked = 0
   #repeated = 0
 
-  /** Facts for the report: what the seed has reached. */
+  /** Coverage counts of this seed. */
   get counts(): {
     readonly stored: number
     readonly delivered: number
@@ -72,24 +72,21 @@ export class BrokerOracle {
     }
   }
 
-  /** The message of this id stands here, and was found there as soon as it was stored. */
+  /** The location that the send of this id reported. */
   storedAt(id: number): SentMessage | undefined {
     return this.#stored.get(id)
   }
 
-  /** How many messages wait for their time. */
+  /** The number of pending timers. */
   get waiting(): number {
     return [...this.#timers.values()].filter(({ state }) => state === 'waits').length
   }
 
-  /** How many messages stand in a queue of the topic. */
   lengthOf(queueId: number): number {
     return this.#lengths.get(queueId) ?? 0
   }
 
-  /**
-   * One command of the log, what it answered, log time then and how much of it somebody led. `ids` are those of a send.
-   */
+  /** Checks one command and its reply. `ledMs` is log time excluding leaderless periods; `ids` are those of a send. */
   observe(command: Command, reply: Reply, now: number, ledMs: number, ids: readonly number[]): void {
     this.#now = now
     this.#led = ledMs
@@ -153,7 +150,7 @@ export class BrokerOracle {
     this.#nextQueue = (queueId + 1) % QUEUE_COUNT
   }
 
-  /** Each message that waits and is due comes once; nothing else comes. */
+  /** Each pending timer that is due fires once, and no other timer fires. */
   #firedBy(timers: readonly Timer[], count: number): void {
     let fired = 0
     for (const { id } of timers) {

@@ -15,20 +15,20 @@ import { OrderOracle } from './order-oracle.ts'
 import type { Row } from './tables.ts'
 import type { Action, Asked, Workload } from './workload.ts'
 
-/** More than a run fills while they count, and less to make at each start than what real members have. */
+/** Large enough that a run evicts no live item, and cheaper to allocate at each start than the production sizes. */
 const WINDOWS = { dedupeIdsMax: 1 << 14, requestsMax: 1 << 13, endedTransactionsMax: 1 << 12 }
 
-/** Broker machines, one a member, and the clients of the group. */
+/** Creates one broker machine per member, and owns the clients. */
 export class BrokerWorkload implements Workload<Reply, BrokerMachine> {
   readonly #clients: readonly BrokerClient[]
   readonly #oracle = new BrokerOracle()
   readonly #order = new OrderOracle()
   readonly #alert = new AlertOracle()
   readonly #lite = new LiteOracle()
-  /** Of all members that were asked, so some are there more than once. */
+  /** Collected from every contacted member, so it contains duplicates. */
   readonly #timers: Timer[] = []
   readonly #times = new LogTimes()
-  /** What each proposed entry holds, known by its very bytes. */
+  /** The call in each proposed entry, keyed by the identity of its buffer. */
   readonly #calls = new WeakMap<Uint8Array, { readonly call: Call; readonly time: LogTime }>()
 
   constructor(settings: { readonly clientCount: number }) {

@@ -1,4 +1,4 @@
-/** Runs single seeds of any kind, and makes a failing one as small as it gets: fewer faults, the same failure. */
+/** Runs single seeds of any kind, and shrinks a failing seed to fewer faults. */
 import { BrokerWorkload } from './broker-workload.ts'
 import { HashWorkload } from './hash-workload.ts'
 import { LedgerWorkload } from './ledger-workload.ts'
@@ -10,7 +10,7 @@ import { runServiceSeed, type ServiceVerdict } from './service/seed.ts'
 import { drawServiceSettings } from './service/settings.ts'
 import { drawSettings, FAULTS, type Fault, type Settings } from './settings.ts'
 
-/** `log`, `broker` and `ledger`: the core ring with a machine on top. `node`: the log service. `service`: whole brokers. */
+/** `log`, `broker`, `ledger`: the core ring with that state machine. `node`: the log service. `service`: brokers. */
 export type Kind = 'log' | 'broker' | 'ledger' | 'node' | 'service'
 export type AnyVerdict = Verdict | NodeVerdict | ServiceVerdict
 
@@ -20,10 +20,10 @@ export interface Smallest {
   readonly without: readonly string[]
 }
 
-/** One seed in so many runs twice: it must tell the same story. Prime to the turns of the kinds, so that all have some. */
+/** One seed in this many runs twice to check determinism. Coprime to the rotation of kinds, so each kind is checked. */
 const TWICE_EVERY = 49
 
-/** How long the faults of a long run last on average. */
+/** The mean length of a long run's fault phase. */
 const LONG_UNITS: Readonly<Record<Exclude<Kind, 'service'>, number>> = {
   log: 68_000,
   broker: 12_000,
@@ -31,10 +31,7 @@ const LONG_UNITS: Readonly<Record<Exclude<Kind, 'service'>, number>> = {
   node: 62_000,
 }
 
-/**
- * Runs one seed, as short as a test wants it. `without` takes faults out by name, `keepLines` asks for the last lines
- * of its story.
- */
+/** Runs one seed at test length. `without` disables faults by name; `keepLines` keeps that many final trace lines. */
 export async function runOne(
   kind: Kind,
   seed: number,
@@ -44,7 +41,7 @@ export async function runOne(
   return run(kind, seed, without, keepLines, (settings) => settings)
 }
 
-/** As `runOne`, with the same faults for longer and more to do: what campaigns run. A service seed has one length. */
+/** Like `runOne`, with a longer fault phase and more load, for campaigns. A service seed has only one length. */
 export async function runLong(
   kind: Kind,
   seed: number,
@@ -73,7 +70,7 @@ async function run(
   return runSeed(hurried, workload, keepLines)
 }
 
-/** What runs on top of the core, by the name that a person gives it. */
+/** The kinds for each value of `--machine`. */
 const MACHINES: Readonly<Record<string, readonly Kind[]>> = {
   log: ['log'],
   broker: ['broker'],
@@ -81,7 +78,7 @@ const MACHINES: Readonly<Record<string, readonly Kind[]>> = {
   both: ['log', 'broker'],
 }
 
-/** Which kinds take turns. Of both rings every third seed is one of whole members; of long ones every sixth is one of the broker. */
+/** The rotation of kinds. With both rings, every third seed is `node`; in long runs every sixth is `broker`. */
 export function kindsOf(ring: string, machine: string, length: Length): readonly Kind[] {
   if (!['core', 'node', 'service', 'both'].includes(ring)) throw new Error(`no such ring: ${ring}`)
   const core = MACHINES[machine]
@@ -93,22 +90,20 @@ export function kindsOf(ring: string, machine: string, length: Length): readonly
   return [log, 'node', other, log, 'node', log]
 }
 
-/** Whose turn a seed is. */
 export function kindOf(kinds: readonly Kind[], seed: number): Kind {
   return kinds[seed % kinds.length] ?? 'log'
 }
 
-/** Is this one of the seeds that run twice? */
 export function runsTwice(seed: number): boolean {
   return seed % TWICE_EVERY === 1
 }
 
-/** How long seeds run: as in tests, or as a campaign wants them. */
+/** `short` for tests, `long` for campaigns. */
 export type Length = 'short' | 'long'
 
 export const RUNS: Readonly<Record<Length, typeof runOne>> = { short: runOne, long: runLong }
 
-/** Runs a seed, and now and then once more: the same seed must be the same story. */
+/** Runs a seed, and runs some seeds again to check that the trace hash is the same. */
 export async function runChecked(kind: Kind, seed: number, length: Length): Promise<AnyVerdict> {
   const once = await RUNS[length](kind, seed)
   if (!runsTwice(seed) || once.failure !== null) return once
@@ -118,7 +113,7 @@ export async function runChecked(kind: Kind, seed: number, length: Length): Prom
     : { ...once, failure: `the same seed gave the stories ${once.hash} and ${hash}` }
 }
 
-/** Leaves out one kind of fault after the other, as long as the seed still fails, and tells the story. */
+/** Disables each kind of fault in turn if the seed still fails without it. Returns the smallest run with its trace. */
 export async function shrink(kind: Kind, seed: number, length: Length, keepLines: number): Promise<Smallest> {
   const runAgain = RUNS[length]
   let without: readonly string[] = []

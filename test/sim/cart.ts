@@ -1,19 +1,19 @@
-/** What order promises of one message group, or of one lite topic, for one group of receivers. */
+/** The ordering model of one message group or lite topic, for one consumer group. */
 import { assert } from '../../src/base/assert.ts'
 
 interface Held {
   readonly attempt: number
-  /** Until when a receiver holds it, in log time that somebody led. */
+  /** The claim's deadline, in log time excluding leaderless periods. */
   until: number
 }
 
-/** Its messages have numbers in the order of the log. */
+/** Messages are numbered in log order. */
 export class Cart {
   readonly #attemptsMax: number
   sent = 0
-  /** All before it are consumed. */
+  /** All messages before this number are consumed. */
   #committed = 0
-  /** What comes next in the delivery under way. */
+  /** The next message of the delivery in progress. */
   #next = 0
   readonly #acked = new Set<number>()
   readonly #held = new Map<number, Held>()
@@ -22,7 +22,7 @@ export class Cart {
     this.#attemptsMax = attemptsMax
   }
 
-  /** A delivery begins at the first message that is not consumed, when nobody holds anything. */
+  /** A delivery starts at the first unconsumed message, and only when no message is in flight. */
   begin(now: number): void {
     for (const [number, { until }] of this.#held) {
       assert(until <= now, 'nothing comes while something is held', { number, until, now })
@@ -50,7 +50,7 @@ export class Cart {
     this.#end(number)
   }
 
-  /** It is to be a dead letter, if its turn and its attempts are over. */
+  /** Dead-letters the message if it is the first unconsumed one, its claim has expired and it has no attempts left. */
   bury(number: number, now: number): void {
     const held = this.#held.get(number)
     const isOver = held !== undefined && held.until <= now && held.attempt >= this.#attemptsMax

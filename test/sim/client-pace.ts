@@ -1,11 +1,11 @@
 /**
- * When the clients of a run act. By themselves each pauses a while after each action. At a steady rate each has
- * something to do every so often, whether it is served or not, and makes up for what it missed: so a run does what
- * its rate says, with bursts after each time without a leader.
+ * Schedules the actions of clients. By default each client pauses after each action (closed loop). At a steady rate,
+ * actions become due whether or not the client is served, and the client catches up on its backlog (open loop). A run
+ * therefore keeps its rate, with a burst after each leaderless period.
  */
 import type { Prng } from '../../src/base/prng.ts'
 
-/** What all clients do together. */
+/** The combined rate of all clients. */
 export interface Steady {
   readonly operationsPerSecond: number
   /** Clients wake together, at multiples of this. */
@@ -20,26 +20,26 @@ export interface PaceSettings {
   readonly steady: Steady | null
 }
 
-/** Who was not served at a steady rate comes again after this long: without a leader all do. */
+/** The retry delay at a steady rate. Without a leader, every client retries. */
 const RETRY_UNITS = 80
-/** Units of 10 ms a second. */
+/** A unit is 10 ms. */
 const UNITS_PER_SECOND = 100
 
 export class ClientPace {
   readonly #settings: PaceSettings
   readonly #unit: number
   readonly #round: number
-  /** When each client has something to do next. */
+  /** When each client's next action is due. */
   readonly #due: number[] = []
 
-  /** `unit`: how much the caller's time passes in 10 ms. `round`: of clients that pause, in the caller's time. */
+  /** In the caller's time: `unit` is 10 ms, and `round` is the wake-up granularity unless the rate is steady. */
   constructor(settings: PaceSettings, unit: number, round: number) {
     this.#settings = settings
     this.#unit = unit
     this.#round = settings.steady === null ? round : settings.steady.roundUnits * unit
   }
 
-  /** When a client acts after `now`. `served`: what it did last is done. */
+  /** The time of a client's next action. `served`: its previous action succeeded. */
   next(client: number, now: number, served: boolean, prng: Prng): number {
     const { steady, clientCount } = this.#settings
     let time = now

@@ -1,6 +1,6 @@
 /**
- * How the disk and the tables of one simulated member behave: how long a sync takes, what fails and when, and
- * at which operation the power goes. Put before every operation; what it returns is waited for.
+ * Injects latency, errors and power loss into the disk and tables of one simulated member. Its hooks run before every
+ * operation, and the operation waits for the returned promise.
  */
 import type { Prng } from '../../src/base/prng.ts'
 import { SimDiskError, type DiskOperation } from '../support/sim-disk.ts'
@@ -10,12 +10,12 @@ import type { Tally } from './tally.ts'
 
 type Kind = DiskOperation['kind']
 
-/** Operations that change what is on the disk. */
+/** Operations that modify the disk. */
 const CHANGES: ReadonlySet<Kind> = new Set(['write', 'sync', 'truncate', 'remove', 'rename', 'syncFolder'])
-/** Operations that take time on a sound disk. A write only goes to the page cache. */
+/** Operations that take time on a healthy disk. A write only reaches the page cache. */
 const SLOW: ReadonlySet<Kind> = new Set(['read', 'sync', 'syncFolder'])
 const CRASH_CHANCE = 0.002
-/** In long runs, which are to see the power go at each kind often. */
+/** Higher probabilities for long runs, which must often lose power at each kind of operation. */
 const CRASH_CHANCES: Partial<Record<Kind, number>> = {
   truncate: 0.1,
   remove: 0.1,
@@ -31,14 +31,14 @@ export class DiskWeather {
   readonly #prng: Prng
   readonly #crash: () => void
   stormy = false
-  /** The disk stands still until then. */
+  /** The disk is stalled until this time. */
   stuckUntil = 0
   /** The next operation of this kind fails. */
   failNext: Kind | null = null
-  /** An operation failed in this life of the member, so that it may stop. */
+  /** An operation has failed since the member started, so the member is allowed to stop. */
   failed = false
 
-  /** `crash` takes the power away, at the next event of this moment. */
+  /** `crash` cuts the power in a later event at the same simulated time. */
   constructor(settings: NodeSettings, scheduler: Scheduler, tally: Tally, prng: Prng, crash: () => void) {
     this.#settings = settings
     this.#scheduler = scheduler

@@ -1,24 +1,23 @@
 /**
- * A simulated disk of one node: an image that survives, and a queue of writes that are under way. A crash
- * loses them, or a part of them: the disk may have done any of them in part without having told.
+ * The simulated disk of one node: a durable image and a queue of pending writes. A crash may lose these writes,
+ * or persist them fully or partly without confirming them.
  */
 import { assert } from '../../src/base/assert.ts'
 import { logIndex, term, type LogIndex, type Term } from '../../src/base/brand.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import type { ConfigurationAt, Entry, HardState, SnapshotMark, TermRun, Write } from '../../src/raft/index.ts'
 
-/** One disk: what is on it, and what is on its way to it. */
 export class SimDisk {
   hardState: HardState = { term: term(0), votedFor: 0 }
-  /** What was acknowledged in terms up to this one may have gone with a damaged tail. */
+  /** Entries acknowledged in terms up to this one may have been lost with a damaged tail. */
   doubtTerm: Term | null = null
-  /** What the log follows; `null`: it begins with entry 1. */
+  /** The snapshot that precedes the log, or `null` if the log starts at entry 1. */
   base: SnapshotMark | null = null
-  /** Where in the log the first entry behind the base begins, in bytes. */
+  /** The byte position of the first entry after the base. */
   basePosition = 0
-  /** The log on the disk, from the first entry behind the base on. */
+  /** The durable entries after the base. */
   readonly entries: Entry[] = []
-  /** A state has taken the place of the log, all at once: so must tables and position. */
+  /** Called when a snapshot has replaced the log. The tables and `basePosition` must change atomically with it. */
   onRestore: (mark: SnapshotMark) => void = () => undefined
   readonly #pending: Write[] = []
   /** Durable entries that were damaged, by `index/term`. */
@@ -42,9 +41,8 @@ export class SimDisk {
   }
 
   /**
-   * Power goes. Of the writes under way, a run from the front may have reached the log, the last one of it in
-   * part; term and vote of the same run or of a later write may have reached their place, never of an earlier
-   * one, since each write puts them down first. `prng` null: nothing of them arrived.
+   * Simulates power loss. A prefix of the pending writes may reach the log, the last of them partly. Each write stores
+   * term and vote first, so these are at least as new as the log. If `prng` is null, all pending writes are lost.
    */
   crash(prng: Prng | null): void {
     const pending = this.#pending.splice(0)
@@ -61,8 +59,8 @@ export class SimDisk {
   }
 
   /**
-   * The tail is found damaged at the start: by a torn write, or by rot of what was durable, and nothing tells
-   * which. The last `count` entries are gone.
+   * Drops the last `count` entries as a damaged tail. Recovery cannot distinguish a torn write from
+   * corruption of durable entries.
    */
   damageTail(count: number): void {
     for (const entry of this.entries.splice(this.entries.length - count)) {
@@ -71,7 +69,7 @@ export class SimDisk {
     this.doubtTerm = this.hardState.term
   }
 
-  /** Was the entry durable here, even if it has rotted since? */
+  /** Whether the entry was durable here, even if it has been corrupted since. */
   held(index: LogIndex, entryTerm: number): boolean {
     return this.holds(index, entryTerm) || this.#damaged.has(`${index}/${entryTerm}`)
   }
@@ -80,17 +78,17 @@ export class SimDisk {
     return this.base?.index ?? 0
   }
 
-  /** Does the image hold the entry that stands there in this term, or what it led to? */
+  /** Whether the image holds the entry with this index and term, or a snapshot that covers it. */
   holds(index: LogIndex, entryTerm: number): boolean {
     return index <= this.baseIndex || this.termAt(index) === entryTerm
   }
 
-  /** The term at the base or behind it. */
+  /** The term of the base or of a later entry. */
   termAt(index: number): number | undefined {
     return index === this.base?.index ? this.base.term : this.entries[index - this.baseIndex - 1]?.term
   }
 
-  /** The log goes on without the entries up to `base`. */
+  /** Compacts the log up to and including `base`. */
   forgetTo(base: SnapshotMark): void {
     const gone = this.entries.splice(0, base.index - this.baseIndex)
     for (const { payload } of gone) this.basePosition += payload.size

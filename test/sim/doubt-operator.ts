@@ -8,8 +8,8 @@ import type { NodeWorld } from './node-world.ts'
 const STEPS_MAX = 200
 
 /**
- * Runs the code of `member clear-doubt` on each member in doubt, if nobody leads while another member waits for a record
- * that no peer has. Returns whether it did. Any other group that does not converge remains a failure.
+ * Runs the code of `member clear-doubt` on each member in doubt, if there is no leader and another member waits for a
+ * record that no peer has. Returns whether it did. Any other group that does not converge remains a failure.
  */
 export async function clearBlockingDoubts(world: NodeWorld): Promise<boolean> {
   const members = currentMembers(world)

@@ -1,4 +1,4 @@
-/** What a loss of power would leave of a member's log: looked at from outside, behind the member's back. */
+/** Inspects a member's disk directly to determine which log entries would survive a power loss. */
 import { type LogIndex, logIndex } from '../../src/base/brand.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import { LOG_BASE_PATH, decodeLogBase } from '../../src/dledger/log/log-base.ts'
@@ -9,20 +9,20 @@ import { SIDE_ENDING } from '../../src/dledger/snapshot/side-files.ts'
 import type { SimDisk } from '../support/sim-disk.ts'
 
 const BASE_BYTES_MAX = 65_536
-/** These are there while a state is taken and not in its place yet. */
+/** Marker files that exist while a received state is not yet installed. */
 const STATE_MARKS = ['taken', 'moving'].map((step) => `${LOG_FOLDER}/state.${step}`)
 const OWN = ['']
 const OWN_AND_SIDE = ['', SIDE_ENDING]
 
-/** One member's log over all its lives. */
+/** One member's log, across restarts. */
 export class DurableLog {
   readonly #disk: SimDisk
   readonly #segmentBytes: number
-  /** Where committed entries stand. The entry of index i is at i - 1. */
+  /** The positions of committed entries. Entry i is at i - 1. */
   readonly #positions: readonly number[]
-  /** The newest log that was opened: it knows where its records stand, also when its life is over. */
+  /** The most recently opened log. It still provides record positions after its process has ended. */
   log: LogStore | null = null
-  /** Entries that were durable when something rotted, and their terms. */
+  /** The term of each entry that was durable when corruption was injected, by index. */
   readonly #rotten = new Map<number, number>()
 
   constructor(disk: SimDisk, segmentBytes: number, positions: readonly number[]) {
@@ -31,28 +31,28 @@ export class DurableLog {
     this.#positions = positions
   }
 
-  /** What was on the disk has rotted once. */
+  /** Whether corruption was ever injected. */
   get isRotten(): boolean {
     return this.#rotten.size > 0
   }
 
-  /** Would the disk hold the entry of this term after a loss of power, or what stands for it? */
+  /** Whether the entry, or a snapshot that covers it, would survive a power loss. */
   holds(index: number, entryTerm: number): boolean {
     return index === 0 || this.#isGone(index) || this.#termAt(index) === entryTerm
   }
 
-  /** Was the entry of this term made durable and kept, even if it has rotted since? */
+  /** Whether the entry was made durable and not truncated, even if it has been corrupted since. */
   held(index: number, entryTerm: number): boolean {
     if (this.#isGone(index)) return true
     return this.#termAt(index) === entryTerm || this.#rotten.get(index) === entryTerm
   }
 
-  /** Changes a bit, or loses a sector, of what is on the disk. Returns whether there is any. */
+  /** Flips a bit or loses a sector in a segment. Returns false if there is nothing to corrupt. */
   rot(prng: Prng): boolean {
     const { log } = this
     const paths = this.#disk.paths().filter((path) => path.endsWith('.segment'))
     if (log === null || paths.length === 0) return false
-    // What is in one piece now may be found damaged, and what follows it be cut in doubt.
+    // Any intact entry may now be found damaged, and the entries after it truncated, leaving the member in doubt.
     for (let index = log.base.index + 1; index <= log.lastIndex; index++) {
       const durableTerm = this.#termAt(index)
       if (durableTerm > 0) this.#rotten.set(index, durableTerm)
@@ -79,18 +79,18 @@ export class DurableLog {
     return isOwn ? log.positionOf(logIndex(index)) : this.#positions[index - 1]
   }
 
-  /** What is gone below a base that is on the disk was applied, and the tables are on the disk, too. */
+  /** Whether a durable base covers the entry, in which case it was applied and the tables are durable too. */
   #isGone(index: number): boolean {
     return this.#endings().some((ending) => this.#baseIndex(ending) >= index)
   }
 
-  /** Everything up to this index is gone, and in the tables; 0 when nothing is. */
+  /** The index up to which the log is compacted into the tables, or 0. */
   #baseIndex(ending: string): LogIndex | 0 {
     const bytes = this.#disk.durableBytes(LOG_BASE_PATH + ending, 0, BASE_BYTES_MAX)
     return bytes.byteLength === 0 ? 0 : (decodeLogBase(bytes)?.index ?? 0)
   }
 
-  /** What the names end with of files that count: also those of a state that is taken and not in its place yet. */
+  /** The suffixes of the files to inspect, including those of a received state that is not yet installed. */
   #endings(): readonly string[] {
     const isTaken = STATE_MARKS.some((path) => this.#disk.durableBytes(path, 0, 1).byteLength > 0)
     return isTaken ? OWN_AND_SIDE : OWN

@@ -1,7 +1,7 @@
 /**
- * Sees everything and keeps what no node can know: who led which term, who voted for whom, what was committed.
- * Called after every step of every node; each check is a rule of Raft (thesis figure 3.2) or of the promise
- * that what is acknowledged is on the disks of a majority.
+ * The global invariant checker, with state that no node has: each term's leader, all votes and all committed entries.
+ * It runs after every step of every node, and checks Raft's safety properties (thesis figure 3.2) and that every
+ * acknowledged entry is durable on a majority.
  */
 import { assert } from '../../src/base/assert.ts'
 import { logIndex, type LogIndex, type NodeId, type Term } from '../../src/base/brand.ts'
@@ -17,40 +17,40 @@ import {
 } from '../../src/raft/index.ts'
 import type { Packet } from './node.ts'
 
-/** A node as the ghost sees it: what it believes, and what is on its disk. */
+/** The checker's view of a node: its in-memory state and its disk. */
 export interface Watched {
   readonly id: NodeId
   readonly isUp: boolean
-  /** What its log follows: everything up to here is committed and forgotten. */
+  /** The entry that precedes the log. Everything up to it is committed and compacted. */
   readonly base: EntryMark
   head(): RaftHead
   /** The term of an entry in memory, or of the base; `undefined` where there is none. */
   termAt(index: number): number | undefined
-  /** Tells the entry from any other that claims its index and term. `undefined`: not at hand. */
+  /** A value that distinguishes entries with the same index and term, or `undefined` if it is unavailable. */
   contentAt(index: number): unknown
-  /** The configuration that an entry brings. */
+  /** The configuration that an entry contains, if any. */
   configurationIn(index: number): Configuration | undefined
-  /** Would the disk hold the entry of this term after a loss of power, or what stands for it? */
+  /** Whether the entry, or a snapshot that covers it, would survive a power loss. */
   holds(index: LogIndex, term: number): boolean
-  /** Was the entry of this term made durable and kept, even if it has rotted since? */
+  /** Whether the entry was made durable and not truncated, even if it has been corrupted since. */
   held(index: LogIndex, term: number): boolean
   /** Term and vote on the disk. */
   durableHardState(): HardState
 }
 
-/** A committed entry, and the configuration under which its leader counted. */
+/** A committed entry, and the configuration whose quorum committed it. */
 interface Committed {
   readonly index: LogIndex
   readonly term: number
   /** The term of the leader that committed it. */
   readonly inTerm: Term
   readonly content: unknown
-  /** What it changed the configuration to. */
+  /** The new configuration, if this is a configuration entry. */
   readonly brings: Configuration | undefined
   readonly configuration: Configuration
 }
 
-/** What a node has last said in its present life. */
+/** A node's state after its latest step. */
 interface Said {
   readonly term: Term
   readonly commitIndex: LogIndex
@@ -63,20 +63,20 @@ interface Known {
   readonly prevTerm: number
 }
 
-/** The knowledge of all nodes at once. A broken rule throws `InvariantError`. */
+/** A violated invariant throws `InvariantError`. */
 export class Ghost {
   readonly #nodes: ReadonlyMap<NodeId, Watched>
   readonly #leaders = new Map<Term, NodeId>()
   readonly #votes = new Map<string, NodeId>()
-  /** Every entry that was ever written anywhere. Those of index i stand at i, mostly one. */
+  /** Every entry ever written on any node, by index. Most indexes have one. */
   readonly #known: Known[][] = []
-  /** What is committed, for ever. The entry of index i stands at i - 1. */
+  /** All committed entries. Entry i is at i - 1. */
   readonly #committed: Committed[] = []
-  /** The highest term that each node has shown in an answer that binds it. */
+  /** The highest term that each node has sent in a message other than a pre-vote or its reply. */
   readonly #promised = new Map<NodeId, Term>()
-  /** What each node has last acknowledged in its present life. */
+  /** The entry that each node last acknowledged since it started. */
   readonly #acknowledged = new Map<NodeId, { readonly index: LogIndex; readonly term: number }>()
-  /** What each node has last said in its present life. */
+  /** Each node's latest state since it started. */
   readonly #last = new Map<NodeId, Said>()
 
   constructor(nodes: ReadonlyMap<NodeId, Watched>) {
@@ -87,12 +87,12 @@ export class Ghost {
     return this.#committed.length
   }
 
-  /** The newest configuration that is committed; `null` while it is the founding one. */
+  /** The newest committed configuration, or `null` while it is the initial one. */
   get configuration(): Configuration | null {
     return this.#committed.findLast(({ brings }) => brings !== undefined)?.brings ?? null
   }
 
-  /** A node began a life from its disk. */
+  /** Checks a node that has started from its disk. */
   started(node: Watched): void {
     this.#acknowledged.delete(node.id)
     const head = node.head()
@@ -103,7 +103,7 @@ export class Ghost {
     this.#checkCommitted(node, head, 0)
   }
 
-  /** A node took a step. */
+  /** Checks one step of a node. */
   stepped(node: Watched, ready: Ready, packets: readonly (Packet | Envelope)[]): void {
     const head = node.head()
     const last = this.#last.get(node.id)
@@ -118,7 +118,7 @@ export class Ghost {
     this.#last.set(node.id, { term, commitIndex, applyTo: ready.applyTo })
   }
 
-  /** What is committed was made durable by a majority, whatever crashes and rots. */
+  /** Checks that a majority made the last committed entry durable, regardless of crashes and corruption. */
   checkMajority(): void {
     const last = this.#committed.at(-1)
     if (last === undefined) return
@@ -126,7 +126,7 @@ export class Ghost {
     assert(this.#isKept(last, last.configuration), 'a majority keeps what is committed', { index, term })
   }
 
-  /** Everything that is committed, entry by entry, on a majority of the present members. For the end of a run. */
+  /** Checks every committed entry against a majority of the current members, at the end of a run. */
   checkAll(): void {
     const configuration = this.#committed.at(-1)?.configuration
     if (configuration === undefined) return
@@ -135,7 +135,7 @@ export class Ghost {
     }
   }
 
-  /** Log matching: an index and a term name one entry, and one entry before it, everywhere. */
+  /** Log matching: an index and a term identify the same entry and the same predecessor on every node. */
   #checkEntry(node: Watched, index: LogIndex, entryTerm: Term): void {
     const prevTerm = node.termAt(index - 1) ?? 0
     const content = node.contentAt(index)
@@ -163,7 +163,7 @@ export class Ghost {
       return
     }
     this.#leaders.set(term, node.id)
-    // Not what a later leader committed: the last vote for an older one may come after that (thesis 3.6.3).
+    // Skip entries committed in later terms: an older leader's last vote may arrive after them (thesis 3.6.3).
     for (const entry of this.#committed) {
       if (entry.inTerm >= term) continue
       assert(this.#termAt(node, entry.index) === entry.term, 'a leader has all that is committed', {
@@ -173,7 +173,7 @@ export class Ghost {
     }
   }
 
-  /** State machine safety: what one node commits no other contradicts, and a majority has it on its disks. */
+  /** State machine safety: no two nodes commit different entries at an index, and a majority has the entry on disk. */
   #checkCommitted(node: Watched, head: RaftHead, after: number): void {
     const { role, term, configuration, commitIndex: to } = head
     if (to <= after) return
@@ -218,7 +218,7 @@ export class Ghost {
     assert(isDurable, 'only what is durable is applied', { applyTo })
   }
 
-  /** Nothing leaves that the disk does not yet back. */
+  /** A message may be sent only after the state that it implies is durable. */
   #checkPacket(node: Watched, { to, message }: Packet | Envelope): void {
     if (message.type === 'preVote' || message.type === 'preVoteReply') return
     if (this.#promised.get(node.id) !== message.term) {
@@ -232,7 +232,7 @@ export class Ghost {
     const itsTerm = this.#termAt(node, message.index)
     this.#checkAcknowledged(node, message.index, itsTerm ?? 0)
     const leader = this.#nodes.get(this.#leaders.get(message.term) ?? to)
-    // A leader that crashed may have lost what its followers kept: then nobody compares.
+    // A crashed leader may have lost entries that its followers kept, so skip the comparison.
     if (leader === undefined || !leader.isUp) return
     const { role, term: leaderTerm } = leader.head()
     if (role !== 'leader' || leaderTerm !== message.term) return
@@ -242,7 +242,7 @@ export class Ghost {
     })
   }
 
-  /** A heartbeat is answered with the same entry again and again, which is looked for once. */
+  /** Heartbeat replies acknowledge the same entry repeatedly, so it is checked only once. */
   #checkAcknowledged(node: Watched, index: LogIndex, entryTerm: number): void {
     const before = this.#acknowledged.get(node.id)
     if (before?.index === index && before.term === entryTerm) return
@@ -263,11 +263,11 @@ export class Ghost {
     this.#checkVoteDeserved(node, term, candidate)
   }
 
-  /** As long as the candidate still asks, its log must be as complete as the voter's (thesis 3.6.1). */
+  /** While the candidate is still campaigning, its log must be at least as up to date as the voter's (thesis 3.6.1). */
   #checkVoteDeserved(voter: Watched, term: Term, candidate: NodeId): void {
     const asking = this.#nodes.get(candidate)
     if (asking === undefined || !asking.isUp) return
-    // The answer waited for the disk and meanwhile another won: the voter's log is that leader's by now.
+    // Another candidate won while the reply waited for the disk, so the voter now has that leader's log.
     if (voter.head().leader !== 0) return
     const { role, term: itsTerm, lastIndex: its } = asking.head()
     if (role !== 'candidate' || itsTerm !== term) return
@@ -277,14 +277,14 @@ export class Ghost {
     assert(isComplete, 'a vote goes to a log as complete as the voter’s', { voter: voter.id, candidate })
   }
 
-  /** The term of an entry in a node's log. What the node has forgotten was committed. */
+  /** The term of an entry in a node's log. Compacted entries are looked up among the committed ones. */
   #termAt(node: Watched, index: number): number | undefined {
     if (index === 0) return 0
     if (index < node.base.index) return this.#committed[index - 1]?.term
     return node.termAt(index)
   }
 
-  /** Did the disks of a majority hold it, of both sets of voters if there are two? */
+  /** Whether a majority made the entry durable, in both voter sets if the configuration is joint. */
   #isKept(entry: Committed, configuration: Configuration): boolean {
     const { voters, votersOutgoing } = configuration
     const byMajority = (members: readonly NodeId[]): boolean => {

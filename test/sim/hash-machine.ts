@@ -1,4 +1,4 @@
-/** The smallest machine: the CRC of all bytes applied. One reply an entry: the CRC after it. */
+/** A minimal state machine: the CRC of all applied bytes. The reply to an entry is the CRC after it. */
 import { assert } from '../../src/base/assert.ts'
 import { logIndex, type LogIndex, logPosition } from '../../src/base/brand.ts'
 import { Reader, Writer } from '../../src/base/bytes.ts'

@@ -1,6 +1,6 @@
 /**
- * Clients that append numbered records. Each record stands in the log at most once, since nobody repeats an
- * unknown outcome here; one that was acknowledged stands there exactly once, where it was said to be.
+ * Clients that append numbered records. They never retry, so each record is in the log at most once. An acknowledged
+ * record is there exactly once, at the reported index.
  */
 import { assert } from '../../src/base/assert.ts'
 import type { LogIndex } from '../../src/base/brand.ts'
@@ -12,7 +12,7 @@ import type { Action, Workload } from './workload.ts'
 export class HashWorkload implements Workload<number, HashMachine> {
   readonly counts = {}
   #numbers = 0
-  /** Where each record stands in the log. */
+  /** The log index of each record. */
   readonly #stands = new Map<number, LogIndex>()
   readonly #acknowledged = new Map<number, LogIndex>()
   readonly #failed = new Set<number>()
@@ -50,7 +50,6 @@ export class HashWorkload implements Workload<number, HashMachine> {
     }
   }
 
-  /** How many records were acknowledged. */
   get acknowledgedCount(): number {
     return this.#acknowledged.size
   }

@@ -1,4 +1,4 @@
-/** The heap of deadlines gives its values in the order of their keys. */
+/** The heap returns its values in key order. */
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Heap } from './heap.ts'

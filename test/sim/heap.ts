@@ -32,7 +32,7 @@ export class Heap<T> {
     this.#values[at] = value
   }
 
-  /** Takes out the value with the smallest key. */
+  /** Removes and returns the value with the smallest key. */
   pop(): T | undefined {
     const top = this.#values[0]
     const key = this.#keys.pop()

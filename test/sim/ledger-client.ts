@@ -1,7 +1,6 @@
 /**
- * A client of the simulated ledgers: appends with and without a key for repeats and on conditions, trims, deletes and
- * makes ledgers. What has a key, or may be done twice, is said again until its outcome is known; an append without a key
- * never is.
+ * A client of the simulated ledgers: creates, trims and deletes them, and appends with optional deduplication keys and
+ * conditions. It retries keyed and idempotent calls until the outcome is known, but never an append without a key.
  */
 import { unreachable } from '../../src/base/assert.ts'
 import type { Prng } from '../../src/base/prng.ts'
@@ -13,7 +12,7 @@ import { appendOf } from '../support/ledger-append.ts'
 
 const ALL: Retention = { entriesMax: 1 << 20, bytesMax: 1 << 30, ageMsMax: 0, dropOldest: false }
 
-/** How long each ledger keeps what. */
+/** The retention of each ledger. */
 export const LEDGERS: Readonly<Record<string, Retention>> = {
   whole: ALL,
   small: { ...ALL, entriesMax: 60 },
@@ -24,13 +23,12 @@ export const LEDGERS: Readonly<Record<string, Retention>> = {
 export interface LedgerAppend {
   readonly type: 'append'
   readonly ledgerId: LedgerId
-  /** What is appended: numbers that no other append has. */
+  /** The appended entries: numbers that are unique across all appends. */
   readonly ids: readonly number[]
   readonly key: string | null
   readonly expectedLast: number | null
 }
 
-/** What a client asks for. */
 export type LedgerCall =
   | LedgerAppend
   | { readonly type: 'create'; readonly name: string }
@@ -38,7 +36,7 @@ export type LedgerCall =
   | { readonly type: 'delete'; readonly name: string }
   | { readonly type: 'expire' }
 
-/** An append that was acknowledged, and where its first entry stands. */
+/** An acknowledged append, with the index of its first entry. */
 export interface AcknowledgedAppend extends LedgerAppend {
   readonly firstIndex: number
 }
@@ -47,10 +45,10 @@ export class LedgerClient {
   readonly #number: number
   #entries = 0
   #appends = 0
-  /** What is said again, and whether it may have been done already. */
+  /** The outstanding call, and whether an earlier attempt may have taken effect. */
   #open: { readonly call: LedgerCall; mayBeDone: boolean } | null = null
   readonly acknowledged: AcknowledgedAppend[] = []
-  /** Appends of which every try was told that nothing happened. */
+  /** Appends that are known to have had no effect. */
   readonly refused: LedgerAppend[] = []
 
   constructor(number: number) {
@@ -62,7 +60,7 @@ export class LedgerClient {
     return this.#open.call
   }
 
-  /** The call was applied. */
+  /** Records the reply to an applied call. */
   answered(call: LedgerCall, reply: LedgerReply): void {
     const mayBeDone = this.#open?.mayBeDone === true
     this.#open = null
@@ -71,7 +69,7 @@ export class LedgerClient {
     else if (!mayBeDone) this.refused.push(call)
   }
 
-  /** Nobody knows whether the call was applied, or it surely was not. */
+  /** Records a failed attempt. */
   failed(call: LedgerCall, outcome: 'none' | 'unknown'): void {
     if (this.#open?.call !== call) return
     if (outcome === 'unknown') this.#open.mayBeDone = true
@@ -88,7 +86,7 @@ export class LedgerClient {
     const dice = prng.below(100)
     if (dice < 80) return this.#append(ledger, prng)
     if (dice < 88) {
-      // Now and then beyond the end.
+      // Sometimes beyond the end.
       return { type: 'trim', name, firstIndex: prng.below(ledger.nextIndex + 2, ledger.firstIndex) }
     }
     return dice < 98 ? { type: 'expire' } : { type: 'delete', name }
@@ -101,13 +99,12 @@ export class LedgerClient {
       ledgerId: id,
       ids,
       key: prng.chance(0.6) ? `${this.#number}-${++this.#appends}` : null,
-      // Others may have appended meanwhile.
+      // Other clients may append first.
       expectedLast: prng.chance(0.3) ? nextIndex - 1 : null,
     }
   }
 }
 
-/** The command of a call. */
 export function ledgerCommandOf(call: LedgerCall): EncodedCommand {
   switch (call.type) {
     case 'append': {

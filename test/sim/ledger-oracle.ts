@@ -1,11 +1,11 @@
-/** Follows the committed log and knows what is promised of ledgers, without the machine’s code. */
+/** Checks the guarantees of ledgers against the committed log, independently of the state machine's code. */
 import { assert, broken } from '../../src/base/assert.ts'
 import { LEDGER_KEYS_MS } from '../../src/base/limits.ts'
 import type { LedgerId, LedgerReply, Retention } from '../../src/ledger-service/machine/commands.ts'
 import type { LedgersView } from '../../src/ledger-service/machine/view.ts'
 import { type AcknowledgedAppend, type LedgerAppend, type LedgerCall, LEDGERS } from './ledger-client.ts'
 
-/** One append that stored something. */
+/** An append that stored entries. */
 interface Stored {
   readonly firstIndex: number
   readonly stampMs: number
@@ -13,11 +13,11 @@ interface Stored {
 
 class Model {
   readonly name: string
-  /** Every entry that it ever had, and when it came. The first one has the index 1. */
+  /** Every entry ever appended, with its time. The first has index 1. */
   readonly entries: { readonly id: number; readonly stampMs: number }[] = []
   /** Appends by their keys. */
   readonly keys = new Map<string, Stored>()
-  /** Nobody wants what stands before it any more. */
+  /** The index before which entries have been trimmed. */
   trimmed = 1
 
   constructor(name: string) {
@@ -28,7 +28,7 @@ class Model {
     return this.entries.length + 1
   }
 
-  /** The first entry that nothing has ended yet at this log time. */
+  /** The first index that must still be retained at this log time. */
   firstAt(now: number): number {
     const { entriesMax, ageMsMax, dropOldest } = this.#retention
     const first = dropOldest ? Math.max(this.trimmed, this.next - entriesMax) : this.trimmed
@@ -37,7 +37,7 @@ class Model {
     return young < 0 ? this.next : young + 1
   }
 
-  /** Whether it refuses so many more entries. */
+  /** Whether the ledger must refuse `count` more entries. */
   isFullFor(count: number, now: number): boolean {
     const { entriesMax, dropOldest } = this.#retention
     return !dropOldest && this.next - this.firstAt(now) + count > entriesMax
@@ -56,12 +56,12 @@ export class LedgerOracle {
   #repeated = 0
   #refused = 0
 
-  /** Facts for the report: what the seed has reached. */
+  /** Coverage counts of this seed. */
   get counts(): Readonly<Record<string, number>> {
     return { ledgerEntries: this.#ids.size, ledgerRepeats: this.#repeated, ledgerRefusals: this.#refused }
   }
 
-  /** One call of the log, what it was answered and log time then. */
+  /** Checks one committed call and its reply. `now` is log time. */
   observe(call: LedgerCall, reply: LedgerReply, now: number): void {
     this.#now = now
     if (reply.type === 'refused') this.#refused++
@@ -127,7 +127,7 @@ export class LedgerOracle {
       const isMissing = reply.type === 'refused' && reply.code === 'LEDGER_NOT_FOUND'
       assert(isMissing, 'a ledger that is gone is not changed', { name: call.name })
     } else if (call.type === 'delete') {
-      // One with many pages goes in steps.
+      // A ledger with many pages is deleted in several steps.
       model.trimmed = model.next
       if (reply.type !== 'done') return
       this.#models.delete(id)
@@ -146,7 +146,7 @@ export class LedgerOracle {
     return [...this.#models].find(([, model]) => model.name === name)
   }
 
-  /** The last checks: `acknowledged` and `refused` are appends as their clients know them. */
+  /** The final checks. `acknowledged` and `refused` are the appends as their clients saw them. */
   finish(
     ledgers: LedgersView,
     acknowledged: readonly AcknowledgedAppend[],

@@ -18,9 +18,9 @@ export class LedgerWorkload implements Workload<Reply, BrokerMachine> {
   readonly #clients: readonly LedgerClient[]
   readonly #oracle = new LedgerOracle()
   readonly #times = new LogTimes()
-  /** The part of each machine that is about ledgers. */
+  /** The ledger part of each state machine. */
   readonly #parts = new WeakMap<BrokerMachine, LedgerMachine>()
-  /** What each proposed entry holds, known by its very bytes. */
+  /** The call in each proposed entry, keyed by the identity of its buffer. */
   readonly #calls = new WeakMap<Uint8Array, { readonly call: LedgerCall; readonly time: LogTime }>()
 
   constructor(settings: { readonly clientCount: number }) {

@@ -1,8 +1,8 @@
 /**
- * The links between members, as the peer transport has them: for each direction of each pair one connection, and one
- * beside it for heartbeats that may overtake. What is sent arrives in order or not at all; a broken connection loses what is under way, its sender is
- * told, and it is dialled again. With the faults `loss`, `duplicates` and `reorder` the links are worse than
- * any connection, since Raft promises to bear that too.
+ * Simulates the peer transport: for each direction of each pair, a main connection and a side connection on which
+ * heartbeats may overtake. Messages arrive in order or not at all. A broken connection loses the messages in flight,
+ * notifies the sender and is redialled. The faults `loss`, `duplicates` and `reorder` go beyond what a real connection
+ * does, because Raft must tolerate them too.
  */
 import type { NodeId } from '../../src/base/brand.ts'
 import type { Prng } from '../../src/base/prng.ts'
@@ -10,40 +10,39 @@ import { taken } from '../support/taken.ts'
 import type { Scheduler } from './scheduler.ts'
 import type { Tally } from './tally.ts'
 
-/** A connection on which nothing gets through breaks after so long. */
+/** A blocked connection breaks after this time. */
 const SILENCE_US = 2_000_000
-/** What cannot get through now is tried again after so long. */
+/** The retry interval of a blocked connection. */
 const RETRY_US = 200_000
 const REDIAL_US = 400_000
-/** Beyond all keys of pairs. */
+/** The key offset of side connections, greater than any pair's key. */
 const BESIDE = 64 * 64
 
-/** What the links use of a seed's settings. */
 export interface LinkSettings {
   readonly faults: ReadonlySet<string>
   readonly linkUs: number
 }
 
-/** Who is at the ends of the links. */
+/** The endpoints of the links. */
 export interface LinkUsers {
   isUp(id: NodeId): boolean
-  /** A message arrived. Returns false when nobody is there. */
+  /** Delivers a message. Called only if the receiver is up. */
   deliver(from: NodeId, to: NodeId, body: Uint8Array): void
-  /** What `from` sent to `to` may be lost. */
+  /** Reports that messages from `from` to `to` may have been lost. */
   broke(from: NodeId, to: NodeId): void
 }
 
 interface Line {
   readonly from: NodeId
   readonly to: NodeId
-  /** For what may overtake. Nobody is told when this one breaks. */
+  /** Whether this is the side connection, whose failure is not reported. */
   readonly isBeside: boolean
   isUp: boolean
-  /** What was sent in an earlier epoch is lost. */
+  /** Messages sent in an earlier epoch are lost. */
   epoch: number
   /** When the last message sent arrives. */
   lastArrival: number
-  /** Since when nothing gets through. */
+  /** When the connection became blocked. */
   blockedSince: number | null
   waiting: { readonly due: number; readonly body: Uint8Array }[]
 }
@@ -56,7 +55,7 @@ export class Links {
   readonly #prng: Prng
   readonly #lines = new Map<number, Line>()
   readonly #cut = new Set<number>()
-  /** Faults other than cuts happen only in bad weather. */
+  /** Faults other than cuts occur only while this is set. */
   stormy = false
 
   constructor(
@@ -96,12 +95,12 @@ export class Links {
     return this.#cut.has(keyOf(from, to))
   }
 
-  /** A member began to listen: it dials the others, and they it. */
+  /** Dials all connections from and to a member that has started listening. */
   started(id: NodeId): void {
     for (const line of this.#linesOf(id)) if (!line.isUp) this.#redial(line)
   }
 
-  /** A member's process ended. Its peers notice at once, or only by silence when its power went. */
+  /** Drops the connections of a dead process. Peers notice promptly if `noticed`, or by timeout after power loss. */
   ended(id: NodeId, noticed: boolean): void {
     for (const line of this.#linesOf(id)) {
       const wasUp = line.isUp
@@ -112,7 +111,7 @@ export class Links {
     }
   }
 
-  /** False: not connected, nothing was sent. */
+  /** Returns false, and sends nothing, if the connection is down. */
   send(from: NodeId, to: NodeId, chunks: readonly Uint8Array[], isBeside: boolean): boolean {
     const line = this.#line(from, to, isBeside)
     if (!line.isUp) return false
@@ -141,7 +140,7 @@ export class Links {
     })
   }
 
-  /** Hands over what is due, in order, unless nothing gets through. */
+  /** Delivers the due messages in order, unless the link is cut. */
   #pump(line: Line): void {
     const { now } = this.#scheduler
     if (this.isCut(line.from, line.to)) {
@@ -168,7 +167,7 @@ export class Links {
   }
 
   #deliver(line: Line, body: Uint8Array): void {
-    // A copy each time: it may come twice, and who takes it lets go of it.
+    // Copy for each delivery: the message may be duplicated, and the receiver releases the buffer.
     if (this.#users.isUp(line.to)) this.#users.deliver(line.from, line.to, taken([body]))
   }
 
@@ -179,7 +178,7 @@ export class Links {
     this.#redial(line)
   }
 
-  /** The sender hears that what was under way may be lost. */
+  /** Notifies the sender that messages in flight may have been lost. */
   #tell({ from, to, isBeside }: Line): void {
     if (!isBeside) this.#users.broke(from, to)
   }
@@ -201,7 +200,7 @@ export class Links {
     })
   }
 
-  /** Unless the connection ends before. */
+  /** Schedules `run`, which is skipped if the connection ends first. */
   #later(line: Line, after: number, run: () => void): void {
     const { epoch } = line
     this.#scheduler.at(this.#scheduler.now + after, () => {

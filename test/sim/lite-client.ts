@@ -35,7 +35,7 @@ export class LiteClient {
     this.#number = number
   }
 
-  /** What it says next; `null` when it has nothing to say. */
+  /** The next call, or `null` if there is nothing to do. */
   choose(machine: BrokerMachine, now: Millis, prng: Prng): LiteCall | null {
     const topic = machine.topic(TOPIC)
     if (topic === undefined) {
@@ -58,11 +58,11 @@ export class LiteClient {
     if (dice < 40) return this.#send(topic.id, prng)
     if (dice < 70) return plain(this.#claim(machine, group, topic, now, prng))
     if (dice < 96) return plain(this.#ack(prng))
-    // What holds something, or is read, stays.
+    // Lite topics that have messages or subscribers are kept.
     return plain({ type: 'dropLite', leases: [], queues })
   }
 
-  /** The call had an answer. */
+  /** Records the reply to a call. */
   answered({ command, ids }: LiteCall, reply: Reply | undefined): void {
     if (reply?.type === 'sent') this.acknowledged.push(...ids)
     if (reply?.type !== 'claimed' || command.type !== 'claimInOrder') return

@@ -1,4 +1,4 @@
-/** Follows the committed log and knows what is promised of lite topics: each is read in order, without the broker's code. */
+/** Checks against the committed log that each lite topic is delivered in order, independently of the broker's code. */
 import { assert } from '../../src/base/assert.ts'
 import type { Command, Reply } from '../../src/broker/machine/commands.ts'
 import { liteQueueNumber } from '../../src/broker/machine/lite/lite-topics.ts'
@@ -9,14 +9,14 @@ export class LiteOracle {
   readonly #carts = new Map<number, Cart>()
   readonly #requests = new Set<string>()
   readonly #ids = new Set<number>()
-  /** How many deliveries the seed has reached. */
+  /** The number of deliveries in this seed. */
   delivered = 0
 
   hasStored(id: number): boolean {
     return this.#ids.has(id)
   }
 
-  /** `now`: log time that somebody led. `ids` are those of a send; `null` for a command that is not of these clients. */
+  /** `now` excludes leaderless periods. `ids` are those of a send, or `null` for commands of other clients. */
   observe(command: Command, reply: Reply, now: number, ids: readonly number[] | null): void {
     if (command.type === 'deadLetter') {
       for (const { offset } of command.items) this.#carts.get(command.queue)?.bury(offset, now)
@@ -38,7 +38,7 @@ export class LiteOracle {
 
   #asked(command: Command & { readonly request: Uint8Array }, reply: Reply, now: number): void {
     const name = command.request.join()
-    // A repeat answers what its first answered or what is left of it: judged by the machine's own model.
+    // A retry returns the original reply or what remains of it. The machine's own model covers that.
     if (this.#requests.has(name)) return
     this.#requests.add(name)
     if (reply.type === 'claimed') {

@@ -1,17 +1,17 @@
-/** Log time in a simulation: as its leaders have it when they propose, and as the log tells it when it is applied. */
+/** Log time in a simulation, as leaders stamp it on proposals and as applied entries advance it. */
 import { millis, type Millis, type NodeId } from '../../src/base/brand.ts'
 import { LogClock } from '../../src/broker/clock/log-clock.ts'
 import { encodeEntry, type BrokerMachine } from '../../src/broker/machine/index.ts'
 import type { EncodedCommand } from '../../src/broker/machine/codec/command-encode.ts'
 import type { Asked } from './workload.ts'
 
-/** Log time, and how much of it nobody led. */
+/** Log time, and how much of it passed without a leader. */
 export interface LogTime {
   readonly now: Millis
   readonly pausedMs: number
 }
 
-/** The log time of one member while it leads one term. */
+/** The log clock of one leader in one term. */
 interface TermClock {
   readonly term: number
   readonly clock: LogClock
@@ -21,12 +21,12 @@ export class LogTimes {
   readonly #clocks = new Map<NodeId, TermClock>()
   #time: LogTime = { now: millis(0), pausedMs: 0 }
 
-  /** As the log tells it. */
+  /** The time according to the applied entries. */
   get time(): LogTime {
     return this.#time
   }
 
-  /** An entry was applied. Log time never goes back, and neither does it without the time in which nobody led. */
+  /** Advances to an applied entry's time. Log time is monotonic, both with and without its leaderless periods. */
   pass({ now, pausedMs }: LogTime): void {
     const before = this.#time
     if (now <= before.now) return
@@ -34,7 +34,7 @@ export class LogTimes {
     this.#time = { now, pausedMs: now - led }
   }
 
-  /** Log time as a real leader has it whose wall clock tells the majority’s time: from the last stamp on. */
+  /** The log time of a real leader whose wall clock agrees with the majority, continuing from the last stamp. */
   at({ member, term, machine, mono, wall }: Asked<BrokerMachine>): LogTime {
     let known = this.#clocks.get(member)
     if (known?.term !== term) {
@@ -47,7 +47,7 @@ export class LogTimes {
   }
 }
 
-/** An entry with one command, in one piece. */
+/** Encodes an entry with one command into a contiguous buffer. */
 export function entryOf({ now, pausedMs }: LogTime, command: EncodedCommand): Uint8Array {
   const { chunks, size } = encodeEntry(now, [command], pausedMs)
   const data = new Uint8Array(size)

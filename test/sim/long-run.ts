@@ -1,12 +1,12 @@
 /**
- * What a run of a campaign has beyond the same seed in a test: more time, and clients that do at least as much as an
- * hour of it is to show (`summary.ts`), whatever the weather.
+ * Extends a seed's settings for a campaign: a longer run, and enough client load for its time to count (`summary.ts`)
+ * regardless of faults.
  */
 import { Prng } from '../../src/base/prng.ts'
 import type { PaceSettings } from './client-pace.ts'
 import type { Settings } from './settings.ts'
 
-/** A little more than what counts, since the end of a run has no clients. */
+/** Slightly above the rate that counts, because clients are idle at the end of a run. */
 const OPERATIONS_PER_SECOND = 22
 
 interface Stretched extends PaceSettings {
@@ -18,11 +18,11 @@ interface Stretched extends PaceSettings {
   readonly inflightBytesMax: number
 }
 
-/** With smaller messages over slow links no group does as much. */
+/** With smaller appends, a group on slow links cannot sustain the rate. */
 const ENTRIES_MIN = 100
 const BYTES_MIN = 16_000
 
-/** The same faults and limits, for `stormUnits` on average. */
+/** The same faults, for `stormUnits` on average. */
 export function stretch<Drawn extends Stretched>(settings: Drawn, stormUnits: number): Drawn {
   const prng = new Prng(settings.seed * 4513 + 3)
   const ticks = new Prng(settings.seed * 4513 + 4).pick([10, 20, 30, 30])
@@ -44,8 +44,8 @@ export function stretch<Drawn extends Stretched>(settings: Drawn, stormUnits: nu
 }
 
 /**
- * At a steady rate the same with fewer clients that do more each: what a client of the broker received it acks before
- * that is over. Its tables are not written at each entry, which costs more than all else.
+ * At a steady rate, spreads the load over fewer clients, so that each acks its messages before their claims expire.
+ * Also batches table writes, which would otherwise dominate the run time.
  */
 export function hurry(settings: Settings): Settings {
   const { clientCount, steady, tableEntriesMax } = settings

@@ -1,6 +1,6 @@
-/** What a run really reached: rare things, each counted when it happens. A run that reaches nothing proves nothing. */
+/** Coverage marks: counts of the rare events that a run reached. A run that reaches none proves little. */
 
-/** Everything that must happen somewhere in enough seeds. */
+/** Each of these must occur in a large enough set of seeds. */
 export const MARKS = [
   'conflict repaired',
   'change begun',
@@ -33,7 +33,7 @@ export class Marks {
     return this.#counts.get(mark) ?? 0
   }
 
-  /** For example `reached: change done` 3. */
+  /** The counts under their tally names, such as `reached: change done`. */
   get all(): Readonly<Record<string, number>> {
     return Object.fromEntries(MARKS.map((mark) => [`reached: ${mark}`, this.count(mark)]))
   }

@@ -1,4 +1,4 @@
-/** The clock of one life of a simulated member: it may run fast or slow, and its wall time may jump. */
+/** The clock of one simulated process. It may drift, and its wall time may jump. */
 import { millis, type Millis } from '../../src/base/brand.ts'
 import type { Clock } from '../../src/base/ports.ts'
 import type { Signal } from '../../src/base/signal.ts'
@@ -8,14 +8,13 @@ import type { Scheduler } from './scheduler.ts'
 /** The wall time at which every run starts. */
 export const WALL_START_MS = 1_700_000_000_000
 
-/** Ends with its life: no timer fires after that, and nobody who sleeps wakes. */
+/** After `end`, no timer fires and no sleep returns. */
 export class MemberClock implements Clock {
   readonly #scheduler: Scheduler
   readonly #start: number
-  /** Milliseconds of this clock in one of true time. */
+  /** Milliseconds of this clock per millisecond of simulated time. */
   readonly #rate: number
   #isOver = false
-  /** How far the wall clock is off. */
   wallOffsetMs = 0
 
   constructor(scheduler: Scheduler, rate: number) {
@@ -39,7 +38,7 @@ export class MemberClock implements Clock {
 
   timer(ms: number, run: () => void): () => void {
     let isOff = false
-    // A rounding error must not make a positive delay none: whoever waits for a deadline would spin.
+    // Round up: if a positive delay became zero, a caller that waits for a deadline would spin.
     const us = Math.ceil((ms / this.#rate) * 1000)
     this.#scheduler.at(this.#scheduler.now + us, () => {
       if (!isOff && !this.#isOver) run()
@@ -49,7 +48,7 @@ export class MemberClock implements Clock {
     }
   }
 
-  /** The process is no more. */
+  /** Called when the process ends. */
   end(): void {
     this.#isOver = true
   }

@@ -1,6 +1,6 @@
 /**
- * One simulated member: the shell around core and machine. It gathers inputs into steps, keeps the callers of
- * its proposals, applies what may be applied and survives crashes through its disk and its tables.
+ * A simulated member: the shell around the Raft core and the state machine. It batches inputs into steps, tracks the
+ * callers of proposals, applies committed entries, and recovers from its disk and tables after a crash.
  */
 import { assert } from '../../src/base/assert.ts'
 import { logIndex, logPosition, term, type LogIndex, type NodeId, type Term } from '../../src/base/brand.ts'
@@ -11,7 +11,7 @@ import { dataOf, SimNode, type DataPayload, type NodeOptions, type Stepped } fro
 import { SimTables, type Row } from './tables.ts'
 import type { Action, Outcome, Workload } from './workload.ts'
 
-/** What an entry takes beside its data, as in the real log. */
+/** The overhead per entry, as in the real log. */
 const RECORD_HEADER_BYTES = 64
 
 interface Caller<Reply> {
@@ -19,17 +19,16 @@ interface Caller<Reply> {
   readonly done: (outcome: Outcome<Reply>) => void
 }
 
-/** The state of a member at one index, as it is sent to another one. */
+/** A snapshot of a member at one index, as sent to another member. */
 export interface MemberState {
   readonly mark: SnapshotMark
   readonly rows: readonly Row[]
-  /** Where the next record of the log begins, in bytes. */
+  /** The byte position of the next log record. */
   readonly position: number
 }
 
-/** A member over all its lives. */
 interface MemberOptions extends NodeOptions {
-  /** So many entries are one batch of rows, unless somebody needs them before. */
+  /** The number of entries per batch of rows, unless the rows are needed earlier. */
   readonly tableEntriesMax: number
 }
 
@@ -41,17 +40,17 @@ export class Member<Reply, Machine extends StateMachine<Reply>> {
   readonly #onApplied: (index: LogIndex, data: Uint8Array, replies: readonly Reply[]) => void
   #machine: Machine | null = null
   #inbox: Input[] = []
-  /** A turn is already on its way. */
+  /** A turn is already scheduled. */
   turnDue = false
-  /** The core lets entries be applied up to here. */
+  /** The last index that the core allows to be applied. */
   #applyTo = logIndex(0)
   #actions = new Map<Payload, Action<Reply>>()
   #callers = new Map<LogIndex, Caller<Reply>>()
-  /** Where the record of the next entry to be applied begins, in bytes: the same on every member. */
+  /** The byte position of the next record to apply. It is the same on every member. */
   #position = 0
-  /** States that came in whole and may be taken. */
+  /** Fully received snapshots that may be installed. */
   readonly #states = new Map<SnapshotMark, MemberState>()
-  /** So many states are on their way into the place of tables and machine. */
+  /** The number of snapshots waiting to replace the tables and the machine. */
   #restoring = 0
 
   constructor(
@@ -79,12 +78,12 @@ export class Member<Reply, Machine extends StateMachine<Reply>> {
     return this.machine.appliedIndex
   }
 
-  /** Entries that it may apply and has not. */
+  /** The apply backlog, in entries. */
   get unapplied(): number {
     return this.#applyTo - this.appliedIndex
   }
 
-  /** Leads and has applied everything of the terms before, as the real shell asks for. */
+  /** Whether it is the leader and has applied all entries of earlier terms, as the real shell requires. */
   get leads(): boolean {
     if (!this.node.isUp) return false
     const { role, term: current } = this.node.head()
@@ -101,7 +100,7 @@ export class Member<Reply, Machine extends StateMachine<Reply>> {
     for (const { index, payload } of this.node.log) if (index <= appliedIndex) this.#position += payload.size
   }
 
-  /** Power goes. Callers that wait will never know. */
+  /** Simulates power loss. Waiting callers get the outcome `unknown`. */
   crash(prng: Prng): void {
     this.node.stop()
     this.node.disk.crash(prng)
@@ -127,7 +126,7 @@ export class Member<Reply, Machine extends StateMachine<Reply>> {
     this.#inbox.push({ type: 'propose', payloads: [payload] })
   }
 
-  /** One step with all that waits. */
+  /** Runs one step with all queued inputs. */
   turn(): { readonly stepped: Stepped; readonly inputs: readonly Input[] } {
     const inputs = this.#inbox
     this.#inbox = []
@@ -166,12 +165,12 @@ export class Member<Reply, Machine extends StateMachine<Reply>> {
     return this.appliedIndex < this.#applyTo
   }
 
-  /** Hands what has changed to the tables, as one batch. */
+  /** Writes the changed rows to the tables as one batch. */
   #drain(): void {
     if (this.appliedIndex > this.tables.index) this.tables.batch(this.appliedIndex, this.machine.drain())
   }
 
-  /** Syncs the tables and forgets a part of what they hold, as retention does. */
+  /** Syncs the tables and compacts a random part of the log that they cover, as retention does. */
   forget(prng: Prng): void {
     this.#drain()
     this.tables.sync()
@@ -180,7 +179,7 @@ export class Member<Reply, Machine extends StateMachine<Reply>> {
     this.put({ type: 'forget', index: logIndex(this.node.base.index + prng.below(held + 1, 1)) })
   }
 
-  /** What another member can go on from. */
+  /** Takes a snapshot for another member. */
   state(): MemberState {
     this.#drain()
     this.tables.sync()
@@ -190,14 +189,14 @@ export class Member<Reply, Machine extends StateMachine<Reply>> {
     return { mark, rows: this.tables.rows(), position: this.#position }
   }
 
-  /** The whole of a leader's state lies ready. */
+  /** Passes a fully received snapshot from a leader to the core. */
   offer(from: NodeId, leaderTerm: Term, state: MemberState): void {
     this.#states.set(state.mark, state)
     const message = { type: 'installSnapshot', term: leaderTerm, mark: state.mark } as const
     this.put({ type: 'message', from, message })
   }
 
-  /** The disk has a state in the place of the log; so it has its tables. The machine follows, if it runs. */
+  /** Installs the tables of a snapshot that has replaced the log on disk, and reloads the machine if it is running. */
   #restored(mark: SnapshotMark): void {
     const state = this.#states.get(mark)
     assert(state !== undefined, 'only a state that came in is taken', { index: mark.index })
@@ -224,7 +223,7 @@ export class Member<Reply, Machine extends StateMachine<Reply>> {
     action.done(outcome)
   }
 
-  /** Leadership is gone: what is in the log may still be committed. */
+  /** Reports `unknown` to all callers when leadership is lost, because their entries may still commit. */
   #loseCallers(): void {
     const callers = [...this.#callers.values()]
     this.#callers.clear()

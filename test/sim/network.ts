@@ -5,19 +5,19 @@ import type { Packet } from './node.ts'
 import type { Settings } from './settings.ts'
 import type { Tally } from './tally.ts'
 
-/** Beyond all keys of pairs: the connection of a pair for what may overtake. */
+/** The key offset of side connections, on which messages may overtake. Greater than any pair's key. */
 const BESIDE = 64 * 64
 
-/** The fate of every packet, drawn from the seed. */
+/** All decisions derive from the seed. */
 export class Network {
   readonly #prng: Prng
   readonly #settings: Settings
   readonly #tally: Tally
-  /** Keys of the pairs that nothing gets through. */
+  /** The keys of the pairs whose link is cut. */
   readonly #cut = new Set<number>()
-  /** When the last packet of a connection arrives: without reordering nothing overtakes it. */
+  /** The arrival time of each connection's last packet. Only the `reorder` fault overtakes it. */
   readonly #lastArrival = new Map<number, number>()
-  /** Loss, duplicates and long delays happen only in bad weather. */
+  /** Loss, duplicates and long delays occur only while this is set. */
   stormy = false
 
   constructor(prng: Prng, settings: Settings, tally: Tally) {
@@ -34,7 +34,7 @@ export class Network {
     this.#cut.clear()
   }
 
-  /** Does everything get through in good time? */
+  /** Whether no network fault is active. */
   get isWhole(): boolean {
     return !this.stormy && this.#cut.size === 0
   }
@@ -43,7 +43,7 @@ export class Network {
     return this.#cut.has(pairKey(from, to))
   }
 
-  /** The times at which a packet sent now arrives: none when it is lost, two when it is doubled. */
+  /** The arrival times of a packet sent now: none if it is lost, two if it is duplicated. */
   arrivals({ from, to, isBeside }: Packet, now: number): readonly number[] {
     const { faults } = this.#settings
     const prng = this.#prng

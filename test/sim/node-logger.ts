@@ -1,8 +1,8 @@
-/** What a simulated member says: what is rare is counted, and who watches hears of every warning. */
+/** The logger of a simulated member: counts rare events and passes every warning to a callback. */
 import type { Logger } from '../../src/base/ports.ts'
 import type { Tally } from './tally.ts'
 
-/** What is rare and good. */
+/** The `info` messages that are counted. */
 const TOLD: ReadonlySet<string> = new Set([
   'log repaired',
   'doubt about the log ended',

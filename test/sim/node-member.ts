@@ -1,6 +1,6 @@
 /**
- * One simulated member over all its lives: the production files of the log service on a simulated disk, and
- * what the ghost may know of it. A life begins with recovery and ends with a crash, a kill, a stop or a failure.
+ * A simulated member across restarts: the production log service on a simulated disk, and the invariant checker's view
+ * of it. A `Life` is one process: it begins with recovery and ends with a crash, a kill, a stop or a failure.
  */
 import { assert } from '../../src/base/assert.ts'
 import { logIndex, nodeId, term, type LogIndex, type NodeId } from '../../src/base/brand.ts'
@@ -36,12 +36,12 @@ import type { MemberClock } from './member-clock.ts'
 import type { Serve, Surroundings } from './surroundings.ts'
 import { examineRows, machineIn, watched, watchedMachine } from './node-parts.ts'
 
-/** What is in the log is answered within this time before another leads. */
+/** The time allowed for answering entries already in the log before leadership is transferred. */
 const HAND_OVER_MS = 1_000
 
 interface Life {
   readonly clock: MemberClock
-  /** Answers peers that repair their logs, also before the member takes part. */
+  /** Serves peers that repair their logs, even before this member has finished recovery. */
   serve: Serve | null
   log: LogStore | null
   raft: Raft | null
@@ -58,7 +58,7 @@ export class NodeMember implements Watched {
   readonly #prng: Prng
   #life: Life | null = null
   readonly #durable: DurableLog
-  /** Where the applied entries stand. Their index pages may leave memory before the world has seen their commit. */
+  /** The positions of applied entries. Their index pages may be evicted before the world observes their commit. */
   readonly #appliedAt = new Map<number, number>()
 
   constructor(id: NodeId, world: Surroundings, weather: DiskWeather, prng: Prng) {
@@ -71,22 +71,22 @@ export class NodeMember implements Watched {
     this.kv.hook = () => this.#whileAlive(weather.beforeTables())
   }
 
-  /** Its disk takes no more than so much. */
+  /** Whether the `fullDisk` fault limits its disk. */
   get isFull(): boolean {
     return this.disk.capacityBytes < Number.MAX_SAFE_INTEGER
   }
 
-  /** What was on its disk has rotted once. */
+  /** Whether corruption was ever injected into its disk. */
   get isRotten(): boolean {
     return this.#durable.isRotten
   }
 
-  /** It takes part. */
+  /** Whether it participates in Raft. */
   get isUp(): boolean {
     return this.#life?.server != null
   }
 
-  /** It is up or on its way to be. */
+  /** Whether it is up or starting. */
   get isAlive(): boolean {
     return this.#life !== null
   }
@@ -107,7 +107,7 @@ export class NodeMember implements Watched {
     return this.#life?.server?.leading === true
   }
 
-  /** Where its log begins. */
+  /** The entry that precedes its log. */
   get base(): EntryMark {
     return this.#life?.log?.base ?? { index: logIndex(0), term: term(0) }
   }
@@ -120,12 +120,12 @@ export class NodeMember implements Watched {
     return this.#life?.serve ?? null
   }
 
-  /** It may have lost what it acknowledged. */
+  /** Whether it may have lost acknowledged entries. */
   get inDoubt(): boolean {
     return this.#life?.log?.care.doubtTerm != null
   }
 
-  /** Begins a life. Its start takes time and may fail or be cut short. */
+  /** Starts a process. Startup takes time, and may fail or be interrupted. */
   start(): void {
     assert(this.#life === null, 'a member lives once at a time', { id: this.id })
     this.weather.failed = this.isFull
@@ -141,27 +141,27 @@ export class NodeMember implements Watched {
     this.#open(life).catch((error: unknown) => this.#failed(life, error))
   }
 
-  /** Power goes: what is not synced is there in part. */
+  /** Simulates power loss: unsynced data survives only in part. */
   crash(): void {
     this.#end()
     this.disk.crash(this.#prng)
     this.kv.crash(this.#prng)
   }
 
-  /** The process ends; the system keeps what was written. */
+  /** Kills the process. The operating system keeps everything that was written. */
   kill(): void {
     this.#end()
     this.disk.kill()
   }
 
-  /** Lets another lead, 0: anyone, as the program does before it stops. Only for a member that runs. */
+  /** Transfers leadership to `to` (0: any member), as the broker does before it stops. The member must be up. */
   handOver(to: NodeId | 0): Promise<TransferOutcome> {
     const patience = new AbortController()
     this.clock?.timer(HAND_OVER_MS, () => patience.abort())
     return this.server.handOver(patience.signal, to)
   }
 
-  /** Stops in good order. Resolves to whether the life ended by that, and not before. */
+  /** Stops gracefully. Resolves to false if the process ended for another reason first. */
   async stop(): Promise<boolean> {
     const life = this.#life
     if (life?.server == null) return false
@@ -200,7 +200,7 @@ export class NodeMember implements Watched {
     return this.#life?.log?.configurations.find((known) => known.index === index)?.configuration
   }
 
-  /** The header CRC, which stands for the whole history up to the entry. */
+  /** The header CRC, which covers the whole history up to the entry. */
   contentAt(index: number): number | undefined {
     const log = this.#life?.log
     if (log == null || index <= log.base.index || index > log.lastIndex) return undefined
@@ -210,7 +210,7 @@ export class NodeMember implements Watched {
     return header?.type === 'ok' ? header.header.headerCrc : undefined
   }
 
-  /** Where the record of an entry of its log stands. */
+  /** The position of an entry's record. */
   positionOf(index: number): number {
     const log = this.#life?.log
     assert(log != null, 'the member runs', { id: this.id })
@@ -225,12 +225,12 @@ export class NodeMember implements Watched {
     return this.#durable.held(index, entryTerm)
   }
 
-  /** Changes a bit, or loses a sector, of what its log has on the disk. Returns whether there is any. */
+  /** Flips a bit or loses a sector in its log. Returns false if there is nothing to corrupt. */
   rot(prng: Prng): boolean {
     return this.#durable.rot(prng)
   }
 
-  /** Reads and checks, and so repairs, all that is committed. */
+  /** Reads and verifies all committed entries, which repairs the corrupt ones. */
   async scrub(): Promise<void> {
     const log = this.#life?.log
     assert(log != null, 'the member runs', { id: this.id })
@@ -246,17 +246,17 @@ export class NodeMember implements Watched {
     return { term: term(newest.first), votedFor: newest.second === 0 ? 0 : nodeId(newest.second) }
   }
 
-  /** Who founded the group, as its folder tells: nobody if it joins. */
+  /** The initial members as its data directory records them: none for a member that joins later. */
   get #founders(): readonly NodeId[] {
     const { founders } = this.#world
     return founders.includes(this.id) ? founders : []
   }
 
-  /** What a process waits for ends with it: it does nothing more. */
+  /** Awaits `waiting`, but never resolves if the process has ended, so that a dead process does nothing more. */
   async #whileAlive(waiting: Promise<void>): Promise<void> {
     const life = this.#life
     await waiting
-    // Also what a process began that had ended already: its last steps may still run here.
+    // `life` is null if a remaining continuation of a dead process made the call.
     if (life === null || this.#life !== life) await new Promise<void>(() => undefined)
   }
 
@@ -269,7 +269,7 @@ export class NodeMember implements Watched {
     if (this.#life !== life || error instanceof SimCrash) return
     const isOfDisk =
       error instanceof BrokerError ? error.code === 'STORAGE_FAILED' : error instanceof SimDiskError
-    // A member whose rotten record no peer can give it at the moment stops, too.
+    // A member also stops if no peer can currently supply its corrupt record.
     const isRotten = error instanceof BrokerError && error.code === 'DATA_DAMAGED' && this.isRotten
     if (!(isOfDisk && this.weather.failed) && !isRotten) this.#world.fail(error)
     else this.#world.stopped(this)

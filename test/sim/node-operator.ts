@@ -1,4 +1,4 @@
-/** Who belongs to a simulated group of whole members, and somebody who changes that whatever the weather. */
+/** The operator of the node ring, who changes membership and leadership regardless of faults. */
 import type { NodeId } from '../../src/base/brand.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import { describeInput, votersOf } from '../../src/raft/index.ts'
@@ -6,7 +6,7 @@ import type { NodeMember } from './node-member.ts'
 import type { NodeWorld } from './node-world.ts'
 import { changeFrom } from './operator.ts'
 
-/** The members of the newest configuration that is committed. */
+/** The members of the newest committed configuration. */
 export function currentMembers({ ghost, founders, members }: NodeWorld): readonly NodeMember[] {
   const { configuration } = ghost
   const ids: readonly NodeId[] =
@@ -14,7 +14,7 @@ export function currentMembers({ ghost, founders, members }: NodeWorld): readonl
   return [...members.values()].filter(({ id }) => ids.includes(id))
 }
 
-/** Asks whoever leads for other members. What is asked for may make no sense; then it must be refused. */
+/** Requests a random membership change from the leader. The request may be invalid, and must then be refused. */
 export function changeMembers(world: NodeWorld, prng: Prng): void {
   const leader = [...world.members.values()].find((member) => member.leads)
   if (leader === undefined) return
@@ -27,7 +27,7 @@ export function changeMembers(world: NodeWorld, prng: Prng): void {
   )
 }
 
-/** Lets another member lead, any one or whoever has most of the log. */
+/** Transfers leadership to a random member, or to the most up-to-date one. */
 export function handOver(world: NodeWorld, prng: Prng): void {
   const leader = [...world.members.values()].find((member) => member.leads)
   if (leader === undefined) return

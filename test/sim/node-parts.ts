@@ -1,11 +1,11 @@
-/** Parts of a simulated whole member: its machine from rows, and core and machine with somebody who watches. */
+/** Helpers for node-ring members: loading the state machine from rows, and observing the core and the machine. */
 import type { LogIndex } from '../../src/base/brand.ts'
 import type { Kv, KvRows } from '../../src/base/ports.ts'
 import type { Input, Raft, Ready } from '../../src/raft/index.ts'
 import { AppendMachine, type AppendReply } from './append-machine.ts'
 import type { Row } from './tables.ts'
 
-/** The machine of all rows of the tables. */
+/** Loads the state machine from the tables. */
 export function machineIn(kv: Kv): Promise<AppendMachine> {
   return machineOf(kv.scan(new Uint8Array(0), Uint8Array.of(0xff)))
 }
@@ -16,14 +16,14 @@ async function machineOf(chunks: KvRows): Promise<AppendMachine> {
   return AppendMachine.fromRows(rows)
 }
 
-/** What a machine of these rows would be. */
+/** The applied index and digest of a machine loaded from these rows. */
 export async function examineRows(
   chunks: KvRows,
 ): Promise<{ readonly index: LogIndex; readonly digest: string }> {
   return (await machineOf(chunks)).digests().applied
 }
 
-/** The core, and somebody who sees every step. */
+/** Patches the core to call `see` after every step. */
 export function watched(raft: Raft, see: (inputs: readonly Input[], ready: Ready) => void): Raft {
   const step = raft.step.bind(raft)
   raft.step = (inputs) => {
@@ -34,7 +34,7 @@ export function watched(raft: Raft, see: (inputs: readonly Input[], ready: Ready
   return raft
 }
 
-/** The machine, and somebody who sees every entry. */
+/** Patches the machine to call `see` after every applied entry. */
 export function watchedMachine(
   machine: AppendMachine,
   see: (index: LogIndex, data: Uint8Array, replies: readonly AppendReply[]) => void,

@@ -1,6 +1,6 @@
 /**
- * Linearizable reads of whole members, as the log service serves them: the leader is asked for an index, and any member
- * that has applied it may answer (thesis 6.4). Such an answer holds everything that anybody was told of before.
+ * Checks linearizable reads in the node ring. The leader supplies a read index, and any member that has applied it may
+ * answer (thesis 6.4). The answer must include every write that was acknowledged before the read began.
  */
 import { assert } from '../../src/base/assert.ts'
 import { BrokerError } from '../../src/base/errors.ts'
@@ -10,21 +10,21 @@ import type { Tally } from './tally.ts'
 export class NodeReads {
   readonly #tally: Tally
   readonly #fail: (error: unknown) => void
-  /** The last place in the state that a client knows of. */
+  /** The highest `place` acknowledged to any client. */
   #acknowledged = 0
 
-  /** `fail` hears of a read that misses something. */
+  /** `fail` is called for a stale read. */
   constructor(tally: Tally, fail: (error: unknown) => void) {
     this.#tally = tally
     this.#fail = fail
   }
 
-  /** A client was told that what it did stands at `place`. */
+  /** Records an acknowledged write. */
   acknowledged(place: number): void {
     this.#acknowledged = Math.max(this.#acknowledged, place)
   }
 
-  /** A client reads at `reader`, which asks who leads, or seems to. */
+  /** Starts a read at `reader`, with a read index from `leader`, which may not be the real leader. */
   begin(leader: NodeMember, reader: NodeMember): void {
     this.#read(leader, reader, this.#acknowledged).catch((error: unknown) => {
       if (error instanceof BrokerError && error.outcome === 'none') this.#tally.add('reached: read refused')
@@ -33,7 +33,7 @@ export class NodeReads {
   }
 
   async #read(leader: NodeMember, reader: NodeMember, place: number): Promise<void> {
-    // Both may die before it ends: then it never does.
+    // If either member dies first, the read never completes.
     const { server, machine } = reader
     const index = await leader.server.requests.readIndex()
     await server.waitApplied(index, new AbortController().signal)

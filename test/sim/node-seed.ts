@@ -1,6 +1,6 @@
 /**
- * Runs one seed of the node ring: faults, then heal, then everything must converge, serve, drain, and pass
- * the last checks. With some luck of the draw only a majority is healed at first; it must serve alone.
+ * Runs one seed of the node ring: injects faults, heals them, and requires the group to converge, serve, drain and pass
+ * the final checks. Some seeds first heal only a majority, which must serve on its own.
  */
 import { assert } from '../../src/base/assert.ts'
 import { messageOf } from '../../src/base/errors.ts'
@@ -17,30 +17,30 @@ import { Trace } from './trace.ts'
 
 export interface NodeVerdict {
   readonly settings: NodeSettings
-  /** `null` when everything held. */
+  /** `null` if the seed passed. */
   readonly failure: string | null
   readonly hash: string
   readonly events: number
   readonly committed: number
   readonly terms: number
-  /** Calls of clients that had an answer. */
+  /** The number of client calls that got a reply. */
   readonly answered: number
   readonly simulatedMs: number
-  /** How long the minutes are in which a fault struck. */
+  /** The total length of the minutes with at least one fault. */
   readonly faultyMs: number
-  /** Faults that struck and rare states that were reached. */
+  /** Counts of injected faults and of rare states reached. */
   readonly tally: Readonly<Record<string, number>>
-  /** The last lines of the story, when they were asked for. */
+  /** The last lines of the trace, if requested. */
   readonly story: readonly string[]
 }
 
-/** Runs a seed to its verdict. Never rejects: whatever is thrown is the failure. */
+/** Never rejects: any thrown error becomes the verdict's `failure`. */
 export async function runNodeSeed(settings: NodeSettings, keepLines = 0): Promise<NodeVerdict> {
   const trace = new Trace(keepLines)
   const workload = new AppendWorkload()
   let world: NodeWorld | null = null
   let failure: string | null = null
-  // What nobody hears of would end a real process.
+  // An unhandled rejection would end a real process.
   const unheard = (error: unknown): void => world?.fail(error)
   process.on('unhandledRejection', unheard)
   try {
@@ -74,8 +74,7 @@ async function runWorld(world: NodeWorld, workload: AppendWorkload): Promise<voi
   world.calm()
   const members = [...world.members.values()]
   const one = prng.pick(members)
-  // A group with damaged tails may need all of its members to start.
-  // So may one of two voters.
+  // A group with damaged tails, or with two voters, may need all of its members to start.
   const isFixed = settings.spareCount === 0
   const mayLack = isFixed && members.every((member) => member === one || (member.isUp && !member.inDoubt))
   const minority = mayLack && prng.chance(0.5) ? one : null
@@ -94,7 +93,7 @@ async function runWorld(world: NodeWorld, workload: AppendWorkload): Promise<voi
   workload.finish()
 }
 
-/** Everybody but `away` follows one leader, and what is proposed from now on is applied everywhere. */
+/** Waits until all members except `away` follow one leader and apply new proposals. */
 async function converge(world: NodeWorld, away: NodeMember | null): Promise<void> {
   const { electionTicksMax, tickMs } = world.settings
   const patience = (electionTicksMax * tickMs * 16) / 10 + 3000
@@ -113,7 +112,7 @@ async function converge(world: NodeWorld, away: NodeMember | null): Promise<void
   assert(false, 'a healed group converges and serves', { states: states(world), before })
 }
 
-/** With nothing new to do, all logs become equal and everything in them is applied. */
+/** Waits, without new proposals, until all logs are equal and fully applied. */
 async function settle(world: NodeWorld): Promise<void> {
   for (let i = 0; i < 200; i++) {
     await world.runTo(world.now + 20)
@@ -126,7 +125,7 @@ async function settle(world: NodeWorld): Promise<void> {
   assert(false, 'a drained group has equal logs', { states: states(world) })
 }
 
-/** Everything is read once more, so that what has rotted is repaired. */
+/** Reads every log again, so that remaining corruption is repaired. */
 async function scrub(world: NodeWorld): Promise<void> {
   const scrubs = ups(world).map((member) => ({ member, isDone: false }))
   for (const scrubbed of scrubs) {
@@ -143,12 +142,12 @@ async function scrub(world: NodeWorld): Promise<void> {
   assert(false, 'a scrub ends')
 }
 
-/** Equal digests, and segments that are equal byte for byte. */
+/** Requires equal digests and byte-identical segments. */
 function judge(world: NodeWorld): void {
   const [first, ...others] = currentMembers(world)
   assert(first !== undefined, 'a member is up')
   const digest = first.machine.digests().applied.digest
-  // What is held for readers goes a little later.
+  // Segments that readers hold are deleted slightly later.
   const from = Math.max(...ups(world).map((member) => member.server.kept.span.start))
   const segments = segmentsOf(first, from)
   for (const other of others) {

@@ -1,11 +1,11 @@
-/** What one seed of the node ring draws: sizes of the log, speeds of disk and links, clients and faults. */
+/** The random settings of a node-ring seed: log sizes, disk and link speeds, clients and faults. */
 import { Prng } from '../../src/base/prng.ts'
 import { INDEX_LIMITS, type IndexLimits } from '../../src/dledger/log/log-index.ts'
 import type { Settings } from './settings.ts'
 
-/** Every kind of fault of whole members. Each can be taken out of a seed. */
+/** The faults of the node ring. Each can be disabled for a seed. */
 export const NODE_FAULTS = [
-  // Links: `breaks`, `delay` and `partition` are what the contract of the link allows, and the next three more.
+  // Links. The link contract allows `breaks`, `delay` and partitions; the last three go beyond it.
   'breaks',
   'delay',
   'partition',
@@ -30,9 +30,9 @@ export const NODE_FAULTS = [
   'drift',
   'wallJump',
   'slowTables',
-  // The floor of the log rises, past what members have that are away.
+  // The log floor rises past the logs of absent members.
   'retention',
-  // The group itself.
+  // Membership and leadership.
   'members',
   'transfer',
 ] as const
@@ -52,24 +52,24 @@ export interface NodeSettings
   readonly writeBytesMax: number
   readonly tailCacheBytesMax: number
   readonly indexLimits: IndexLimits
-  /** One way over a link in good weather, at most. */
+  /** The maximum one-way latency without faults. */
   readonly linkUs: number
-  /** One sync of a sound disk, at most. */
+  /** The maximum sync time of a healthy disk. */
   readonly syncUs: number
-  /** At which rate a state is received. */
+  /** The rate limit of state transfer. */
   readonly stateBytesPerSecond: number
   /** Clients wake together, at multiples of this. */
   readonly roundMs: number
 }
 
-/** Draws the settings of a seed. Faults in `without` are off, whatever the seed says. */
+/** Generates the settings of a seed. Faults in `without` are always disabled. */
 export function drawNodeSettings(seed: number, without: readonly NodeFault[] = []): NodeSettings {
   const prng = new Prng(seed * 6151 + 29)
   const faults = NODE_FAULTS.filter((_, at) => new Prng(seed * 6151 + at * 104_729).chance(0.35))
   const electionTicksMin = prng.below(16, 6)
   const segmentBytes = prng.pick([8192, 16_384, 65_536])
   const happening = new Set(faults.filter((fault) => !without.includes(fault)))
-  // Both at once is more than is promised: the one sound copy may be where the older voters do not look.
+  // The guarantees do not cover both together: the only intact copy may be on a member that the old voters do not ask.
   if (happening.has('rot')) happening.delete('members')
   return {
     seed,
@@ -93,7 +93,7 @@ export function drawNodeSettings(seed: number, without: readonly NodeFault[] = [
     recordBytesMax: 8192,
     writeBytesMax: prng.pick([10_000, 20_000, 100_000]),
     tailCacheBytesMax: prng.pick([500, 4000, 1_000_000]),
-    // Drawn apart, so that the other settings of a seed stay the same.
+    // A separate generator leaves the seed's other settings unchanged.
     indexLimits: new Prng(seed * 7919 + 17).pick([
       INDEX_LIMITS,
       { pageRecords: 16, tailBytesMax: 4096, cacheBytesMax: 4096 },

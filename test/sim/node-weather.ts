@@ -1,4 +1,4 @@
-/** The faults of a run of whole members: a series of periods with a few faults each, every fourth or so without. */
+/** The fault schedule of the node ring: a series of periods with a few faults each. About one in four has none. */
 import { unreachable } from '../../src/base/assert.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import { encodeAppend, FLOOR_CLIENT } from './append-machine.ts'
@@ -9,7 +9,7 @@ import type { NodeWorld } from './node-world.ts'
 
 const FAILING = ['write', 'sync', 'read', 'truncate', 'syncFolder', 'open'] as const
 
-/** Changes the weather of `world` from now on until `end`, in units. */
+/** Schedules faults from now until `end`, in units. */
 export function changeNodeWeather(world: NodeWorld, prng: Prng, end: number): void {
   if (!world.stormy) return
   const next = world.now + prng.below(900, 60)
@@ -23,7 +23,7 @@ export function changeNodeWeather(world: NodeWorld, prng: Prng, end: number): vo
 function strike(world: NodeWorld, prng: Prng, fault: NodeFault, end: number): void {
   const members = [...world.members.values()]
   const one = pickMember(members, prng)
-  // Also what is to come in this period ends with the storm.
+  // Scheduled actions are skipped once the fault phase has ended.
   const later = (run: () => void): void => {
     world.at(world.now + prng.below(Math.max(2, end - world.now), 1), () => {
       if (world.stormy) run()
@@ -33,7 +33,7 @@ function strike(world: NodeWorld, prng: Prng, fault: NodeFault, end: number): vo
     world.tally.add(`${as}: ${what}`)
     world.note(one, 20, what)
   }
-  // One that cuts no link is part of the story, but no fault.
+  // A partition that cuts no link is traced, but not counted as a fault.
   const toldPartition = (what: string, cuts: boolean): void => (cuts ? told(what) : world.note(one, 20, what))
   switch (fault) {
     case 'partition': {
@@ -97,7 +97,7 @@ function strike(world: NodeWorld, prng: Prng, fault: NodeFault, end: number): vo
         })
       })
     case 'rot': {
-      // The disk of one member is bad: of each entry a sound copy is left.
+      // Only one member's disk is corrupted, so that an intact copy of each entry remains.
       const bad = members[world.settings.seed % members.length]
       return later(() => {
         if (bad?.rot(prng) === true) told('rot')
@@ -126,7 +126,7 @@ function strike(world: NodeWorld, prng: Prng, fault: NodeFault, end: number): vo
       again()
       return told('changes of members begun', 'reached')
     }
-    // These happen by chance, as long as the weather is bad.
+    // These are injected at random while `stormy` is set.
     case 'breaks':
     case 'delay':
     case 'loss':
@@ -142,7 +142,7 @@ function strike(world: NodeWorld, prng: Prng, fault: NodeFault, end: number): vo
   }
 }
 
-/** The leader removes all of its log but the newest segment. False: nobody leads, or the log is short. */
+/** Raises the floor to the leader's newest segment. Returns false if there is no leader or the log is too short. */
 function raiseFloor(members: readonly NodeMember[]): boolean {
   const leader = members.find((member) => member.leads)
   if (leader === undefined) return false
@@ -154,7 +154,7 @@ function raiseFloor(members: readonly NodeMember[]): boolean {
   return true
 }
 
-/** Any member, rather often the one that leads. */
+/** A random member, biased towards the leader. */
 function pickMember(members: readonly NodeMember[], prng: Prng): NodeMember {
   const leaders = members.filter((member) => member.leads)
   return leaders.length > 0 && prng.chance(0.5) ? prng.pick(leaders) : prng.pick(members)

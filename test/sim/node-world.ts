@@ -1,6 +1,6 @@
 /**
- * One simulated group of whole members: the production files of `src/dledger` over simulated disks, tables,
- * links and clocks. Everything is drawn from the seed, so the same seed is the same story.
+ * A group in the node ring: the production code of `src/dledger` on simulated disks, tables, links and clocks.
+ * All randomness derives from the seed, so runs are reproducible.
  */
 import { InvariantError } from '../../src/base/assert.ts'
 import { nodeId, type NodeId } from '../../src/base/brand.ts'
@@ -27,18 +27,18 @@ import type { Trace } from './trace.ts'
 import type { Action, Outcome } from './workload.ts'
 
 const UNIT_US = 10_000
-/** A client that heard nothing for so long asks again, perhaps somebody else. */
+/** The client timeout, after which a client retries, possibly at another member. */
 const PATIENCE_US = 8_000_000
-/** A member that its disk stopped is started again within so long. */
+/** The maximum delay before a member restarts after a disk fault. */
 const RESTART_US = 2_000_000
-/** How often a client also reads. */
+/** The probability that a client action also starts a read. */
 const READ_CHANCE = 0.05
 
-/** The group, its surroundings and their time. `now` and `at` count in units of 10 ms, as the weather does. */
+/** The group and its environment. `now` and `at` use units of 10 ms, like the fault schedule. */
 export class NodeWorld {
   readonly settings: NodeSettings
   readonly members = new Map<NodeId, NodeMember>()
-  /** The others may join later. */
+  /** The initial members. The others may join later. */
   readonly founders: readonly NodeId[]
   readonly links: Links
   readonly ghost: Ghost
@@ -55,7 +55,7 @@ export class NodeWorld {
   readonly #reads = new NodeReads(this.tally, (error) => this.fail(error))
   #isServing = true
   stormy = true
-  /** How many calls of clients had an answer. */
+  /** The number of client calls that got a reply. */
   answered = 0
 
   constructor(settings: NodeSettings, workload: AppendWorkload, trace: Trace) {
@@ -109,7 +109,7 @@ export class NodeWorld {
     if (!member.isAlive) member.start()
   }
 
-  /** Power goes, at one member or at several at once. */
+  /** Cuts a member's power. */
   crash(member: NodeMember): void {
     if (!member.isAlive) return
     this.#note(member, [2], () => 'loses its power')
@@ -118,7 +118,7 @@ export class NodeWorld {
     this.ghost.checkMajority()
   }
 
-  /** The process is killed: its peers notice at once. */
+  /** Kills the process, which its peers notice immediately. */
   kill(member: NodeMember): void {
     if (!member.isAlive) return
     this.#note(member, [3], () => 'is killed')
@@ -126,7 +126,7 @@ export class NodeWorld {
     this.#ended(member, true)
   }
 
-  /** Stops and starts again in good order. */
+  /** Stops a member gracefully and restarts it. */
   async stop(member: NodeMember): Promise<void> {
     this.#note(member, [8], () => 'is told to stop')
     if (!(await member.stop())) return
@@ -135,14 +135,14 @@ export class NodeWorld {
     this.at(this.now + 20, () => this.restart(member))
   }
 
-  /** A member hears soon that a peer's process is gone, right or wrong. */
+  /** Reports to a member, after a short delay and possibly falsely, that a peer's process has ended. */
   tellGone(member: NodeMember, peer: NodeId): void {
     this.at(this.now + this.#prng.below(40, 1), () => {
       if (member.isUp) member.server.gone(peer)
     })
   }
 
-  /** Bad weather ends for good. */
+  /** Ends the fault phase permanently. */
   calm(): void {
     this.stormy = false
     this.setStormy(false)
@@ -154,7 +154,7 @@ export class NodeWorld {
     }
   }
 
-  /** Faults that happen by chance may or may not happen from now on. */
+  /** Enables or disables the randomly injected faults. */
   setStormy(stormy: boolean): void {
     this.links.stormy = stormy
     for (const { weather } of this.members.values()) weather.stormy = stormy
@@ -165,7 +165,7 @@ export class NodeWorld {
     this.#scheduler.fail(error)
   }
 
-  /** Clients begin nothing new any more. */
+  /** Stops clients from starting new calls. */
   drain(): void {
     this.#isServing = false
   }
@@ -230,7 +230,7 @@ export class NodeWorld {
     this.#note(member, [4, inputs.length, commitIndex, applyTo, send.length, write?.id ?? 0], () =>
       [...inputs.map(describeInput), ...describeReady(ready)].join(' | '),
     )
-    // The process ends with such a step, and nothing of it leaves.
+    // The process ends with a step that installs a snapshot, and the step's messages are never sent.
     if (write !== null && write.restore !== null) return
     if (write !== null && write.truncateFrom !== null) this.tally.add('reached: conflict repaired')
     if (roleChange?.role === 'leader') this.tally.add('reached: leader elected')
@@ -240,7 +240,7 @@ export class NodeWorld {
     this.ghost.stepped(member, ready, send)
   }
 
-  /** The disk failed under a member: its process ends, and somebody starts it again. */
+  /** Ends the process of a member whose disk failed, and schedules its restart. */
   #stopped(member: NodeMember): void {
     this.#note(member, [5], () => 'stops, since its disk failed')
     this.tally.add(
@@ -261,7 +261,7 @@ export class NodeWorld {
     this.#scheduler.at(this.#scheduler.now + this.#prng.below(RESTART_US), () => this.restart(member))
   }
 
-  /** A life is over: its callers never hear, and its peers do. */
+  /** Handles the end of a process: its callers get `unknown`, and its peers are notified. */
   #ended(member: NodeMember, noticed: boolean): void {
     this.links.ended(member.id, noticed)
     const calls = this.#calls.get(member.id)
@@ -280,7 +280,7 @@ export class NodeWorld {
     this.#member(to).server.received(from, body)
   }
 
-  /** A member has taken a state: its process ends at once, and the next one begins. */
+  /** Restarts a member that has received a state transfer. */
   #renewed(member: NodeMember): void {
     this.#note(member, [12], () => 'has taken a state')
     this.tally.add('reached: state taken')
@@ -292,7 +292,7 @@ export class NodeWorld {
     })
   }
 
-  /** A client waits for its next round and then acts at the member that leads, as far as it knows. */
+  /** Schedules a client's next action. */
   #pause(client: number, prng: Prng, served: boolean): void {
     const time = this.#pace.next(client, this.#scheduler.now, served, prng)
     this.#scheduler.at(time, () => this.#act(client, prng))
@@ -302,7 +302,7 @@ export class NodeWorld {
     if (!this.#isServing) return
     const up = [...this.members.values()].filter((member) => member.isUp)
     const leading = up.filter((member) => member.leads)
-    // Now and then a client asks somebody who does not lead.
+    // Sometimes a client contacts a member that is not the leader.
     const asked = prng.chance(leading.length > 0 ? 0.05 : 0.2) ? up : leading
     const member = asked[prng.below(asked.length)]
     if (member === undefined) {
@@ -326,7 +326,7 @@ export class NodeWorld {
     })
   }
 
-  /** Proposes an action. `done` is called once: with the answer, at the end of the member, or after a while. */
+  /** Proposes an action. `done` is called once: on the reply, when the process ends, or on timeout. */
   #ask(
     member: NodeMember,
     { data }: Action<AppendReply>,

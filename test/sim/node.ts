@@ -1,6 +1,6 @@
 /**
- * One simulated node: the real core, the log in memory as the real shell keeps it, and a simulated disk. The
- * caller moves the messages and decides when the disk gets something done.
+ * A simulated node: the real Raft core, an in-memory log like the real shell's, and a simulated disk. The caller
+ * delivers messages and decides when disk writes complete.
  */
 import { assert } from '../../src/base/assert.ts'
 import { logIndex, term, type LogIndex, type NodeId } from '../../src/base/brand.ts'
@@ -30,7 +30,7 @@ export interface DataPayload extends Payload {
 const START: EntryMark = { index: logIndex(0), term: term(0) }
 const NO_DATA = new Uint8Array(0)
 
-/** What the entry carries: nothing for a no-op. */
+/** The entry's data, which is empty for a no-op. */
 export function dataOf(payload: Payload): Uint8Array {
   return 'data' in payload && payload.data instanceof Uint8Array ? payload.data : NO_DATA
 }
@@ -40,11 +40,11 @@ export interface Packet {
   readonly from: NodeId
   readonly to: NodeId
   readonly message: InMessage
-  /** It goes on the connection for what may overtake. */
+  /** Whether it uses the side connection, on which messages may overtake. */
   readonly isBeside: boolean
 }
 
-/** What a step leads to, with the messages ready for the wire. */
+/** The result of a step, with its messages ready to send. */
 export interface Stepped {
   readonly ready: Ready
   readonly packets: readonly Packet[]
@@ -52,13 +52,13 @@ export interface Stepped {
 
 export type NodeOptions = Omit<RaftOptions, 'recovered'>
 
-/** A node that runs or does not; its disk stays. */
+/** The disk persists across restarts. */
 export class SimNode implements Watched {
   readonly options: NodeOptions
   readonly disk: SimDisk
-  /** The log as the shell sees it: everything that was ever handed out to write and not cut. */
+  /** The shell's view of the log: all entries submitted for writing and not truncated. */
   #log: Entry[] = []
-  /** What the log follows. */
+  /** The entry that precedes the log. */
   #base: EntryMark = START
   #raft: Raft | null = null
 
@@ -80,7 +80,7 @@ export class SimNode implements Watched {
     return this.#raft
   }
 
-  /** The entries behind the base. */
+  /** The entries after the base. */
   get log(): readonly Entry[] {
     return this.#log
   }
@@ -89,7 +89,7 @@ export class SimNode implements Watched {
     return this.#base
   }
 
-  /** The place of the last entry, or the base. */
+  /** The index and term of the last entry, or the base. */
   get last(): EntryMark {
     return this.#log.at(-1) ?? this.#base
   }
@@ -98,7 +98,7 @@ export class SimNode implements Watched {
     return this.#log[index - this.#base.index - 1]
   }
 
-  /** The term at the base or behind it. */
+  /** The term of the base or of a later entry. */
   termAt(index: number): number | undefined {
     return index === this.#base.index ? this.#base.term : this.entryAt(index)?.term
   }
@@ -127,7 +127,7 @@ export class SimNode implements Watched {
     return this.disk.hardState
   }
 
-  /** Starts from the disk. `appliedIndex` is what the tables hold, `seed` begins new election timeouts. */
+  /** Starts from the disk. `appliedIndex` comes from the tables, and `seed` randomizes the election timeouts. */
   start(appliedIndex: LogIndex, seed: number): void {
     assert(this.#raft === null, 'a node starts once')
     this.#log = [...this.disk.entries]
@@ -161,7 +161,7 @@ export class SimNode implements Watched {
     return { ready, packets }
   }
 
-  /** The process ends. What is in memory is gone; the caller crashes the disk. */
+  /** Ends the process and discards its memory. The caller crashes the disk. */
   stop(): void {
     this.#raft = null
     this.#log = []
@@ -180,7 +180,7 @@ export class SimNode implements Watched {
     this.disk.enqueue(write)
   }
 
-  /** Log and disk lose what the core has just forgotten. */
+  /** Removes the entries that the core has just compacted from the log and the disk. */
   #forget(): void {
     const { baseIndex } = this.raft.head()
     if (baseIndex === this.#base.index) return

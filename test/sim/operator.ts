@@ -1,7 +1,6 @@
 /**
- * Who looks after a simulated group: changes its members, hands over leadership and lets logs be
- * forgotten, whatever the weather. What is asked for may
- * make no sense; then the leader must say so.
+ * The operator of a simulated group, who changes membership, transfers leadership and compacts logs regardless of
+ * faults. A request may be invalid, and the leader must then refuse it.
  */
 import type { NodeId } from '../../src/base/brand.ts'
 import type { Prng } from '../../src/base/prng.ts'
@@ -10,7 +9,7 @@ import type { Configuration, Target } from '../../src/raft/index.ts'
 import type { Member } from './member.ts'
 import type { World } from './world.ts'
 
-/** Looks after `world` from now on until `end`. */
+/** Schedules operator actions from now until `end`. */
 export function operate<Reply, Machine extends StateMachine<Reply>>(
   world: World<Reply, Machine>,
   prng: Prng,
@@ -24,7 +23,7 @@ export function operate<Reply, Machine extends StateMachine<Reply>>(
   })
 }
 
-/** Does one thing now, mostly at a member that thinks it leads. */
+/** Performs one action now, usually on a member that considers itself the leader. */
 export function actOnce<Reply, Machine extends StateMachine<Reply>>(
   world: World<Reply, Machine>,
   prng: Prng,
@@ -54,7 +53,7 @@ function act<Reply, Machine extends StateMachine<Reply>>(
   }
 }
 
-/** Some other members: more learners, or other voters from those who listen, up to all of them at once. */
+/** A random membership change: adds learners, or replaces any number of voters with learners. */
 export function changeFrom(
   { voters, learners }: Configuration,
   all: readonly NodeId[],
@@ -73,7 +72,7 @@ export function changeFrom(
     ...leaving.filter(() => prng.chance(0.5)),
   ]
   const staying = voters.filter((id) => !leaving.includes(id))
-  // Not everything on one member, for then nothing may fail at all.
+  // Avoid a single voter, because the group could then tolerate no failure.
   if (staying.length + coming.length < 2) return { type: 'changeMembers', voters, learners: [] }
   return { type: 'changeMembers', voters: [...staying, ...coming], learners: listening }
 }

@@ -1,4 +1,4 @@
-/** The part of a simulated client that sends to message groups, and receives for a group that reads in order. */
+/** The part of a simulated client that sends to message groups and receives for a FIFO consumer group. */
 import { millis, type Millis, type QueueOffset } from '../../src/base/brand.ts'
 import { utf8, Writer } from '../../src/base/bytes.ts'
 import { crc32 } from '../../src/base/crc32.ts'
@@ -13,14 +13,14 @@ export const ORDER_TOPIC = 'carts'
 export const ORDER_GROUP = 'in-order'
 /** Few attempts, so that dead letters happen. */
 export const ORDER_ATTEMPTS_MAX = 3
-/** How many message groups there are: a message's is its id modulo this. */
+/** The number of message groups. A message's group is its id modulo this. */
 export const CARTS = 4
-/** How many queues the topic has at first. */
+/** The topic's initial number of queues. */
 export const QUEUE_COUNT = 2
-/** The topic grows now and then: later messages of a message group can stand in another queue. */
+/** The topic grows occasionally, so later messages of a message group may be in another queue. */
 const QUEUES_MAX = 6
 
-/** What a page holds of a message that was sent. Pages are not in memory for long, so the oracle knows it. */
+/** Looks up the queue entry of a sent message. The oracle supplies it, because pages are soon evicted from memory. */
 export type SentLookup = (queue: QueueNumber, offset: QueueOffset) => QueueEntry | undefined
 
 /** A command, and the ids of the messages if it is a send. */
@@ -41,7 +41,7 @@ export class OrderClient {
     this.#number = number
   }
 
-  /** What it says next; `null` when it has nothing to say. */
+  /** The next call, or `null` if there is nothing to do. */
   choose(machine: BrokerMachine, sent: SentLookup, now: Millis, prng: Prng): OrderCall | null {
     const topic = machine.topic(ORDER_TOPIC)
     if (topic === undefined) {
@@ -63,7 +63,7 @@ export class OrderClient {
     return plain(this.#change(prng))
   }
 
-  /** The call had an answer. */
+  /** Records the reply to a call. */
   answered({ command, ids }: OrderCall, reply: Reply | undefined): void {
     if (reply?.type === 'sent') this.acknowledged.push(...ids)
     if (reply?.type !== 'claimed' || command.type !== 'claimInOrder') return
@@ -136,7 +136,7 @@ function grow(queueCount: number): Command | null {
   return { type: 'updateTopic', name: ORDER_TOPIC, ...changes }
 }
 
-/** What its queue keeps of the message group of an id. */
+/** The message group hash that the queue stores for this id. */
 export function orderHashOfId(id: number): number {
   return 1 + (id % CARTS)
 }

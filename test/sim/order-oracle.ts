@@ -1,6 +1,6 @@
 /**
- * Follows the committed log and knows what order promises, without the broker's code: of a message group comes what is
- * next after all that is consumed, and never while a receiver holds something of it.
+ * Checks FIFO delivery against the committed log, independently of the broker's code. A message group is delivered from
+ * its first unconsumed message, and never while one of its messages is in flight.
  */
 import { assert } from '../../src/base/assert.ts'
 import type { LogPosition } from '../../src/base/brand.ts'
@@ -21,9 +21,9 @@ interface Place {
 }
 
 export class OrderOracle {
-  /** The numbers of the topic's queues by their ids, of the member that knows most: the topic grows. */
+  /** The topic's queue numbers by queue id. The topic grows, so this is the longest list seen on any member. */
   #queues: readonly number[] = []
-  /** Log time without the time in which nobody led: claims go by it. */
+  /** Log time excluding leaderless periods. Claims use this clock. */
   #now = 0
   #sent = 0
   #delivered = 0
@@ -33,12 +33,12 @@ export class OrderOracle {
   readonly #requests = new Set<string>()
   readonly #ids = new Set<number>()
 
-  /** How many deliveries the seed has reached. */
+  /** The number of deliveries in this seed. */
   get delivered(): number {
     return this.#delivered
   }
 
-  /** How many of them came from queues that the topic did not have at first. */
+  /** The number of deliveries from queues that were added later. */
   get deliveredOfAdded(): number {
     return this.#deliveredOfAdded
   }
@@ -55,7 +55,7 @@ export class OrderOracle {
     return this.#placeOf(queue, offset)?.entry
   }
 
-  /** `ids` are those of a send; `null` for a command that is not about order. */
+  /** `ids` are the message ids of a send, or `null` if the command is not from a FIFO client. */
   observe(command: Command, reply: Reply, now: number, ids: readonly number[] | null): void {
     this.#now = now
     if (ids !== null && reply.type === 'sent') this.#sentBy(ids, reply)
@@ -65,7 +65,7 @@ export class OrderOracle {
 
   #asked(command: Command & { readonly request: Uint8Array }, reply: Reply): void {
     const name = command.request.join()
-    // A repeat answers what its first answered or what is left of it: judged by the machine's own model.
+    // A retry returns the original reply or what remains of it. The machine's own model covers that.
     if (this.#requests.has(name)) return
     this.#requests.add(name)
     if (reply.type === 'claimed') this.#claimed(reply.messages)

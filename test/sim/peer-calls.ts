@@ -1,4 +1,4 @@
-/** Calls between whole members: parts of logs and of states. Each ends with an answer, or after a while without one. */
+/** Simulated calls between members for log repair and state transfer. Each ends with a reply or a timeout. */
 import { InvariantError } from '../../src/base/assert.ts'
 import type { LogIndex, NodeId } from '../../src/base/brand.ts'
 import { BrokerError } from '../../src/base/errors.ts'
@@ -8,10 +8,10 @@ import type { Links } from './links.ts'
 import type { Scheduler } from './scheduler.ts'
 import type { Serve } from './surroundings.ts'
 
-/** A call is given up after so long. */
+/** The call timeout. */
 const CALL_US = 2_000_000
 
-/** What a member answers its peers with. */
+/** The handlers that a member exposes to its peers. */
 export interface Peer {
   readonly isUp: boolean
   readonly serve: Serve | null
@@ -46,7 +46,7 @@ export class PeerCalls<Member extends Peer> {
     )
   }
 
-  /** `ask` gives nothing when the peer does not answer. */
+  /** `ask` returns `undefined` if the peer does not answer. */
   call<Answer>(
     from: NodeId,
     to: NodeId,
@@ -66,7 +66,7 @@ export class PeerCalls<Member extends Peer> {
         isOver = true
         resolve(answer)
       }
-      // As the transport does: the caller hears why, and a broken invariant ends the peer.
+      // As in the real transport, the caller receives the error, and a violated invariant ends the peer.
       const failed = (error: unknown): void => {
         if (error instanceof InvariantError) throw error
         refuse(error instanceof BrokerError ? error : new BrokerError('CLOSED', 'the call failed there'))

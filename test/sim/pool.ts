@@ -1,10 +1,10 @@
-/** Runs seeds in several processes: this file is both the one who hands them out and, in a process of its own, who runs them. */
+/** Runs seeds in worker processes. This file is both the dispatcher and the workers' entry point. */
 import { fork } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { runChecked, type AnyVerdict, type Kind, type Length } from './campaign.ts'
 
 const FILE = fileURLToPath(import.meta.url)
-/** Most of what a run allocates is soon gone: with more room for it less is copied. */
+/** Most allocations are short-lived, so a larger young generation reduces copying. */
 const YOUNG_MIB = 64
 
 export interface Job {
@@ -16,8 +16,8 @@ export interface Job {
 type Done = (job: Job, verdict: AnyVerdict) => void
 
 /**
- * Runs the jobs that `next` gives until it gives none, `workers` at once, and calls back with each verdict, in the order in which
- * they come. Rejects when a process dies.
+ * Runs jobs from `next`, `workers` at a time, until it returns `null`. Calls `done` with each verdict in order of
+ * completion. Rejects if a worker dies.
  */
 export async function runJobs(workers: number, next: () => Job | null, done: Done): Promise<void> {
   await Promise.all(Array.from({ length: workers }, () => runProcess(next, done)))
@@ -29,7 +29,7 @@ async function runProcess(next: () => Job | null, done: Done): Promise<void> {
   let job = first
   const child = fork(FILE, {
     serialization: 'advanced',
-    // What is refused is told by an error each time, and nobody reads where it was made: a failing seed runs again.
+    // Every refusal creates an error whose stack is never read. A failing seed is run again with stacks.
     execArgv: [`--max-semi-space-size=${YOUNG_MIB}`, '--stack-trace-limit=0'],
   })
   try {

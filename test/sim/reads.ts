@@ -1,23 +1,23 @@
 /**
- * Judges linearizable reads: the index that a read is given covers everything that was committed anywhere before
- * the read began, which is all that could have been acknowledged, and a little more.
+ * Checks linearizable reads: a read index must cover everything committed anywhere before the read began. That is
+ * slightly stricter than covering everything acknowledged.
  */
 import { assert } from '../../src/base/assert.ts'
 import type { Ready } from '../../src/raft/index.ts'
 
 export class ReadChecker {
   #lastId = 0
-  /** What was committed when each read began. */
+  /** The commit index when each read began. */
   readonly #floors = new Map<number, number>()
 
-  /** A read begins. Returns its id. */
+  /** Registers a read and returns its id. */
   begin(committed: number): number {
     const id = ++this.#lastId
     this.#floors.set(id, committed)
     return id
   }
 
-  /** A step ended some reads, each for the only time. */
+  /** Checks the reads that a step completed or refused. Each read ends only once. */
   ended({ reads, readsRefused }: Ready): void {
     for (const { id, index } of reads) {
       const floor = this.#floors.get(id)

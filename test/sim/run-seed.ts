@@ -1,6 +1,6 @@
 /**
- * Runs one seed: faults, then heal, then everything must converge, serve a fresh proposal and pass the last
- * checks. With some luck of the draw only a majority is healed; it must serve alone.
+ * Runs one seed of the core ring: injects faults, heals them, and requires the group to converge, serve a new proposal
+ * and pass the final checks. Some seeds first heal only a majority, which must serve on its own.
  */
 import { assert } from '../../src/base/assert.ts'
 import { messageOf } from '../../src/base/errors.ts'
@@ -15,29 +15,29 @@ import { changeWeather } from './weather.ts'
 import type { Workload } from './workload.ts'
 import { UNIT_MS, World } from './world.ts'
 
-/** An append, its answer and a write in between, in good weather. */
+/** The time for an append, its disk write and its reply, without faults. */
 const ROUND_TRIP_UNITS = 20
 
 export interface Verdict {
   readonly settings: Settings
-  /** `null` when everything held. */
+  /** `null` if the seed passed. */
   readonly failure: string | null
   readonly hash: string
   readonly events: number
   readonly committed: number
   readonly terms: number
-  /** Calls of clients that had an answer. */
+  /** The number of client calls that got a reply. */
   readonly answered: number
   readonly simulatedMs: number
-  /** How long the minutes are in which a fault struck. */
+  /** The total length of the minutes with at least one fault. */
   readonly faultyMs: number
-  /** Faults that struck and rare states that were reached. */
+  /** Counts of injected faults and of rare states reached. */
   readonly tally: Readonly<Record<string, number>>
-  /** The last lines of the story, when they were asked for. */
+  /** The last lines of the trace, if requested. */
   readonly story: readonly string[]
 }
 
-/** Runs a seed to its verdict. Never throws: whatever is thrown is the failure. */
+/** Never throws: any thrown error becomes the verdict's `failure`. */
 export function runSeed<Reply, Machine extends StateMachine<Reply>>(
   settings: Settings,
   workload: Workload<Reply, Machine>,
@@ -98,14 +98,14 @@ function runWorld<Reply, Machine extends StateMachine<Reply>>(
   workload.finish(furthest.machine)
 }
 
-/** As names of a tally. */
+/** Converts a workload's counts to tally names. */
 function reached(counts: Readonly<Record<string, number>>): Readonly<Record<string, number>> {
   return Object.fromEntries(
     Object.entries(counts).map(([name, count]) => [`reached: broker, ${name}`, count]),
   )
 }
 
-/** Without each of these members, every configuration that is written anywhere would still have its majorities. */
+/** The members whose individual absence leaves a quorum in every configuration stored on any disk. */
 function needless<Reply, Machine extends StateMachine<Reply>>(
   world: World<Reply, Machine>,
 ): readonly Member<Reply, Machine>[] {
@@ -119,7 +119,7 @@ function needless<Reply, Machine extends StateMachine<Reply>>(
   return [...world.members.values()].filter(({ id }) => !few.includes(id))
 }
 
-/** The members of the newest committed configuration that run. */
+/** The running members of the newest committed configuration. */
 function present<Reply, Machine extends StateMachine<Reply>>(
   world: World<Reply, Machine>,
 ): readonly Member<Reply, Machine>[] {
@@ -130,7 +130,7 @@ function present<Reply, Machine extends StateMachine<Reply>>(
   )
 }
 
-/** Everybody who is up follows one leader, and what is proposed from now on is applied everywhere. */
+/** Waits until all running members follow one leader and apply new proposals. */
 function converge<Reply, Machine extends StateMachine<Reply>>(
   world: World<Reply, Machine>,
   patience: number,

@@ -1,6 +1,6 @@
 /**
- * `npm run sim`: runs seeds of the simulator, one line each, and exits with 1 when one fails. A failing seed is made
- * small and its end is told.
+ * `npm run sim`: runs simulator seeds, prints one line for each, and exits with 1 if any fails. It shrinks a failing
+ * seed and prints the end of its trace.
  */
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
@@ -34,7 +34,7 @@ const HELP = `npm run sim -- [options]
   --without a,b    leaves out faults, for --seed
   --story N        how many lines of it (40)`
 
-/** Runs what the arguments ask for and returns the exit code. */
+/** Returns the exit code. */
 export async function main(args: readonly string[]): Promise<number> {
   const { values } = parseArgs({
     args: [...args],
@@ -81,7 +81,7 @@ interface Campaign {
   readonly first: number
   readonly count: number
   readonly seconds: number
-  /** It ends when nothing is lacking, and not before unless its time does. */
+  /** Runs until all coverage targets are met or the time is up. */
   readonly aims: boolean
   readonly workers: number
 }
@@ -134,7 +134,7 @@ async function replay(
   return failed ? 1 : 0
 }
 
-/** The end of the smallest story that still fails, and how to see it again. */
+/** Prints the end of the shrunk run's trace, and the command that reproduces it. */
 async function tell({ kind, seed, length }: Job): Promise<void> {
   const { verdict, without } = await shrink(kind, seed, length, STORY_LINES)
   for (const told of verdict.story.slice(-STORY_LINES)) console.log(`    ${told}`)

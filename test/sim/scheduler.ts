@@ -1,17 +1,16 @@
 /**
- * Simulated time for asynchronous code: events in the order of their times, and after each event everything
- * that follows from it without time passing. Promises are resolved by events alone, so the same events give
- * the same story, whatever the machine below does.
+ * Simulated time for asynchronous code: runs events in time order, and drains all microtasks after each event. Only
+ * events resolve promises, so a run is deterministic regardless of the host.
  */
 import { assert } from '../../src/base/assert.ts'
 import { Heap } from './heap.ts'
 
-/** Events of one time keep the order in which they were added, as long as fewer than this wait. */
+/** Events with the same time run in insertion order, provided that fewer than this many are pending. */
 const SAME_TIME_MAX = 2 ** 20
-/** Turns of the event loop asked for at once. Microtasks run between any two of them. */
+/** The number of `setImmediate` callbacks scheduled at a time. Microtasks run between any two of them. */
 const TURNS = 32
 
-/** Time in microseconds, and what will happen. */
+/** An event queue with time in microseconds. */
 export class Scheduler {
   readonly #events = new Heap<() => void>()
   #added = 0
@@ -23,18 +22,18 @@ export class Scheduler {
     return this.#now
   }
 
-  /** Runs `run` at `time`, or now if that has passed, after what was added for the same time before. */
+  /** Schedules `run` at `time`, or now if that has passed, after the events already scheduled for that time. */
   at(time: number, run: () => void): void {
     const when = Math.max(Math.ceil(time), this.#now)
     this.#events.push(when * SAME_TIME_MAX + (this.#added++ % SAME_TIME_MAX), run)
   }
 
-  /** Ends the run under way: `runTo` rejects with `error`. The first one counts. */
+  /** Aborts the current run: `runTo` rejects with the first error passed here. */
   fail(error: unknown): void {
     this.#failure ??= { error }
   }
 
-  /** Lets everything happen up to a time. Rejects with what an event throws or `fail` was told. */
+  /** Runs all events up to `end`. Rejects if an event throws or `fail` is called. */
   runTo(end: number): Promise<void> {
     return new Promise((resolve, reject) => {
       let turnsLeft = 0

@@ -1,12 +1,12 @@
 /**
- * What one seed draws: the size of the group, its limits, the workload and which faults may happen how often.
- * Most faults are off in most seeds, since a mix of everything hides what a single one would show.
+ * The random settings of a core-ring seed: group size, limits, workload and faults. Most faults are disabled in most
+ * seeds, because mixing all of them hides bugs that a single one would expose.
  */
 import { nodeId, type NodeId } from '../../src/base/brand.ts'
 import { Prng } from '../../src/base/prng.ts'
 import type { PaceSettings } from './client-pace.ts'
 
-/** Every kind of fault. Each can be taken out of a seed to find the smallest set that still fails. */
+/** The faults of the core ring. Each can be disabled for a seed, to find the smallest set that still fails. */
 export const FAULTS = [
   'loss',
   'duplicates',
@@ -33,16 +33,16 @@ export type Fault = (typeof FAULTS)[number]
 
 export interface Settings extends PaceSettings {
   readonly seed: number
-  /** How many found the group. */
+  /** The number of initial members. */
   readonly nodeCount: number
-  /** How many more may join it. */
+  /** The number of members that may join later. */
   readonly spareCount: number
-  /** How long faults happen. */
+  /** The length of the fault phase. */
   readonly stormUnits: number
   readonly faults: ReadonlySet<Fault>
-  /** Units of time a tick. All other times are in these units too. */
+  /** Time units per tick. All other times are in these units too. */
   readonly tickUnits: number
-  /** Which members are wanted as leaders. */
+  /** Leader election priorities. */
   readonly priorities: ReadonlyMap<NodeId, number>
   readonly electionTicksMin: number
   readonly electionTicksMax: number
@@ -52,24 +52,24 @@ export interface Settings extends PaceSettings {
   readonly appendEntriesMax: number
   readonly appendBytesMax: number
   readonly emptyPeerEntriesMax: number
-  /** Inputs that arrive within this time are one step. */
+  /** Inputs that arrive within this time are batched into one step. */
   readonly gatherUnits: number
-  /** How likely a message is late in bad weather, and all behind it that do not overtake. */
+  /** The probability that the `delay` fault delays a message, and with it all later ones that do not overtake. */
   readonly lateChance: number
-  /** A member with more entries to apply lets others lead. */
+  /** A member with a larger apply backlog delays its candidacy. */
   readonly behindEntries: number
-  /** So many entries are one batch of rows: a crash keeps whole batches. */
+  /** The number of entries per batch of rows. A crash keeps only whole batches. */
   readonly tableEntriesMax: number
 }
 
-/** Draws the settings of a seed. Faults in `without` are off, whatever the seed says. */
+/** Generates the settings of a seed. Faults in `without` are always disabled. */
 export function drawSettings(seed: number, without: readonly Fault[] = []): Settings {
   const prng = new Prng(seed * 7919 + 17)
-  // A generator each, so that a new kind of fault does not change what the seeds draw beside it.
+  // One generator per fault, so that adding a fault does not change the other settings of existing seeds.
   const faults = FAULTS.filter((_, at) => new Prng(seed * 7919 + at * 104_729).chance(0.35))
   const electionTicksMin = prng.below(16, 6)
   const happening = new Set(faults.filter((fault) => !without.includes(fault)))
-  // Both at once is more than is promised: the one copy that damage left may be where the older voters do not look.
+  // The guarantees do not cover both together: the only intact copy may be on a member that the old voters do not ask.
   if (happening.has('damagedTail')) happening.delete('members')
   return {
     seed,

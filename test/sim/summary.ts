@@ -1,4 +1,4 @@
-/** What a campaign really did: hours, operations, faults and rare states, summed over its seeds. */
+/** The totals of a campaign over its seeds: hours, operations, faults and rare states. */
 import { OPERATIONS_PER_SECOND_MIN, struck, type Sums } from './aims.ts'
 import type { AnyVerdict, Kind } from './campaign.ts'
 import { Tally } from './tally.ts'
@@ -6,7 +6,7 @@ import { Tally } from './tally.ts'
 const HOUR_MS = 3_600_000
 const RINGS = ['core', 'node', 'service'] as const
 
-/** The aims are about the first two rings. */
+/** The coverage targets apply only to the first two rings. */
 type AnyRing = (typeof RINGS)[number]
 
 class RingSummary {
@@ -56,7 +56,7 @@ export class Summary implements Sums {
     return (this.rings.core.countedMs + this.rings.node.countedMs) / HOUR_MS
   }
 
-  /** One line a fault and a rare state, one a ring, and one for the whole. */
+  /** One line per fault, rare state and ring, and one for the total. */
   get lines(): readonly string[] {
     const rings = RINGS.filter((ring) => this.rings[ring].seeds > 0)
     const seconds = (performance.now() - this.#start) / 1000

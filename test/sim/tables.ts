@@ -1,6 +1,6 @@
 /**
- * The simulated table store of one member: rows that the machine hands out, in batches, each with the index up
- * to which it was applied. Nothing is synced, so a crash keeps the batches up to some point in time.
+ * The simulated table store of one member: batches of rows from the state machine, each with its applied index. Batches
+ * are not synced, so a crash keeps only a prefix of them.
  */
 import { logIndex, type LogIndex } from '../../src/base/brand.ts'
 import type { KvWrite } from '../../src/base/ports.ts'
@@ -14,17 +14,17 @@ interface Batch {
 }
 
 export class SimTables {
-  /** What survives. Keys as text, one character a byte, so that they sort as bytes. */
+  /** The durable rows. Keys are Latin-1 strings, so that they sort as bytes. */
   readonly #rows = new Map<string, Uint8Array>()
   #flushedIndex = logIndex(0)
   #unflushed: Batch[] = []
 
-  /** The machine of the rows that survive stands here. */
+  /** The applied index of the durable rows. */
   get flushedIndex(): LogIndex {
     return this.#flushedIndex
   }
 
-  /** Where the newest batch stands. */
+  /** The applied index of the newest batch. */
   get index(): LogIndex {
     return this.#unflushed.at(-1)?.index ?? this.#flushedIndex
   }
@@ -34,18 +34,18 @@ export class SimTables {
     if (this.#unflushed.length > 200) this.#flush(100)
   }
 
-  /** Keeps the batches up to some point, never a part of one. */
+  /** Keeps a random prefix of the batches, never part of a batch. */
   crash(prng: Prng): void {
     this.#flush(prng.below(this.#unflushed.length + 1))
     this.#unflushed = []
   }
 
-  /** Everything is on the disk, as a sync would have it. */
+  /** Makes all batches durable. */
   sync(): void {
     this.#flush(this.#unflushed.length)
   }
 
-  /** Other rows take the place of all, as one. */
+  /** Replaces all rows atomically. */
   install(index: LogIndex, rows: readonly Row[]): void {
     this.#rows.clear()
     for (const [key, value] of rows) this.#rows.set(textOf(key), value)
@@ -53,7 +53,7 @@ export class SimTables {
     this.#unflushed = []
   }
 
-  /** All rows that survive, in the order of their keys. */
+  /** The durable rows in key order. */
   rows(): Row[] {
     return [...this.#rows]
       .sort(([a], [b]) => (a < b ? -1 : 1))
@@ -72,7 +72,7 @@ export class SimTables {
   }
 }
 
-/** One character a byte, so that texts sort as bytes do. */
+/** One character per byte, so that strings sort as the bytes do. */
 function textOf(key: Uint8Array): string {
   return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1')
 }

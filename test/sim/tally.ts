@@ -1,15 +1,15 @@
-/** What really happened in a run: faults that struck and rare states that were reached, by name. */
+/** Counts a run's injected faults and the rare states that it reached, by name. */
 
 const MINUTE_MS = 60_000
 const FAULT = 'fault: '
 
 export class Tally {
   readonly #counts = new Map<string, number>()
-  /** Numbers of the minutes in which a fault struck. */
+  /** The minutes of the run with at least one fault. */
   readonly #minutes = new Set<number>()
   readonly #nowMs: () => number
 
-  /** `nowMs`: simulated time, for those who ask for minutes. */
+  /** `nowMs` returns simulated time. Only `faultyMs` needs it. */
   constructor(nowMs: () => number = () => 0) {
     this.#nowMs = nowMs
   }
@@ -23,14 +23,14 @@ export class Tally {
     return this.#counts.get(name) ?? 0
   }
 
-  /** How long the minutes are together in which a fault struck, of a run of `simulatedMs`. */
+  /** The total length of the minutes with at least one fault, in a run of `simulatedMs`. */
   faultyMs(simulatedMs: number): number {
     let sum = 0
     for (const minute of this.#minutes) sum += Math.min(MINUTE_MS, simulatedMs - minute * MINUTE_MS)
     return sum
   }
 
-  /** Adds all of another tally. */
+  /** Adds the counts of another tally. */
   join(other: Readonly<Record<string, number>>): void {
     for (const [name, count] of Object.entries(other)) this.add(name, count)
   }

@@ -1,6 +1,6 @@
 /**
- * What happened, as a number: the same seed twice gives the same hash. With `keep` it also keeps the last lines
- * as text, for the story of a seed that failed.
+ * A hash of a run's events, which is the same for every run of a seed. With `keep`, the trace also retains the last
+ * lines as text, for diagnosing a failed seed.
  */
 
 const FNV_PRIME = 0x0100_0193
@@ -30,7 +30,7 @@ export class Trace {
     return this.#lines
   }
 
-  /** An event as a few numbers, and as text when somebody wants to read it. Without `line` it only counts for the hash. */
+  /** Hashes an event's `numbers`. `line` is called only if text is retained; `null` means that the event has none. */
   note(numbers: readonly number[], line: (() => string) | null): void {
     this.#count++
     for (const value of numbers) {

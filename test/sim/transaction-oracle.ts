@@ -1,6 +1,6 @@
 /**
- * What is promised of transactions: each ends once, the same end again answers the same, another one is refused, and
- * nothing but a commit brings a message into a queue.
+ * Checks the guarantees of transactions: each ends once, repeating its resolution returns the same reply, a different
+ * resolution is refused, and only a commit enqueues the message.
  */
 import { assert } from '../../src/base/assert.ts'
 import { ENDED_TRANSACTIONS_MS } from '../../src/base/limits.ts'
@@ -22,7 +22,7 @@ export class TransactionOracle {
   readonly #ends = new Map<TransactionNumber, End | null>()
   committed = 0
 
-  /** How many nobody has ended. */
+  /** The number of open transactions. */
   get open(): number {
     return [...this.#ends.values()].filter((end) => end === null).length
   }
@@ -32,7 +32,7 @@ export class TransactionOracle {
     this.#ends.set(transaction, null)
   }
 
-  /** Where a message came into a queue by this end; `undefined` when none did. */
+  /** Returns where this command enqueued a message, or `undefined` if it enqueued none. */
   ended(
     { transaction, resolution }: EndTransaction,
     reply: Reply,

@@ -1,6 +1,6 @@
 /**
- * The faults of a run: a series of periods, each with one or a few faults or, every fourth time or so, without
- * any. Only kinds that the seed has drawn happen.
+ * The fault schedule of the core ring: a series of periods with a few faults each. About one in four has none. Only the
+ * faults enabled for the seed occur.
  */
 import type { Prng } from '../../src/base/prng.ts'
 import type { StateMachine } from '../../src/base/state-machine.ts'
@@ -9,13 +9,13 @@ import { actOnce } from './operator.ts'
 import type { Fault } from './settings.ts'
 import type { World } from './world.ts'
 
-/** What counts whenever it is drawn. Other faults are counted where they take effect. */
+/** Faults that are counted when chosen. The others are counted where they take effect. */
 const STRIKES: Partial<Record<Fault, string>> = {
   gone: 'wrong word that a member is gone',
   stuckDisk: 'disk that stands still',
 }
 
-/** Changes the weather of `world` from now on until `end`. */
+/** Schedules faults from now until `end`. */
 export function changeWeather<Reply, Machine extends StateMachine<Reply>>(
   world: World<Reply, Machine>,
   prng: Prng,
@@ -61,7 +61,7 @@ function strike<Reply, Machine extends StateMachine<Reply>>(
       world.at(world.now + prng.below(end - world.now, 10), () => world.restart(victim))
     }
   } else if (fault === 'gone') {
-    // A wrong word: the leader lives, and its followers are told otherwise. It may be cut off and lead on in its belief.
+    // A false report that a live member is gone. It may also be isolated, and still consider itself the leader.
     const isCut = prng.chance(0.5)
     for (const member of members) {
       if (member === one) continue
@@ -75,7 +75,7 @@ function strike<Reply, Machine extends StateMachine<Reply>>(
   }
 }
 
-/** During a change the worst line to be cut runs between who is to go and who has come, the leader on either side. */
+/** Chooses the worst partition for a membership change: old voters against new ones, the leader on either side. */
 function parts<Reply, Machine extends StateMachine<Reply>>(
   world: World<Reply, Machine>,
   prng: Prng,
@@ -90,11 +90,11 @@ function parts<Reply, Machine extends StateMachine<Reply>>(
     if (isOld && !(member.leads && prng.chance(0.5))) side.add(member)
     else side.delete(member)
   }
-  // Members that seem to be dead are replaced, of course.
+  // An operator would replace the members that appear dead.
   world.at(world.now + prng.below(40), () => actOnce(world, prng))
 }
 
-/** Any member, rather often the one that leads. */
+/** A random member, biased towards the leader. */
 function pickMember<Reply, Machine extends StateMachine<Reply>>(
   members: readonly Member<Reply, Machine>[],
   prng: Prng,

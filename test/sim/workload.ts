@@ -1,4 +1,4 @@
-/** What runs on top of the replicated log in a simulation: a machine, clients that use it, and their checks. */
+/** The interface of a simulated workload: a state machine, its clients and their checks. */
 import type { LogIndex, NodeId, Term } from '../../src/base/brand.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import type { StateMachine } from '../../src/base/state-machine.ts'
@@ -10,13 +10,13 @@ export type Outcome<Reply> =
   | { readonly type: 'none' }
   | { readonly type: 'unknown' }
 
-/** What a client wants to put into the log, and what it does with the outcome. */
+/** A client's proposal and the callback for its outcome. */
 export interface Action<Reply> {
   readonly data: Uint8Array
   readonly done: (outcome: Outcome<Reply>) => void
 }
 
-/** What a client sees of the member that it asks. The member may have lost its leadership without knowing. */
+/** A client's view of the member that it contacts. The member may have lost its leadership without knowing. */
 export interface Asked<Machine> {
   readonly member: NodeId
   readonly term: Term
@@ -27,14 +27,14 @@ export interface Asked<Machine> {
 }
 
 export interface Workload<Reply, Machine extends StateMachine<Reply>> {
-  /** What the run has reached, by name. */
+  /** Coverage counts of the run, by name. */
   readonly counts: Readonly<Record<string, number>>
-  /** A machine from the rows that a member had flushed; none at the first start. */
+  /** Loads a machine from a member's flushed rows, which are empty at the first start. */
   start(rows: readonly Row[]): Machine
-  /** The next action of a client, or nothing to do. A client has at most one under way. */
+  /** A client's next action, or `null` if it has nothing to do. A client has at most one action in progress. */
   act(client: number, asked: Asked<Machine>, prng: Prng): Action<Reply> | null
-  /** An entry was applied for the first time anywhere. Called in the order of the log, each index once. */
+  /** Called once per index, in log order, when the entry is first applied on any member. */
   observe(index: LogIndex, data: Uint8Array, replies: readonly Reply[]): void
-  /** Everything is quiet and equal: the last checks. */
+  /** Runs the final checks, after the group has converged. */
   finish(machine: Machine): void
 }

@@ -1,6 +1,6 @@
 /**
- * One simulated group from its first start to its last check: an event queue, the members, their network and
- * disks, clients and faults. Everything is drawn from the seed, so the same seed is the same story.
+ * A simulated group in the core ring: an event queue, members, network, disks, clients and faults. All randomness
+ * derives from the seed, so runs are reproducible.
  */
 import { assert, broken } from '../../src/base/assert.ts'
 import { nodeId, type NodeId, type Term } from '../../src/base/brand.ts'
@@ -28,15 +28,15 @@ import { Tally } from './tally.ts'
 import type { Trace } from './trace.ts'
 import type { Asked, Workload } from './workload.ts'
 
-/** Milliseconds a unit of time. */
+/** Milliseconds per time unit. */
 export const UNIT_MS = 10
-/** Entries a member applies in one turn when its machine is slow, in short runs and at a steady rate. */
+/** Entries applied per turn under the `slowApply` fault: in short runs, and at a steady rate. */
 const SLOW_APPLY_MAX = [2, 20] as const
-/** Machines are compared at every so many entries, and in short runs also after each step. */
+/** Machines are compared at this interval of entries, and in short runs also after each step. */
 const COMPARE_EVERY = 32
 const CLOCK_START_MS = 1_700_000_000_000
 
-/** The group, its surroundings and their time, in units. */
+/** The group and its environment. Times are in units of `UNIT_MS`. */
 export class World<Reply, Machine extends StateMachine<Reply>> {
   readonly settings: Settings
   readonly members = new Map<NodeId, Member<Reply, Machine>>()
@@ -53,7 +53,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
   readonly #reads = new ReadChecker()
   readonly #pace: ClientPace
   readonly tally = new Tally(() => this.now * UNIT_MS)
-  /** How many calls of clients had an answer. */
+  /** The number of client calls that got a reply. */
   answered = 0
   now = 0
   stormy = true
@@ -70,7 +70,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
     const all = Array.from({ length: nodeCount + spareCount }, (_, at) => nodeId(at + 1))
     const founders = all.slice(0, nodeCount)
     for (const id of all) {
-      // Who is to join knows nobody and hears from the leader who belongs to the group.
+      // A joining member starts without a configuration and learns it from the leader.
       const options = { ...settings, id, voters: id <= nodeCount ? founders : [] }
       const member: Member<Reply, Machine> = new Member(options, workload, (index, data, replies) => {
         this.#checker.applied(index, data, replies)
@@ -121,7 +121,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
     this.ghost.checkMajority()
   }
 
-  /** The end of a log is damaged now and then, never the last copy of an entry, and nothing that was applied. */
+  /** Sometimes damages the tail of a log, but never the last copy of an entry or an entry in the durable tables. */
   #damageTail({ id, node, tables }: Member<Reply, Machine>): void {
     if (this.#prng.chance(0.5)) return
     const wanted = this.#prng.below(5)
@@ -138,13 +138,13 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
     this.tally.add('fault: damaged tail')
   }
 
-  /** The disk of a member stands still until then. */
+  /** Stalls a member's disk until the given time. */
   stick(member: Member<Reply, Machine>, until: number): void {
     this.#note(member, [3, until], () => `has a disk that stands still until ${until}`)
     this.#stuckUntil.set(member.id, until)
   }
 
-  /** A member hears soon that a peer's process is gone, right or wrong. */
+  /** Reports to a member, after a short delay and possibly falsely, that a peer's process has ended. */
   tellGone(member: Member<Reply, Machine>, peer: NodeId): void {
     if (!member.node.isUp) return
     const life = member.node.raft
@@ -155,7 +155,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
     })
   }
 
-  /** Bad weather ends for good: no fault happens any more. */
+  /** Ends the fault phase permanently. */
   calm(): void {
     this.stormy = false
     this.network.stormy = false
@@ -163,18 +163,18 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
     this.#stuckUntil.clear()
   }
 
-  /** Compares the machines of all who run with those that were at the same entry. */
+  /** Compares each running machine's digest with those recorded at the same index. */
   compareAll(): void {
     for (const member of this.members.values()) if (member.node.isUp) this.#checker.compare(member.machine)
   }
 
-  /** Gives a member an input of its operator. */
+  /** Queues an input for a member and schedules its turn. */
   give(member: Member<Reply, Machine>, input: Input): void {
     member.put(input)
     this.#turnSoon(member)
   }
 
-  /** A member forgets some of its log. */
+  /** Compacts part of a member's log. */
   forget(member: Member<Reply, Machine>, prng: Prng): void {
     member.forget(prng)
     this.#turnSoon(member)
@@ -194,7 +194,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
     member.turnDue = true
     const { gatherUnits, steady } = this.settings
     const life = member.node.raft
-    const least = steady === null ? 0 : 1 // What clients of a steady rate ask for together is one step.
+    const least = steady === null ? 0 : 1 // Batch the simultaneous requests of steady-rate clients into one step.
     const gather = gatherUnits <= least ? least : this.#prng.below(gatherUnits, least)
     this.at(this.now + gather, () => {
       if (member.node.isUp && member.node.raft === life) this.#turn(member)
@@ -229,7 +229,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
     if (isBehind) this.#turnSoon(member)
   }
 
-  /** Counts what is rare. */
+  /** Records coverage marks. */
   #mark(ready: Ready, inputs: readonly Input[]): void {
     const { write, changes, transfers, configuration, roleChange } = ready
     if (write !== null && write.truncateFrom !== null) this.marks.hit('conflict repaired')
@@ -248,7 +248,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
       this.marks.hit(write !== null && write.restore !== null ? 'state taken' : 'state passed over')
     if (ready.reads.length > 0) this.marks.hit('read')
     if (ready.readsRefused.length > 0) this.marks.hit('read refused')
-    // Disks here lose what they confirmed only together with a sign of it: a node is in doubt then.
+    // These disks lose confirmed writes only detectably, which puts the node in doubt.
     assert(ready.losses.length === 0, 'no peer is thought to have lost what it has', { losses: ready.losses })
     for (const { type } of transfers) if (type === 'givenUp') this.marks.hit('transfer given up')
     if (roleChange?.reason === 'the leader hands over to this node') this.marks.hit('transfer done')
@@ -283,7 +283,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
     }
   }
 
-  /** A state goes beside the messages, takes its time, and arrives as a whole or not at all. */
+  /** Sends a snapshot out of band. It takes time, and arrives completely or not at all. */
   #sendState(from: NodeId, to: NodeId, term: Term): void {
     const [sender, receiver] = [this.#member(from), this.#member(to)]
     const state = sender.state()
@@ -300,7 +300,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
     })
   }
 
-  /** With duplicates the same state comes again, when the log has gone on from it. */
+  /** Under the `duplicates` fault, the snapshot may arrive again after the log has advanced past it. */
   #offer(receiver: Member<Reply, Machine>, from: NodeId, term: Term, state: MemberState): void {
     receiver.offer(from, term, state)
     this.#turnSoon(receiver)
@@ -311,7 +311,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
     })
   }
 
-  /** Sometimes the sender hears that its connection broke. */
+  /** Sometimes notifies the sender that its connection broke. */
   #lost({ from, to }: Packet): void {
     if (!this.settings.faults.has('unreachable') || !this.#prng.chance(0.3)) return
     const member = this.#member(from)
@@ -335,7 +335,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
     this.at(done, () => {
       if (!member.node.isUp || member.node.raft !== life) return
       this.#writing.delete(member.id)
-      // One sync serves all that waits, or only some of it.
+      // One sync completes some or all of the pending writes.
       const count = this.#prng.below(member.node.disk.pendingCount + 1, 1)
       let write = 0
       for (let at = 0; at < count; at++) write = member.node.disk.completeNext()
@@ -345,7 +345,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
     })
   }
 
-  /** A client waits a while and then acts at the member that leads, as far as it knows. */
+  /** Schedules a client's next action. */
   #pause(client: number, prng: Prng, served: boolean): void {
     this.at(this.#pace.next(client, this.now, served, prng), () => this.#act(client, prng))
   }
@@ -374,14 +374,14 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
     this.#turnSoon(member)
   }
 
-  /** Somebody reads at a member that thinks it leads: two may think so, and only one of them may answer. */
+  /** Reads at a member that considers itself the leader. Two members may do so, but only one may answer. */
   #read(member: Member<Reply, Machine>): void {
     this.give(member, { type: 'readIndex', ids: [this.#reads.begin(this.ghost.committedCount)] })
   }
 
   /**
-   * What a client sees of a member. Its wall time is what it takes for the majority's (`broker/clock/agreed-time.ts`): with
-   * skew that differs between members, by less than a second.
+   * A client's view of a member. `wall` is its estimate of the majority's time (`broker/clock/agreed-time.ts`).
+   * Under the `skew` fault, it differs between members by 150 ms per member id.
    */
   #ask(member: Member<Reply, Machine>): Asked<Machine> {
     const skew = this.settings.faults.has('skew') ? member.id * 150 : 0

@@ -1,4 +1,4 @@
-/** Seeds that failed once and take longer than `npm test` has time for. */
+/** Regression seeds that are too slow for `npm test`. */
 import { expect, test } from 'vitest'
 import { runLong, runOne } from '../campaign.ts'
 
