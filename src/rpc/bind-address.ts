@@ -18,12 +18,12 @@ LOOPBACK.addAddress('::1', 'ipv6')
 const DEBIAN_HOST_ADDRESS = '127.0.1.1'
 const LOCALHOST = /^(?:(?:.+\.)?localhost[46]?(?:\.localdomain[46]?)?|ip6-localhost|ip6-loopback)\.?$/i
 
-/** What the choice needs to know about this machine. */
+/** The host's network facts that the choice depends on. */
 export interface HostNetwork {
   /** The first address of a name. Rejects if it has none. */
   resolve(name: string): Promise<string>
   hostname(): string
-  /** The address that stands for all interfaces. */
+  /** The address that binds to all interfaces. */
   wildcard(): string
 }
 

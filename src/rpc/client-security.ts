@@ -9,7 +9,7 @@ import { BrokerError, messageOf } from '../base/errors.ts'
 /** RFC 6066 forbids an IP address as the TLS server name, but grpc-js always sends a name. */
 const NO_SERVER_NAME = 'dledger.invalid'
 
-/** What fits into the `authorization` header, whose parts are separated by `,` and `/`. */
+/** An access key must fit into the `authorization` header, whose parts are separated by `,` and `/`. */
 export const ACCESS_KEY = {
   pattern: /^[!-+\-.0-~]{1,256}$/,
   rule: '1 to 256 printable ASCII characters without spaces, commas or slashes',
@@ -29,7 +29,7 @@ export interface ClientTls {
   readonly keyPath?: string | undefined
   /** The name that the server's certificate must have. Default: the host of the address. */
   readonly serverName?: string | undefined
-  /** Takes the place of the files, for a certificate that is held in memory. */
+  /** Replaces the files, for a certificate that is held in memory. */
   readonly context?: SecureContext | undefined
 }
 

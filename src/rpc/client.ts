@@ -1,6 +1,6 @@
 /**
- * A client for one service at one address, on grpc-js. Used by programs of our own: name server clients,
- * the command line, the benches. Every failure is a `BrokerError`.
+ * A grpc-js client for one service at one address, used by the name server clients, the CLI and the benchmarks. Every
+ * failure is a `BrokerError`.
  */
 import { Client, type CallOptions, connectivityState, Metadata, type ServiceError } from '@grpc/grpc-js'
 import { broken } from '../base/assert.ts'
@@ -18,10 +18,9 @@ import { callsOf, type CallDefinition } from './protos.ts'
 import { brokerErrorOf } from './status.ts'
 import type { CallTypes } from './typed-service.ts'
 
-/** After an outage of all nodes a client is back this long after them. grpc-js would wait for up to two minutes. */
+/** Caps the reconnect backoff, so that clients recover quickly from an outage. The grpc-js default is two minutes. */
 const RECONNECT_MS_MAX = 500
 
-/** Where and how to connect. */
 export interface ClientOptions extends ClientSecurity {
   /** The full name of the service, for example `dledger.v1.Admin`. */
   readonly service: string
@@ -29,18 +28,17 @@ export interface ClientOptions extends ClientSecurity {
   readonly address: string
   /** Aborting it destroys the sockets, including one that is still connecting, which `close` leaves open. */
   readonly signal?: AbortSignal
-  /** Hears of each failed call before its caller does. */
+  /** Called for each failed call before its promise rejects. */
   readonly onError?: (error: BrokerError) => void
 }
 
-/** How long a call may take and who may end it earlier. */
 export interface RequestOptions {
   readonly timeoutMs: number
   readonly signal?: AbortSignal
   readonly metadata?: Readonly<Record<string, string>>
 }
 
-/** An open client. Closing it ends its connection and fails calls under way. */
+/** An open client. Closing it ends its connection and fails the calls in progress. */
 export interface ServiceClient<Calls extends CallTypes> extends AsyncDisposable {
   /** Makes a unary call. Rejects with `BrokerError`. */
   call<Name extends keyof Calls & string>(
@@ -48,7 +46,7 @@ export interface ServiceClient<Calls extends CallTypes> extends AsyncDisposable 
     request: Draft<Calls[Name]['request']>,
     options: RequestOptions,
   ): Promise<Calls[Name]['response']>
-  /** Makes a call with a streamed response and gathers the items. Rejects with `BrokerError`. */
+  /** Makes a server-streaming call and collects its items. Rejects with `BrokerError`. */
   collect<Name extends keyof Calls & string>(
     name: Name,
     request: Draft<Calls[Name]['request']>,
@@ -57,11 +55,11 @@ export interface ServiceClient<Calls extends CallTypes> extends AsyncDisposable 
   close(): void
 }
 
-/** A client that also takes responses without end, and tells the end of its connection. */
+/** A client that also supports unbounded response streams and reports the loss of its connection. */
 export interface StreamingClient<Calls extends CallTypes> extends ServiceClient<Calls> {
   /**
-   * Makes a call with a streamed response and hands out the items as they come, the next one when `take` has resolved
-   * if it gives a promise. Rejects with `BrokerError`: with CANCELLED, and the message of what `take` rejected with.
+   * Makes a server-streaming call and passes each item to `take`. If `take` returns a promise, the stream pauses until
+   * it resolves. Rejects with `BrokerError`; if `take` rejects, with CANCELLED and the message of that error.
    */
   each<Name extends keyof Calls & string>(
     name: Name,
@@ -69,11 +67,11 @@ export interface StreamingClient<Calls extends CallTypes> extends ServiceClient<
     options: RequestOptions,
     take: (item: Calls[Name]['response']) => void | Promise<void>,
   ): Promise<void>
-  /** Calls `lost` once, when the connection of the last call ends in another way than by `close`. */
+  /** Calls `lost` once if the connection of the last call ends other than by `close`. */
   whenLost(lost: () => void): void
 }
 
-/** Opens a client. The connection is made at the first call. Throws BAD_REQUEST for unusable TLS files. */
+/** Opens a client, which connects on the first call. Throws BAD_REQUEST for unusable TLS files. */
 export function openClient<Calls extends CallTypes>(options: ClientOptions): StreamingClient<Calls> {
   return new GrpcServiceClient<Calls>(options)
 }

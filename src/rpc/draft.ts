@@ -1,7 +1,4 @@
-/**
- * What a codec takes: a message of which everything may be left out. Decoded messages are complete, written
- * ones need not be.
- */
+/** The input type of an encoder: a message in which every field is optional. Decoded messages are complete. */
 
 /** A message to be encoded: absent and `null` fields are not written. */
 export type Draft<T> = T extends Uint8Array

@@ -1,7 +1,7 @@
-/** Durations and times of apache.rocketmq.v2, which have the same shape, as milliseconds and back. Pure. */
+/** Converts durations and timestamps of apache.rocketmq.v2, which share a shape, to and from milliseconds. Pure. */
 import type { Duration } from './generated/apache-definition.ts'
 
-/** Whole milliseconds, rounded down, possibly negative, within the safe integers; `undefined` when there is none. */
+/** Whole milliseconds, rounded down and clamped to the safe integers. May be negative; `undefined` if absent. */
 export function durationMs(duration: Duration | null | undefined): number | undefined {
   if (duration === null || duration === undefined) return undefined
   const ms = duration.seconds * 1000 + Math.floor(duration.nanos / 1_000_000)

@@ -1,4 +1,4 @@
-/** The standard health service (grpc.health.v1): is this server, or one of its services, ready to serve? */
+/** The standard health service (grpc.health.v1), which reports whether the server or one of its services is ready. */
 import { codecOf } from './protos.ts'
 import { type Flow, GrpcCode, GrpcFailure, type Method } from './service.ts'
 
@@ -7,16 +7,14 @@ const PREFIX = '/grpc.health.v1.Health'
 /** The numbers of ServingStatus. */
 const STATUS = { SERVING: 1, NOT_SERVING: 2, SERVICE_UNKNOWN: 3 } as const
 
-/** What the health of a server is made of. */
 export interface HealthOptions {
-  /** The full names of the services that can be asked about. */
+  /** The full names of the services that can be queried. */
   readonly services: readonly string[]
   readonly isServing: () => boolean
   /** Resolves when `isServing` may have changed; rejects when the signal aborts. */
   readonly changed: (signal: AbortSignal) => Promise<void>
 }
 
-/** The methods of the service. */
 export function healthMethods(options: HealthOptions): readonly Method[] {
   const requests = codecOf<{ readonly service: string }>('grpc.health.v1.HealthCheckRequest')
   const responses = codecOf<{ readonly status: number }>('grpc.health.v1.HealthCheckResponse')

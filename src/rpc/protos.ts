@@ -1,9 +1,10 @@
 /**
- * Owns the loaded definition files: reads each once, with fixed options, and hands out services and codecs.
- * In decoded messages field names are camelCase, enums are numbers, 64-bit numbers are `number`, bytes are a
- * Buffer that is a view of what was decoded. Absent: scalars have their default, sub-messages are `null`,
- * repeated fields and maps are empty; `optional` scalars and members of a oneof are left out. A 64-bit
- * number beyond 2^53 - 1 decodes to one that is not a safe integer. A server scans each request first (`checks/`).
+ * Loads each .proto file once, with fixed options, and provides its services and codecs.
+ *
+ * In decoded messages, field names are camelCase, enums and 64-bit integers are `number`, and bytes are a Buffer view
+ * of the input. Absent scalars have their default, absent sub-messages are `null`, and absent repeated fields and maps
+ * are empty; absent `optional` scalars and oneof members are omitted. A 64-bit value beyond 2^53 - 1 decodes to an
+ * unsafe integer. A server scans each request before decoding it (`checks/`).
  */
 import { fileURLToPath } from 'node:url'
 import {
@@ -18,7 +19,7 @@ import { broken } from '../base/assert.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { Draft } from './draft.ts'
 
-/** The folder of the definition files: the same distance from `src/rpc` as from `dist/rpc`. */
+/** The directory of the .proto files. The relative path is the same from `src/rpc` and from `dist/rpc`. */
 export const PROTO_FOLDER = fileURLToPath(new URL('../../proto', import.meta.url))
 
 const OPTIONS: Options = {
@@ -56,9 +57,9 @@ const FILES: Readonly<Record<string, readonly string[]>> = {
 
 const packages = new Map<string, PackageDefinition>()
 
-/** Bytes to objects and back for one message type. */
+/** Encodes and decodes one message type. */
 export interface MessageCodec<Message extends object> {
-  /** The bytes of a message. Fields that are left out or `null` are not written. */
+  /** Fields that are absent or `null` are not written. */
   readonly encode: (message: Draft<Message>) => Buffer
   /** Throws `BrokerError` BAD_REQUEST when the bytes are not a message of this type. */
   readonly decode: (bytes: Uint8Array) => Message
@@ -95,7 +96,7 @@ export interface FieldShape {
   readonly message: (() => MessageShape) | undefined
 }
 
-/** The part of google.protobuf.DescriptorProto that the shapes are made of. */
+/** The part of google.protobuf.DescriptorProto from which shapes are built. */
 interface Descriptor {
   readonly name: string
   readonly field: readonly { name: string; number: number; label: string; type: string; typeName: string }[]
@@ -181,7 +182,7 @@ function guarded<Message extends object>(
     encode: serialize,
     decode(bytes) {
       try {
-        // A plain Uint8Array is decoded as well, its `bytes` fields are copies.
+        // A plain Uint8Array can be decoded too, but its `bytes` fields are then copies.
         return deserialize(bytes as Buffer)
       } catch (cause) {
         throw new BrokerError('BAD_REQUEST', `the bytes are no ${what}`, { cause })
@@ -191,8 +192,8 @@ function guarded<Message extends object>(
 }
 
 /**
- * The definition files that a service needs, each a serialized google.protobuf.FileDescriptorProto with names as
- * they stand in the files. The loader gives one for each package and leaves their dependencies out.
+ * The files that a service needs, each a serialized google.protobuf.FileDescriptorProto with the original field names.
+ * The loader produces one for each package and omits their dependency lists.
  */
 export function descriptorsOf(serviceName: string): readonly Uint8Array[] {
   const definitions = loadSync([...(FILES[prefixOf(serviceName)] ?? [])], { ...OPTIONS, keepCase: true })

@@ -1,6 +1,6 @@
 /**
- * The border between transport and handlers: what a call looks like to the code that answers it. Requests
- * and responses are bytes; nothing here knows of HTTP/2 or of a library.
+ * The interface between transports and handlers. Requests and responses are bytes; nothing here depends on HTTP/2 or
+ * on a gRPC library.
  */
 import type { X509Certificate } from 'node:crypto'
 import type { Signal } from '../base/signal.ts'
@@ -26,10 +26,9 @@ export const GrpcCode = {
   UNAUTHENTICATED: 16,
 } as const
 
-/** A number of `GrpcCode`. */
 export type GrpcCode = (typeof GrpcCode)[keyof typeof GrpcCode]
 
-/** A call ends with a gRPC status other than OK. `metadata` goes into the trailers, names in lower case. */
+/** Ends a call with a gRPC status other than OK. `metadata` is sent in the trailers; its names are lower case. */
 export class GrpcFailure extends Error {
   readonly code: GrpcCode
   readonly metadata: Readonly<Record<string, string>>
@@ -58,15 +57,15 @@ export interface ForwardedCaller {
   readonly proof: string
 }
 
-/** What a handler may know about its call. Everything is worked out only when it is asked for. */
+/** A handler's view of its call. All values are computed on demand. */
 export interface CallContext {
   /** The value of a metadata entry by its lower-case name; the first one when there are several. */
   metadata(name: string): string | undefined
-  /** Where the client is, `host:port`. */
+  /** The client's address, `host:port`. */
   readonly peer: string
   /** The address of this server that the client connected to, `host:port`. */
   readonly localAddress: string
-  /** The `clock.mono()` time at which the client gives up; Infinity when it waits for ever. */
+  /** The client's deadline in `clock.mono()` time; Infinity if it has none. */
   readonly deadlineMono: number
   /** Aborts when the client cancels, its deadline passes or the connection closes. */
   readonly signal: Signal
@@ -89,20 +88,20 @@ export interface CallContext {
  */
 export type Admission = 'authenticated' | 'anonymous' | GrpcFailure
 
-/** Decides at the request headers, before any of the body is kept. The handler gets the same `context` object. */
+/** Runs on the request headers, before any of the body is buffered. The handler gets the same `context` object. */
 export type Admit = (context: CallContext, path: string) => Admission
 
 /** One request, one response. */
 export type UnaryMethod = (context: CallContext, request: Buffer) => Promise<Uint8Array>
 
-/** The items of a streamed response, and who wants to know what became of them. */
+/** The items of a streamed response, and callbacks that report whether they were delivered. */
 export interface StreamReply {
   readonly items: readonly Uint8Array[]
-  /** The items were handed to a stream that was alive to the end. The client may still not read them. */
+  /** All items were written while the stream was open. The client may still fail to read them. */
   readonly onDelivered?: () => void
   /**
-   * The stream was gone before everything was handed over. `itemsWritten` is 0 when not a byte was written.
-   * Of `onDelivered` and `onLost` exactly one is called, once.
+   * The stream closed before all items were written. `itemsWritten` is 0 if no byte was written. Exactly one of
+   * `onDelivered` and `onLost` is called, once.
    */
   readonly onLost?: (itemsWritten: number) => void
 }
@@ -110,37 +109,37 @@ export interface StreamReply {
 /** One request, several responses that are written in order with backpressure. */
 export type ServerStreamMethod = (context: CallContext, request: Buffer) => Promise<StreamReply>
 
-/** A response that goes on for as long as its handler likes. */
+/** An open-ended response stream, which lasts until its handler returns. */
 export interface Flow {
-  /** Aborts when nothing more can be sent: the client is gone, its deadline has passed, the server stops. */
+  /** Aborts when nothing more can be sent: the client disconnected, its deadline passed, or the server is stopping. */
   readonly over: AbortSignal
   /**
-   * Writes a message and resolves when the client has room for more; to false when it gets nothing more. The message is
-   * charged to the byte budget but never refused: a handler that many clients can run reserves before it reads.
+   * Writes a message and resolves when the client can take more, or to false if the stream has ended. The message is
+   * charged to the byte budget but never refused, so a handler that many clients can run must reserve before it reads.
    */
   send(bytes: Uint8Array): Promise<boolean>
 }
 
-/** One request, responses as they come. The call ends with OK when the promise resolves, or with what it throws. */
+/** One request and an open-ended response. The call ends with OK when the promise resolves, or with its error. */
 export type FlowMethod = (context: CallContext, request: Buffer, flow: Flow) => Promise<void>
 
-/** A call with messages in both directions. Iterating gives the client's messages until it half-closes. */
+/** A bidirectional stream. Iteration yields the client's messages until it half-closes. */
 export interface BidiStream extends AsyncIterable<Buffer> {
-  /** Queues a message. False when the stream is gone; a client that reads too slowly loses its stream. */
+  /** Queues a message. Returns false if the stream is closed, which also happens if the client reads too slowly. */
   send(bytes: Uint8Array): boolean
-  /** Ends the stream with status OK after what was queued. Iterating ends too. */
+  /** Ends the stream with status OK after the queued messages. Iteration ends too. */
   end(): void
 }
 
-/** The call lasts until the promise settles; then the stream ends with OK or with what was thrown. */
+/** The call lasts until the promise settles. The stream then ends with OK or with the error. */
 export type BidiMethod = (context: CallContext, stream: BidiStream) => Promise<void>
 
-/** Why the server took no request: it is larger than the limit, a budget is exhausted, or its credentials are bad. */
+/** Why the server rejected a request: it exceeds the size limit, a budget is exhausted, or its credentials are bad. */
 export type NotTakenReason = 'tooLarge' | 'busy' | 'unauthenticated'
 
 /**
- * The response message to a request that the server did not take, for protocols that tell errors in their responses.
- * Without it such a call ends with RESOURCE_EXHAUSTED or UNAUTHENTICATED.
+ * Builds the response to a request that the server rejected, for protocols that report errors in the response message.
+ * Without it, such a call ends with RESOURCE_EXHAUSTED or UNAUTHENTICATED.
  */
 export type NotTakenReply = (reason: NotTakenReason, message: string) => Uint8Array
 

@@ -1,6 +1,6 @@
 /**
- * The one table between `BrokerError` and gRPC statuses for the dledger.v1 services. The metadata key
- * `dledger-code` names the error, `dledger-outcome` says whether the operation may still have happened.
+ * The only mapping between `BrokerError` and gRPC statuses for the dledger.v1 services. The trailer `dledger-code`
+ * names the error, and `dledger-outcome` reports whether the operation may still have taken effect.
  */
 import { BrokerError, type ErrorCode, type Outcome } from '../base/errors.ts'
 import { GrpcCode, GrpcFailure } from './service.ts'
@@ -55,7 +55,7 @@ const GRPC_CODES: Readonly<Record<ErrorCode, GrpcCode>> = {
   INTERNAL: GrpcCode.INTERNAL,
 }
 
-/** What a status means when the trailers do not name an error. */
+/** The error code for each status, if the trailers name none. */
 const FOREIGN: Readonly<Record<number, ErrorCode>> = {
   [GrpcCode.CANCELLED]: 'CANCELLED',
   [GrpcCode.INVALID_ARGUMENT]: 'BAD_REQUEST',
@@ -66,22 +66,22 @@ const FOREIGN: Readonly<Record<number, ErrorCode>> = {
   [GrpcCode.UNAUTHENTICATED]: 'FORBIDDEN',
 }
 
-/** The statuses with which a server refuses a call. A client library also makes them up, for a call that was under way. */
+/** The statuses with which a server refuses a call. A client library can also synthesize them in mid-call. */
 const REFUSALS: ReadonlySet<number> = new Set([
   GrpcCode.PERMISSION_DENIED,
   GrpcCode.UNIMPLEMENTED,
   GrpcCode.UNAUTHENTICATED,
 ])
 
-/** How a call ends with a `BrokerError`. */
+/** Converts a `BrokerError` to a gRPC status with trailers. */
 export function failureOf(error: BrokerError): GrpcFailure {
   const metadata = { [CODE_KEY]: error.code, [OUTCOME_KEY]: error.outcome }
   return new GrpcFailure(GRPC_CODES[error.code], error.message, { metadata, cause: error })
 }
 
 /**
- * The error that a failed call stands for. `metadata` looks a trailer up. The outcome is `none` only if
- * the server said so: in our trailers, or by refusing the call.
+ * Converts a failed call to a `BrokerError`. `metadata` looks up a trailer. The outcome is `none` only if the server
+ * reported it, either in `dledger-outcome` or by refusing the call.
  */
 export function brokerErrorOf(
   code: number,

@@ -1,6 +1,6 @@
 /**
- * Services with objects instead of bytes, for calls that are not hot: dledger.v1.NameServer and Admin. A
- * handler throws `BrokerError`; the client finds its code and outcome in the trailers.
+ * Services whose handlers use objects instead of bytes, for calls off the hot path: dledger.v1.NameServer and Admin. A
+ * handler throws `BrokerError`, and the client receives its code and outcome in the trailers.
  */
 import { BrokerError } from '../base/errors.ts'
 import { assert, broken } from '../base/assert.ts'

@@ -73,7 +73,7 @@ export class LevelKv implements Kv {
   /** Deletes the store in the directory `path`, which must be closed. Throws STORAGE_FAILED. */
   static async destroy(path: string): Promise<void> {
     try {
-      // The directory may be a mount point, so it is kept. Deleting CURRENT first means a crash leaves no partial store.
+      // Keep the directory, which may be a mount point. Delete CURRENT first, so a crash leaves no partial store.
       const names = await readdir(path).catch((error: unknown) =>
         hasCode(error, 'ENOENT') ? [] : Promise.reject(error),
       )

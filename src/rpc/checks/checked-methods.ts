@@ -1,4 +1,4 @@
-/** Puts the scan of requests in front of the methods of a server, so that nothing behind it decodes unchecked bytes. */
+/** Wraps a server's methods with the request scan, so that no handler decodes unchecked bytes. */
 import { broken, unreachable } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { type CallDefinition, callsOf } from '../protos.ts'
@@ -7,7 +7,7 @@ import { failureOf } from '../status.ts'
 import { RequestScan } from './request-scan.ts'
 
 export interface CheckOptions {
-  /** The paths of methods that never decode their requests: they cut them within limits of their own, or ignore them. */
+  /** The paths of methods that never decode their requests: they slice them under their own limits, or ignore them. */
   readonly exempt?: ReadonlySet<string>
   /** The response that reports a refusal, for a call with a status in its body. Other calls end with a gRPC status. */
   readonly reply?: (call: CallDefinition, error: BrokerError) => Uint8Array | undefined
@@ -19,7 +19,7 @@ export function checkedMethods(methods: readonly Method[], options: CheckOptions
   )
 }
 
-/** The error for a request that breaks a limit; `undefined` for one that may be decoded. */
+/** The error for a request that violates a limit; `undefined` if it may be decoded. */
 export function violationOf(scan: RequestScan, request: Uint8Array): BrokerError | undefined {
   try {
     scan.check(request)

@@ -18,12 +18,12 @@ import {
 } from '../../base/limits.ts'
 
 export interface FieldLimit {
-  /** Of a string. On a message field, this and the next two apply to the strings inside it. */
+  /** For a string. On a message field, this and the next two apply to the strings inside it. */
   readonly bytesMax: number
   /** The string is only displayed, so it need not be valid UTF-8. */
   readonly isLenient: boolean
   readonly code: ErrorCode
-  /** Of a list or a map. */
+  /** For a list or a map. */
   readonly itemsMax: number
   /** The 64-bit number is a bound that is only compared, where clients send 2^63 - 1 for "no limit". */
   readonly isOpenEnded: boolean
@@ -41,7 +41,7 @@ const TOPIC = { bytesMax: NAME_BYTES_MAX, code: 'ILLEGAL_TOPIC' } as const
 const GROUP = { bytesMax: NAME_BYTES_MAX, code: 'ILLEGAL_GROUP' } as const
 const LEDGER = { bytesMax: NAME_BYTES_MAX, code: 'ILLEGAL_LEDGER' } as const
 const FILTER = { bytesMax: FILTER_BYTES_MAX }
-/** The checks of a send have the exact limits, and a code for each. */
+/** Send validation enforces the exact limits, with an error code for each. */
 const MESSAGE_PART = { bytesMax: 4 * MESSAGE_PROPERTIES_BYTES_MAX }
 const DISPLAYED = { bytesMax: REQUEST_BYTES_MAX, isLenient: true }
 const OPEN_ENDED = { isOpenEnded: true }
@@ -124,7 +124,7 @@ export function limitOf(message: string, field: string, outer: FieldLimit): Fiel
   }
 }
 
-/** The most fields and list items of a whole request. */
+/** The maximum number of fields and list items in a whole request. */
 export function fieldsMaxOf(request: string): number {
   return request === 'RegisterRequest' ? 8 * REGISTERED_NAMES_MAX : REQUEST_FIELDS_MAX
 }

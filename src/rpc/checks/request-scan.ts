@@ -92,7 +92,7 @@ export class RequestScan {
     }
   }
 
-  /** Counts an item of the list `field`, or without one, of the request. */
+  /** Counts an item of the list `field`, or of the whole request if `field` is undefined. */
   #count(field: Field | undefined, visit: number): void {
     if (field === undefined) {
       if (++this.#fieldCount <= this.#fieldsMax) return
@@ -133,7 +133,7 @@ export function wireTypeOf({ type }: FieldShape): number {
   return type === 'double' || type.endsWith('fixed64') ? WIRE_FIXED64 : WIRE_VARINT
 }
 
-/** The decoder takes a 32-bit varint of more than five bytes to have ten, and would lose its place after any other. */
+/** The decoder assumes that a 32-bit varint longer than five bytes has ten, so any other length would misalign it. */
 function checkHead(bytes: Uint8Array, { fieldStart, valueStart }: WireReader): void {
   if (valueStart - fieldStart <= VARINT32_BYTES_MAX) return
   let tagEnd = fieldStart + 1

@@ -1,6 +1,6 @@
 /**
- * Runs a `Method` of any kind on a call of grpc-js. The library frames, decompresses and writes; this class keeps the
- * promises of `service.ts` and charges the byte budget with what it can see.
+ * Runs a `Method` of any kind on a grpc-js call. The library frames, decompresses and writes; this class implements the
+ * contract of `service.ts` and charges the byte budget for the bytes that it can observe.
  */
 import type { X509Certificate } from 'node:crypto'
 import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2'
@@ -69,7 +69,7 @@ export class GrpcJsCall implements CallContext, Evictable {
   #sawData = false
   #inputEnded = false
   #hasRun = false
-  /** The status was given to grpc-js, or nobody waits for one. */
+  /** The status was passed to grpc-js, or the call was cancelled. */
   #ended = false
   #isReleased = false
   #moved = true
@@ -115,7 +115,7 @@ export class GrpcJsCall implements CallContext, Evictable {
     return this.#headers[name]?.toString()
   }
 
-  /** Asks the gate, reads the request and runs the handler. */
+  /** Runs admission, reads the request and runs the handler. */
   start(gate: CallGate): void {
     this.#stream.prependListener('data', (chunk: Buffer) => this.#count(chunk))
     this.#call.start({
@@ -131,7 +131,7 @@ export class GrpcJsCall implements CallContext, Evictable {
     )
   }
 
-  /** Ends a two-way stream with OK and an open-ended response with UNAVAILABLE. */
+  /** Ends a bidirectional stream with OK and an open-ended response with UNAVAILABLE. */
   drain(): void {
     if (this.#method.type === 'bidi') this.#finish()
     else if (this.#method.type === 'flow') this.#fail(failureOf(draining()))
@@ -193,7 +193,7 @@ export class GrpcJsCall implements CallContext, Evictable {
     }
   }
 
-  /** Charges the request while its handler runs. That of a stream stays evictable if it is large. */
+  /** Charges the request while its handler runs. A large request of a stream stays evictable. */
   async #handling<T>(request: Buffer, handle: () => Promise<T>): Promise<T> {
     const staysHeld = this.#method.type !== 'unary' && request.byteLength > STREAM_REQUEST_BYTES_MAX
     const bytes = staysHeld ? 0 : request.byteLength
@@ -262,7 +262,7 @@ export class GrpcJsCall implements CallContext, Evictable {
     return message
   }
 
-  /** Sees request bytes before grpc-js, which would buffer them uncharged and refuse a large message in its own words. */
+  /** Counts request bytes before grpc-js, which would buffer them uncharged and use its own error for a large one. */
   #count(chunk: Buffer): void {
     if (this.#ended) return
     const announced = !this.#sawData && chunk.byteLength >= HEAD_BYTES ? chunk.readUInt32BE(1) : 0
@@ -335,7 +335,7 @@ export class GrpcJsCall implements CallContext, Evictable {
     return !this.#isOver
   }
 
-  /** Brings the budget up to date. False when the growth does not fit. */
+  /** Updates the budget. Returns false if the growth does not fit. */
   #charge(): boolean {
     return this.#isReleased || this.#held.resize(this.#incomingBytes + this.#unreadBytes)
   }
@@ -344,7 +344,7 @@ export class GrpcJsCall implements CallContext, Evictable {
     this.#end({ code: Status.OK, details: '' })
   }
 
-  /** Ends the call with anything that was thrown. */
+  /** Ends the call with the status for any thrown value. */
   #fail(error: unknown): void {
     const failure = failureOfThrown(error, this)
     if (this.#isOver) return
@@ -357,7 +357,7 @@ export class GrpcJsCall implements CallContext, Evictable {
     this.#end(statusOf(failure))
   }
 
-  /** Ends the call and tells its handler why. */
+  /** Ends the call and aborts its handler's signal with the error. */
   #abort(error: BrokerError): void {
     this.#fail(failureOf(error))
     this.#aborter.abort(error)

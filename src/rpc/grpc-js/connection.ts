@@ -1,4 +1,4 @@
-/** One client connection on grpc-js: drain, liveness and the terms of the connection limit. */
+/** One client connection on grpc-js: draining, liveness, and the restrictions beyond the connection limit. */
 import type { ServerHttp2Session, ServerHttp2Stream } from 'node:http2'
 import type { Socket } from 'node:net'
 import type { ServerInterceptingCallInterface } from '@grpc/grpc-js'
@@ -17,10 +17,10 @@ import {
 } from '../transport/transport.ts'
 import { closeAfterStatus, statusOf } from './call.ts'
 
-/** All requests of one call that a library serves. The byte budget does not see them. */
+/** Limits the total request bytes of a call that a library serves, because the byte budget does not see them. */
 const LIBRARY_CALL_BYTES_MAX = 64 * 1024
 
-/** What a connection asks of its calls. */
+/** A call as its connection sees it. */
 export interface OpenCall {
   /** A handler is preparing the one reply of the call. */
   readonly owesAnswer: boolean
@@ -73,14 +73,14 @@ export class GrpcJsConnection implements TransportConnection {
     this.drain()
   }
 
-  /** Keeps a call until its stream closes. */
+  /** Tracks a call until its stream closes. */
   add(stream: ServerHttp2Stream, call: OpenCall): void {
     this.#calls.add(call)
     stream.once('close', () => this.#calls.delete(call))
     if (this.#isDraining) call.drain()
   }
 
-  /** Keeps a call that a library serves. Its streams, such as a health watch, would otherwise delay a shutdown. */
+  /** Tracks a call that a library serves. Its streams, such as a health watch, would otherwise delay a shutdown. */
   addLibraryCall(stream: ServerHttp2Stream, call: ServerInterceptingCallInterface): void {
     const end = (failure: GrpcFailure): void => {
       call.sendStatus(statusOf(failure))

@@ -98,7 +98,7 @@ class GrpcJsTransport implements Transport {
     const connection =
       this.#connections.get(stream.session ?? this) ?? broken('a new stream has a connection')
     const timeout = timeoutMs(headers['grpc-timeout']?.toString())
-    // grpc-js truncates a timeout to 32 bits, so one of years, as on a telemetry stream, could expire at once.
+    // grpc-js truncates a timeout to 32 bits, so one of years, as on a telemetry stream, could expire immediately.
     if (timeout > TIMEOUT_MS_MAX || this.#options.methods.has(headers[':path'] ?? ''))
       delete headers['grpc-timeout']
     this.#arrival = { connection, stream, headers, timeoutMs: timeout, ends: connection.ends }
@@ -132,7 +132,7 @@ class GrpcJsTransport implements Transport {
   }
 }
 
-/** What the gate sees of a call that a library serves. */
+/** The context for the admission of a call that a library serves. */
 function libraryContext({ ends, headers }: Arrival): CallContext {
   const metadata = (name: string): string | undefined => headers[name]?.toString()
   return { ...ends, connection: ends, metadata, deadlineMono: Infinity, signal: new Aborter() }

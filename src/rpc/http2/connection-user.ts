@@ -1,29 +1,29 @@
-/** What a connection needs from those who use it: its limits, and who serves the requests. */
+/** The limits of an HTTP/2 connection, and the callbacks that serve its requests. */
 import type { Turns } from '../../base/turns.ts'
 import type { HeaderList } from './header-field.ts'
 import type { Stream } from './stream.ts'
 
 export interface ConnectionOptions {
-  /** Calls at once. More are refused. */
+  /** The limit on concurrent streams. Further streams are refused. */
   readonly streamsMax: number
-  /** What a client may send ahead on one stream, and on all together, in bytes. */
+  /** The receive windows of one stream and of the whole connection. */
   readonly streamWindowBytes: number
   readonly connectionWindowBytes: number
-  /** The size of a request's headers (RFC 9113 section 6.5.2). Announced, and marked in the list when exceeded. */
+  /** The limit on a request's headers (RFC 9113 section 6.5.2). It is advertised; a larger list is `tooLarge`. */
   readonly headersBytesMax: number
-  /** A clock in milliseconds that never goes back. */
+  /** A monotonic clock in milliseconds. */
   readonly mono: () => number
   readonly turns: Turns
 }
 
-/** Who serves what a client asks for. */
+/** Receives the requests and events of a connection. */
 export interface ConnectionUser {
-  /** A request begins. Sets `stream.user`, or ends the stream. */
+  /** A request has begun. Must set `stream.user` or end the stream. */
   request(stream: Stream, headers: HeaderList): void
   /** The client has sent its settings. */
   ready(): void
-  /** Something came from the client. */
+  /** Bytes have arrived from the client. */
   heard(): void
-  /** The connection is closed. Comes once, after all streams were told. `reason` when it was not in order. */
+  /** The connection has closed. Called once, after all streams have closed. `reason` is set for an abnormal close. */
   closed(reason: string | undefined): void
 }

@@ -1,6 +1,6 @@
 /**
- * The server's side of one HTTP/2 connection (RFC 9113): streams that clients open, flow control for what
- * comes in, and limits on what a client can make this side keep or do. It never pushes and has no priorities.
+ * The server side of one HTTP/2 connection (RFC 9113): client-initiated streams, inbound flow control, and limits on
+ * the memory and work that a client can cause. Server push and priorities are not implemented.
  */
 import type { Socket } from 'node:net'
 import { asBrokerError } from '../../base/defects.ts'
@@ -20,16 +20,16 @@ import { Stream, type StreamHost } from './stream.ts'
 import { TokenBucket } from './token-bucket.ts'
 
 /**
- * A client may cancel all its calls at once. These are the further streams that it may reset, or make this side reset,
- * and how many more each second (rapid reset, CVE-2023-44487 and CVE-2025-8671).
+ * The rate limit on stream resets that a client sends or provokes (rapid reset, CVE-2023-44487 and CVE-2025-8671). The
+ * burst is `streamsMax`, since a client may cancel all its calls together, plus this spare.
  */
 const RESETS_SPARE = 1000
 const RESETS_PER_SECOND = 100
-/** SETTINGS that a client may send at once, and how many more each second: each is work for every stream. */
+/** The burst and rate limits on SETTINGS frames, each of which costs work for every stream. */
 const SETTINGS_AT_ONCE = 100
 const SETTINGS_PER_SECOND = 10
 const STREAM_ID_MAX = 0x7fff_ffff
-/** Its answer shows that the client has read what was sent before. */
+/** Its acknowledgement proves that the client has read all earlier frames. */
 const DRAIN_PING = Buffer.from('draining')
 
 export class Connection implements FrameSink, StreamHost {
@@ -47,18 +47,18 @@ export class Connection implements FrameSink, StreamHost {
   #clientSettings = CLIENT_SETTINGS
   #sawSettings = false
   #lastStreamId = 0
-  /** The stream of the DATA that is coming in, `undefined` when it is over already. */
+  /** The stream of the current DATA frame; `undefined` if that stream is already closed. */
   #dataStream: Stream | undefined
-  /** Bytes of the DATA frame that were not handed on: at its end, its padding. */
+  /** The bytes of the current DATA frame that were not delivered. At the end of the frame, this is its padding. */
   #dataLeft = 0
   #receiveWindow: number
-  /** Taken, and not yet given back to the client's window. */
+  /** Bytes consumed but not yet returned to the client with WINDOW_UPDATE. */
   #owed = 0
   #draining: 'no' | 'told' | 'heard' | 'yes' = 'no'
-  /** The last stream that GOAWAY said is served. */
+  /** The last stream id announced in GOAWAY. */
   #lastServedId = Infinity
   #ended = false
-  /** Bytes that came after the end and were dropped. */
+  /** Bytes that were discarded because they arrived after the connection ended. */
   #droppedBytes = 0
   #reason: string | undefined
 
@@ -86,7 +86,7 @@ export class Connection implements FrameSink, StreamHost {
     socket.on('close', () => this.#closed())
   }
 
-  /** Asks for a sign of life: `heard` follows. `payload` has eight bytes. */
+  /** Sends a PING, whose acknowledgement triggers `heard`. `payload` has eight bytes. */
   ping(payload: Uint8Array): void {
     if (this.#ended) return
     this.#outbox.frames.ping(payload, false)
@@ -95,7 +95,7 @@ export class Connection implements FrameSink, StreamHost {
     this.#decoder.shrink()
   }
 
-  /** Resets the streams that wait for the client and have not moved since the last time. */
+  /** Resets the streams that are waiting for the client and have made no progress since the previous call. */
   resetStalled(): void {
     for (const stream of this.streams()) {
       if (!stream.hasStalled()) continue
@@ -104,14 +104,13 @@ export class Connection implements FrameSink, StreamHost {
     }
   }
 
-  /** The open streams. */
   streams(): Iterable<Stream> {
     return this.#streams.values()
   }
 
   /**
-   * Tells the client to go elsewhere, and closes when its streams are over. Those that it opens before it has heard so
-   * are served too, lest a call fails that is on its way (RFC 9113 section 6.8).
+   * Sends GOAWAY, and closes the connection once its streams have finished. Streams that the client opens before it
+   * receives the GOAWAY are still served, so that calls in flight do not fail (RFC 9113 section 6.8).
    */
   drain(): void {
     if (this.#draining !== 'no' || this.#ended) return
@@ -120,12 +119,12 @@ export class Connection implements FrameSink, StreamHost {
     this.ping(DRAIN_PING)
   }
 
-  /** Cuts everything. */
+  /** Closes the socket immediately. */
   destroy(): void {
     this.#socket.destroy()
   }
 
-  // What the parser finds.
+  // The `FrameSink` implementation.
 
   frame(type: number, flags: number, streamId: number, payload: Buffer): void {
     this.#checkTurn(type, streamId)
@@ -157,7 +156,7 @@ export class Connection implements FrameSink, StreamHost {
       case FrameType.pushPromise:
         return protocolError('a client does not push')
       default:
-      // GOAWAY needs no answer, and frames of an unknown type are passed over (RFC 9113 section 4.1).
+      // GOAWAY needs no response, and frames of an unknown type are ignored (RFC 9113 section 4.1).
     }
   }
 
@@ -184,14 +183,14 @@ export class Connection implements FrameSink, StreamHost {
   dataEnds(endsStream: boolean): void {
     const stream = this.#dataStream
     this.#dataStream = undefined
-    // Padding, and bytes that nobody wants, count for the windows as well.
+    // Padding and discarded bytes count toward flow control too.
     if (this.#dataLeft > 0) this.#giveBack(this.#dataLeft)
     if (stream === undefined) return
     if (this.#dataLeft > 0) this.#giveBackTo(stream, this.#dataLeft)
     if (endsStream) stream.receivedEnd()
   }
 
-  // What streams ask for.
+  // The `StreamHost` implementation.
 
   wantsToSend(stream: Stream): void {
     if (!this.#ended) this.#outbox.enqueue(stream)
@@ -236,7 +235,7 @@ export class Connection implements FrameSink, StreamHost {
     }
   }
 
-  /** SETTINGS come first, and nothing comes between the frames of one header block. */
+  /** SETTINGS must come first, and no other frame may interrupt a header block. */
   #checkTurn(type: number, streamId: number): void {
     if (!this.#sawSettings && type !== FrameType.settings) protocolError('SETTINGS come first')
     const open = this.#blocks.openStreamId
@@ -244,7 +243,7 @@ export class Connection implements FrameSink, StreamHost {
     protocolError('a header block is not complete')
   }
 
-  /** Decoded in any case: the table of the connection depends on it. */
+  /** Every block is decoded, because it may update the connection's HPACK table. */
   #block(block: WholeBlock | undefined): void {
     if (block === undefined) return
     const { streamId, endsStream } = block
@@ -263,7 +262,7 @@ export class Connection implements FrameSink, StreamHost {
       const { windowBytes } = this.#clientSettings
       const stream = new Stream(streamId, this, windowBytes, this.#options.streamWindowBytes)
       this.#streams.set(streamId, stream)
-      // Before the call begins, so that one without a body is never told to stop.
+      // Set before the call begins, so that a request without a body never receives RST_STREAM.
       if (endsStream) stream.inputEnded = true
       this.#user.request(stream, headers)
     }
@@ -290,7 +289,7 @@ export class Connection implements FrameSink, StreamHost {
     const before = this.#clientSettings
     this.#clientSettings = settingsAfter(before, payload)
     if (this.#clientSettings.speaksOfTable) this.#outbox.frames.tableChanged()
-    // Before anything that only the new settings allow.
+    // The acknowledgement must precede any frame that only the new settings allow.
     this.#outbox.frames.settingsAck()
     const change = this.#clientSettings.windowBytes - before.windowBytes
     if (change !== 0) {
@@ -323,14 +322,14 @@ export class Connection implements FrameSink, StreamHost {
     stream.receivedReset()
   }
 
-  /** The stream with that number; `undefined` when it is over. Throws for one that was never opened. */
+  /** Returns `undefined` for a closed stream. Throws for a stream that was never opened. */
   #known(streamId: number): Stream | undefined {
     const opened = streamId % 2 === 1 && streamId <= this.#lastStreamId
     if (!opened) protocolError('a frame of a stream that is not open')
     return this.#streams.get(streamId)
   }
 
-  /** The client broke a rule that ends one stream, open or not. */
+  /** Handles a stream error, whether or not the stream is open. */
   #fault(streamId: number, code: Http2Code): void {
     const stream = this.#streams.get(streamId)
     if (stream === undefined) {
@@ -368,13 +367,13 @@ export class Connection implements FrameSink, StreamHost {
     for (const stream of this.#streams.values()) stream.close()
   }
 
-  /** The last stream that is served never grows again: the client may have asked somebody else for the others. */
+  /** The announced last stream id must never increase: the client may have retried later streams elsewhere. */
   #goAway(code: Http2Code, reason: string): void {
     this.#lastServedId = Math.min(this.#lastServedId, this.#lastStreamId)
     this.#outbox.frames.goAway(this.#lastServedId, code, reason)
   }
 
-  /** Requests that the client had ready may leave it right behind its first answer: the second one is the end. */
+  /** Queued requests may follow the client's first PING acknowledgement, so the final GOAWAY waits for a second one. */
   #drainHeard(): void {
     if (this.#draining === 'told') {
       this.#draining = 'heard'
@@ -391,8 +390,8 @@ export class Connection implements FrameSink, StreamHost {
   }
 
   /**
-   * Sends what was gathered and the end. The client closes when it has read that: closing here at once, with
-   * bytes of the client still coming, could cut off the last answers.
+   * Flushes the output and half-closes the socket; the client closes it after reading everything. A full close while
+   * the client is still sending could discard the last responses.
    */
   #end(): void {
     this.#ended = true
@@ -400,7 +399,7 @@ export class Connection implements FrameSink, StreamHost {
     this.#outbox.end()
   }
 
-  /** A client that goes on for longer than its window is not closing. */
+  /** A client that sends more than one window after the end is not going to close, so its socket is destroyed. */
   #drop(bytes: number): void {
     this.#droppedBytes += bytes
     if (this.#droppedBytes > this.#options.connectionWindowBytes) this.#socket.destroy()

@@ -1,6 +1,6 @@
 /**
- * The streams that this side ended before the client did: what is still under way on them is no fault of the
- * client (RFC 9113 section 5.1, closed). Only the last ones are known, which covers more than one round trip.
+ * The streams that the server closed before the client did. Frames still in flight on them are not client errors (RFC
+ * 9113 section 5.1, closed). Only the most recent are remembered, which covers more than one round trip.
  */
 const STREAMS_MAX = 4096
 

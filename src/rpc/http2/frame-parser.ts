@@ -1,6 +1,6 @@
 /**
- * Cuts what a client sends into frames. DATA is handed on as it comes, in views of the bytes that were read;
- * all other frames are put together first.
+ * Splits a client's bytes into frames. DATA is delivered incrementally, as views of the read buffers; all other frames
+ * are reassembled first.
  */
 import {
   ConnectionError,
@@ -12,29 +12,29 @@ import {
   PREFACE,
 } from './protocol.ts'
 
-/** Takes frames in order. May throw `ConnectionError` to end the connection. */
+/** Receives frames in order. May throw `ConnectionError` to end the connection. */
 export interface FrameSink {
-  /** A frame other than DATA. The payload is a view that may not be kept. */
+  /** A frame other than DATA. The payload is a view that must not be retained. */
   frame(type: number, flags: number, streamId: number, payload: Buffer): void
-  /** A DATA frame begins. `length` is what counts for flow control, padding included. */
+  /** A DATA frame begins. `length` is its flow-controlled size, including padding. */
   dataBegins(streamId: number, length: number): void
-  /** Some of its bytes, never empty. They stay as they are and may be kept. */
+  /** A non-empty part of the DATA payload. The bytes never change and may be retained. */
   data(chunk: Buffer): void
-  /** It is over. */
+  /** The DATA frame has ended. */
   dataEnds(endsStream: boolean): void
 }
 
 const prefaceBytes = Buffer.from(PREFACE)
-/** A view of no bytes of a chunk would keep the whole chunk. */
+/** An empty view of a chunk would retain the whole chunk. */
 const nothing = Buffer.alloc(0)
 
 export class FrameParser {
   readonly #sink: FrameSink
-  /** How much of the preface was seen. */
+  /** The number of preface bytes received. */
   #prefaceSeen = 0
-  // Rule: bytes are gathered here only while a frame header or the payload of a frame that is no DATA is cut.
+  // Rule: holds bytes only while a frame header, or the payload of a frame other than DATA, is incomplete.
   #gathered: Buffer = nothing
-  /** Bytes of DATA that are still to come, and the padding behind them. */
+  /** The remaining bytes of the DATA payload, and of the padding after it. */
   #dataLeft = 0
   #paddingLeft = 0
   #inData = false
@@ -45,12 +45,12 @@ export class FrameParser {
     this.#sink = sink
   }
 
-  /** Hands over nothing more, also of the chunk that is being cut. */
+  /** Stops delivering frames, including the rest of the current chunk. */
   stop(): void {
     this.#stopped = true
   }
 
-  /** Throws `ConnectionError` for bytes that are no frames, and what the sink throws. */
+  /** Throws `ConnectionError` for malformed frames, and propagates the sink's errors. */
   push(bytes: Buffer): void {
     let at = this.#prefaceSeen < prefaceBytes.length ? this.#preface(bytes) : 0
     let chunk = bytes
@@ -80,7 +80,7 @@ export class FrameParser {
     return end
   }
 
-  /** Takes one frame, or the begin of DATA. Returns `at` when more bytes are needed. */
+  /** Parses one frame, or the start of a DATA frame. Returns `at` if more bytes are needed. */
   #frameAt(chunk: Buffer, at: number): number {
     if (chunk.length - at < FRAME_HEADER_BYTES) return at
     const length = chunk.readUIntBE(at, 3)

@@ -1,7 +1,7 @@
-/** What each kind of frame must look like by itself (RFC 9113 section 6). All of these throw `ConnectionError`. */
+/** Stateless validation of frames (RFC 9113 section 6). Violations throw `ConnectionError`. */
 import { ConnectionError, Flag, FrameType, Http2Code } from './protocol.ts'
 
-/** The bytes that a payload of that type has, for types that have a size. */
+/** The payload size of each fixed-size frame type. */
 const SIZES: ReadonlyMap<number, number> = new Map([
   [FrameType.ping, 8],
   [FrameType.windowUpdate, 4],
@@ -22,7 +22,7 @@ export function checkFrame(type: number, flags: number, streamId: number, payloa
   }
 }
 
-/** A number of 31 bits at the begin of a payload that has room for it. */
+/** Reads a 31-bit number at the start of a payload, which must have at least four bytes. */
 export function uint31(payload: Buffer): number {
   return payload.readUInt32BE(0) & 0x7fff_ffff
 }
@@ -35,12 +35,12 @@ function frameSizeError(message: string): never {
   throw new ConnectionError(Http2Code.frameSizeError, message)
 }
 
-/** Ends the connection: more was sent, or allowed, than a window can hold. */
+/** Ends the connection because a window was exceeded or has overflowed. */
 export function flowControlError(message: string): never {
   throw new ConnectionError(Http2Code.flowControlError, message)
 }
 
-/** Ends the connection of a client that makes more work than it may. */
+/** Ends the connection of a client that has exceeded a rate limit. */
 export function tooBusy(message: string): never {
   throw new ConnectionError(Http2Code.enhanceYourCalm, message)
 }

@@ -1,9 +1,9 @@
-/** Makes the frames of one connection and gathers them until they are taken. */
+/** Encodes the frames of one connection and buffers them until `take` is called. */
 import { GatherBuffer } from '../../base/gather-buffer.ts'
 import { Flag, FRAME_BYTES_MAX, FRAME_HEADER_BYTES, FrameType, type Http2Code } from './protocol.ts'
 import { NO_TABLE } from './hpack-encoder.ts'
 
-/** Enough for the answers of a turn; 10,000 connections have one each while they are busy. */
+/** Enough for the responses of one event loop turn. Each of 10,000 connections holds one while it is busy. */
 const SLAB_BYTES = 16 * 1024
 const PING_BYTES = 8
 const DEBUG_BYTES_MAX = 256
@@ -12,7 +12,7 @@ export class FrameWriter {
   readonly #gathered = new GatherBuffer(SLAB_BYTES)
   #noTableDue = false
 
-  /** How many bytes wait to be taken. */
+  /** The number of buffered bytes. */
   get bytes(): number {
     return this.#gathered.bytes
   }
@@ -26,12 +26,12 @@ export class FrameWriter {
     this.#gathered.shrink()
   }
 
-  /** The client changed the size of the table that this side never uses: it wants to be told a size. */
+  /** The client set its HPACK table size. It expects a size update, although the encoder never uses the table. */
   tableChanged(): void {
     this.#noTableDue = true
   }
 
-  /** A block made by `headerBlock`. Large ones are continued in further frames. */
+  /** Writes a block from `headerBlock`, with CONTINUATION frames if it is large. */
   headers(streamId: number, block: Uint8Array, endsStream: boolean): void {
     const whole = this.#noTableDue ? Buffer.concat([NO_TABLE, block]) : block
     this.#noTableDue = false
@@ -50,7 +50,7 @@ export class FrameWriter {
     }
   }
 
-  /** At most a frame of bytes. They must not change any more. */
+  /** `bytes` must fit into one frame and must not be modified afterwards. */
   data(streamId: number, bytes: Uint8Array, endsStream: boolean): void {
     this.#head(bytes.length, FrameType.data, endsStream ? Flag.endStream : 0, streamId)
     this.#gathered.add(bytes)

@@ -1,18 +1,18 @@
-/** Puts header blocks together: a HEADERS frame and the CONTINUATION frames behind it (RFC 9113 section 6.2). */
+/** Reassembles header blocks from a HEADERS frame and its CONTINUATION frames (RFC 9113 section 6.2). */
 import { ConnectionError, Flag, Http2Code } from './protocol.ts'
 
 /** A compressed block is at most this long. */
 const BLOCK_BYTES_MAX = 64 * 1024
-/** A block comes in at most so many frames: each costs more to keep than its bytes (CVE-2024-27316). */
+/** Limits the frames of one block, because each costs more memory than its bytes (CVE-2024-27316). */
 const PARTS_MAX = 16
 const PRIORITY_BYTES = 5
 
-/** A block that is whole. `bytes` may be a view that is not to be kept. */
+/** A complete block. `bytes` may be a view that must not be retained. */
 export interface WholeBlock {
   readonly streamId: number
   readonly endsStream: boolean
   readonly bytes: Buffer
-  /** Its stream was said to depend on itself. */
+  /** Whether its priority field makes the stream depend on itself. */
   readonly dependsOnItself: boolean
 }
 
@@ -24,12 +24,12 @@ interface OpenBlock extends Omit<WholeBlock, 'bytes'> {
 export class HeaderBlocks {
   #open: OpenBlock | undefined
 
-  /** The stream whose block is still coming: nothing else may come on the connection. */
+  /** The stream whose block is incomplete. No other frame is allowed on the connection meanwhile. */
   get openStreamId(): number | undefined {
     return this.#open?.streamId
   }
 
-  /** Takes the payload of HEADERS. Throws `ConnectionError`. */
+  /** Consumes a HEADERS payload. Throws `ConnectionError`. */
   begin(flags: number, streamId: number, payload: Buffer): WholeBlock | undefined {
     let start = 0
     let end = payload.length
@@ -45,7 +45,7 @@ export class HeaderBlocks {
     const endsStream = (flags & Flag.endStream) !== 0
     const bytes = end - start === payload.length ? payload : payload.subarray(start, end)
     if ((flags & Flag.endHeaders) !== 0) return { streamId, endsStream, bytes, dependsOnItself }
-    // The payload may not be kept.
+    // Copied, because the payload must not be retained.
     this.#open = {
       streamId,
       endsStream,
@@ -56,7 +56,7 @@ export class HeaderBlocks {
     return undefined
   }
 
-  /** Takes the payload of CONTINUATION, which belongs to the open block. Throws `ConnectionError`. */
+  /** Consumes a CONTINUATION payload of the open block. Throws `ConnectionError`. */
   continue(flags: number, payload: Buffer): WholeBlock | undefined {
     const open = this.#open
     if (open === undefined) throw new ConnectionError(Http2Code.protocolError, 'CONTINUATION of nothing')

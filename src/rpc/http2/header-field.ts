@@ -1,20 +1,20 @@
 /**
- * One header field as it is kept in tables and lists. What a name means for a request is worked out once,
- * when the field is made, for most fields of a call come out of a table.
+ * A header field as stored in HPACK tables and header lists. Each field is classified once, when it is created,
+ * because most fields of a call come from a table.
  */
-/** What a field is for a request: a pseudo-header, a usual one, or one that HTTP/2 forbids. */
+/** A field is a regular header, a pseudo-header, or forbidden by HTTP/2. */
 export type FieldKind = 'regular' | 'method' | 'scheme' | 'authority' | 'path' | 'forbidden'
 
-/** A name and a value, one character an octet. */
+/** A name and a value, with one character per octet. */
 export interface HeaderField {
   readonly name: string
   readonly value: string
-  /** What the name means, whatever the value. */
+  /** The kind by name alone, regardless of the value. */
   readonly nameKind: FieldKind
   readonly kind: FieldKind
 }
 
-/** Names that are not what their characters say. */
+/** The names that need special treatment. */
 const NAMED: ReadonlyMap<string, FieldKind> = new Map<string, FieldKind>([
   [':method', 'method'],
   [':scheme', 'scheme'],
@@ -31,7 +31,7 @@ const NAME = /^[!#$%&'*+\-.^_`|~0-9a-z]+$/
 // oxlint-disable-next-line no-control-regex
 const NO_VALUE = /[\0\r\n]/
 
-/** What one field adds to the size of a list or table (RFC 7541 section 4.1). */
+/** A field's contribution to the size of a list or table (RFC 7541 section 4.1). */
 export function sizeOf(field: HeaderField): number {
   return field.name.length + field.value.length + 32
 }
@@ -40,7 +40,7 @@ export function headerField(name: string, value: string): HeaderField {
   return fieldOf(name, value, NAMED.get(name) ?? (NAME.test(name) ? 'regular' : 'forbidden'))
 }
 
-/** The name of that field with another value: its name need not be looked at again. */
+/** The same field with another value. The name is not validated again. */
 export function withValue({ name, nameKind }: HeaderField, value: string): HeaderField {
   return fieldOf(name, value, nameKind)
 }
@@ -53,7 +53,7 @@ function fieldOf(name: string, value: string, nameKind: FieldKind): HeaderField 
 /** The fields of one header block, in the order of their arrival. */
 export class HeaderList {
   readonly #fields: readonly HeaderField[]
-  /** The fields were larger than the limit; `fields` ends where it was reached. */
+  /** Whether the fields exceeded the limit. The list is then truncated at the limit. */
   readonly tooLarge: boolean
 
   constructor(fields: readonly HeaderField[], tooLarge: boolean) {
@@ -67,7 +67,7 @@ export class HeaderList {
     return undefined
   }
 
-  /** Why this is no request (RFC 9113 section 8.3.1); `undefined` when it is one. */
+  /** Why these headers are not a valid request (RFC 9113 section 8.3.1); `undefined` if they are. */
   requestFault(): string | undefined {
     let method = 0
     let scheme = 0
@@ -91,7 +91,7 @@ export class HeaderList {
     return complete || this.tooLarge ? undefined : 'pseudo-headers are missing or doubled'
   }
 
-  /** Whether these may end a request. */
+  /** Whether these fields are valid as trailers. */
   get areTrailers(): boolean {
     return this.#fields.every(({ kind }) => kind === 'regular')
   }

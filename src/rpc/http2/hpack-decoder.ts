@@ -1,13 +1,13 @@
 /**
- * Decodes header blocks (RFC 7541). The table that the client fills lives as long as the connection, so every
- * block is decoded, also of streams that nobody wants any more.
+ * Decodes header blocks (RFC 7541). The dynamic table lives as long as the connection, so every block must be decoded,
+ * even for streams that are closed or refused.
  */
 import { headerField, type HeaderField, HeaderList, sizeOf, withValue } from './header-field.ts'
 import { STATIC_TABLE } from './hpack-static-table.ts'
 import { huffmanText } from './huffman.ts'
 import { ConnectionError, HEADER_TABLE_BYTES_DEFAULT, Http2Code } from './protocol.ts'
 
-/** More bits than any index, size or length of ours has. */
+/** More bits than any acceptable index, size or length needs. */
 const INTEGER_BITS_MAX = 28
 
 /** Bounds the literal fields that a connection remembers: their position in the block, and their encoded size. */
@@ -22,7 +22,7 @@ interface Literal {
 }
 
 export class HpackDecoder {
-  /** What a list may have, each field counted as in a table (RFC 9113 section 6.5.2). */
+  /** The limit on a header list, with fields sized as in a table (RFC 9113 section 6.5.2). */
   readonly #listBytesMax: number
   /** Newest first. */
   #table: HeaderField[] = []
@@ -37,7 +37,7 @@ export class HpackDecoder {
     this.#listBytesMax = listBytesMax
   }
 
-  /** Decodes one whole block. Throws `ConnectionError` COMPRESSION_ERROR for bytes that are none. */
+  /** Decodes one complete block. Throws `ConnectionError` COMPRESSION_ERROR if it is malformed. */
   decode(block: Buffer): HeaderList {
     this.#block = block
     this.#at = 0
@@ -125,7 +125,7 @@ export class HpackDecoder {
     this.#shrink(bytesMax)
   }
 
-  /** Drops the oldest fields until the rest has at most `bytesMax`. */
+  /** Evicts the oldest fields until the table has at most `bytesMax`. */
   #shrink(bytesMax: number): void {
     while (this.#tableBytes > bytesMax) {
       const oldest = this.#table.pop()
@@ -134,7 +134,7 @@ export class HpackDecoder {
     }
   }
 
-  /** A number whose first bits are the last `prefixBits` of this byte (section 5.1). */
+  /** Reads an integer with a prefix of `prefixBits` bits (section 5.1). */
   #integer(prefixBits: number): number {
     const mask = (1 << prefixBits) - 1
     let value = this.#byte() & mask
@@ -147,7 +147,7 @@ export class HpackDecoder {
     }
   }
 
-  /** A string (section 5.2). */
+  /** Reads a string literal (section 5.2). */
   #text(): string {
     const isHuffman = ((this.#block[this.#at] ?? 0) & 0x80) !== 0
     const length = this.#integer(7)

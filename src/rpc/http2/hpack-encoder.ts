@@ -1,13 +1,13 @@
 /**
- * Encodes header blocks without a table: literals that nobody keeps, names of the static table by number. A
- * block so made is the same on every connection, so the usual ones are made once.
+ * Encodes header blocks with only the static table and unindexed literals. Such a block is the same on every
+ * connection, so the common ones are encoded once.
  */
 import { STATIC_TABLE } from './hpack-static-table.ts'
 
-/** Tells the client that this side keeps no table. Due in the first block after it changed the size. */
+/** A dynamic table size update to 0. It must start the first block after the client has changed the size. */
 export const NO_TABLE = Uint8Array.of(0x20)
 
-/** Fields in order, names in lower case, values of one octet a character. */
+/** Fields in order, with lower-case names, and values with one octet per character. */
 export type Fields = readonly (readonly [name: string, value: string])[]
 
 export function headerBlock(fields: Fields): Buffer {
@@ -27,7 +27,7 @@ function text(characters: string): readonly Uint8Array[] {
   return [integer(0, 7, bytes.byteLength), bytes]
 }
 
-/** A number whose first bits are the last `prefixBits` of the first byte (RFC 7541 section 5.1). */
+/** Encodes an integer with a prefix of `prefixBits` bits (RFC 7541 section 5.1). */
 function integer(pattern: number, prefixBits: number, value: number): Uint8Array {
   const mask = (1 << prefixBits) - 1
   if (value < mask) return Uint8Array.of(pattern | value)

@@ -1,4 +1,4 @@
-/** The fields that every connection knows (RFC 7541 appendix A). Field 1 is the first. */
+/** The HPACK static table (RFC 7541 appendix A). HPACK indexes start at 1. */
 import { headerField, type HeaderField } from './header-field.ts'
 
 const FIELDS = `:authority

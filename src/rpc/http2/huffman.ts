@@ -3,7 +3,7 @@
  * from the length of each symbol's code alone, in the order of lengths and then of symbols.
  */
 
-/** The bits of the code of each octet. */
+/** The code length of each octet, in bits. */
 // biome-ignore format: sixteen in a line
 const CODE_LENGTHS = [
   13, 23, 28, 28, 28, 28, 28, 28, 28, 24, 30, 28, 28, 30, 28, 28,
@@ -29,20 +29,20 @@ const CODE_LENGTH_MAX = 30
 const TABLE_SIZE = 256
 
 /**
- * Tables of 256 places, one for each level of eight bits, one behind the other. A place holds 0 (no such
- * code), a symbol (`symbol << 4 | bits used`, with LEAF set), or the number of the table for the next bits.
+ * Concatenated lookup tables of 256 entries, each of which decodes eight bits. An entry holds 0 (no such code), a
+ * symbol (`symbol << 4 | bits used`, with LEAF set), or the number of the table for the next bits.
  */
 const LEAF = 1 << 16
 const places = buildTables()
 
 /** The shortest code of an octet has five bits. */
 const BITS_MIN = 5
-/** Where the usual text is put together: a text made character by character costs three times as much. */
+/** A scratch buffer for strings of typical length. Building a string by character costs three times as much. */
 const usual = Buffer.allocUnsafeSlow(4096)
 
 /**
- * Decodes bytes `start` to `end` (exclusive) into a text of one character an octet. `undefined` when they are
- * no such code: a wrong end, or the end-of-string symbol.
+ * Decodes bytes `start` to `end` (exclusive) into a string with one character per octet. Returns `undefined` for
+ * invalid padding or the end-of-string symbol.
  */
 export function huffmanText(bytes: Uint8Array, start: number, end: number): string | undefined {
   const octetsMax = Math.floor(((end - start) * 8) / BITS_MIN)
@@ -59,7 +59,7 @@ export function huffmanText(bytes: Uint8Array, start: number, end: number): stri
       bitCount += 8
       at++
     }
-    // At the end the missing bits are ones, as padding is.
+    // At the end of the input, missing bits are filled with ones, like padding.
     const index = bitCount >= 8 ? bits >> (bitCount - 8) : (bits << (8 - bitCount)) | (0xff >> bitCount)
     const place = places[table * TABLE_SIZE + (index & 0xff)] as number
     if (place === 0) return undefined

@@ -1,16 +1,16 @@
 /**
- * What goes out on one connection. Everything that a turn of the event loop wants to send leaves as one
- * write. DATA stops at the windows of the client and, so that nothing piles up for a client that does not
- * read, while the socket holds more than SOCKET_BYTES_MAX; it then waits in its stream. Streams take turns.
+ * The output of one connection. All frames of one event loop turn are sent in a single write. DATA waits in its stream
+ * while the client's windows are exhausted or the socket buffers more than SOCKET_BYTES_MAX, so that output does not
+ * accumulate for a client that does not read. Streams are served round-robin.
  */
 import type { Socket } from 'node:net'
 import { FrameWriter } from './frame-writer.ts'
 import { FRAME_BYTES_MAX, WINDOW_BYTES_DEFAULT, WINDOW_BYTES_MAX } from './protocol.ts'
 import type { Stream } from './stream.ts'
 
-/** DATA waits in its stream while the socket holds more than that. */
+/** DATA waits in its stream while the socket buffers more than this. */
 const SOCKET_BYTES_MAX = 256 * 1024
-/** A client that lets so many bytes pile up does not read: it is cut. */
+/** The connection is destroyed if the client leaves more bytes than this unread. */
 const UNREAD_BYTES_MAX = 4 * 1024 * 1024
 
 export class Outbox {
@@ -30,7 +30,7 @@ export class Outbox {
     socket.on('drain', () => this.#pump())
   }
 
-  /** For frames other than DATA: they leave with this turn. */
+  /** The writer for frames other than DATA. Accessing it schedules a flush in this turn. */
   get frames(): FrameWriter {
     if (!this.#flushScheduled) {
       this.#flushScheduled = true
@@ -39,10 +39,10 @@ export class Outbox {
     return this.#writer
   }
 
-  /** A stream has bytes to send, or only its end. */
+  /** Schedules a stream that has bytes or trailers to send. */
   enqueue(stream: Stream): void {
     if (stream.queued) return
-    // An end without bytes needs no window, so it does not wait behind those that do.
+    // Trailers alone need no window, so they do not queue behind streams that do.
     if (stream.pendingBytes === 0) {
       stream.settle()
       return
@@ -52,13 +52,13 @@ export class Outbox {
     this.#pump()
   }
 
-  /** A stream that waits its turn is over. */
+  /** Removes a queued stream that has closed. */
   remove(stream: Stream): void {
     stream.queued = false
     this.#queue.splice(this.#queue.indexOf(stream), 1)
   }
 
-  /** The window of the connection grows. False beyond what a window may have. */
+  /** Increases the connection's send window. Returns false if it would exceed the maximum. */
   widen(bytes: number): boolean {
     if (this.#window + bytes > WINDOW_BYTES_MAX) return false
     this.#window += bytes
@@ -66,12 +66,12 @@ export class Outbox {
     return true
   }
 
-  /** Lets go of memory that an idle connection does not need. */
+  /** Releases memory that an idle connection does not need. */
   shrink(): void {
     this.#writer.shrink()
   }
 
-  /** Hands over to the system what was gathered, as one write. */
+  /** Writes the buffered frames to the socket in one write. */
   flush(): void {
     this.#flushScheduled = false
     if (this.#ended || this.#writer.bytes === 0) return
@@ -88,7 +88,7 @@ export class Outbox {
     else this.#pump()
   }
 
-  /** Sends what was gathered, and the end. */
+  /** Flushes the buffered frames and half-closes the socket. */
   end(): void {
     this.flush()
     this.#ended = true
@@ -106,10 +106,10 @@ export class Outbox {
     this.#pumping = false
   }
 
-  /** Sends one frame of a stream and puts it behind the others if more can go. */
+  /** Sends one frame of a stream, and requeues the stream if it has more. */
   #serve(stream: Stream): void {
     const bytes = stream.next(Math.min(FRAME_BYTES_MAX, stream.sendWindow, this.#window))
-    // Only its own window can be in the way here: it comes again when that grows.
+    // Only the stream's own window can block it here. It is requeued when that window grows.
     if (bytes === undefined) return
     stream.sendWindow -= bytes.length
     this.#window -= bytes.length

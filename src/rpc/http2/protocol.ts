@@ -1,16 +1,16 @@
-/** The numbers of HTTP/2 (RFC 9113) and what may go wrong in it. */
+/** The constants and errors of HTTP/2 (RFC 9113). */
 
-/** What a client sends before its first frame. */
+/** The bytes that a client sends before its first frame. */
 export const PREFACE = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'
 
 export const FRAME_HEADER_BYTES = 9
-/** The payload of a frame is at most this long in both directions, unless the peer takes more. */
+/** The maximum frame payload in both directions, unless the peer advertises more. */
 export const FRAME_BYTES_MAX = 16_384
 /** The largest window, and the largest value of its setting. */
 export const WINDOW_BYTES_MAX = 0x7fff_ffff
-/** The window of a stream and of a connection before anything was said. */
+/** The initial window of a stream and of a connection. */
 export const WINDOW_BYTES_DEFAULT = 65_535
-/** The size of a table for headers before anything was said. */
+/** The initial size of the HPACK dynamic table. */
 export const HEADER_TABLE_BYTES_DEFAULT = 4096
 
 export const FrameType = {
@@ -27,9 +27,9 @@ export const FrameType = {
 } as const
 
 export const Flag = {
-  /** Of DATA and HEADERS: nothing follows on this stream. */
+  /** On DATA and HEADERS: the sender's last frame on this stream. */
   endStream: 0x1,
-  /** Of SETTINGS and PING: this is the answer. */
+  /** On SETTINGS and PING: an acknowledgement. */
   ack: 0x1,
   endHeaders: 0x4,
   padded: 0x8,
@@ -61,10 +61,9 @@ export const Http2Code = {
   enhanceYourCalm: 11,
 } as const
 
-/** A number of `Http2Code`. */
 export type Http2Code = (typeof Http2Code)[keyof typeof Http2Code]
 
-/** The peer broke a rule that ends the connection. */
+/** A protocol violation by the peer that ends the connection. */
 export class ConnectionError extends Error {
   readonly code: Http2Code
 

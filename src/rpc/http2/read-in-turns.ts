@@ -1,16 +1,16 @@
-/** What clients send, read as turns of the event loop have time for it. */
+/** Reads from client sockets within the time budget of each event loop turn. */
 import type { Socket } from 'node:net'
 import type { Turns } from '../../base/turns.ts'
 
 /**
  * A connection that has waited can read this much before it waits again. With one chunk per turn, a saturated leader
- * would make small entries, and every entry has a fixed cost on each member.
+ * would create small entries, and every entry has a fixed cost on each member.
  */
 const QUANTUM_BYTES = 256 * 1024
 /** A smaller chunk shows that the connection has no backlog, and ends its quantum. This is the size of a TLS record. */
 const BACKLOG_CHUNK_BYTES_MIN = 16 * 1024
 
-/** Hands each chunk of the socket to `read`, in order and before the socket's end. One that has to wait stays in the socket. */
+/** Passes each chunk to `read`, in order and before the socket ends. A deferred chunk stays in the socket's buffer. */
 export function readInTurns(socket: Socket, turns: Turns, read: (chunk: Buffer) => void): void {
   let isItsTurn = false
   let quantumBytes = 0

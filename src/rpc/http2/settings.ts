@@ -1,4 +1,4 @@
-/** What the client set for what this side sends (RFC 9113 section 6.5). */
+/** Parses the client's SETTINGS, which govern the server's output (RFC 9113 section 6.5). */
 import {
   ConnectionError,
   FRAME_BYTES_MAX,
@@ -14,13 +14,13 @@ const ENTRY_BYTES = 6
 export interface ClientSettings {
   /** The window of a new stream, in bytes. */
   readonly windowBytes: number
-  /** The client speaks of the size of its table for headers. */
+  /** Whether the last SETTINGS frame set the header table size. */
   readonly speaksOfTable: boolean
 }
 
 export const CLIENT_SETTINGS: ClientSettings = { windowBytes: WINDOW_BYTES_DEFAULT, speaksOfTable: false }
 
-/** What holds after a SETTINGS frame. Throws `ConnectionError` for values that are not allowed. */
+/** Applies a SETTINGS frame. Throws `ConnectionError` for invalid values. */
 export function settingsAfter(before: ClientSettings, payload: Buffer): ClientSettings {
   if (payload.byteLength % ENTRY_BYTES !== 0) {
     throw new ConnectionError(Http2Code.frameSizeError, 'settings have six bytes each')
@@ -42,12 +42,12 @@ export function settingsAfter(before: ClientSettings, payload: Buffer): ClientSe
         windowBytes = value
         break
       case Setting.maxFrameSize:
-        // This side never sends more than everybody takes.
+        // Only validated: the server never sends frames above the default size.
         if (value < FRAME_BYTES_MAX || value > FRAME_BYTES_LIMIT)
           throw new ConnectionError(Http2Code.protocolError, 'a frame size that is not allowed')
         break
       default:
-      // Unknown settings, and those about what a server never does, are passed over.
+      // Unknown settings, and those for features that the server does not use, are ignored.
     }
   }
   return { windowBytes, speaksOfTable }

@@ -1,38 +1,38 @@
 /**
- * One stream: a request that comes in and a response that goes out. It keeps its state, its two windows and
- * what waits to be sent; the connection makes the frames.
+ * One HTTP/2 stream, carrying a request and its response. It holds its state, its two windows and its pending output;
+ * the connection encodes the frames.
  */
 import { assert } from '../../base/assert.ts'
 import { joinLast } from '../../base/kept-chunks.ts'
 import { Http2Code, WINDOW_BYTES_MAX } from './protocol.ts'
 
-/** Who takes what arrives. `closed` comes once and last. */
+/** Receives the events of a stream. `closed` is called once, last. */
 export interface StreamUser {
-  /** Bytes of the request, views that may be kept. Never after `pause`, until `resume`. */
+  /** Request bytes, as views that may be retained. Not called between `pause` and `resume`. */
   data(chunk: Buffer): void
-  /** The client has sent everything. */
+  /** The client has half-closed the stream. */
   inputEnded(): void
-  /** What waited for the client was handed over, as far as `write` was told to wait for it. */
+  /** The pending output has been passed to the connection, after `write` returned false. */
   drained(): void
   /** Bytes arrived while the stream is paused: `heldBytes` grew. */
   buffered?(): void
   /** The stream has waited too long for its client. The user may end it with a status; otherwise it is reset. */
   stalled?(): void
-  /** Over in both directions, reset, or its connection is gone. */
+  /** The stream has finished in both directions, was reset, or lost its connection. */
   closed(): void
 }
 
-/** What a stream asks of its connection. */
+/** The connection as a stream sees it. */
 export interface StreamHost {
-  /** Something waits to be sent. */
+  /** The stream has pending output. */
   wantsToSend(stream: Stream): void
   sendHeaders(stream: Stream, block: Uint8Array, endsStream: boolean): void
   sendReset(stream: Stream, code: Http2Code): void
-  /** The user took so many bytes: the client may send as many more. */
+  /** The user has consumed `bytes`, which can be returned to the client's window. */
   consumed(stream: Stream, bytes: number): void
   /** Closes the connection if the stream waits for a socket that its client does not read. */
   closeIfBlocked(stream: Stream): void
-  /** The stream is over. `heldBytes` of its request were taken by nobody. */
+  /** The stream has closed, with `heldBytes` of its request unconsumed. */
   forget(stream: Stream, heldBytes: number): void
 }
 
@@ -47,21 +47,21 @@ export class Stream {
   readonly id: number
   readonly #host: StreamHost
   user: StreamUser = nobody
-  /** How much may be sent, by this stream's window. May be below 0 after the client made it smaller. */
+  /** May be negative after the client has reduced the initial window size. */
   sendWindow: number
-  /** How much the client may still send. */
+  /** The bytes that the client may still send. */
   receiveWindow: number
-  /** Taken by the user and not yet given back to the client's window. */
+  /** Bytes consumed by the user but not yet returned to the client's window. */
   owed = 0
-  /** Nothing more comes: the client has sent everything, or has reset the stream. */
+  /** The client has half-closed or reset the stream. */
   inputEnded = false
-  /** The headers of the response are on their way. */
+  /** The response headers have been queued. */
   headersSent = false
-  /** Waits for its turn to send; owned by the connection. */
+  /** Whether the stream is in the send queue. Owned by the connection. */
   queued = false
   /** The user can do nothing before the request is complete. */
   needsWholeRequest = false
-  /** Bytes moved since `hasStalled` was asked the last time. */
+  /** Whether any bytes were transferred since the last call of `hasStalled`. */
   #moved = true
   #closed = false
   #resetByClient = false
@@ -83,12 +83,12 @@ export class Stream {
     this.receiveWindow = receiveWindow
   }
 
-  /** Takes no more bytes and gives none: over, reset, or its connection is gone. */
+  /** Whether the stream has finished, was reset, or lost its connection. It then transfers no more bytes. */
   get closed(): boolean {
     return this.#closed
   }
 
-  /** Everything was handed to the connection, and the client did not reset the stream before. */
+  /** Whether the whole response was passed to the connection before any reset by the client. */
   get handedOver(): boolean {
     return this.#outputEnded && !this.#resetByClient
   }
@@ -112,7 +112,7 @@ export class Stream {
     if (endsStream) this.#endOutput()
   }
 
-  /** Queues bytes, which must not change any more. False: wait for `drained` before the next ones. */
+  /** Queues bytes, which must not be modified afterwards. If it returns false, wait for `drained` to write more. */
   write(bytes: Uint8Array): boolean {
     if (this.#closed) return true
     assert(this.headersSent && !this.#ending, 'bytes come between headers and end')
@@ -126,7 +126,7 @@ export class Stream {
     return !this.#wantsDrain
   }
 
-  /** Ends the response with trailers, behind what waits. `closed` follows when all was handed over. */
+  /** Queues trailers after the pending output. `closed` follows once everything was passed to the connection. */
   end(trailers: Uint8Array): void {
     if (this.#closed) return
     assert(this.headersSent && !this.#ending, 'a response ends once, behind its headers')
@@ -135,7 +135,7 @@ export class Stream {
     this.#host.wantsToSend(this)
   }
 
-  /** Ends the stream at once. What waits is lost. */
+  /** Resets the stream immediately and discards the pending output. */
   reset(code: Http2Code): void {
     if (this.#closed) return
     this.#host.sendReset(this, code)
@@ -143,8 +143,8 @@ export class Stream {
   }
 
   /**
-   * Ends the response at once with a last header block, which needs no window. What waits is lost. `mustFree`: the
-   * connection is closed too if that is the only way to free the stream's buffers.
+   * Ends the response immediately with a final header block, which needs no window, and discards the pending output.
+   * With `mustFree`, the connection is closed too if that is the only way to free the stream's buffers.
    */
   abort(block: Uint8Array, mustFree = true): void {
     if (this.#closed) return
@@ -155,7 +155,7 @@ export class Stream {
     this.close()
   }
 
-  /** Nothing more of the request is handed to the user until `resume`. */
+  /** Buffers request bytes instead of delivering them, until `resume`. */
   pause(): void {
     this.#paused = true
   }
@@ -171,14 +171,14 @@ export class Stream {
     this.user.inputEnded()
   }
 
-  /** For the connection: bytes have come. */
+  /** Called by the connection when request bytes arrive. */
   received(chunk: Buffer): void {
     this.#moved = true
     if (this.#closed) this.#host.consumed(this, chunk.length)
     else this.#deliver(chunk)
   }
 
-  /** For the connection: the client has sent everything. */
+  /** Called by the connection when the client half-closes the stream. */
   receivedEnd(): void {
     if (this.inputEnded) return
     this.inputEnded = true
@@ -187,14 +187,14 @@ export class Stream {
     else this.user.inputEnded()
   }
 
-  /** For the connection: the client ended the stream. */
+  /** Called by the connection when the client resets the stream. */
   receivedReset(): void {
     this.#resetByClient = true
     this.inputEnded = true
     this.close()
   }
 
-  /** For the connection: the window changes by so much. False, and no change, beyond what a window may have. */
+  /** Called by the connection to adjust the send window. Returns false, and changes nothing, on overflow. */
   widen(bytes: number): boolean {
     if (this.sendWindow + bytes > WINDOW_BYTES_MAX) return false
     this.sendWindow += bytes
@@ -202,7 +202,7 @@ export class Stream {
     return true
   }
 
-  /** For the connection: the next bytes to send, at most `bytesMax`; `undefined` when there are none. */
+  /** Called by the connection to dequeue at most `bytesMax` bytes of output; `undefined` if there are none. */
   next(bytesMax: number): Uint8Array | undefined {
     const first = this.#out[0]
     if (first === undefined || bytesMax <= 0) return undefined
@@ -217,7 +217,7 @@ export class Stream {
     return first.subarray(0, bytesMax)
   }
 
-  /** For the connection: it waits for the client, and nothing moved since this was asked the last time. */
+  /** Whether the stream is waiting for the client and has made no progress since the connection last called this. */
   hasStalled(): boolean {
     const moved = this.#moved
     this.#moved = false
@@ -225,7 +225,7 @@ export class Stream {
     return waits && !moved
   }
 
-  /** For the connection: after it took what it could. Sends the trailers when nothing waits before them. */
+  /** Called by the connection after it has dequeued output. Sends the trailers once no bytes are pending. */
   settle(): void {
     if (this.#closed || this.#outBytes > 0) return
     if (this.#ending && !this.#outputEnded && this.#trailers !== null) {
@@ -237,7 +237,7 @@ export class Stream {
     this.user.drained()
   }
 
-  /** Ends it on this side without a word to the client. */
+  /** Closes the stream locally, without sending a frame. */
   close(): void {
     if (this.#closed) return
     this.#closed = true
@@ -262,7 +262,7 @@ export class Stream {
     this.#host.consumed(this, chunk.length)
   }
 
-  /** The response is on its way. What the client still sends is not wanted: it is told to stop. */
+  /** Closes the stream after a complete response. A client that is still sending gets RST_STREAM with NO_ERROR. */
   #endOutput(): void {
     this.#outputEnded = true
     if (!this.inputEnded) this.#host.sendReset(this, Http2Code.noError)

@@ -1,4 +1,4 @@
-/** Allows a burst and then so many a second. */
+/** A rate limiter that allows a burst and then a fixed rate per second. */
 export class TokenBucket {
   readonly #burst: number
   readonly #perSecond: number
@@ -6,7 +6,7 @@ export class TokenBucket {
   #tokens: number
   #filledMono: number
 
-  /** `mono` is a clock in milliseconds that never goes back. */
+  /** `mono` is a monotonic clock in milliseconds. */
   constructor(burst: number, perSecond: number, mono: () => number) {
     this.#burst = burst
     this.#perSecond = perSecond
@@ -15,7 +15,7 @@ export class TokenBucket {
     this.#filledMono = mono()
   }
 
-  /** Takes one; false when there is none. */
+  /** Takes a token. Returns false if there is none. */
   take(): boolean {
     const now = this.#mono()
     this.#tokens = Math.min(this.#burst, this.#tokens + ((now - this.#filledMono) * this.#perSecond) / 1000)

@@ -1,9 +1,9 @@
 /**
- * The one bound on the bytes that a process holds for client calls, inbound and outbound (docs/decisions/0038).
+ * The single limit on the bytes that a process holds for client calls, inbound and outbound (docs/decisions/0038).
  *
- * Bytes that the server is working on are released by its own progress. Bytes that wait for a client (`ClientBytes`) may
- * never be, so when room is needed, calls that have waited for STALLED_MS are evicted, the oldest first. A charge that
- * still does not fit is refused; a read from the log waits instead (`replyMemory`).
+ * Bytes that the server is processing are released as it progresses. Bytes that wait for a client (`ClientBytes`) may
+ * never be released, so when memory is needed, calls that have waited for STALLED_MS are evicted, oldest first. A
+ * charge that still does not fit is refused; a read from the log waits instead (`replyMemory`).
  */
 import { assert } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -14,20 +14,20 @@ import { RefusalLog } from './refusal-log.ts'
 
 /** A call up to this size can use the whole budget: acknowledgements, heartbeats, `status`, ordinary sends. */
 export const SMALL_CALL_BYTES_MAX = 128 * 1024
-/** Larger calls stop at this share, so that they cannot lock the small ones out. */
+/** Larger calls are limited to this share, so that they cannot starve the small ones. */
 const LARGE_SHARE = 7 / 8
-/** Large reads stop earlier still: they can wait, and their results must fit afterwards. */
+/** Large reads have a smaller share, because they can wait and their results must fit afterwards. */
 const READ_SHARE = 3 / 4
-/** In a scarce budget, an upload becomes large only below this share, so that those under way can finish. */
+/** In a scarce budget, an upload may become large only below this share, so that uploads in progress can finish. */
 const START_SHARE = 1 / 2
-/** While a reply is built, it exists this many times. A scarce budget charges the copies, up to `COPIES_SHARE` of itself. */
+/** The copies of a reply while it is built. A scarce budget charges for them, up to `COPIES_SHARE` of its limit. */
 const READ_COPIES = 3
 const COPIES_SHARE = 1 / 8
 /** In a scarce budget, a call that grows by this much has not stalled. */
 export const PROGRESS_BYTES = 256 * 1024
 /** A call whose bytes have waited this long for its client can be evicted. */
 export const STALLED_MS = 1_000
-/** A read that has waited this long for room is refused. */
+/** A read that has waited this long for memory is refused. */
 export const READ_WAIT_MS_MAX = 5_000
 /** While reads wait, the budget looks for stalled calls at this interval. */
 const RETRY_MS = 100
@@ -48,16 +48,16 @@ interface WaitingRead {
 export class ByteBudget {
   readonly limitBytes: number
   /**
-   * For a budget that ordinary load fills. It then favors the uploads under way over new ones; otherwise many large
-   * uploads displace each other and none completes. It also charges reads for their copies, which no spare memory absorbs.
+   * Set for a budget that ordinary load can fill. Uploads in progress then take priority over new ones; otherwise many
+   * large uploads evict each other and none completes. Reads are also charged for their copies, as no memory is spare.
    */
   isScarce = false
   /** Calls that were refused because their bytes did not fit. */
   readonly refused: RefusalLog
-  /** Stalled calls that were ended to make room. */
+  /** Stalled calls that were ended to free memory. */
   readonly evicted: RefusalLog
   readonly #clock: Clock
-  /** The head of a ring of all `ClientBytes` that hold something, the oldest next to it. */
+  /** The sentinel of a circular list of all non-empty `ClientBytes`. Its `next` is the oldest. */
   readonly #ring: ClientBytes
   #reads: WaitingRead[] = []
   #timer: { readonly ms: number; readonly cancel: () => void } | undefined
@@ -79,7 +79,7 @@ export class ByteBudget {
     return this.#reads.length
   }
 
-  /** Charges `bytes`, or returns false and counts a refusal. `holder` is what the same call holds already. */
+  /** Charges `bytes`, or returns false and counts a refusal. `holder` has the bytes that the call already holds. */
   acquire(bytes: number, holder?: ClientBytes): boolean {
     if (this.#tryCharge(bytes, this.#shareOf(bytes, holder?.bytes ?? 0), holder)) return true
     this.refused.add({ usedBytes: this.#usedBytes, limitBytes: this.limitBytes })
@@ -108,7 +108,7 @@ export class ByteBudget {
     }
   }
 
-  /** The memory for the replies of one call, one reply at a time. `signal` aborts when the caller is gone. */
+  /** The memory for the replies of one call, one reply at a time. `signal` aborts when the caller disconnects. */
   replyMemory(signal: Signal): ReplyMemory {
     let reserved = 0
     const release = (): void => {
@@ -125,7 +125,7 @@ export class ByteBudget {
     return { reserve, release }
   }
 
-  /** For `ClientBytes`: its wait for the client begins now. */
+  /** Called by `ClientBytes` when its wait for the client starts or restarts. */
   track(holder: ClientBytes): void {
     this.untrack(holder)
     holder.sinceMono = this.#clock.mono()
@@ -135,7 +135,7 @@ export class ByteBudget {
     this.#ring.previous = holder
   }
 
-  /** For `ClientBytes`: it holds nothing any more. */
+  /** Called by `ClientBytes` when it becomes empty. */
   untrack(holder: ClientBytes): void {
     holder.previous.next = holder.next
     holder.next.previous = holder.previous
@@ -163,7 +163,7 @@ export class ByteBudget {
     return true
   }
 
-  /** Large reads are served in order; small ones pass them. */
+  /** Large reads are served in order; small ones bypass the queue. */
   #tryRead(bytes: number): boolean {
     if (bytes <= SMALL_CALL_BYTES_MAX) return this.#tryCharge(bytes, LARGE_SHARE)
     return this.#reads.length === 0 && this.#tryCharge(bytes, READ_SHARE)
@@ -200,7 +200,7 @@ export class ByteBudget {
   }
 }
 
-/** A call that can be ended to make room. */
+/** A call that can be ended to free memory. */
 export interface Evictable {
   /** Ends the call and drops its buffers. */
   evict(): void
@@ -226,7 +226,7 @@ export class ClientBytes {
     return this.#bytes
   }
 
-  /** Holds `bytes` in all from now on. False, and no growth, when they do not fit or making room ended this call. */
+  /** Sets the total to `bytes`. Returns false, without growing, if they do not fit or an eviction ended this call. */
   resize(bytes: number): boolean {
     const growth = bytes - this.#bytes
     if (growth > 0 && !this.#grow(growth)) return false
@@ -243,18 +243,18 @@ export class ClientBytes {
     this.#set(this.#bytes + bytes)
   }
 
-  /** The client completed a message: what is held now has only begun to wait. */
+  /** Restarts the stall timer, because the client has made progress. */
   progressed(): void {
     if (this.#bytes > 0) this.#budget.track(this)
   }
 
-  /** For the budget. */
+  /** Called by the budget. */
   evict(): void {
     this.#call.evict()
     this.resize(0)
   }
 
-  /** An eviction can close a connection that this call belongs to, which releases what the call holds. */
+  /** Evicting another call can close this call's connection, which releases this call's bytes. */
   #grow(growth: number): boolean {
     const changes = this.#changes
     if (!this.#budget.acquire(growth, this)) return false

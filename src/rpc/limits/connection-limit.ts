@@ -1,7 +1,7 @@
 /**
- * How many client connections a process accepts, so that storage and peers never run out of file descriptors
- * (docs/decisions/0038). The descriptors that the process uses itself are measured, since they grow with its data;
- * a reserve covers what it can open between two measurements; clients get the rest.
+ * Limits client connections so that storage and peers never run out of file descriptors (docs/decisions/0038). The
+ * process's own descriptors are measured, since their number grows with its data. A reserve covers those that it can
+ * open between two measurements, and clients get the rest.
  */
 import { MEMBERS_MAX } from '../../base/limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
@@ -22,25 +22,24 @@ const STORAGE_RESERVE = 64
 /** LevelDB maps its first 1,000 tables into memory and keeps a descriptor for further ones, up to a fifth of the limit. */
 const TABLE_RESERVE_MAX = 1_024
 
-/** The descriptors that stay free beside those in use. At most half of a small limit. */
+/** The descriptors kept free in addition to those in use. At most half of a small limit. */
 export function reserveOf(limit: number): number {
   const fixed = PEER_RESERVE + HTTP_RESERVE + STORAGE_RESERVE + OVERFLOW_CONNECTIONS_MAX
   return Math.floor(Math.min(fixed + Math.min(limit / 5, TABLE_RESERVE_MAX), limit / 2))
 }
 
-/** What the limit needs of a socket. */
+/** The part of a socket that the limit uses. */
 export interface LimitedSocket {
   readonly remoteAddress?: string | undefined
   destroy(): unknown
   once(event: 'close', listener: () => void): unknown
 }
 
-/** How a `ConnectionLimit` is set up. */
 export interface ConnectionLimitOptions {
   readonly descriptors: Descriptors
   readonly clock: Clock
   readonly logger: Logger
-  /** The limit however many descriptors there are. */
+  /** A cap that applies regardless of the available descriptors. */
   readonly connectionsMax?: number | undefined
   /** Whether connections beyond the limit are kept briefly. */
   readonly hasOverflow: boolean
@@ -54,7 +53,7 @@ export class ConnectionLimit {
   /** Both in the order of arrival. */
   readonly #admitted = new Set<LimitedSocket>()
   readonly #overflow = new Set<LimitedSocket>()
-  /** By host, how many of its next connections beyond the limit are closed at once. */
+  /** By host, how many of its next connections beyond the limit are closed immediately. */
   readonly #redirected = new Map<string | undefined, number>()
   #ownDescriptors = 0
   #cancelTimer: () => void = () => undefined
@@ -99,7 +98,7 @@ export class ConnectionLimit {
     this.#cancelTimer()
   }
 
-  /** Decides about a new connection. The caller closes a refused one at once, and one in the overflow soon. */
+  /** Classifies a new connection. The caller closes a refused one immediately, and an overflow connection soon. */
   admit(socket: LimitedSocket): 'admitted' | 'overflow' | 'refused' {
     if (this.#admitted.size < this.max) {
       keep(this.#admitted, socket)
@@ -113,7 +112,7 @@ export class ConnectionLimit {
     return 'overflow'
   }
 
-  /** Frees the place of a destroyed socket now; its `close` event comes later. */
+  /** Frees the slot of a destroyed socket without waiting for its `close` event. */
   release(socket: LimitedSocket): void {
     this.#admitted.delete(socket)
   }
@@ -143,7 +142,7 @@ export class ConnectionLimit {
     const open = await this.#options.descriptors.countOpen()
     if (open === undefined) return
     this.#ownDescriptors = Math.max(0, open - Math.max(before, this.#admitted.size + this.#overflow.size))
-    // Peers and short-lived files may use the reserve. Clients are closed only when half of it is gone.
+    // Peers and short-lived files may use the reserve. Clients are closed only when over half of it is used.
     const excess = this.#admitted.size - this.#descriptorsLeft
     const isReserveLow = this.descriptorLimit - open < reserveOf(this.descriptorLimit) / 2
     if (excess <= 0 || !isReserveLow) return

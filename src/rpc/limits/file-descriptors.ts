@@ -2,7 +2,6 @@
 import { readFileSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 
-/** What the operating system reports. */
 export interface Descriptors {
   /** Infinity where there is no limit. */
   readonly limit: number
@@ -32,7 +31,7 @@ function limitInProc(): number | undefined {
   }
 }
 
-/** The portable way, and a slow one: the report describes every handle of the process. */
+/** Portable but slow, because the report describes every handle of the process. */
 function limitInReport(): number {
   const report = process.report.getReport() as { userLimits?: { open_files?: { soft?: unknown } } }
   const soft = report.userLimits?.open_files?.soft

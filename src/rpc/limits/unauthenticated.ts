@@ -1,28 +1,27 @@
 /**
- * The budgets of connections that have made no authenticated call, from the accept on, so the TLS handshake is
- * included. A connection leaves them for good with its first authenticated call.
+ * The budgets of connections that have made no authenticated call. They apply from the accept, so they cover the TLS
+ * handshake, and are lifted permanently by the connection's first authenticated call.
  */
 import type { Clock, Logger } from '../../base/ports.ts'
 import { RefusalLog } from './refusal-log.ts'
 
-/** Such connections at once. */
 export const UNAUTHENTICATED_CONNECTIONS_MAX = 1_024
-/** The time to authenticate. An open call, such as a health check, renews the budgets for another period. */
+/** The time to authenticate. An open call (one that needs no credentials) renews the budgets for another period. */
 export const PERIOD_MS = 10_000
 export const BYTES_PER_PERIOD_MAX = 256 * 1024
 export const CALLS_PER_PERIOD_MAX = 1_000
-/** Open calls at once, and the size of the request of each. */
+/** The limits on concurrent open calls, such as health checks, and on the request size of each. */
 export const OPEN_CALLS_MAX = 8
 export const OPEN_REQUEST_BYTES_MAX = 1_024
 /**
  * After GOAWAY the client has this time to read its refusals, and the bytes that it had in flight are discarded.
- * Closing at once would turn "wrong secret" into "connection reset" for a large request.
+ * Closing immediately would turn "wrong secret" into "connection reset" for a large request.
  */
 export const GRACE_MS = 1_000
 export const GRACE_BYTES_MAX = 16 * 1024 * 1024
 const SWEEP_MS = 250
 
-/** What the budgets need of a connection. */
+/** The part of a connection that the budgets use. */
 export interface BudgetedConnection {
   readonly host: string | undefined
   readonly bytesRead: number
@@ -91,7 +90,7 @@ export class UnauthenticatedConnections {
 
 type Exceeded = 'connections' | 'time' | 'bytes' | 'calls'
 
-/** What one connection has used in the current period. */
+/** One connection's usage in the current period. */
 export class ConnectionBudget {
   readonly connection: BudgetedConnection
   readonly #clock: Clock
@@ -112,7 +111,7 @@ export class ConnectionBudget {
     this.#periodStartBytes = connection.bytesRead
   }
 
-  /** Counts a call, served or refused. False when it is one too many: the connection is closed then. */
+  /** Counts a call, served or refused. If it exceeds the limit, closes the connection and returns false. */
   countCall(): boolean {
     this.#calls += 1
     if (this.#calls === CALLS_PER_PERIOD_MAX + 1) this.close('calls')

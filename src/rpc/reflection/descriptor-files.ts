@@ -1,10 +1,9 @@
 /**
- * The definition files in the form in which server reflection hands them out (google.protobuf.FileDescriptorProto),
- * and which file defines a name. The loader makes one file for each package and leaves out which others it needs;
- * that is found here by walking
- * the bytes (`descriptor-fixup.ts` mends the rest).
+ * Indexes the file descriptors that server reflection returns (google.protobuf.FileDescriptorProto) by file name and by
+ * symbol. The loader produces one file for each package and omits its dependencies, so they are derived here from the
+ * encoded bytes. `descriptor-fixup.ts` makes the other corrections.
  *
- * Numbers of fields: FileDescriptorProto 1 name, 2 package, 3 dependency, 4 message, 5 enum, 6 service;
+ * Field numbers: FileDescriptorProto 1 name, 2 package, 3 dependency, 4 message, 5 enum, 6 service;
  * DescriptorProto 1 name, 2 field, 3 nested message, 4 enum; FieldDescriptorProto 6 type name; ServiceDescriptorProto
  * 1 name, 2 method; MethodDescriptorProto 1 name, 2 input type, 3 output type.
  */
@@ -12,7 +11,7 @@ import { utf8Text } from '../../base/bytes.ts'
 import { WireReader } from '../../base/wire.ts'
 import { fixUpFile } from './descriptor-fixup.ts'
 
-/** One file and the names of those that it needs. */
+/** One file and the names of its dependencies. */
 export interface DescriptorFile {
   readonly name: string
   readonly bytes: Uint8Array
@@ -28,12 +27,11 @@ interface Walked {
   readonly references: Set<string>
 }
 
-/** All files by their names and by what they define. */
 export class DescriptorFiles {
   readonly #byName = new Map<string, DescriptorFile>()
   readonly #bySymbol = new Map<string, string>()
 
-  /** `files` are serialized FileDescriptorProto messages; one that comes twice counts once. */
+  /** `files` are serialized FileDescriptorProto messages. Duplicates count once. */
   constructor(files: readonly Uint8Array[]) {
     const walked = new Map(files.map(walkFile).map((file) => [file.name, file]))
     for (const { name, symbols } of walked.values()) {
@@ -51,7 +49,7 @@ export class DescriptorFiles {
     return this.#byName.get(this.#bySymbol.get(symbol) ?? '')
   }
 
-  /** A file and all that it needs, directly or not. */
+  /** A file and its transitive dependencies. */
   withNeeds(file: DescriptorFile): readonly DescriptorFile[] {
     const found = new Set([file])
     for (const one of found) {
@@ -108,7 +106,7 @@ function walkService(walked: Walked, prefix: string, bytes: Uint8Array): void {
   }
 }
 
-/** Notes the type names in these fields of a message. Those of other packages are full, maybe after a dot. */
+/** Records the type names in the given fields. Names from other packages are fully qualified, maybe after a dot. */
 function refer(walked: Walked, bytes: Uint8Array, numbers: readonly number[]): void {
   for (const [field, value] of fieldsOf(bytes)) {
     if (numbers.includes(field)) walked.references.add(utf8Text(value).replace(/^\./, ''))

@@ -1,15 +1,15 @@
 /**
- * Mends a FileDescriptorProto as the loader makes it, so that strict readers take it: JSON names of fields, optional
- * fields marked as such, map entries named after their fields, and the files that it depends on. Source: protobuf
- * descriptor.proto; what is written here is appended to or replaced in the bytes, the rest stays as it is.
+ * Corrects the loader's FileDescriptorProto so that strict readers accept it. It adds JSON field names and file
+ * dependencies, marks optional fields, and names map entries after their fields. All other bytes are unchanged. Source:
+ * protobuf's descriptor.proto.
  *
- * Numbers of fields beside those in `descriptor-files.ts`: DescriptorProto 8 oneof; FieldDescriptorProto 1 name, 9 oneof
- * index, 10 JSON name, 17 optional; OneofDescriptorProto 1 name; MessageOptions 7 map entry.
+ * Field numbers in addition to those in `descriptor-files.ts`: DescriptorProto 8 oneof; FieldDescriptorProto 1 name,
+ * 9 oneof index, 10 JSON name, 17 optional; OneofDescriptorProto 1 name; MessageOptions 7 map entry.
  */
 import { utf8, utf8Text, Writer } from '../../base/bytes.ts'
 import { WIRE_BYTES, WIRE_VARINT, WireReader } from '../../base/wire.ts'
 
-/** The file with everything mended. `needs` are the names of files that it depends on. */
+/** Returns the corrected file. `needs` are the names of the files that it depends on. */
 export function fixUpFile(bytes: Uint8Array, needs: readonly string[]): Uint8Array {
   const into = new Writer(bytes.byteLength * 2)
   for (const { field, value, raw } of parts(bytes)) {
@@ -34,11 +34,11 @@ function mendMessage(bytes: Uint8Array, name?: string): Uint8Array {
   return into.done()
 }
 
-/** A oneof, which fields name by its number among all of its message. */
+/** A oneof. Fields refer to it by its index within the message. */
 interface Oneof {
-  /** It stands only for an optional field: the loader makes one for each, as protoc does. */
+  /** Whether it is synthetic: like protoc, the loader creates a oneof for each optional field. */
   readonly isOptional: boolean
-  /** Its number once those of optional fields stand behind the others. */
+  /** Its index after the synthetic oneofs have been moved to the end. */
   readonly place: number
   readonly raw: Uint8Array
 }
@@ -54,7 +54,7 @@ function oneofsOf(bytes: Uint8Array): readonly Oneof[] {
   })
 }
 
-/** The right names of nested messages that are entries of maps, by the names that they have. */
+/** Maps the current names of nested map entry messages to their correct names. */
 function entryNames(bytes: Uint8Array): ReadonlyMap<string, string> {
   const maps = new Set<string>()
   for (const { field, value } of parts(bytes))

@@ -9,7 +9,7 @@ import { GrpcCode, type BidiStream, type Method } from '../service.ts'
 
 const PACKAGES = ['grpc.reflection.v1', 'grpc.reflection.v1alpha'] as const
 
-/** As in the definition file. One of the members after `host` is there. */
+/** Mirrors the .proto message. Exactly one of the fields after `host` is set. */
 interface ReflectionRequest {
   readonly host: string
   readonly fileByFilename?: string
@@ -19,7 +19,7 @@ interface ReflectionRequest {
   readonly listServices?: string
 }
 
-/** As in the definition file. One of the last four is there. */
+/** Mirrors the .proto message. Exactly one of the last four fields is set. */
 interface ReflectionResponse {
   readonly validHost: string
   readonly originalRequest: ReflectionRequest
@@ -29,11 +29,11 @@ interface ReflectionResponse {
   readonly errorResponse?: { readonly errorCode: number; readonly errorMessage: string }
 }
 
-/** The methods of both versions. `services` are the full names of those that the server has beside. */
+/** The methods of both versions. `services` are the full names of the server's other services. */
 export function reflectionMethods(services: readonly string[]): readonly Method[] {
   const all = [...services, ...PACKAGES.map((name) => `${name}.ServerReflection`)]
   let files: DescriptorFiles | undefined
-  // Most servers are never asked, so nothing is read before.
+  // Loaded lazily, because most servers never receive a reflection request.
   const known = (): DescriptorFiles =>
     (files ??= new DescriptorFiles(all.flatMap((service) => descriptorsOf(service))))
   return PACKAGES.map((name) => {

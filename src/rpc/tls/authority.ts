@@ -25,14 +25,14 @@ const BACKDATE_MS = DAY_MS
 const COMMON_NAME_LENGTH_MAX = 64
 const HOST_NAME = /^(?:\*\.)?[\w-]+(?:\.[\w-]+)*$/
 
-/** Who a certificate is for. `hosts` are the DNS names and IP addresses under which a server is reached. */
+/** The subject of a certificate. `hosts` are the DNS names and IP addresses under which a server is reached. */
 export type CertificateSubject =
   | (ServerIdentity & { readonly hosts: readonly string[] })
   /** A server for clients only, which other servers do not accept as a peer. */
   | { readonly type: 'server'; readonly hosts: readonly string[] }
   | { readonly type: 'client'; readonly name: string }
 
-/** A new self-signed CA. `name` is usually the cluster; a random suffix tells it from its successor in a bundle. */
+/** A new self-signed CA. `name` is usually the cluster; a random suffix distinguishes successive CAs in a bundle. */
 export async function createAuthority(
   name: string,
   nowMs: number,

@@ -26,7 +26,7 @@ export const CERTIFICATE_POLL_MS = 2_000
 /** Unchanged files are loaded again at this interval while they are refused or a renewal is due. */
 const RETRY_MS = 60_000
 
-/** What listeners and dialers need of a holder. */
+/** The part of a holder that listeners and dialers use. */
 export interface CertificateSource {
   readonly current: TlsMaterial
   /** Calls `listener` after each change of `current`, until the returned function is called. */
@@ -120,7 +120,7 @@ export class CertificateHolder implements CertificateSource {
     }
   }
 
-  /** Takes changed files and renews a certificate that is due. A failure is logged, and the promise resolves. */
+  /** Reloads changed files and renews a certificate that is due. A failure is logged, and the promise resolves. */
   poll(): Promise<void> {
     return this.#enqueue(async () => {
       const origin = this.#origin
@@ -150,7 +150,7 @@ export class CertificateHolder implements CertificateSource {
     if (this.#clock.mono() - this.#attempt.atMono < RETRY_MS) return false
     const { leaf } = this.#started()
     const canRenew = this.#origin.generate !== undefined || this.#origin.paths.caKey !== undefined
-    // A certificate that ends with its CA cannot be extended.
+    // A certificate that expires with its CA cannot be extended.
     const isDue = this.#clock.wall() >= renewAtMs(leaf) && notAfterMs(leaf) !== this.expiry.authorityMs
     return this.#refusal !== undefined || (canRenew && isDue)
   }

@@ -34,7 +34,7 @@ export type CertificateContent =
   /** The subject, public key and extensions of an existing certificate. */
   | { readonly type: 'copy'; readonly cert: string }
 
-/** What to sign. Without `issuer.cert`, the certificate is self-signed. */
+/** Without `issuer.cert`, the certificate is self-signed. */
 export interface SigningRequest {
   readonly content: CertificateContent
   readonly issuer: { readonly key: string; readonly cert?: string }

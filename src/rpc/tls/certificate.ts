@@ -1,6 +1,6 @@
 /**
- * The certificate of a server that has none configured: a CA and a server certificate that are created in a directory
- * and kept there. The CA keeps its name and key, so a client that trusts it goes on working after every renewal.
+ * The certificate of a server that has none configured: a CA and a server certificate that are generated and stored in
+ * a directory. The CA keeps its name and key, so a client that trusts it continues to work after every renewal.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
@@ -23,11 +23,11 @@ import { DAY_MS, notAfterMs, renewAtMs, validityFault } from './validity.ts'
 const SUBJECT_KEY_ID = Buffer.from('0603551d0e', 'hex')
 const AUTHORITY_KEY_ID = Buffer.from('0603551d23', 'hex')
 
-/** What the server needs and where clients find whom to trust. PEM. */
+/** The server's PEM key and certificate, and the path of its CA. */
 export interface ServerCertificate {
   readonly key: string
   readonly cert: string
-  /** The file of the authority that signed: what a client names as its trusted root. */
+  /** The certificate file of the issuing CA, which clients use as their trusted root. */
   readonly caPath: string
 }
 
@@ -68,7 +68,7 @@ async function keptAuthority(folder: string, nowMs: number): Promise<Certificate
   return { key: kept.key, cert }
 }
 
-/** Whether a kept server certificate is of this authority, names everything and lasts. */
+/** Whether a stored server certificate was issued by this CA, names exactly `hosts`, and is not due for renewal. */
 function serves(cert: string, authority: string, hosts: readonly string[], nowMs: number): boolean {
   const own = new X509Certificate(cert)
   const listed = own.subjectAltName?.split(', ') ?? []
@@ -80,7 +80,7 @@ function serves(cert: string, authority: string, hosts: readonly string[], nowMs
   return signed && named && listed.length === hosts.length && lasts
 }
 
-/** `undefined` for a missing or damaged pair. A read error is thrown, because it must not cost the CA. */
+/** `undefined` for a missing or corrupt pair. A read error is thrown, so that it never causes the CA's replacement. */
 async function pairIn(folder: string, name: string): Promise<CertificatePair | undefined> {
   const [key, cert] = await Promise.all([
     textOrEmpty(join(folder, `${name}.key`)),

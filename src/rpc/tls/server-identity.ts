@@ -6,7 +6,7 @@
  * keeps its certificate. A trailing `/ID` is accepted and ignored.
  */
 
-/** What a certificate entitles its holder to be. */
+/** The role that a certificate grants its holder. */
 export type ServerIdentity =
   | { readonly type: 'member'; readonly cluster: string; readonly group: string }
   | { readonly type: 'namesrv'; readonly cluster: string }

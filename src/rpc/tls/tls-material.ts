@@ -1,4 +1,4 @@
-/** Turns a server's PEM files into what its listeners use, and rejects files with which handshakes would fail. */
+/** Converts a server's PEM files to TLS material, and rejects files with which handshakes would fail. */
 import { X509Certificate } from 'node:crypto'
 import { createSecureContext } from 'node:tls'
 import { messageOf } from '../../base/errors.ts'
@@ -42,8 +42,8 @@ export interface TlsTexts {
 }
 
 /**
- * What a certificate must be good for. Other servers verify a `member` and a `namesrv` against the same CA bundle, and
- * a `member` also connects to them.
+ * The purpose that a certificate must be valid for. Other servers verify a `member` and a `namesrv` against the same CA
+ * bundle, and a `member` also connects to them.
  */
 export type CertificateUse = 'client port' | 'member' | 'namesrv'
 

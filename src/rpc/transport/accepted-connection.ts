@@ -13,7 +13,7 @@ import type { TlsMode } from './port-gate.ts'
 import { RequestRefused } from './request-refused.ts'
 import type { CallGate, Ends, RestrictedCall, TransportConnection } from './transport.ts'
 
-/** What the connections of one server share. */
+/** Shared by all connections of one server. */
 export interface AdmissionPolicy {
   readonly admit: Admit | undefined
   readonly isEnforcing: () => boolean
@@ -21,7 +21,7 @@ export interface AdmissionPolicy {
   readonly unauthenticated: UnauthenticatedConnections
 }
 
-/** What the policy needs of the protocol that a connection speaks. */
+/** The part of a protocol session that the policy uses. */
 export type Session = Pick<TransportConnection, 'drain' | 'destroy'> & { readonly ends: TlsEnds }
 type TlsEnds = Pick<Ends, 'isTls'> & { readonly clientCertificate?: unknown }
 
@@ -49,7 +49,7 @@ export class AcceptedConnection implements BudgetedConnection, CallGate {
     return this.#socket.bytesRead
   }
 
-  /** The connection speaks its protocol from now on. */
+  /** Attaches the protocol session. */
   serve(session: Session): void {
     this.#session = session
     this.#tlsRefusal = tlsRefusalOf(this.#policy.tlsMode(), session.ends)

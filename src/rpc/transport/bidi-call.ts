@@ -1,6 +1,6 @@
 /**
- * A call with messages in both directions. What comes in waits in a bounded queue; what goes out to a
- * client that does not read is cut off at a limit. Both are charged to the byte budget.
+ * A bidirectional streaming call. Incoming messages wait in a bounded queue, and the stream is reset if the client
+ * leaves too much output unread. Both directions are charged to the byte budget.
  */
 import type { HeaderList } from '../http2/header-field.ts'
 import { Http2Code } from '../http2/protocol.ts'
@@ -9,10 +9,10 @@ import { Call, type CallHost, type Ends } from './call.ts'
 import { framed, MessageReader } from './framing.ts'
 import { type BidiMethod, type BidiStream, GrpcCode, GrpcFailure } from '../service.ts'
 
-/** The client is not read from while so many of its messages or bytes wait. */
+/** Reading from the client pauses while more messages or bytes than this are queued. */
 const WAITING_MESSAGES_MAX = 64
 const WAITING_BYTES_MAX = 1024 * 1024
-/** A client that leaves so many bytes unread loses its stream. */
+/** The stream is reset if the client leaves more bytes than this unread. */
 export const PENDING_BYTES_MAX = 8 * 1024 * 1024
 
 /** Runs a bidirectional method on a stream. */
@@ -25,7 +25,7 @@ export class BidiCall extends Call implements BidiStream {
   #over = false
   readonly #onClose: (call: BidiCall) => void
 
-  /** `onClose` is called when the stream is over. */
+  /** `onClose` is called when the stream closes. */
   constructor(
     handle: BidiMethod,
     host: CallHost,
@@ -40,7 +40,7 @@ export class BidiCall extends Call implements BidiStream {
     this.#onClose = onClose
   }
 
-  /** Answers with headers and starts the handler at once, before the first message. */
+  /** Sends the response headers and starts the handler without waiting for the first message. */
   open(): void {
     this.start()
     if (this.ended) return
@@ -54,7 +54,7 @@ export class BidiCall extends Call implements BidiStream {
     )
   }
 
-  /** What a handler throws at once ends the call like what it throws later. */
+  /** Converts a synchronous throw of the handler into a rejection. */
   async #run(): Promise<void> {
     await this.#handle(this, this)
   }
@@ -131,7 +131,7 @@ export class BidiCall extends Call implements BidiStream {
     if (!this.#reader.atBorder) throw new GrpcFailure(GrpcCode.INTERNAL, 'the stream ended inside a message')
   }
 
-  /** Brings the budget up to date. False when the call is over, because it did not fit or for another reason. */
+  /** Updates the budget. Returns false if the call has ended, whether by eviction or for another reason. */
   #charge(): boolean {
     if (this.gone) return false
     const { heldBytes, pendingBytes } = this.stream
@@ -140,7 +140,7 @@ export class BidiCall extends Call implements BidiStream {
     return false
   }
 
-  /** No more messages come: iterating ends after those that wait. */
+  /** Ends the input. Iteration finishes after the queued messages. */
   #stop(): void {
     this.#over = true
     this.#wake?.()

@@ -17,7 +17,7 @@ export function stalled(outcome: Outcome): BrokerError {
   })
 }
 
-/** RESOURCE_EXHAUSTED: the byte budget has no room for a call whose handler has run. */
+/** RESOURCE_EXHAUSTED: the byte budget cannot hold a call whose handler has run. */
 export function evicted(): BrokerError {
   return new BrokerError('BUSY', BUDGET_EXHAUSTED, { outcome: 'unknown' })
 }
@@ -27,7 +27,7 @@ export function draining(): BrokerError {
   return new BrokerError('CLOSED', 'the member stops; go on at another one')
 }
 
-/** The status for anything that was thrown during a call. */
+/** Converts any value thrown during a call to a gRPC status. */
 export function failureOfThrown(error: unknown, call: CallContext): GrpcFailure {
   if (error instanceof GrpcFailure) return error
   return failureOf(asBrokerError(error, { path: call.metadata(':path'), peer: call.peer }))

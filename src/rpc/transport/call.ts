@@ -1,6 +1,6 @@
 /**
- * One call on a stream: gathers the request, tells the handler about it and brings the outcome to the
- * client. Nothing is made before it is asked for: the usual call costs two objects.
+ * One call on a stream: collects the request, runs the handler and sends the result to the client. State is allocated
+ * lazily, so a typical call costs two objects.
  */
 import type { X509Certificate } from 'node:crypto'
 import { BrokerError, type Outcome } from '../../base/errors.ts'
@@ -34,27 +34,27 @@ import type { CallGate, Ends, RestrictedCall } from './transport.ts'
 
 export type { Ends }
 
-/** So many requests may each keep a whole read of 64 KiB. */
+/** Up to this many requests may each retain the whole 64 KiB read buffer that they are a view of. */
 const VIEWS_MAX = 1_024
 
-/** A stream can last as long as its client likes, so a request above this size counts as waiting for the client. */
+/** The client controls how long a stream lasts, so a request above this size counts as waiting for the client. */
 export const STREAM_REQUEST_BYTES_MAX = 4 * 1024
 
-/** What all calls of a server share. */
+/** Shared by all calls of a server. */
 export interface CallHost {
   readonly clock: Clock
   readonly logger: Logger
   readonly requestBytesMax: number
-  /** Requests whose handlers are at work. Changed by the calls. */
+  /** The number of requests whose handlers are running. Updated by the calls. */
   handling: number
   readonly budget: ByteBudget
 }
 
-/** The part that all kinds of calls share. */
+/** The base class of all kinds of calls. */
 export abstract class Call implements CallContext, StreamUser, Evictable, Inflater {
   protected readonly stream: Stream
   protected readonly host: CallHost
-  /** What waits for the client, in either direction. Rule: nothing once the stream is closed. */
+  /** The bytes that wait for the client, in either direction. Rule: empty once the stream is closed. */
   protected readonly held: ClientBytes
   readonly #ends: Ends
   readonly #headers: HeaderList
@@ -76,9 +76,9 @@ export abstract class Call implements CallContext, StreamUser, Evictable, Inflat
     stream.user = this
   }
 
-  /** Takes what arrives. Throws `GrpcFailure` when it is not what the call expects. */
+  /** Consumes request bytes. Throws `GrpcFailure` if they are invalid for this call. */
   protected abstract take(chunk: Buffer): void
-  /** The client has sent everything. Throws `GrpcFailure` when something is missing. */
+  /** The client has half-closed the stream. Throws `GrpcFailure` if the request is incomplete. */
   protected abstract half(): void
 
   metadata(name: string): string | undefined {
@@ -113,7 +113,7 @@ export abstract class Call implements CallContext, StreamUser, Evictable, Inflat
     return (this.#aborter ??= this.#makeAborter())
   }
 
-  /** Asks the gate. False when it refuses: the call has been answered then, and its body is discarded. */
+  /** Runs admission. Returns false if the call is refused; the refusal has then been sent and the body is discarded. */
   pass(gate: CallGate | undefined, path: string): boolean {
     try {
       const verdict = gate?.admit(this, path)
@@ -125,7 +125,7 @@ export abstract class Call implements CallContext, StreamUser, Evictable, Inflat
     return !this.ended
   }
 
-  /** Starts to read the request, of which nothing more comes when it ended with its headers. */
+  /** Starts reading the request, which may already have ended with its headers. */
   start(): void {
     if (this.stream.inputEnded) this.inputEnded()
   }
@@ -149,7 +149,7 @@ export abstract class Call implements CallContext, StreamUser, Evictable, Inflat
   }
 
   drained(): void {
-    // Only a call that waits for it cares.
+    // Overridden by calls that wait for backpressure to clear.
   }
 
   closed(): void {
@@ -169,7 +169,7 @@ export abstract class Call implements CallContext, StreamUser, Evictable, Inflat
     this.#terminate(stalled(this.outcome), false)
   }
 
-  /** The result is charged to the budget at once, so one chunk of many messages cannot exceed it. */
+  /** Charges the result to the budget immediately, so that a chunk with many messages cannot exceed the budget. */
   inflate(message: Buffer): Buffer {
     const bytesMax = this.#restriction?.requestBytesMax ?? this.host.requestBytesMax
     const inflated = inflate(message, this.metadata('grpc-encoding'), bytesMax)
@@ -188,7 +188,7 @@ export abstract class Call implements CallContext, StreamUser, Evictable, Inflat
     return true
   }
 
-  /** What the client may assume if the call is ended now. */
+  /** The outcome to report if the call is ended now. */
   protected get outcome(): Outcome {
     return 'unknown'
   }
@@ -201,17 +201,17 @@ export abstract class Call implements CallContext, StreamUser, Evictable, Inflat
     return true
   }
 
-  /** The stream takes no more bytes: cancelled, over, or its connection is closed. */
+  /** Whether the stream is closed: it was cancelled, has finished, or lost its connection. */
   protected get gone(): boolean {
     return this.stream.closed
   }
 
-  /** Everything was handed to the connection and the client has not cancelled. */
+  /** Whether the whole response was passed to the connection without the client cancelling. */
   protected get handedOver(): boolean {
     return this.stream.handedOver
   }
 
-  /** The outcome is on its way or nobody waits for it any more. */
+  /** Whether the final status has been queued or the stream is closed. */
   protected get ended(): boolean {
     return this.#ended || this.gone
   }
@@ -221,14 +221,14 @@ export abstract class Call implements CallContext, StreamUser, Evictable, Inflat
     this.stream.respond(RESPONSE_HEADERS)
   }
 
-  /** No more messages follow: the call ends well with `last`, if the stream is still there. */
+  /** Writes `last`, if given, and ends the call with OK. Does nothing on a closed stream. */
   protected finish(last?: Uint8Array): void {
     this.#ended = true
     if (last !== undefined) this.stream.write(last)
     this.stream.end(OK_TRAILERS)
   }
 
-  /** Ends the call with anything that was thrown. */
+  /** Ends the call with the status for any thrown value. */
   protected fail(error: unknown): void {
     const failure = failureOfThrown(error, this)
     if (this.ended) return
@@ -239,7 +239,7 @@ export abstract class Call implements CallContext, StreamUser, Evictable, Inflat
     else this.stream.respond(trailersOnly(trailers), true)
   }
 
-  /** Returns a copy, because a view would keep, and be charged for, the whole read that it came with. */
+  /** Returns a copy, because a view would retain, and be charged for, the whole read buffer. */
   #restricted(chunk: Buffer, { requestBytesMax }: RestrictedCall): Buffer {
     this.#restrictedBytes += chunk.length
     const bytes = this.#restrictedBytes - HEAD_BYTES
@@ -247,7 +247,7 @@ export abstract class Call implements CallContext, StreamUser, Evictable, Inflat
     return Buffer.from(new Uint8Array(chunk).buffer)
   }
 
-  /** Ends the call now and drops what the client has not read. */
+  /** Ends the call immediately and discards the unsent output. */
   #terminate(error: BrokerError, mustFree: boolean): void {
     const trailers = failureTrailers(failureOf(error))
     this.#ended = true
@@ -293,7 +293,7 @@ export abstract class SingleRequestCall extends Call {
     this.#notTaken = notTaken
   }
 
-  /** The request is complete. Calls `handled` when the handler is done, unless this throws. */
+  /** Runs the handler on the complete request. Must call `handled` when the handler finishes, unless it throws. */
   protected abstract run(request: Buffer): void
 
   protected take(chunk: Buffer): void {
@@ -301,7 +301,7 @@ export abstract class SingleRequestCall extends Call {
     if (whole === undefined) {
       for (const request of this.#gather(chunk)) this.#keep(request)
     } else {
-      // A view keeps all that was read with it until the request ends, usually at once.
+      // A view retains the whole read buffer until the request is complete, which is usually immediately.
       this.#hold(chunk.buffer.byteLength)
       this.#keep(whole)
     }
@@ -328,7 +328,7 @@ export abstract class SingleRequestCall extends Call {
     }
     this.#dropRequest()
     if (this.ended) return
-    // A copy costs a hundredth of a send: while few requests are at work, they may keep what was read with them.
+    // A copy costs 1% of a send, so requests may retain their read buffers while few handlers are running.
     const own = this.host.handling < VIEWS_MAX ? request : apart(request)
     this.host.handling += 1
     this.#hasRun = true
@@ -356,7 +356,7 @@ export abstract class SingleRequestCall extends Call {
     this.finish(framed(this.#notTaken(error.reason, error.message)))
   }
 
-  /** The handler needs the request no more. Called once by who runs it. */
+  /** Releases the request after the handler has finished. Call it exactly once. */
   protected handled(): void {
     this.host.handling -= 1
     this.host.budget.release(this.#handlingBytes)

@@ -1,7 +1,4 @@
-/**
- * A call with one request and a response that goes on: written message by message, no faster than the client
- * reads, for as long as the handler likes.
- */
+/** A call with one request and an open-ended response stream, written message by message with backpressure. */
 import { BrokerError } from '../../base/errors.ts'
 import type { HeaderList } from '../http2/header-field.ts'
 import type { Stream } from '../http2/stream.ts'
@@ -11,7 +8,7 @@ import { framed } from './framing.ts'
 import type { Flow, FlowMethod } from '../service.ts'
 import { failureOf } from '../status.ts'
 
-/** Runs a method whose response goes on. */
+/** Runs a flow method on a stream. */
 export class FlowCall extends SingleRequestCall implements Flow {
   readonly #handle: FlowMethod
   readonly #over = new AbortController()
@@ -21,7 +18,7 @@ export class FlowCall extends SingleRequestCall implements Flow {
   /** The part of `held` that is response. */
   #unreadBytes = 0
 
-  /** `onClose` is called when the stream is over. */
+  /** `onClose` is called when the stream closes. */
   constructor(
     handle: FlowMethod,
     host: CallHost,
@@ -49,7 +46,7 @@ export class FlowCall extends SingleRequestCall implements Flow {
     return this.#whenRead()
   }
 
-  /** The server stops: the response breaks off, which the client can tell from its end. */
+  /** Ends the call with UNAVAILABLE for a drain, so that the client can distinguish it from a normal end. */
   end(): void {
     this.fail(failureOf(draining()))
     this.#stop()
@@ -97,7 +94,7 @@ export class FlowCall extends SingleRequestCall implements Flow {
     }
   }
 
-  /** The deadline has passed or the client is gone. */
+  /** The deadline has passed or the client has disconnected. */
   #giveUp(reason: unknown): void {
     if (reason instanceof BrokerError) this.fail(failureOf(reason))
     this.#stop()

@@ -17,12 +17,12 @@ import { GrpcCode, GrpcFailure } from '../service.ts'
 export const HEAD_BYTES = 5
 /** Items up to this size are copied together, larger ones are written as they are. */
 const COPY_BYTES_MAX = 32 * 1024
-/** A message keeps at most so many times its size. */
+/** A message may retain a buffer of at most this multiple of its size. */
 const KEPT_SHARE = 4
 /** Small items are gathered into chunks of about this size. */
 const CHUNK_BYTES = 64 * 1024
 
-/** The message in a chunk that holds exactly one: a view. `undefined` for anything else. */
+/** Returns a view of the message if the chunk holds exactly one, uncompressed; otherwise `undefined`. */
 export function onlyMessage(chunk: Buffer): Buffer | undefined {
   const length = chunk.length
   if (length < HEAD_BYTES || chunk[0] !== 0) return undefined
@@ -30,8 +30,8 @@ export function onlyMessage(chunk: Buffer): Buffer | undefined {
 }
 
 /**
- * The message in memory of its own when it is a small part of what was read with it. For a message that may wait: as a
- * view it keeps all of that, up to 64 KiB.
+ * Copies the message if it is a small part of its read buffer. Use it for a message that may wait, because a view
+ * retains the whole buffer, up to 64 KiB.
  */
 export function apart(message: Buffer): Buffer {
   return message.length * KEPT_SHARE < message.buffer.byteLength ? Buffer.from(message) : message
@@ -46,13 +46,13 @@ export function framed(message: Uint8Array): Buffer {
   return frame
 }
 
-/** Bytes to write in one go and how many messages end in them. */
+/** The bytes of one write, and the number of messages that end in them. */
 export interface Chunk {
   readonly bytes: Uint8Array
   readonly messages: number
 }
 
-/** Cuts messages into chunks to write: small ones together, large ones without a copy. */
+/** Frames messages into chunks to write. Small messages are coalesced; large ones are not copied. */
 export function* chunksOf(messages: readonly Uint8Array[]): Generator<Chunk> {
   let start = 0
   while (start < messages.length) {
@@ -68,7 +68,7 @@ export function* chunksOf(messages: readonly Uint8Array[]): Generator<Chunk> {
   }
 }
 
-/** Where the group that starts at `start` ends: before a large message, or when it is big enough. */
+/** The end of the group that begins at `start`: before a large message, or once the group fills a chunk. */
 function groupEnd(messages: readonly Uint8Array[], start: number): number {
   let bytes = 0
   for (let at = start; at < messages.length; at++) {
@@ -105,7 +105,7 @@ export interface Inflater {
   inflate(message: Buffer): Buffer
 }
 
-/** Puts messages together from chunks of any size. Holds no more than one message and one chunk. */
+/** Reassembles messages from chunks of any size. Holds at most one message and one chunk. */
 export class MessageReader {
   readonly #bytesMax: number
   readonly #inflater: Inflater | undefined
@@ -127,8 +127,8 @@ export class MessageReader {
   }
 
   /**
-   * Takes the next bytes and returns the messages that are complete now. Throws `GrpcFailure`:
-   * what the inflater throws, INTERNAL for an invalid prefix, `RequestRefused` for a message beyond the limit, before it arrives.
+   * Consumes a chunk and returns the messages that it completes. Throws `GrpcFailure`: the inflater's error, INTERNAL
+   * for an invalid prefix, or `RequestRefused` as soon as a prefix announces a message above the limit.
    */
   push(chunk: Buffer): Buffer[] {
     const messages: Buffer[] = []
@@ -144,7 +144,7 @@ export class MessageReader {
     return messages
   }
 
-  /** Whether the stream may end here: no message has begun. */
+  /** Whether the reader is at a message boundary, where the stream may end. */
   get atBorder(): boolean {
     return !this.#inMessage && this.#held === 0
   }

@@ -1,6 +1,4 @@
-/**
- * The headers and trailers of gRPC over HTTP/2: what requests must bring, what responses say.
- */
+/** Validates the request headers and builds the response headers and trailers of gRPC over HTTP/2. */
 import type { HeaderList } from '../http2/header-field.ts'
 import { type Fields, headerBlock } from '../http2/hpack-encoder.ts'
 import type { GrpcFailure } from '../service.ts'
@@ -22,7 +20,7 @@ export const HEADERS_BYTES_MAX = 16 * 1024
 /** The range of a Node timer. A call that may last longer than these 24 days has no deadline. */
 export const TIMEOUT_MS_MAX = 2 ** 31 - 1
 
-/** Clients take 8 KiB of trailers (gRPC), and a character may need nine bytes. */
+/** gRPC clients accept 8 KiB of trailers, and a character may need nine bytes. */
 export const MESSAGE_LENGTH_MAX = 512
 
 /** The headers of every gRPC response. */
@@ -35,10 +33,10 @@ const RESPONSE_FIELDS: Fields = [
 /** The headers of every response that has messages, encoded. */
 export const RESPONSE_HEADERS = headerBlock(RESPONSE_FIELDS)
 
-/** The trailers of every call that went well, encoded. */
+/** The trailers of every successful call, encoded. */
 export const OK_TRAILERS = headerBlock([['grpc-status', '0']])
 
-/** A response that is over with its headers: a call that failed before its first message. */
+/** A trailers-only response, for a call that failed before its first message. */
 export function trailersOnly(trailers: Fields): Uint8Array {
   return headerBlock([...RESPONSE_FIELDS, ...trailers])
 }
@@ -65,7 +63,7 @@ export function timeoutMs(header: string | undefined): number {
   return Number(digits) * unit
 }
 
-/** The trailers of a call that failed. Metadata is made harmless like the message: see `percentEncoded`. */
+/** The trailers of a failed call. Metadata values are percent-encoded like the message. */
 export function failureTrailers(failure: GrpcFailure): Fields {
   const metadata = Object.entries(failure.metadata)
   return [
@@ -75,7 +73,7 @@ export function failureTrailers(failure: GrpcFailure): Fields {
   ]
 }
 
-/** A text as `grpc-message` carries it: UTF-8, all but visible ASCII and the space as `%XX`. */
+/** Encodes a `grpc-message`: UTF-8, with `%` and every byte outside printable ASCII written as `%XX`. */
 export function percentEncoded(text: string): string {
   if (/^[ -$&-~]*$/.test(text)) return text
   let out = ''

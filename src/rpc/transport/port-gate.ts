@@ -1,13 +1,13 @@
 /**
- * Tells by the first bytes what a new connection speaks: TLS (0x16, a ClientHello), HTTP/2 without TLS (its
- * preface), or something else, which is closed. Not a byte is lost: what was read is put back.
+ * Detects the protocol of a new connection from its first bytes: TLS (0x16, a ClientHello), plaintext HTTP/2 (its
+ * preface), HTTP/1, or something else. The bytes that were read are pushed back onto the socket.
  */
 import type { Socket } from 'node:net'
 import { createServer, type Server as TlsServer, type TLSSocket } from 'node:tls'
 import { assert } from '../../base/assert.ts'
 import { HARDENED_TLS_OPTIONS } from '../tls/tls-options.ts'
 
-/** What a connection speaks. */
+/** The protocol of a connection. */
 export type Speech = 'tls' | 'http2' | 'http1' | 'unknown'
 
 /** A key and its certificate chain, PEM. */
@@ -40,7 +40,7 @@ const HTTP1_ANSWER = [
   HTTP1_WORDS,
 ].join('\r\n')
 
-/** What the first bytes say; `undefined` while they do not say it yet. */
+/** The protocol that the first bytes indicate; `undefined` if more bytes are needed. */
 export function speechOf(bytes: Buffer): Speech | undefined {
   const first = bytes[0]
   if (first === undefined) return undefined
@@ -52,7 +52,7 @@ export function speechOf(bytes: Buffer): Speech | undefined {
   return /^[A-Z]{1,8}( |$)/.test(bytes.subarray(0, 9).toString('latin1')) ? 'http1' : 'unknown'
 }
 
-/** Calls `decided` once with what the socket speaks. A socket that ends before is left to its 'close'. */
+/** Calls `decided` once with the socket's protocol. If the socket ends first, its 'close' handler must clean up. */
 export function listenFirst(socket: Socket, decided: (speech: Speech) => void): void {
   let seen: Buffer = Buffer.alloc(0)
   const readable = (): void => {
@@ -68,18 +68,19 @@ export function listenFirst(socket: Socket, decided: (speech: Speech) => void): 
   socket.on('readable', readable)
 }
 
-/** Tells a client of HTTP/1 in its own words that it is wrong here, and closes. */
+/** Sends an HTTP/1 error response and closes the socket. */
 export function refuseHttp1(socket: Socket): void {
   socket.end(HTTP1_ANSWER, () => socket.destroy())
 }
 
-/** Speaks TLS on sockets that were accepted elsewhere. A new configuration gets a new gate, and so new ticket keys. */
+/** Terminates TLS on sockets accepted elsewhere. A new configuration gets a new instance, and so new ticket keys. */
 export class TlsGate {
   readonly mode: TlsMode
   readonly #server: TlsServer
 
   /**
-   * Calls `secured` for each client that has agreed on HTTP/2 within `handshakeMsMax`; others go to `other`, or are closed.
+   * Calls `secured` for each client that negotiates HTTP/2 within `handshakeMsMax`. A client that completes the
+   * handshake without HTTP/2 is passed to `other`, or closed.
    */
   constructor(
     tls: ServerTls,

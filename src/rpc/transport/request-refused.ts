@@ -4,7 +4,7 @@ import { CODE_KEY, OUTCOME_KEY } from '../status.ts'
 
 const CODES = { tooLarge: 'BAD_REQUEST', busy: 'BUSY', unauthenticated: 'FORBIDDEN' } as const
 
-/** RESOURCE_EXHAUSTED or UNAUTHENTICATED, outcome none, for calls whose protocol has no answer of its own (`Method`). */
+/** RESOURCE_EXHAUSTED or UNAUTHENTICATED, outcome `none`, unless the `Method` has a `notTaken` reply. */
 export class RequestRefused extends GrpcFailure {
   readonly reason: NotTakenReason
 

@@ -41,7 +41,7 @@ export class ServerStreamCall extends SingleRequestCall {
     else reply.onLost?.(written)
   }
 
-  /** Resolves with `all` once everything was handed to the connection, or with the items until it broke. */
+  /** Resolves with `all` once everything was passed to the connection, or with the items written before a failure. */
   async #write(items: readonly Uint8Array[]): Promise<'all' | number> {
     if (this.ended) return 0
     if (!this.holdResponse(items.reduce((bytes, item) => bytes + item.byteLength, 0))) {
@@ -70,7 +70,7 @@ export class ServerStreamCall extends SingleRequestCall {
     this.#wake?.()
   }
 
-  /** Waits until what was written is handed to the connection, or for the end of the stream. */
+  /** Waits until the written bytes have been passed to the connection, or the stream closes. */
   #handedOn(): Promise<void> {
     return new Promise((resolve) => {
       this.#wake = (): void => {

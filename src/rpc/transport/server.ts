@@ -1,6 +1,7 @@
 /**
- * The gRPC server: one port for plaintext and TLS, told apart by the first byte. It owns the listener, TLS, the
- * connection limit and shutdown; a `Transport` speaks HTTP/2 on each connection (docs/decisions/0012). It knows no messages: methods take and give bytes.
+ * The gRPC server, with one port for plaintext and TLS, distinguished by the first byte. It owns the listener, TLS, the
+ * connection limit and shutdown; a `Transport` implements HTTP/2 on each connection (docs/decisions/0012). It does not
+ * decode messages: methods take and return bytes.
  */
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
@@ -26,14 +27,14 @@ import { builtinTransport } from './builtin-transport.ts'
 import type { Overflow, Transport, TransportConnection, TransportFactory } from './transport.ts'
 import type { Admit, Method } from '../service.ts'
 
-/** A connection beyond the limit is told to leave after this time, and closed after twice as long. */
+/** A connection beyond the limit is drained after this time, and closed after twice as long. */
 const OVERFLOW_MS = 2_000
-/** Each step of opening a connection may take so long: the first bytes, TLS, the settings of HTTP/2. */
+/** The timeout for each step of opening a connection: the first bytes, TLS, and the HTTP/2 settings. */
 const PREFACE_MS_MAX = 10_000
-/** Connections are asked for a sign of life so often; one that gave none since the last time is closed. */
+/** The ping interval. A connection that has sent nothing since the previous ping is closed. */
 const PING_EVERY_MS = 30_000
 
-/** Serves a connection that is not HTTP. It must ask `gate` about each request. */
+/** Serves a connection that is not HTTP. It must pass each request through the admission of `gate`. */
 export type OtherProtocol = (socket: Socket, gate: AcceptedConnection) => OtherConnection
 
 /** A connection of `OtherProtocol`. */
@@ -43,7 +44,6 @@ export interface OtherConnection {
   close(): void
 }
 
-/** How to serve. */
 export interface RpcServerOptions {
   /** The address to listen on, for example `0.0.0.0`, `::` or `127.0.0.1`. */
   readonly host: string
@@ -73,21 +73,21 @@ export interface RpcServerOptions {
   readonly isEnforcing?: () => boolean
   /** Default: a limit of its own, from the descriptors of the process. The server starts and stops it. */
   readonly connectionLimit?: ConnectionLimit
-  /** Of the default limit. */
+  /** Applies to the default limit only. */
   readonly connectionsMax?: number
   /** The calls that are served beyond the connection limit, so that an operator can inspect a full server. */
   readonly statusPaths?: ReadonlySet<string>
   readonly prefaceMsMax?: number
   readonly pingEveryMs?: number
   readonly requestBytesMax?: number
-  /** Default: one of its own, of the default size. */
+  /** Default: a separate budget of the default size. */
   readonly budget?: ByteBudget
 }
 
-/** A server that listens. */
+/** A listening server. */
 export interface RpcServer extends AsyncDisposable {
   readonly port: number
-  /** Open connections, those that have not said anything included. */
+  /** Open connections, including those that have sent nothing yet. */
   readonly connections: number
   /**
    * Uses another certificate, CA and mode for new connections, and drains those that the mode no longer allows.
@@ -97,13 +97,13 @@ export interface RpcServer extends AsyncDisposable {
   /** Short for `setTls` as the option `certificate` is for `tls`. */
   setCertificate(certificate: KeyAndCertificate): void
   /**
-   * Tells all clients that are connected to go elsewhere (GOAWAY) and ends two-way streams with OK. Calls under way
-   * go on, and new connections are taken as ever.
+   * Sends GOAWAY to all connected clients and ends bidirectional streams with OK. Calls in progress continue, and new
+   * connections are still accepted.
    */
   sendAway(): void
   /**
-   * Stops to accept, tells clients to go elsewhere (GOAWAY), ends two-way streams with OK, waits up to
-   * `graceMs` for calls under way and cuts what is left. Resolves when every connection is closed.
+   * Stops accepting connections, sends GOAWAY, ends bidirectional streams with OK, waits up to `graceMs` for calls in
+   * progress, and destroys the remaining connections. Resolves when every connection is closed.
    */
   close(graceMs: number): Promise<void>
 }
@@ -123,18 +123,18 @@ class PortServer implements RpcServer {
   readonly #options: RpcServerOptions
   readonly #listener: Server
   readonly #sockets = new Set<Socket>()
-  /** Sockets that have not said yet what they speak. */
+  /** Sockets whose protocol is not known yet. */
   readonly #silent = new Set<Socket>()
   readonly #sessions = new Set<TransportConnection>()
   readonly #others = new Set<OtherConnection>()
-  /** By `endsOf`: TLS wraps a socket in another one. */
+  /** Keyed by `endsOf`, because TLS wraps a socket in another one. */
   readonly #accepted = new Map<string, AcceptedConnection>()
   readonly #policy: AdmissionPolicy
-  /** Counts the overflow apart: closing one of its connections would free no place. */
+  /** Counts overflow connections separately, because evicting one of them would free no slot. */
   readonly #overflowPolicy: AdmissionPolicy
   #tls: TlsGate | undefined
   readonly #limit: ConnectionLimit
-  /** Connections beyond the limit, by `endsOf`: TLS wraps a socket in another one. */
+  /** Connections beyond the limit, keyed by `endsOf`. */
   readonly #overflow = new Set<string>()
   #closing = false
   #stopPings: () => void = () => undefined
@@ -316,7 +316,7 @@ class PortServer implements RpcServer {
     socket.once('close', () => this.#others.delete(connection))
     const isTls = socket instanceof TLSSocket
     const clientCertificate = isTls && socket.authorized ? socket.getPeerX509Certificate() : undefined
-    // A connection that the TLS mode forbids from the start stays for its first request, whose response says why.
+    // A connection that violates the TLS mode from the start is kept until its first response can report the reason.
     let isNew = true
     const drain = (): void => (isNew ? undefined : connection.drain())
     accepted.serve({ ends: { isTls, clientCertificate }, drain, destroy: () => connection.close() })

@@ -1,6 +1,4 @@
-/**
- * One connection of a client: an HTTP/2 connection and the calls on it.
- */
+/** One client connection: an HTTP/2 connection and the calls on it. */
 import type { Socket } from 'node:net'
 import { unreachable } from '../../base/assert.ts'
 import type { Turns } from '../../base/turns.ts'
@@ -30,14 +28,14 @@ import { UnaryCall } from './unary-call.ts'
 const MIB = 1024 * 1024
 const LIMITS = {
   streamsMax: CALLS_PER_CONNECTION_MAX,
-  // Room for a batch, so that it does not wait for a round trip every 64 KiB.
+  // Large enough for a batch, so that it does not wait for a round trip every 64 KiB.
   streamWindowBytes: 4 * MIB,
   connectionWindowBytes: CONNECTION_WINDOW_BYTES,
   headersBytesMax: HEADERS_BYTES_MAX,
 } as const
 const PING = new Uint8Array(8)
 
-/** What a session needs from its server. */
+/** The server state that sessions share. */
 export interface SessionHost extends CallHost {
   readonly methods: ReadonlyMap<string, Method>
   /** A client that has not sent its settings by then is closed. */
@@ -54,7 +52,7 @@ export class Session implements ConnectionUser, TransportConnection {
   readonly #gate: CallGate | undefined
   readonly #onClose: () => void
   readonly #disarmPreface: () => void
-  /** Calls that do not end by themselves. */
+  /** Open-ended calls, which a drain must end. */
   readonly #endless = new Set<BidiCall | FlowCall>()
   readonly #forget = (call: BidiCall | FlowCall): void => void this.#endless.delete(call)
   readonly #overflow: Overflow | undefined
@@ -78,21 +76,21 @@ export class Session implements ConnectionUser, TransportConnection {
     )
   }
 
-  /** Refuses new calls and closes the connection when those under way have ended. */
+  /** Refuses new calls and closes the connection once the calls in progress have ended. */
   drain(): void {
     this.#isDraining = true
     for (const call of this.#endless) call.end()
     this.#connection.drain()
   }
 
-  /** Cuts all calls and the connection. */
+  /** Aborts all calls and closes the connection. */
   destroy(): void {
     this.#connection.destroy()
   }
 
   /**
-   * Comes at intervals. Asks for a sign of life, closes the connection when there was none since the last time,
-   * and ends the calls whose client neither sends what they wait for nor takes what it is sent.
+   * Called periodically. Closes the connection if it has been silent since the previous ping. Otherwise pings it, and
+   * ends the calls whose client has stopped sending its request or reading the response.
    */
   ping(): void {
     if (this.#pinging) {

@@ -11,7 +11,6 @@ export const CALLS_PER_CONNECTION_MAX = 2048
 /** The HTTP/2 receive window of a connection. */
 export const CONNECTION_WINDOW_BYTES = 16 * 1024 * 1024
 
-/** What a server gives its transport. */
 export interface TransportOptions {
   readonly clock: Clock
   readonly logger: Logger
@@ -40,17 +39,17 @@ export interface Transport {
   close(): void
 }
 
-/** Decides about the calls of one connection. */
+/** Admission control for the calls of one connection. */
 export interface CallGate {
-  /** Asked at the request headers. `undefined` serves the call under the ordinary limits. */
+  /** Called on the request headers. `undefined` serves the call under the ordinary limits. */
   admit(context: CallContext, path: string): GrpcFailure | RestrictedCall | undefined
-  /** Bytes have arrived. A transport that does not see them need not call it: the gate also polls. */
+  /** Reports that bytes have arrived. A transport that cannot see them may omit it, because budgets are also polled. */
   received(): void
 }
 
-/** The terms of a call on an unauthenticated connection. */
+/** The restrictions on a call of an unauthenticated connection. */
 export interface RestrictedCall {
-  /** Of all its request messages together. */
+  /** The limit on the total size of its request messages. */
   readonly requestBytesMax: number
   /** Called once, when its stream closes. */
   end(): void
@@ -67,7 +66,7 @@ export interface TransportConnection {
   ping(): void
 }
 
-/** The terms of a connection beyond the server's limit. */
+/** The restrictions on a connection beyond the server's limit. */
 export interface Overflow {
   /** The only calls that are served. */
   readonly paths: ReadonlySet<string>
