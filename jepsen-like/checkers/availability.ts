@@ -1,33 +1,33 @@
 /**
- * Judges how long writes paused: the longest time without an acknowledged write around each fault, against what
- * its kind may cost, and whether writes are back in time after it is healed. Pure.
+ * Checks write availability. It compares the longest gap between acknowledged writes around each fault with the limit
+ * for that kind of fault, and checks that writes resume in time after the fault ends. Pure.
  */
 import { ackTimes, lasted, longestPause, type Stall } from '../../src/cli/verify/checkers/pauses.ts'
 import { type HistoryEvent, isWrite } from '../history.ts'
 import { type Judgement, type Machine, verdictOfSlow, worstVerdict } from '../verdict.ts'
 
-/** What each kind of fault may cost. */
+/** The write pauses that faults are allowed to cause. */
 export interface AvailabilityRules {
-  /** The longest pause in milliseconds of a kind, by its name; a kind that stops writes has none. */
+  /** The longest allowed pause in milliseconds, by fault name. A fault that stops writes has no entry. */
   readonly pauseMsMax: ReadonlyMap<string, number>
-  /** When the last of the faults at work was ended, a write must be acknowledged within this. A longer pause is an outage. */
+  /** A write must be acknowledged within this time after the last active fault ends. A longer pause is an outage. */
   readonly backMsMax: number
-  /** When the harness itself stood still, as a machine that is too busy makes it: no fault of the group. */
+  /** Periods in which the harness itself stalled, as on an overloaded machine. They do not count against the group. */
   readonly stalls: readonly Stall[]
   readonly machine: Machine
 }
 
-/** One fault of the history. Milliseconds of the harness's clock. */
+/** One fault in the history. Times are milliseconds on the harness's clock. */
 export interface FaultWindow {
   readonly fault: string
   readonly about: string
   readonly begin: number
   readonly end: number
-  /** When everything about it was put right; the end of the history if that never came. */
+  /** When the group had recovered from it; the end of the history if it never did. */
   readonly healed: number
 }
 
-/** The pauses of one kind of fault. `alone`: how many of its faults had no other at the same time. */
+/** The pauses of one kind of fault. `alone` counts the occurrences that overlapped no other fault. */
 export interface KindPauses {
   readonly fault: string
   readonly count: number
@@ -54,7 +54,7 @@ export function checkAvailability(history: readonly HistoryEvent[], rules: Avail
     kind.count++
     const beside = windows.filter((other) => other !== window && overlap(other, window))
     const end = Math.max(window.end, ...beside.map((other) => other.end))
-    // Where clients stopped writing before, the wait ends with them.
+    // If the clients stopped writing earlier, the wait ends with their last write.
     const back = acks.find((time) => time >= end) ?? Math.max(end, lastWrite)
     if (lasted(end, back, rules.stalls) > rules.backMsMax) {
       outages.push(
@@ -87,7 +87,7 @@ export function checkAvailability(history: readonly HistoryEvent[], rules: Avail
   return { ...facts, verdict, stories: [...outages, ...pauses] }
 }
 
-/** Each fault from its begin to its end, in the order of their begins. One of a kind is open at a time. */
+/** The window of each fault, ordered by start. At most one fault of each kind is active at a time. */
 export function windowsOf(history: readonly HistoryEvent[]): FaultWindow[] {
   const last = history.at(-1)?.ts ?? 0
   const windows: FaultWindow[] = []
@@ -106,7 +106,7 @@ export function windowsOf(history: readonly HistoryEvent[]): FaultWindow[] {
   return windows
 }
 
-/** When a client began a write last, or heard of one. */
+/** The time of the last invocation or completion of a write. */
 function lastWriteTime(history: readonly HistoryEvent[]): number {
   const writes = new Set<number>()
   let last = 0

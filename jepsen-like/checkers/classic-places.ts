@@ -1,7 +1,7 @@
-/** Judges where a classic pull consumer found its messages. It may receive a message again, but only at the same place. Pure. */
+/** Checks where a classic pull consumer found its messages. A redelivery must have the same queue and offset. Pure. */
 import type { HistoryEvent } from '../history.ts'
 
-/** Messages that were found at two places, and places that held two messages. The `id` of a receive names its queue. */
+/** Messages found at two positions, and positions that held two messages. The `id` of a receive names its queue. */
 export function misplacedIn(history: readonly HistoryEvent[]): string[] {
   const places = new Map<string, string>()
   const keys = new Map<string, string>()

@@ -31,7 +31,7 @@ export interface Subscription {
   readonly selects?: (key: string) => boolean
   /**
    * The drains of this subscription: periods without faults in which its consumers polled for longer than the invisible
-   * time and stopped only when nothing more came. A message owed before a drain began is delivered by its end.
+   * time and stopped only when no more messages arrived. A message owed before a drain began is delivered by its end.
    */
   readonly drains: readonly Period[]
   /**
@@ -42,7 +42,6 @@ export interface Subscription {
   readonly emptyPolls?: readonly Period[]
 }
 
-/** A period of time. */
 export interface Period {
   readonly startMs: number
   readonly endMs: number
@@ -65,7 +64,7 @@ export interface Removal {
   readonly logBytes: number
 }
 
-/** What the harness observed. */
+/** The harness's observations. */
 export interface ConservationHistory {
   readonly messages: readonly OwedMessage[]
   readonly subscriptions: readonly Subscription[]
@@ -76,7 +75,7 @@ export interface ConservationHistory {
   readonly gracePeriods?: readonly Period[]
 }
 
-/** The configured retention, and how much a run must show. */
+/** The configured retention, and the minimum evidence for a verdict. */
 export interface ConservationRules {
   readonly retentionMs: number
   /** Omitted if the size of the log is not limited. */
@@ -147,7 +146,7 @@ export function checkConservation(
   return { verdict: lost.length > 0 ? false : isEnough || 'unknown', ...counts, lost }
 }
 
-/** What is known of a message that was never delivered. */
+/** The evidence about a message that was never delivered. */
 interface Evidence {
   readonly removal: Removal | undefined
   /** The first drain that should have delivered it. */
@@ -164,8 +163,8 @@ function firstAfter(periods: readonly Period[], timeMs: number): Period | undefi
 }
 
 /**
- * Returns undefined if the message had expired. It is judged at the first evidence that it was gone, so a message that was
- * dropped young is not excused by growing old before the run ends.
+ * Returns undefined if the message had expired. Its age is taken at the first evidence of its removal, so a premature
+ * removal is not excused by the retention time passing later in the run.
  */
 function whyNotExpired(
   { sentMs, availableMs = sentMs, segmentStart }: OwedMessage,

@@ -1,19 +1,18 @@
 /**
- * Judges delayed messages: none comes before it is due, and in quiet times it comes soon after (Q10). How late the
- * others were is told. Pure.
+ * Checks that no delayed message is delivered before it is due, and that without faults it is delivered soon afterwards
+ * (Q10). Also reports the distribution of lateness. Pure.
  */
 import type { HistoryEvent, Operation } from '../history.ts'
 import { windowsOf } from './availability.ts'
 
-/** Milliseconds. */
 export interface DelayRules {
-  /** Clocks are read in whole milliseconds, and not all at once. */
+  /** A tolerance, because clocks are read in whole milliseconds and not simultaneously. */
   readonly earlyMsMax: number
-  /** How late a message may come when no fault was at work or healing since it was due. */
+  /** The allowed lateness if no fault was active or healing since the message became due. */
   readonly lateMsMax: number
 }
 
-/** What was found. Stories are sentences; lateness counts from when a message was due and stored and nothing was wrong. */
+/** `early` and `late` are sentences. Lateness counts from when a message was both due and stored, outside faults. */
 export interface DelayFindings {
   readonly early: readonly string[]
   readonly late: readonly string[]

@@ -1,13 +1,13 @@
-/** Judges whether all members came to the same state: equal digests at equal indexes of the log. Pure. */
+/** Checks that all members reached the same state: equal digests at equal log indexes. Pure. */
 import type { Judgement } from '../verdict.ts'
 
-/** What one member says of itself at the end of a run (`dledger-cli status --json`). */
+/** One member's report at the end of a run (`dledger-cli status --json`). */
 export interface MemberDigests {
   readonly id: number
   readonly digests: readonly { readonly index: number; readonly digest: string }[]
 }
 
-/** Two digests at one index differ: divergence. All members together at no index: nothing can be said. */
+/** Fails if two digests at one index differ. The verdict is `unknown` if no index has a digest from every member. */
 export function checkDigests(members: readonly MemberDigests[]): Judgement {
   const byIndex = new Map<number, Map<number, string>>()
   for (const { id, digests } of members) {

@@ -1,4 +1,4 @@
-/** Derives from periodic inspections of the log files when retention by size could take a message. Pure. */
+/** Derives from periodic inspections of the log files when size-based retention could remove a message. Pure. */
 import type { OwedMessage, Removal } from './conservation.ts'
 
 /** The log's first and last position at a time of the harness's clock. */

@@ -1,5 +1,5 @@
 /**
- * Judges the availability of a cluster of broker groups. The longest pause cannot show it: while one group is down, the
+ * Checks the availability of a cluster of broker groups. The longest pause cannot show it: while one group is down, the
  * share of the traffic that belongs to the others succeeds even without a failover. Pure.
  */
 import type { HistoryEvent, Operation } from '../history.ts'
@@ -9,7 +9,7 @@ import { windowsOf } from './availability.ts'
 export interface FailoverRules {
   /** The time that members and clients have to notice a fault. */
   readonly detectionMs: number
-  /** Of the sends that begin after that time and before the fault ends, 0 to 1. */
+  /** The share, 0 to 1, that may fail of the sends that begin after that time and before the fault ends. */
   readonly failedShareMax: number
   /** Faults that leave no group to fail over to. */
   readonly total?: readonly string[]

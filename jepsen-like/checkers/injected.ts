@@ -1,15 +1,15 @@
-/** Judges whether faults could be made and undone, and whether the group became well after each. Pure. */
+/** Checks that faults could be injected and undone, and that the group recovered after each. Pure. */
 import { type Judgement, type Machine, verdictOfSlow } from '../verdict.ts'
 
-/** What was noted of the faults of a run; sentences. */
+/** The nemesis's findings for a run. The lists hold sentences. */
 export interface Injected {
-  /** How many began. */
+  /** The number of faults that were injected. */
   readonly begun: number
-  /** What no machine excuses. */
+  /** Violations that an overloaded machine cannot explain. */
   readonly wrong: readonly string[]
-  /** The group did not become well in time, or did not take what makes a fault or ends it. */
+  /** The group did not recover in time, or did not accept a command that starts or ends a fault. */
   readonly slow: readonly string[]
-  /** Faults that could not do what they are for, which is not the group's doing. */
+  /** Faults that failed to have their intended effect, for reasons outside the group. */
   readonly doubts: readonly string[]
 }
 

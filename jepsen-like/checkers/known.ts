@@ -1,11 +1,11 @@
-/** Judges how much the judges know: of what clients changed, at most a small part may be of unknown outcome. Pure. */
+/** Checks that a history is conclusive: only a small share of mutating operations may have unknown outcomes. Pure. */
 import type { HistoryEvent, Operation } from '../history.ts'
 import type { Judgement } from '../verdict.ts'
 
-/** What takes nothing and leaves nothing: that it failed hides nothing. */
+/** Operations that count as reads. Their failure hides no change. */
 const LOOKS: readonly Operation['f'][] = ['receive', 'pull', 'length', 'read', 'scan', 'find']
 
-/** How many operations changed something or may have, and of how many of them nobody knows. */
+/** The number of mutating operations, and how many of them have an unknown outcome. */
 export interface Changes {
   readonly changes: number
   readonly unknown: number
@@ -13,7 +13,6 @@ export interface Changes {
 
 export type Known = Judgement & Changes
 
-/** Counts them in one history. */
 export function changesIn(history: readonly HistoryEvent[]): Changes {
   const open = new Set<number>()
   let changes = 0
@@ -26,7 +25,7 @@ export function changesIn(history: readonly HistoryEvent[]): Changes {
   return { changes, unknown: open.size }
 }
 
-/** `shareMax`: of all operations of all clients together, 0 to 1. */
+/** `shareMax` is the allowed share of unknown outcomes over all clients, 0 to 1. */
 export function checkKnown(all: readonly Changes[], shareMax: number): Known {
   const changes = all.reduce((sum, one) => sum + one.changes, 0)
   const unknown = all.reduce((sum, one) => sum + one.unknown, 0)

@@ -1,23 +1,23 @@
 /**
- * Whether operations on one object can be put into one order that keeps real time and that the object's model allows
- * (linearizability). Searches as Wing and Gong did, with the memory of configurations that Lowe added: Wing, Gong,
+ * Checks linearizability: whether the operations on one object have a total order that respects real time and the
+ * object's model. It uses the search of Wing and Gong with Lowe's memoization of configurations: Wing, Gong,
  * "Testing and verifying concurrent objects", 1993; Lowe, "Testing for linearizability", 2017. Pure.
  */
 
-/** An operation that was seen from outside. `end` is infinite while nobody knows whether it happened. */
+/** An operation as a client observed it. `end` is infinite if its outcome is unknown. */
 export interface Timed<Op> {
   readonly begin: number
   readonly end: number
   readonly op: Op
 }
 
-/** What the object does. `step` returns the state after `op`, or `undefined` if it cannot have been answered so. */
+/** The sequential specification. `step` returns the state after `op`, or `undefined` if its result is impossible. */
 export interface Model<State extends string | number, Op> {
   readonly initial: State
   step(state: State, op: Op): State | undefined
 }
 
-/** A call or a return in a list by time. A call knows its return; a return of an operation of unknown end is last. */
+/** A call or a return in a time-ordered list. A call links to its return. Returns with an infinite end come last. */
 interface Entry {
   readonly operation: number
   readonly match: Entry | undefined
@@ -25,7 +25,7 @@ interface Entry {
   next: Entry | undefined
 }
 
-/** `unknown` when no answer was found in `stepsMax` steps. */
+/** Returns `unknown` if the search does not finish within `stepsMax` steps. */
 export function isLinearizable<State extends string | number, Op>(
   operations: readonly Timed<Op>[],
   model: Model<State, Op>,
@@ -58,7 +58,7 @@ export function isLinearizable<State extends string | number, Op>(
       }
       continue
     }
-    // A return whose call could not be placed, or nothing is left to try: one step back.
+    // Backtrack: this is a return whose call could not be linearized, or nothing is left to try.
     const last = stack.pop()
     if (last === undefined) return false
     state = last.state
@@ -79,7 +79,7 @@ function listOf<Op>(operations: readonly Timed<Op>[]): Entry {
       { ts: timed.end, entry: back, isReturn: true },
     ]
   })
-  // What begins when another one ends may have been before it.
+  // On a tie, calls sort first, so that the two operations count as concurrent.
   points.sort((a, b) => a.ts - b.ts || Number(a.isReturn) - Number(b.isReturn))
   const head: Entry = { operation: -1, match: undefined, prev: undefined, next: undefined }
   let last = head
@@ -91,7 +91,7 @@ function listOf<Op>(operations: readonly Timed<Op>[]): Entry {
   return head
 }
 
-/** Takes a call and its return out of the list. */
+/** Removes a call and its return from the list. */
 function lift(call: Entry): void {
   for (const one of [call, call.match]) {
     if (one?.prev !== undefined) one.prev.next = one.next
@@ -99,7 +99,7 @@ function lift(call: Entry): void {
   }
 }
 
-/** Puts them back, in the opposite order. */
+/** Reinserts them, in reverse order. */
 function unlift(call: Entry): void {
   for (const one of [call.match, call]) {
     if (one?.prev !== undefined) one.prev.next = one
@@ -107,7 +107,7 @@ function unlift(call: Entry): void {
   }
 }
 
-/** The operations that are placed, as a text that tells sets apart. */
+/** The set of linearized operations. `text` is a unique key for the set. */
 class Bits {
   readonly #words: Uint16Array
 

@@ -1,12 +1,11 @@
 /**
- * Judges a log whose places are known: a queue that is read by offset, or a ledger (Q1 to Q5, Q12, Q13). The places
- * are the total order, so nothing has to be searched for: an acknowledged write stands at its place and nowhere else,
- * writes that followed each other stand in that order, and a read misses nothing that was acknowledged before it
- * began. Pure.
+ * Checks a log with known positions: a queue that is read by offset, or a ledger (Q1 to Q5, Q12, Q13). The positions
+ * give the total order, so no search is needed. An acknowledged write is at its position and nowhere else, sequential
+ * writes keep their order, and a read misses nothing that was acknowledged before it began. Pure.
  */
 import type { HistoryEvent, Operation } from '../history.ts'
 
-/** What was found: sentences. */
+/** The lists hold one sentence for each violation. */
 export interface LogFindings {
   readonly lost: readonly string[]
   readonly phantom: readonly string[]
@@ -18,7 +17,7 @@ export interface LogFindings {
   readonly unknown: number
 }
 
-/** `first`: the place of the first entry. `readToEnd`: at the end everything acknowledged was read. */
+/** `first` is the position of the first entry. With `readToEnd`, every acknowledged write must have been read. */
 export interface LogRules {
   readonly first: number
   readonly readToEnd: boolean
@@ -28,17 +27,17 @@ interface Write {
   readonly begun: number
   ended: 'ok' | 'fail' | 'info' | undefined
   at: number | undefined
-  /** What it was answered to be called. */
+  /** The id that its acknowledgement returned. */
   id: string | undefined
-  /** Repeats of it that did not surely fail. */
+  /** The number of its retries that did not definitely fail. */
   repeats: number
 }
 
-/** What an operation could not miss when it began. */
+/** An operation, and the known end of the log at its invocation. */
 interface Begun {
   readonly operation: Operation
   readonly i: number
-  /** The first place that was not acknowledged by then. */
+  /** The first position that had been neither acknowledged nor read by then. */
   readonly end: number
 }
 
@@ -55,7 +54,7 @@ class LogJudge {
   readonly #rules: LogRules
   readonly #begun = new Map<number, Begun>()
   readonly #writes = new Map<string, Write>()
-  /** The key that reads and acknowledgements showed at each place. */
+  /** The key that reads and acknowledgements showed at each position. */
   readonly #keys = new Map<number, string>()
   readonly #read = new Set<number>()
   readonly #stories = {
@@ -65,7 +64,7 @@ class LogJudge {
     stale: new Set<string>(),
   }
   readonly #refused: { readonly expected: number; readonly begun: Begun; readonly endedAt: number }[] = []
-  /** Behind the last place that was acknowledged, or read by somebody. */
+  /** The position after the last one that was acknowledged or read. */
   #end: number
 
   constructor(rules: LogRules) {
@@ -152,13 +151,13 @@ class LogJudge {
     }
   }
 
-  /** A read that began when `begun.end` was acknowledged may not take less for the end. */
+  /** A read must not report an end before `begun.end`, which was already known when it began. */
   #reaches(begun: Begun, end: number, words: string): void {
     if (end >= begun.end) return
     this.#stories.stale.add(`${end} ${words}, although ${begun.end - 1} was known before (event ${begun.i})`)
   }
 
-  /** One key at one place, and one place for one key. */
+  /** Each position has one key, and each key has one position. */
   #place(key: string, at: number): void {
     const other = this.#keys.get(at)
     if (other !== undefined && other !== key) {
@@ -188,7 +187,7 @@ class LogJudge {
     }
   }
 
-  /** A compare-and-append may fail only if another entry can have been the last one for a moment. */
+  /** A compare-and-append may fail only if another entry could have been the last one at some point during the call. */
   #judgeRefusal(expected: number, begun: Begun, endedAt: number): void {
     if (begun.end !== expected + 1) return
     const next = this.#keys.get(expected + 1)
@@ -198,7 +197,7 @@ class LogJudge {
     this.#stories.stale.add(`an append behind ${expected} was refused although that was the last entry`)
   }
 
-  /** Whether a write that began before this event has an unknown place, and may stand anywhere. */
+  /** Whether a write that began before this event has an unknown position, and so could be anywhere. */
   #hasUnknown(before: number): boolean {
     for (const write of this.#writes.values()) {
       if (write.at === undefined && write.ended !== 'fail' && write.begun < before) return true

@@ -1,11 +1,11 @@
-/** Judges registers, each by itself: every read and write happened at one moment between its begin and its end (Q14). Pure. */
+/** Checks that the reads and writes of each register are linearizable (Q14). Pure. */
 import type { HistoryEvent } from '../history.ts'
 import type { Judgement } from '../verdict.ts'
 import { isLinearizable, type Timed } from './linear.ts'
 
 type RegisterOperation = { readonly f: 'write' | 'read'; readonly value: number }
 
-/** `initial` is what every register holds at first. A run with fewer answers than `answersMin` says nothing. */
+/** `initial` is the initial value of every register. With fewer than `answersMin` responses, a run is inconclusive. */
 export function checkRegisters(
   history: readonly HistoryEvent[],
   initial: number,
@@ -35,8 +35,8 @@ export function checkRegisters(
 }
 
 /**
- * Writes that may have happened and whose value nobody read are as good as never made: where one fits into an order,
- * the order is right without it. Each that is left doubles what has to be searched.
+ * Drops writes with an unknown outcome whose value was never read. Any valid order with such a write is also valid
+ * without it, and each one doubles the search space.
  */
 function withoutUnseen(operations: readonly Timed<RegisterOperation>[]): readonly Timed<RegisterOperation>[] {
   const read = new Set(operations.flatMap(({ op }) => (op.f === 'read' ? [op.value] : [])))
@@ -68,7 +68,7 @@ function operationsOf(history: readonly HistoryEvent[]): Map<string, Timed<Regis
       add(key, { begin, end: Number.POSITIVE_INFINITY, op: { f: 'write', value: write } })
     }
   }
-  // Nobody heard of these again.
+  // These operations never completed.
   for (const { key, begin, write } of open.values()) {
     if (write !== undefined)
       add(key, { begin, end: Number.POSITIVE_INFINITY, op: { f: 'write', value: write } })

@@ -1,18 +1,18 @@
 /**
- * The books of a shop that sells over the broker: an order is decided once, paid or refused; what is paid is shipped,
- * and what is shipped is booked. Each place does each order once, however often it is told. Pure.
+ * The accounts of a shop that runs on the broker. Each order is decided once, as paid or refused; a paid order is
+ * shipped, and a shipped order is booked. Every step is idempotent. Pure.
  */
 
-/** What the books say in the end. */
+/** The final state of the accounts. */
 export interface Balance {
   readonly orders: number
   readonly paid: number
   readonly shipped: number
   readonly booked: number
-  /** Sums of money: what customers paid, and what bookkeeping has. */
+  /** Sums of money: paid by customers, and recorded by bookkeeping. */
   readonly income: number
   readonly revenue: number
-  /** Paid and never shipped or booked; and shipped or booked though nobody paid. */
+  /** Orders that were paid but never shipped or booked; and orders that were shipped or booked but not paid. */
   readonly lost: readonly string[]
   readonly fromNowhere: readonly string[]
 }
@@ -22,7 +22,7 @@ export class Shop {
   readonly #shipped = new Set<string>()
   readonly #booked = new Set<string>()
 
-  /** The one decision about an order: the first counts. Returns whether it is paid. */
+  /** Decides an order. Only the first decision counts. Returns whether the order is paid. */
   decide(order: string, isPaid: boolean): boolean {
     const before = this.#decided.get(order)
     if (before === undefined) this.#decided.set(order, isPaid)

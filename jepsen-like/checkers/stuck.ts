@@ -1,6 +1,6 @@
 /**
- * Judges whether messages got stuck: acknowledged, and not handed out although nothing was wrong for long enough. Time in
- * which a fault was at work or healing does not count, the rest is added up. Pure.
+ * Finds stuck messages: acknowledged, but not delivered after enough fault-free time. Time in which a fault was active
+ * or healing does not count; the rest is summed. Pure.
  */
 import type { HistoryEvent, Operation } from '../history.ts'
 import { windowsOf } from './availability.ts'
@@ -10,7 +10,7 @@ interface Span {
   readonly end: number
 }
 
-/** A sentence for each message that waited for more than `msMax` of quiet time since it was stored and due. */
+/** A sentence for each message that waited for more than `msMax` of fault-free time since it was stored and due. */
 export function stuckIn(history: readonly HistoryEvent[], msMax: number): string[] {
   const sends = new Map<number, Extract<Operation, { f: 'send' }>>()
   const since = new Map<string, number>()
@@ -33,7 +33,7 @@ export function stuckIn(history: readonly HistoryEvent[], msMax: number): string
   })
 }
 
-/** The times of all faults, each moment once. */
+/** The union of all fault windows, as disjoint spans. */
 function disturbancesOf(history: readonly HistoryEvent[]): readonly Span[] {
   const spans: { begin: number; end: number }[] = []
   for (const { begin, healed } of windowsOf(history).sort((a, b) => a.begin - b.begin)) {

@@ -1,11 +1,11 @@
 /**
- * Judges topics that were created under fire: one whose creation was acknowledged can be used at once through
- * any member and is known to each member at the end. Pure.
+ * Checks topics that were created during faults. Once its creation is acknowledged, a topic must be usable immediately
+ * through any member, and every member must know it at the end. Pure.
  */
 import type { HistoryEvent, Operation } from '../history.ts'
 import { type Judgement, verdictOfFew } from '../verdict.ts'
 
-/** `createdMin`: a run that created fewer topics says nothing, or that the group made none on a machine that had time. */
+/** A run with fewer than `createdMin` topics is inconclusive; it can fail if it has none and the machine kept up. */
 export function checkTopics(
   history: readonly HistoryEvent[],
   createdMin: number,

@@ -1,11 +1,11 @@
 /**
- * Judges transactions (Q8): a half message is seen only once its commit was asked for, one that is rolled back never,
- * one whose commit succeeded always. What is then a message is judged as one of a queue: `asSends` tells the history
- * in words of sends. Pure.
+ * Checks transactions (Q8). A half message is delivered only after its commit was requested, never if it is rolled
+ * back, and always if its commit succeeded. `asSends` rewrites transactions as sends, so that the queue checker can
+ * verify the resulting messages. Pure.
  */
 import type { HistoryEvent, Operation } from '../history.ts'
 
-/** A sentence for each message that was seen before anybody asked for its commit. */
+/** A sentence for each message that was delivered before its commit was requested. */
 export function seenTooSoon(history: readonly HistoryEvent[]): string[] {
   const committing = new Set<string>()
   const halves = new Set<string>()
@@ -22,8 +22,8 @@ export function seenTooSoon(history: readonly HistoryEvent[]): string[] {
 }
 
 /**
- * The same history in which each transaction is a send: acknowledged when its commit was, or, where a check decides,
- * when its half message was; surely failed when it is to be rolled back; of unknown outcome otherwise.
+ * Rewrites each transaction as a send. The send is acknowledged when its commit was or, if a check decides it, when its
+ * half message was. It definitely failed if it is to be rolled back. Otherwise its outcome is unknown.
  */
 export function asSends(history: readonly HistoryEvent[]): HistoryEvent[] {
   const operations = new Map<number, Operation>()
@@ -44,7 +44,7 @@ export function asSends(history: readonly HistoryEvent[]): HistoryEvent[] {
     else if (operation.f === 'half') events.push(...endOfHalf(event, operation.fate))
     else if (operation.f === 'end') {
       const ref = halves.get(operation.key) ?? -1
-      // A commit that was refused may have been made by a check before.
+      // A commit can be refused because a check has already committed the transaction.
       if (operation.commit && event.t === 'ok') events.push({ ...event, ref })
       else if (operation.commit) events.push({ ...event, t: 'info', ref, e: 'its commit failed' })
     } else if (operation.f !== 'check') events.push(event)
@@ -54,11 +54,11 @@ export function asSends(history: readonly HistoryEvent[]): HistoryEvent[] {
 
 type Ended = Exclude<HistoryEvent, { t: 'invoke' | 'nemesis' }>
 
-/** What the end of a half message says of the send that the whole transaction is. */
+/** Maps the completion of a half message to the completion of the equivalent send. */
 function endOfHalf(event: Ended, fate: string): HistoryEvent[] {
   const { i, p, ts, ref } = event
   if (fate.endsWith('rollback')) return [{ i, p, ts, t: 'fail', ref, e: 'rolled back' }]
-  // Its sender goes on to commit it, and what becomes of that decides.
+  // The producer commits it next, and the result of that commit decides.
   if (fate === 'commit' && event.t === 'ok') return []
   return [event]
 }

@@ -1,4 +1,4 @@
-/** Wall clocks that are set wrong while their members run. Time in the log must neither jump nor stand still. */
+/** Faults that skew the wall clocks of running members. Log time must neither jump nor stop. */
 import { securityOf } from '../../bench/client-security.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import { type Begun, chosen, type Fault, KILL_MS_MAX, namesOf, type Target } from './fault.ts'
@@ -6,7 +6,7 @@ import type { Scene } from './scene.ts'
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
-/** A jump ahead, one back, and one that is too small to be noticed by eye. */
+/** Large jumps forward and backward, and one that is small enough to go unnoticed. */
 const JUMPS_MS = [HOUR_MS, -HOUR_MS, DAY_MS, -DAY_MS, 40_000]
 /** A member whose clock is further off refuses every signed call, whatever the client's time zone. */
 const SIGNED_JUMP_MS_MAX = 11 * HOUR_MS
@@ -17,7 +17,7 @@ export const CLOCK_FAULTS: readonly Fault[] = [
   jump('clocks-apart', 'all'),
 ]
 
-/** Each chosen member's clock jumps by another time, and back in the end. */
+/** Each chosen member's clock jumps by a different amount, and is restored when the fault ends. */
 function jump(name: string, target: Target): Fault {
   const begin = async (scene: Scene, prng: Prng): Promise<Begun> => {
     const members = await chosen(target, scene, prng)

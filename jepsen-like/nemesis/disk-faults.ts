@@ -1,4 +1,4 @@
-/** Faults of disks: full, failing, slow, without power, rotting. */
+/** Disk faults: full disks, I/O errors, slow disks, power failures and corruption. */
 import { sleep } from '../../bench/children.ts'
 import type { Member } from '../../bench/cluster.ts'
 import type { Prng } from '../../src/base/prng.ts'
@@ -20,12 +20,12 @@ import type { Scene } from './scene.ts'
 const END_OF_FULL_MS = 500
 const UNDER_WAY_MS = 100
 const SETTLE_BEFORE_COPY_MS = 60
-/** Writes that a slow disk takes in a second; each sync needs several. */
+/** The write rate of a slow disk. Each sync needs several writes. */
 const SLOW_WRITES_PER_SECOND = 100
 const FLIPS = 40
-/** What was written last is left alone under a running member: rot of it is not told from a write under way. */
+/** The tail of a running member's log is spared, because corruption there looks like a write in progress. */
 const YOUNG_BYTES = 256 * 1024
-/** So much of the log must be older, and is waited for. */
+/** The fault waits until at least this much of the log precedes that tail. */
 const OLD_BYTES_MIN = 64 * 1024
 const OLD_MS_MAX = 15_000
 const POLL_MS = 200
@@ -48,7 +48,7 @@ export const DISK_FAULTS: readonly Fault[] = [
   { ...disk('bit-rot-copies', 'follower', rottenCopies), needs: 'own members', pauseMsMax: SILENCE_MS_MAX },
 ]
 
-/** What is done to the disks of these members. `about`: what is worth telling beside their names. */
+/** Applies a fault to these members' disks. `about` holds any detail to report after their names. */
 type Act = (scene: Scene, members: readonly Member[], prng: Prng) => Promise<Begun>
 
 function disk(name: string, target: Target, act: Act): Fault {
@@ -60,20 +60,20 @@ function disk(name: string, target: Target, act: Act): Fault {
   return { name, group: 'processes', target, needs: 'disks', begin }
 }
 
-/** Filled to the last byte; a member that ended of it starts again when there is room. */
+/** Fills the disks completely. A member that exits as a result is restarted once space is freed. */
 function full(scene: Scene, members: readonly Member[]): Promise<Begun> {
   const folders = members.map(({ id }) => disksOf(scene).folder(id))
   for (const folder of folders) fill(folder, 0)
   const undo = async (): Promise<void> => {
     for (const folder of folders) clear(folder)
-    // They may be about to end of what they found before.
+    // A member may still be about to exit because of an earlier failed write.
     await sleep(END_OF_FULL_MS)
     for (const member of members) scene.restart(member)
   }
   return Promise.resolve({ about: '', undo })
 }
 
-/** Every read, write and sync fails from now on, and what was not synced is gone. Its member must not go on. */
+/** Every read, write and sync fails from now on, and unsynced data is lost. The member must stop. */
 function failing(scene: Scene, members: readonly Member[]): Promise<Begun> {
   const disks = disksOf(scene)
   for (const { id } of members) disks.fail(id)
@@ -99,8 +99,8 @@ function slow(scene: Scene, members: readonly Member[]): Promise<Begun> {
 }
 
 /**
- * All stand still, their disks are kept as they are, they die, and start on what was kept. The disks take hardly anything
- * for a moment before, so that there are writes under way: of these some sectors are there and some are not.
+ * Suspends the members, snapshots their disks, kills them, and restarts them on the snapshots. The disks are throttled
+ * just before, so that writes are in progress and only some of their sectors survive.
  */
 async function powerCut(scene: Scene, members: readonly Member[], prng: Prng): Promise<Begun> {
   const disks = disksOf(scene)
@@ -109,7 +109,7 @@ async function powerCut(scene: Scene, members: readonly Member[], prng: Prng): P
     : []
   await sleep(UNDER_WAY_MS)
   for (const member of members) member.process.kill('SIGSTOP')
-  // A write that the kernel was doing is over after this, but for what the disk does not take.
+  // Gives the kernel time to finish its writes, except those that the throttle holds back.
   await sleep(SETTLE_BEFORE_COPY_MS)
   for (const { id } of members) disks.freeze(id)
   for (const end of ends) end()
@@ -118,7 +118,7 @@ async function powerCut(scene: Scene, members: readonly Member[], prng: Prng): P
   return { about: `${sectors} torn sectors`, undo: () => restartAll(scene, members) }
 }
 
-/** Bits flip under a member that runs: it must find them itself, or the next who reads. */
+/** Flips bits in a running member's log. The member must detect them itself, or on the next read. */
 async function rotting(scene: Scene, members: readonly Member[], prng: Prng): Promise<Begun> {
   let flips = 0
   for (const member of members) {
@@ -128,7 +128,7 @@ async function rotting(scene: Scene, members: readonly Member[], prng: Prng): Pr
   return { about: told(flips), undo: nothing }
 }
 
-/** Where the part of a member's log ends that is not written any more. Waits until there is one. */
+/** The end of the part of a member's log that is no longer being written. Waits until there is such a part. */
 async function oldEndOf(scene: Scene, member: Member): Promise<number> {
   const end = performance.now() + OLD_MS_MAX
   while (performance.now() < end) {
@@ -139,7 +139,7 @@ async function oldEndOf(scene: Scene, member: Member): Promise<number> {
   throw new NothingDone(`the log of member ${member.id} is too short to rot`)
 }
 
-/** Bits flip while a member is away: it repairs itself from the others before it takes part again. */
+/** Flips bits in a stopped member's log. The member must repair it from its peers before it participates again. */
 async function rottenLog(scene: Scene, members: readonly Member[], prng: Prng): Promise<Begun> {
   let flips = 0
   for (const member of members) {
@@ -149,7 +149,7 @@ async function rottenLog(scene: Scene, members: readonly Member[], prng: Prng): 
   return { about: told(flips), undo: () => restartAll(scene, members) }
 }
 
-/** The small files beside the log rot while a member is away, one copy of each: it starts with the other, or without. */
+/** Corrupts one copy of each metadata file of a stopped member. It must start from the other copy, or without one. */
 async function rottenCopies(scene: Scene, members: readonly Member[], prng: Prng): Promise<Begun> {
   const names: string[] = []
   for (const member of members) {

@@ -1,4 +1,4 @@
-/** What `status` must report for a group of three while each fault is in effect. Pure. */
+/** The expected `status` report for a group of three while each fault is in effect. Pure. */
 import { type GroupVerdict, type Verdict, VERDICTS } from '../../src/admin/status/status-facts.ts'
 
 /** The best that `status` may report. Load and overlapping faults can only make the verdict worse. */
@@ -24,7 +24,7 @@ export const EFFECTS = {
 
 export type Effect = keyof typeof EFFECTS
 
-/** Every fault is listed exactly once. A fault that is over when it has begun, such as a replacement, leaves all replicating. */
+/** Every fault is listed exactly once. One that completes in `begin`, such as a replacement, is `all replicate`. */
 export const FAULTS_BY_EFFECT: Readonly<Record<Effect, readonly string[]>> = {
   'all replicate': [
     'rolling-restart',

@@ -1,28 +1,28 @@
-/** What a kind of fault is, and whom it can hit. */
+/** The definition of a kind of fault, and the selection of its targets. */
 import type { Member } from '../../bench/cluster.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import type { Kind } from './schedule.ts'
 import type { Scene } from './scene.ts'
 
-/** The fault could not do what it is for, which is not the group's doing: the run knows less. */
+/** The fault failed to have its intended effect, for reasons outside the group. The run is then inconclusive. */
 export class NothingDone extends Error {}
 
-/** The group did what no machine excuses. */
+/** The group violated a guarantee in a way that an overloaded machine cannot explain. */
 export class BrokenPromise extends Error {}
 
 /** Ends the fault. */
 export type Undo = () => Promise<void>
 
-/** A fault that has begun: to whom, in words, and how it ends. */
+/** An active fault: a description of what it affects, and the function that ends it. */
 export interface Begun {
   readonly about: string
   readonly undo: Undo
 }
 
-/** Whom it hits: so many of the members, or something beside them. */
+/** The members that a fault affects; `none` if it affects something else. */
 export type Target = 'leader' | 'follower' | 'majority' | 'all' | 'none'
 
-/** What a run must have for a fault; `own members` are those that it started itself, `hosts` the file of the scripts. */
+/** A fault's prerequisite. `own members`: the run started the members itself. `hosts`: the scripts' hosts file. */
 export type Need =
   | 'nothing'
   | 'own members'
@@ -36,18 +36,18 @@ export type Need =
 export interface Fault extends Kind {
   readonly target: Target
   readonly needs: Need
-  /** How long writes may pause when it is alone; left out for what stops writes by its nature. */
+  /** The allowed write pause when no other fault overlaps. Omitted for faults that necessarily stop writes. */
   readonly pauseMsMax?: number
-  /** It begins before others that strike with it, as it needs writes to go on until then. */
+  /** The fault needs ongoing writes, so it begins before the other faults of its strike. */
   readonly needsWrites?: true
   begin(scene: Scene, prng: Prng): Promise<Begun>
 }
 
-/** Pauses of writes in milliseconds: a process that ends is seen at once, silence is not. */
+/** Allowed write pauses in milliseconds. A process exit is detected immediately; silence only after a timeout. */
 export const KILL_MS_MAX = 2_000
 export const SILENCE_MS_MAX = 3_000
 
-/** Finds the members that a target means at the moment. */
+/** Resolves a target to the members that currently match it. */
 export async function chosen(target: Target, scene: Scene, prng: Prng): Promise<readonly Member[]> {
   if (target === 'none') return []
   if (target === 'all') return scene.cluster.members

@@ -1,6 +1,6 @@
 /**
- * The kinds of faults. Each begins on a group that is well, and what it returns ends it; then the group heals.
- * Those of one group disturb the same thing and are never at work at the same time.
+ * All kinds of faults. Each begins on a healthy broker group and returns the function that ends it; the broker group
+ * then recovers. Faults with the same `group` field affect the same resource and are never active together.
  */
 import { CLOCK_FAULTS } from './clock-faults.ts'
 import { DISK_FAULTS } from './disk-faults.ts'

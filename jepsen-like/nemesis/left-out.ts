@@ -1,4 +1,4 @@
-/** Faults that were asked for and are not possible, with what is missing for them. Pure. */
+/** Reports requested faults that cannot run, with their missing prerequisites. Pure. */
 import type { Fault, Need } from './fault.ts'
 import { partsOf } from './schedule.ts'
 
@@ -13,7 +13,7 @@ const MISSING: Readonly<Record<Need, string>> = {
   'older build': 'no earlier release is tagged or the run is secure, and --upgrade-from names none',
 }
 
-/** A sentence for each thing that is missing. `names` may hold several faults with a plus between them. */
+/** A sentence for each missing prerequisite. A name may join several faults with `+`. */
 export function leftOut(
   names: readonly string[],
   faults: readonly Fault[],

@@ -1,4 +1,4 @@
-/** Changes of who leads and who belongs to the group, by the commands that a person uses (`dledger-cli member`). */
+/** Leadership and membership changes, made with the commands that an operator uses (`dledger-cli member`). */
 import { sleep } from '../../bench/children.ts'
 import type { Member } from '../../bench/cluster.ts'
 import type { Prng } from '../../src/base/prng.ts'
@@ -40,7 +40,7 @@ export const MEMBER_FAULTS: readonly Fault[] = [
   change('bit-rot-both-copies', 'follower', rotten),
 ]
 
-/** Nothing else may disturb the group meanwhile: it has no more members than it needs. */
+/** No other fault may overlap, because the group has no spare member during the change. */
 function change(
   name: string,
   target: Target,
@@ -60,7 +60,7 @@ async function transfer(scene: Scene): Promise<Begun> {
   return { about: `from member ${before.id} to ${leaderId}`, undo: nothing }
 }
 
-/** The member and its disk are lost; a new one with another id takes its place. */
+/** The member and its disk are lost, and a new member with another id replaces it. */
 async function replace(scene: Scene, member: Member): Promise<Begun> {
   const { id } = member
   await scene.cluster.kill(member)
@@ -71,8 +71,8 @@ async function replace(scene: Scene, member: Member): Promise<Begun> {
 }
 
 /**
- * Both copies rot of its term and vote, of how far its log was synced, or of where that begins: a member that went on
- * could vote twice or miss what it acknowledged. So it must refuse to start, and is replaced.
+ * Corrupts both copies of the member's term and vote, synced log position, or log start. If the member continued, it
+ * could vote twice or lose acknowledged entries. So it must refuse to start, and is then replaced.
  */
 async function rotten(scene: Scene, member: Member, prng: Prng): Promise<Begun> {
   await scene.terminate(member)
@@ -90,7 +90,7 @@ async function rotten(scene: Scene, member: Member, prng: Prng): Promise<Begun> 
   return { about: `${about}, after ${name} had rotten`, undo }
 }
 
-/** The member goes in order; the others are two until a new one is added. */
+/** Removes the member gracefully. The group has two members until a new one is added. */
 async function remove(scene: Scene, member: Member): Promise<Begun> {
   const { id } = member
   await memberCommand(scene, 'remove', String(id))
@@ -112,7 +112,7 @@ function addressesOf(member: Member): string[] {
   return ['--peer', peerAddress, '--client', clientAddress, '--wait', String(CAUGHT_UP_SECONDS)]
 }
 
-/** Runs `dledger-cli member` until it succeeds, and returns what it says. */
+/** Runs `dledger-cli member` until it succeeds, and returns its JSON output. */
 async function memberCommand<Answer>(scene: Scene, ...words: readonly string[]): Promise<Answer> {
   const endpoints = scene.cluster.members
     .filter((member) => !scene.ended().includes(member))

@@ -1,4 +1,4 @@
-/** Carries out a schedule: begins faults, ends them, waits until the group is well, and writes down each step. */
+/** Executes a schedule: begins and ends faults, waits for the group to recover, and records each step. */
 import { sleep } from '../../bench/children.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import type { Injected } from '../checkers/injected.ts'
@@ -9,7 +9,7 @@ import { type Scene, SlowGroup } from './scene.ts'
 import type { Strike } from './schedule.ts'
 
 const SETTLE_MS_MAX = 10_000
-/** Then the run is given up. */
+/** The run is aborted if the group has not recovered after this time. */
 const GIVE_UP_MS = 45_000
 
 export class Nemesis {
@@ -31,8 +31,8 @@ export class Nemesis {
   }
 
   /**
-   * Strikes that a slow group made later than `runMs` are left out. The second half of the strikes waits for `midway`.
-   * Returns when the last strike is over and the group is well again, or never became well.
+   * Strikes that slow recoveries have delayed beyond `runMs` are skipped. The second half of the strikes waits for
+   * `midway`. Resolves when the group has recovered from the last strike, or has failed to recover.
    */
   async run(strikes: readonly Strike[], runMs: number, midway: () => Promise<unknown>): Promise<void> {
     const start = performance.now()
@@ -42,18 +42,18 @@ export class Nemesis {
       const due = performance.now()
       if (n === Math.ceil(strikes.length / 2)) await midway()
       await this.#strike(strike)
-      // Healing took as long as it took: the rest of the schedule keeps its pauses.
+      // Shift the rest of the schedule by the recovery time, so that it keeps its pauses.
       late += Math.max(0, performance.now() - due - strike.holdMs)
       if (this.gaveUp || performance.now() - start > runMs) return
     }
   }
 
-  /** Whether the run was given up before its end. */
+  /** Whether the run was aborted. */
   get gaveUp(): boolean {
     return this.#gaveUp
   }
 
-  /** What is to be judged of the faults so far. */
+  /** The findings so far, for `checkInjected`. */
   get injected(): Injected {
     return { begun: this.#begun, wrong: this.#wrong, slow: this.#slow, doubts: this.#doubts }
   }
@@ -61,7 +61,7 @@ export class Nemesis {
   async #strike({ names, holdMs }: Strike): Promise<void> {
     const all = names.flatMap((name) => this.#faults.get(name) ?? [])
     const faults = [...all.filter((one) => one.needsWrites), ...all.filter((one) => !one.needsWrites)]
-    // They choose whom they hit one after the other, while somebody can still say who leads.
+    // Faults begin one after the other, so that each chooses its targets while the leader can still be determined.
     const begun: (readonly [Fault, Begun])[] = []
     for (const fault of faults) {
       const ts = performance.now()
@@ -80,7 +80,7 @@ export class Nemesis {
         console.log(`${time()} status: ${report}`)
       }),
     ])
-    // All end at once: who comes back may not know yet what happened meanwhile.
+    // All faults end together, because a returning member may not know yet what happened meanwhile.
     await Promise.all(
       begun.map(async ([fault, one]) => {
         await this.#try(fault, one.undo)
@@ -104,7 +104,7 @@ export class Nemesis {
     }
   }
 
-  /** What a fault does can fail, as a command to a group that is not well: that is told and not the end of the run. */
+  /** A step can fail, such as a command to an unhealthy group. The failure is recorded and the run continues. */
   async #try<T>(fault: Fault, step: () => Promise<T>): Promise<T | undefined> {
     try {
       return await step()

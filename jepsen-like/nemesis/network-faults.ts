@@ -1,4 +1,4 @@
-/** Faults of the network, most of them by the scripts that people run by hand, and of what is beside the members. */
+/** Network faults, mostly injected with the scripts that can also be run by hand, and client and name server faults. */
 import { connect, type Socket } from 'node:net'
 import { killHard, sleep } from '../../bench/children.ts'
 import { splitEndpoint } from '../../src/config/config.ts'
@@ -9,7 +9,7 @@ import type { Scene } from './scene.ts'
 
 const FLOOD_CONNECTIONS = 600
 
-/** The arguments of a script, made of the hosts of the chosen members and of the others. */
+/** Builds a script's arguments from the hosts of the chosen members and of the others. */
 type Words = (hosts: readonly string[], others: readonly string[]) => readonly string[]
 
 const deafen: Words = (hosts, others) => [others.join(','), ...hosts]
@@ -34,12 +34,12 @@ export const NETWORK_FAULTS: readonly Fault[] = [
   namesDead(),
 ]
 
-/** One after which a majority goes on. */
+/** A fault that leaves a majority working. */
 function partial(name: string, target: Target, script: string, words?: Words): Fault {
   return { ...network(name, target, script, words), pauseMsMax: SILENCE_MS_MAX }
 }
 
-/** One of the scripts, with what `words` makes of the hosts. */
+/** A fault that runs one of the scripts, with the arguments from `words`. */
 function network(name: string, target: Target, script: string, words: Words = (hosts) => hosts): Fault {
   const begin = async (scene: Scene, prng: Prng): Promise<Begun> => {
     const members = await chosen(target, scene, prng)
@@ -52,7 +52,7 @@ function network(name: string, target: Target, script: string, words: Words = (h
   return { name, group: 'network', target, needs: 'hosts', begin }
 }
 
-/** Connections that say nothing, and some that talk nonsense, to the leader's client port. */
+/** Floods the leader's client port with connections. Most stay silent; some send an HTTP/1 request. */
 function flood(): Fault {
   const begin = async (scene: Scene): Promise<Begun> => {
     const member = await scene.leader()

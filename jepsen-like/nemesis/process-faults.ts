@@ -1,4 +1,4 @@
-/** Faults of processes: killed, ended in order, stopped, upgraded. */
+/** Process faults: kills, graceful restarts, pauses and upgrades. */
 import type { Member } from '../../bench/cluster.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import {
@@ -29,7 +29,7 @@ export const PROCESS_FAULTS: readonly Fault[] = [
   upgrading(),
 ]
 
-/** A fault of processes: `act` is done to each chosen member, and what it returns ends it. */
+/** Applies `act` to each chosen member. The functions that it returns end the fault. */
 function processes(
   verb: string,
   target: Target,
@@ -64,7 +64,7 @@ function pause(_scene: Scene, member: Member): Promise<Undo> {
   })
 }
 
-/** From the older build to the newer one, which all other faults are for. */
+/** Upgrades from the older build to the newer one, which all other faults test. */
 function upgrading(): Fault {
   const upgrade = rolling('rolling-upgrade', 'older build', ({ programs }, { id }) => programs.upgrade(id))
   const begin = (scene: Scene, prng: Prng): Promise<Begun> => {
@@ -76,7 +76,7 @@ function upgrading(): Fault {
   return { ...upgrade, comesFirst: true, begin }
 }
 
-/** One after the other ends in order and starts again, when the others follow a leader. */
+/** Restarts the members gracefully, one at a time, waiting after each until all follow one leader. */
 function rolling(
   name: string,
   needs: Fault['needs'],

@@ -1,4 +1,4 @@
-/** What faults work on: the group, its network and disks, and the pauses between them. */
+/** The system that faults act on: the group, its network and its disks, with waits for recovery. */
 import type { ChildProcess } from 'node:child_process'
 import { adminOf, type MemberStatus } from '../../bench/admin.ts'
 import { killHard, sleep, tailOf } from '../../bench/children.ts'
@@ -12,10 +12,9 @@ import { runScript } from '../scripts.ts'
 const POLL_MS = 50
 const END_MS_MAX = 10_000
 
-/** The group did not become well in time. On a machine with too little time for all that proves nothing. */
+/** The group did not recover in time. On an overloaded machine this is inconclusive. */
 export class SlowGroup extends Error {}
 
-/** What a scene is made of. */
 export interface SceneParts {
   readonly cluster: Cluster
   /** The file that the fault scripts read; empty without namespaces. */
@@ -24,7 +23,7 @@ export interface SceneParts {
   readonly nameServer: NameServer | undefined
   readonly programs: Programs
   readonly throttle: Throttle
-  /** The data of a member, by its id. */
+  /** The data directory of a member, by its id. */
   readonly dataFolder: (id: number) => string
 }
 
@@ -49,7 +48,7 @@ export class Scene {
 
   readonly buildOf = (id: number): string => this.programs.buildOf(id)
 
-  /** The one who leads in the latest term that anybody tells; the first member if nobody does. */
+  /** The member that reports leading the latest term; the first member if none reports leading. */
   async leader(): Promise<Member> {
     const { members } = this.cluster
     const states = await this.states()
@@ -64,12 +63,12 @@ export class Scene {
     return Promise.all(this.cluster.members.map((member) => this.stateOf(member)))
   }
 
-  /** `undefined` when the member does not answer. One that is stopped takes two seconds not to. */
+  /** `undefined` if the member does not respond. For a suspended member this takes two seconds. */
   stateOf(member: Member): Promise<MemberStatus | undefined> {
     return adminOf(member.clientAddress).describeMember()
   }
 
-  /** Waits until all follow one leader; throws with their last words, `SlowGroup` when nobody ended by himself. */
+  /** Waits until all follow one leader. Throws `SlowGroup` on timeout, or `Error` if one exited, with the log tails. */
   async settled(msMax: number): Promise<void> {
     const end = performance.now() + msMax
     for (;;) {
@@ -84,7 +83,7 @@ export class Scene {
     }
   }
 
-  /** Waits until all have applied what is committed now; throws `SlowGroup` with the names of those who have not. */
+  /** Waits until all members have applied the current commit index. Throws `SlowGroup`, naming those that lag. */
   async level(msMax: number): Promise<void> {
     const end = performance.now() + msMax
     const goal = Math.max(...(await this.states()).map((state) => state?.commitIndex ?? 0))
@@ -100,7 +99,7 @@ export class Scene {
     }
   }
 
-  /** Members that ended although nobody ended them. */
+  /** The members whose processes have exited. */
   ended(): Member[] {
     return this.cluster.members.filter((member) => !isAlive(member.process))
   }
@@ -109,14 +108,14 @@ export class Scene {
     if (!isAlive(member.process)) this.cluster.restart(member)
   }
 
-  /** Where a member has ended for good, starts a new one that waits to be let in. Its disk is another one. */
+  /** Starts a new member, on a new disk, in place of a permanently lost one. It waits to be added to the group. */
   succeed(member: Member, id: number): void {
     this.disks?.lose(member.id)
     this.programs.upgrade(id)
     this.cluster.succeed(member, id)
   }
 
-  /** Asks a member to end in order and waits for it. */
+  /** Stops a member gracefully and waits for its exit. Kills it after `END_MS_MAX`. */
   async terminate(member: Member): Promise<void> {
     if (!isAlive(member.process)) return
     const gone = new Promise<void>((resolve) => member.process.once('exit', () => resolve()))

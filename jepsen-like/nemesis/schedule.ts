@@ -1,4 +1,4 @@
-/** When which faults happen: drawn from the seed before the run, so that a run can be repeated. Pure. */
+/** The fault schedule, generated from the seed before the run so that a run can be reproduced. Pure. */
 import type { Prng } from '../../src/base/prng.ts'
 
 /** How fast faults follow each other, in milliseconds. */
@@ -13,23 +13,23 @@ interface Pace {
 const STEADY: Pace = { first: 3_000, holdMin: 2_000, holdMax: 5_000, restMin: 2_500, restMax: 4_500 }
 const QUICK: Pace = { first: 1_500, holdMin: 1_200, holdMax: 2_600, restMin: 700, restMax: 1_500 }
 const TWO_AT_A_TIME = 0.3
-/** The run's last part is quiet. */
+/** The final part of the run, which has no faults. */
 const LAST_MS = 3_000
 
-/** One kind of fault to choose from. Two of one group are never at work at the same time. */
+/** One kind of fault to choose from. Two kinds with the same `group` are never active together. */
 export interface Kind {
   readonly name: string
   readonly group: string
-  /** Strikes once, and before all that are not so: after it the run goes on with another build. */
+  /** Runs once, before all other kinds, because the run continues with another build afterwards. */
   readonly comesFirst?: boolean
 }
 
-/** The group of what disturbs everything: nothing is at work beside it. */
+/** The group of faults that must not overlap with any other. */
 export const EVERYTHING = 'everything'
-/** Faults that are always at work together have this between their names. */
+/** Joins the names of faults that always run together. */
 const TOGETHER = '+'
 
-/** The kind of a name: one of `kinds`, or several with a plus between them. `undefined` when one of them is not there. */
+/** Resolves the name of one kind, or of several joined with `+`. Returns `undefined` if any of them is unknown. */
 export function kindOf(name: string, kinds: readonly Kind[]): Kind | undefined {
   const parts = partsOf(name).map((part) => kinds.find((kind) => kind.name === part))
   if (parts.includes(undefined)) return undefined
@@ -37,19 +37,19 @@ export function kindOf(name: string, kinds: readonly Kind[]): Kind | undefined {
   return { name, group: EVERYTHING, comesFirst: parts.some((part) => part?.comesFirst === true) }
 }
 
-/** The names of the faults in the name of a kind. */
+/** Splits the name of a kind into the names of its faults. */
 export function partsOf(name: string): string[] {
   return name.split(TOGETHER)
 }
 
-/** Faults that are at work together. Milliseconds since the start of the run. */
+/** Faults that are active together. `at` is in milliseconds since the start of the run. */
 export interface Strike {
   readonly at: number
   readonly holdMs: number
   readonly names: readonly string[]
 }
 
-/** Every kind comes once before any comes again, as long as there is time for it. */
+/** Every kind occurs once before any is repeated, as far as the run's duration allows. */
 export function schedule(prng: Prng, kinds: readonly Kind[], runMs: number): Strike[] {
   const strikes: Strike[] = []
   const others = kinds.filter(({ comesFirst }) => comesFirst !== true)
@@ -65,8 +65,8 @@ export function schedule(prng: Prng, kinds: readonly Kind[], runMs: number): Str
 }
 
 /**
- * Each of the given kinds strikes as often as it is in the list, but for those that strike once, one soon after the other,
- * however long that takes.
+ * Schedules each kind as often as it is listed (`comesFirst` kinds only once), in quick succession and without a time
+ * limit.
  */
 export function eachOnce(prng: Prng, kinds: readonly Kind[]): Strike[] {
   const strikes: Strike[] = []
@@ -80,7 +80,7 @@ export function eachOnce(prng: Prng, kinds: readonly Kind[]): Strike[] {
   return strikes
 }
 
-/** Takes the next kind from the deck, and sometimes another one that may be at work at the same time. */
+/** Takes the next kind from the deck, and sometimes a second one that may overlap with it. */
 function draw(prng: Prng, deck: Kind[]): string[] {
   const first = deck.shift()
   if (first === undefined) return []

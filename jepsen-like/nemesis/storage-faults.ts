@@ -1,4 +1,4 @@
-/** Faults of the layers around the log: corrupted and deleted derived data, slow disks everywhere, a restore from backup. */
+/** Storage faults outside the log: corrupt or deleted derived data, slow disks everywhere, a restore from backup. */
 import { sleep } from '../../bench/children.ts'
 import type { Member } from '../../bench/cluster.ts'
 import type { Prng } from '../../src/base/prng.ts'
@@ -30,10 +30,10 @@ export const STORAGE_FAULTS: readonly Fault[] = [
 ]
 
 type Act = (scene: Scene, members: readonly Member[], prng: Prng) => Promise<Begun>
-/** Damages the data directory of a stopped member and says how. */
+/** Damages the data directory of a stopped member and returns a description. */
 type Damage = (dataFolder: string, prng: Prng) => Promise<string>
 
-/** These faults need the whole group in a known state, so no other fault is at work beside them. */
+/** These faults need the whole group in a known state, so no other fault overlaps with them. */
 function fault(name: string, target: Target, act: Act): Fault {
   const begin = async (scene: Scene, prng: Prng): Promise<Begun> => {
     const members = await chosen(target, scene, prng)

@@ -1,13 +1,13 @@
 /**
- * Leaders that are alone with what they know.
+ * Faults that test vote durability and stale leaders.
  *
- * Voters that die right after their vote: leadership is handed over while messages between members take long. As soon as
- * the two others have voted for the new leader they are killed, and it is stopped when it leads, before anybody hears
- * from it. Then they come back and elect without it. Who forgot that vote takes the same term again, and when the stopped
- * one goes on there are two leaders in one term. Who kept it is a term ahead, and the stopped one steps down.
+ * `voters-die` transfers leadership while messages between members are delayed. The two other members are killed right
+ * after voting for the new leader, which is suspended once it leads, before any of its messages arrive. The voters
+ * then restart and hold an election without it. If they lost their votes, they reuse the term, and there are two
+ * leaders in one term when the suspended one resumes. If they kept them, they are a term ahead, and it steps down.
  *
- * A leader that sleeps while others elect, and wakes up where it does not hear of them: what it answers is old, unless
- * it asks a majority whether it still leads.
+ * `leader-oversleeps` suspends the leader while the others elect a new one, and resumes it inside a partition. Its
+ * responses are stale unless it confirms its leadership with a majority.
  */
 import { sleep } from '../../bench/children.ts'
 import type { Member } from '../../bench/cluster.ts'
@@ -17,17 +17,17 @@ import { type Begun, type Fault, namesOf, NothingDone, SILENCE_MS_MAX } from './
 import { EVERYTHING } from './schedule.ts'
 import type { Scene } from './scene.ts'
 
-/** The first word of a new leader comes twice this after the vote for it was seen. */
+/** The new leader's first message arrives twice this long after the vote for it was observed. */
 const DELAY_MS = 60
 const POLL_MS = 5
 const VOTE_MS_MAX = 5_000
-/** Between the term that a member tells and its vote lies a write to the disk. */
+/** A member reports the new term before it sends its vote, which first needs a disk write. */
 const SENT_MS = 20
 const LEADS_MS_MAX = 2_000
 const ELECT_MS_MAX = 15_000
-/** So long do clients write to the new leader before the old one wakes up. */
+/** How long clients write to the new leader before the old one resumes. */
 const WRITES_MS = 1_000
-/** A leader that hears nobody steps down after an election timeout, which is not shorter. */
+/** An isolated leader steps down after an election timeout, which is at least this long. */
 const ALONE_MS = 450
 
 const FACTS = { group: EVERYTHING, needs: 'disks' } as const
@@ -44,7 +44,7 @@ async function votersDie(scene: Scene): Promise<Begun> {
   const voters = [leader, other]
   const before = (await scene.stateOf(leader))?.term ?? 0
   await scene.script('slow', 'members', String(DELAY_MS), '0')
-  // What becomes of the call is not known: who answers it is killed.
+  // The outcome of the call is unknown, because the member that serves it is killed.
   const asked = transferTo(leader.clientAddress, heir.id).catch(() => undefined)
   const hasVoted = await seen(VOTE_MS_MAX, async () => {
     const states = await Promise.all(voters.map((voter) => scene.stateOf(voter)))
@@ -87,7 +87,7 @@ async function oversleep(scene: Scene): Promise<Begun> {
   return { about: namesOf([leader]), undo: () => Promise.resolve() }
 }
 
-/** Waits until one of these leads and commits what is new; false when that takes too long. */
+/** Waits until one of these members leads and commits new entries. Returns false on timeout. */
 function elected(scene: Scene, members: readonly Member[]): Promise<boolean> {
   const from = new Map<number, number>()
   return seen(ELECT_MS_MAX, async () => {
@@ -102,7 +102,7 @@ function elected(scene: Scene, members: readonly Member[]): Promise<boolean> {
   })
 }
 
-/** Asks again and again; false when it did not hold in time. */
+/** Polls until the condition holds. Returns false on timeout. */
 async function seen(msMax: number, holds: () => Promise<boolean>): Promise<boolean> {
   const end = performance.now() + msMax
   while (performance.now() < end) {
