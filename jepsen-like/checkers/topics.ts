@@ -5,7 +5,7 @@
 import type { HistoryEvent, Operation } from '../history.ts'
 import { type Judgement, verdictOfFew } from '../verdict.ts'
 
-/** A run with fewer than `createdMin` topics is inconclusive; it can fail if it has none and the machine kept up. */
+/** With fewer than `createdMin` topics a run is inconclusive. It fails if most creations failed, unless `wasBusy`. */
 export function checkTopics(
   history: readonly HistoryEvent[],
   createdMin: number,

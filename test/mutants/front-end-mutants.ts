@@ -9,7 +9,7 @@ export const FRONT_END_MUTANTS = [
     ['repeats a call that must not be repeated', '      if (!call.repeatable) throw error\n', ''],
     [
       'forgets that a timed-out attempt may have worked',
-      '      // The attempt was under way: it may have done its work.\n      attempts.unknown = true\n',
+      '      // The attempt was in progress, so it may have taken effect.\n      attempts.unknown = true\n',
       '',
     ],
     [
