@@ -1,10 +1,10 @@
 /**
- * Assertions for our own mistakes. They are always on. In Raft, storage, `apply` and background jobs a violation ends the
- * process; while a request is handled it fails that request (defects.ts).
- * Bytes from a peer, a disk or a client are never asserted, they are parsed and may be refused.
+ * Assertions for programming errors. They are always on. A violation in Raft, storage, `apply` or a background job ends
+ * the process; in a request handler it fails that request (defects.ts).
+ * Bytes from a peer, a disk or a client are never asserted: they are parsed and may be refused.
  */
 
-/** A rule of ours does not hold. If it ends the process, the exit code says so. */
+/** An internal invariant was violated. If it ends the process, the exit code identifies it. */
 export class InvariantError extends Error {
   readonly facts: Readonly<Record<string, unknown>>
 
@@ -15,7 +15,7 @@ export class InvariantError extends Error {
   }
 }
 
-/** Throws `InvariantError` with the rule that is broken. */
+/** Throws `InvariantError` for the violated rule. */
 export function broken(rule: string, facts?: Readonly<Record<string, unknown>>): never {
   throw new InvariantError(rule, facts)
 }
@@ -29,12 +29,12 @@ export function assert(
   if (!holds) broken(rule, facts)
 }
 
-/** For a `catch` that tolerates any other failure: an `InvariantError` is thrown again. */
+/** Rethrows an `InvariantError`. For a `catch` that tolerates every other failure. */
 export function rethrowInvariant(error: unknown): void {
   if (error instanceof InvariantError) throw error
 }
 
-/** Closes a `switch` over a union: the compiler refuses it when a case is missing. */
+/** Ends a `switch` over a union, so that a missing case is a compile error. */
 export function unreachable(value: never): never {
   return broken('a case that the types exclude was reached', { value })
 }

@@ -1,6 +1,6 @@
 /**
- * Numbers that must not be mixed up. A branded number is made only by its checking function, at the gates
- * where numbers come in. Plain `number` is enough: 2^53 is far beyond any term, index or offset.
+ * Branded types for numbers that must not be mixed up. Only its checking function creates a branded number, at the
+ * boundary where the number enters. Plain `number` is enough: 2^53 is far beyond any term, index or offset.
  */
 import { broken } from './assert.ts'
 
@@ -17,9 +17,9 @@ export type LogPosition = Branded<'LogPosition'>
 export type QueueOffset = Branded<'QueueOffset'>
 /** The number of an entry in its ledger, dense from 1. 0 is "none". */
 export type LedgerIndex = Branded<'LedgerIndex'>
-/** The Raft id of a member, 1 or more. 0 is "nobody". */
+/** The Raft id of a member, 1 or more. 0 is "none". */
 export type NodeId = Branded<'NodeId'>
-/** A time or a duration in milliseconds. A time counts from 1970. */
+/** A duration in milliseconds, or a time in milliseconds since the epoch. */
 export type Millis = Branded<'Millis'>
 
 function whole(n: number, what: string): number {
@@ -51,7 +51,7 @@ export function nodeId(n: number): NodeId {
   return whole(n, 'a node id') as NodeId
 }
 
-/** Milliseconds are kept whole: fractions from a clock are cut off. */
+/** Truncates the fraction that a clock may return. */
 export function millis(n: number): Millis {
   return whole(Math.trunc(n), 'a number of milliseconds') as Millis
 }

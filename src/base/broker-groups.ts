@@ -1,11 +1,11 @@
 /**
- * What a broker group records in its log about the cluster that it has joined: the groups, and the placement of ordered
+ * The cluster state that a broker group records in its log: the groups of the cluster, and the placement of ordered
  * messages among them.
  *
  * Pure.
  */
 
-/** Where one member of a broker group is reached, as `host:port`. */
+/** The addresses of one member of a broker group, as `host:port`. */
 export interface GroupMember {
   readonly id: number
   readonly peer: string
@@ -19,7 +19,7 @@ export type GroupState = 'active' | 'draining'
 export interface KnownGroup {
   /** RocketMQ's `brokerName`. Unique in the cluster. */
   readonly name: string
-  /** The identity of the group's Raft cluster, which tells it from another group of the same name. */
+  /** The id of the group's Raft cluster, which distinguishes it from another group of the same name. */
   readonly clusterId: string
   readonly members: readonly GroupMember[]
   readonly state: GroupState
@@ -37,7 +37,7 @@ export interface Placement {
 
 /** The applied state of one member. */
 export interface GroupDirectory {
-  /** All groups of the cluster by name, the own one included. Empty until the group joins a cluster. */
+  /** All groups of the cluster by name, including this one. Empty until the group joins a cluster. */
   readonly groups: ReadonlyMap<string, KnownGroup>
   /** Changes whenever `groups` does. */
   readonly version: number
@@ -69,7 +69,7 @@ export const BROKER_GROUP_TEXT_LENGTH_MAX = 300
 /** Messages of a topic in one broker group that a reader has not finished. */
 export interface TopicBacklog {
   readonly topic: string
-  /** Empty if the reader is a forward, or if nobody reads the topic. */
+  /** Empty if the reader is a forward, or if the topic has no reader. */
   readonly consumerGroup: string
   /** The target topic, if the reader is a forward. */
   readonly forwardTo?: string | undefined
@@ -79,7 +79,7 @@ export interface TopicBacklog {
 /** One group's copy of a topic's placement. */
 export interface ShardProgress {
   readonly placement: Placement | undefined
-  /** During a change: what must be finished here before keys can leave, largest first, at most `BACKLOGS_LISTED_MAX`. */
+  /** During a change: the backlogs that block keys from leaving, largest first, at most `BACKLOGS_LISTED_MAX`. */
   readonly blockers: readonly TopicBacklog[]
   /** During a change: the consumer groups that read the topic here. */
   readonly readers: readonly string[]
@@ -87,5 +87,5 @@ export interface ShardProgress {
   readonly retained: number
 }
 
-/** Backlogs that one answer lists. */
+/** Backlogs in one response. */
 export const BACKLOGS_LISTED_MAX = 10

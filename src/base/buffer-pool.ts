@@ -1,32 +1,32 @@
 /**
- * Memory for large bytes that pass through: it is counted who holds it, and when nobody does, it is used again. Buffers
- * that live for as long as a write and are then left to the collector make it stop the whole process twice a second.
+ * A reference-counted pool for large, short-lived buffers. Left to the garbage collector, buffers that live as long as
+ * a write pause the whole process twice a second.
  *
- * Rule: whoever needs such bytes for longer than somebody else holds them, holds them too. Who keeps them for good, or
- * cannot tell when he is done, never releases them: then they are left to the collector as any buffer is.
+ * Rule: code that uses a buffer for longer than its current holder takes its own reference. Code that keeps a buffer
+ * indefinitely, or cannot know when it has finished, never releases it; the buffer is then garbage-collected as usual.
  */
 import { assert } from './assert.ts'
 import { SPARE_BUFFER_BYTES_MAX } from './limits.ts'
 
-/** Sizes of memory for each doubling, so that at most a quarter is empty. */
+/** Size classes per power of two, so that at most a quarter of a buffer is unused. */
 const SIZES_PER_DOUBLING = 4
 
 export class BufferPool {
   /** A lower value takes effect at the next release. */
   spareBytesMax: number
-  /** How many hold it, of all memory that was made here. */
+  /** The reference count of each buffer taken from this pool. */
   readonly #holders = new WeakMap<ArrayBufferLike, number>()
-  /** By size, the size used last behind the others. */
+  /** Free buffers by size class, least recently used class first. */
   readonly #spares = new Map<number, ArrayBufferLike[]>()
   #spareBytes = 0
-  /** For tests: overwrites what nobody holds at once, so that who still reads it is found out. */
+  /** For tests: overwrites a buffer on its last release, to expose a use after release. */
   overwrites = false
 
   constructor(spareBytesMax = SPARE_BUFFER_BYTES_MAX) {
     this.spareBytesMax = spareBytesMax
   }
 
-  /** Memory that nobody holds yet, with anything in it. */
+  /** Returns uninitialized memory with a reference count of 0. */
   take(size: number): Uint8Array {
     const step = Math.max(1, 2 ** Math.floor(Math.log2(size)) / SIZES_PER_DOUBLING)
     const memory = this.#spare(Math.ceil(size / step) * step)
@@ -34,13 +34,13 @@ export class BufferPool {
     return new Uint8Array(memory, 0, size)
   }
 
-  /** One more holds these bytes: all or a part of what was taken. Other bytes may be given too. */
+  /** Adds a reference to the buffer that contains these bytes. Ignores bytes that are not from the pool. */
   hold({ buffer }: Uint8Array): void {
     const holders = this.#holders.get(buffer)
     if (holders !== undefined) this.#holders.set(buffer, holders + 1)
   }
 
-  /** One less does. */
+  /** Drops a reference. */
   release({ buffer }: Uint8Array): void {
     const holders = this.#holders.get(buffer)
     if (holders === undefined) return
@@ -73,5 +73,5 @@ export class BufferPool {
   }
 }
 
-/** That of the process: what one part takes, another one often releases. */
+/** The process-wide pool: one component often releases what another has taken. */
 export const bufferPool = new BufferPool()

@@ -10,7 +10,7 @@ const utf8Decoder = new TextDecoder('utf-8', { fatal: false })
 const exactDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 const utf8Encoder = new TextEncoder()
 
-/** Bytes end before the layout does, or hold a number that no layout allows. The bytes are refused. */
+/** The input is truncated, or holds a value that the layout does not allow. */
 export class BytesError extends Error {
   constructor(message: string) {
     super(message)
@@ -23,7 +23,7 @@ export function utf8(text: string): Uint8Array {
   return putAscii(bytes, 0, text) ? bytes : utf8Encoder.encode(text)
 }
 
-/** Writes a text where there is room for a byte a character, far sooner than an encoder. False: it is not all ASCII. */
+/** Writes ASCII text much faster than an encoder. Needs room for one byte per character. False if it is not ASCII. */
 export function putAscii(bytes: Uint8Array, at: number, text: string): boolean {
   for (let i = 0; i < text.length; i++) {
     const code = text.charCodeAt(i)
@@ -51,8 +51,8 @@ export function getUint64(view: DataView, at: number): number {
 }
 
 /**
- * Reads four bytes as a whole number. Who calls it knows that they are there. For what is read once: a `DataView` costs
- * ten times as much to make as this costs.
+ * Reads four bytes as an unsigned integer, without a bounds check. For one-off reads: creating a `DataView` costs ten
+ * times as much.
  */
 export function uint32At(bytes: Uint8Array, at: number): number {
   const upper = ((bytes[at] as number) << 8) | (bytes[at + 1] as number)
@@ -67,7 +67,7 @@ export function uint64At(bytes: Uint8Array, at: number): number {
   return high * TWO_32 + uint32At(bytes, at + 4)
 }
 
-/** Writes a whole number as four bytes, where there is room. */
+/** Writes an unsigned integer as four bytes, without a bounds check. */
 export function putUint32(bytes: Uint8Array, at: number, value: number): void {
   bytes[at] = value >>> 24
   bytes[at + 1] = value >>> 16
@@ -137,7 +137,7 @@ export class Reader {
     this.#take(length)
   }
 
-  /** Text with a 16-bit length before it. `Writer.text16` turns the result into the same bytes; invalid UTF-8 is refused. */
+  /** Text with a 16-bit length prefix. Invalid UTF-8 is refused, so `Writer.text16` reproduces the same bytes. */
   text16(): string {
     const bytes = this.take(this.uint16())
     try {
@@ -147,7 +147,7 @@ export class Reader {
     }
   }
 
-  /** Bytes with a 32-bit length before them: a view, not a copy. */
+  /** Bytes with a 32-bit length prefix: a view, not a copy. */
   bytes32(): Uint8Array {
     return this.take(this.uint32())
   }
@@ -218,7 +218,7 @@ export class Writer {
   }
 
   raw(bytes: Uint8Array): this {
-    // Room comes first: it may replace the buffer.
+    // `#room` must run first: it may replace the buffer.
     const at = this.#room(bytes.byteLength)
     this.#bytes.set(bytes, at)
     return this
@@ -238,7 +238,7 @@ export class Writer {
     return this.#bytes.subarray(0, this.#at)
   }
 
-  /** What was written since `start`: a view that stays as it is, since nothing is written twice. */
+  /** The bytes written since `start`. The view stays valid, because no byte is overwritten. */
   since(start: number): Uint8Array {
     return this.#bytes.subarray(start, this.#at)
   }

@@ -10,7 +10,7 @@ const TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
   return crc
 })
 
-/** CRC-32 of `bytes`, going on from `seed` (the CRC of what came before). Returns 0 to 2^32 - 1. */
+/** CRC-32 of `bytes`, continuing from `seed` (the CRC of the preceding bytes). Returns 0 to 2^32 - 1. */
 export function crc32(bytes: Uint8Array, seed = 0): number {
   if (bytes.length > SHORT_BYTES_MAX) return zlibCrc32(bytes, seed)
   let crc = ~seed

@@ -1,11 +1,11 @@
 /**
- * What the world does wrong: one class, one list of codes, and for each error whether the operation may
- * still have happened. Never turn `unknown` into a failure: the operation may commit later.
+ * Operational errors: one class, one list of codes, and an outcome that states whether the operation may have taken
+ * effect. Never turn `unknown` into a failure: the operation may commit later.
  */
 
-/** Every code that an operation of this system can end with. The proxy translates them for clients. */
+/** Every error code of an operation. The proxy translates them for clients. */
 export type ErrorCode =
-  // Where the request went
+  // Routing and availability
   | 'NOT_LEADER'
   | 'NO_LEADER'
   | 'TIMEOUT'
@@ -13,7 +13,7 @@ export type ErrorCode =
   | 'BUSY'
   | 'CLOSED'
   | 'WRONG_BROKER_GROUP'
-  // What the request asked
+  // The content of the request
   | 'BAD_REQUEST'
   | 'TOPIC_NOT_FOUND'
   | 'TOPIC_EXISTS'
@@ -42,20 +42,20 @@ export type ErrorCode =
   | 'LITE_SUBSCRIPTION_QUOTA'
   | 'NOT_IMPLEMENTED'
   | 'FORBIDDEN'
-  // What the machine under it does
+  // The host and its environment
   | 'DISK_FULL'
   | 'STORAGE_FAILED'
   | 'DATA_DAMAGED'
   | 'FOLDER_REFUSED'
   | 'PEER_REFUSED'
   | 'CONFIG_INVALID'
-  // A defect of this program (defects.ts). Its outcome is always unknown, and the request is never repeated.
+  // A bug (defects.ts). Its outcome is always unknown, and the request is never retried.
   | 'INTERNAL'
 
 /** `none`: nothing happened and nothing will. `unknown`: it may have happened or may still commit. */
 export type Outcome = 'none' | 'unknown'
 
-/** An error that a caller can act on. `message` is one clear sentence for a person. */
+/** An error that a caller can act on. `message` is one clear sentence for a user. */
 export class BrokerError extends Error {
   readonly code: ErrorCode
   readonly outcome: Outcome
@@ -70,7 +70,7 @@ export class BrokerError extends Error {
 
 const OUTCOME_UNKNOWN = 'outcome unknown: '
 
-/** The message of an error for a client of any protocol. It says so if the operation may have taken effect. */
+/** The error message for a client of any protocol, with a prefix if the outcome is unknown. */
 export function clientMessageOf({ outcome, message }: BrokerError): string {
   return outcome === 'none' || message.startsWith(OUTCOME_UNKNOWN) ? message : OUTCOME_UNKNOWN + message
 }

@@ -1,10 +1,10 @@
 /**
- * Gathers what one turn of the event loop writes to one connection. Small pieces are copied together, for a
- * system call costs more than they do; large ones are passed on by reference. What is handed out is never
- * written again: a slab is filled once and then left to the collector.
+ * Batches the writes to one connection during one turn of the event loop. Small chunks are coalesced, because a system
+ * call costs more than the copy; large ones are passed by reference. Returned bytes are never overwritten: a slab is
+ * filled once and then garbage-collected.
  */
 
-/** A chunk of at least so many bytes is passed on by reference. */
+/** A chunk of at least this size is passed by reference. */
 const BY_REFERENCE_BYTES = 4 * 1024
 
 export class GatherBuffer {
@@ -16,17 +16,17 @@ export class GatherBuffer {
   #pieces: Uint8Array[] = []
   #bytes = 0
 
-  /** `slabBytes` bounds one call of `room`, and what one piece of copied bytes holds. */
+  /** `slabBytes` is the maximum size of one `room` call and of one coalesced piece. */
   constructor(slabBytes: number) {
     this.#slabBytes = slabBytes
   }
 
-  /** How many bytes `take` would give. */
+  /** The number of bytes that `take` would return. */
   get bytes(): number {
     return this.#bytes
   }
 
-  /** Makes room for `length` bytes, at most a slab. Returns where it begins in `slab`. */
+  /** Reserves `length` bytes, at most one slab. Returns their offset in `slab`. */
   room(length: number): number {
     if (this.#slab === undefined || this.#end + length > this.#slabBytes) {
       this.#closeRun()
@@ -40,12 +40,12 @@ export class GatherBuffer {
     return at
   }
 
-  /** The slab that the last `room` was made in. */
+  /** The slab of the last `room` call. */
   get slab(): Buffer {
     return (this.#slab ??= Buffer.allocUnsafeSlow(this.#slabBytes))
   }
 
-  /** Adds bytes. Large ones are kept by reference and must not change any more. */
+  /** Large chunks are kept by reference and must not be modified afterwards. */
   add(chunk: Uint8Array): void {
     if (chunk.length === 0) return
     if (chunk.length >= BY_REFERENCE_BYTES) {
@@ -54,12 +54,12 @@ export class GatherBuffer {
       this.#bytes += chunk.length
       return
     }
-    // Making room may change the slab, so it comes first.
+    // `room` must run first: it may replace the slab.
     const at = this.room(chunk.length)
     this.slab.set(chunk, at)
   }
 
-  /** Hands out everything that was added, in order, and starts anew. */
+  /** Returns everything that was added, in order, and empties the buffer. */
   take(): readonly Uint8Array[] {
     this.#closeRun()
     const pieces = this.#pieces
@@ -68,7 +68,7 @@ export class GatherBuffer {
     return pieces
   }
 
-  /** Lets go of memory that is kept for the next piece. For a connection that is idle. */
+  /** Frees the slab of an idle connection. */
   shrink(): void {
     if (this.#bytes === 0) this.#slab = undefined
   }

@@ -1,12 +1,12 @@
 /**
- * Chunks of a stream that wait. A view of a few bytes keeps the whole buffer it was read into, and costs more
- * than its bytes by itself, so small ones are copied together.
+ * Coalesces the buffered chunks of a stream. A small view retains the whole buffer that it was read into, and its
+ * object overhead exceeds its content, so small chunks are copied together.
  */
 
 /** Chunks below this size are joined. */
 const SMALL_BYTES = 4 * 1024
 
-/** Call it after a chunk was added that will wait: at most every other chunk stays small, and none is a view. */
+/** Call after buffering a chunk. At most every second chunk then stays small, and no small chunk is a view. */
 export function joinLast(chunks: Buffer[]): void {
   const last = chunks.at(-1)
   if (last === undefined || last.length >= SMALL_BYTES) return

@@ -1,6 +1,6 @@
 /**
- * Every limit of the system in one place, and the rules that relate them. A queue whose producers are all
- * limited here cannot overflow.
+ * Every limit of the system, and the invariants that relate them. A queue cannot overflow if all its producers are
+ * limited here.
  */
 import { assert } from './assert.ts'
 
@@ -11,7 +11,7 @@ const MIB = 1024 * KIB
 export const MESSAGE_BODY_BYTES_MAX = 4 * MIB
 export const MESSAGE_PROPERTIES_BYTES_MAX = 16 * KIB
 export const MESSAGE_PROPERTIES_COUNT_MAX = 128
-/** What a message may need beside body and properties: ids, times, trace context. */
+/** The allowance for a message's ids, timestamps and trace context. */
 export const MESSAGE_OVERHEAD_BYTES_MAX = 16 * KIB
 export const BATCH_BYTES_MAX = 16 * MIB
 export const BATCH_MESSAGES_MAX = 1024
@@ -40,9 +40,9 @@ export const RECEIVE_BYTES_MAX = 8 * MIB
 export const INVISIBLE_MS_MIN = 10_000
 export const INVISIBLE_MS_MAX = 12 * 3600_000
 export const POLLING_MS_MIN = 5_000
-/** What a client is told to ask for, and what one that asks for nothing gets. */
+/** The polling time recommended to clients, and the default for a request without one. */
 export const POLLING_MS_DEFAULT = 20_000
-/** The longest polling time that is kept when it is asked for: what lies between forgets silent connections after it. */
+/** The longest polling time that is honored: network middleboxes drop connections that are idle for longer. */
 export const POLLING_MS_MAX = 300_000
 export const RENEW_MS = 60_000
 export const RENEW_BELOW_MS = 20_000
@@ -60,33 +60,33 @@ export const CLIENT_MEMORY_BYTES_MIN = 64 * MIB
 export const MEMORY_LIMIT_BYTES_MIN = 384 * MIB
 
 // Filters
-/** Of one SQL filter: RocketMQ has no such limits; an expression that a person means is far below them. */
+/** Per SQL filter. RocketMQ has no such limits; realistic expressions are far below them. */
 export const SQL_CHARACTERS_MAX = 16_384
 export const SQL_DEPTH_MAX = 64
-/** Values and properties, and the signs and NOTs before them. */
+/** Literals and properties, plus their unary operators. */
 export const SQL_OPERANDS_MAX = 512
 export const SQL_IN_TEXTS_MAX = 1_024
-/** Compiled SQL filters that a member keeps. */
+/** Compiled SQL filters that a member caches. */
 export const SQL_FILTERS_KEPT_MAX = 256
 
 // Queries
-/** Messages that one query looks at because a hash fits, or reads one after the other. */
+/** Messages that one query examines, as hash matches or in a sequential scan. */
 export const INDEX_CANDIDATES_MAX = 10_000
-/** Messages in no queue yet that one query by id reads one after the other, and their bytes. */
+/** Pending delayed and half messages that one query by id scans, and their bytes. */
 export const WAITING_LOOKED_AT_MAX = 100_000
 export const WAITING_BYTES_MAX = 256 * MIB
 /** As RocketMQ's maxNum of a query by key. */
 export const QUERY_MESSAGES_MAX = 64
-/** Bodies of the messages in one answer. */
+/** Message bodies in one response. */
 export const QUERY_BYTES_MAX = 4 * MIB
-/** What a trace reads of the log, and the events that it tells. */
+/** The log bytes that a trace reads, and the events that it reports. */
 export const TRACE_BYTES_MAX = 256 * MIB
 export const TRACE_EVENTS_MAX = 1_000
-/** Queries under way on a member. */
+/** Concurrent queries on a member. */
 export const QUERIES_MAX = 64
 
 // The log
-/** One entry holds the commands of one turn; a single large command may stand alone in it. */
+/** One entry holds the commands of one turn, or a single large command. */
 export const ENTRY_BYTES_MAX = REQUEST_BYTES_MAX + 1 * MIB
 /** A turn stops gathering commands at this size. */
 export const ENTRY_BYTES_TARGET = 1 * MIB
@@ -103,19 +103,19 @@ export const INDEX_CACHE_BYTES_MAX = 2 * MIB
 /** Buffers that wait for reuse. Records have many sizes: with 8 MiB a busy leader allocates 60 MB a second. */
 export const SPARE_BUFFER_BYTES_MAX = 32 * MIB
 export const WRITE_BYTES_MAX = 32 * MIB
-/** A write that begins and ends with such a block need not pass the page cache. */
+/** A write that is aligned to this size at both ends can bypass the page cache. */
 export const BLOCK_BYTES = 4096
 export const UNCOMMITTED_BYTES_MAX = 128 * MIB
-/** What is asked of a peer at once to repair the log; a larger record comes whole. */
+/** The size of one log repair request to a peer. A larger record is transferred whole. */
 export const REPAIR_BYTES_MAX = 1 * MIB
-/** How long the scrub takes for the whole log: a week, as Ceph's deep scrub. */
+/** The duration of a scrub of the whole log: a week, like Ceph's deep scrub. */
 export const SCRUB_PERIOD_MS = 7 * 24 * 3600_000
-/** What the scrub reads at once; a larger record comes whole. */
+/** The size of one scrub read. A larger record is read whole. */
 export const SCRUB_CHUNK_BYTES = 256 * KIB
 export const SCRUB_BYTES_PER_SECOND_MAX = 32 * MIB
-/** How often a leader looks whether the retention floor may rise. */
+/** How often a leader checks whether the retention floor can rise. */
 export const RETENTION_CHECK_MS = 10_000
-/** A command that moves messages up stops gathering at this size: clients' commands wait behind it. */
+/** The target size of a command that moves messages up. It is small because client commands queue behind it. */
 export const MOVED_BYTES_TARGET = 64 * KIB
 /** Messages in flight or parked that are moved up, about 200 bytes of memory each. */
 export const STRANDED_MAX = 1 << 19
@@ -125,9 +125,9 @@ export const RETENTION_HOURS_DEFAULT = 72
 export const RETENTION_GRACE_HOURS_DEFAULT = 24
 /** Less time without a leader starts no grace period. Applying depends on it: a change needs a new format level. */
 export const OUTAGE_MS_MIN = 10_000
-/** How much more of the log is kept for members that are behind. */
+/** Extra log that is retained for lagging members. */
 export const RETENTION_AWAY_BYTES = 1024 * MIB
-/** At which rate a member that is too far behind fetches the state of the group. */
+/** The rate limit of a state transfer. */
 export const CATCH_UP_BYTES_PER_SECOND = 128 * MIB
 /** Sends are refused when the disk has less than this left. */
 export const DISK_RESERVE_BYTES = 512 * MIB
@@ -138,7 +138,7 @@ export const INFLIGHT_APPENDS_MAX = 64
 export const INFLIGHT_APPEND_BYTES_MAX = 16 * MIB
 export const APPEND_BYTES_MAX = 2 * MIB
 export const APPEND_ENTRIES_MAX = 512
-/** A new member gets the tables instead of more entries than this: to apply them all takes longer than to start again. */
+/** Above this many entries a new member gets a state transfer, which is faster than replaying them. */
 export const EMPTY_PEER_ENTRIES_MAX = 50_000
 
 // The machine
@@ -148,9 +148,9 @@ export const GROUPS_MAX = 10_000
 export const QUEUE_NUMBERS_END = 2 ** 32 - 2 ** 24
 /** Of consumer groups and of ledgers. */
 export const IDS_END = 2 ** 32 - 1
-/** From this share of a count limit on, `status` and the log warn. The alert rule has the same number. */
+/** At this share of a count limit, `status` and the server log warn. The alert rule uses the same number. */
 export const LIMIT_WARNING_SHARE = 0.8
-/** The idle time after which an abandoned consumer group is reclaimed, `from` a share of the topic or group limit on. */
+/** The idle time after which an abandoned consumer group is reclaimed, by the used share of the catalog limits. */
 export const GROUP_IDLE_TIMES = [
   { from: 0, ms: 86_400_000 },
   { from: 0.5, ms: 600_000 },
@@ -159,19 +159,19 @@ export const GROUP_IDLE_TIMES = [
 export const QUEUES_PER_TOPIC_MAX = 64
 export const QUEUES_PER_TOPIC_DEFAULT = 8
 export const IN_FLIGHT_PER_GROUP_QUEUE_MAX = 20_000
-/** Messages in flight that all groups share, and what a group without room still gets in a queue (`group-limits.ts`). */
+/** The in-flight slots that all groups share, and a group's per-queue limit when they run out (`group-limits.ts`). */
 export const IN_FLIGHT_CROWD = 1 << 19
 export const IN_FLIGHT_PER_GROUP_QUEUE_CROWDED_MAX = 256
-/** The most deliveries that a group can ask for. */
+/** The highest attempt limit that a group can set. */
 export const ATTEMPTS_MAX = 10_000
 export const DELIVERY_ATTEMPTS_DEFAULT = 17
-/** Messages of which a repeat is known, a minute of the highest rate at least; fewer below level 3 of formats. */
+/** Messages in the deduplication window: at least a minute at peak rate. Fewer below format level 3. */
 export const DEDUPE_IDS_MAX = 1 << 22
 export const DEDUPE_IDS_FIRST_MAX = 1 << 20
 /** The window is allocated and freed in blocks of up to this many messages. */
 export const DEDUPE_BLOCK_SLOTS_MAX = 1 << 20
 export const DEDUPE_MS = 120_000
-/** Answered requests that are known when a new leader proposes them again. */
+/** Applied requests that are remembered, so that a retry through a new leader is recognized. */
 export const REQUEST_WINDOW_MAX = 1 << 17
 export const REQUEST_WINDOW_MS = 120_000
 /** Open transactions and the bytes of their half messages, parked ones included: more are refused. */
@@ -181,24 +181,24 @@ export const OPEN_TRANSACTION_BYTES_MAX = 1024 * MIB
 export const TRANSACTION_CHECK_AFTER_MS = 6_000
 export const TRANSACTION_CHECK_INTERVAL_MS = 30_000
 export const TRANSACTION_CHECKS_MAX = 15
-/** The longest time until the first check that a message may ask for. */
+/** The longest delay of the first check that a message can request. */
 export const TRANSACTION_CHECK_AFTER_MS_MAX = 3600_000
-/** A second end of a transaction is known so long in log time in which somebody led, and at most so many of them. */
+/** Ended transactions are remembered, to recognize retries, for this much time with a leader and up to this count. */
 export const ENDED_TRANSACTIONS_MS = 600_000
 export const ENDED_TRANSACTIONS_MAX = 1 << 17
-/** A commit makes a pointer to bytes at most so far back; a half message further back is moved up first. */
+/** A commit's pointer reaches at most this far back in the log. An older half message is moved up first. */
 export const TRANSACTION_REACH_BYTES = 64 * MIB
 export const DIGEST_EVERY_ENTRIES = 1024
 export const QUEUE_PAGE_POINTERS = 128
 export const POINTER_BYTES = 20
 /**
- * Messages of a topic that may stand behind others of their message groups, for one group and for all together: 9
- * bytes of memory each. At the bound the delivery of new messages pauses.
+ * Parked FIFO messages, per group and topic and in total, at 9 bytes of memory each. At the limit, delivery of new
+ * messages pauses.
  */
 export const PARKED_PER_GROUP_TOPIC_MAX = 1 << 21
 export const PARKED_MAX = 1 << 23
 export const PARKED_PAGE_OFFSETS = 256
-/** Message groups of a topic that one group has under way. At the bound no further one begins. */
+/** Active lanes (message groups) per consumer group and topic. At the limit, no new lane starts. */
 export const LANES_PER_GROUP_TOPIC_MAX = 1 << 16
 /** Pages of a queue that one command deletes at most. */
 export const PAGES_DROPPED_MAX = 1024
@@ -210,17 +210,17 @@ export const DEFERRED_DELETES_MAX = 8_192
 export const UNSETTLED_ROWS_MAX = 32_768
 /** Deleted topics that a consumer group remembers, to read them from the start should they be created again. */
 export const DELETED_TOPICS_PER_GROUP_MAX = 256
-/** Delayed messages that wait at a time: each takes some 6 bytes of memory. */
+/** Pending delayed messages, at about 6 bytes of memory each. */
 export const TIMERS_MAX = 1 << 23
 /** RocketMQ proxy: maxDelayTimeMills. */
 export const DELAY_MS_DEFAULT = 24 * 3600_000
-/** The most that a configuration may allow. */
+/** The largest configurable maximum delay. */
 export const DELAY_MS_MAX = 40 * 24 * 3600_000
-/** Topics that are forwarded to others at a time. */
+/** Forwards that can exist at a time. */
 export const FORWARDS_MAX = 256
 
 // Priorities
-/** The priority factor is a share of so many receives, and without one all of them go by priority. */
+/** The priority factor is a percentage of receives. By default all receives follow priority. */
 export const PRIORITY_FACTOR_MAX = 100
 
 // Lite topics
@@ -229,27 +229,27 @@ export const LITE_TOPIC_NAME_BYTES_MAX = 64
 /** Lite topics of one parent, and of all together: about a kilobyte of memory each. */
 export const LITE_TOPICS_PER_TOPIC_MAX = 1 << 16
 export const LITE_TOPICS_MAX = 1 << 17
-/** What a client is told that it may subscribe to (RocketMQ: lite.sub.client.quota), and how far it may be over. */
+/** The subscription quota announced to clients (RocketMQ: lite.sub.client.quota), and the tolerated excess. */
 export const LITE_SUBSCRIPTION_QUOTA = 2_000
 export const LITE_SUBSCRIPTION_SLACK = 300
-/** The highest quota that a group can have instead: each client's whole set goes into the log twice a minute. */
+/** The highest quota that a group can set. Each client's whole set is written to the log twice a minute. */
 export const LITE_SUBSCRIPTION_QUOTA_MAX = 10_000
-/** The places of all groups in lite topics, and the subscriptions of all clients, a number each. */
+/** The total number of consumer group positions in lite topics, and of client subscriptions to them. */
 export const LITE_PLACES_MAX = 1 << 18
 export const LITE_SUBSCRIBED_MAX = 1 << 20
-/** A client that neither names its lite topics again nor says anything else for so long in log time has left. */
+/** A client's lite subscription expires after this much log time without a resync or any other call. */
 export const LITE_LEASE_MS = 90_000
-/** How often a leader looks for clients that have left and for lite topics that are empty. */
+/** How often a leader checks for expired subscriptions and empty lite topics. */
 export const LITE_CHECK_MS = 10_000
-/** A lite topic that nobody ever subscribed to stays so long without messages. */
+/** An empty lite topic that never had a subscriber is kept for this long. */
 export const LITE_EMPTY_MS = 600_000
 /**
- * One in which a group has its place stays so long without messages and subscribers (RocketMQ: 30 days at most); less
- * while there are more than half of the lite topics or places that there can be.
+ * A lite topic in which a group has a position is kept for this long without messages and subscribers (RocketMQ: 30
+ * days at most). The shorter time applies while lite topics or positions exceed half of their limit.
  */
 export const LITE_IDLE_MS = 30 * 86_400_000
 export const LITE_IDLE_CROWDED_MS = 86_400_000
-/** A topic may name its own time instead, in minutes (RocketMQ: lite.topic.expiration). */
+/** A topic can override that time, in minutes (RocketMQ: lite.topic.expiration). */
 export const LITE_EXPIRATION_UNIT_MS = 60_000
 export const LITE_EXPIRATION_MS_MAX = 43_200 * LITE_EXPIRATION_UNIT_MS
 
@@ -263,18 +263,18 @@ export const LEDGER_NAME_LENGTH_MAX = 127
 export const LEDGER_ENTRY_BYTES_MAX = 4 * MIB
 export const LEDGER_APPEND_ENTRIES_MAX = 8_192
 export const LEDGER_KEY_BYTES_MAX = 256
-/** The most that a ledger may keep. */
+/** The most that a ledger can retain. */
 export const LEDGER_ENTRIES_MAX = 1 << 26
 export const LEDGER_BYTES_MAX = 1024 * 1024 * MIB
-/** What a ledger keeps when its maker does not say. */
+/** The default retention size of a ledger. */
 export const LEDGER_BYTES_DEFAULT = 1024 * MIB
-/** Reads under way on a member: each holds a response message at most. */
+/** Concurrent ledger reads on a member. Each holds at most one response message. */
 export const LEDGER_READS_MAX = 2_048
-/** Idempotency keys are known so long in log time, and at most so many of them. */
+/** Idempotency keys are remembered for this much log time, and up to this count. */
 export const LEDGER_KEYS_MS = 600_000
 export const LEDGER_KEYS_MAX = 1 << 18
 export const LEDGER_POINTER_BYTES = 24
-/** A page of pointers is full at so many, or when the entries have so many bytes, or a part of what is kept. */
+/** A page is full at this many pointers, at this many entry bytes, or at this fraction of the retention size. */
 export const LEDGER_PAGE_POINTERS = 256
 export const LEDGER_PAGE_BYTES = 1 * MIB
 export const LEDGER_PAGES_PER_BYTES_MAX = 16

@@ -1,10 +1,10 @@
 /**
- * Counters and histograms that the hot path fills: an observation costs some nanoseconds and no memory. Who
- * shows them, and under which names, is decided elsewhere (`src/observe/prometheus.ts`).
+ * Counters and histograms for the hot path: an observation takes a few nanoseconds and allocates nothing.
+ * `src/observe/prometheus.ts` names and exports them.
  */
 import { assert } from './assert.ts'
 
-/** Only goes up. */
+/** Monotonic. */
 export class Counter {
   #value = 0
 
@@ -18,9 +18,9 @@ export class Counter {
   }
 }
 
-/** How often values were at most so large. */
+/** Counts observations in fixed buckets. */
 export class Histogram {
-  /** The upper ends of the buckets, rising. What is above the last is counted all the same. */
+  /** The inclusive upper bounds of the buckets, ascending. Larger values go into an overflow bucket. */
   readonly bounds: readonly number[]
   readonly #counts: Float64Array
   #sum = 0
@@ -34,12 +34,10 @@ export class Histogram {
     this.#counts = new Float64Array(bounds.length + 1)
   }
 
-  /** The sum of all values. */
   get sum(): number {
     return this.#sum
   }
 
-  /** How many values there were. */
   get count(): number {
     return this.#counts.reduce((total, count) => total + count, 0)
   }
@@ -52,7 +50,7 @@ export class Histogram {
     this.#sum += value
   }
 
-  /** How many values were at most `bounds[at]`, for each bound, and at the end how many there were. */
+  /** The number of observations up to each bound, followed by the total. */
   cumulative(): readonly number[] {
     let total = 0
     return Array.from(this.#counts, (count) => (total += count))

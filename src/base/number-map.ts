@@ -1,7 +1,7 @@
 /**
- * A map for things that come and go by the thousand a second: calls, streams, proposals. `Map` is a trap for them. As it
- * rehashes, V8 links each old table to the next one, and once one of them is in the old generation, everything that
- * ever stood in those after it lives on until the next full collection. Here what is deleted is garbage at once.
+ * A map for entries that are added and deleted thousands of times a second: calls, streams, proposals. `Map` retains
+ * them: on a rehash V8 links the old table to the new one, so once one table is in the old generation, every value of
+ * every later table survives until the next full collection. Here a deleted value is garbage immediately.
  */
 
 const FREE = -1
@@ -33,7 +33,7 @@ export class NumberMap<Key extends number, Value> {
     this.#values[slot] = value
   }
 
-  /** Takes a value out; `undefined` when there is none. */
+  /** Removes and returns a value; `undefined` if the key is absent. */
   take(key: Key): Value | undefined {
     const slot = this.#slotOf(key)
     const value = this.#values[slot]
@@ -41,17 +41,17 @@ export class NumberMap<Key extends number, Value> {
     return value
   }
 
-  /** The keys that are there now, in no order. */
+  /** A copy of the keys, unordered. */
   keys(): readonly Key[] {
     return [...this.#keys].filter((key): key is Key => key !== FREE)
   }
 
-  /** The values that are there now, in no order. */
+  /** A copy of the values, unordered. */
   values(): readonly Value[] {
     return this.#values.filter((value) => value !== undefined)
   }
 
-  /** Where the key stands, or the free slot where it would. */
+  /** The slot of the key, or the free slot where it would be inserted. */
   #slotOf(key: number): number {
     const keys = this.#keys
     let slot = this.#home(key)
@@ -63,7 +63,7 @@ export class NumberMap<Key extends number, Value> {
     return (Math.imul(key, 0x9e37_79b1) >>> 8) & (this.#keys.length - 1)
   }
 
-  /** Those behind it move up where they may, so that no search ends before them (Knuth, volume 3, 6.4 R). */
+  /** Backward-shift deletion, which keeps probe sequences unbroken (Knuth, volume 3, 6.4 R). */
   #free(slot: number): void {
     const [keys, values, mask] = [this.#keys, this.#values, this.#keys.length - 1]
     let gap = slot

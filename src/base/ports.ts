@@ -1,13 +1,13 @@
 /**
- * The few places where the outside comes in. Production gives real ones, the simulator gives its own, and
- * everything between them is the same file.
+ * The interfaces to the environment: clock, disk, table store and logger. Production and the simulator each supply
+ * their own implementations and share all other code.
  */
 import type { Millis } from './brand.ts'
 import type { Signal } from './signal.ts'
 
-/** Time. `mono` never jumps and measures durations, `wall` is what people call the time. */
+/** `mono` measures durations; `wall` is the time of day. */
 export interface Clock {
-  /** Milliseconds since some start, with fractions. Never goes back. */
+  /** Monotonic milliseconds since an arbitrary origin, with fractions. */
   mono(): number
   /** Milliseconds since 1970. May jump. */
   wall(): Millis
@@ -19,36 +19,36 @@ export interface Clock {
 
 /** One open file. Every call may reject with the error of the operating system (`code` EIO, ENOSPC, ...). */
 export interface DiskFile {
-  /** Reads up to `into.byteLength` bytes at `position`; returns how many were there. */
+  /** Reads up to `into.byteLength` bytes at `position`. Returns the number of bytes read. */
   read(into: Uint8Array, position: number): Promise<number>
-  /** Writes all chunks one after the other at `position`. Not durable before `sync`, unless opened so. */
+  /** Writes the chunks consecutively at `position`. Not durable before `sync`, unless opened with `isDurable`. */
   write(chunks: readonly Uint8Array[], position: number): Promise<void>
   /** Resolves when everything written before the call, and the file's size, is on the disk (fdatasync). */
   sync(): Promise<void>
   truncate(size: number): Promise<void>
   size(): Promise<number>
   close(): Promise<void>
-  /** Closes a file whose name was removed, and gives its room back little by little, so that no write waits for that. */
+  /** Closes an unlinked file and frees its space gradually, so that freeing does not stall other writes. */
   discard(): Promise<void>
 }
 
 export interface OpenOptions {
-  /** Makes the file when it is missing. */
+  /** Creates the file if it is missing. */
   readonly create: boolean
-  /** What is written is on the disk when the write resolves, as after a `sync`. */
+  /** Each write is durable when it resolves, as after a `sync`. */
   readonly isDurable?: boolean
 }
 
-/** One data folder. Paths are relative to it and use `/`. */
+/** One data directory. Paths are relative to it and use `/`. */
 export interface Disk {
   /** Opens for reading and writing. */
   open(path: string, options: OpenOptions): Promise<DiskFile>
-  /** File names in a folder, sorted; empty when the folder does not exist. */
+  /** The file names in a directory, sorted; empty if the directory does not exist. */
   list(folder: string): Promise<readonly string[]>
   makeFolder(folder: string): Promise<void>
   remove(path: string): Promise<void>
   rename(from: string, to: string): Promise<void>
-  /** Makes creations, renames and removals in a folder durable (fsync of the folder). */
+  /** Makes creations, renames and removals in a directory durable (fsync of the directory). */
   syncFolder(folder: string): Promise<void>
   /** Bytes that can still be written, and the size of the file system. */
   space(): Promise<{ readonly freeBytes: number; readonly totalBytes: number }>
@@ -63,7 +63,7 @@ export interface KvWrite {
 /** Chunks of rows in the order of their keys. */
 export type KvRows = AsyncIterable<readonly (readonly [key: Uint8Array, value: Uint8Array])[]>
 
-/** The rows of a table store as they were at one moment. Held until it is closed. */
+/** A point-in-time view of a table store. It is held until it is closed. */
 export interface KvSnapshot {
   /** All rows with `start <= key < end` in the order of their keys, in chunks. */
   scan(start: Uint8Array, end: Uint8Array): KvRows
@@ -73,13 +73,13 @@ export interface KvSnapshot {
 /** The table store: ordered keys, atomic batches. */
 export interface Kv {
   get(key: Uint8Array): Promise<Uint8Array | undefined>
-  /** Applies all writes or none. Not durable by itself: the log is the truth and is replayed. */
+  /** Applies all writes or none. Not durable by itself: the log is the source of truth and is replayed. */
   batch(writes: readonly KvWrite[]): Promise<void>
   /** Resolves when every batch before this call is on the disk. */
   sync(): Promise<void>
   /** All rows with `start <= key < end` in the order of their keys, in chunks. */
   scan(start: Uint8Array, end: Uint8Array): KvRows
-  /** The rows as they are when this is called: with every batch that was written, without any other. */
+  /** A snapshot that contains exactly the batches written before this call. */
   snapshot(): KvSnapshot
   close(): Promise<void>
 }

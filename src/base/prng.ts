@@ -1,6 +1,6 @@
 /**
- * A small seeded generator (sfc32). The same seed gives the same numbers for ever, which the simulator and
- * every replay stand on. Not for secrets.
+ * A small seeded generator (sfc32). A seed always yields the same sequence, which the simulator and every replay rely
+ * on. Not for secrets.
  */
 
 export class Prng {
@@ -47,7 +47,7 @@ export class Prng {
     return list[this.below(list.length)] as T
   }
 
-  /** A generator of its own, so that one part's draws do not move another's. */
+  /** Derives an independent generator, so that one component's draws do not affect another's. */
   split(): Prng {
     return new Prng(this.uint32() * 0x10_0000 + (this.uint32() & 0xfffff))
   }

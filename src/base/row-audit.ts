@@ -1,4 +1,4 @@
-/** How rows read back from the table store are verified against what a state machine keeps in memory. */
+/** Verifies rows read from the table store against the in-memory state of a state machine. */
 import type { LogIndex } from './brand.ts'
 
 /** The digest of all rows after one entry. */

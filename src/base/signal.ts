@@ -1,20 +1,20 @@
 /**
- * Tells whoever works for a call that nobody waits for it any more: what `AbortController` and `AbortSignal` are, for
- * things that come and go by the thousand a second. A signal of Node 20 takes 4 us to make, and every one outlives the
- * small collections: the heap fills with them until the next full one, which holds everybody up.
+ * A lightweight `AbortController` and `AbortSignal`, for calls that are created thousands of times a second. In Node 20
+ * an `AbortSignal` takes 4 µs to create and survives minor collections, so signals fill the heap until a full
+ * collection pauses the process.
  */
 
-/** What is to be known of the end. An `AbortSignal` is one too. */
+/** The subset of `AbortSignal` that callees use. */
 export interface Signal {
   readonly aborted: boolean
-  /** What `abort` was given. */
+  /** The argument of `abort`. */
   readonly reason: unknown
-  /** `listener` is called once, when it aborts; not at all if it has done so already. */
+  /** `listener` is called once on abort, and never if the signal has already aborted. */
   addEventListener(type: 'abort', listener: () => void, options?: { readonly once: true }): void
   removeEventListener(type: 'abort', listener: () => void): void
 }
 
-/** The end is told by whoever holds this; the others see a `Signal`. */
+/** The owner aborts through this class; other code sees only the `Signal`. */
 export class Aborter implements Signal {
   #aborted = false
   #reason: unknown
@@ -36,13 +36,13 @@ export class Aborter implements Signal {
     this.#listeners = this.#listeners.filter((other) => other !== listener)
   }
 
-  /** The first call counts. */
+  /** Only the first call has an effect. */
   abort(reason: Error): void {
     if (this.#aborted) return
     this.#aborted = true
     this.#reason = reason
     for (const listener of this.#listeners) {
-      // One that was called before may have taken it away.
+      // An earlier listener may have removed this one.
       if (this.#listeners.includes(listener)) listener()
     }
     this.#listeners = NOBODY

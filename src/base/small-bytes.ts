@@ -1,7 +1,7 @@
 /**
- * Small bytes that are soon garbage: heads of commands, answers, handles. V8 asks the system's allocator for each
- * `Uint8Array` that is longer than 64 bytes or that a view is made of, and a message would need ten of them. These share
- * slabs, which are filled once and then left to the collector.
+ * A slab allocator for small, short-lived byte arrays: command headers, replies, handles. V8 calls the system allocator
+ * for each `Uint8Array` that is longer than 64 bytes or has a view, and one message would need ten of them. A slab is
+ * filled once and then garbage-collected.
  */
 
 const SLAB_BYTES = 16 * 1024
@@ -10,7 +10,7 @@ const SHARED_BYTES_MAX = SLAB_BYTES / 8
 let slab = new ArrayBuffer(SLAB_BYTES)
 let used = 0
 
-/** So many zeros that nobody else has. Who keeps them for long keeps up to 16 KiB, and had better make a copy. */
+/** Returns `size` zeroed bytes. They retain a slab of 16 KiB, so copy them before keeping them for long. */
 export function smallBytes(size: number): Uint8Array {
   if (size > SHARED_BYTES_MAX) return new Uint8Array(size)
   if (used + size > SLAB_BYTES) {
@@ -22,7 +22,7 @@ export function smallBytes(size: number): Uint8Array {
   return bytes
 }
 
-/** The same bytes in `smallBytes`. */
+/** A copy, allocated with `smallBytes`. */
 export function smallCopy(bytes: Uint8Array): Uint8Array {
   const copy = smallBytes(bytes.length)
   copy.set(bytes)

@@ -1,38 +1,37 @@
 /**
- * The contract between the replicated log and the machine on top of it. The log decides the order, the
- * machine decides what the bytes mean. Same log, same state, bit for bit, on every member.
+ * The contract between the replicated log and its state machine. The log orders the entries and the machine interprets
+ * them. The same log yields the same state, bit for bit, on every member.
  */
 import type { LogIndex, LogPosition, Millis } from './brand.ts'
 import type { KvWrite } from './ports.ts'
 import type { RowAudit } from './row-audit.ts'
 
-/** Where an entry stands. `position` is the byte position of `data[0]` in the log. */
+/** The location of an entry. `position` is the byte position of `data[0]` in the log. */
 export interface EntryMeta {
   readonly index: LogIndex
   readonly position: LogPosition
 }
 
 /**
- * A deterministic machine. `apply` is synchronous and total: any committed bytes give a reply or a typed
- * refusal, never an exception, with one exception: bytes of a newer version throw `UnknownVersionError`,
- * which stops the node.
+ * A deterministic state machine. `apply` is synchronous and total: any committed bytes yield a reply or a typed
+ * refusal. It throws only `UnknownVersionError`, for bytes of a newer version, which stops the node.
  */
 export interface StateMachine<Reply> {
   /** The index of the last entry applied, 0 at the start. */
   readonly appliedIndex: LogIndex
-  /** Below this position the machine reads nothing of the log any more. Never goes back; 0 at the start. */
+  /** The machine no longer reads the log below this position. Starts at 0 and never decreases. */
   readonly floor: LogPosition
-  /** Many rows have changed that gain nothing by waiting: all at once, later, they would hold up everything else. */
+  /** Asks for an early `drain`: many rows have changed, and a later, larger write would block the event loop. */
   readonly isDrainDue?: boolean
   /** Verifies rows that are read back from the table store. Needed by every machine whose rows are read at run time. */
   readonly audit?: RowAudit
-  /** `drain` has more writes to hand out, even if nothing is applied. They do not affect the digest. */
+  /** `drain` has more writes to return, even if nothing is applied. They do not affect the digest. */
   readonly hasDeferredWrites?: boolean
   /** Applies the next entry. Returns one reply for each command in it, in order; none for an empty entry. */
   apply(meta: EntryMeta, data: Uint8Array): readonly Reply[]
   /**
-   * Hands out the table rows that changed since the last call, at most one write a key, and brings the
-   * digest up to date. Written as one batch together with the applied index.
+   * Returns the table rows that changed since the last call, at most one write per key, and updates the digest. The
+   * caller writes them in one batch with the applied index.
    */
   drain(): KvWrite[]
   /** The digest of the whole state at the last multiple of 1,024 entries, and at the applied index. */
@@ -46,17 +45,17 @@ export interface MachineDigests {
   readonly checkpoints: readonly { readonly index: LogIndex; readonly digest: string }[]
 }
 
-/** What a command of a part answers. `part` names the part. */
+/** The reply to a command of a `MachinePart`. `part` names the part. */
 export interface PartReply {
   readonly part: string
 }
 
 /**
- * A machine that is a part of another one, in the same log: it has kinds of commands and tables of its own and
- * shares the entries, log time, the applied index, the rows and their digest. As deterministic as the whole.
+ * A deterministic state machine embedded in another one. It has its own command kinds and tables, and shares the log
+ * entries, log time, the applied index, the rows and their digest.
  */
 export interface MachinePart {
-  /** Whether commands of this kind, in this version, are the part's. */
+  /** Whether the part handles this command kind and version. */
   knows(kind: number, version: number): boolean
   /**
    * An entry begins; `now` is its log time. Ages are measured against `expiryTime`: `now`, or 0 in a grace period.
@@ -64,8 +63,8 @@ export interface MachinePart {
    */
   begin(now: Millis, expiryTime: Millis, level: number): void
   /**
-   * Applies one of its commands, whose body is `[start, end)` of an entry. `position` is the place of the
-   * entry's first byte in the log.
+   * Applies one of the part's commands, whose body is `[start, end)` of an entry. `position` is the log position of the
+   * entry's first byte.
    */
   apply(
     kind: number,
@@ -75,25 +74,24 @@ export interface MachinePart {
     position: LogPosition,
     now: Millis,
   ): PartReply
-  /** All changed rows were handed out: from now on they can be read from the table store. */
+  /** All changed rows were drained and can now be read from the table store. */
   drained(): void
-  /** Whether rows of this table are the part's. */
   ownsTable(table: number): boolean
-  /** Takes a row of one of its tables, in any order. Throws `BytesError` and `UnknownVersionError`. */
+  /** Loads a row of one of the part's tables, in any order. Throws `BytesError` and `UnknownVersionError`. */
   addRow(table: number, key: Uint8Array, value: Uint8Array): void
-  /** What a row that is read at run time adds to the first sum of the digest; `undefined` when there is no such row. */
+  /** For a row that is read at run time: its term in the first sum of the digest; `undefined` if there is none. */
   rowSum(key: Uint8Array): number | undefined
-  /** All rows were added. Returns what is wrong with them, in sentences. */
+  /** Called after the last `addRow`. Returns a sentence for each inconsistency. */
   finishRows(): readonly string[]
   /** The lowest log position whose bytes the part still needs; `undefined` when it needs none. */
   neededFrom(): LogPosition | undefined
-  /** About so many bytes of the log the part needs, wherever they stand. */
+  /** The approximate number of log bytes that the part needs, at any position. */
   readonly keptBytes: number
-  /** Rules that do not hold, as sentences. */
+  /** A sentence for each violated invariant. */
   faults(): readonly string[]
 }
 
-/** A command or format of a version that this program does not know. The node stops; it never skips. */
+/** A command or format has a version that this binary does not know. The node stops; it never skips an entry. */
 export class UnknownVersionError extends Error {
   constructor(message: string) {
     super(message)

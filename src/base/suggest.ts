@@ -1,6 +1,6 @@
 /** "Did you mean": the known name that is nearest to a mistyped one. Pure. */
 
-/** The nearest name, or `undefined` when none is near enough to be meant. */
+/** The nearest name, or `undefined` if none is close enough. */
 export function nearest(typed: string, known: Iterable<string>): string | undefined {
   const limit = Math.max(1, Math.floor(typed.length / 3))
   let best: string | undefined
@@ -15,7 +15,7 @@ export function nearest(typed: string, known: Iterable<string>): string | undefi
   return best
 }
 
-/** How many letters must be added, removed, replaced or swapped with their neighbour (Damerau). */
+/** The Damerau-Levenshtein distance: insertions, deletions, substitutions and adjacent transpositions. */
 export function distance(from: string, to: string): number {
   let before: number[] = []
   let row = Array.from({ length: to.length + 1 }, (_, n) => n)

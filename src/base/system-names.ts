@@ -1,4 +1,4 @@
-/** Names that RocketMQ keeps for itself: no client may use them, so no person may make them. Pure. */
+/** Names that RocketMQ reserves. Clients cannot use them, so operators cannot create them. Pure. */
 
 const SYSTEM_TOPIC_PREFIX = 'rmq_sys_'
 const SYSTEM_GROUP_PREFIX = 'CID_RMQ_SYS_'

@@ -1,39 +1,38 @@
 /**
- * Keeps what comes in masses from holding up the event loop. Thousands of receivers that come back at one moment, as after
- * a change of leader, or whose waiting ends at one, are work for longer than the others wait for a sign of the leader: it
- * would lose its leadership to those who just came to it. So one turn takes some of them and the next ones the rest,
- * with timers and peers between them.
+ * Spreads bursts of work over several turns of the event loop, so that timers and peer traffic run in between.
+ * Thousands of receivers may reconnect together after a leader change, or time out together. Serving them in one turn
+ * would exceed the election timeout and cost the leader its leadership.
  */
 import type { Clock } from './ports.ts'
 
-/** Much less than an election takes to begin, and enough for a hundred calls. */
+/** Far below the election timeout, and enough for a hundred calls. */
 const TURN_MS = 20
-/** So many works that waited may go on in one turn. */
+/** Deferred tasks that may run in one turn. */
 const WORKS_MAX = 64
 
 export class Turns {
   readonly #mono: () => number
   readonly #schedule: (run: () => void) => void
-  /** When this turn began to work, `undefined` before. */
+  /** When this turn's work began; `undefined` before that. */
   #begunMono: number | undefined
   readonly #waiting: (() => void)[] = []
   #isGoingOn = false
 
   /**
-   * `schedule` calls back at the end of this turn of the event loop, and what it is told there at the end of the next one.
-   * Rule: between two calls all promises go on, so that the clock shows what a work has set going.
+   * `schedule` runs a callback at the end of this turn or, if called from such a callback, at the end of the next turn.
+   * Rule: microtasks run between two callbacks, so that the measured time includes the continuations of a task.
    */
   constructor(mono: () => number, schedule: (run: () => void) => void) {
     this.#mono = mono
     this.#schedule = schedule
   }
 
-  /** Whether this turn has time for more. What comes when it has none is for `later`. */
+  /** Whether this turn has time for more work. If not, pass the work to `later`. */
   get hasTime(): boolean {
     return this.#waiting.length === 0 && this.hasTimeToContinue
   }
 
-  /** As `hasTime`, for the rest of a work that has already waited. It goes ahead of those that wait, so it must be bounded. */
+  /** As `hasTime`, for the rest of a task that has already waited. It bypasses the queue, so it must be bounded. */
   get hasTimeToContinue(): boolean {
     if (this.#begunMono === undefined) this.#schedule(this.#turnOver)
     return this.#isShort()
@@ -57,7 +56,7 @@ export class Turns {
     this.#begunMono = undefined
   }
 
-  /** Plans the next turn. */
+  /** Schedules the next turn. */
   readonly #goOn = (): void => {
     this.#begunMono = undefined
     this.#isGoingOn = this.#waiting.length > 0
@@ -71,7 +70,7 @@ export class Turns {
   }
 }
 
-/** The same clock with timers that take turns when many are due at once. A cancelled one never runs, also if it was due. */
+/** Wraps a clock to spread timers that are due together over turns. A cancelled timer never runs, even if due. */
 export function clockInTurns(clock: Clock, turns: Turns): Clock {
   return {
     mono: () => clock.mono(),

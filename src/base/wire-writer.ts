@@ -1,6 +1,6 @@
 /**
- * Writes protobuf fields into bytes that grow. A nested message is written with its own writer and then put
- * in as bytes. Fields with the default value of proto3 are the caller's to leave out.
+ * Writes protobuf fields into a growing buffer. A nested message is written with its own writer and then embedded as
+ * bytes. The caller omits fields that have the proto3 default value.
  *
  * Pure.
  */
@@ -9,14 +9,14 @@ import { putAscii, utf8 } from './bytes.ts'
 import { smallBytes, smallCopy } from './small-bytes.ts'
 import { WIRE_BYTES, WIRE_VARINT } from './wire.ts'
 
-/** How many bytes the varint of a whole number below 2^53 has. */
+/** The length in bytes of the varint of an integer below 2^53. */
 export function varintBytes(value: number): number {
   let length = 1
   for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 0x80)) length += 1
   return length
 }
 
-/** Grows as needed. `clear` makes it ready for the next message without giving its memory back. */
+/** Reusable: `clear` prepares it for the next message. */
 export class WireWriter {
   #bytes: Uint8Array
   #at = 0
@@ -29,7 +29,7 @@ export class WireWriter {
     return this.#at
   }
 
-  /** Forgets what was written and keeps the memory. */
+  /** Discards the content and keeps the buffer. */
   clear(): this {
     this.#at = 0
     return this
@@ -87,7 +87,7 @@ export class WireWriter {
     return this
   }
 
-  /** `bytes[start, end)` as they are. Short pieces are cheaper this way than by a view. */
+  /** Appends `bytes[start, end)`. For short ranges this is cheaper than creating a view. */
   copy(bytes: Uint8Array, start: number, end: number): this {
     if (end - start > 64) return this.raw(bytes.subarray(start, end))
     this.#room(end - start)
@@ -98,12 +98,12 @@ export class WireWriter {
     return this
   }
 
-  /** What was written: a view, valid until the next write. */
+  /** The bytes written: a view, valid until the next write. */
   view(): Uint8Array {
     return this.#bytes.subarray(0, this.#at)
   }
 
-  /** What was written, as bytes of their own. */
+  /** A copy of the bytes written. */
   done(): Uint8Array {
     return smallCopy(this.view())
   }
@@ -116,7 +116,7 @@ export class WireWriter {
   }
 }
 
-/** The content of a google.protobuf.Timestamp or Duration of so many milliseconds, 0 or more. */
+/** Writes the fields of a google.protobuf.Timestamp or Duration. `ms` is not negative. */
 export function writeMillis(into: WireWriter, ms: number): WireWriter {
   const seconds = Math.floor(ms / 1000)
   const nanos = Math.floor(ms % 1000) * 1_000_000

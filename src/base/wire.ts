@@ -1,21 +1,21 @@
 /**
- * Walks the bytes of a protobuf message without decoding it: where each field begins and ends. Only for the
- * hot path, where messages are cut out and joined untouched; everything else uses the codec of `src/rpc`.
- * Source: protobuf wire format (tag = field << 3 | wire type). Groups, long out of use, are refused.
+ * Finds the field boundaries of a protobuf message without decoding it. Only for the hot path, where messages are
+ * sliced and concatenated unchanged; everything else uses the codec of `src/rpc`.
+ * Source: protobuf wire format (tag = field << 3 | wire type). The deprecated group encoding is refused.
  *
  * Pure.
  */
 
 /** A number in groups of seven bits. */
 export const WIRE_VARINT = 0
-/** Length-delimited: texts, bytes and sub-messages. */
+/** Length-delimited: strings, bytes and nested messages. */
 export const WIRE_BYTES = 2
 export const WIRE_FIXED64 = 1
 export const WIRE_FIXED32 = 5
 
 const TWO_32 = 0x1_0000_0000
 
-/** The bytes are no protobuf message. They come from a client and are refused. */
+/** A client sent bytes that are not a valid protobuf message. */
 export class WireError extends Error {
   constructor(message: string) {
     super(message)
@@ -23,12 +23,12 @@ export class WireError extends Error {
   }
 }
 
-/** Stands on one field after the other of `bytes[start, end)`. Every step stays inside these bounds. */
+/** A cursor over the fields in `bytes[start, end)`. It never reads outside these bounds. */
 export class WireReader {
   readonly #bytes: Uint8Array
   #end: number
   #at: number
-  /** The number of the field it stands on. */
+  /** The number of the current field. */
   field = 0
   wireType = 0
   /** Where the field's tag starts. */
@@ -52,7 +52,7 @@ export class WireReader {
     this.#end = end
   }
 
-  /** Goes to the next field; `false` at the end. Throws `WireError` for malformed bytes. */
+  /** Advances to the next field; `false` at the end. Throws `WireError` for malformed bytes. */
   next(): boolean {
     if (this.#at === this.#end) return false
     this.fieldStart = this.#at
@@ -71,7 +71,7 @@ export class WireReader {
     return true
   }
 
-  /** Goes to the next item of a packed list of numbers, whose content the bounds are; `false` at the end. */
+  /** Advances to the next item when the bounds enclose a packed repeated field; `false` at the end. */
   nextPacked(wireType: number): boolean {
     if (this.#at === this.#end) return false
     this.valueStart = this.#at
@@ -81,7 +81,7 @@ export class WireReader {
     return true
   }
 
-  /** The varint value as a signed 64-bit number; exact up to 2^53 either way. */
+  /** The varint value as a signed 64-bit number; exact within ±2^53. */
   signed(): number {
     return (this.high | 0) * TWO_32 + this.low
   }
