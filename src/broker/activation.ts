@@ -1,6 +1,6 @@
 /**
- * Brings the group up to the highest level of formats that all of its members know, and keeps what needs a higher one
- * out of the log (docs/decisions/0030-new-formats-are-agreed-on.md).
+ * Raises the group to the highest format level that all members support, and refuses commands that need a higher one
+ * (docs/decisions/0030-new-formats-are-agreed-on.md).
  */
 import type { NodeId } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
@@ -13,11 +13,11 @@ import type { ReplicatedLog } from './replicated-log.ts'
 
 const LOOK_EVERY_MS = 1_000
 
-/** What the other members' programs know. */
+/** The format levels that the other members support. */
 export interface PeerLevels {
-  /** Who is in the group beside this member, learners too, as it is now. */
+  /** The other current members, including learners. */
   peers(): readonly NodeId[]
-  /** The highest level that the program of a member knows; `undefined` while it is not connected. */
+  /** The highest level that a member supports; `undefined` while it is disconnected. */
   levelOf(peer: NodeId): number | undefined
 }
 
@@ -51,7 +51,7 @@ export class Activation {
     return this.#rounds.health
   }
 
-  /** This member leads from now on. */
+  /** Called when this member becomes the leader. */
   start(): void {
     this.#rounds.start()
     this.#rounds.poke()
@@ -61,7 +61,7 @@ export class Activation {
     this.#rounds.stop()
   }
 
-  /** Why a command may not stand in the log yet; `null` when it may. */
+  /** The error for a command that needs a higher format level; otherwise `null`. */
   refusalOf(command: { readonly chunks: readonly Uint8Array[] }): BrokerError | null {
     const needed = levelOf(command)
     const { level } = this.#options.view
@@ -70,7 +70,7 @@ export class Activation {
     return new BrokerError('NOT_IMPLEMENTED', message)
   }
 
-  /** On the leader: whose older program holds the group back, in a sentence; `null` without one. */
+  /** On the leader: a sentence that names the members whose version holds the level back; `null` if none does. */
   get lagging(): string | null {
     const { view, log, levels } = this.#options
     if (!log.leading || view.level >= NEWEST_LEVEL) return null

@@ -1,6 +1,6 @@
 /**
- * One member of a broker group: the machine on top of the replicated log, and what only a leader does. Built
- * around ports, so that the simulator can run it as it is.
+ * One member of a broker group: the replicated log, its state machine and the leader's jobs. It depends only on ports,
+ * so the simulator runs it unchanged.
  */
 import type { Millis, NodeId } from '../base/brand.ts'
 import { CONFIG_DEFAULTS, type RetentionConfig, type TransactionConfig } from '../config/config.ts'
@@ -63,7 +63,7 @@ import { Leases } from './lease/leases.ts'
 
 export interface BrokerOptions {
   readonly id: NodeId
-  /** Tells a restored or recovered group from the one that its directory records. */
+  /** Distinguishes a restored or recovered group from the one that its group directory records. */
   readonly clusterId?: string | undefined
   readonly raft: RaftCore
   readonly log: LogStore
@@ -87,7 +87,7 @@ export interface BrokerOptions {
   readonly retention: RetentionConfig
   readonly states: StateOptions
   readonly transactions: TransactionConfig
-  /** Brings checks of transactions to producers. */
+  /** Delivers transaction checks to producers. */
   readonly relay: CheckRelay
   /** Reads the super user that the leader stores if the log has never had a user. */
   readonly firstUser?: () => FirstUser | undefined
@@ -98,7 +98,7 @@ export interface BrokerOptions {
   readonly schedule?: (run: () => void) => void
 }
 
-/** What the owner of a broker hears. */
+/** Callbacks to the owner of a broker. */
 export interface BrokerEvents {
   roleChanged(change: RoleChange): void
   leadingChanged(leading: boolean): void
@@ -108,11 +108,11 @@ export interface BrokerEvents {
   membersChanged?(members: LoggedMembers): void
   /** Entries of the log were applied. */
   applied(): void
-  /** On the leader: clients that read these lite topics no more do not know it yet. */
+  /** On the leader: these clients have lost lite topics and must be notified. */
   liteTaken?(taken: readonly LiteTaken[]): void
-  /** A state was taken: the member is to be closed and opened again. */
+  /** A state transfer was received: the member must be closed and reopened. */
   stateTaken(): void
-  /** The member cannot go on: the process must end. */
+  /** A fatal error: the process must exit. */
   failed(error: unknown): void
 }
 
@@ -148,7 +148,7 @@ export class Broker {
   readonly creationTimes: CreationTimes
   readonly reader: MessageReader
   readonly unreadable: UnreadableMessages
-  /** For what clients wait for: many of them may be over at once. */
+  /** The clock for client timeouts, many of which may expire together. */
   readonly clientClock: Clock
   readonly #clock: Clock
   readonly #liveness = new ClientLiveness()
@@ -182,7 +182,7 @@ export class Broker {
       ...options,
       encodeBatch: (commands: readonly EncodedCommand[], position: number) => {
         const entry = this.time.encodeEntry(commands)
-        // Messages are to stay in the page cache: the index and consumers read each of them soon.
+        // Entries with messages are not padded, so they stay in the page cache for the index and for consumers.
         return commands.every(isOfPart) ? paddedToBlock(entry, position) : entry
       },
       refusalOf: (command) =>
@@ -399,7 +399,7 @@ export class Broker {
     return this.#timers.overdueMs
   }
 
-  /** Log time now, on the leader; on others the stamp of the last entry applied. */
+  /** The current log time on the leader; on other members, the timestamp of the last applied entry. */
   now(): Millis {
     return this.time.now()
   }

@@ -51,7 +51,7 @@ export async function proposeUntilFinished(log: BulkLog['log'], command: Floor |
   while ((await log.propose(encodeCommand(command))).reply.type === 'unfinished');
 }
 
-/** Releases the claims of a client that ends: in steps while it holds many, then all that remain. */
+/** Releases the claims of a terminating client: in steps while it holds many, then all that remain. */
 export async function releaseClientInSteps(
   { view, log }: { readonly view: Pick<MachineView, 'level' | 'heldBy'>; readonly log: BulkLog['log'] },
   command: ReleaseClient,
@@ -64,7 +64,7 @@ export async function releaseClientInSteps(
   await log.propose(encodeCommand(command))
 }
 
-/** A step that was refused says nothing about the operation, which the background job completes. */
+/** A refused step does not fail the operation, which the background job completes. */
 function withUnknownOutcome(error: unknown): unknown {
   if (!(error instanceof BrokerError)) return error
   const message = `the operation has started and completes in the background: ${error.message}`
@@ -94,7 +94,7 @@ export class BulkDriver {
     return this.#rounds.health
   }
 
-  /** This member leads from now on. */
+  /** Called when this member becomes the leader. */
   start(): void {
     this.#rounds.start()
   }

@@ -1,4 +1,4 @@
-/** Work that the leader does every so often, one round at a time. A failed round is recorded and retried. */
+/** A periodic job of the leader, run one round at a time. A failed round is recorded and retried. */
 import { JobHealth } from '../base/job-health.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 
@@ -8,7 +8,7 @@ export interface LeaderJobOptions {
   /** From the end of one round to the next. */
   readonly everyMs: number
   readonly round: () => Promise<void>
-  /** What is logged when a round fails. */
+  /** The log message for a failed round. */
   readonly phrase: string
   readonly clock: Clock
   readonly logger: Logger
@@ -26,19 +26,19 @@ export class LeaderJob {
     this.health = new JobHealth(options.name, options.phrase, { ...options, isStopped: () => !this.#running })
   }
 
-  /** This member leads from now on. */
+  /** Called when this member becomes the leader. */
   start(): void {
     this.#running = true
     this.#sleep()
   }
 
-  /** The next round is now. */
+  /** Starts a round now, unless one is in progress. */
   poke(): void {
     this.#cancelTimer()
     if (this.#running) this.#wake()
   }
 
-  /** A round that is under way ends by itself. */
+  /** Does not interrupt a round in progress. */
   stop(): void {
     this.#running = false
     this.health.clear()

@@ -1,6 +1,6 @@
 /**
- * What a leader does for clients, as the facade sees it. The facade on any node turns a request into one of
- * these calls, here or, forwarded, on the leader. Nothing in it knows of gRPC.
+ * The leader's client operations, as the front end sees them. The front end of any member turns a request into one of
+ * these calls, either local or forwarded to the leader. Nothing here depends on gRPC.
  */
 import type { Receipt, TimerName, TopicId } from './machine/commands.ts'
 import type { Resolution } from './machine/transaction/transaction-commands.ts'
@@ -14,9 +14,9 @@ export interface SendRequest {
   readonly count: number
   /** The types of the messages (apache.rocketmq.v2: MessageType), each once. */
   readonly messageTypes: ReadonlySet<number>
-  /** The lite topics that the messages name; left out when they are of other types. */
+  /** The lite topics that the messages name; absent for other message types. */
   readonly liteTopics?: ReadonlySet<string>
-  /** Stored messages (stored-message.ts) one after the other, in any number of chunks. */
+  /** Concatenated stored messages (stored-message.ts), in any number of chunks. */
   readonly messages: readonly Uint8Array[]
   /** Length of all chunks together. */
   readonly bytes: number
@@ -25,11 +25,11 @@ export interface SendRequest {
 export interface SendResult {
   readonly queueId: number
   readonly offset: number
-  /** The message was there already; queue and offset are the first one's. */
+  /** The message is a duplicate; the queue and offset are those of the original. */
   readonly repeated: boolean
-  /** The message waits for its time. */
+  /** Set for a pending delayed message. */
   readonly timer?: TimerName | undefined
-  /** Of a half message, which stands in no queue until its transaction is committed (`transaction-id.ts`). */
+  /** Set for a half message, which enters no queue until its transaction commits (`transaction-id.ts`). */
   readonly transactionId?: string
 }
 
@@ -73,7 +73,7 @@ export interface ReceivedMessage {
 export interface AckRequest {
   readonly requestKey: Uint8Array
   readonly clientId: string
-  /** `undefined` for a handle that could not be read: it is answered as invalid. */
+  /** `undefined` for an unparsable handle, which is reported as invalid. */
   readonly receipts: readonly (Receipt | undefined)[]
 }
 
@@ -89,7 +89,7 @@ export interface ChangeInvisibleRequest {
   readonly clientId: string
   readonly receipt: Receipt
   readonly invisibleMs: number
-  /** The delivery does not count, if the group reads in order. */
+  /** In a FIFO group, the delivery does not count as an attempt. */
   readonly suspend?: boolean
 }
 
@@ -101,36 +101,36 @@ export interface LeaderOperations {
   /** Stores the messages, all or none. Throws WRONG_BROKER_GROUP, outcome none, if they are fenced (`send-fence.ts`). */
   send(request: SendRequest): Promise<readonly SendResult[]>
   /**
-   * Ends a transaction; a repeat is the same. Throws INVALID_TRANSACTION_ID for one that is of another topic, ended
-   * otherwise, or ended so long ago that nobody knows.
+   * Ends a transaction. Idempotent. Throws INVALID_TRANSACTION_ID if it belongs to another topic, ended with the other
+   * resolution, or ended too long ago to be remembered.
    */
   endTransaction(request: EndTransactionRequest): Promise<void>
-  /** Hands out messages; empty when none came until the polling time. */
+  /** Delivers messages. Empty if none arrived before the polling deadline. */
   receive(request: ReceiveRequest): Promise<readonly ReceivedMessage[]>
-  /** For each receipt, in order: was it valid? */
+  /** Returns whether each receipt was valid, in order. */
   ack(request: AckRequest): Promise<readonly boolean[]>
   /** The receipt of the same delivery with its new deadline. */
   changeInvisible(
     request: ChangeInvisibleRequest,
   ): Promise<{ readonly valid: boolean; readonly receipt: Receipt }>
   /**
-   * Takes back a delayed message. Throws ILLEGAL_OPERATION when it is due or another topic's, WRONG_MESSAGE_TYPE for a
-   * topic without delayed messages.
+   * Cancels a delayed message. Throws ILLEGAL_OPERATION if it is already due or belongs to another topic, and
+   * WRONG_MESSAGE_TYPE for a topic that accepts no delayed messages.
    */
   recall(request: RecallRequest): Promise<void>
-  /** These deliveries never left for a client: visible again at once, no attempt counted. */
+  /** Releases deliveries that were never sent to a client. They become visible immediately and cost no attempt. */
   release(receipts: readonly Receipt[]): Promise<void>
   /**
-   * These deliveries were handed to their clients. From now on they are renewed while the client lives; a
-   * delivery of which nobody says so ends by time, since its answer may have died with the node under it.
+   * Confirms that these deliveries were sent to their clients. They are then renewed while the client is alive. An
+   * unconfirmed delivery expires, because its reply may have been lost with the member that was sending it.
    */
   handedOver(receipts: readonly Receipt[]): Promise<void>
-  /** First contact of a group with topics. Topics that do not exist are passed over. */
+  /** A group's first contact with these topics. Missing topics are skipped. */
   contact(group: string, topics: readonly string[], clientId: string): Promise<void>
-  /** The client says that it ends: its claims become visible. */
+  /** The client is shutting down: its claimed messages become visible. */
   terminate(clientId: string, group: string | null): Promise<void>
-  /** The client was heard of on some node. */
+  /** Records activity of the client on any member. */
   clientSeen(clientId: string): void
-  /** After it, a name that the local view does not hold did not exist when the call was made. */
+  /** A read barrier: afterwards, a name missing from the local view did not exist at the call. */
   confirmAbsent(): Promise<void>
 }

@@ -1,4 +1,4 @@
-/** The machines of a member from its tables: the broker, and the ledgers as its part. */
+/** Loads a member's state machines from its tables: the broker machine and the embedded ledger machine. */
 import { assert } from '../base/assert.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Kv, KvRows } from '../base/ports.ts'
@@ -12,7 +12,7 @@ import { LedgerMachine } from '../ledger-service/machine/index.ts'
 export interface LoadedMachine {
   readonly machine: BrokerMachine
   readonly ledgers: LedgerMachine
-  /** What is wrong with the tables, in sentences. */
+  /** A sentence for each inconsistency in the tables. */
   readonly problems: readonly string[]
   readonly rowCount: number
 }
@@ -27,7 +27,7 @@ export function loadMachine(kv: Kv): Promise<LoadedMachine> {
  */
 export async function loadVerifiedMachine(kv: Kv): Promise<LoadedMachine> {
   const loaded = await loadMachine(kv).catch(async (error: unknown) => {
-    // A damaged row can make the loader fail in any way, or look like a newer version. The digest tells which it is.
+    // A damaged row can fail the loader in any way, or look like a newer version. The digest distinguishes the two.
     if (error instanceof BrokerError || (await addUpToDigest(kv))) throw error
     throw new TablesDamaged(messageOf(error), error)
   })
@@ -62,7 +62,7 @@ export async function examineRows(chunks: KvRows, pause?: () => Promise<void>): 
     : { index: state.appliedIndex, digest: state.rows.digest.text() }
 }
 
-/** The machines of these rows. Each summary stands for pages that are not among them. */
+/** Loads the machines from these rows. Each summary replaces pages that are omitted from them. */
 export async function machineOf(
   chunks: KvRows,
   summaries: readonly PageSummary[] = [],

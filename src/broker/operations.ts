@@ -1,4 +1,4 @@
-/** What the leader does for clients: each call checks what must be checked before the log, then proposes. */
+/** Implements `LeaderOperations`: each call validates its request, then proposes a command. */
 import { millis } from '../base/brand.ts'
 import { viewOf } from '../base/bytes.ts'
 import { BrokerError } from '../base/errors.ts'
@@ -45,7 +45,7 @@ export interface OperationsOptions {
   readonly directory: Pick<DirectoryWatch, 'sendRefusal'>
   readonly log: ReplicatedLog
   readonly names: NameResolver
-  /** Brings half messages into the reach of their commits. */
+  /** Moves a half message up when it is too far back for its commit. */
   readonly mover: TransactionMover
   readonly lite: LiteOperations
   readonly receivers: Receivers
@@ -57,7 +57,7 @@ export interface OperationsOptions {
   readonly protocols: GroupProtocols
 }
 
-/** A commit whose half message stands too far back moves it up and tries again. */
+/** Attempts of a commit whose half message is too far back in the log and must be moved up. */
 const MOVES_MAX = 4
 
 export class Operations implements LeaderOperations {

@@ -1,6 +1,6 @@
 /**
- * The one rule for what a client's request may create automatically. A request is confined if its user lacks Create on
- * that topic or group; the member that authenticated it says so. No name is exempt from that but the trace topic.
+ * Decides which topics and groups a client request may create automatically. A request is confined if its user lacks
+ * Create on that topic or group, as reported by the member that authenticated it. Only the trace topic is exempt.
  */
 import { BrokerError } from '../../base/errors.ts'
 import { TRACE_TOPIC } from '../../base/system-names.ts'
@@ -34,7 +34,7 @@ export function autoTopicRefusal({
 }: TopicUse): BrokerError | undefined {
   // Clients send traces without being asked to, and RocketMQ always has their topic.
   if (name === TRACE_TOPIC && !isDraining) return undefined
-  // Retry and dead-letter topics come into being with their group's messages, but dead letters can be awaited before.
+  // A group's messages create its retry and dead-letter topics, but a consumer may wait for dead letters earlier.
   const isDerived = name.startsWith(RETRY_PREFIX) || (name.startsWith(DEAD_LETTER_PREFIX) && !isLookUp)
   if (!isEnabled || isDraining || isDerived) return new BrokerError('TOPIC_NOT_FOUND', topicMissing(name))
   return isConfined ? new BrokerError('TOPIC_NOT_FOUND', `${NO_CREATE}: ${topicMissing(name)}`) : undefined
@@ -45,7 +45,7 @@ export function autoQueueCount(name: string, requested: number): number {
   return name === TRACE_TOPIC ? 1 : Math.min(Math.max(1, requested), QUEUES_MAX)
 }
 
-/** Whether the own broker group takes no new topics. */
+/** Whether this broker group accepts no new topics. */
 export function isDraining({ brokerGroups }: Pick<MachineView, 'brokerGroups'>): boolean {
   return (brokerGroups.own?.state ?? 'active') !== 'active'
 }

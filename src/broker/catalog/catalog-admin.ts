@@ -1,6 +1,6 @@
 /**
- * Administration of the group: what a person asks of a member. Reading is answered from this member's own
- * state; what changes something is done by the leader, wherever it was asked.
+ * Administration of topics and consumer groups. Reads are served from this member's own state; changes are executed by
+ * the leader, whichever member received them.
  */
 import { millis, type LogIndex, type Millis } from '../../base/brand.ts'
 import type { RetentionConfig } from '../../config/config.ts'
@@ -23,7 +23,7 @@ import type { ReplicatedLog } from '../replicated-log.ts'
 
 const HOUR_MS = 3_600_000
 
-/** What a person asks of a new group. `start`: default, earliest, latest or time, which needs `startTimeMs`. */
+/** A request to create a group. `start` is default, earliest, latest or time, which needs `startTimeMs`. */
 export interface GroupWish extends PolicyUpdate {
   readonly name: string
   readonly start: string
@@ -81,9 +81,9 @@ export interface GroupQueueStatus {
   readonly inFlight: number
   readonly lag: number
   readonly minOffset: number
-  /** Messages that retention took away before the group was given them. */
+  /** Messages that retention deleted before they were delivered to the group. */
   readonly missed: number
-  /** The offset that the group keeps itself, if it does, and when it was stored. */
+  /** The offset that the group has committed itself, if any, and when it was stored. */
   readonly storedOffset?: number
   readonly storedAtMs?: number
   readonly liteTopic?: string
@@ -98,7 +98,7 @@ export interface GroupDescription {
   readonly losses: Losses
 }
 
-/** Makes, describes and deletes topics and groups. Changing calls run on the leader only. */
+/** Creates, describes, updates and deletes topics and groups. Changes run only on the leader. */
 export class CatalogAdmin {
   readonly #view: MachineView
   readonly #log: ReplicatedLog
@@ -112,7 +112,7 @@ export class CatalogAdmin {
     this.#logHours = retention.hours
   }
 
-  /** Returns the index of the entry from which on a member serves the topic. */
+  /** Returns the index of the entry that a member must apply before it serves the topic. */
   async createTopic(
     name: string,
     messageType: number,
@@ -140,8 +140,8 @@ export class CatalogAdmin {
   }
 
   /**
-   * Changes what is given: 0 and `undefined` leave as it is. Returns the index of the entry. Throws BAD_REQUEST for a
-   * retention beyond that of the log: messages go with the log that they stand in.
+   * Updates the given fields; a 0 count or permission, or an absent field, is unchanged. Returns the index of the
+   * entry. Throws BAD_REQUEST for a retention longer than the log's, because messages are deleted with their segments.
    */
   async updateTopic({
     name,
@@ -178,12 +178,12 @@ export class CatalogAdmin {
     )
   }
 
-  /** Gives a group that is there another policy; what is not given is as for a new group. */
+  /** Replaces the policy of an existing group. Omitted fields get their defaults. */
   async updateGroup({ name, ...wish }: PolicyUpdate & { readonly name: string }): Promise<LogIndex> {
     return this.#change({ type: 'updateGroup', name, ...groupPolicy(wish) }, 'group')
   }
 
-  /** The group no longer reads the topic. */
+  /** Unsubscribes the group from the topic. */
   async leaveTopic(group: string, topic: string): Promise<LogIndex> {
     return this.#change({ type: 'leaveTopic', group, topic }, 'done')
   }
@@ -303,7 +303,7 @@ export class CatalogAdmin {
   }
 }
 
-/** A number that is too large for the log is refused by the machine like any that is too large. */
+/** Clamps a value that the log cannot encode, so that the machine refuses it like any other that is too large. */
 function expirationOf(ms: number): { readonly liteExpirationMs: Millis } {
   return { liteExpirationMs: millis(Math.min(ms, Number.MAX_SAFE_INTEGER)) }
 }

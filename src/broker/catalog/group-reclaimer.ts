@@ -18,7 +18,7 @@ export interface GroupReclaimerOptions {
   /** Without it a consumer that returns could not create its group again, so nothing is reclaimed. */
   readonly autoCreateGroups: boolean
   readonly canWrite: () => boolean
-  /** Time with a leader, now. */
+  /** The current log time, counting only periods with a leader. */
   readonly ledNow: () => number
   /** Replaces the idle time of a catalog that has room. */
   readonly idleMs?: number | undefined
@@ -46,7 +46,7 @@ export class GroupReclaimer {
     return this.#job.health
   }
 
-  /** This member leads from now on. */
+  /** Called when this member becomes the leader. */
   start(): void {
     if (this.#options.autoCreateGroups) this.#job.start()
   }

@@ -1,6 +1,6 @@
 /**
- * Topics and groups by their names, on the leader: what is known is answered from its own state, what is not is
- * denied only when it is sure, and a group's first contact with a topic goes through the log.
+ * Resolves topic and group names on the leader. Known names are served from local state, a missing name is reported
+ * only after a read barrier, and a group's first contact with a topic is recorded in the log.
  */
 import type { Millis, QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -16,9 +16,9 @@ export interface NameResolverOptions {
   readonly view: MachineView
   readonly log: ReplicatedLog
   readonly reader: MessageReader
-  /** A group that is not known is made at its first contact. */
+  /** Creates an unknown group at its first contact. */
   readonly autoCreateGroups: boolean
-  /** Log time now. */
+  /** The current log time. */
   readonly now: () => Millis
 }
 
@@ -31,14 +31,14 @@ export class NameResolver {
     this.#options = options
   }
 
-  /** After it, a name that the view does not hold did not exist when the call was made. Throws NOT_LEADER. */
+  /** A read barrier: afterwards, a name missing from the view did not exist at the call. Throws NOT_LEADER. */
   async confirm(): Promise<void> {
     const { log } = this.#options
     if (!log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
     await readBarrier(log)
   }
 
-  /** Throws TOPIC_NOT_FOUND. A deposed leader denies nothing. */
+  /** Throws TOPIC_NOT_FOUND, but never on a deposed leader. */
   async topic(name: string): Promise<TopicView> {
     const { view } = this.#options
     const known = view.topic(name)
@@ -49,7 +49,7 @@ export class NameResolver {
     return topic
   }
 
-  /** Throws GROUP_NOT_FOUND. A deposed leader denies nothing. */
+  /** Throws GROUP_NOT_FOUND, but never on a deposed leader. */
   async group(name: string): Promise<GroupView> {
     const { view } = this.#options
     const known = view.group(name)
@@ -60,7 +60,7 @@ export class NameResolver {
     return group
   }
 
-  /** Makes sure that the group exists and, with a topic, that its start there is fixed. Throws GROUP_NOT_FOUND. */
+  /** Ensures that the group exists and that its start in `topic`, if given, is fixed. Throws GROUP_NOT_FOUND. */
   async contact(name: string, topic: TopicView | null): Promise<GroupView> {
     const { view } = this.#options
     const known = view.group(name)
@@ -116,17 +116,17 @@ function startTimeOf(group: GroupView | undefined): Millis | undefined {
   return group?.start.from === 'time' ? group.start.time : undefined
 }
 
-/** What a person should do about a topic that is not there. */
+/** The error message for a missing topic, with the remedy. */
 export function topicMissing(name: string): string {
   return `topic "${name}" does not exist; to create it: dledger-cli topic create ${name}`
 }
 
-/** What a person should do about a group that is not there. */
+/** The error message for a missing group, with the remedy. */
 export function groupMissing(name: string): string {
   return `consumer group "${name}" does not exist; to create it: dledger-cli group create ${name}`
 }
 
-/** The reply of the wanted type; a refusal becomes an error that names its code. */
+/** Returns a reply of the expected type. Throws a refusal as a `BrokerError` with its code. */
 export function expectReply<T extends Reply['type']>(reply: Reply, type: T): Extract<Reply, { type: T }> {
   if (reply.type === type) return reply as Extract<Reply, { type: T }>
   if (reply.type === 'refused') throw new BrokerError(reply.code, reply.message)

@@ -1,6 +1,6 @@
 /**
- * How a person says what a group does with deliveries, and back. Numbers that are 0 and lists that are empty
- * were not given: protobuf has no other way to say so.
+ * Converts between a consumer group's delivery policy and its form in the admin API. Zero and an empty list mean "not
+ * set", because protobuf cannot distinguish them from absent fields.
  *
  * Pure.
  */
@@ -20,9 +20,9 @@ import {
 export interface PolicyUpdate {
   readonly attemptsMax: number
   readonly fifo: boolean
-  /** The delays one after the other; the last one for all further deliveries. */
+  /** The delay of each retry. The last one applies to all further retries. */
   readonly backoffDelaysMs: readonly number[]
-  /** Or an exponential back-off, all three. */
+  /** Alternatively, an exponential back-off, which needs all three fields. */
   readonly backoffInitialMs: number
   readonly backoffMaxMs: number
   readonly backoffMultiplier: number
@@ -32,7 +32,7 @@ export interface PolicyUpdate {
   readonly liteSubscriptionQuota?: number
 }
 
-/** The policy with what was not given by default. Throws BAD_REQUEST. */
+/** The policy, with defaults for unset fields. Throws BAD_REQUEST. */
 export function groupPolicy(wish: PolicyUpdate): GroupPolicy {
   const backoff = backoffOf(wish)
   const { liteSubscriptionQuota, ...withoutQuota } = wish
@@ -66,7 +66,7 @@ function backoffOf(wish: PolicyUpdate): RetryBackoff {
   return { kind: 'list', delaysMs: backoffDelaysMs.map((delay) => checkMillis('a delay', delay)) }
 }
 
-/** What was asked for, from the policy that came of it. */
+/** The inverse of `groupPolicy`. */
 export function policyUpdateOf({
   attemptsMax,
   fifo,

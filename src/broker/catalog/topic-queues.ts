@@ -1,4 +1,4 @@
-/** The queues of a topic with those that it does not show. */
+/** Looks up the queues of a topic, including the hidden queues of its lite topics. */
 import type { QueueNumber } from '../machine/commands.ts'
 import { isLiteQueueId, liteQueueNumber } from '../machine/lite/lite-topics.ts'
 import type { MachineView, TopicView } from '../machine/view.ts'

@@ -1,4 +1,4 @@
-/** What an operator and the type of a topic allow. Pure. */
+/** The checks that a topic's permission and message type impose on requests. Pure. */
 import { BrokerError } from '../../base/errors.ts'
 import {
   acceptedTypes,
@@ -42,8 +42,8 @@ function closed({ name }: TopicView, what: string): BrokerError {
 }
 
 /**
- * Each topic takes the messages of its type; a dead letter topic takes what comes, half messages excepted: what stands in it
- * waits for no end of a transaction. Throws WRONG_MESSAGE_TYPE.
+ * A topic accepts messages of its type. A dead letter topic accepts every type except half messages, because its
+ * messages never wait for a transaction. Throws WRONG_MESSAGE_TYPE.
  */
 export function requireTypes(topic: TopicView, messageTypes: ReadonlySet<number>): void {
   const accepted = acceptedTypes(topic.messageType)

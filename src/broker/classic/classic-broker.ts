@@ -31,7 +31,7 @@ import { sendBack, sendRetry } from './send-back.ts'
 import { messageOfToken, topicOfToken, transactionOfToken } from './token-lookup.ts'
 
 const ROUND_EVERY_MS = 1_000
-/** Of one group in a round, so that its backlog does not delay the expiry of leases. */
+/** Per group and round, so that one backlog does not delay the expiry of leases. */
 const TRANSFER_BATCHES_MAX = 16
 
 export class ClassicBroker implements ClassicOperations {
@@ -61,7 +61,7 @@ export class ClassicBroker implements ClassicOperations {
     return this.#job.health
   }
 
-  /** This member leads from now on. */
+  /** Called when this member becomes the leader. */
   start(): void {
     this.#context.protocols.start()
     this.#job.start()

@@ -1,4 +1,4 @@
-/** What the parts of `ClassicBroker` share: the leader's services, and the steps that each of them takes. */
+/** The leader's services and the helpers that the parts of `ClassicBroker` share. */
 import type { Millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
@@ -32,9 +32,9 @@ export interface ClassicContext {
   readonly space: Pick<GroupDiskSpace, 'requireSpace' | 'isAtEnd'>
   readonly clock: Clock
   readonly logger: Logger
-  /** Log time now. */
+  /** The current log time. */
   readonly now: () => Millis
-  /** Time with a leader now. */
+  /** The current log time, counting only periods with a leader. */
   readonly ledNow: () => number
   readonly restorePoint: () => Promise<RestorePoint | undefined>
 }

@@ -76,12 +76,12 @@ export interface SendRetryRequest {
 export interface LockRequest {
   readonly group: string
   readonly clientId: string
-  /** Who presents the id; absent if the caller is not authenticated. */
+  /** The user who presents the id; absent if the caller is not authenticated. */
   readonly user?: string | undefined
   readonly queues: readonly QueueName[]
 }
 
-/** What the log holds of a classic consumer group. */
+/** The replicated state of a classic consumer group. */
 export interface ClassicConsumers {
   /** Sorted by client id. */
   readonly members: readonly ClassicMember[]
@@ -131,12 +131,12 @@ export interface ClassicOperations {
    * for 120 s is removed.
    */
   register(group: string, member: ClassicMember, subscriptions: readonly ClassicSubscription[]): Promise<void>
-  /** For at least how long a member has sent no heartbeat. Time without a leader does not count. */
+  /** A lower bound on the time since a member's last heartbeat. Time without a leader does not count. */
   silentMs(group: string, clientId: string): number
   /** Removes a member. Its locks stay until they are released or expire. */
   unregister(group: string, clientId: string): Promise<void>
   /** Reads this member's applied state, on any member. `undefined` for a group that never had a classic client. */
   consumers(group: string): ClassicConsumers | undefined
-  /** Calls `listener` on every member when a group's members or subscriptions change. Returns the function that ends this. */
+  /** Calls `listener`, on any member, when a group's members or subscriptions change. Returns an unsubscriber. */
   watchConsumers(listener: (group: string) => void): () => void
 }

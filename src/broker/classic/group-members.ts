@@ -56,7 +56,7 @@ export class GroupMembers {
     )
   }
 
-  /** For at least how long a member has sent no heartbeat, in time with a leader. */
+  /** A lower bound on the time since a member's last heartbeat, counting only periods with a leader. */
   silentMs(groupId: GroupId, clientId: string): number {
     return MEMBER_LEASE.ttlMs - this.#context.leases.remainingMs(leaseOf(groupId, clientId), MEMBER_LEASE)
   }

@@ -33,7 +33,7 @@ export class GroupProtocols {
     this.#options = options
   }
 
-  /** This member leads from now on, and has yet to hear from the gRPC consumers. */
+  /** Called when this member becomes the leader. It has not heard from the gRPC consumers yet. */
   start(): void {
     this.#leadingSinceMono = this.#options.clock.mono()
   }

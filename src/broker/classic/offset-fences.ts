@@ -17,7 +17,7 @@ export interface OffsetFence {
   readonly safeOffset: number
   /** The highest offset that the reader can validly hold. A pull raises it. */
   highestOffset: number
-  /** In time with a leader. It moves on while a restored queue has no new message. */
+  /** In time with a leader. It is extended while a restored queue has no new message. */
   endsAt: number
 }
 
@@ -98,7 +98,7 @@ export class OffsetFences {
     }
     this.#restoredQueues.set(queue.queue, restored)
     const { firstNew } = restored
-    // Retention may have taken the first new message.
+    // Retention may have deleted the first new message.
     if (queue.minOffset > 0 && queue.minOffset >= firstNew) return 0
     if (firstNew >= queue.nextOffset) return ledNow()
     if (restored.enteredAt === undefined) {

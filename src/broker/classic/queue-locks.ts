@@ -1,4 +1,4 @@
-/** Queue locks of orderly consumers. The log holds who has a lock, and a lease for each. */
+/** Queue locks of orderly consumers. The log records the holder and a lease for each lock. */
 import { ownedClientId } from '../../base/client-id.ts'
 import { INTEGRITY_LEVEL } from '../machine/levels.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -28,7 +28,7 @@ export class QueueLocks {
     const { log, names, protocols, leases } = this.#context
     const clientId = this.#holderOf(request)
     requireValid(request)
-    // A deposed leader must not renew what its successor may give away.
+    // A deposed leader must not renew a lock that its successor may grant to another client.
     await readBarrier(log)
     const group = await names.contact(request.group, null)
     await protocols.admitClassic(group)

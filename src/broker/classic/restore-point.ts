@@ -1,4 +1,4 @@
-/** When the backup ends from which this broker group was restored. */
+/** Finds the end time of the backup from which this broker group was restored. */
 import { logIndex, type Millis } from '../../base/brand.ts'
 import type { LogStore } from '../../dledger/log/log-store.ts'
 import { timesOf } from '../machine/codec/entry-codec.ts'

@@ -6,13 +6,13 @@ import { BrokerError } from '../../base/errors.ts'
 import { MESSAGE_TYPE_NORMAL } from '../machine/index.ts'
 import { readStoredHeader, TYPED_HEADER_BYTES, writeStoredHeader } from '../machine/queue/stored-message.ts'
 
-/** How often the message was sent back; 0 for one that is no retry or dead letter of a classic group. */
+/** How often the message was sent back; 0 unless it is a retry or dead letter of a classic group. */
 export function reconsumeTimesOf(stored: Uint8Array): number {
   const header = readStoredHeader(stored)
   return header?.messageType === MESSAGE_TYPE_NORMAL ? header.value : 0
 }
 
-/** A copy with this count. Throws DATA_DAMAGED when `stored` is no message. */
+/** A copy with this count. Throws DATA_DAMAGED if `stored` is not a message. */
 export function retryMessage(stored: Uint8Array, reconsumeTimes: number): Uint8Array {
   const header = readStoredHeader(stored)
   if (header === undefined) throw new BrokerError('DATA_DAMAGED', 'the bytes to send back are no message')

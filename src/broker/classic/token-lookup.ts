@@ -1,4 +1,4 @@
-/** Finds what a message token leads to. */
+/** Resolves a message token to its topic, transaction or message. */
 import { type LogPosition, queueOffset } from '../../base/brand.ts'
 import { isDeadLetterTopic } from '../machine/index.ts'
 import type { MachineView, TopicView, TransactionView } from '../machine/view.ts'

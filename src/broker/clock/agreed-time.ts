@@ -1,12 +1,11 @@
-/** The time that the clocks of a majority tell. Pure. */
+/** Computes the time on which a majority of clocks agrees. Pure. */
 
-/** Clocks that differ by no more tell the same time. */
+/** Clocks agree if they differ by at most this much. */
 export const CLOCKS_AGREE_MS = 1_000
 
 /**
- * The median of those of the given readings, all of the same moment, that lie within a second of each other: of the
- * largest such group, if that is at least `quorum`. `undefined`: no majority agrees. With two groups as large, the
- * earlier one.
+ * The median of the largest group of simultaneous readings that lie within a second of each other. Of two equally large
+ * groups the earlier wins. `undefined` if the group is smaller than `quorum`.
  */
 export function agreedReading(readings: readonly number[], quorum: number): number | undefined {
   const sorted = [...readings].sort((one, other) => one - other)

@@ -1,7 +1,6 @@
 /**
- * Compares this member's clock with those of the others, again and again, and knows the time that a majority tells.
- * The others' readings are kept against the monotonic clock, so that a jump of this member's own clock shows as what it
- * is and moves nothing.
+ * Polls the clocks of the other members and computes the majority's time. Readings are stored relative to the monotonic
+ * clock, so a jump of this member's wall clock is detected and does not shift them.
  */
 import { rethrowInvariant } from '../../base/assert.ts'
 import type { Millis, NodeId } from '../../base/brand.ts'
@@ -9,19 +8,19 @@ import type { Clock, Logger } from '../../base/ports.ts'
 import { agreedReading, CLOCKS_AGREE_MS } from './agreed-time.ts'
 
 const ASK_EVERY_MS = 5_000
-/** A reading that is older tells nothing any more. */
+/** An older reading is ignored. */
 const READING_MS_MAX = 30_000
 const LOOK_EVERY_MS = 50
-/** An answer that took longer is too vague. */
+/** A slower response is too imprecise. */
 const ROUND_TRIP_MS_MAX = 1_000
-/** So long a reading that is more exact counts before one that is newer. */
+/** For this long, a more precise reading takes precedence over a newer one. */
 const EXACT_MS_MAX = 15_000
-/** Milliseconds that two clocks may drift apart in one: ten times what is usual. */
+/** The assumed maximum drift rate between two clocks: ten times the typical one. */
 const DRIFT = 0.001
 
 /** The other members' clocks. */
 export interface PeerClocks {
-  /** Who is in the group beside this member, as it is now. */
+  /** The other current members. */
   peers(): readonly NodeId[]
   /** Reads the clock of a member. Rejects when it does not answer. */
   ask(peer: NodeId): Promise<Millis>
@@ -32,7 +31,7 @@ export interface ClockState {
   readonly agreed: boolean
   /** This member's clock minus the majority's time; 0 when none agrees. */
   readonly offsetMs: number
-  /** This member's clock is not followed. */
+  /** This member's clock disagrees with the majority and is ignored. */
   readonly isOff: boolean
 }
 
@@ -40,7 +39,7 @@ interface Reading {
   /** The peer's time minus this member's monotonic clock. */
   readonly base: number
   readonly at: number
-  /** Half of the time that the answer took: nobody knows when on the way the clock was read. */
+  /** Half the round-trip time: the clock may have been read at any point of it. */
   readonly errorMs: number
 }
 
@@ -50,7 +49,7 @@ export class ClockMonitor {
   readonly #clocks: PeerClocks
   readonly #readings = new Map<NodeId, Reading>()
   #cancelTimer: () => void = () => undefined
-  /** What was found when it was looked last: the majority's time minus the monotonic clock. */
+  /** The cached result: the majority's time minus the monotonic clock. */
   #base: number | undefined
   #lookedAt = Number.NEGATIVE_INFINITY
   #running = false
@@ -62,7 +61,7 @@ export class ClockMonitor {
     this.#logger = logger
   }
 
-  /** Begins to ask. */
+  /** Starts polling. */
   start(): void {
     this.#running = true
     void this.#round()
@@ -73,13 +72,13 @@ export class ClockMonitor {
     this.#cancelTimer()
   }
 
-  /** Asks all members once. Resolves when each answered or failed. */
+  /** Polls all members once. Resolves when each has answered or failed. */
   async measure(): Promise<void> {
     await Promise.all(this.#clocks.peers().map((peer) => this.#ask(peer)))
     this.#lookedAt = Number.NEGATIVE_INFINITY
   }
 
-  /** The time that a majority tells now; `undefined` while none agrees. Looked at again every few milliseconds. */
+  /** The majority's current time; `undefined` while no majority agrees. Recomputed every `LOOK_EVERY_MS`. */
   now(): number | undefined {
     const mono = this.#clock.mono()
     if (mono - this.#lookedAt >= LOOK_EVERY_MS) {
@@ -124,7 +123,7 @@ export class ClockMonitor {
       wall = await this.#clocks.ask(peer)
     } catch (error) {
       rethrowInvariant(error)
-      // A member that does not answer has no say until its last reading is too old.
+      // The last reading of an unreachable member stays in use until it is too old.
       return
     }
     const answered = this.#clock.mono()
@@ -136,8 +135,8 @@ export class ClockMonitor {
 }
 
 /**
- * Whether a new reading replaces an older one: when it is more exact by now, when it shows that the clock was set, and
- * when the older one is from too long ago. Where packets are lost, one answer in some takes hundreds of milliseconds.
+ * Whether a new reading replaces the known one: if it is more precise after allowing for drift, if it shows that the
+ * clock was set, or if the known one is too old. Under packet loss, some responses take hundreds of milliseconds.
  */
 function tellsMore(reading: Reading, known: Reading): boolean {
   const age = reading.at - known.at

@@ -28,7 +28,7 @@ export interface LeaderClockOptions {
   readonly clocks: ClockMonitor
   readonly clock: Clock
   readonly logger: Logger
-  /** Log time stepped forward or back, so sleeping drivers must look at their deadlines again. */
+  /** Log time stepped forward or back, so sleeping drivers must recompute their deadlines. */
   readonly stepped: () => void
 }
 
@@ -51,7 +51,7 @@ export class LeaderClock {
     return this.#rounds.health
   }
 
-  /** This member leads from now on. */
+  /** Called when this member becomes the leader. */
   start(): void {
     const { view, clock } = this.#options
     this.#logClock.start(view.now, view.pausedMs, clock.mono(), clock.wall(), view.setBackMs)
@@ -64,7 +64,7 @@ export class LeaderClock {
     this.#rounds.stop()
   }
 
-  /** Log time now on the leader; on other members the stamp of the last applied entry. */
+  /** The current log time on the leader; on other members, the timestamp of the last applied entry. */
   now(): Millis {
     const { view, log, clock, stepped } = this.#options
     if (!log.leading) return view.now
@@ -75,12 +75,12 @@ export class LeaderClock {
     return millis(Math.max(view.now - unappliedSetBackMs, time))
   }
 
-  /** Log time now without the time in which nobody led. */
+  /** The current log time, counting only periods with a leader. */
   ledNow(): number {
     return this.now() + this.setBackMs - this.pausedMs
   }
 
-  /** How much of the latest `now()` nobody led. A new leader knows this before the log does. */
+  /** The leaderless time included in the latest `now()`. A new leader knows it before the log records it. */
   get pausedMs(): number {
     const { view, log } = this.#options
     return Math.max(view.pausedMs, log.leading ? this.#logClock.pausedMs : 0)

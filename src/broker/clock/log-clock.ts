@@ -1,9 +1,10 @@
 /**
- * Log time: the stamp that a leader writes into its entries. It continues from the last stamp of the log by the leader's
- * monotonic clock and is steered by at most 10 % to the majority's time, so no single clock can move it. While no
- * majority agrees it runs free. It steps forward when a new leader begins behind the majority's time, or when a leader is
- * more than a second behind; the step is counted as a pause, in which claims do not expire. It goes back only by `setBack`.
- * Pure: the readings are given.
+ * Log time: the timestamp that a leader writes into its entries. It continues from the last timestamp in the log by the
+ * leader's monotonic clock and is slewed by at most 10% toward the majority's time, so no single clock can move it.
+ * While no majority agrees it runs free. It steps forward when a new leader starts behind the majority's time, or when
+ * a leader is more than a second behind; the step counts as a pause, in which claims do not expire. Only `setBack`
+ * moves it back.
+ * Pure: the caller supplies the readings.
  */
 import { assert } from '../../base/assert.ts'
 import { millis, type Millis } from '../../base/brand.ts'
@@ -17,15 +18,14 @@ const UNRECORDED_STEP_MS_MIN = 60_000
 export class LogClock {
   #now = 0
   #mono = 0
-  /** It did not meet the agreed time in this term. */
   #isFresh = true
   #paused = 0
   #setBackMs = 0
   #steps = 0
 
   /**
-   * A term begins: log time goes on from the last stamp in the log, or from the wall clock without one. `pausedMs` is
-   * how much of it nobody led and `setBackMs` how far it was set back, as the log says.
+   * Starts a term. Log time continues from the last timestamp in the log, or from the wall clock if there is none.
+   * `pausedMs` is the leaderless time and `setBackMs` the sum of all steps back, as recorded in the log.
    */
   start(lastStamp: Millis, pausedMs: number, mono: number, wall: Millis, setBackMs = 0): void {
     this.#now = lastStamp === 0 ? wall : lastStamp
@@ -35,12 +35,12 @@ export class LogClock {
     this.#isFresh = true
   }
 
-  /** Whether the agreed time is not known yet in this term: nobody knows how long nobody led. */
+  /** True until the majority's time, and with it the length of the leaderless period, is known in this term. */
   get isFresh(): boolean {
     return this.#isFresh
   }
 
-  /** How much of log time nobody led. */
+  /** The part of log time in which there was no leader. */
   get pausedMs(): number {
     return Math.floor(this.#paused)
   }
@@ -63,8 +63,8 @@ export class LogClock {
   }
 
   /**
-   * Log time at this reading of the monotonic clock, where `agreed` is the majority's time. Never goes back.
-   * `countsPauses`: the log can say how long nobody led.
+   * Log time at this reading of the monotonic clock, where `agreed` is the majority's time. Never decreases.
+   * `countsPauses`: the log format can record leaderless time.
    */
   now(mono: number, agreed: number | undefined, countsPauses = true): Millis {
     assert(mono >= this.#mono, 'the monotonic clock never goes back', { mono, last: this.#mono })

@@ -1,6 +1,6 @@
 /**
- * Callers on the leader that wait until something arrives in a topic: pulls. Nothing polls; a waiter is woken by
- * the entry that brings the message.
+ * Pulls that wait on the leader for a message in a topic. There is no polling: applying the entry with the message
+ * wakes the waiter.
  */
 import { BrokerError } from '../../base/errors.ts'
 import { RECEIVERS_PARKED_MAX } from '../../base/limits.ts'
@@ -22,14 +22,14 @@ export class Arrivals {
     this.#clock = clock
   }
 
-  /** Callers that wait now. */
+  /** The number of waiting callers. */
   get parked(): number {
     return this.#parked
   }
 
   /**
-   * Resolves when something arrives in the topic, when the monotonic time comes, or when the signal aborts.
-   * Throws BUSY when too many wait, and NOT_LEADER, outcome none, when this member leads no more.
+   * Resolves when a message arrives in the topic, at the monotonic deadline, or when the signal aborts. Throws BUSY if
+   * too many callers wait, and NOT_LEADER with outcome `none` if this member loses its leadership.
    */
   wait(topicId: TopicId, untilMono: number, signal: Signal): Promise<void> {
     if (this.#parked >= RECEIVERS_PARKED_MAX) {
@@ -64,13 +64,13 @@ export class Arrivals {
     for (const topicId of topicIds) for (const waiter of this.#of(topicId)) waiter.wake()
   }
 
-  /** This member leads no more: everyone who waits hears so and asks the new leader. */
+  /** Fails every waiter, so that it retries at the new leader. */
   leadershipLost(): void {
     const error = new BrokerError('NOT_LEADER', 'this member does not lead')
     for (const topicId of this.#waiting.keys()) for (const waiter of this.#of(topicId)) waiter.fail(error)
   }
 
-  /** A copy: waiters leave while they are woken. */
+  /** A copy, because waking a waiter removes it from the set. */
   #of(topicId: TopicId): readonly Waiter[] {
     return [...(this.#waiting.get(topicId) ?? [])]
   }

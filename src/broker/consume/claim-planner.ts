@@ -1,7 +1,6 @@
 /**
- * Chooses messages for waiting receivers, before anything is proposed. Several receivers of one turn are
- * planned one after the other over the same tentative state, so that no message is chosen twice; applying
- * the claims checks again that the choice still holds.
+ * Chooses messages for waiting receivers before their claims are proposed. The receivers of one round are planned in
+ * sequence over shared tentative state, so no message is chosen twice. `apply` validates each choice again.
  */
 import type { Millis, QueueOffset } from '../../base/brand.ts'
 import { FilterReads, type MessageLookup, type Missing, type PointerLookup } from '../filter/filter-reads.ts'
@@ -13,10 +12,10 @@ import type { MessageFilter } from '../filter/message-filter.ts'
 import { priorityTurn } from './priority-turn.ts'
 import { endsReply, fitsReply } from './reply-size.ts'
 
-/** New messages that one plan looks at in one queue before it claims what it has. */
+/** New messages that one plan scans per queue. */
 const SCAN_MAX = 2048
 
-/** A message that was chosen, with its pointer, so that it need not be looked up again. */
+/** A chosen message, with its pointer to save a second lookup. */
 export interface Chosen {
   readonly queue: QueueNumber
   readonly offset: QueueOffset
@@ -26,7 +25,7 @@ export interface Chosen {
 export interface Plan {
   readonly parts: readonly ClaimPart[]
   readonly chosen: readonly Chosen[]
-  /** What must be read from the disk before more can be planned. */
+  /** Data that must be read from disk before planning can continue. */
   readonly missing: readonly Missing[]
 }
 
@@ -35,16 +34,16 @@ export interface Wish {
   readonly messagesMax: number
 }
 
-/** What the receivers planned before in this turn have taken from a queue. */
+/** The state of a queue after the earlier plans of this round. */
 interface Tentative {
   cursor: QueueOffset
   inFlight: number
-  /** The pointer at the cursor has to be read first: whoever comes next need not find that out again. */
+  /** The pointer at the cursor is not in memory, so later plans skip the lookup. */
   unread: boolean
-  /** Messages that are visible again, as far as they were asked for. */
+  /** The messages that are visible again, at most `againAsked`. */
   again: readonly ClaimView[]
   againAsked: number
-  /** How many of them were looked at: each is, once in a turn. */
+  /** How many of them were examined. Each is examined once per round. */
   againSeen: number
 }
 
@@ -55,7 +54,7 @@ export class ClaimPlanner {
   readonly #byPriority: boolean
   /** 0 for a topic without priorities. */
   readonly #priorityFactor: number
-  /** Of what comes back to the group, then those of the topic; of priorities the highest first. */
+  /** The queues of the group's retry topic, then those of the topic; with priorities, the highest first. */
   readonly #queues: readonly QueueNumber[]
   readonly #returned: number
   readonly #now: Millis
@@ -72,7 +71,7 @@ export class ClaimPlanner {
     readonly now: Millis
     readonly pointer: PointerLookup
     readonly stored: MessageLookup
-    /** Claims on the queue are under way: its state is not known. */
+    /** Claims on the queue are in progress, so its state is unknown. */
     readonly isBusy: (queue: QueueNumber) => boolean
   }) {
     this.#view = options.view
@@ -92,16 +91,16 @@ export class ClaimPlanner {
   }
 
   /**
-   * Chooses for one receiver, beginning with the queue at `rotation`, so that no queue starves. Of a topic with
-   * priorities the highest first, as often as the group says, and then turn by turn before or after all of them
-   * what came back to the group.
+   * Plans for one receiver, starting at the queue that `rotation` selects, so that no queue starves. In a priority
+   * topic, the share of plans given by the group's priority factor starts at the highest priority, and serves the retry
+   * queues alternately first and last.
    */
   plan(wish: Wish, rotation: number): Plan {
     const draft = new Draft(wish.messagesMax)
     const queues = this.#queues
     const { byPriority, turn } = priorityTurn(rotation, this.#priorityFactor)
     const first = byPriority ? (turn % 2 === 0 ? this.#returned : 0) : turn
-    // Turn by turn new messages or those that come again are first, so that neither starves.
+    // New messages and redeliveries alternate in coming first, so that neither starves.
     const newFirst = Math.floor(turn / queues.length) % 2 === 1
     for (let i = 0; i < queues.length && !draft.full; i++) {
       const queue = queues[(first + i) % queues.length] as QueueNumber
@@ -109,14 +108,14 @@ export class ClaimPlanner {
       if (!isBusy && !this.#view.hasWork(this.#group.id, queue, this.#now)) continue
       const consumer = isBusy ? undefined : this.#view.consumer(this.#group.id, queue)
       if (consumer !== undefined) this.#planQueue(draft, queue, consumer, wish.filter, newFirst)
-      // What is not known yet may be of a higher priority than all that follows: the next round looks there again.
-      // Nor does a low priority lose its rare turn because it must be read from the disk.
+      // Unknown messages here may outrank all later queues, so stop and leave them to the next round.
+      // This also keeps a low priority from losing its rare turn to a disk read.
       if (this.#byPriority && (isBusy || draft.missing.length > 0 || this.#hasUnseen(queue))) break
     }
     return draft
   }
 
-  /** Whether messages are left in the queue that no filter has been asked about. */
+  /** Whether the queue has messages that no filter has examined. */
   #hasUnseen(queue: QueueNumber): boolean {
     const tentative = this.#tentative.get(queue)
     if (tentative === undefined || tentative.inFlight >= this.#inFlightMax) return false
@@ -139,7 +138,7 @@ export class ClaimPlanner {
     draft.parts.push({ queue, start, end: tentative.cursor, offsets, again })
   }
 
-  /** Messages that were handed out before and are visible again. */
+  /** Plans redeliveries: messages that were delivered before and are visible again. */
   #planAgain(draft: Draft, queue: QueueNumber, tentative: Tentative): QueueOffset[] {
     const again: QueueOffset[] = []
     for (; !draft.full; tentative.againSeen++) {
@@ -154,7 +153,7 @@ export class ClaimPlanner {
     return again
   }
 
-  /** The first one that nobody has looked at. Each time twice as many are asked for, so that each costs little. */
+  /** The first unexamined redelivery. The lookup size doubles each time, which amortizes its cost. */
   #nextAgain(draft: Draft, queue: QueueNumber, tentative: Tentative): ClaimView | undefined {
     const seen = tentative.againSeen
     if (seen === tentative.againAsked) {
@@ -164,7 +163,7 @@ export class ClaimPlanner {
     return tentative.again[seen]
   }
 
-  /** Messages from the cursor on; those that do not match the filter are passed over for good. */
+  /** Plans messages from the cursor on. Those that do not match the filter are skipped permanently. */
   #planNew(draft: Draft, queue: QueueNumber, tentative: Tentative, filter: MessageFilter): QueueOffset[] {
     const offsets: QueueOffset[] = []
     if (tentative.unread) return offsets
@@ -202,12 +201,12 @@ export class ClaimPlanner {
   }
 }
 
-/** One receiver's plan while it grows, limited by count and bytes. */
+/** One receiver's plan under construction, limited by count and bytes. */
 export class Draft implements Plan {
   readonly parts: ClaimPart[] = []
   readonly chosen: Chosen[] = []
   readonly missing: Missing[] = []
-  /** How many more messages it takes. */
+  /** The number of messages that still fit. */
   room: number
   #bytes = 0
   #bytesFull = false
@@ -220,13 +219,13 @@ export class Draft implements Plan {
     return this.#bytesFull || this.room <= 0
   }
 
-  /** Keeps room for a message whose pointer must be read first. */
+  /** Reserves room for a message whose pointer must be read first. */
   lack(missing: Missing): void {
     this.room--
     this.missing.push(missing)
   }
 
-  /** False when the message would make the answer too large; the first one always fits. */
+  /** False if the message would make the reply too large. The first message always fits. */
   choose(queue: QueueNumber, offset: QueueOffset, pointer: Pointer): boolean {
     if (this.#bytesFull || !fitsReply(this.#bytes, pointer.size)) {
       this.#bytesFull = true

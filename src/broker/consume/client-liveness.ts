@@ -1,29 +1,29 @@
 /**
- * Which clients live, as the leader knows it: any call of a client on any node counts. A new leader has
- * heard of nobody yet and counts everybody as alive for a while.
+ * The leader's view of which clients are alive. Any call of a client to any member counts. A new leader has no history,
+ * so it treats every client as alive for a grace period.
  */
 import { createHash } from 'node:crypto'
 import { LEADER_GRACE_MS } from '../../base/limits.ts'
 
-/** A client that was silent for this long is taken for gone: its claims are no longer renewed. */
+/** A client that is silent for this long counts as dead: its claims are no longer renewed. */
 const CLIENT_ALIVE_MS = 60_000
-/** Forgotten clients are swept out when the table reaches this size. */
+/** Dead clients are evicted when the table reaches this size. */
 const CLIENTS_MAX = 100_000
 
-/** What a client goes by beside its id: its hash, and that as a text. */
+/** The hash of a client id, as bytes and as a map key. */
 interface Names {
   readonly hash: Uint8Array
   readonly key: string
 }
 
-/** By client id, since to hash one costs more than to plan a whole receive. */
+/** A cache by client id, because hashing an id costs more than planning a whole receive. */
 const knownNames = new Map<string, Names>()
 
 export class ClientLiveness {
   readonly #lastSeen = new Map<string, number>()
   #graceUntil = 0
 
-  /** A term of this leader begins at the given monotonic time. */
+  /** Starts a leadership term at the given monotonic time. */
   start(mono: number): void {
     this.#lastSeen.clear()
     this.#graceUntil = mono + LEADER_GRACE_MS
@@ -34,7 +34,7 @@ export class ClientLiveness {
     if (this.#lastSeen.size > CLIENTS_MAX) this.#sweep(mono)
   }
 
-  /** The client said goodbye: not alive, whatever the grace. */
+  /** The client announced its termination, so it is dead even in the grace period. */
   ended(clientId: string): void {
     this.#lastSeen.set(namesOf(clientId).key, Number.NEGATIVE_INFINITY)
   }
@@ -52,7 +52,7 @@ export class ClientLiveness {
   }
 }
 
-/** The 8 bytes by which the log knows a client. Not to be changed. */
+/** The 8 bytes that identify a client in the log. Must not be changed. */
 export function clientHash(clientId: string): Uint8Array {
   return namesOf(clientId).hash
 }

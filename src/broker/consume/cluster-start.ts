@@ -26,7 +26,7 @@ export interface PeerCopies {
   readonly isComplete: boolean
 }
 
-/** The way to the other broker groups. */
+/** Queries the other broker groups. */
 export interface ConsumerGroupPeers {
   /** False until this broker group has joined a cluster. */
   readonly isJoined: boolean
@@ -34,7 +34,7 @@ export interface ConsumerGroupPeers {
   copiesOf(group: string, topic: string | undefined): Promise<PeerCopies>
 }
 
-/** This broker group's copy, as it tells the others. `now` is log time. */
+/** This broker group's copy, as reported to the others. `now` is log time. */
 export function localCopy(
   view: MachineView,
   name: string,

@@ -1,4 +1,4 @@
-/** Dead letters on the leader: messages that receivers give up, and giving dead letters back to their groups. */
+/** Dead letters on the leader: dead-lettering at a consumer's request, and redrive. */
 import { queueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { clientHash } from './client-liveness.ts'
@@ -12,7 +12,7 @@ import type { MessageReader } from '../queue/message-reader.ts'
 import { readBarrier, type ReplicatedLog } from '../replicated-log.ts'
 import { messageIdOf, topicOf } from '../queue/stored-field.ts'
 
-/** Messages of a client, and newest dead letters, that are looked through for an id. */
+/** How many of a client's claims, and of the newest dead letters, are searched for a message id. */
 const LOOKED_THROUGH_MAX = 2_048
 const RECENT_DEAD_MAX = 256
 /** Dead letters of one command. */
@@ -23,22 +23,22 @@ export interface ForwardRequest {
   readonly clientId: string
   readonly group: string
   readonly topic: string
-  /** `undefined`: the client only says which message it means. */
+  /** `undefined`: the client identifies the message only by its id. */
   readonly receipt: Receipt | undefined
   readonly messageId: string
 }
 
-/** Up to where dead letters of a group are to be given back, by the ids of their queues. */
+/** A request to redrive a group's dead letters, up to an end offset per queue. */
 export interface RedriveWish {
   readonly group: string
-  /** The topic through which the group gets them; empty: the one they were sent to. */
+  /** The topic through which the group receives them; empty for each message's original topic. */
   readonly to: string
   readonly until: readonly { readonly queueId: number; readonly offset: number }[]
 }
 
 export interface Redriven {
   readonly moved: number
-  /** Why it ended before all were moved; empty when they were. */
+  /** Why the redrive stopped early; empty if it completed. */
   readonly reason: string
 }
 
@@ -56,7 +56,7 @@ export class DeadLetters {
     this.#options = options
   }
 
-  /** False when the receipt is not of the current delivery. True as well for a message that is over for the group. */
+  /** False if the receipt is not that of the current delivery. Also true if the group has finished the message. */
   async forward(request: ForwardRequest): Promise<boolean> {
     const { view, log, reader } = this.#options
     const group = view.group(request.group)
@@ -72,7 +72,7 @@ export class DeadLetters {
     return expectReply(reply, 'acked').valid[0] === true
   }
 
-  /** Where the oldest `max` dead letters of a group end. Throws GROUP_NOT_FOUND and BAD_REQUEST when it has none. */
+  /** The end offsets of a group's oldest `max` dead letters. Throws GROUP_NOT_FOUND, or BAD_REQUEST if it has none. */
   async planRedrive(groupName: string, max: number): Promise<RedriveWish['until']> {
     const { view, log, names } = this.#options
     await readBarrier(log)
@@ -87,8 +87,8 @@ export class DeadLetters {
   }
 
   /**
-   * Gives dead letters back, oldest first, up to the offsets of a plan: the same plan may be carried out again and
-   * again, by any leader, and moves each once.
+   * Redrives dead letters, oldest first, up to the offsets of a plan. Idempotent: any leader may repeat the same plan,
+   * and each message moves once.
    */
   async redrive({ group: groupName, to, until }: RedriveWish): Promise<Redriven> {
     const group = await this.#options.names.group(groupName)
@@ -134,7 +134,7 @@ export class DeadLetters {
     return { moved: count, reason: count === items.length ? '' : reason, isOver: false }
   }
 
-  /** The dead letter, or why the group cannot get it; `undefined` if it cannot be read. */
+  /** The dead letter, or the reason why it cannot be redriven; `undefined` if it is unreadable. */
   async #item(queue: QueueNumber, at: number, to: string): Promise<RedriveItem | string | undefined> {
     const { view, reader } = this.#options
     const offset = queueOffset(at)
@@ -171,7 +171,7 @@ export class DeadLetters {
     const { view, reader } = this.#options
     const topicId = view.topic(topic)?.id
     if (topicId === undefined) return undefined
-    // What came back to the group is held in its retry topic, of which the client knows nothing.
+    // Redriven messages are claimed in the group's retry topic, which the client does not know.
     const retryId = view.retryTopic(group.id, topicId)?.id ?? topicId
     for (const receipt of view.heldBy(clientHash(clientId), group.id, LOOKED_THROUGH_MAX)) {
       const heldIn = view.queue(receipt.queue)?.topicId

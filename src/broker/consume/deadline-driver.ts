@@ -1,8 +1,7 @@
 /**
- * Acts on the leader when log time reaches something: messages become visible again, messages without an
- * attempt left become dead letters, claims of live clients are renewed. It sleeps until the earliest deadline
- * and, while there is one, moves log time on at least twice a second, so that a new leader goes on from nearly
- * where the old one was.
+ * Processes claim deadlines on the leader: redelivers messages that are visible again, dead-letters those with no
+ * attempt left, and renews the claims of live clients. It sleeps until the earliest deadline. While one exists, it
+ * advances log time at least twice a second, so that a new leader resumes close to where the old one stopped.
  */
 import { millis, type Millis } from '../../base/brand.ts'
 import { JobHealth } from '../../base/job-health.ts'
@@ -17,7 +16,7 @@ import type { ClaimView, MachineView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 
-/** What passed since the last stamp when a leader dies counts as time without one: messages come again so much later. */
+/** If a leader dies, the time since its last timestamp counts as leaderless and delays redeliveries by as much. */
 const ADVANCE_EVERY_MS = 500
 const ITEMS_PER_TURN_MAX = 512
 /** A timer that fires a little early must not turn into a busy loop. */
@@ -43,7 +42,7 @@ export class DeadlineDriver {
   #wakeAt = Number.POSITIVE_INFINITY
   #running = false
   #working = false
-  /** It was woken while it worked. */
+  /** A wake-up arrived during a run. */
   #wokenMeanwhile = false
 
   constructor(options: DeadlineDriverOptions) {
@@ -54,7 +53,7 @@ export class DeadlineDriver {
     })
   }
 
-  /** This member leads from now on. */
+  /** Called when this member becomes the leader. */
   start(): void {
     this.#running = true
     this.#wake()
@@ -66,18 +65,18 @@ export class DeadlineDriver {
     this.#sleepUntil(Number.POSITIVE_INFINITY)
   }
 
-  /** What could not be done before can be done now. */
+  /** Schedules an immediate run, because blocked work has become possible. */
   poke(): void {
     if (this.#running && this.#wakeAt > this.#options.clock.mono()) {
       this.#sleepUntil(this.#options.clock.mono())
     }
   }
 
-  /** Entries were applied: an earlier deadline may have come up. */
+  /** Called after entries were applied, which may have added an earlier deadline. */
   look(): void {
     if (!this.#running) return
     const { clock, view, now } = this.#options
-    // A receiver that gives up its last attempt leaves no deadline.
+    // A released last attempt leaves no deadline.
     if (view.hasExhausted(now())) this.poke()
     const deadline = view.nextDeadline(view.now)
     if (deadline === undefined) return
@@ -120,7 +119,7 @@ export class DeadlineDriver {
     }
   }
 
-  /** Sleeps until the next deadline, which is now if the one that was `ahead` came while it worked. */
+  /** Sleeps until the next deadline, or runs again immediately if the deadline `ahead` passed during the run. */
   #again(ahead: Millis | undefined): void {
     if (!this.#running) return
     const { view, space, clock, now } = this.#options
@@ -152,7 +151,7 @@ export class DeadlineDriver {
         const { offset } = claim
         const pointer = await reader.readablePointer(queue, offset)
         if (pointer === undefined) unreadable.push(claim)
-        // What stands below the rising floor is moved up first; `poke` comes after that.
+        // A message below the rising floor is moved up first; retention then calls `poke`.
         else if (pointer.position >= view.floors.rising) items.push({ offset, ...pointer })
       }
       if (items.length === 0) continue
@@ -162,7 +161,7 @@ export class DeadlineDriver {
     return (await dropUnreadableClaims(this.#options, unreadable)) || proposed
   }
 
-  /** Extends the claims of clients that live, in one command. */
+  /** Extends the claims of live clients, in one command. */
   async #renewLive(): Promise<boolean> {
     const { view, log, liveness, clock, now } = this.#options
     const time = now()

@@ -1,15 +1,15 @@
-/** Where receivers wait: a room for each group and topic, as long as anybody is in it or claims of it are under way. */
+/** Waiting receivers, in one `Room` per group and topic. A room exists while it has receivers or pending claims. */
 import type { ReceivedMessage, ReceiveRequest } from '../leader-port.ts'
 import { LiteLongPolls } from '../lite/lite-long-poll.ts'
 import type { GroupId, QueueNumber, TopicId } from '../machine/commands.ts'
 import type { Receiver } from './receive-round.ts'
 
-/** LongPolls whose place in their queues is remembered. */
+/** Closed rooms whose rotation is remembered. */
 const ROTATIONS_MAX = 10_000
 
 export const NOTHING_FETCHED: ReadonlyMap<number, Uint8Array> = new Map()
 
-/** Who hears how a call ends. */
+/** Settles the promise of a call. */
 export interface Caller {
   readonly resolve: (messages: readonly ReceivedMessage[]) => void
   readonly reject: (error: unknown) => void
@@ -20,13 +20,13 @@ export interface Waiting {
   readonly request: ReceiveRequest
   readonly receiver: Receiver
   /**
-   * `undefined` once it has ended. What stood in a busy set lives until the next full collection (`base/number-map.ts`), and
-   * by this all the messages of its answer would.
+   * Cleared when the call ends. A former element of a busy `Set` survives until the next full collection
+   * (`base/number-map.ts`), and would retain all messages of its reply through this field.
    */
   caller: Caller | undefined
-  /** The request's key, until a claim under it was answered empty: then one that is used for nothing else. */
+  /** The request key. After a claim with it returns no messages, it is replaced by a random one. */
   key: Uint8Array
-  /** A claim for it is under way: its end decides. */
+  /** A claim for this call is in progress, and its result decides how the call ends. */
   claiming: boolean
   cancelTimer: () => void
 }
@@ -36,24 +36,24 @@ export interface Room {
   readonly groupId: GroupId
   readonly topicId: TopicId
   readonly waiting: Set<Waiting>
-  /** The same by client, if they wait for lite topics. */
+  /** For a LITE topic: the same receivers, indexed by client. */
   readonly lite: LiteLongPolls<Waiting> | undefined
   readonly busy: Set<QueueNumber>
   rotation: number
   loading: boolean
-  /** Rounds of claims, one after the other, that brought nothing of what was planned. */
+  /** Consecutive rounds that claimed none of the planned messages. */
   emptyRounds: number
-  /** Nothing is planned for a moment. */
+  /** Planning is briefly suspended. */
   paused: boolean
-  /** Messages that were read for filters, by their position: until they were planned with. */
+  /** Messages that were read for filters, by log position. Kept for one planning pass. */
   fetched: ReadonlyMap<number, Uint8Array>
 }
 
 export class LongPolls {
   readonly #rooms = new Map<string, Room>()
-  /** The same by their topics: what arrives concerns few of them. */
+  /** The rooms by topic, because an arrival concerns few of them. */
   readonly #byTopic = new Map<TopicId, Set<Room>>()
-  /** Where rooms that nobody waits in stood in their queues: who comes again goes on there. */
+  /** The rotations of closed rooms, so that a reopened room resumes at the same queue. */
   readonly #rotations = new Map<string, number>()
 
   get size(): number {
@@ -64,7 +64,6 @@ export class LongPolls {
     return this.#rooms.values()
   }
 
-  /** Those of a topic. */
   of(topicId: TopicId): Iterable<Room> {
     return this.#byTopic.get(topicId) ?? []
   }
@@ -86,7 +85,7 @@ export class LongPolls {
     return room
   }
 
-  /** Forgets the room if nobody needs it. To be called whenever a receiver left it or claims ended. */
+  /** Removes an unused room. Call it whenever a receiver leaves or a round of claims ends. */
   closeIfEmpty(room: Room): void {
     if (room.waiting.size > 0 || room.busy.size > 0) return
     const key = keyOf(room)

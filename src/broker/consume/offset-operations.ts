@@ -1,6 +1,6 @@
 /**
- * Reading queues by offset, on the leader: pulls, and the offsets that groups keep themselves. Reads make no entry
- * of the log; each begins with a read barrier, so that it sees all that was acknowledged before it.
+ * Offset-based consumption on the leader: pulls, and the offsets that groups commit themselves. A read writes no log
+ * entry; it starts with a read barrier, so that it sees every write acknowledged before it.
  */
 import { type Millis, queueOffset, type QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -24,7 +24,7 @@ import { isExpired } from './time-to-live.ts'
 import type { Traffic } from '../traffic/traffic.ts'
 import type { GroupProtocols } from '../classic/group-protocols.ts'
 
-/** Messages that a pull looks at before it lets others run. */
+/** Messages that a pull scans before it yields. */
 const SCAN_MAX = 2048
 
 /** A queue as clients name it. */
@@ -62,7 +62,7 @@ export interface PulledMessage {
 
 export interface PullResult {
   readonly messages: readonly PulledMessage[]
-  /** Where to go on. */
+  /** The offset for the next pull. */
   readonly nextOffset: number
 }
 
@@ -78,13 +78,13 @@ export type OffsetPolicy = 'beginning' | 'end' | { readonly time: Millis }
 /** Runs on the leader only. Every method may throw `BrokerError` as those of `LeaderOperations`, and BAD_REQUEST. */
 export interface OffsetOperations {
   /**
-   * Messages from an offset on, which nobody is kept from. Below the minimum it goes on at the minimum. Throws
-   * ILLEGAL_OFFSET behind the end of the queue.
+   * Reads messages from an offset on, without claiming them. An offset below the queue's minimum is raised to it.
+   * Throws ILLEGAL_OFFSET beyond the end of the queue.
    */
   pull(request: PullRequest): Promise<PullResult>
-  /** Throws ILLEGAL_OFFSET behind the end of the queue. */
+  /** Throws ILLEGAL_OFFSET beyond the end of the queue. */
   updateOffset(request: UpdateOffsetRequest): Promise<void>
-  /** What the group stored, or how far it has consumed by receiving. Throws OFFSET_NOT_FOUND. */
+  /** The offset that the group stored, or else its committed offset from receiving. Throws OFFSET_NOT_FOUND. */
   getOffset(group: string, name: QueueName): Promise<number>
   queryOffset(name: QueueName, policy: OffsetPolicy): Promise<number>
 }
@@ -99,7 +99,7 @@ export interface OffsetOperationsOptions {
   readonly traffic: Traffic
   readonly clock: Clock
   readonly logger: Logger
-  /** Log time now. */
+  /** The current log time. */
   readonly now: () => Millis
 }
 
@@ -109,7 +109,7 @@ interface Found {
   readonly queue: QueueNumber
 }
 
-/** What is found on the way from one offset on. */
+/** The progress of a scan: the matching messages, and the next offset. */
 interface Scan {
   readonly messages: PulledMessage[]
   next: QueueOffset
@@ -123,7 +123,7 @@ export class QueueReads implements OffsetOperations {
     this.#options = options
   }
 
-  /** Messages that pulls asked for and that retention had taken, since the start of this member. */
+  /** Requested messages that retention had already deleted, since this member started. */
   get passedMessages(): number {
     return this.#passedMessages
   }
@@ -134,13 +134,13 @@ export class QueueReads implements OffsetOperations {
     await readBarrier(log)
     const found = await this.#find(request)
     requireReadable(found.topic)
-    // Before the contact, which makes a group: what is refused changes nothing.
+    // Checked before the contact, which may create the group, so that a refused request changes nothing.
     this.#checkEnd(found, queueOffset(request.offset))
     if (request.isDetached !== true) await names.contact(request.group, null)
     const isOver = (): boolean => request.signal.aborted || clock.mono() >= request.pollUntilMono
     const scan: Scan = { messages: [], next: queueOffset(request.offset) }
     for (;;) {
-      // It may have been closed while the pull waited.
+      // The topic may have been closed while the pull waited.
       requireReadable(found.topic)
       const hasMessages = scan.next < this.#queue(found).nextOffset
       if (hasMessages && request.memory !== undefined) await request.memory.reserve(RECEIVE_BYTES_MAX)
@@ -157,7 +157,7 @@ export class QueueReads implements OffsetOperations {
   async updateOffset({ requestKey, group: name, offset, ...queue }: UpdateOffsetRequest): Promise<void> {
     const { log, names, view } = this.#options
     if (!log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
-    // Only a refusal needs the barrier: what is accepted goes through the log.
+    // Only a refusal needs the barrier: an accepted update goes through the log.
     if (view.topic(queue.topic)?.queues[queue.queueId] === undefined) await readBarrier(log)
     const found = await this.#find(queue)
     if (offset > this.#queue(found).nextOffset) await readBarrier(log)
@@ -205,7 +205,7 @@ export class QueueReads implements OffsetOperations {
     return { topic, queue }
   }
 
-  /** The queue as it is now. */
+  /** The current state of the queue. */
   #queue({ topic, queue }: Found): QueueView {
     const view = this.#options.view.queue(queue)
     if (view === undefined) throw new BrokerError('TOPIC_NOT_FOUND', `topic "${topic.name}" was deleted`)
@@ -218,7 +218,7 @@ export class QueueReads implements OffsetOperations {
     throw new BrokerError('ILLEGAL_OFFSET', `the queue ends at ${nextOffset}, before ${offset}`)
   }
 
-  /** Collects what matches, at most a batch, and looks at a bounded number of messages. */
+  /** Collects at most one batch of matching messages, scanning at most `SCAN_MAX`. */
   async #scan(found: Found, request: PullRequest, into: Scan): Promise<void> {
     const { reader, now } = this.#options
     const { topic, queue } = found
@@ -248,7 +248,7 @@ export class QueueReads implements OffsetOperations {
     }
   }
 
-  /** The offset, or the minimum of the queue when retention has passed it, which is counted and said. */
+  /** Raises the offset to the queue's minimum if retention has passed it, and counts and logs the gap. */
   #atLeastMinimum(found: Found, { group, topic, queueId }: PullRequest, offset: QueueOffset): QueueOffset {
     const { minOffset } = this.#queue(found)
     if (offset >= minOffset) return offset

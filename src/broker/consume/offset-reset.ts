@@ -1,4 +1,4 @@
-/** Resets where a group goes on in a topic, on the leader: finds the offsets, then one command sets them all. */
+/** Resets a group's offsets in a topic, on the leader: resolves the offsets, then sets them all with one command. */
 import { millis, queueOffset, type QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { proposeInSteps } from '../bulk-driver.ts'
@@ -11,7 +11,7 @@ import type { ReplicatedLog } from '../replicated-log.ts'
 import { allQueuesOf, queueOf } from '../catalog/topic-queues.ts'
 
 export interface ResetWish {
-  /** 16 bytes: a repeat under the same key resets nothing again. */
+  /** 16 bytes. A retry with the same key has no further effect. */
   readonly requestKey: Uint8Array
   readonly group: string
   readonly topic: string
@@ -37,12 +37,12 @@ export class OffsetReset {
     this.#options = options
   }
 
-  /** The offsets that the group goes on from, by queue ids. */
+  /** Returns the new offset of each queue. */
   async reset(wish: ResetWish): Promise<readonly { readonly queueId: number; readonly offset: number }[]> {
     const { names, view } = this.#options
     const topic = await names.topic(wish.topic)
     const known = await names.group(wish.group)
-    // Before the contact, which fixes where the group starts: what is refused changes nothing.
+    // Checked before the contact, which fixes the group's start, so that a refused request changes nothing.
     const places = await this.#places(wish, topic, known)
     const keepsOwn =
       known.classic?.isClassic === true ||
@@ -65,7 +65,7 @@ export class OffsetReset {
     for (const queue of queuesOf(this.#options.view, wish, topic, group)) {
       places.push({ queue, offset: await this.#offset(wish, queue) })
     }
-    // Who skips everything means what came back to the group too.
+    // Resetting the whole topic to `latest` also skips the group's retry topic.
     const retry = this.#options.view.retryTopic(group.id, topic.id)
     if (wish.to !== 'latest' || wish.queueId !== undefined || retry === undefined) return places
     for (const queue of retry.queues) places.push({ queue, offset: await this.#offset(wish, queue) })

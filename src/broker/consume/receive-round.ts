@@ -1,6 +1,6 @@
 /**
- * What the receivers of one round get: messages in any order, for a fifo group in order, or of lite topics those
- * that each client subscribes to. One way to plan all and to turn a plan into the command that hands the messages out.
+ * One planning interface for the three kinds of receive: unordered, FIFO, and lite topics by client subscription. Each
+ * plan can be turned into the command that claims its messages.
  */
 import type { Millis } from '../../base/brand.ts'
 import { type Chosen, ClaimPlanner, type Wish } from './claim-planner.ts'
@@ -15,7 +15,7 @@ import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import { type OrderPlan, OrderPlanner } from '../fifo/order-planner.ts'
 
-/** What a plan does not know of its receiver. */
+/** The fields of a claim command that come from the request rather than the plan. */
 export interface ClaimHead {
   readonly request: RequestKey
   readonly client: ClientHash
@@ -23,12 +23,12 @@ export interface ClaimHead {
   readonly autoRenew: boolean
 }
 
-/** What one receiver is to get. */
+/** The plan for one receiver. */
 export interface RoundPlan {
   readonly chosen: readonly Chosen[]
-  /** What must be read from the disk before more can be planned. */
+  /** Data that must be read from disk before planning can continue. */
   readonly missing: readonly Missing[]
-  /** The queues whose state the command changes; without one there is nothing to propose. */
+  /** The queues whose state the command changes. If empty, there is nothing to propose. */
   readonly queues: readonly QueueNumber[]
   command(head: ClaimHead): Command
 }
@@ -40,7 +40,7 @@ export interface RoundOptions {
   readonly topic: TopicView
   readonly now: Millis
   readonly stored: MessageLookup
-  /** Queues with claims under way: their state is not known. */
+  /** Queues with claims in progress, whose state is unknown. */
   readonly busy: ReadonlySet<QueueNumber>
   readonly liteTurns: LiteTurns
 }
@@ -54,7 +54,7 @@ export function receiverOf({ filter, messagesMax, clientId }: ReceiveRequest): R
   return { filter, messagesMax, client: clientHash(clientId) }
 }
 
-/** Plans for one receiver after the other, beginning with what `rotation` says, so that nothing starves. */
+/** Plans for one receiver at a time. `rotation` selects the starting point, so that nothing starves. */
 export type RoundPlanner = (receiver: Receiver, rotation: number) => RoundPlan
 
 export function roundPlanner(options: RoundOptions): RoundPlanner {
@@ -79,11 +79,11 @@ function freeRound({ view, group, topic, now, stored, reader, busy }: RoundOptio
   }
 }
 
-/** A message group may stand in every queue, so that one round holds all of them. */
+/** A message group may span several queues, so a round occupies all of them. */
 function orderedRound({ reader, busy, ...options }: RoundOptions): RoundPlanner {
   const { view, group, topic } = options
   const retry = view.retryTopic(group.id, topic.id)
-  // What came back to the group has an order of its own; turn by turn either comes first, so that neither starves.
+  // The retry topic is ordered separately. The two alternate in coming first, so that neither starves.
   const sources = (retry === undefined ? [topic] : [topic, retry]).map((from) => ({
     from,
     planner: new OrderPlanner({ ...options, topic: from, reader }),
@@ -91,7 +91,7 @@ function orderedRound({ reader, busy, ...options }: RoundOptions): RoundPlanner 
   return (wish, rotation) => {
     if (busy.size > 0) return NOTHING
     const [first, second] = rotation % 2 === 0 ? sources : sources.toReversed()
-    // A source counts only the turns in which it is first, or it would always begin with the same kind of work.
+    // A source counts only the turns in which it is first, or it would always start with the same kind of work.
     const turn = Math.floor(rotation / sources.length)
     const plan = first === undefined ? undefined : orderedPlan(first, options, wish, turn)
     const isDone = plan !== undefined && plan.queues.length + plan.missing.length > 0
@@ -99,7 +99,7 @@ function orderedRound({ reader, busy, ...options }: RoundOptions): RoundPlanner 
   }
 }
 
-/** Of lite topics each client gets its own, also of what came back to the group. */
+/** Each client gets only messages of the lite topics that it subscribes to, including redriven ones. */
 function liteRound(options: RoundOptions): RoundPlanner {
   const { group, topic, reader } = options
   const pointer: PointerLookup = (queue, offset) => reader.cachedPointer(queue, offset)
@@ -119,8 +119,8 @@ function liteRound(options: RoundOptions): RoundPlanner {
 }
 
 /**
- * True for half of all turns, without a period (the Thue-Morse sequence). All clients count in one rotation: of two
- * that ask in turns, one would get all the even numbers.
+ * True for half of all rotations, without a period (the Thue-Morse sequence). All clients share one rotation, so with
+ * plain parity one of two alternating clients would get all the even numbers.
  */
 function hasEvenBits(rotation: number): boolean {
   let isEven = true
@@ -157,7 +157,7 @@ function orderedPlan(
   return orderedRoundPlan(planner.plan(wish, rotation), group, from)
 }
 
-/** A plan that holds all queues of where it is from. */
+/** A plan that occupies all queues of its source topic. */
 function orderedRoundPlan(plan: OrderPlan, group: GroupView, from: TopicView): RoundPlan {
   const { lanes, cursors, chosen, missing } = plan
   const queues = lanes.length + cursors.length === 0 ? [] : from.queues

@@ -1,11 +1,11 @@
 /**
- * Receivers on the leader: those that wait for messages, and the claims that are made for them. Nothing
- * polls: a receiver is looked at when it comes, when messages arrive in its topic, when a claim on its queues
- * ends, and when a message becomes visible again.
+ * Waiting receivers on the leader, and the claims that are proposed for them. There is no polling: a receiver is
+ * planned when it arrives, when messages arrive in its topic, when a claim on its queues ends, and when a message
+ * becomes visible again.
  *
- * A queue has at most one round of claims of a group under way; the receivers of one round are planned
- * together, and all their claims of a turn stand in one entry of the log. Receivers that are idle when a send enters the
- * log claim its messages in the same entry (`early-claims.ts`). Many small claims take turns (`small-claims.ts`).
+ * A group has at most one round of claims in progress per queue. The receivers of a round are planned together, and all
+ * claims of one turn share a log entry. Receivers that are idle when a send enters the log claim its messages in the
+ * same entry (`early-claims.ts`). Small claims are throttled (`small-claims.ts`).
  */
 import { randomBytes } from 'node:crypto'
 import { rethrowInvariant } from '../../base/assert.ts'
@@ -49,8 +49,8 @@ import type { Traffic } from '../traffic/traffic.ts'
 import { Watchers, type WatchersOptions } from './watchers.ts'
 
 /**
- * So long a room waits when its claims came back empty twice. The first time something has changed since they were
- * planned; again, and the same plan would come out of the same state without end.
+ * A room pauses for this long after two empty rounds of claims. One empty round means that the state changed after
+ * planning; a second suggests that the same state would yield the same plan forever.
  */
 const EMPTY_CLAIMS_PAUSE_MS = 100
 /** A reply of this size is worth its fixed cost, however few messages it has. */
@@ -60,7 +60,7 @@ const SMALL_REPLY_BYTES_MAX = 64 * 1024
 interface Planned {
   readonly waiting: Waiting
   readonly plan: RoundPlan
-  /** Of an early claim, whose plan has no pointers yet. */
+  /** The parts of an early claim, whose plan has no pointers yet. */
   readonly early?: readonly ClaimPart[]
 }
 
@@ -71,12 +71,12 @@ export interface ReceiversOptions {
   readonly protocols: WatchersOptions['protocols']
   readonly traffic: Traffic
   readonly clock: Clock
-  /** Log time now. */
+  /** The current log time. */
   readonly now: () => Millis
 }
 
 export class Receivers {
-  /** Those that wait without claiming. */
+  /** Callers that wait without claiming. */
   readonly watchers: Watchers
   /** The sends that `claimEarly` claims for. */
   readonly pendingSends = new PendingSends()
@@ -92,29 +92,29 @@ export class Receivers {
     this.watchers = new Watchers(options)
   }
 
-  /** Groups and topics that receivers wait for, or that claims are under way for. */
+  /** The number of pairs of group and topic with waiting receivers or claims in progress. */
   get rooms(): number {
     return this.#rooms.size
   }
 
-  /** Calls that wait now. */
+  /** The number of waiting calls. */
   get parked(): number {
     return this.#parked + this.watchers.count
   }
 
-  /** Messages that were not handed out because their time to live was over, since the start of this member. */
+  /** Messages that were not delivered because their time to live had expired, since this member started. */
   get expired(): number {
     return this.#expired
   }
 
-  /** The clients whose receives of a group are under way. */
+  /** The clients with a receive in progress for the group. */
   clientsOf(groupId: GroupId): string[] {
     const rooms = [...this.#rooms.all()].filter((room) => room.groupId === groupId)
     const clients = rooms.flatMap((room) => Array.from(room.waiting, ({ request }) => request.clientId))
     return [...new Set([...clients, ...this.watchers.clientsOf(groupId)])]
   }
 
-  /** Hands out messages of the topic to a group; empty when none came until the polling time. */
+  /** Delivers messages of the topic to a group. Empty if none arrived before the polling deadline. */
   async receive(
     groupId: GroupId,
     topicId: TopicId,
@@ -152,7 +152,7 @@ export class Receivers {
     })
   }
 
-  /** A receive that was answered before gets the same messages, for another time from now on. */
+  /** A retried receive gets the same messages again, and their invisible time restarts. */
   async #repeat(room: Room, waiting: Waiting): Promise<void> {
     const { requestKey: request, invisibleMs } = waiting.request
     waiting.claiming = true
@@ -214,7 +214,7 @@ export class Receivers {
     return room.lite === undefined && this.#options.view.groupById(room.groupId)?.fifo === false
   }
 
-  /** Messages may be visible in what comes back to one group from one topic. */
+  /** Messages may have become visible in a retry topic. */
   #cameBack(retryId: TopicId): void {
     for (const room of this.#rooms.all()) {
       if (this.#options.view.retryTopic(room.groupId, room.topicId)?.id !== retryId) continue
@@ -223,7 +223,7 @@ export class Receivers {
     }
   }
 
-  /** The client subscribes to other lite topics than before: what came back to its group may be its now. */
+  /** The client's lite subscription changed, so it may now be eligible for redriven messages. */
   subscribed(groupId: GroupId, topicId: TopicId, client: ClientHash): void {
     for (const room of this.#rooms.of(topicId)) {
       if (room.groupId !== groupId) continue
@@ -233,13 +233,13 @@ export class Receivers {
     this.watchers.subscribed(groupId, topicId, client)
   }
 
-  /** A deadline has passed: looks at every room. */
+  /** Plans for every room, after a deadline has passed. */
   pumpAll(): void {
     for (const room of this.#rooms.all()) this.#pump(room)
     this.watchers.checkAll()
   }
 
-  /** This member leads no more: everyone who waits hears so and asks the new leader. */
+  /** Fails the waiting receivers, so that they retry at the new leader. */
   leadershipLost(): void {
     this.watchers.leadershipLost()
     const error = new BrokerError('NOT_LEADER', 'this member does not lead')
@@ -251,9 +251,9 @@ export class Receivers {
   }
 
   /**
-   * Plans and proposes claims for everyone in the room who has none under way. Not while something is read for them: each
-   * plan would find again what it lacks, and all are looked at when that is there. With `isItsTurn` a small claim
-   * is not deferred.
+   * Plans and proposes claims for the room's receivers that have none in progress. Does nothing during a disk read for
+   * the room: each plan would miss the same data, and the read plans again when it ends. With `isItsTurn`, a small
+   * claim is not deferred.
    */
   #pump(room: Room, isItsTurn = false): void {
     const { view, log, reader } = this.#options
@@ -304,7 +304,7 @@ export class Receivers {
     } else void this.#claim(room, plans, isSmall)
   }
 
-  /** Reads what plans lacked, then plans again. */
+  /** Reads the data that the plans were missing, then plans again. */
   async #load(room: Room, missing: readonly Missing[]): Promise<void> {
     room.loading = true
     const fetched = new Map<number, Uint8Array>()
@@ -320,7 +320,7 @@ export class Receivers {
     room.fetched = NOTHING_FETCHED
   }
 
-  /** Rule: the next plan does not lack the same again. */
+  /** Rule: the next plan does not miss the same data again. */
   async #fetch({ queue, offset, pointer }: Missing, into: Map<number, Uint8Array>): Promise<void> {
     const { reader } = this.#options
     // The page itself: ordered plans need it even for a message that was moved.
@@ -351,7 +351,7 @@ export class Receivers {
     })
   }
 
-  /** False when nothing was claimed of what the plan had chosen. */
+  /** False if the plan chose messages and none was claimed. */
   async #claimOne(room: Room, { waiting, plan, early }: Planned): Promise<boolean> {
     const { request } = waiting
     const hasMessages = plan.chosen.length > 0 || early !== undefined
@@ -360,7 +360,7 @@ export class Receivers {
       const { reply } = await this.#options.log.propose(
         encodeCommand(
           plan.command({
-            // A plan that only passes over messages must not use up the request's key.
+            // A plan that only skips messages must not use up the request key.
             request: hasMessages ? waiting.key : randomBytes(16),
             client: waiting.receiver.client,
             invisibleMs: request.invisibleMs as Millis,
@@ -400,7 +400,7 @@ export class Receivers {
     return waiting.request.signal.aborted || this.#options.clock.mono() >= waiting.request.pollUntilMono
   }
 
-  /** Reads what was claimed and answers; what the client can no longer get is given back. */
+  /** Reads the claimed messages and replies. Releases them if they can no longer reach the client. */
   async #hand(
     room: Room,
     waiting: Waiting,
@@ -425,7 +425,7 @@ export class Receivers {
           continue
         }
         const matches = waiting.request.filter.matches(received.stored)
-        // What came back to the group stands in another topic, and somebody wanted it to be consumed after all.
+        // The time to live does not apply to dead letters or to redriven messages, which are in another topic.
         const wasDead = received.deadLetter || view.queue(message.queue)?.topicId !== room.topicId
         if (matches && !wasDead && isExpired(received.stored, now)) expired.push(received)
         else (matches ? messages : passedOver).push(received)
@@ -446,7 +446,7 @@ export class Receivers {
     }
   }
 
-  /** A tag whose hash equals another's: the message counts as consumed, as any that does not match. */
+  /** Acknowledges messages that matched only by a tag hash collision. Like any mismatch, they count as consumed. */
   #passOver(receipts: readonly Receipt[]): void {
     this.#proposeQuietly(encodeCommand({ type: 'ack', request: randomBytes(16), receipts }))
   }
@@ -457,18 +457,18 @@ export class Receivers {
     else dropUnreadableClaims(this.#options, receipts).catch(rethrowInvariant)
   }
 
-  /** Their time to live is over: they count as consumed. */
+  /** Messages whose time to live has expired count as consumed. */
   #expire(messages: readonly ReceivedMessage[]): void {
     this.#expired += messages.length
     const receipts = messages.map((message) => message.receipt)
-    // A group with an older program does not know the command yet.
+    // A group at an older format level refuses this command.
     this.#options.log.propose(encodeCommand({ type: 'expire', receipts })).catch((error: unknown) => {
       rethrowInvariant(error)
       this.#passOver(receipts)
     })
   }
 
-  /** Gives deliveries back that never left for a client. */
+  /** Releases deliveries that were never sent to a client. */
   release(
     deliveries: readonly {
       readonly groupId: GroupId
@@ -480,7 +480,7 @@ export class Receivers {
     if (deliveries.length > 0) this.#proposeQuietly(encodeCommand({ type: 'release', deliveries }))
   }
 
-  /** If it fails the claims simply end by time, or the new leader knows them by their request. */
+  /** Ignores failure: the claims then expire, or the new leader finds them by their request key. */
   #proposeQuietly(command: ReturnType<typeof encodeCommand>): void {
     this.#options.log.propose(command).catch(rethrowInvariant)
   }
@@ -510,7 +510,7 @@ export class Receivers {
   }
 }
 
-/** A try under the same key was still on its way when this one was planned, and it is answered with what that one got. */
+/** Whether the reply is that of an earlier attempt with the same key, still in flight when this one was planned. */
 function isOfEarlierTry(
   [first]: readonly ClaimedMessage[],
   chosen: readonly Chosen[],
@@ -544,8 +544,8 @@ interface ClaimSource {
 }
 
 /**
- * Reads a claimed message for its receiver; `undefined` when its bytes are below the floor. `known`: the
- * message's pointer, if the caller has it.
+ * Reads a claimed message for its receiver; `undefined` if its bytes are below the floor. `known` is the message's
+ * pointer, if the caller has it.
  */
 async function readClaimed(
   { view, reader }: ClaimSource,

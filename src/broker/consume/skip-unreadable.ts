@@ -7,7 +7,7 @@ import { INTEGRITY_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 
-/** Stands in a command for the pointer of a message that cannot be read. It is below every floor. */
+/** The placeholder in a command for the pointer of an unreadable message. It is below every floor. */
 export const NO_POINTER: Pointer = { position: logPosition(0), size: 0, tagHash: 0 }
 
 /**
@@ -28,8 +28,8 @@ export async function dropUnreadableClaims(
 }
 
 /**
- * Lets a group's own dead letter or retry queue begin after an unreadable message, which counts as a loss. Rule: the group
- * has taken every message before it.
+ * Trims a group's own dead letter or retry queue past an unreadable message, which counts as a loss.
+ * Rule: the group has taken every message before it.
  */
 export async function trimUnreadable(
   log: ReplicatedLog,

@@ -25,7 +25,7 @@ import { type Receiver, receiverOf, roundPlanner } from './receive-round.ts'
 
 /** How long a woken watcher has for its claim before the same work wakes another one. */
 const CLAIM_GRACE_MS = 50
-/** Claims under way are ignored: on a loaded topic every queue has one most of the time. */
+/** Claims in progress are ignored: on a loaded topic every queue has one most of the time. */
 const NO_QUEUES: ReadonlySet<QueueNumber> = new Set()
 
 /**
@@ -34,14 +34,13 @@ const NO_QUEUES: ReadonlySet<QueueNumber> = new Set()
  */
 export type Readiness = 'idle' | 'ready' | 'held'
 
-/** What watchers read. */
 export interface WatchersOptions {
   readonly view: MachineView
   readonly log: Pick<ReplicatedLog, 'leading'>
   readonly reader: MessageReader
   readonly protocols: Pick<GroupProtocols, 'receiveStarted' | 'receiveEnded'>
   readonly clock: Clock
-  /** Log time now. */
+  /** The current log time. */
   readonly now: () => Millis
 }
 
@@ -70,12 +69,12 @@ export class Watchers {
     this.#options = options
   }
 
-  /** Calls that wait now. */
+  /** The number of waiting calls. */
   get count(): number {
     return this.#count
   }
 
-  /** The clients of a consumer group that wait now. */
+  /** The waiting clients of a consumer group. */
   clientsOf(groupId: GroupId): string[] {
     const lists = [...this.#all()].filter((list) => list.groupId === groupId)
     return lists.flatMap(({ watchers }) => Array.from(watchers, ({ clientId }) => clientId))

@@ -1,7 +1,7 @@
 /**
- * Chooses messages for waiting receivers of a fifo group, before anything is proposed. New messages of all queues
- * are looked at in the order of the log, so that a message group keeps its order even when the number of queues
- * has grown and its messages stand in two of them. What is not handed out, because it is not its turn, is parked.
+ * Chooses messages for the waiting receivers of a FIFO group before their claims are proposed. New messages of all
+ * queues are scanned in log order, so a message group keeps its order even if it spans two queues after the queue count
+ * grew. A message that must wait for an earlier one is parked.
  */
 import type { Millis, QueueOffset } from '../../base/brand.ts'
 import { LANES_PER_GROUP_TOPIC_MAX, PARKED_PER_GROUP_TOPIC_MAX } from '../../base/limits.ts'
@@ -11,20 +11,20 @@ import type { ClaimInOrder, NextMessage, Pointer, QueueEntry, QueueNumber } from
 import { laneKeyOf } from '../machine/index.ts'
 import type { GroupView, LaneView, MachineView, TopicView } from '../machine/view.ts'
 
-/** New messages that one plan looks at before it claims what it has. */
+/** New messages that one plan scans. */
 const SCAN_MAX = 2048
 
-/** Finds what is in memory. */
+/** Lookups that use only memory. */
 interface PointerReader {
   cachedPointer(queue: QueueNumber, offset: QueueOffset): Pointer | undefined
   cachedEntry(queue: QueueNumber, offset: QueueOffset): QueueEntry | undefined
 }
 
-/** A queue as the receivers planned before in this turn have left it. */
+/** The state of a queue after the earlier plans of this round. */
 interface Tentative {
   readonly queue: QueueNumber
   readonly end: QueueOffset
-  /** The cursor before this turn. */
+  /** The cursor before this round. */
   readonly begin: QueueOffset
   cursor: QueueOffset
   inFlight: number
@@ -32,13 +32,13 @@ interface Tentative {
   head: QueueEntry | undefined
 }
 
-/** What one receiver gets. */
+/** The plan for one receiver. */
 export interface OrderPlan {
   readonly lanes: ClaimInOrder['lanes']
   readonly cursors: ClaimInOrder['cursors']
   readonly messages: readonly NextMessage[]
   readonly chosen: readonly Chosen[]
-  /** What must be read from the disk before more can be planned. */
+  /** Data that must be read from disk before planning can continue. */
   readonly missing: readonly Missing[]
 }
 
@@ -49,7 +49,7 @@ export interface OrderPlannerOptions {
   readonly now: Millis
   readonly reader: PointerReader
   readonly stored: MessageLookup
-  /** Bounds that tests make small. Left out: the limits of the system. */
+  /** For tests: override the system limits. */
   readonly lanesMax?: number
   readonly parkedMax?: number
 }
@@ -58,7 +58,7 @@ export interface OrderPlannerOptions {
 export class OrderPlanner {
   readonly #options: OrderPlannerOptions
   readonly #queues: Tentative[]
-  /** Lanes that were touched in this turn, with the only receiver that may get more of them, if any. */
+  /** The lanes used in this round, each with the only receiver that may get more of its messages, if any. */
   readonly #owners = new Map<number, Draft | null>()
   readonly #reads: FilterReads
   readonly #inFlightMax: number
@@ -83,7 +83,7 @@ export class OrderPlanner {
     this.#lanesRoom = lanesMax - lanes
   }
 
-  /** Chooses for one receiver. Turn by turn new messages or waiting lanes come first, so that neither starves. */
+  /** Plans for one receiver. New messages and waiting lanes alternate in coming first, so that neither starves. */
   plan(wish: Wish, rotation: number): OrderPlan {
     const draft = new Draft(wish.messagesMax)
     const starts = this.#queues.map(({ cursor }) => cursor)
@@ -96,8 +96,9 @@ export class OrderPlanner {
   }
 
   /**
-   * Where a plan moves cursors. It names those too that plans before it in this turn have moved: if one of them does not
-   * hold any more, this one must not hold either, or later messages of a message group pass earlier ones in another queue.
+   * The cursor moves of a plan. It also lists the cursors that earlier plans of this round moved: if one of those plans
+   * is rejected, this one must be too, or later messages of a message group could overtake earlier ones in another
+   * queue.
    */
   #moved(starts: readonly QueueOffset[]): ClaimInOrder['cursors'] {
     if (this.#queues.every(({ cursor }, at) => cursor === starts[at])) return []
@@ -150,7 +151,7 @@ export class OrderPlanner {
     }
   }
 
-  /** Looks up what stands at each cursor. False when something must be read first. */
+  /** Looks up the entry at each cursor. False if one must first be read from disk. */
   #findHeads(draft: Draft): boolean {
     let found = true
     for (const tentative of this.#queues) {
@@ -173,7 +174,7 @@ export class OrderPlanner {
     return earliest
   }
 
-  /** Hands a message out or parks it. False when there is no room for either. */
+  /** Delivers or parks a message. False if a limit prevents it. */
   #take(draft: Draft, into: NextMessage[], from: Tentative, head: QueueEntry): boolean {
     const { queue, cursor: offset } = from
     const { orderHash } = head
@@ -194,7 +195,7 @@ export class OrderPlanner {
     return true
   }
 
-  /** `undefined`: the lane is free; `null`: everybody has to wait. */
+  /** `undefined`: the lane is free. `null`: no receiver may get its messages now. */
   #ownerOf(key: number): Draft | null | undefined {
     const owner = this.#owners.get(key)
     if (owner !== undefined) return owner

@@ -1,19 +1,19 @@
 /**
- * What filters that read messages do in one planner: messages that are in memory are asked about, others are named
- * to be fetched, with those behind them, and after so many reads the planner claims what it has.
+ * Evaluates filters that read message contents, for one planner. A message in memory is tested directly; any other is
+ * reported as missing, together with its successors for read-ahead. The number of reads is bounded.
  */
 import type { QueueOffset } from '../../base/brand.ts'
 import type { Pointer, QueueNumber } from '../machine/commands.ts'
 import type { MachineView } from '../machine/view.ts'
 import type { MessageFilter } from './message-filter.ts'
 
-/** Messages that the filters of one planner read before it claims what it has: some milliseconds of work. */
+/** Messages that one planner's filters may read: a few milliseconds of work. */
 const READ_MAX = 1024
-/** Messages of a queue that are fetched together for a filter that reads them, and their bytes. */
+/** The read-ahead per queue, in messages and in bytes. */
 const AHEAD_MAX = 256
 const AHEAD_BYTES_MAX = 1024 * 1024
 
-/** A pointer that is not in memory, or a message that is not, whose pointer is. */
+/** A pointer that is not in memory or, if `pointer` is set, a message that is not. */
 export interface Missing {
   readonly queue: QueueNumber
   readonly offset: QueueOffset
@@ -24,14 +24,14 @@ export type PointerLookup = (queue: QueueNumber, offset: QueueOffset) => Pointer
 /** The stored message, if it is in memory, or `UNREADABLE`. */
 export type MessageLookup = (pointer: Pointer) => Uint8Array | undefined
 
-/** Stands for a message that could not be read. Every filter takes it, so it is claimed, and the claim is dropped as a loss. */
+/** The placeholder for an unreadable message. It matches every filter, so it is claimed, then dropped as a loss. */
 export const UNREADABLE = new Uint8Array(0)
 
 export class FilterReads {
   readonly #view: MachineView
   readonly #pointer: PointerLookup
   readonly #stored: MessageLookup
-  /** Queues of which the next messages are named already: who comes after names only the one that he waits for. */
+  /** Queues whose read-ahead is already requested. Later plans request only the message that they need. */
   readonly #named = new Set<QueueNumber>()
   #left = READ_MAX
 
@@ -41,7 +41,7 @@ export class FilterReads {
     this.#stored = stored
   }
 
-  /** `undefined` when that is not known yet: it is in `missing` now, or enough was read at once. */
+  /** `undefined` if the result is not known yet: the message was added to `missing`, or the read budget is spent. */
   matches(
     filter: MessageFilter,
     queue: QueueNumber,
@@ -70,7 +70,7 @@ export class FilterReads {
     return stored
   }
 
-  /** Names the message and those after it that the filter will ask for next. */
+  /** Adds the message to `missing`, with the successors that the filter will need next. */
   #fetchFrom(queue: QueueNumber, first: QueueOffset, pointer: Pointer, missing: Missing[]): void {
     this.#named.add(queue)
     const end = Math.min(this.#view.queue(queue)?.nextOffset ?? 0, first + AHEAD_MAX)

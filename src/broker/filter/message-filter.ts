@@ -1,17 +1,17 @@
-/** Which messages of a topic somebody asks for, whatever the language of the expression. Types only. */
+/** The interface of a message filter, independent of the expression language. Types only. */
 
-/** Says of a message whether it is wanted. Made from an expression by `filterOf` of the facade. */
+/** Decides whether a message matches. The front end's `filterOf` builds it from an expression. */
 export interface MessageFilter {
   /**
-   * Whether a message with this tag hash (as a pointer holds it, 0: without a tag) may match. False is the
-   * last word, true is not.
+   * Whether a message with this tag hash (as stored in a pointer; 0 without a tag) may match. False is definitive; true
+   * is not.
    */
   mayMatch(tagHash: number): boolean
   /**
-   * True: `mayMatch` says little, and `matches` has to be asked before a message is chosen. False: nearly all
-   * that `mayMatch` lets through match, so `matches` may be asked when the message is read anyway.
+   * True: `mayMatch` is not selective, so `matches` must be called before a message is chosen. False: nearly everything
+   * that passes `mayMatch` matches, so `matches` can wait until the message is read for delivery.
    */
   readonly readsMessage: boolean
-  /** Whether a stored message (header and raw bytes) matches. The last word. Never throws. */
+  /** Whether a stored message (header and raw bytes) matches. Definitive. Never throws. */
   matches(stored: Uint8Array): boolean
 }

@@ -8,19 +8,19 @@ import type { MessageFilter } from './message-filter.ts'
 import { WIRE_BYTES, WireError, WireReader } from '../../base/wire.ts'
 import { readStoredHeader } from '../machine/queue/stored-message.ts'
 
-/** Takes every message. */
+/** Matches every message. */
 export const ALL_MESSAGES: MessageFilter = {
   readsMessage: false,
   mayMatch: () => true,
   matches: () => true,
 }
 
-/** What a pointer holds of a tag; 0 is kept for "no tag". */
+/** The tag hash that a pointer stores. 0 is reserved for "no tag". */
 export function tagHash(tag: Uint8Array): number {
   return crc32(tag) || 1
 }
 
-/** Takes messages whose tag is in the set. */
+/** Matches messages whose tag is in the set. */
 export class TagFilter implements MessageFilter {
   readonly readsMessage = false
   readonly tags: ReadonlySet<string>
@@ -43,8 +43,8 @@ export class TagFilter implements MessageFilter {
 }
 
 /**
- * Reads `a || b`; `*` and an empty expression take everything. Each part is trimmed, empty parts are left out.
- * `undefined` when no part is left: the expression is illegal.
+ * Parses `a || b`; `*` and an empty expression match everything. Parts are trimmed, and empty ones are dropped.
+ * `undefined` if no part remains, which makes the expression invalid.
  */
 export function parseTagFilter(expression: string): MessageFilter | undefined {
   if (expression === '' || expression.trim() === '*') return ALL_MESSAGES
@@ -59,8 +59,8 @@ export function parseTagFilter(expression: string): MessageFilter | undefined {
 const TAG_FIELD = 1
 
 /**
- * The tag of a stored message; `undefined` without one. The facade has checked the bytes before they were
- * stored; were they no protobuf message after all, there would be no tag.
+ * The tag of a stored message; `undefined` without one. The front end validates messages before they are stored; bytes
+ * that are malformed nevertheless count as having no tag.
  */
 function tagOf(stored: Uint8Array): string | undefined {
   const header = readStoredHeader(stored)

@@ -1,4 +1,4 @@
-/** What a person asks about forwarded topics. Starting and stopping is done by the leader, wherever it was asked. */
+/** Administration of forwards. The leader starts and stops them, whichever member received the request. */
 import type { LogIndex } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { expectReply, topicMissing } from '../catalog/name-resolver.ts'
@@ -8,7 +8,7 @@ import type { ForwardView, MachineView, TopicView } from '../machine/view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import { isReadable, isWritable } from '../catalog/topic-rules.ts'
 
-/** Two topics by their names. `start`: earliest, which is the default, or latest. */
+/** The source and target topic names. `start` is earliest (the default) or latest. */
 export interface ForwardWish {
   readonly from: string
   readonly to: string
@@ -23,7 +23,7 @@ export interface ForwardSummary {
   readonly missed: number
   /** Messages that are still to be sent. */
   readonly waiting: number
-  /** The topic that has to be opened before it goes on; empty when it goes on. */
+  /** The closed topic that blocks the forward; empty if none does. */
   readonly closedTopic: string
 }
 
@@ -36,7 +36,7 @@ export class ForwardAdmin {
     this.#log = log
   }
 
-  /** What is forwarded already goes on from where it is. Throws TOPIC_NOT_FOUND, ILLEGAL_OPERATION, LIMIT_REACHED. */
+  /** An existing forward keeps its position. Throws TOPIC_NOT_FOUND, ILLEGAL_OPERATION, LIMIT_REACHED. */
   async start({ from, to, start }: ForwardWish): Promise<LogIndex> {
     const isEarliest = start === '' || start === 'earliest'
     if (!isEarliest && start !== 'latest') {
@@ -46,7 +46,7 @@ export class ForwardAdmin {
     return this.#change({ type: 'startForward', ...ids, start: isEarliest ? 'earliest' : 'latest' })
   }
 
-  /** Throws TOPIC_NOT_FOUND. What is not forwarded is well. */
+  /** Succeeds if there is no such forward. Throws TOPIC_NOT_FOUND. */
   async stop({ from, to }: Pick<ForwardWish, 'from' | 'to'>): Promise<LogIndex> {
     return this.#change({ type: 'stopForward', from: this.#topic(from).id, to: this.#topic(to).id })
   }

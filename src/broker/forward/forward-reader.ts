@@ -1,4 +1,4 @@
-/** The next messages of a topic that is forwarded, over all its queues in the order of the log. */
+/** Reads the next messages of a forward's source topic, across all its queues in log order. */
 import { queueOffset, type Millis, type QueueOffset } from '../../base/brand.ts'
 import { BATCH_MESSAGES_MAX, MOVED_BYTES_TARGET } from '../../base/limits.ts'
 import { forwardedMessage } from './forwarded-message.ts'
@@ -7,7 +7,7 @@ import type { ForwardedPart } from '../machine/forward/forward-commands.ts'
 import type { ForwardView, MachineView, TopicView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 
-/** What one command sends: nothing without a part. */
+/** The content of one command. If `parts` is empty, there is nothing to propose. */
 export interface ForwardBatch {
   readonly parts: readonly ForwardedPart[]
   readonly messages: readonly Uint8Array[]
@@ -19,13 +19,13 @@ interface Reading {
   readonly start: QueueOffset
   readonly end: QueueOffset
   at: QueueOffset
-  /** Where the message at `at` stands in the log; `undefined` before it was looked up. */
+  /** The log position of the message at `at`; `undefined` before the lookup. */
   position: number | undefined
 }
 
 /**
- * Reads from the places of the forward. FIFO messages stand in the order of their positions, also when they stand in
- * several queues because queues were added (decision 0021). What retention takes away meanwhile is passed over.
+ * Reads from the forward's offsets. Log order preserves FIFO order even if a message group spans several queues because
+ * queues were added (decision 0021). Messages that retention deletes meanwhile are skipped.
  */
 export async function readForwardBatch(
   view: MachineView,
@@ -34,7 +34,7 @@ export async function readForwardBatch(
   topics: { readonly from: TopicView; readonly to: TopicView },
   now: Millis,
 ): Promise<ForwardBatch> {
-  // All ends at one moment: what is sent behind them comes later in the log than all that is read.
+  // All queue ends are captured together, so every later message follows all of this batch in the log.
   const readings = topics.from.queues.flatMap((queue) => startReading(view, forward, queue) ?? [])
   const messages: Uint8Array[] = []
   for (let bytes = 0; messages.length < BATCH_MESSAGES_MAX && bytes < MOVED_BYTES_TARGET; ) {
@@ -58,7 +58,7 @@ function startReading(view: MachineView, forward: ForwardView, queue: QueueNumbe
   return end === undefined || start >= end ? undefined : { queue, start, end, at: start, position: undefined }
 }
 
-/** The queue whose next message is the first in the log; `undefined` at the end of all. */
+/** The queue whose next message comes first in the log; `undefined` when all queues are exhausted. */
 async function earliest(
   view: MachineView,
   reader: MessageReader,

@@ -1,4 +1,4 @@
-/** A stored message as it is stored for another topic: with that topic's name, as of now. Pure. */
+/** Rewrites a stored message for another topic, with that topic's name and a new store time. Pure. */
 import type { Millis } from '../../base/brand.ts'
 import { utf8 } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -17,7 +17,7 @@ import type { TopicView } from '../machine/view.ts'
 const TOPIC_FIELD = 1
 const NAME_FIELD = 2
 
-/** Bytes of its own, header and message. Throws DATA_DAMAGED when `stored` is no message. */
+/** Returns a copy, with its header. Throws DATA_DAMAGED if `stored` is not a message. */
 export function forwardedMessage(stored: Uint8Array, to: TopicView, now: Millis): Uint8Array {
   const header = readStoredHeader(stored)
   if (header === undefined) throw new BrokerError('DATA_DAMAGED', 'the log holds bytes that are no message')
@@ -47,7 +47,7 @@ export function forwardedMessage(stored: Uint8Array, to: TopicView, now: Millis)
   return copy
 }
 
-/** Where the topic stands in a message; an empty range at its beginning when it has none. */
+/** The byte range of a message's topic field; an empty range at the start if it has none. */
 function topicField(raw: Uint8Array): readonly [start: number, end: number] {
   const reader = new WireReader(raw)
   try {

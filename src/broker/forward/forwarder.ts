@@ -1,6 +1,6 @@
 /**
- * Sends what comes into forwarded topics to the others as well, on the leader, one part after the other. Each part moves
- * the place of its forward, so that a new leader goes on where the log says, and nothing is sent twice.
+ * Copies messages from the source to the target topic of each forward, on the leader, one batch at a time. Each batch
+ * also advances the forward's offsets, so a new leader resumes from the log and no message is copied twice.
  */
 import type { Millis } from '../../base/brand.ts'
 import { JobHealth } from '../../base/job-health.ts'
@@ -15,7 +15,7 @@ import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import { isReadable, isWritable } from '../catalog/topic-rules.ts'
 
-/** What did not work is tried again after this long. */
+/** The retry delay after a failure. */
 const AGAIN_MS = 1_000
 
 export interface ForwarderOptions {
@@ -25,7 +25,7 @@ export interface ForwarderOptions {
   readonly space: Pick<GroupDiskSpace, 'requireSpace'>
   readonly clock: Clock
   readonly logger: Logger
-  /** Log time now. */
+  /** The current log time. */
   readonly now: () => Millis
 }
 
@@ -45,20 +45,20 @@ export class Forwarder {
     })
   }
 
-  /** This member leads from now on. */
+  /** Called when this member becomes the leader. */
   start(): void {
     this.#running = true
     this.#wake()
   }
 
-  /** A part that is under way ends by itself. */
+  /** Does not interrupt a batch in progress. */
   stop(): void {
     this.health.clear()
     this.#running = false
     this.#cancelTimer()
   }
 
-  /** Messages came into these topics, or topics or forwards changed. */
+  /** Messages arrived in these topics, or topics or forwards changed. */
   look(arrived: ReadonlySet<TopicId>, catalogChanged: boolean): void {
     if (!this.#running) return
     for (const { from } of this.#options.view.forwards()) {
@@ -89,7 +89,7 @@ export class Forwarder {
     else if (this.#wokenMeanwhile) this.#wake()
   }
 
-  /** A part of each forward. False when nothing was left to send. */
+  /** Copies one batch of each forward. False if nothing was left to copy. */
   async #turn(): Promise<boolean> {
     let did = false
     for (const forward of Array.from(this.#options.view.forwards())) {
@@ -99,7 +99,7 @@ export class Forwarder {
     return did
   }
 
-  /** Waits while a topic is closed: opening it changes the catalog. */
+  /** Skips a forward while one of its topics is closed. Opening it changes the catalog, which wakes the forwarder. */
   async #sendSome(forward: ForwardView): Promise<boolean> {
     const { view, log, reader, space, now } = this.#options
     const from = view.topicById(forward.from)
@@ -110,7 +110,7 @@ export class Forwarder {
     space.requireSpace()
     const command = encodeCommand({ type: 'forward', from: from.id, to: to.id, parts, messages })
     const { reply } = await log.propose(command)
-    // It was stopped, and perhaps begun anew.
+    // The forward was stopped, and possibly restarted.
     if (reply.type === 'changedMeanwhile') return false
     expectReply(reply, 'done')
     return true

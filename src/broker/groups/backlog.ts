@@ -1,4 +1,4 @@
-/** Who reads a topic in this broker group, and what each reader has not finished. Reads only memory. */
+/** The readers of a topic in this broker group, and the backlog of each. Reads only memory. */
 import { BACKLOGS_LISTED_MAX, type TopicBacklog } from '../../base/broker-groups.ts'
 import { queueLag, topicsReadBy } from '../consume/group-lags.ts'
 import type { GroupId, QueueNumber, TopicId } from '../machine/commands.ts'

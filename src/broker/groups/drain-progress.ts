@@ -1,11 +1,11 @@
-/** What would be lost with this broker group. */
+/** Counts the data that would be lost if this broker group were removed. */
 import type { TopicBacklog } from '../../base/broker-groups.ts'
 import { isDeadLetterTopic, MESSAGE_TYPE_LITE } from '../machine/index.ts'
 import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
 import { endsOf, largest, liteBacklogs, readersByTopic, topicBacklogs } from './backlog.ts'
 
 export interface DrainProgress {
-  /** Unfinished messages, once for each consumer group, or once if nobody reads them. */
+  /** Unfinished messages, once for each consumer group, or once if they have no reader. */
   readonly messages: number
   /** Pending delayed messages. Those of a deleted topic will never be delivered, so they do not count. */
   readonly timers: number

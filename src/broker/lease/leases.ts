@@ -1,6 +1,7 @@
 /**
- * Leases on the leader, for any protocol. The log records their deadlines, so a lease keeps its age through a leader change
- * and does not age while nobody leads. Below `INTEGRITY_LEVEL` only the leader knows them, and a new one starts them afresh.
+ * Leases on the leader, for any protocol. The log records their deadlines, so a lease keeps its age through a leader
+ * change and does not age without a leader. Below `INTEGRITY_LEVEL` only the leader knows them, and a new leader
+ * restarts them.
  *
  * Log traffic: at most one command per lease and `slackMs`, and an `advance` while the log is otherwise idle.
  */
@@ -60,7 +61,7 @@ export class Leases {
     return this.#job.health
   }
 
-  /** This member leads from now on. */
+  /** Called when this member becomes the leader. */
   start(): void {
     this.#granted.clear()
     this.#unrecorded.clear()
@@ -72,7 +73,7 @@ export class Leases {
     this.#job.stop()
   }
 
-  /** Counts on this leader at once, and on every later one when it resolves. Do not answer the holder before that. */
+  /** Takes effect on this leader immediately, and on later leaders once it resolves. Await it before replying. */
   async renew(names: readonly string[], { ttlMs, slackMs }: LeaseTerms): Promise<void> {
     const { view, ledNow } = this.#options
     const expiresAt = ledNow() + ttlMs
@@ -83,7 +84,7 @@ export class Leases {
       await this.#propose({ type: 'setLeases', ttlMs: ttlMs + slackMs, names: outdated })
   }
 
-  /** For a name that is known to be held; negative once it has expired. A lease that nobody knows of starts now. */
+  /** For a name that is known to be held; negative once the lease has expired. An unknown lease starts now. */
   remainingMs(name: string, terms: LeaseTerms): number {
     const now = this.#options.ledNow()
     const recorded = this.#options.view.leases.get(name)?.expiresAt

@@ -1,6 +1,6 @@
 /**
- * Ends on the leader what nobody needs of lite topics: the subscriptions of clients that have left, and lite topics
- * that are empty and that nobody subscribes to. Applying looks again, so that what was used meanwhile stays.
+ * The leader's cleanup of lite topics: deletes the subscriptions of departed clients, and empty lite topics without
+ * subscribers. `apply` checks again, so anything that was used meanwhile is kept.
  */
 import type { Millis } from '../../base/brand.ts'
 import type { JobHealth } from '../../base/job-health.ts'
@@ -15,7 +15,7 @@ import type { LiteLease } from '../machine/lite/lite-commands.ts'
 import type { MachineView } from '../machine/view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 
-/** Lite topics that one command ends. */
+/** Lite topics that one command deletes. */
 const ITEMS_MAX = 1024
 
 export interface LiteCleanupOptions {
@@ -25,7 +25,7 @@ export interface LiteCleanupOptions {
   readonly space: Pick<GroupDiskSpace, 'isAtEnd'>
   readonly clock: Clock
   readonly logger: Logger
-  /** Log time now. */
+  /** The current log time. */
   readonly now: () => Millis
   /** The time against which idleness is measured: log time, or 0 during a grace period. */
   readonly expiryTime: () => Millis
@@ -54,7 +54,7 @@ export class LiteCleanup {
     return this.#rounds.health
   }
 
-  /** This member leads from now on. */
+  /** Called when this member becomes the leader. */
   start(): void {
     this.#rounds.start()
   }
@@ -92,7 +92,7 @@ export class LiteCleanup {
     if (batch.length > 0) yield batch
   }
 
-  /** A client is there as long as it says anything, on any node; a new leader takes all for alive at first. */
+  /** The expired subscriptions. Any call to any member keeps a client alive; a new leader assumes that all are. */
   #overLeases(): LiteLease[] {
     const { view, liveness, clock, now } = this.#options
     const over: LiteLease[] = []

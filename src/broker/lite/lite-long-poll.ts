@@ -1,6 +1,6 @@
 /**
- * The receivers of a group that wait for messages of lite topics, by their clients. Thousands may wait, each for lite
- * topics of its own, so they are found from the lite topics of which there is something to get.
+ * A group's receivers that wait for messages of lite topics, indexed by client. Thousands may wait, each for its own
+ * lite topics, so the lookup starts from the lite topics that have messages.
  */
 import type { Millis } from '../../base/brand.ts'
 import type { ClientHash, QueueNumber } from '../machine/commands.ts'
@@ -13,15 +13,15 @@ export interface LiteRoom {
   /** The parent, of type LITE. */
   readonly topic: TopicView
   readonly now: Millis
-  /** Queues with claims under way. */
+  /** Queues with claims in progress. */
   readonly busy: ReadonlySet<QueueNumber>
 }
 
 export class LiteLongPolls<T extends { readonly receiver: { readonly client: ClientHash } }> {
   readonly #byClient = new Map<string, Set<T>>()
-  /** Those for whom nobody has looked yet whether a message that came back to the group is theirs. */
+  /** Receivers that have not yet been checked against the group's redriven messages. */
   readonly #unsure = new Set<T>()
-  /** Something may be there for anybody that was not when all were looked at. */
+  /** The redriven messages may have changed since all receivers were last checked. */
   #hasChanged = true
 
   add(waiting: T): void {
@@ -40,25 +40,25 @@ export class LiteLongPolls<T extends { readonly receiver: { readonly client: Cli
     if (all?.size === 0) this.#byClient.delete(key)
   }
 
-  /** It was looked at, and something was found or is still to be read: to be looked at again. */
+  /** Marks a receiver for another check, because its plan found messages or needs a disk read. */
   lookAgain(waiting: T): void {
     this.#unsure.add(waiting)
   }
 
-  /** The client subscribes to other lite topics than before. */
+  /** The client's lite subscription changed. */
   subscribed(client: ClientHash): void {
     for (const waiting of this.#byClient.get(keyOf(client)) ?? []) this.#unsure.add(waiting)
   }
 
-  /** Messages came back to the group, or others that did are free now. */
+  /** Messages were redriven to the group, or redriven messages became available. */
   cameBack(): void {
     this.#hasChanged = true
   }
 
   /**
-   * Those whose clients subscribe to a lite topic that can be received from now, and those for whom something may be
-   * among what came back to the group. That can lie there for long, until somebody subscribes to its lite topic, so who
-   * was looked at in vain is left alone until there is something new.
+   * The receivers to plan for: those whose client subscribes to a lite topic that is ready, and those that may get a
+   * redriven message. A redriven message can wait long for a subscriber, so a receiver that found nothing is skipped
+   * until something changes.
    */
   due(room: LiteRoom, all: ReadonlySet<T>): ReadonlySet<T> {
     const { view, group, topic, busy } = room
@@ -82,8 +82,8 @@ export class LiteLongPolls<T extends { readonly receiver: { readonly client: Cli
 }
 
 /**
- * Of the dead letters that were given back to the group: whether some are new or with clients, or all wait for clients
- * that subscribe to their lite topics.
+ * The state of the group's redriven messages. `moving`: some are new or in flight. `parked`: all wait for a client that
+ * subscribes to their lite topic.
  */
 function returnedTo({ view, group, topic }: LiteRoom): 'nothing' | 'parked' | 'moving' {
   let returned: 'nothing' | 'parked' = 'nothing'
@@ -97,7 +97,7 @@ function returnedTo({ view, group, topic }: LiteRoom): 'nothing' | 'parked' | 'm
   return returned
 }
 
-/** Nobody holds a message of the lite topic. */
+/** Whether no receiver holds a message of the lite topic. */
 function isOpen({ view, group, topic, now }: LiteRoom, queue: QueueNumber): boolean {
   return view.lane(group.id, topic.id, laneKeyOf(0, queue))?.isReady(now) ?? true
 }

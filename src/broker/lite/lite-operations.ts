@@ -1,4 +1,4 @@
-/** Lite topics on the leader: made when something is sent to them or somebody subscribes, and who reads which. */
+/** Lite topics on the leader: creates them on the first send or subscription, and updates client subscriptions. */
 import { randomBytes } from 'node:crypto'
 import { millis, type Millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -14,7 +14,7 @@ import { offsetByTime } from '../queue/offset-by-time.ts'
 import type { Receivers } from '../consume/receivers.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 
-/** Lite topics that end between the look at them and the command are made again so often. */
+/** Attempts of a command whose lite topics are deleted between the lookup and `apply`. */
 const TRIES_MAX = 4
 
 export interface SyncLiteRequest {
@@ -24,11 +24,11 @@ export interface SyncLiteRequest {
   /** The parent. */
   readonly topic: string
   readonly action: LiteAction
-  /** Names of lite topics that were checked. */
+  /** Validated lite topic names. */
   readonly names: readonly string[]
-  /** Of the client's set, 0 without one. */
+  /** The version of the client's set; 0 if it has none. */
   readonly version: number
-  /** Where the group goes on in what is added; `null`: where it is, or at the end. A time is for one lite topic alone. */
+  /** The group's start in added lite topics; `null`: its position, or else the end. A time allows only one topic. */
   readonly start: LiteStart | { readonly from: 'time'; readonly time: Millis } | null
 }
 
@@ -47,7 +47,7 @@ export class LiteOperations {
     this.#options = options
   }
 
-  /** Makes those of the lite topics that are missing. Throws LITE_TOPIC_QUOTA, ILLEGAL_LITE_TOPIC and others. */
+  /** Creates the lite topics that are missing. Throws LITE_TOPIC_QUOTA, ILLEGAL_LITE_TOPIC and others. */
   async open(topicId: TopicId, names: Iterable<string>): Promise<void> {
     const { view } = this.#options
     const missing = [...names].filter((name) => view.liteTopic(topicId, name) === undefined)
@@ -55,7 +55,7 @@ export class LiteOperations {
     expectReply(await this.#propose({ type: 'openLite', topicId, names: missing }), 'done')
   }
 
-  /** Runs `store` with the lite topics open. They may end before it is applied: then it has to be done again. */
+  /** Creates the lite topics and runs `store`. Retries if it returns `undefined`: they were deleted meanwhile. */
   async withOpen<T>(
     topicId: TopicId,
     names: Iterable<string>,
@@ -70,8 +70,8 @@ export class LiteOperations {
   }
 
   /**
-   * Changes which lite topics a client reads. A repeat is the same. Throws ILLEGAL_TOPIC for a topic that has none or
-   * is not the group's, ILLEGAL_GROUP for a group that reads other topics, and LITE_SUBSCRIPTION_QUOTA.
+   * Changes a client's lite subscription. Idempotent. Throws ILLEGAL_TOPIC for a topic that is not of type LITE or is
+   * not the group's, ILLEGAL_GROUP for a group that reads other topics, and LITE_SUBSCRIPTION_QUOTA.
    */
   async sync(request: SyncLiteRequest): Promise<void> {
     const { names, view } = this.#options
@@ -116,7 +116,7 @@ export class LiteOperations {
     if (adds) this.#options.receivers.subscribed(group.id, topic.id, client)
   }
 
-  /** A set that is too large by itself is refused before its lite topics are made. What a client has it may name again. */
+  /** Refuses an oversized set before its lite topics are created. A client may always resend its current set. */
   #requireQuota(request: SyncLiteRequest): void {
     const { view } = this.#options
     const group = view.group(request.group)

@@ -1,7 +1,7 @@
 /**
- * Chooses messages of lite topics for waiting receivers, before anything is proposed. Each receiver gets what its
- * client subscribes to, each lite topic in order: nothing more comes out of one while a message of it is with a
- * receiver. Of several lite topics that one comes first from which nothing was taken for longest.
+ * Chooses messages of lite topics for waiting receivers before their claims are proposed. A receiver gets only the lite
+ * topics that its client subscribes to, each in order: a lite topic delivers nothing more while one of its messages is
+ * in flight. The least recently served lite topic comes first.
  */
 import type { Millis, QueueOffset } from '../../base/brand.ts'
 import { Draft, type Wish } from '../consume/claim-planner.ts'
@@ -11,10 +11,10 @@ import { laneKeyOf } from '../machine/index.ts'
 import type { GroupView, LaneView, MachineView, TopicView } from '../machine/view.ts'
 import type { OrderPlan } from '../fifo/order-planner.ts'
 
-/** New messages that one plan looks at in one lite topic before it claims what it has. */
+/** New messages that one plan scans per lite topic. */
 const SCAN_MAX = 2048
 
-/** Lite topics of which it is remembered when something was taken from them. */
+/** Pairs of group and lite topic whose last turn is remembered. */
 const TURNS_MAX = 1 << 16
 
 /** Below 2^53. Groups whose ids are 2^21 apart share their turns, which affects only fairness. */
@@ -22,7 +22,7 @@ function turnKey(groupId: GroupId, queue: QueueNumber): number {
   return (groupId % 2 ** 21) * 2 ** 32 + queue
 }
 
-/** When groups took something last from which lite topic, in turns. */
+/** The turn in which each group was last served from each lite topic. */
 export class LiteTurns {
   readonly #turns = new Map<number, number>()
   #turn = 0
@@ -32,7 +32,7 @@ export class LiteTurns {
     this.#turns.set(turnKey(groupId, queue), ++this.#turn)
   }
 
-  /** Those first from which the group took nothing for longest. */
+  /** Sorts the least recently served first. */
   inOrder(groupId: GroupId, queues: readonly QueueNumber[]): readonly QueueNumber[] {
     if (queues.length < 2) return queues
     const turnOf = (queue: QueueNumber): number => this.#turns.get(turnKey(groupId, queue)) ?? 0
@@ -48,12 +48,12 @@ export interface LitePlannerOptions {
   readonly now: Millis
   readonly pointer: PointerLookup
   readonly stored: MessageLookup
-  /** Queues with claims under way: their state is not known. */
+  /** Queues with claims in progress, whose state is unknown. */
   readonly busy: ReadonlySet<QueueNumber>
   readonly liteTurns: LiteTurns
 }
 
-/** What one receiver gets, and the lite topics that it comes from. */
+/** The plan for one receiver, with the queues of the lite topics that it uses. */
 export interface LitePlan extends OrderPlan {
   readonly queues: readonly QueueNumber[]
 }
@@ -62,7 +62,7 @@ export interface LitePlan extends OrderPlan {
 export class LitePlanner {
   readonly #options: LitePlannerOptions
   readonly #reads: FilterReads
-  /** Lite topics that other receivers of this turn were given something of. */
+  /** Lite topics that earlier plans of this round have used. */
   readonly #taken = new Set<QueueNumber>()
 
   constructor(options: LitePlannerOptions) {
@@ -91,7 +91,7 @@ export class LitePlanner {
     return { lanes, cursors, messages, queues, chosen: draft.chosen, missing: draft.missing }
   }
 
-  /** The lite topics that the client reads and of which there is something to get, now or later. */
+  /** The client's lite topics that have messages to deliver, now or later. */
   #subscribedWork(client: ClientHash): readonly QueueNumber[] {
     const { view, group, topic, busy } = this.#options
     const work = view.liteWork(group.id, topic.id)
@@ -106,7 +106,7 @@ export class LitePlanner {
     return found
   }
 
-  /** What was handed out before and is visible again. */
+  /** Plans redeliveries: messages that were delivered before and are visible again. */
   #planLane(draft: Draft, lane: LaneView, into: ClaimInOrder['lanes'][number][]): void {
     const messages: ClaimInOrder['lanes'][number]['messages'][number][] = []
     for (const { queue, offset } of lane.next(draft.room)) {
@@ -121,7 +121,7 @@ export class LitePlanner {
     if (messages.length > 0) into.push({ key: lane.key, messages })
   }
 
-  /** Messages from the cursor on; those that do not match the filter are passed over for good. */
+  /** Plans messages from the cursor on. Those that do not match the filter are skipped permanently. */
   #planNew(
     draft: Draft,
     queue: QueueNumber,

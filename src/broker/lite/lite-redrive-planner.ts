@@ -1,7 +1,7 @@
 /**
- * Chooses, for waiting receivers, dead letters of lite topics that were given back to their group: each comes only to a
- * client that subscribes to its lite topic. They stand together in one queue, so what is not for the client that asks is
- * parked, in a lane for each lite topic, until one asks that subscribes to it.
+ * Chooses redriven dead letters of lite topics for waiting receivers. Each goes only to a client that subscribes to its
+ * lite topic. They share one queue, so a message for another client is parked, in one lane per lite topic, until a
+ * subscriber receives.
  */
 import type { Millis, QueueOffset } from '../../base/brand.ts'
 import { utf8 } from '../../base/bytes.ts'
@@ -20,7 +20,7 @@ import type { GroupView, LaneView, MachineView, TopicView } from '../machine/vie
 import type { OrderPlan } from '../fifo/order-planner.ts'
 import { liteTopicOf } from '../queue/stored-field.ts'
 
-/** New messages that one plan looks at before it claims or parks what it has. */
+/** New messages that one plan scans. */
 const SCAN_MAX = 2048
 
 const NO_QUEUES: ReadonlySet<QueueNumber> = new Set()
@@ -30,7 +30,7 @@ export interface LiteRedriveOptions {
   readonly group: GroupView
   /** The parent, of type LITE. */
   readonly topic: TopicView
-  /** Where the group finds what comes back to it from there. */
+  /** The group's retry topic for `topic`. */
   readonly retry: TopicView
   readonly now: Millis
   readonly pointer: PointerLookup
@@ -41,7 +41,7 @@ export interface LiteRedriveOptions {
 export class LiteRedrivePlanner {
   readonly #options: LiteRedriveOptions
   readonly #reads: FilterReads
-  /** Lanes and queues that other receivers of this turn were given something of. */
+  /** Lanes and queues that earlier plans of this round have used. */
   readonly #taken = new Set<number>()
   readonly #moved = new Set<QueueNumber>()
 
@@ -65,7 +65,7 @@ export class LiteRedrivePlanner {
     return { lanes, cursors, messages, chosen: draft.chosen, missing: draft.missing }
   }
 
-  /** What is parked or visible again of the client's lite topics, and of messages that name none. */
+  /** Plans parked messages and redeliveries of the client's lite topics, and those without a lite topic. */
   #planLanes(
     draft: Draft,
     queue: QueueNumber,
@@ -90,7 +90,7 @@ export class LiteRedrivePlanner {
     const messages: ClaimInOrder['lanes'][number]['messages'][number][] = []
     const next = lane.next(draft.room).map((place) => this.#read(place))
     const missing = next.filter(({ stored }) => stored === undefined)
-    // All at once, or the receiver would get them one by one.
+    // Read them all together, or the receiver would get them one at a time.
     if (missing.length > 0) return void draft.missing.push(...missing)
     for (const { queue, offset, pointer, stored } of next) {
       // Two lite topics may share a lane.
@@ -110,7 +110,7 @@ export class LiteRedrivePlanner {
     return { queue, offset, pointer, stored: pointer && this.#options.stored(pointer) }
   }
 
-  /** Hands out or parks messages from the cursor on. */
+  /** Delivers or parks messages from the cursor on. */
   #planNew(
     draft: Draft,
     queue: QueueNumber,
@@ -128,7 +128,7 @@ export class LiteRedrivePlanner {
       LANES_PER_GROUP_TOPIC_MAX - lanes,
     )
     const scanEnd = Math.min(view.queue(queue)?.nextOffset ?? 0, start + Math.min(SCAN_MAX, room))
-    /** Lanes that begin with this plan: true while all of them goes to this receiver. */
+    /** Lanes that this plan has used: true while all their messages go to this receiver. */
     const begun = new Map<number, boolean>()
     let end = start
     for (; end < scanEnd && !draft.full; end = (end + 1) as QueueOffset) {
@@ -150,7 +150,7 @@ export class LiteRedrivePlanner {
     for (const key of begun.keys()) this.#taken.add(key)
   }
 
-  /** What names no lite topic, since it was sent to another topic, is for whoever asks. */
+  /** A message without a lite topic was originally sent to another topic, and goes to any client. */
   #isFor(name: string, subscribed: ReadonlySet<QueueNumber>): boolean {
     const { view, topic } = this.#options
     return name === '' || subscribed.has(view.liteTopic(topic.id, name)?.queue ?? 0)

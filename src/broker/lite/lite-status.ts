@@ -1,7 +1,7 @@
-/** What people see of lite topics: a bounded list, those first of which most is there to do. Pure. */
+/** The status of lite topics for operators: a bounded list, largest first. Pure. */
 import type { MachineView, TopicView } from '../machine/view.ts'
 
-/** Lite topics that one answer lists. */
+/** Lite topics in one response. */
 export const LITE_TOPICS_LISTED_MAX = 1_000
 
 export interface LiteTopicStatus {
@@ -24,7 +24,7 @@ export function liteTopicStatuses(view: MachineView, { id }: TopicView): readonl
   return mostFirst(all, ({ minOffset, nextOffset }) => nextOffset - minOffset)
 }
 
-/** At most so many as an answer lists, by a number of each, and then by where they stand. */
+/** The first `LITE_TOPICS_LISTED_MAX` items by descending count, then by queue id. */
 export function mostFirst<T extends { readonly queueId: number }>(
   all: readonly T[],
   countOf: (one: T) => number,

@@ -1,5 +1,5 @@
 /**
- * The recall handle: what a client gives back to take a delayed message back. It names the message whole, so that a
+ * The recall handle, which a client presents to cancel a delayed message. It identifies the timer completely, so a
  * recall needs no search.
  *
  * base64url, without padding, of:
@@ -12,7 +12,7 @@
  *  24  u32  CRC-32 of the name of the broker group, the bytes before and the message id
  *  28       message id
  *
- * The CRC finds slips and handles of other groups, not attacks: who may recall is decided by the topic's permissions.
+ * The CRC detects mistakes and handles of other groups, not forgery: the topic's permissions authorize a recall.
  */
 import type { Millis } from '../../base/brand.ts'
 import { getUint64, setUint64, utf8, viewOf } from '../../base/bytes.ts'
@@ -28,7 +28,7 @@ const UINT64_HIGH_MAX = 0x1f_ffff
 export interface RecallName {
   readonly topicId: TopicId
   readonly timer: TimerName
-  /** The client's own, in UTF-8. */
+  /** The id that the client assigned, in UTF-8. */
   readonly messageId: Uint8Array
 }
 
@@ -44,7 +44,7 @@ export function encodeRecallHandle(brokerName: string, { topicId, timer, message
   return bytes.toString('base64url')
 }
 
-/** Reads a handle. `undefined` for anything that `encodeRecallHandle` did not make for this broker group. */
+/** `undefined` for anything that `encodeRecallHandle` did not produce for this broker group. */
 export function parseRecallHandle(brokerName: string, text: string): RecallName | undefined {
   const bytes = Buffer.from(text, 'base64url')
   const isOurs = bytes.byteLength > HEAD_BYTES && bytes.byteLength <= HEAD_BYTES + MESSAGE_ID_BYTES_MAX

@@ -1,7 +1,7 @@
 /**
- * The rows of the message index (RocketMQ: IndexFile). All numbers are big-endian; every value begins with u8
- * version, 3, and is stored with a CRC-32 behind it (index-store.ts). Words are stored by the run: some thousand of them, in the order in which they were found. A run is
- * counted down from 2^53 - 1 in keys, so that the newest words come first.
+ * The row formats of the message index (RocketMQ: IndexFile). All numbers are big-endian. Every value begins with a u8
+ * version, 3, and is followed by a CRC-32 (index-store.ts). Words (ids and keys) are stored in runs of several
+ * thousand, in indexing order. A key holds 2^53 - 1 minus the run number, so that the newest run sorts first.
  *
  *   1 words     u8 1, u8 highest byte of the hash, u64 run -> for each word: u32 hash, u32 queue, u48 offset
  *   2 progress  u8 2, u32 queue -> u64 offset before which everything is indexed
@@ -26,7 +26,7 @@ const WORD_BYTES = 14
 /** Rows that the words of a run are spread over, by their hash. */
 export const WORD_ROWS = 256
 
-/** Where the queues end that a run has words of. */
+/** The end offset of each queue that a run covers. */
 export type QueueEnds = ReadonlyMap<QueueNumber, number>
 
 /** The row of a run that holds words with this hash. */
@@ -66,7 +66,7 @@ export class WordsWriter {
   }
 }
 
-/** The places of the words with this hash; `undefined` for a row of a version that this program does not know. */
+/** The locations of the words with this hash; `undefined` for a row of an unknown version. */
 export function placesIn(value: Uint8Array, hash: number): MessagePlace[] | undefined {
   if (value[0] !== VERSION) return undefined
   const view = viewOf(value)
@@ -108,7 +108,7 @@ export function encodeRun(ends: QueueEnds): Uint8Array {
   return writer.done()
 }
 
-/** `undefined` for a row of a version that this program does not know. */
+/** `undefined` for a row of an unknown version. */
 export function decodeRun(value: Uint8Array): QueueEnds | undefined {
   const reader = new Reader(value)
   if (reader.uint8() !== VERSION) return undefined
@@ -129,7 +129,7 @@ export function encodeSummary({ reach, lastRun, sum }: IndexSummary): Uint8Array
   return new Writer(21).uint8(VERSION).uint64(reach).uint64(lastRun).uint32(sum).done()
 }
 
-/** `undefined` for a row of a version that this program does not know. */
+/** `undefined` for a row of an unknown version. */
 export function decodeSummary(value: Uint8Array): IndexSummary | undefined {
   const reader = new Reader(value)
   if (reader.uint8() !== VERSION) return undefined
@@ -141,7 +141,7 @@ export function encodeNumber(value: number): Uint8Array {
   return new Writer(9).uint8(VERSION).uint64(value).done()
 }
 
-/** `undefined` for a row of a version that this program does not know. */
+/** `undefined` for a row of an unknown version. */
 export function decodeNumber(value: Uint8Array): number | undefined {
   const reader = new Reader(value)
   return reader.uint8() === VERSION ? reader.uint64() : undefined

@@ -34,19 +34,19 @@ import type { WordRun } from './word-run.ts'
 
 const CRC_BYTES = 4
 
-/** The index is damaged, or of another version. It is to be deleted and built again. */
+/** The index is damaged or of another version, and must be deleted and rebuilt. */
 export class IndexDamaged extends BrokerError {
   constructor(reason: string, cause?: unknown) {
     super('DATA_DAMAGED', `The message index is damaged or of another version: ${reason}.`, { cause })
   }
 }
 
-/** Every method rejects with `IndexDamaged` when it finds damage. Writes are made one at a time. */
+/** Every method rejects with `IndexDamaged` when it finds damage. Writes must not overlap. */
 export class IndexStore {
   readonly #kv: Kv
   /** The stored offset before which each queue is indexed. */
   readonly #progress = new Map<QueueNumber, number>()
-  /** What the row of each run adds to the summary. Rule: in ascending order of runs. */
+  /** Each run row's term in the summary's sum. Rule: in ascending order of runs. */
   #runs = new Map<number, number>()
   /** The run that is being deleted: scans no longer expect it. */
   #deleting: number | undefined
@@ -76,14 +76,14 @@ export class IndexStore {
     for await (const [, value] of this.#ofEachRun(this.#kv.scan(...wordsRange(hash)))) yield value
   }
 
-  /** Each run, with the ends of the queues that it has words of. */
+  /** Each run, with the end offsets of the queues that it covers. */
   async *runs(): AsyncGenerator<readonly [run: number, ends: QueueEnds]> {
     for await (const [run, value] of this.#ofEachRun(this.#kv.scan(...RUN_RANGE))) {
       yield [run, known(decodeRun(value))]
     }
   }
 
-  /** Stores words as a new run, atomically with the progress that they stand for. */
+  /** Stores words as a new run, atomically with the corresponding progress. */
   async append(words: WordRun, progress: ReadonlyMap<QueueNumber, number>, reach: number): Promise<void> {
     const lastRun = this.#summary.lastRun + 1
     const writes = words.size === 0 ? [] : words.writes(lastRun)
@@ -148,7 +148,7 @@ export class IndexStore {
     if (sum !== this.#summary.sum) throw new IndexDamaged('rows are missing or stale')
   }
 
-  /** Verifies a scan, not begun yet, that has one row of each run, the newest first. */
+  /** Verifies that a scan, which must not have started, has one row of each run, the newest first. */
   async *#ofEachRun(chunks: KvRows): AsyncGenerator<readonly [run: number, value: Uint8Array]> {
     const expected = [...this.#runs.keys()]
     const passRunsAbove = (run: number): void => {
@@ -195,7 +195,7 @@ function progressSum(queue: QueueNumber, next: number | undefined): number {
   return next === undefined ? 0 : sumOf(progressKey(queue), encodeNumber(next))
 }
 
-/** A decoded row. Throws `IndexDamaged` for one of a version that this program does not know. */
+/** Unwraps a decoded row. Throws `IndexDamaged` for a row of an unknown version. */
 export function known<T>(row: T | undefined): T {
   if (row !== undefined) return row
   throw new IndexDamaged('a row has an unknown version')

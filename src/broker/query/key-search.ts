@@ -1,6 +1,6 @@
 /**
- * Chooses the newest messages between two times among those that the index names for a key. The index knows no times,
- * but a queue is in the order in which its messages came: so what is far too new or too old is not read.
+ * Selects the newest messages in a time range from the index's candidates for a key. The index stores no times, but a
+ * queue is in arrival order, so candidates that are far too new or too old are skipped unread.
  */
 import { millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -12,33 +12,32 @@ import { offsetByTime } from '../queue/offset-by-time.ts'
 import type { MessagePlace, Sighting } from './message-place.ts'
 import { hasKey } from './message-words.ts'
 
-/** So far times may be out of order in a queue: of a message that came late, only the second is known. */
+/** The tolerated disorder of times in a queue: a late pointer records its arrival only in whole seconds. */
 const DISORDER_MS = 2_000
-/** After so many messages of a queue that were too new, halving is cheaper than reading on. */
+/** After this many messages of a queue were too new, a binary search is cheaper than reading on. */
 const TOO_NEW_MAX = 32
 
-/** What is looked for, and where. */
 export interface KeySearchOptions {
   readonly view: MachineView
   readonly reader: MessageReader
   readonly read: (place: MessagePlace) => Promise<(Sighting & { readonly stored: Uint8Array }) | undefined>
   readonly key: string
-  /** Stored from here to there, both included. */
+  /** The range of store times, both ends included. */
   readonly beginMs: number
   readonly endMs: number
   readonly messagesMax: number
 }
 
-/** What the search has learned of a queue. */
+/** The search state of one queue. */
 interface Searched {
-  /** Only offsets before it are still of interest. */
+  /** Only lower offsets remain to be searched. */
   end: number
-  /** What stands here or behind came after the time that is asked for. */
+  /** Messages from this offset on arrived after the requested range. */
   firstTooNew: number
   tooNewCount: number
 }
 
-/** One search. */
+/** Serves a single search. */
 export class KeySearch {
   readonly #options: KeySearchOptions
   readonly #queues = new Map<QueueNumber, Searched>()
@@ -50,14 +49,14 @@ export class KeySearch {
   }
 
   /**
-   * `runs` has the places of each queue from its end backwards. With fewer than `messagesMax` the answer is all there
-   * is. Throws BUSY when the signal aborts before.
+   * `runs` yields the candidates of each queue in descending offset order. A result with fewer than `messagesMax` is
+   * complete. Throws BUSY if the signal aborts first.
    */
   async among(
     runs: AsyncIterable<readonly MessagePlace[]>,
     signal: AbortSignal,
   ): Promise<readonly Sighting[]> {
-    // Queues are indexed in turns, so newer messages of others may follow when there are enough already.
+    // Queues are indexed in rotation, so newer messages of other queues may follow after the result is full.
     let beyondEnough = 0
     for await (const places of runs) {
       for (const place of places) {
@@ -92,7 +91,7 @@ export class KeySearch {
     }
   }
 
-  /** Such a message may have been stored at any time before it came. */
+  /** A message with a late pointer may have been stored at any time before it entered its queue. */
   async #cameLate({ queue, offset }: MessagePlace): Promise<boolean> {
     const { reader } = this.#options
     const entry = reader.cachedEntry(queue, offset) ?? (await reader.entry(queue, offset))

@@ -1,12 +1,11 @@
 /**
- * Where messages stand that have an id or a key: RocketMQ's Index. Each member derives it from its own committed
- * queues, in a folder of its own that may be deleted at any time: it is then made again. Nothing of it is in the
- * log or in the digest.
+ * Maps message ids and keys to queue offsets (RocketMQ: Index). Each member derives it from its own committed queues,
+ * in a separate directory that can be deleted at any time and is then rebuilt. It is not part of the log or the digest.
  *
- * Promises: it works beside everything else, a part of a second in ten at most, unless somebody waits for it; memory
- * is a few bytes a queue and the words that wait to be stored; what retention took away is not found. An entry may
- * be wrong (two words with one hash), so whoever looks something up compares the message itself. A crash loses the
- * words that waited: their messages are read again. Damaged rows are never used: the index is then built again.
+ * Indexing uses at most 10% of the thread unless a query is waiting. It needs a few bytes of memory per queue, plus the
+ * buffered words. Messages that retention deleted are not returned. Hashes can collide, so the caller must compare the
+ * message itself. A crash loses the buffered words, whose messages are then indexed again. Damaged rows are never used:
+ * they cause a rebuild.
  */
 import type { LogIndex, QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -22,21 +21,21 @@ import type { MessagePlace } from './message-place.ts'
 import { messageWords, topicHash } from './message-words.ts'
 import { WordRun } from './word-run.ts'
 
-/** How long it rests when nothing is left to do. */
+/** The sleep when there is nothing to index. */
 const IDLE_MS = 200
-/** It rests at least so long after it went through the queues, while nobody waits: each time costs something. */
+/** The minimum sleep between passes unless a query is waiting, because each pass has a fixed cost. */
 const APART_MS = 20
-/** It works so long at a time, and then rests so many times as long, while nobody waits. */
+/** Unless a query is waiting, indexing works for one slice and then sleeps `REST_FACTOR` times as long. */
 const SLICE_MS = 1
 const REST_FACTOR = 9
-/** After so many places a look lets others run. */
+/** A lookup yields to the event loop after this many candidates. */
 const SLICE_PLACES = 2_048
-/** How often somebody who waits looks again. */
+/** How often a waiting query checks the progress. */
 const LOOK_MS = 5
-/** Messages of one queue that are indexed before it is the next one's turn. */
+/** Messages that are indexed per queue and pass. */
 const BLOCK_MESSAGES_MAX = 32
 const BLOCK_BYTES_MAX = 1024 * 1024
-/** Words that are gathered before they are stored. */
+/** Words that are buffered before they are stored as a run. */
 const RUN_WORDS = 16_384
 /** The pause between rebuilds doubles while damage recurs, so that a failing disk is not rewritten in a loop. */
 const REBUILD_PAUSE_MS_MIN = 1_000
@@ -48,11 +47,11 @@ export interface MessageIndexOptions {
   readonly recreate: (reason: string) => Promise<Kv>
   readonly view: MachineView
   readonly reader: MessageReader
-  /** What this member has applied. */
+  /** This member's applied index. */
   readonly applied: () => LogIndex
   readonly clock: Clock
   readonly logger: Logger
-  /** Words that are gathered before they are stored, at least the most of one message; RUN_WORDS if not given. */
+  /** Overrides `RUN_WORDS`. Must be at least the maximum number of words of one message. */
   readonly runWords?: number
 }
 
@@ -69,9 +68,9 @@ export class MessageIndex {
   #damage: IndexDamaged | undefined
   #rebuiltMono = Number.NEGATIVE_INFINITY
   #rebuildPauseMs = REBUILD_PAUSE_MS_MIN
-  /** Before it, the queues of this member are older than what is indexed: its log is still being applied. */
+  /** Below this applied index the member is still replaying its log, and its queues are older than the index. */
   #reach: number
-  /** Tells whether a queue came, went or was trimmed since runs were last looked through. */
+  /** A fingerprint that shows whether a queue was created, deleted or trimmed since the last `#trim`. */
   #floors = ''
   #waiting = 0
   #wake: () => void = () => undefined
@@ -90,7 +89,7 @@ export class MessageIndex {
     this.#words = new WordRun(options.runWords ?? RUN_WORDS)
   }
 
-  /** Goes on with what `kv` holds. Throws DATA_DAMAGED for rows that are damaged or of another version. */
+  /** Resumes from the rows in `kv`. Throws DATA_DAMAGED for rows that are damaged or of another version. */
   static async open(options: MessageIndexOptions): Promise<MessageIndex> {
     return new MessageIndex(options, await IndexStore.open(options.kv))
   }
@@ -104,7 +103,7 @@ export class MessageIndex {
     return messages
   }
 
-  /** Indexes what is committed until the signal aborts, and stores what waits then. What does not work is tried again. */
+  /** Indexes committed messages until the signal aborts, then stores the buffered words. Failures are retried. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock } = this.#options
     while (!signal.aborted) {
@@ -138,13 +137,13 @@ export class MessageIndex {
     })
   }
 
-  /** How long to rest after what was done since the slice began. */
+  /** The sleep time that the work of the current slice requires. */
   #restAfter(leastMs: number): number {
     if (this.#waiting > 0) return 0
     return Math.max(leastMs, REST_FACTOR * (this.#options.clock.mono() - this.#sliceBegan))
   }
 
-  /** Rests so long, or until somebody waits. */
+  /** Sleeps for `restMs`, or until a query starts waiting. */
   async #rest(restMs: number, signal: AbortSignal): Promise<void> {
     if (signal.aborted) return
     let cancel = (): void => undefined
@@ -158,7 +157,7 @@ export class MessageIndex {
     this.#sliceBegan = this.#options.clock.mono()
   }
 
-  /** Resolves when everything is indexed that the queues hold now. Throws BUSY when the signal aborts before. */
+  /** Resolves when the current content of the queues is indexed. Throws BUSY if the signal aborts first. */
   async caughtUp(queues: readonly QueueNumber[], signal: AbortSignal): Promise<void> {
     const { view, clock } = this.#options
     const ends = queues.map((queue) => view.queue(queue)?.nextOffset ?? 0)
@@ -180,7 +179,7 @@ export class MessageIndex {
     }
   }
 
-  /** Messages that may have this id (`topic` `null`) or key, by its hash. About INDEX_CANDIDATES_MAX, of the newest. */
+  /** Candidates for an id (`topic` is `null`) or a key, by hash: about the newest `INDEX_CANDIDATES_MAX`. */
   async find(topic: TopicId | null, wordHash: number): Promise<MessagePlace[]> {
     const places = new Map<string, MessagePlace>()
     for await (const found of this.runsWith(topic, wordHash)) {
@@ -191,8 +190,8 @@ export class MessageIndex {
   }
 
   /**
-   * As `find`, but all of them, run by run, those of each queue from its end backwards. The newest run may be stored
-   * meanwhile: then its places come twice.
+   * As `find`, but yields all candidates, run by run, in descending offset order per queue. If the buffered run is
+   * stored meanwhile, its candidates appear twice.
    */
   async *runsWith(topic: TopicId | null, wordHash: number): AsyncGenerator<readonly MessagePlace[]> {
     const { clock } = this.#options
@@ -229,7 +228,7 @@ export class MessageIndex {
     return Math.max(this.#progress.get(queue.queue) ?? 0, queue.minOffset)
   }
 
-  /** A block of each queue that has something new, and runs that are over. False when there was nothing to do. */
+  /** Indexes a block of each queue with new messages, then deletes obsolete runs. False if nothing was indexed. */
   async #pass(signal: AbortSignal): Promise<boolean> {
     if (this.#options.applied() < this.#reach) return false
     let did = false
@@ -260,7 +259,7 @@ export class MessageIndex {
     }
   }
 
-  /** The words of the next messages. What retention took meanwhile has none. */
+  /** Indexes the next messages of a queue. Those that retention deleted meanwhile contribute no words. */
   async #addBlock(queue: QueueView): Promise<void> {
     const { reader } = this.#options
     const { queue: number, topicId } = queue
@@ -287,7 +286,7 @@ export class MessageIndex {
     }
   }
 
-  /** Stores the words that wait as a run, with the progress that they stand for. */
+  /** Stores the buffered words as a run, with the corresponding progress. */
   async #store(): Promise<void> {
     if (this.#unstored.size === 0) return
     const progress = new Map<QueueNumber, number>()
@@ -300,7 +299,7 @@ export class MessageIndex {
     this.#unstored.clear()
   }
 
-  /** Takes out runs of which nothing is left, and the progress of queues that are gone, if anything changed. */
+  /** If `floors` changed, deletes runs with no retained message, and the progress of deleted queues. */
   async #trim(floors: string): Promise<void> {
     if (floors === this.#floors) return
     const isDone = await this.#tried('runs', async () => {

@@ -1,18 +1,18 @@
-/** What an index leads to. Pure. */
+/** The result types of index lookups. Pure. */
 import type { QueueOffset } from '../../base/brand.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 
-/** A message, by its place. */
+/** The location of a message. */
 export interface MessagePlace {
   readonly queue: QueueNumber
   readonly offset: QueueOffset
 }
 
-/** A message that was found, without its bytes: many of them take little memory. */
+/** A message that was found, without its bytes, to save memory. */
 export interface Sighting extends MessagePlace {
   readonly topic: string
   readonly queueId: number
   readonly storedAtMs: number
-  /** When it came into the queue: later than it was stored if it was delayed, committed or given up. */
+  /** When it entered the queue: after its store time if it was delayed, transactional or dead-lettered. */
   readonly arrivedAtMs: number
 }

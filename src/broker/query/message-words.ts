@@ -1,4 +1,4 @@
-/** The words that a stored message is found by: its id, and each word of its keys, as RocketMQ indexes them. Pure. */
+/** Extracts the index words of a stored message: its id and each word of its keys, as RocketMQ does. Pure. */
 import { utf8, utf8Text } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
 import { WIRE_BYTES, WireError, WireReader } from '../../base/wire.ts'
@@ -9,12 +9,12 @@ import { readStoredHeader } from '../machine/queue/stored-message.ts'
 const KEYS = 2
 const MESSAGE_ID = 3
 
-/** Words that one message is found by, its id among them; keys beyond are not indexed. */
+/** Words per message, including its id. Further keys are not indexed. */
 export const WORDS_MAX = 33
 /** The same for a classic message. A batch of trace records has the id and the keys of every traced message as its keys. */
 export const CLASSIC_WORDS_MAX = 4_097
 
-/** The hash that a word is found by: an id in all topics, a key by its `topicHash`. */
+/** The hash of a word. An id is indexed under this hash, a key under its `topicHash`. */
 export function wordHash(word: string): number {
   return crc32(utf8(word))
 }
@@ -24,12 +24,12 @@ export function topicHash(topic: TopicId, hash: number): number {
   return (hash ^ Math.imul(topic, 0x9e37_79b1)) >>> 0
 }
 
-/** The words of a text of keys: what stands between blanks. */
+/** Splits a list of keys at white space. */
 export function wordsOf(text: string): string[] {
   return text.split(/\s+/).filter((word) => word !== '')
 }
 
-/** The hashes that a stored message is found by, each once; none when the bytes are no message. */
+/** The distinct index hashes of a stored message; none if the bytes are not a message. */
 export function messageWords(stored: Uint8Array, topic: TopicId): readonly number[] {
   const header = readStoredHeader(stored)
   if (header === undefined) return []
@@ -65,7 +65,7 @@ export function hasId(stored: Uint8Array, id: string): boolean {
   return systemTexts(stored, MESSAGE_ID).at(-1) === id
 }
 
-/** Whether one of the words of its keys is this one. */
+/** Whether `key` is one of the words of the message's keys. */
 export function hasKey(stored: Uint8Array, key: string): boolean {
   return systemTexts(stored, KEYS).some((keys) => wordsOf(keys).includes(key))
 }

@@ -1,19 +1,19 @@
-/** Finds a log time in the log. */
+/** Finds the log position for a log time. */
 import { type LogPosition, logPosition } from '../../base/brand.ts'
 import { timesOf } from '../machine/codec/entry-codec.ts'
 
 type Bodies = (position: LogPosition) => AsyncIterable<Uint8Array>
 
 /**
- * The first position from `start` on behind which no entry is older than `timeMs`. `bodies` gives the entries that start
- * at or behind a position. Steps double until they are too long, and then halve.
+ * The first position from `start` on after which no entry is older than `timeMs`, by exponential search. `bodies`
+ * yields the entries that start at or after a position.
  */
 export async function positionByTime(
   bodies: Bodies,
   start: LogPosition,
   timeMs: number,
 ): Promise<LogPosition> {
-  // Rule: the position that is looked for is behind it.
+  // Rule: the result is greater than `older`.
   let older = start - 1
   let step = 1
   while (await isOlder(bodies, older + step, timeMs)) step *= 2

@@ -1,7 +1,7 @@
 /**
- * Finds messages for people: by id, by key, by time, by queue and offset. Works on this member's own queues and
- * index; whoever calls has made sure that they hold everything that was acknowledged. Reads no more than the limits
- * say, and says where to go on.
+ * Message queries for operators: by id, by key, by time, and by queue and offset. They read this member's own queues
+ * and index, so the caller must first ensure that every acknowledged write is applied. Reads are bounded, and a browse
+ * returns the offsets from which to continue.
  */
 import type { Millis, QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -24,7 +24,7 @@ export interface QueriesOptions {
   readonly index: MessageIndex
 }
 
-/** A message with its place. */
+/** A message with its location. */
 export interface FoundMessage extends Sighting {
   /** Header and raw bytes. */
   readonly stored: Uint8Array
@@ -33,7 +33,7 @@ export interface FoundMessage extends Sighting {
 export interface KeyQuery {
   readonly topic: string
   readonly key: string
-  /** Stored from here to there, both included. */
+  /** The range of store times, both ends included. */
   readonly beginMs: number
   readonly endMs: number
   readonly messagesMax: number
@@ -43,9 +43,9 @@ export interface BrowseQuery {
   readonly topic: string
   /** `null`: all queues, in the order of time. */
   readonly queueId: number | null
-  /** Where each queue starts: an offset, a time, or where an earlier answer ended. */
+  /** Where each queue starts: an offset, a time, or the `next` of an earlier response. */
   readonly start: BrowseStart
-  /** The last time at which messages came that are asked for. */
+  /** The latest arrival time to include. */
   readonly endMs: number
   readonly filter: MessageFilter
   readonly messagesMax: number
@@ -63,7 +63,7 @@ export interface QueuePlace {
 
 export interface BrowseAnswer {
   readonly messages: readonly FoundMessage[]
-  /** Where each queue goes on; empty when there is nothing more. */
+  /** The offset at which each queue continues; empty if there are no more messages. */
   readonly next: readonly QueuePlace[]
 }
 
@@ -114,7 +114,7 @@ export class Queries {
     return search.among(index.runsWith(topic.id, wordHash(query.key)), signal)
   }
 
-  /** Reads one message after the other, so that the caller decides how many are in memory. Leaves out what is gone. */
+  /** Reads one message at a time, so that the caller controls memory use. Skips deleted messages. */
   async *messages(places: readonly MessagePlace[]): AsyncGenerator<FoundMessage> {
     for (const place of places) {
       const found = await this.#read(place)
@@ -122,7 +122,7 @@ export class Queries {
     }
   }
 
-  /** The message at a place; `undefined` when it is not there or not any more. Throws TOPIC_NOT_FOUND. */
+  /** The message at an offset; `undefined` if there is none. Throws TOPIC_NOT_FOUND. */
   async at(topic: string, queueId: number, offset: number): Promise<FoundMessage | undefined> {
     const queue = queueOf(this.#options.view, this.#topic(topic), queueId)
     const live = queue === undefined ? undefined : this.#options.view.queue(queue)
@@ -132,7 +132,7 @@ export class Queries {
     return this.#read({ queue, offset: offset as QueueOffset })
   }
 
-  /** The queue id of a lite topic. Throws TOPIC_NOT_FOUND, also for a lite topic that is not there. */
+  /** The queue id of a lite topic. Throws TOPIC_NOT_FOUND, also for a missing lite topic. */
   liteQueueId(topic: string, liteTopic: string): number {
     const { view } = this.#options
     const lite = view.liteTopic(this.#topic(topic).id, liteTopic)
@@ -142,7 +142,7 @@ export class Queries {
     return view.queue(lite.queue)?.queueId ?? 0
   }
 
-  /** Messages of a topic in the order in which they came into its queues. Throws TOPIC_NOT_FOUND and BAD_REQUEST. */
+  /** Messages of a topic in arrival order. Throws TOPIC_NOT_FOUND and BAD_REQUEST. */
   async browse(query: BrowseQuery): Promise<BrowseAnswer> {
     const lanes = await this.#lanes(query)
     const budget = { reads: INDEX_CANDIDATES_MAX, bytes: QUERY_BYTES_MAX }
@@ -162,7 +162,7 @@ export class Queries {
     return { messages, next: more.length === 0 ? [] : lanes.map(placeOf) }
   }
 
-  /** Looks for the lane's next message that is asked for. Without a head the lane is over or the budget is. */
+  /** Finds the lane's next matching message. Leaves no `head` if the lane or the budget is exhausted. */
   async #advance(lane: Lane, query: BrowseQuery, budget: { reads: number }): Promise<void> {
     lane.head = undefined
     const { queue } = lane
@@ -196,7 +196,7 @@ export class Queries {
     for (const number of named === undefined ? allQueuesOf(view, known) : [named]) {
       const live = view.queue(number)
       if (live === undefined) continue
-      // The queue grows meanwhile: the answer ends where it began.
+      // A snapshot, so that messages that arrive meanwhile are left out.
       const { queue, topicId, queueId: id, minOffset, nextOffset, firstPage } = live
       const still = { queue, topicId, queueId: id, minOffset, nextOffset, firstPage }
       const offset =
@@ -240,7 +240,7 @@ function placeOf({ queue, offset }: Lane): QueuePlace {
   return { queueId: queue.queueId, offset }
 }
 
-/** A queue that an earlier answer did not name had nothing more. */
+/** A queue that the earlier response did not list had no more messages. */
 function startOf(start: Exclude<BrowseStart, { from: 'time' }>, queueId: number): number {
   if (start.from === 'offset') return start.offset
   return start.places.find((place) => place.queueId === queueId)?.offset ?? Number.MAX_SAFE_INTEGER

@@ -1,10 +1,10 @@
 /**
- * What became of one message: how each group that reads its topic stands with it, from the state; and what the log
- * tells of it, from a scan of the entries behind it.
+ * Traces one message: its current state in each group that reads its topic, and its history from a scan of the log
+ * entries after it.
  *
- * The log holds commands, not what came of them. A command that was refused when it was applied leaves no trace in
- * the state; here it is left out by the same rules as far as one message can tell: a message is handed out when it is
- * new to the group or visible again, and acks, changes and renewals count for the delivery that holds it.
+ * The log holds commands, not their results, so the scan must omit commands that `apply` refused. It repeats the rules
+ * of `apply` as far as one message allows: a message is delivered if it is new to the group or visible again, and acks,
+ * changes and renewals count only for its current delivery.
  */
 import { unreachable } from '../../base/assert.ts'
 import type { LogPosition, QueueOffset } from '../../base/brand.ts'
@@ -20,19 +20,19 @@ import { DEAD_LETTER_PREFIX } from '../machine/catalog/topics.ts'
 import type { GroupView, MachineView, MessageStand } from '../machine/view.ts'
 import type { MessagePlace } from './message-place.ts'
 
-/** What the log says happened to a message. */
+/** The events in the history of a message. */
 export type TraceEventType =
   | 'delivered'
-  /** A repeat of the receive got it once more, as the same delivery. */
+  /** A retried receive got it again, as the same delivery. */
   | 'repeated'
   | 'acked'
   | 'changed'
   | 'renewed'
   | 'released'
-  /** Its time to live was over before it left for a client. */
+  /** Its time to live expired before it was sent to a client. */
   | 'expired'
   | 'dead'
-  /** The group's place in the queue was set: it may get the message once more. */
+  /** The group's offset in the queue was reset, so it may get the message again. */
   | 'reset'
 
 /** One event, in log time. */
@@ -41,13 +41,13 @@ export interface TraceEvent {
   readonly atMs: number
   readonly groupId: GroupId
   readonly attempt: number
-  /** 16 hexadecimal digits: a hash of the client's id. Empty when the event is nobody's. */
+  /** A hash of the client id, as 16 hexadecimal digits. Empty if no client is involved. */
   readonly client: string
-  /** Until when the message is invisible then; 0 when that does not matter. */
+  /** When the message becomes visible again after this event; 0 if not applicable. */
   readonly visibleAtMs: number
 }
 
-/** How a group stands with a message now. */
+/** The current state of a message in one group. */
 export interface GroupStand {
   readonly group: string
   readonly groupId: GroupId
@@ -67,7 +67,7 @@ export interface LogTrace {
   readonly complete: boolean
 }
 
-/** The groups that read the topic of a queue. */
+/** The state of a message in each group that reads its topic. */
 export function standsOf(view: MachineView, queue: QueueNumber, offset: QueueOffset): GroupStand[] {
   const topicId = view.queue(queue)?.topicId
   const stands: GroupStand[] = []
@@ -102,8 +102,8 @@ function stateOf(
 }
 
 /**
- * As `standsOf`, but for dead letters that were given back: there the group stands as it does with what came back.
- * `find` looks for the message in a retry topic.
+ * As `standsOf`, but for a redriven dead letter it reports the state of the redriven copy. `find` looks the message up
+ * in a retry topic.
  */
 export async function standsNow(
   view: MachineView,
@@ -121,7 +121,7 @@ export async function standsNow(
   return stands
 }
 
-/** The retry topics in which the groups may have got a dead letter back: it can be sent through any topic they read. */
+/** The retry topics that may hold a redriven copy: a redrive can use any topic that the group reads. */
 export function retryTopicsOf(view: MachineView, stands: readonly GroupStand[]): string[] {
   return stands.flatMap(({ groupId }) =>
     (view.groupById(groupId)?.topics ?? []).flatMap((id) => view.retryTopic(groupId, id)?.name ?? []),
@@ -129,8 +129,8 @@ export function retryTopicsOf(view: MachineView, stands: readonly GroupStand[]):
 }
 
 /**
- * Reads entries of the log one after the other until nothing more can be told or a limit is met. `places` are that of
- * the message, and then those where it came back to a group.
+ * Scans the log from `position` to its end or to a limit. `places` holds the location of the message, followed by those
+ * of its redriven copies.
  */
 export async function traceLog(
   bodies: (position: LogPosition) => AsyncIterable<Uint8Array>,
@@ -166,7 +166,7 @@ function tell(tracers: readonly Tracer[], body: Uint8Array): void {
   }
 }
 
-/** Commands that may be about a message in a queue. */
+/** Commands that can affect a message in a queue. */
 const TELLING = [
   'claim',
   'claimInOrder',
@@ -184,10 +184,10 @@ const TELLING = [
 type Telling = Extract<Command, { readonly type: (typeof TELLING)[number] }>
 const TELLING_KINDS: ReadonlySet<number> = new Set(TELLING.map((type) => COMMAND_KINDS[type]))
 
-/** A delivery that the log told of. */
+/** A delivery, as reconstructed from the log. */
 interface Held {
   attempt: number
-  /** In the time that claims count, as the deadline of a receipt. */
+  /** In time with a leader, like the deadline of a receipt. */
   visibleAtMs: number
   readonly client: string
   readonly request: string
@@ -195,7 +195,7 @@ interface Held {
 
 type Claiming = Pick<Claim, 'groupId' | 'request' | 'client' | 'invisibleMs'>
 
-/** Follows one place of a message through the log, and adds to the events of all its places. */
+/** Follows one location of a message through the log, and appends to the events shared by all its locations. */
 class Tracer {
   readonly #events: TraceEvent[]
   readonly #cameBack: boolean
@@ -205,7 +205,7 @@ class Tracer {
   /** The attempt that was acked last. */
   readonly #acked = new Map<GroupId, number>()
   #nowMs = 0
-  /** How much of log time nobody led: it does not count for claims. */
+  /** The leaderless part of log time, which does not count for claims. */
   #pausedMs = 0
   #setBackMs = 0
 
@@ -263,7 +263,7 @@ class Tracer {
       case 'release':
         for (const delivery of command.deliveries) {
           const { groupId, deadline } = delivery
-          // A repeat of the receive, or a change, moved the end of the delivery meanwhile.
+          // A retried receive or a `changeInvisible` has moved the deadline since.
           if (deadline !== undefined && deadline !== this.#held.get(groupId)?.visibleAtMs) continue
           this.#released(delivery)
         }
@@ -299,7 +299,7 @@ class Tracer {
     }
   }
 
-  /** `isNew` is `null` where the command does not say: order repeats what was acked behind what was not. */
+  /** `isNew` is `null` for an ordered claim, which can redeliver acked messages that follow an unacked one. */
   #claimed({ groupId, request, client, invisibleMs }: Claiming, isNew: boolean | null): void {
     const held = this.#held.get(groupId)
     if (isNew === (held !== undefined) || (held !== undefined && held.visibleAtMs > this.#ledMs)) return
@@ -309,7 +309,7 @@ class Tracer {
     this.#event('delivered', groupId, visibleAtMs)
   }
 
-  /** The claim before it was no delivery: the message never left. */
+  /** The preceding claim was not a delivery: the message was never sent. */
   #expired({ groupId }: Delivery): void {
     const claimed = this.#events.findLastIndex((event) => event.groupId === groupId)
     if (this.#events[claimed]?.type === 'delivered') this.#events.splice(claimed, 1)
@@ -325,11 +325,11 @@ class Tracer {
     }
   }
 
-  /** Places before the message make it new to the group, places behind it pass it over. */
+  /** A reset to an earlier offset makes the message new to the group; a reset to a later one skips it. */
   #reset(groupId: GroupId): void {
-    // A retry topic may have been reset long before the message came there.
+    // A retry topic may have been reset long before the message entered it.
     const isKnown = !this.#cameBack || this.#held.has(groupId) || this.#acked.has(groupId)
-    // One command may reset several places of the message.
+    // One command may reset several locations of the message.
     const last = this.#events.at(-1)
     const isTold = last?.type === 'reset' && last.groupId === groupId && last.atMs === this.#nowMs
     if (isKnown && !isTold) this.#event('reset', groupId, 0)
@@ -359,7 +359,7 @@ class Tracer {
     return held?.attempt === attemptOf(attempt) && held.visibleAtMs > this.#ledMs ? held : undefined
   }
 
-  /** `endMs` as claims count it; 0 when it does not matter. */
+  /** `endMs` is in time with a leader; 0 if not applicable. */
   #event(type: TraceEventType, groupId: GroupId, endMs: number): void {
     const held = this.#held.get(groupId)
     const { attempt = 0, client = '' } = held ?? {}

@@ -1,6 +1,6 @@
 /**
- * Finds messages that stand in no queue yet: they wait for their time or for the end of their transaction. No index leads
- * to them, so they are read one after the other, up to a limit, those first that come first.
+ * Finds messages that are in no queue yet: pending delayed messages and half messages. They are not indexed, so a
+ * search scans them up to a limit: first the half messages, then the timers by due time.
  */
 import type { Millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -14,24 +14,24 @@ import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import { hasId } from './message-words.ts'
 
-/** So many are looked at before others get their turn. */
+/** A search yields to the event loop after this many messages. */
 const SLICE_MESSAGES = 256
 const FIRST_TIMER: TimerPosition = { dueMs: 0, timerId: 0 }
 
-/** A message that waits. */
+/** A pending delayed message or a half message. */
 export interface WaitingMessage {
   readonly topic: string
   /** Header and raw bytes. */
   readonly stored: Uint8Array
-  /** When it comes; of a half message when its producer is asked next, or since when nobody is. */
+  /** The due time. For a half message: the time of its next check, or when it was parked. */
   readonly dueMs: number
   /** Empty unless it is a half message. */
   readonly transactionId: string
-  /** Of a half message: nobody is asked any more. */
+  /** For a half message: its transaction is no longer checked. */
   readonly parked: boolean
 }
 
-/** `unseen`: so many more wait that were not looked at. */
+/** `unseen` is the number of pending messages that were not examined. */
 export interface WaitingAnswer {
   readonly found: WaitingMessage | undefined
   readonly unseen: number
@@ -77,7 +77,7 @@ export class WaitingMessages {
     this.#options = options
   }
 
-  /** The message with this id, of one topic or of all (`null`). When the signal aborts the search ends where it is. */
+  /** The message with this id, in one topic or in all (`null`). An abort ends the search early, without an error. */
   async byId(id: string, topic: string | null, signal: AbortSignal): Promise<WaitingAnswer> {
     const { view, reader, clock } = this.#options
     const topicId = topic === null ? undefined : view.topic(topic)?.id

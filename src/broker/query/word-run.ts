@@ -1,6 +1,6 @@
 /**
- * Words that wait in memory until there are enough of them for the rows of a run: an own row for each word would
- * cost LevelDB more than all the rest of a message costs. Pure.
+ * Buffers index words in memory until they fill a run. One LevelDB row per word would cost more than all other work for
+ * a message. Pure.
  */
 import { queueOffset } from '../../base/brand.ts'
 import type { KvWrite } from '../../base/ports.ts'
@@ -25,12 +25,11 @@ export class WordRun {
     return this.#size
   }
 
-  /** Whether so many words have room. */
   hasRoom(words: number): boolean {
     return this.#size + words <= this.#hashes.length
   }
 
-  /** There is room. Words of a queue come in the order of its messages. */
+  /** The caller checks `hasRoom` first, and adds the words of a queue in offset order. */
   add(hash: number, queue: QueueNumber, offset: number): void {
     this.#hashes[this.#size] = hash
     this.#queues[this.#size] = queue
@@ -39,7 +38,7 @@ export class WordRun {
     this.#size++
   }
 
-  /** The places of the words with this hash, the newest first. */
+  /** The locations of the words with this hash, the newest first. */
   find(hash: number): MessagePlace[] {
     const places: MessagePlace[] = []
     for (let i = this.#size - 1; i >= 0; i--) {
@@ -49,7 +48,7 @@ export class WordRun {
     return places
   }
 
-  /** What it takes to store the words as this run: the run row, then every words row, the empty ones too. */
+  /** The writes that store the words as this run: the run row, then every words row, including empty ones. */
   writes(run: number): KvWrite[] {
     const counts = new Uint32Array(WORD_ROWS)
     for (let i = 0; i < this.#size; i++) {

@@ -1,9 +1,9 @@
-/** Halving over queue offsets. */
+/** Binary search over queue offsets. */
 import { queueOffset, type QueueOffset } from '../../base/brand.ts'
 
 /**
- * The first offset of [start, end) for which `holds`, `end` when there is none. `holds` must be true for all
- * offsets behind one for which it is.
+ * The first offset in [start, end) for which `holds` is true, or `end` if there is none. `holds` must be monotonic:
+ * once true, it is true for all later offsets.
  */
 export async function binarySearch(
   start: QueueOffset,

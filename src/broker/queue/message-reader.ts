@@ -1,4 +1,4 @@
-/** Finds messages by queue and offset: pointer from a page, bytes from the log, from memory where possible. */
+/** Reads messages by queue and offset: the pointer from a page, the bytes from the log, from memory if possible. */
 import type { QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Pointer, QueueEntry, QueueNumber } from '../machine/commands.ts'
@@ -26,8 +26,8 @@ export class MessageReader {
   }
 
   /**
-   * As `cachedPointer`, for many messages of the same queues. Good until other work runs, since it keeps the page of each
-   * queue that it found last: to look for it again would cost more than to read a pointer in it.
+   * As `cachedPointer`, for many messages of the same queues. It keeps the last page of each queue, because finding a
+   * page costs more than reading a pointer. Valid only until the caller yields.
    */
   cachedPointers(): (queue: QueueNumber, offset: QueueOffset) => Pointer | undefined {
     const pages = new Map<QueueNumber, Uint8Array>()
@@ -45,8 +45,8 @@ export class MessageReader {
   }
 
   /**
-   * The pointer, from the disk if need be; `undefined` when retention has taken the message away. Throws
-   * DATA_DAMAGED when the table lacks it.
+   * The pointer, from disk if necessary; `undefined` if retention has deleted the message. Throws DATA_DAMAGED if the
+   * table lacks it.
    */
   async pointer(queue: QueueNumber, offset: QueueOffset): Promise<Pointer | undefined> {
     const cached = this.cachedPointer(queue, offset)
@@ -61,7 +61,7 @@ export class MessageReader {
     return this.#aboveFloor(queue, offset, await this.pointer(queue, offset))
   }
 
-  /** What the page holds of a message, if it is in memory. */
+  /** The page entry of a message, if it is in memory. */
   cachedEntry(queue: QueueNumber, offset: QueueOffset): QueueEntry | undefined {
     const inMachine = this.#view.entryInMemory(queue, offset)
     if (inMachine !== undefined) return inMachine
@@ -69,7 +69,7 @@ export class MessageReader {
     return page === undefined || page === null ? undefined : this.#view.entryInPage(page, offset)
   }
 
-  /** What the page holds of a message. Otherwise as `pointer`. */
+  /** As `pointer`, for the page entry of a message. */
   async entry(queue: QueueNumber, offset: QueueOffset): Promise<QueueEntry | undefined> {
     const inMachine = this.#view.entryInMemory(queue, offset)
     if (inMachine !== undefined) return inMachine
@@ -78,7 +78,7 @@ export class MessageReader {
     return inMemory ?? this.#found(queue, offset, page && this.#view.entryInPage(page, offset))
   }
 
-  /** The stored message, if the log has it in memory. To be read at once and not to be kept. */
+  /** The stored message, if the log has it in memory. Use it immediately and do not keep it. */
   glance(pointer: Pointer): Uint8Array | undefined {
     return this.#log.bytes.glance(pointer.position, pointer.size)
   }
@@ -90,14 +90,14 @@ export class MessageReader {
   }
 
   /**
-   * The stored message of an offset, whose pointer may be known; `undefined` when its bytes are below the floor.
-   * A message that is moved up while it is read is read at its new place.
+   * The stored message at an offset; `undefined` if its bytes are below the floor. `known` is its pointer, if the
+   * caller has it. A message that is moved up during the read is read at its new position.
    */
   read(queue: QueueNumber, offset: QueueOffset, known?: Pointer): Promise<Uint8Array | undefined> {
     return this.#readBy((pointer) => this.message(pointer), queue, offset, known)
   }
 
-  /** As `read`, for who reads it at once: when the caller has given the loop back, the bytes may be others. Cheaper. */
+  /** A cheaper `read` whose bytes are valid only until the caller yields to the event loop. */
   skim(queue: QueueNumber, offset: QueueOffset, known?: Pointer): Promise<Uint8Array | undefined> {
     const skim = ({ position, size }: Pointer): Promise<Uint8Array> => this.#log.bytes.skim(position, size)
     return this.#readBy(skim, queue, offset, known)

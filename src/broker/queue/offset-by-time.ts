@@ -1,4 +1,4 @@
-/** Finds a queue's first message that was stored, or came into the queue if that was later, at or after a time. */
+/** Finds the first message that entered a queue at or after a given time. */
 import type { Millis, QueueOffset } from '../../base/brand.ts'
 import { binarySearch } from './binary-search.ts'
 import type { QueueNumber } from '../machine/commands.ts'
@@ -17,12 +17,12 @@ export async function offsetByTime(
     if (entry !== undefined && entry.sinceSeconds > 0) return entry.sinceSeconds >= Math.floor(time / 1000)
     const stored = await reader.read(queue.queue, offset)
     const header = stored && readStoredHeader(stored)
-    // What retention took away meanwhile was older than anything that is asked for.
+    // A message that retention deleted meanwhile counts as older than any requested time.
     return stored !== undefined && (header === undefined || header.storedAtMs >= time)
   })
 }
 
-/** When a message was stored, or came into the queue if that was later; `undefined` if it cannot be read. */
+/** When a message entered its queue, which can be after its store time; `undefined` if it is unreadable. */
 export async function entryTimeOf(
   reader: MessageReader,
   queue: QueueNumber,

@@ -1,4 +1,4 @@
-/** Reads texts out of stored messages. The facade has checked the bytes before they were stored. Pure. */
+/** Reads string fields of stored messages. The front end validated the bytes before they were stored. Pure. */
 import { utf8Text } from '../../base/bytes.ts'
 import { WIRE_BYTES, WireError, WireReader } from '../../base/wire.ts'
 import { readStoredHeader } from '../machine/queue/stored-message.ts'
@@ -10,7 +10,7 @@ const NAME_FIELD = 2
 const MESSAGE_ID_FIELD = 3
 const LITE_TOPIC_FIELD = 21
 
-/** The id that its sender gave a message; `undefined` when the bytes are no message. */
+/** The id that the producer assigned; `undefined` if the bytes are not a message. */
 export function messageIdOf(stored: Uint8Array): string | undefined {
   return systemText(stored, MESSAGE_ID_FIELD)
 }
@@ -20,7 +20,7 @@ export function liteTopicOf(stored: Uint8Array): string {
   return systemText(stored, LITE_TOPIC_FIELD) ?? ''
 }
 
-/** The topic that a message was sent to; `undefined` when the bytes are no message. */
+/** The topic that a message was sent to; `undefined` if the bytes are not a message. */
 export function topicOf(stored: Uint8Array): string | undefined {
   const header = readStoredHeader(stored)
   if (header === undefined) return undefined
@@ -40,7 +40,7 @@ function textIn(bytes: Uint8Array, start: number, end: number, field: number): s
   return range === undefined ? undefined : utf8Text(bytes.subarray(range[0], range[1]))
 }
 
-/** The last field of this number that has bytes. */
+/** The value range of the last length-delimited field with this number. */
 function rangeIn(
   bytes: Uint8Array,
   start: number,

@@ -1,14 +1,14 @@
 /**
- * Refuses sends before the disk is at its end. Reading, acknowledging, elections and retention go on with what
- * the reserve leaves; sends are taken again when retention has made room. A follower takes no more of the log when
- * nearly nothing of the reserve is left, since a write that fails would end it.
+ * Refuses sends before the disk is full. Reads, acknowledgements, elections and retention continue within the reserve,
+ * and sends resume when retention has freed space. A follower accepts no more entries when the reserve is nearly used
+ * up, because a failed write would stop it.
  */
 import { BrokerError } from '../../base/errors.ts'
 import { JobHealth } from '../../base/job-health.ts'
 import type { Clock, Disk, Logger } from '../../base/ports.ts'
 
 const CHECK_EVERY_MS = 1_000
-/** A follower takes no entries while less of its reserve is left. */
+/** A follower accepts no entries while less than this share of its reserve is free. */
 const LAST_SHARE = 1 / 16
 
 export class DiskGuard {
@@ -33,13 +33,13 @@ export class DiskGuard {
     return { freeBytes: this.#freeBytes, totalBytes: this.#totalBytes, reserveBytes: this.#reserveBytes }
   }
 
-  /** `space` for the leader, which may ask before `start` and would take an unmeasured disk for an empty one. */
+  /** `space` for the leader, which may ask before `start` and would mistake an unmeasured disk for an empty one. */
   async measuredSpace(): Promise<DiskGuard['space']> {
     if (this.#totalBytes === 0) await this.#check()
     return this.space
   }
 
-  /** The size of the disk; endless while it could not be read. */
+  /** The size of the disk; Infinity until it has been measured. */
   get totalBytes(): number {
     return this.#totalBytes === 0 ? Number.POSITIVE_INFINITY : this.#totalBytes
   }
@@ -48,12 +48,12 @@ export class DiskGuard {
     return this.#freeBytes < this.#reserveBytes
   }
 
-  /** Is there room for more of the log, whoever asks for it? */
+  /** Whether there is space for any further log entry. */
   get hasRoom(): boolean {
     return this.#freeBytes >= LAST_SHARE * this.#reserveBytes
   }
 
-  /** Looks once and then every second. */
+  /** Checks now and then every second. */
   async start(): Promise<void> {
     await this.#check()
     this.#cancelTimer = this.#clock.timer(CHECK_EVERY_MS, () => void this.start())

@@ -1,22 +1,22 @@
-/** How far the retention floor may rise when members are behind. Positions and sizes are bytes of the log. */
+/** Computes how far the retention floor may rise when members lag. Positions and sizes are in bytes of the log. */
 
 export interface FloorWish {
-  /** Where the floor would be if every member had everything: the start of a segment. */
+  /** The floor if no member lagged: the start of a segment. */
   readonly target: number
-  /** Where the floor is, or the log begins: it never goes below. */
+  /** The lower bound: the current floor, or the start of the log. */
   readonly least: number
-  /** Up to here every member holds the log. */
+  /** Every member has the log up to this position. */
   readonly sharedEnd: number
   readonly segmentBytes: number
-  /** So much more is kept for members that are behind. */
+  /** Extra log that is retained for lagging members. */
   readonly awayBytes: number
-  /** It goes no further at once. Rule: not below `least`. */
+  /** The upper bound of one step. Rule: not below `least`. */
   readonly stepEnd: number
 }
 
 /**
- * The start of the first segment that stays. The newest segment that every member holds stays as long as that asks
- * for no more than `awayBytes` beyond the target; who lacks more than that gets a state (dledger/state).
+ * The start of the first retained segment. The newest segment that every member has is retained if that costs at most
+ * `awayBytes` beyond the target. A member that lags further gets a state transfer (dledger/state).
  */
 export function floorTarget(wish: FloorWish): number {
   const { target, least, sharedEnd, segmentBytes, awayBytes, stepEnd } = wish

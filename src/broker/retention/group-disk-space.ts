@@ -1,9 +1,9 @@
 /**
- * The room on the disks of the whole group, as its leader knows it. What is committed needs the disks of a majority, so
- * sends are refused before a majority is without its reserve. A member that is nearly at the end of its disk gets no more
- * of the log while the others suffice: it lives on, and goes on where it stopped when it has room again. When they do not,
- * the last part of the reserve is kept for what frees room: a follower without it takes no entries (`disk-guard.ts`), and
- * then not even retention could go on.
+ * The leader's view of free disk space across the group. A commit needs the disks of a majority, so sends are refused
+ * unless a majority has its reserve. While the others form a majority, a member with a nearly full disk is spared: it
+ * gets no more entries, stays up, and catches up when it has space again. Otherwise the last part of the reserve is
+ * kept for commands that free space. A follower without that part accepts no entries (`disk-guard.ts`), which would
+ * block even retention.
  */
 import { rethrowInvariant } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
@@ -13,24 +13,24 @@ import type { DiskGuard } from './disk-guard.ts'
 import { freesSpace } from '../machine/index.ts'
 
 const ASK_EVERY_MS = 1_000
-/** A member with less of its reserve left is spared. */
+/** A member with less than this share of its reserve free is spared. */
 const SPARED_SHARE = 1 / 4
-/** While a majority has less of its reserve left, the log takes only what frees room. */
+/** Unless a majority has this share of its reserve free, the log accepts only commands that free space. */
 const KEPT_SHARE = 1 / 8
 const MIB = 1024 * 1024
 
-/** The disk of a member's data folder. */
+/** The disk of a member's data directory. */
 export interface DiskSpace {
   readonly freeBytes: number
   /** Sends are refused while less is free. */
   readonly reserveBytes: number
 }
 
-/** The disks of the others. */
+/** The disk space of the other members. */
 export interface PeerSpaces {
-  /** Who is in the group beside this member, as it is now. */
+  /** The other current members. */
   peers(): readonly NodeId[]
-  /** Rejects when the member does not answer, with NOT_IMPLEMENTED when its program is too old to say. */
+  /** Rejects if the member does not answer, and with NOT_IMPLEMENTED if its version does not support the call. */
   ask(peer: NodeId): Promise<DiskSpace>
 }
 
@@ -50,7 +50,7 @@ export class GroupDiskSpace {
   /** Rule: only with a refusal. */
   #isAtEnd = false
   #spared: ReadonlySet<NodeId> = new Set()
-  /** Counts the times that this member began or ceased to lead: a round of another time changes nothing. */
+  /** Incremented at each leadership change, so that the result of a stale round is discarded. */
   #life = 0
   #cancelTimer: () => void = () => undefined
 
@@ -58,28 +58,27 @@ export class GroupDiskSpace {
     this.#options = options
   }
 
-  /** Why sends are refused for the sake of other members' disks; `null` when they are not. */
+  /** Why sends are refused because of the group's disks; `null` if they are not. */
   get refusal(): string | null {
     return this.#refusal
   }
 
-  /** Is what is left kept for what frees room? Whoever proposes anything else by itself waits until it is not. */
+  /** Whether only commands that free space are accepted. Other background jobs pause meanwhile. */
   get isAtEnd(): boolean {
     return this.#isAtEnd
   }
 
-  /** Why a command, an encoded one, may not stand in the log now; `null` when it may. */
+  /** The error for a command that must not enter the log now; otherwise `null`. */
   refusalOf(command: { readonly chunks: readonly Uint8Array[] }): BrokerError | null {
     if (!this.#isAtEnd || freesSpace(command)) return null
     return new BrokerError('DISK_FULL', `${this.#refusal}; what is left is kept for retention`)
   }
 
-  /** Who gets nothing more for now; never the leader itself. */
+  /** The members that currently get no entries. Never includes the leader. */
   get spared(): ReadonlySet<NodeId> {
     return this.#spared
   }
 
-  /** Is this member one of them? */
   spares(peer: NodeId): boolean {
     return this.#spared.has(peer)
   }
@@ -90,7 +89,7 @@ export class GroupDiskSpace {
     if (this.#refusal !== null) throw new BrokerError('DISK_FULL', this.#refusal)
   }
 
-  /** This member leads: it asks the others now and every second. */
+  /** Called when this member becomes the leader. Polls the other members now and every second. */
   start(): void {
     void this.#round(++this.#life)
   }
@@ -116,7 +115,7 @@ export class GroupDiskSpace {
     this.#cancelTimer = clock.timer(ASK_EVERY_MS, () => void this.#round(life))
   }
 
-  /** Who does not answer is counted on for nothing. */
+  /** A member that did not answer does not count toward a majority. */
   #judge(known: ReadonlyMap<NodeId, DiskSpace>): void {
     const { ownId, spaces } = this.#options
     const voters = this.#options.voters()
@@ -128,7 +127,7 @@ export class GroupDiskSpace {
     const low = lowVoters(1)
     this.#refusal = low.length === 0 || suffice(1) ? null : noRoom(low, known)
     this.#isAtEnd = lowVoters(KEPT_SHARE).length > 0 && !suffice(KEPT_SHARE)
-    // Who starts again and does not answer yet would get all at once that it has no room for.
+    // A silent member stays spared, or after a restart it would get a backlog that it has no space for.
     const silent = spaces.peers().filter((id) => this.#spared.has(id) && !known.has(id))
     const spared = suffice(SPARED_SHARE) ? [...without(SPARED_SHARE), ...silent] : []
     this.#spared = new Set(spared.filter((id) => id !== ownId))

@@ -1,4 +1,4 @@
-/** Finds where the queues begin above a rising floor, and has what stands before deleted from the tables. */
+/** Finds each queue's new minimum offset for a rising floor, and proposes the deletion of earlier pointers. */
 import { millis, queueOffset, type LogPosition, type Millis, type QueueOffset } from '../../base/brand.ts'
 import { QUEUE_PAGE_POINTERS } from '../../base/limits.ts'
 import type { Logger } from '../../base/ports.ts'
@@ -14,7 +14,7 @@ import { binarySearch } from '../queue/binary-search.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
 
-/** Each queue of a command costs a look at every group. */
+/** Applying a trim visits every group for each queue. */
 const QUEUES_PER_COMMAND = 32
 
 /** A floor: its position, and the log time of the first entry at or after it. */
@@ -45,8 +45,8 @@ export class QueueTrimmer {
   }
 
   /**
-   * Lets every queue begin with the first message that entered it after `floor`. A group's dead letter and retry topics
-   * begin with the first that entered at `deadSince` or later, but not with expired retries that the group has taken.
+   * Trims every queue to the first message that entered it after `floor`. A group's dead letter and retry topics are
+   * trimmed to the first that entered at or after `deadSince`, and past expired retries that the group has taken.
    * Returns the expired messages that they keep.
    */
   async trim(floor: FloorMark, deadSince: Millis): Promise<ExpiredRange[]> {
@@ -89,14 +89,14 @@ export class QueueTrimmer {
     return first
   }
 
-  /** The offset before which a group has taken every message. What it still has in flight is moved on that account. */
+  /** The offset before which a group has taken every message. Those still in flight are moved up separately. */
   #takenEnd(group: string, { queue }: QueueView): number {
     const id = this.#view.group(group)?.id
     if (id === undefined) return 0
     return this.#view.consumer(id, queue)?.cursor ?? this.#view.pullOffset(id, queue)?.offset ?? 0
   }
 
-  /** Lets the queues of topics with a retention of their own begin with what was stored within it. */
+  /** Trims the topics that have their own retention time. */
   async trimTopics(now: Millis): Promise<void> {
     const queues: Trim['queues'][number][] = []
     for (const [topic, queue] of this.#queues()) {
@@ -115,7 +115,7 @@ export class QueueTrimmer {
     }
   }
 
-  /** Says which groups miss messages by it. */
+  /** Proposes a trim, and logs the groups that miss messages because of it. */
   async #propose(queues: Trim['queues']): Promise<void> {
     const before = this.#missed(queues)
     await proposeUntilFinished(this.#log, { type: 'trim', queues })
@@ -126,7 +126,7 @@ export class QueueTrimmer {
     }
   }
 
-  /** How many messages groups have missed in queues, by what a person calls these places. */
+  /** The count of missed messages, by a readable label of group and queue. */
   #missed(queues: Trim['queues']): Map<string, number> {
     const missed = new Map<string, number>()
     for (const { queue } of queues) {
@@ -140,7 +140,7 @@ export class QueueTrimmer {
     return missed
   }
 
-  /** Deletes the pages before the minimum of each queue, as far as nothing needs them. */
+  /** Deletes the pages before the minimum of each queue, unless they are still needed. */
   async dropPages(): Promise<void> {
     for (const [, queue] of this.#queues()) {
       const endPage = Math.floor(queue.minOffset / QUEUE_PAGE_POINTERS)
@@ -154,7 +154,7 @@ export class QueueTrimmer {
     }
   }
 
-  /** A picture of all queues, since topics may come and go while it is walked. */
+  /** A snapshot of all queues, because topics may be created or deleted during the iteration. */
   #queues(): [TopicView, QueueView][] {
     const found: [TopicView, QueueView][] = []
     for (const topic of this.#view.topics()) {
@@ -170,7 +170,7 @@ export class QueueTrimmer {
   }
 }
 
-/** Whether a message whose bytes are older came at or after a time; one of the same second did. */
+/** Whether a late pointer entered its queue at or after `time`, compared in whole seconds. */
 function cameSince({ sinceSeconds }: QueueEntry, time: Millis): boolean {
   return sinceSeconds >= Math.floor(time / 1000)
 }

@@ -13,7 +13,7 @@ type LiveSend = Pick<SendRequest, 'messageTypes' | 'count' | 'bytes'>
 export class RetainedBudget {
   readonly #view: MachineView
   readonly #bytesMax: () => number
-  /** Of the sends under way. */
+  /** The totals of the sends in progress. */
   #timers = 0
   #bytes = 0
 
@@ -23,14 +23,14 @@ export class RetainedBudget {
     this.#bytesMax = bytesMax
   }
 
-  /** Runs a send. Throws LIMIT_REACHED for delayed and half messages when no more may be kept. */
+  /** Runs a send. Throws LIMIT_REACHED for delayed and half messages if the budget is exhausted. */
   admit<T>({ messageTypes, count, bytes }: LiveSend, send: () => Promise<T>): Promise<T> {
     const isDelayed = messageTypes.has(MESSAGE_TYPE_DELAY)
     if (!isDelayed && !messageTypes.has(MESSAGE_TYPE_TRANSACTION)) return send()
     return this.#run(isDelayed ? count : 0, bytes, send)
   }
 
-  /** Runs an append to a ledger. Throws LIMIT_REACHED when no more may be kept. */
+  /** Runs an append to a ledger. Throws LIMIT_REACHED if the budget is exhausted. */
   async admitEntries<T>(bytes: number, append: () => Promise<T>): Promise<T> {
     return this.#run(0, bytes, append)
   }

@@ -19,16 +19,15 @@ const REVIEW_EVERY_MS = 1_000
  */
 const STAMP_EVERY_MS = 2_000
 
-/** What `RetentionGrace` needs. */
 export interface RetentionGraceOptions {
   readonly config: RetentionConfig
   readonly view: MachineView
   readonly log: ReplicatedLog
   readonly clock: Clock
   readonly logger: Logger
-  /** Log time now. */
+  /** The current log time. */
   readonly now: () => Millis
-  /** How much of the latest `now()` nobody led. A new leader knows this before the log does. */
+  /** The leaderless time included in the latest `now()`. A new leader knows it before the log records it. */
   readonly pausedMs: () => number
   /** The sum of all steps back of log time. They neither shorten nor prolong a grace period. */
   readonly setBackMs: () => number
@@ -59,7 +58,7 @@ export class RetentionGrace {
     return this.#rounds.health
   }
 
-  /** This member leads from now on. */
+  /** Called when this member becomes the leader. */
   start(): void {
     this.#rounds.start()
   }

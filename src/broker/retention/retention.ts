@@ -1,12 +1,12 @@
 /**
- * Moves the retention floor on the leader: when the oldest segment is older than the retention time, or the log
- * is larger than the retention size. What RocketMQ calls fileReservedTime, decided once for all members.
+ * Raises the retention floor on the leader when the oldest segment exceeds the retention time or the log exceeds the
+ * retention size. This is RocketMQ's fileReservedTime, decided once for all members.
  *
- * Rule: a message is removed only when the floor passes the point at which it entered its queue, or when the retention of
- * its topic is over. Every age is measured against `expiryTime`, so nothing is old during a grace period.
+ * Rule: a message is removed only when the floor passes the point at which it entered its queue, or when its topic's
+ * retention time expires. Every age is measured against `expiryTime`, so nothing expires during a grace period.
  *
- * A round walks the steps of docs/reference/machine-formats.md, "The retention floor". Each step is a command, and each
- * can be done again: a round that breaks off is begun anew, here or by the next leader.
+ * A round follows the steps in docs/reference/machine-formats.md, "The retention floor". Each step is an idempotent
+ * command, so this leader or the next one restarts an interrupted round.
  */
 import { type LogPosition, millis, type Millis } from '../../base/brand.ts'
 import type { RetentionConfig } from '../../config/config.ts'
@@ -42,13 +42,13 @@ export interface RetentionOptions {
   readonly logger: Logger
   /** The time against which ages are measured: log time, or 0 during a grace period. */
   readonly expiryTime: () => Millis
-  /** The floor was passed: what waited for it can go on. */
+  /** Called after the floor has risen, to resume work that waited for it. */
   readonly passed: () => void
 }
 
-/** Another machine in the same log, whose bytes are kept whatever their age. */
+/** Moves up the data of an embedded state machine, which is retained regardless of age. */
 export interface PartMover {
-  /** Has what the machine needs from below a position appended again. What changed meanwhile may be left. */
+  /** Re-appends the data that the machine needs from below `target`. Data that changed meanwhile may remain. */
   moveAbove(target: LogPosition): Promise<void>
 }
 
@@ -58,7 +58,7 @@ export class Retention {
   readonly #late: LatePointers
   #ledgers: PartMover | null = null
   #isHeldByLedgers = false
-  /** The floor moves up a step, and there may be more to go behind it. */
+  /** This round's target was capped by `#stepEnd`, so another step may follow. */
   #isStep = false
   #givenUp = 0
 
@@ -69,7 +69,7 @@ export class Retention {
     const round = async (): Promise<void> => {
       const before = options.view.losses()
       try {
-        // A step at a time, so that what was moved up needs room beside no more than a segment of what goes.
+        // One step at a time, so that at most one segment of data exists both as original and as moved copy.
         while (await this.#round());
       } finally {
         this.#logLosses(before)
@@ -90,22 +90,22 @@ export class Retention {
     return this.#rounds.health
   }
 
-  /** Without it the floor stays below what ledgers hold. */
+  /** Without a mover, the floor stays below the oldest ledger entry. */
   moveLedgersBy(mover: PartMover): void {
     this.#ledgers = mover
   }
 
-  /** This member leads from now on. */
+  /** Called when this member becomes the leader. */
   start(): void {
     this.#rounds.start()
   }
 
-  /** On the leader: more of the log would go if no ledger had an entry that old, and none can be moved yet. */
+  /** On the leader: ledger entries that cannot be moved yet keep the floor from rising. */
   get isHeldByLedgers(): boolean {
     return this.#isHeldByLedgers
   }
 
-  /** Messages in flight or parked that had no room to be moved up while this member led, once for each group. */
+  /** Messages in flight or parked that were lost for lack of move budget under this leader, counted per group. */
   get givenUp(): number {
     return this.#givenUp
   }
@@ -115,7 +115,7 @@ export class Retention {
     this.#rounds.stop()
   }
 
-  /** True when there is more to do at once. */
+  /** True if another round should follow immediately. */
   async #round(): Promise<boolean> {
     const { view, log, reader, logger, passed } = this.#options
     this.#isStep = false
@@ -132,7 +132,7 @@ export class Retention {
         stampMs: await earliestStamp(this.#options.kept.bodiesFrom(target), view),
       }
       const budget = { bytes: this.#budgetBytes, count: STRANDED_MAX }
-      // Before the floor rises, since from then on nothing fires from below.
+      // Timers move first, because none can fire from below a rising floor.
       await new TimerMover(view, log, reader).move(target)
       await log.propose(encodeCommand({ type: 'floor', rising: target, position: floor }))
       const mover = new MessageMover(view, log, reader, target, await trimmer.trim(mark, since))
@@ -174,7 +174,7 @@ export class Retention {
     }
   }
 
-  /** What groups need and would lose for lack of budget if the floor were passed now. An ack on its way is not seen. */
+  /** Counts the needed messages that raising the floor now would lose for lack of budget. Ignores acks in flight. */
   async #countLeftBelow(target: LogPosition, since: Millis): Promise<number> {
     const { view, reader } = this.#options
     let count = 0
@@ -193,14 +193,14 @@ export class Retention {
     logger.warn(facts, 'retention had no room for messages that groups still needed')
   }
 
-  /** Groups had got these once; that is not counted as missed. */
+  /** Logs abandoned messages. Their groups received them once, so they do not count as missed. */
   #sayLeft(since: Millis): void {
     const { view, logger } = this.#options
     const messages = [...view.stranded()].length - [...view.stranded(since)].length
     if (messages > 0) logger.warn({ messages }, 'retention takes messages that no consumer came for again')
   }
 
-  /** Moves entries of ledgers up. False when some are still below: then the next round goes on. */
+  /** Moves ledger entries up. False if some remain below `target`; the next round then continues. */
   async #isFreeOfLedgers(target: LogPosition): Promise<boolean> {
     const { view } = this.#options
     if ((view.neededByPart ?? target) < target) await this.#ledgers?.moveAbove(target)
@@ -230,8 +230,8 @@ export class Retention {
   }
 
   /**
-   * The start of the first segment that stays. The newest segment always stays, and for members that are behind so
-   * much more as the configuration says: who lacks more gets a state (dledger/state).
+   * The start of the first retained segment. The newest segment is always retained, as is up to `awayBytes` more for
+   * lagging members. A member that lags further gets a state transfer (dledger/state).
    */
   async #target(floor: LogPosition): Promise<LogPosition> {
     const { config, kept } = this.#options
@@ -247,8 +247,8 @@ export class Retention {
   }
 
   /**
-   * So far ledgers are moved up at once: what is appended again for it and what it frees are both in the log for a while,
-   * so no more than about a segment.
+   * The end of one step of moving ledger entries up. Originals and copies coexist in the log for a while, so a step
+   * covers about one segment.
    */
   get #stepEnd(): number {
     const { kept, view } = this.#options
@@ -258,7 +258,7 @@ export class Retention {
     return needed - (needed % segmentBytes) + segmentBytes
   }
 
-  /** The same, if all members had everything. */
+  /** As `#target`, ignoring lagging members and the step limit. */
   async #ownTarget(floor: LogPosition): Promise<number> {
     const { config, kept, expiryTime, view } = this.#options
     const { start, end, segmentBytes } = kept.span
@@ -279,9 +279,9 @@ export class Retention {
   }
 
   /**
-   * The size that the log may have. Twice what is kept whatever its age, if that is more, so that of what goes half at
-   * most is appended again: it may be more than was admitted when the configuration was changed.
-   * Copies beyond the move budget come on top, so that they do not push other messages out of the log.
+   * The size limit of the log. It is at least twice the data that is retained regardless of age, so that at most half
+   * of what is deleted must be re-appended; after a configuration change, that data can exceed its admission limit.
+   * Copies beyond the move budget are added on top, so that they do not push other messages out of the log.
    */
   #bytesMax(configured: number): number {
     const { movedBytes } = this.#options.view
@@ -289,7 +289,7 @@ export class Retention {
     return Math.max(configured, 2 * (this.#pinnedBytes + budgeted)) + movedBytes - budgeted
   }
 
-  /** Log time of the first entry at or behind a position that has one. Everything before is as old or older. */
+  /** The log time of the first timestamped entry at or after a position. All earlier entries are at least as old. */
   async #stampFrom(position: number): Promise<Millis | undefined> {
     for await (const body of this.#options.kept.bodiesFrom(position as LogPosition)) {
       const stamp = timesOf(body)?.stampMs

@@ -1,4 +1,4 @@
-/** What a leader does for delayed messages beside storing them: it checks that they can wait, and recalls them. */
+/** The leader's admission check for delayed messages, and their recall. */
 import { BrokerError } from '../../base/errors.ts'
 import { CLOCKS_AGREE_MS } from '../clock/agreed-time.ts'
 import type { LeaderClock } from '../clock/leader-clock.ts'
@@ -11,7 +11,7 @@ import type { MachineView, TopicView } from '../machine/view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import type { TimerMetrics } from './timer-metrics.ts'
 
-/** A timer that moves each time it was read: never but when retention works on it. */
+/** Attempts of a recall whose timer changes after each read, which happens only while retention moves it. */
 const READS_MAX = 10
 /** Allowance for the time between the admission of a send and the stamp of its entry. */
 const STAMP_DELAY_MS_MAX = 60_000
@@ -46,7 +46,7 @@ export class MessageRecall {
     )
   }
 
-  /** Takes a waiting message back. Errors as in `LeaderOperations.recall`. */
+  /** Cancels a pending delayed message. Errors as in `LeaderOperations.recall`. */
   async recall(topic: TopicView, request: RecallRequest): Promise<void> {
     if (!acceptedTypes(topic.messageType).includes(MESSAGE_TYPE_DELAY)) {
       throw new BrokerError('WRONG_MESSAGE_TYPE', `topic ${topic.name} takes no delayed messages`)
@@ -54,7 +54,7 @@ export class MessageRecall {
     await this.recallInAnyTopic(topic, request)
   }
 
-  /** As `recall`, for classic producers, whose delayed messages a topic of any type takes. */
+  /** As `recall`, for classic producers, which can send delayed messages to a topic of any type. */
   async recallInAnyTopic(
     topic: TopicView,
     { requestKey, topicId, timer: name }: RecallRequest,
@@ -91,7 +91,7 @@ function requireTopic(topic: TopicView, topicId: number): void {
   throw new BrokerError('ILLEGAL_OPERATION', `the recall handle is not one of topic ${topic.name}`)
 }
 
-/** Is one of the stored messages a delayed one that is due after `afterMs` and by `lastMs`? */
+/** Whether any of the stored messages is delayed and due in `(afterMs, lastMs]`. */
 function hasDueBetween(stored: Uint8Array, afterMs: number, lastMs: number): boolean {
   let at = 0
   for (let header = readStoredHeader(stored); header !== undefined; header = readStoredHeader(stored, at)) {

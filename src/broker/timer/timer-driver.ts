@@ -1,7 +1,7 @@
 /**
- * Gives delayed messages their places in queues when their time has come, on the leader. It keeps the timers that are
- * due next in memory, takes more from the table when they run out, and sleeps until the earliest. While messages wait
- * and nothing else happens it moves log time on now and then.
+ * Enqueues delayed messages when they are due, on the leader. It keeps the next timers in memory, loads more from the
+ * table when they run out, and sleeps until the earliest. While timers are pending and the log is idle, it advances log
+ * time periodically.
  */
 import { JobHealth } from '../../base/job-health.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
@@ -17,12 +17,12 @@ import { TimerWindow, WINDOW_TIMERS } from './timer-window.ts'
 /** Timers that one command fires. */
 const FIRED_MAX = 512
 const SLEEP_MS_MIN = 2
-/** Log time may run faster than the clock that wakes, by 10 %: sleeps that are longer are cut by as much. */
+/** Log time can run 10% faster than the monotonic clock, so longer sleeps are shortened accordingly. */
 const SLEEP_WHOLE_MS_MAX = 20
 const FASTEST = 1.1
-/** What could not be fired is tried again after this long. */
+/** The retry delay for timers that could not be fired. */
 const AGAIN_MS = 50
-/** Log time is moved on this often while the next timer is near, and while it is far. */
+/** How often log time is advanced while the next timer is near, and while it is far. */
 const ADVANCE_MS = 1_000
 const ADVANCE_FAR_MS = 60_000
 
@@ -40,7 +40,7 @@ export class TimerDriver {
   readonly health: JobHealth
   readonly #options: TimerDriverOptions
   #window = new TimerWindow()
-  /** What was made while rows are read from the table; `null` while none are. */
+  /** Timers that were created during a table scan; `null` outside a scan. */
   #madeMeanwhile: Timer[] | null = null
   #cancelTimer: (() => void) | null = null
   #wakeAt = Number.POSITIVE_INFINITY
@@ -61,7 +61,7 @@ export class TimerDriver {
     return nextDue === undefined ? 0 : Math.max(0, this.#options.time.dueTime() - nextDue)
   }
 
-  /** This member leads from now on. */
+  /** Called when this member becomes the leader. */
   start(): void {
     this.#running = true
     this.#window = new TimerWindow()
@@ -75,12 +75,12 @@ export class TimerDriver {
     this.#sleepUntil(Number.POSITIVE_INFINITY)
   }
 
-  /** Log time jumped, or what could not be fired before can be now. */
+  /** Schedules an immediate run, because log time stepped or blocked timers can now fire. */
   poke(): void {
     if (this.#running) this.#sleepUntil(this.#options.clock.mono())
   }
 
-  /** Timers were made or moved by applied entries. */
+  /** Applied entries created or moved these timers. */
   made(timers: readonly Timer[]): void {
     if (!this.#running || timers.length === 0) return
     for (const timer of timers) {
@@ -122,7 +122,7 @@ export class TimerDriver {
     this.#again(pauseMs)
   }
 
-  /** Fires all that is due, one bounded command after the other. Returns for how long nothing is to be tried. */
+  /** Fires all due timers in bounded commands. Returns the delay before a retry, or 0 if none is needed. */
   async #work(): Promise<number> {
     const { time, log, space } = this.#options
     if (space.isAtEnd) return ADVANCE_MS
@@ -140,7 +140,7 @@ export class TimerDriver {
     return 0
   }
 
-  /** False when some of them still wait. */
+  /** False if some of the timers are still pending. */
   async #fire(due: readonly Timer[]): Promise<boolean> {
     const { view, log, metrics, time } = this.#options
     const window = this.#window
@@ -162,7 +162,7 @@ export class TimerDriver {
     return !timers.some((timer) => view.isWaiting(timer))
   }
 
-  /** Takes the next timers from the table. */
+  /** Loads the next timers from the table. */
   async #load(): Promise<void> {
     const window = this.#window
     const meanwhile: Timer[] = []
@@ -198,7 +198,7 @@ export class TimerDriver {
     const { nextDue } = this.#window
     if (pauseMs > 0) return this.#sleepUntil(clock.mono() + pauseMs)
     if (view.timers.count === 0) return
-    // Some wait and none is known: the table is read from its beginning.
+    // Timers are pending but the window has none, so the table is scanned again from its start.
     if (nextDue === undefined) this.#window = new TimerWindow()
     this.#sleepUntil(
       clock.mono() + (nextDue === undefined ? ADVANCE_MS : sleepMsTo(nextDue - time.dueTime())),
@@ -206,7 +206,7 @@ export class TimerDriver {
   }
 }
 
-/** How long to sleep when so much log time is left, so that log time is looked at before that is over. */
+/** The sleep for `leftMs` of log time, short enough to wake before that has passed. */
 function sleepMsTo(leftMs: number): number {
   const max = leftMs > ADVANCE_FAR_MS ? ADVANCE_FAR_MS : ADVANCE_MS
   return Math.min(leftMs <= SLEEP_WHOLE_MS_MAX ? leftMs : leftMs / FASTEST, max)

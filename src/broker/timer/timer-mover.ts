@@ -1,6 +1,6 @@
 /**
- * Has messages that wait for their time below a rising floor appended again, all of them: what waits was counted when it
- * was sent. Timers whose topic is gone are ended instead.
+ * Re-appends all pending delayed messages from below a rising floor. They need no move budget, because they were
+ * admitted when they were sent. Timers of deleted topics are removed instead.
  */
 import type { LogPosition } from '../../base/brand.ts'
 import { MOVED_BYTES_TARGET } from '../../base/limits.ts'
@@ -27,7 +27,7 @@ export class TimerMover {
     this.#reader = reader
   }
 
-  /** Moves all that stands below `target` when it is called; nothing new comes there. */
+  /** Moves every timer that is below `target` at the call. No new timer can appear there. */
   async move(target: LogPosition): Promise<void> {
     if (this.#view.timers.count === 0) return
     for await (const rows of this.#log.scanRows(FIRST, TIMER_ROWS_END)) {
@@ -58,7 +58,7 @@ export class TimerMover {
     if (items.length > 0) await this.#log.propose(encodeCommand({ type: 'moveTimers', items }))
   }
 
-  /** Firing ends a timer without a topic, due or not. */
+  /** Firing removes a timer whose topic was deleted, whether or not it is due. */
   async #end(): Promise<void> {
     const timers = this.#orphans
     this.#orphans = []

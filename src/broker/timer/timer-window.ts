@@ -1,14 +1,12 @@
-/**
- * The timers that are due next, of all that the table holds: what a leader keeps in memory of them. Pure.
- */
+/** The leader's in-memory window over the timer table: the timers that are due next. Pure. */
 import type { Millis } from '../../base/brand.ts'
 import { ClaimHeap } from '../machine/consume/claim-heap.ts'
 import type { Timer, TimerName } from '../machine/commands.ts'
 
-/** The window is cut back to this many when it has twice as many. */
+/** The window shrinks to this size when it reaches twice as many. */
 export const WINDOW_TIMERS = 4096
 
-/** Behind every timer. */
+/** Sorts after every timer. */
 const NO_END: TimerName = { id: Number.POSITIVE_INFINITY, dueMs: Number.POSITIVE_INFINITY as Millis }
 
 class Waiting {
@@ -30,7 +28,7 @@ class Waiting {
 }
 
 export class TimerWindow {
-  /** Every timer before it, in the order of due time and number, is in the window. */
+  /** Every timer before this one, by due time and then id, is in the window. */
   end: TimerName = { id: 0, dueMs: 0 as Millis }
   #heap = new ClaimHeap<Waiting>()
   #byId = new Map<number, Waiting>()
@@ -49,7 +47,7 @@ export class TimerWindow {
     return this.#heap.peek()?.timer.dueMs
   }
 
-  /** Takes a timer that is new or has changed, if it belongs into the window. */
+  /** Adds or replaces a timer, if it sorts before `end`. */
   add(timer: Timer): void {
     if (!isBefore(timer, this.end)) return
     const known = this.#byId.get(timer.id)
@@ -60,7 +58,7 @@ export class TimerWindow {
     if (this.#byId.size >= 2 * WINDOW_TIMERS) this.#cut()
   }
 
-  /** Takes what the table holds from `end` on, in order. `isAll`: nothing comes after it. */
+  /** Adds the table's timers from `end` on, in order. `isAll`: the table has no later ones. */
   extend(timers: readonly Timer[], isAll: boolean): void {
     const last = timers.at(-1)
     if (isAll) this.end = NO_END
@@ -68,7 +66,7 @@ export class TimerWindow {
     for (const timer of timers) if (!this.#byId.has(timer.id)) this.add(timer)
   }
 
-  /** Takes out at most `max` timers that are due at `now`, the earliest first. */
+  /** Removes and returns at most `max` timers that are due at `now`, the earliest first. */
   takeDue(now: Millis, max: number): Timer[] {
     const due: Timer[] = []
     while (due.length < max) {

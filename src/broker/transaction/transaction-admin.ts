@@ -1,4 +1,4 @@
-/** Transactions as a person looks at them, on the leader: each answer begins with a read barrier. */
+/** Administration of transactions, on the leader. Each read starts with a read barrier. */
 import { BrokerError } from '../../base/errors.ts'
 import type { LeaderOperations } from '../leader-port.ts'
 import { encodeTransactionId, parseTransactionId } from '../machine/index.ts'
@@ -10,14 +10,14 @@ import { readBarrier, type ReplicatedLog } from '../replicated-log.ts'
 export const LIST_DEFAULT = 100
 export const LIST_MAX = 1_000
 
-/** What is asked of a list. */
+/** The parameters of `list`. */
 export interface TransactionFilter {
   /** Empty for all. */
   readonly topic: string
   readonly parkedOnly: boolean
   /** 0 is the default, 100; at most 1,000. */
   readonly limit: number
-  /** Empty, or the transaction id behind which it goes on. */
+  /** Empty, or the transaction id after which the list continues. */
   readonly after: string
 }
 

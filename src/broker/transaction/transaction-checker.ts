@@ -1,8 +1,8 @@
 /**
- * Asks producers, on the leader, what became of transactions that nobody ended (RocketMQ: check back). A check that
- * reached a producer is recorded in the log; after the last one the transaction is parked. While no producer of a topic
- * can be reached, its transactions wait and nothing is counted. A classic transaction is checked with its own producer
- * group, so one that reaches nobody is deferred alone and does not hold up the others of its topic.
+ * Asks producers for the outcome of open transactions, on the leader (RocketMQ: check back). A check that reached a
+ * producer is recorded in the log; after the last one the transaction is parked. While no producer of a topic is
+ * reachable, its transactions wait and no check is counted. A classic transaction is checked with its own producer
+ * group, so if that is unreachable, only that transaction is deferred.
  */
 import { millis, type Millis } from '../../base/brand.ts'
 import type { TransactionConfig } from '../../config/config.ts'
@@ -18,20 +18,20 @@ import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 
 const LOOK_EVERY_MS = 500
-/** Checks of one topic in a round, and of those at the same time. */
+/** Checks per topic and round, and concurrent checks. */
 const CHECKS_PER_ROUND_MAX = 256
 const CHECKS_AT_ONCE_MAX = 16
-/** A topic whose producers could not be reached is left alone so long. */
+/** A topic with no reachable producer is skipped for this long. */
 const UNREACHED_MS = 2_000
 /** A classic transaction whose producer group could not be reached is checked again after this long. */
 const DEFERRED_MS = 10_000
-/** Log time moves on at least so often while checks are to come, so that a new leader goes on from there. */
+/** While checks are pending, log time advances at least this often, so that a new leader resumes from there. */
 const ADVANCE_EVERY_MS = 5_000
 
-/** Transactions wait for a producer to come back as long as it takes; after so long a person should know. */
+/** Transactions wait indefinitely for a producer. After this long, the operator is warned. */
 const UNASKED_MS = 3_600_000
 
-/** For people: the topics with transactions whose checks have reached no producer for an hour. */
+/** For operators: the topics with transactions whose checks have reached no producer for an hour. */
 export function unaskedTopics(
   view: Pick<MachineView, 'checkTimes' | 'topicById'>,
   now: Millis,
@@ -41,7 +41,7 @@ export function unaskedTopics(
     .map(([topicId]) => view.topicById(topicId)?.name ?? '')
 }
 
-/** The way to producers, on whatever node their streams are. */
+/** Routes checks to producers, whichever member they are connected to. */
 export interface CheckRelay {
   /**
    * Hands a check to one live producer of the topic, or of the producer group that a classic message names.
@@ -64,7 +64,7 @@ export interface TransactionCheckerOptions {
 
 export class TransactionChecker {
   readonly #options: TransactionCheckerOptions
-  /** Until when topics are left alone, in monotonic time. */
+  /** The monotonic time until which each topic is skipped. */
   readonly #unreached = new Map<TopicId, number>()
   readonly #rounds: LeaderJob
 
@@ -87,7 +87,7 @@ export class TransactionChecker {
     return this.#rounds.health
   }
 
-  /** This member leads from now on. */
+  /** Called when this member becomes the leader. */
   start(): void {
     this.#unreached.clear()
     this.#rounds.start()
@@ -100,7 +100,7 @@ export class TransactionChecker {
   async #round(): Promise<void> {
     const { view, log, space, now, clock } = this.#options
     const { open, parked } = view.transactionCounts
-    // A check that cannot be recorded would be made again at once.
+    // A check that cannot be recorded would be repeated immediately.
     if (!log.leading || space.isAtEnd || open === parked) return
     const time = now()
     const items: TransactionCheck[] = []
@@ -133,7 +133,7 @@ export class TransactionChecker {
     const classic = unparked.filter(({ queueId }) => queueId !== undefined)
     if (classic.length > 0) await this.#checkClassic(name, classic, nextAt, items)
     for (let start = 0; start < toAsk.length; ) {
-      // One alone finds out whether there is a producer: a half message goes to every member that is asked.
+      // A single check probes for a producer first, because its half message is sent to every member that is asked.
       const some = toAsk.slice(start, start === 0 ? 1 : start + CHECKS_AT_ONCE_MAX)
       start += some.length
       const reached = await Promise.all(some.map((open) => this.#check(name, open)))
@@ -171,7 +171,7 @@ export class TransactionChecker {
     const open = view.transaction(transaction)
     if (open === undefined) return true
     const { position, size, tagHash } = open
-    // A copy: what the log's memory holds there may change while nodes are asked.
+    // A copy, because the log may reuse its buffer while other members are queried.
     const stored = new Uint8Array(await reader.message({ position, size, tagHash }))
     return relay.check(topic, encodeTransactionId({ topicId, transaction }), stored)
   }

@@ -1,4 +1,4 @@
-/** Has half messages appended again that stand too far back: below a rising floor, or out of a commit's reach. */
+/** Re-appends half messages that are too far back in the log: below a rising floor, or out of a commit's reach. */
 import type { LogPosition, Millis } from '../../base/brand.ts'
 import { MOVED_BYTES_TARGET } from '../../base/limits.ts'
 import type { Logger } from '../../base/ports.ts'
@@ -25,7 +25,7 @@ export class TransactionMover {
     if (open !== undefined) await this.#propose([await this.#read(open)])
   }
 
-  /** Moves all that stand below a position. They are limited by count and bytes, so all are moved. */
+  /** Moves every half message below `target`. Admission limits their count and size, so no budget applies. */
   async moveAll(target: LogPosition): Promise<void> {
     let items: MovedHalf[] = []
     let bytes = 0
@@ -44,7 +44,7 @@ export class TransactionMover {
     if (items.length > 0) await this.#propose(items)
   }
 
-  /** Rolls back what has been parked since before a time: nobody cared for as long as messages are kept. */
+  /** Rolls back transactions that were parked before `before`, and so stayed unresolved for the retention time. */
   async expireParked(before: Millis, logger: Logger): Promise<void> {
     const old = [...this.#view.transactions()].filter(({ parked, dueAt }) => parked && dueAt < before)
     for (const { transaction, topicId } of old) {

@@ -1,7 +1,7 @@
 /**
- * Makes a function out of the tree of an SQL filter. Null logic and conversions are those of RocketMQ's filter
- * module: properties are texts; compared with a number they are read as a number of that kind; what cannot be
- * read cannot be evaluated, and then no message matches.
+ * Compiles the syntax tree of an SQL filter into a function. Null logic and conversions follow RocketMQ's filter
+ * module: properties are strings, and one that is compared with a number is parsed as a number of that type. If parsing
+ * fails, the expression cannot be evaluated and the message does not match.
  *
  * Pure.
  */
@@ -12,20 +12,19 @@ import type { Order, SqlNode, TruthNode, ValueNode } from './tree.ts'
 /** `null` is unknown (SQL's NULL); `undefined` could not be evaluated. */
 export type Truth = boolean | null | undefined
 
-/** Texts of the properties that an expression names, in the order of its names; `null` for one that is missing. */
+/** The values of an expression's properties, in the order of `names`; `null` for a missing one. */
 export type PropertyTexts = readonly (string | null)[]
 
 /** An expression that is ready to be evaluated. */
 export interface SqlProgram {
   /** The properties that it names, each once. */
   readonly names: readonly string[]
-  /** Never throws. Takes time in proportion to the expression and the texts. */
+  /** Never throws. Takes time proportional to the size of the expression and the values. */
   readonly evaluate: (texts: PropertyTexts) => Truth
 }
 
 type Program = (texts: PropertyTexts) => Truth
 
-/** Compiles a tree. */
 export function compileSql(tree: TruthNode): SqlProgram {
   const compiler = new Compiler()
   const evaluate = compiler.truth(tree)
@@ -112,7 +111,7 @@ class Compiler {
     }
   }
 
-  /** What is missing or no text holds nothing and begins and ends with nothing, and NOT does not change that. */
+  /** A missing or non-string operand yields false, with or without NOT. */
   #search(node: Extract<TruthNode, { type: 'search' }>): Program {
     const operand = this.#operand(node.of)
     const { text, search } = node
@@ -161,7 +160,7 @@ function not(of: Program): Program {
   }
 }
 
-/** AND ends at the first false, OR at the first true (`decisive`); what comes after is not evaluated. */
+/** Short-circuits: AND stops at the first false, OR at the first true (`decisive`). */
 function junction(parts: readonly Program[], decisive: boolean): Program {
   return (texts) => {
     let unknown = false
@@ -186,12 +185,12 @@ function equal(one: Value, other: Value): Truth {
   return compared === undefined ? undefined : compared === 0
 }
 
-/** As `Boolean.valueOf`: every text but "true" is false. */
+/** As Java's `Boolean.valueOf`: every string except "true" is false. */
 function isTrue(text: string): boolean {
   return text.length === 4 && text.toLowerCase() === 'true'
 }
 
-/** `undefined` when a text is no number of the other side's kind, or, of two texts, when one is no double. */
+/** `undefined` if a string does not parse as the other side's number type. Two strings are parsed as doubles. */
 function compare(one: Value, other: Value): number | undefined {
   if (typeof one === 'boolean' || typeof other === 'boolean') return undefined
   if (typeof one === 'string') {

@@ -1,6 +1,6 @@
 /**
- * Reads named properties out of a stored message without decoding it: user properties, and what a message
- * says of itself under the names that RocketMQ keeps it (MessageConst). The body is stepped over.
+ * Reads named properties from a stored message without decoding it: user properties, and system properties under their
+ * RocketMQ names (MessageConst). The body is skipped.
  */
 import { utf8, utf8Text } from '../../../base/bytes.ts'
 import { WIRE_BYTES, WIRE_VARINT, WireError, WireReader } from '../../../base/wire.ts'
@@ -13,7 +13,7 @@ const KEY = 1
 const VALUE = 2
 // Fields of `SystemProperties`.
 const KEYS = 2
-/** Where the system properties hold what RocketMQ keeps as a property. */
+/** The `SystemProperties` field number for each RocketMQ property name. */
 const SYSTEM_TEXTS: ReadonlyMap<string, number> = new Map([
   ['TAGS', 1],
   ['KEYS', KEYS],
@@ -28,10 +28,10 @@ const SYSTEM_TIMES: ReadonlyMap<string, number> = new Map([
 ])
 const TIME_FIELDS: ReadonlySet<number> = new Set(SYSTEM_TIMES.values())
 
-/** Reads always the same names. Not for two readers at once: the answer is used again. */
+/** Reads a fixed list of names. Not reentrant: the result array is reused. */
 export class MessageProperties {
   readonly #user: readonly Uint8Array[]
-  /** For each field of the system properties the slot that wants it. */
+  /** The result slot for each requested field of the system properties. */
   readonly #system = new Map<number, number>()
   readonly #texts: (string | null)[]
 
@@ -45,8 +45,8 @@ export class MessageProperties {
   }
 
   /**
-   * The texts of the names, in their order; `null` for what is missing or empty, as RocketMQ stores no empty
-   * property. `undefined` when the bytes are no message. Valid until the next call.
+   * The values in the order of the names; `null` for a missing or empty one, because RocketMQ stores no empty property.
+   * `undefined` if the bytes are not a message. Valid until the next call.
    */
   read(stored: Uint8Array): readonly (string | null)[] | undefined {
     this.#texts.fill(null)
@@ -100,7 +100,7 @@ export class MessageProperties {
       const text = TIME_FIELDS.has(field)
         ? millisOf(bytes, valueStart, valueEnd)
         : textOf(bytes, valueStart, valueEnd)
-      // Several keys stand in one property, with blanks between them.
+      // Several keys form one property, separated by spaces.
       this.#texts[slot] = field === KEYS && before !== null && text !== null ? `${before} ${text}` : text
     }
   }

@@ -10,14 +10,14 @@ export type Integer = number | bigint
 
 const LONG_MAX = 2n ** 63n - 1n
 const LONG_MIN = -(2n ** 63n)
-/** So many digits are exact in a `number`, whatever they are. */
+/** Every integer with this many digits is exact in a `number`. */
 const SAFE_DIGITS = 15
 const LONG_DIGITS = 19
 
 const INTEGER = /^[+-]?\d+$/
 const DOUBLE = /^[+-]?(?:NaN|Infinity|(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?[fFdD]?)$/
 
-/** The integer that the whole text is; `undefined` when it is none or has more than 64 bits. */
+/** Parses the whole text; `undefined` if it is not an integer or exceeds 64 bits. */
 export function parseInteger(text: string): Integer | undefined {
   if (!INTEGER.test(text)) return undefined
   const digits = text.length - leadingOf(text)
@@ -27,14 +27,14 @@ export function parseInteger(text: string): Integer | undefined {
   return value > LONG_MAX || value < LONG_MIN ? undefined : value
 }
 
-/** The double that the text is, blanks around it aside; `undefined` when it is none. */
+/** Parses a double, ignoring surrounding white space; `undefined` if the text is not one. */
 export function parseDouble(text: string): number | undefined {
   const trimmed = trim(text)
   if (!DOUBLE.test(trimmed)) return undefined
   return Number(/[fFdD]$/.test(trimmed) ? trimmed.slice(0, -1) : trimmed)
 }
 
-/** Below 0, 0 or above: as Java orders doubles, where NaN is the largest and equal to itself, and -0.0 < 0.0. */
+/** As Java's `Double.compare`: NaN is the largest value and equal to itself, and -0.0 < 0.0. */
 export function compareDoubles(a: number, b: number): number {
   if (a < b) return -1
   if (a > b) return 1
@@ -43,20 +43,20 @@ export function compareDoubles(a: number, b: number): number {
   return -1
 }
 
-/** Exact, whatever the two are kept as. */
+/** Exact for any mix of `number` and `bigint`. */
 export function compareIntegers(a: Integer, b: Integer): number {
   if (a < b) return -1
   return a > b ? 1 : 0
 }
 
-/** How many characters stand before the first digit that counts. */
+/** The number of characters before the first significant digit. */
 function leadingOf(text: string): number {
   let at = text.startsWith('+') || text.startsWith('-') ? 1 : 0
   while (text[at] === '0') at += 1
   return at
 }
 
-/** As `String.trim`: everything up to and with the blank is cut off. */
+/** As Java's `String.trim`: strips characters up to and including U+0020. */
 function trim(text: string): string {
   let start = 0
   let end = text.length

@@ -1,12 +1,12 @@
-/** Reads the text of an SQL filter into a tree. */
+/** Parses an SQL filter into a syntax tree. */
 import { SQL_CHARACTERS_MAX } from '../../../base/limits.ts'
 import { parse, SyntaxError as ParserError } from './generated/sql-parser.ts'
 import { SqlFault, SqlTree, type TruthNode } from './tree.ts'
 
-/** A word, a number, or one sign. */
+/** A word, a number, or any single character. */
 const WORD = /[A-Za-z0-9_$]+|[^]/uy
 
-/** The tree of a filter. Throws `SqlFault` for a text that is none, or that is larger than the limits. */
+/** Throws `SqlFault` if the text is not a valid filter or exceeds the limits. */
 export function parseSql(text: string): TruthNode {
   if (text.length > SQL_CHARACTERS_MAX) {
     throw new SqlFault(`a filter has at most ${SQL_CHARACTERS_MAX} characters`, SQL_CHARACTERS_MAX)
@@ -26,7 +26,7 @@ function faultAt(text: string, at: number): SqlFault {
   return new SqlFault(`"${word.slice(0, 40)}" is not expected here`, at)
 }
 
-/** The generated parser says in its errors where they are; it has no types. */
+/** The offset of a parse error. The generated parser has no types, hence the cast. */
 function placeOf(error: ParserError): number {
   return (error as unknown as { readonly location: { readonly start: { readonly offset: number } } }).location
     .start.offset

@@ -17,7 +17,7 @@ export class SqlFilter implements MessageFilter {
     this.#properties = new MessageProperties(this.#program.names)
   }
 
-  /** The hash of a tag says nothing of the expression. */
+  /** A tag hash cannot rule out an SQL match. */
   mayMatch(): boolean {
     return true
   }
@@ -28,10 +28,10 @@ export class SqlFilter implements MessageFilter {
   }
 }
 
-/** Filters by their expressions, the one that was used longest ago first. */
+/** An LRU cache of filters by expression, least recently used first. */
 const kept = new Map<string, SqlFilter>()
 
-/** The filter of an expression: the same object for the same text, while it is kept. Throws `SqlFault`. */
+/** The filter of an expression: the same object for the same text while it is cached. Throws `SqlFault`. */
 export function sqlFilterOf(expression: string): SqlFilter {
   const filter = kept.get(expression) ?? new SqlFilter(expression)
   kept.delete(expression)

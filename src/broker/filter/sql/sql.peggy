@@ -1,7 +1,7 @@
-// The grammar of SQL92 filters (RocketMQ: filter module, ExpressionType SQL92). `npm run generate` makes
-// sql-parser.ts out of it. Loosest first: OR; AND; equality; comparison; signs and NOT; a value or parentheses. Every
-// choice is decided by the next token, so that parsing takes time in proportion to the text. The actions call
-// `options.tree` (tree.ts), which checks what only makes sense for some operands.
+// The grammar of SQL92 filters (RocketMQ: filter module, ExpressionType SQL92). `npm run generate` compiles it to
+// sql-parser.ts. Lowest precedence first: OR; AND; equality; comparison; signs and NOT; a value or parentheses. The
+// next token decides every choice, so parsing takes linear time. The actions call `options.tree` (tree.ts), which
+// checks the operand types.
 
 Filter = _ root:Or !. { return options.tree.truth(root, 0) }
 

@@ -1,31 +1,31 @@
 /**
- * The tree of an SQL filter, and what builds it while the text is parsed: refuses what has no meaning, as
- * RocketMQ does, and what would cost too much.
+ * The syntax tree of an SQL filter, and the builder that the parser calls. The builder refuses meaningless expressions,
+ * as RocketMQ does, and expressions that would be too expensive.
  *
  * Pure.
  */
 import { SQL_DEPTH_MAX, SQL_IN_TEXTS_MAX, SQL_OPERANDS_MAX } from '../../../base/limits.ts'
 import { compareDoubles, compareIntegers, type Integer, parseInteger } from './numbers.ts'
 
-/** How a property is searched for a text. */
+/** The substring operators. */
 export type Search = 'contains' | 'startsWith' | 'endsWith'
-/** Comparisons that need an order. */
+/** The ordering comparisons. */
 export type Order = '<' | '<=' | '>' | '>='
 
-/** What has a value: a text, a number or nothing. */
+/** An expression whose value is a string, a number or NULL. */
 export type ValueNode =
   | { readonly type: 'property'; readonly name: string }
   | { readonly type: 'text'; readonly value: string }
-  /** `signed`: a sign stands before it, and RocketMQ takes it for no constant. */
+  /** `signed`: the literal is negated, so RocketMQ does not treat it as a constant. */
   | { readonly type: 'integer'; readonly value: Integer; readonly signed: boolean }
   | { readonly type: 'double'; readonly value: number; readonly signed: boolean }
-  /** A minus before what is no number: NULL, unless `of` cannot be evaluated. */
+  /** The negation of a non-number: NULL, unless `of` cannot be evaluated. */
   | { readonly type: 'nothing'; readonly of: TruthNode | null }
 
-/** What is true, false or NULL. */
+/** An expression whose value is true, false or NULL. */
 export type TruthNode =
   | { readonly type: 'constant'; readonly value: boolean | null }
-  /** A property where a truth is wanted: NULL without it, otherwise false, since it is a text. */
+  /** A property used as a condition: NULL if it is missing, otherwise false, because it is a string. */
   | { readonly type: 'cast'; readonly name: string }
   | { readonly type: 'not'; readonly of: TruthNode }
   | { readonly type: 'all' | 'any'; readonly of: readonly TruthNode[] }
@@ -43,7 +43,7 @@ export type TruthNode =
 
 export type SqlNode = ValueNode | TruthNode
 
-/** Why an expression is no filter. `at` counts UTF-16 characters from 0. */
+/** An invalid filter expression. `at` is a zero-based offset in UTF-16 code units. */
 export class SqlFault extends Error {
   readonly at: number
 
@@ -93,7 +93,7 @@ export class SqlTree {
     return { type: 'double', value, signed: false }
   }
 
-  /** An operand with its signs, outermost first. */
+  /** An operand with its unary operators, outermost first. */
   signed(signs: readonly ('+' | '-' | 'NOT')[], operand: SqlNode, at: number): SqlNode {
     this.#operands += 1 + signs.length
     if (this.#operands > SQL_OPERANDS_MAX) {
@@ -111,7 +111,7 @@ export class SqlTree {
     return { type: 'nothing', of: isTruth(node) ? node : null }
   }
 
-  /** What may stand where a truth is wanted. */
+  /** Converts a node that is used as a condition. */
   truth(node: SqlNode, at: number): TruthNode {
     if (isTruth(node)) return node
     if (node.type === 'property') return { type: 'cast', name: node.name }
@@ -180,7 +180,7 @@ function isTruth(node: SqlNode): node is TruthNode {
   return !VALUES.has(node.type)
 }
 
-/** Whether it stands in the text as it is. */
+/** Whether the node is a plain literal. */
 function isConstant(node: SqlNode): boolean {
   if (node.type === 'integer' || node.type === 'double') return !node.signed
   return node.type === 'text' || node.type === 'constant'
