@@ -1,9 +1,9 @@
 /**
- * The closed set of commands that the log can hold, and what applying each of them answers.
+ * The closed set of commands that the log can hold, and their replies.
  *
- * A command names what the leader has chosen (which messages for which receiver, which pointer becomes a
- * dead letter); applying it checks that the choice still holds and refuses it otherwise. Commands of one
- * turn stand together in one entry and share its time stamp.
+ * A command records a decision of the leader (which messages go to which receiver, which pointer becomes a dead
+ * letter). Applying it checks that the decision is still valid and refuses it otherwise. The commands of one turn
+ * share one entry and its timestamp.
  */
 import type { LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
 import type { ErrorCode } from '../../base/errors.ts'
@@ -54,14 +54,14 @@ export interface CreateGroup extends GroupPolicy {
   readonly start: StartPolicy
 }
 
-/** A group no longer reads a topic: its places there end, with what is in flight. */
+/** Unsubscribes a group from a topic: deletes its positions there and its in-flight messages. */
 export interface LeaveTopic {
   readonly type: 'leaveTopic'
   readonly group: string
   readonly topic: string
 }
 
-/** Changes how a group in use is delivered to. */
+/** Changes the delivery policy of an existing group. */
 export interface UpdateGroup extends GroupPolicy {
   readonly type: 'updateGroup'
   readonly name: string
@@ -80,26 +80,26 @@ export interface DeleteGroup {
 }
 
 /**
- * First contact of a group with a topic: makes the group when it is missing and fixes its start positions.
- * A repeat changes nothing. `timeOffsets` holds a start for each queue of the topic, in order, when the
- * group's policy is a time; otherwise it is empty.
+ * A group's first use of a topic: creates the group if it is missing and fixes its start positions. Idempotent. If
+ * the group's start policy is a time, `timeOffsets` holds a start offset for each queue of the topic, in order;
+ * otherwise it is empty.
  */
 export interface Contact {
   readonly type: 'contact'
   readonly group: string
-  /** `null`: only the group is made. */
+  /** `null`: only create the group. */
   readonly topicId: TopicId | null
   readonly timeOffsets: readonly QueueOffset[]
   /**
-   * In a cluster: when the consumer group started to read the topic in any broker group. With it, `timeOffsets` can
-   * accompany any policy, and no queue starts later than they say.
+   * In a cluster: when the consumer group started to read the topic in any broker group. If set, `timeOffsets` can
+   * accompany any policy and is an upper bound on the start of each queue.
    */
   readonly startedAt?: Millis
 }
 
 /**
- * Appends messages to a topic, all or none. The bytes are stored messages (`stored-message.ts`), one after
- * the other. The machine picks the queues, round robin.
+ * Appends messages to a topic atomically. The bytes are concatenated stored messages (`stored-message.ts`). The
+ * machine picks the queues, round robin.
  */
 export interface Send {
   readonly type: 'send'
@@ -108,42 +108,42 @@ export interface Send {
   readonly messages: Uint8Array
 }
 
-/** What one receiver gets from one queue. */
+/** The messages that one receiver gets from one queue. */
 export interface ClaimPart {
   readonly queue: QueueNumber
-  /** The group's cursor, which must still stand here. */
+  /** The expected value of the group's cursor. */
   readonly start: QueueOffset
-  /** Where the cursor goes. New messages in [start, end) that are not in `offsets` count as consumed. */
+  /** The new cursor. New messages in [start, end) that are not in `offsets` count as consumed. */
   readonly end: QueueOffset
-  /** New messages that are handed out. */
+  /** Messages to deliver for the first time. */
   readonly offsets: readonly QueueOffset[]
-  /** Messages whose invisible time is over and that are handed out again. */
+  /** Messages to redeliver because their invisible time has expired. */
   readonly again: readonly QueueOffset[]
 }
 
-/** Hands messages to one receiver and hides them from others (RocketMQ: pop). */
+/** Delivers messages to one receiver and hides them from others (RocketMQ: pop). */
 export interface Claim {
   readonly type: 'claim'
   readonly request: RequestKey
   readonly client: ClientHash
   readonly groupId: GroupId
   readonly invisibleMs: Millis
-  /** The leader renews the claim while the client lives. */
+  /** The leader renews the claim while the client is alive. */
   readonly autoRenew: boolean
   readonly parts: readonly ClaimPart[]
 }
 
-/** A new message that a fifo group's cursor passes. */
+/** A new message that a FIFO group's cursor passes. */
 export interface NextMessage {
   readonly queue: QueueNumber
   readonly offset: QueueOffset
-  /** What the message's pointer holds of its message group, 0 without one. */
+  /** The hash of the message group, from the message's pointer; 0 without one. */
   readonly orderHash: number
-  /** It goes to the receiver. Otherwise, or when it is not its turn any more, it waits in its lane. */
+  /** Deliver it to the receiver. If false, or if it is no longer next in its lane, it is parked. */
   readonly handedOut: boolean
 }
 
-/** Hands messages of one topic to one receiver of a fifo group, in order (RocketMQ: pop with order). */
+/** Delivers messages of one topic to one receiver of a FIFO group, in order (RocketMQ: pop with order). */
 export interface ClaimInOrder {
   readonly type: 'claimInOrder'
   readonly request: RequestKey
@@ -151,20 +151,20 @@ export interface ClaimInOrder {
   readonly groupId: GroupId
   readonly topicId: TopicId
   readonly invisibleMs: Millis
-  /** The leader renews the claim while the client lives. */
+  /** The leader renews the claim while the client is alive. */
   readonly autoRenew: boolean
-  /** The next messages of lanes that nobody holds, again or for the first time. */
+  /** The next messages of lanes that no receiver holds: redeliveries or first deliveries. */
   readonly lanes: readonly {
     readonly key: number
     readonly messages: readonly { readonly queue: QueueNumber; readonly offset: QueueOffset }[]
   }[]
-  /** Where cursors stand and where they go, each queue once. What `messages` leaves out counts as consumed. */
+  /** The expected and the new cursor, once per queue. Offsets that `messages` omits count as consumed. */
   readonly cursors: readonly {
     readonly queue: QueueNumber
     readonly start: QueueOffset
     readonly end: QueueOffset
   }[]
-  /** New messages in the order of sending, over all queues. */
+  /** New messages in send order, across all queues. */
   readonly messages: readonly NextMessage[]
 }
 
@@ -178,32 +178,33 @@ export interface ChangeInvisible {
   readonly type: 'changeInvisible'
   readonly request: RequestKey
   readonly receipt: Receipt
-  /** From the entry's stamp on; 0 makes the message visible at once. */
+  /** Relative to the entry's timestamp; 0 makes the message visible immediately. */
   readonly invisibleMs: Millis
-  /** The delivery does not count, if the group reads in order (apache.rocketmq.v2: suspend). */
+  /** In a FIFO group, the delivery does not count as an attempt (apache.rocketmq.v2: suspend). */
   readonly suspend?: boolean
 }
 
 /**
- * Gives back claims that provably never left for a client: visible at once, no attempt counted. A delivery with a
- * deadline is only given back if that is still the claim's: a repeat of the receive got it meanwhile otherwise.
+ * Releases claims that provably never reached a client: they become visible immediately and no attempt is counted. A
+ * delivery with a deadline is released only if the claim still has that deadline; otherwise a retry of the receive
+ * has taken it in the meantime.
  */
 export interface Release {
   readonly type: 'release'
   readonly deliveries: readonly (Delivery & { readonly deadline?: Millis })[]
-  /** The deliveries did reach a client, which is ending, so their attempts count. Each has a deadline. */
+  /** The deliveries did reach a client, which is shutting down, so their attempts count. Each has a deadline. */
   readonly counts?: true
 }
 
-/** Gives back every claim of a client that says it ends: visible at once. */
+/** Releases every claim of a client that has announced its shutdown. They become visible immediately. */
 export interface ReleaseClient {
   readonly type: 'releaseClient'
   readonly client: ClientHash
-  /** `null`: of all groups. */
+  /** `null`: all groups. */
   readonly groupId: GroupId | null
 }
 
-/** Extends claims of live clients to the entry's stamp + `invisibleMs`, at most 3 h after the delivery. */
+/** Extends claims of live clients to the entry's timestamp + `invisibleMs`, at most 3 h after the delivery. */
 export interface Renew {
   readonly type: 'renew'
   readonly invisibleMs: Millis
@@ -211,8 +212,8 @@ export interface Renew {
 }
 
 /**
- * Moves messages that used up their attempts to the group's dead letter topic, as pointers. The leader
- * gives the pointer since applying never reads the disk.
+ * Moves messages that have exhausted their attempts to the group's dead letter topic, as pointers. The leader
+ * supplies the pointers because `apply` never reads the disk.
  */
 export interface DeadLetter {
   readonly type: 'deadLetter'
@@ -222,86 +223,86 @@ export interface DeadLetter {
 }
 
 /**
- * Moves the retention floor, in two steps. From `rising` on no new pointer is made to what stands below it.
- * `position` is then passed: whatever is below is not read any more, and members may delete it. A claim whose
- * bytes were left there ends.
+ * Raises the retention floor in two phases. First, no new pointer may refer to bytes below `rising`. Then the floor
+ * moves to `position`: nothing below it is read again, and members may delete it. A claim whose bytes remain below
+ * the floor is dropped.
  */
 export interface Floor {
   readonly type: 'floor'
   readonly rising: LogPosition
-  /** Rule: at most `rising`, or it counts as that. */
+  /** Rule: at most `rising`; a larger value is clamped. */
   readonly position: LogPosition
 }
 
-/** Raises the minimum offsets of queues; cursors follow. Messages in flight below stay in flight. */
+/** Raises the minimum offsets of queues, and cursors with them. In-flight messages below the minimum stay in flight. */
 export interface Trim {
   readonly type: 'trim'
   readonly queues: readonly { readonly queue: QueueNumber; readonly minOffset: QueueOffset }[]
 }
 
-/** A message that is still needed, as it was read, with its old place. */
+/** A message that is still needed, with its old position. */
 export interface MovedItem {
   readonly queue: QueueNumber
   readonly offset: QueueOffset
-  /** Where the pointer led when the leader read it. */
+  /** The pointer's position when the leader read it. */
   readonly position: LogPosition
   /** The stored message (`stored-message.ts`). */
   readonly stored: Uint8Array
 }
 
-/** Appends messages that stand below the rising floor once more, and leads their queues to the new place. */
+/** Re-appends messages that are below the rising floor, and points their queues to the new copies. */
 export interface MoveUp {
   readonly type: 'moveUp'
   readonly items: readonly MovedItem[]
 }
 
-/** Deletes the pages of a queue before page `endPage` which nothing needs any more. */
+/** Deletes the pages of a queue before page `endPage` that are no longer needed. */
 export interface DropPages {
   readonly type: 'dropPages'
   readonly queue: QueueNumber
   readonly endPage: number
 }
 
-/** A message that waits for its time, as its row in the table says. */
+/** A pending delayed message, as stored in its row. */
 export interface Timer extends Pointer {
-  /** From 1 on, never given out twice. */
+  /** Starts at 1 and is never reused. */
   readonly id: number
   /** In log time. */
   readonly dueMs: Millis
   readonly topicId: TopicId
-  /** The queue that its producer chose; without one, the next in turn. */
+  /** The queue that the producer chose; if absent, the queue is chosen round robin. */
   readonly queueId?: number
 }
 
-/** Gives messages whose time has come their places in the queues of their topics. */
+/** Appends delayed messages that are due to the queues of their topics. */
 export interface Fire {
   readonly type: 'fire'
   readonly timers: readonly Timer[]
 }
 
-/** Ends a timer before it is due. The leader gives the row, if it found one, since applying never reads the disk. */
+/** Cancels a pending timer. The leader supplies the row, if it found one, because `apply` never reads the disk. */
 export interface Recall {
   readonly type: 'recall'
   readonly request: RequestKey
   readonly timer: Timer
 }
 
-/** Appends messages that wait below a rising floor once more. */
+/** Re-appends pending delayed messages that are below the rising floor. */
 export interface MoveTimers {
   readonly type: 'moveTimers'
   readonly items: readonly { readonly timer: Timer; readonly stored: Uint8Array }[]
 }
 
 /**
- * All members know formats up to this level (`levels.ts`): from now on they may be used. It is the version of the
- * command, so that a program that does not know the level stops before it.
+ * Enables the formats up to this level (`levels.ts`), which all members support. The level is encoded as the
+ * command's version, so a binary that does not support it stops before applying the command.
  */
 export interface Activate {
   readonly type: 'activate'
   readonly level: number
 }
 
-/** Only moves log time on, so that deadlines come near while nothing else happens. */
+/** Only advances log time, so that deadlines expire in an idle group. */
 export interface Advance {
   readonly type: 'advance'
 }
@@ -345,7 +346,7 @@ export type Command =
   | ClusterCommand
   | ClassicCommand
 
-/** The command was applied and changed nothing, for a reason that the caller is told. */
+/** The command was applied and changed nothing. The reason is returned to the caller. */
 export interface Refused {
   readonly type: 'refused'
   readonly code: ErrorCode
@@ -355,15 +356,15 @@ export interface Refused {
 export interface SentMessage {
   readonly queueId: number
   readonly offset: QueueOffset
-  /** The message was already there: these are the first one's queue and offset. */
+  /** The message is a duplicate; the queue and offset are those of the original. */
   readonly repeated: boolean
-  /** The message waits for its time and has no queue yet. */
+  /** Set for a delayed message, which has no queue yet. */
   readonly timer?: TimerName | undefined
-  /** It is a half message: no queue leads to it, and queue id and offset are 0. */
+  /** Set for a half message. It is in no queue, so queue id and offset are 0. */
   readonly transaction?: TransactionNumber | undefined
 }
 
-/** What a timer is found by. */
+/** The lookup key of a timer. */
 export interface TimerName {
   readonly id: number
   readonly dueMs: Millis
@@ -375,7 +376,7 @@ export interface ClaimedMessage {
   readonly attempt: number
   /** How many of the attempts do not count; `undefined` for none. */
   readonly uncounted?: number | undefined
-  /** Until when it is invisible, in log time: goes into the receipt handle. */
+  /** The end of the invisible time, in log time. It is encoded in the receipt handle. */
   readonly deadline: Millis
 }
 
@@ -386,44 +387,44 @@ export type Reply =
   | { readonly type: 'group'; readonly groupId: GroupId }
   | { readonly type: 'sent'; readonly messages: readonly SentMessage[] }
   | { readonly type: 'claimed'; readonly messages: readonly ClaimedMessage[] }
-  /** For each receipt in order: was the message held by that delivery (or already acked by it)? */
+  /** For each receipt in order: whether that delivery held the message or had already acked it. */
   | { readonly type: 'acked'; readonly valid: readonly boolean[] }
   /** How many timers were due. */
   | { readonly type: 'fired'; readonly count: number }
-  /** What the leader read is not so any more: it reads again. */
+  /** The state has changed since the leader read it; the leader must read it again. */
   | { readonly type: 'changedMeanwhile' }
   /** A floor or trim did a bounded part of its work: the leader proposes the same command again. */
   | { readonly type: 'unfinished' }
-  /** Where the group's places are now. */
+  /** The group's positions after the reset. */
   | { readonly type: 'reset'; readonly queues: readonly QueuePlace[] }
-  /** How many dead letters were moved, and where the dead letter queue begins now. */
+  /** How many dead letters were moved, and the new minimum offset of the dead letter queue. */
   | { readonly type: 'redriven'; readonly count: number; readonly next: QueueOffset }
   | { readonly type: 'changed'; readonly valid: boolean; readonly deadline: Millis }
   | EndReply
   | InProgress
-  /** The answer of a command that belongs to another machine in the same log. */
+  /** The reply to a command that belongs to another machine in the same log. */
   | { readonly type: 'part'; readonly reply: PartReply }
 
 export interface CreateTopic {
   readonly type: 'createTopic'
   readonly name: string
-  /** What the topic takes, see `topics.ts`: as in apache.rocketmq.v2, or `TOPIC_TYPE_MIXED`. */
+  /** The accepted message type (`topics.ts`): as in apache.rocketmq.v2, or `TOPIC_TYPE_MIXED`. */
   readonly messageType: number
   readonly queueCount: number
-  /** After what time its idle lite topics end; left out: after the usual times (`lite-idle.ts`). */
+  /** The idle time after which its lite topics are deleted; if absent, the defaults apply (`lite-idle.ts`). */
   readonly liteExpirationMs?: Millis
 }
 
-/** Changes a topic in use. `null` leaves as it is. */
+/** Changes an existing topic. `null` leaves a field unchanged. */
 export interface UpdateTopic {
   readonly type: 'updateTopic'
   readonly name: string
   readonly queueCount: number | null
   /** As in apache.rocketmq.v2: 1 NONE, 2 READ, 3 WRITE, 4 READ_WRITE. */
   readonly permission: number | null
-  /** How long its messages stay; 0: as long as the log keeps them. */
+  /** How long its messages are retained; 0: as long as the log keeps them. */
   readonly retentionMs: Millis | null
-  /** After what time its idle lite topics end; 0: after the usual times. Left out: as it is. */
+  /** The idle time after which its lite topics are deleted; 0: the defaults; absent: unchanged. */
   readonly liteExpirationMs?: Millis
 }
 

@@ -1,4 +1,4 @@
-/** The door of the broker machine: what the shell, the benches and the tools may use of it. */
+/** The public interface of the broker machine, for the shell, the benchmarks and the tools. */
 export {
   COMMAND_HEADER_BYTES,
   type EncodedCommand,

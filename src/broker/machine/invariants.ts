@@ -1,4 +1,4 @@
-/** The rules that hold between any two entries. Walks everything: for tests and for a look at a broken node. */
+/** The invariants that hold between any two entries. Scans the whole state: for tests and for diagnosing a node. */
 import { ATTEMPTS_MAX, IN_FLIGHT_PER_GROUP_QUEUE_MAX, QUEUE_PAGE_POINTERS } from '../../base/limits.ts'
 import { pageOf, type Queue } from './queue/consume-queue.ts'
 import type { Claim, ClaimBatch, Consumer } from './consume/consumer.ts'
@@ -9,7 +9,7 @@ import { liteFaults } from './lite/lite-invariants.ts'
 import { keyText, type MachineState } from './state.ts'
 import type { Topic } from './catalog/topics.ts'
 
-/** Rules that do not hold, as sentences. Empty when all hold. */
+/** Returns the violated invariants as sentences; empty if all hold. */
 export function stateFaults(state: MachineState): string[] {
   const faults = [...state.dedupe.faults(), ...state.requests.faults(), ...transactionFaults(state)]
   rule(faults, state.floor <= state.rising, 'the floor is not above the rising one')

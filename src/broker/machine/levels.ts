@@ -1,7 +1,7 @@
 /**
- * Levels of formats. A command that older programs do not know stops them, so it may stand in the log only once every
- * member knows it: the group then goes up to the level that the command came with, by an `activate` in the log, and
- * never down again. `test/broker/machine/levels.test.ts` lists every kind and version with its level.
+ * Format levels. An unknown command stops an older binary, so a command may enter the log only once every member
+ * supports it. An `activate` command then raises the group to the level that introduced the command; the level never
+ * decreases. `test/broker/machine/levels.test.ts` lists every kind and version with its level.
  */
 import { ACCESS_KINDS } from './access/access-codec.ts'
 import { BULK_KINDS } from './bulk/bulk-codec.ts'
@@ -11,52 +11,52 @@ import { FORWARD_KINDS } from './forward/forward-codec.ts'
 import { LITE_KINDS } from './lite/lite-codec.ts'
 import { CLASSIC_KINDS } from './classic/classic-codec.ts'
 
-/** What every program knows. A group begins here. */
+/** Supported by every version. A new group starts at this level. */
 export const FIRST_LEVEL = 1
-/** The highest level that this program knows: one more with each release that brings new kinds or versions. */
+/** The highest level that this version supports. Each release that adds kinds or versions increments it. */
 export const NEWEST_LEVEL = 9
 
-/** From here on there are topics of type LITE. */
+/** Adds topics of type LITE. */
 export const LITE_LEVEL = 2
-/** From here on entries say how long nobody led (`entry-codec.ts`), and claims do not count that time. */
+/** Entries record the time without a leader (`entry-codec.ts`), and claims do not count that time. */
 export const PAUSES_LEVEL = 3
-/** From here on four times as many repeated messages are known (`dedupe.ts`). */
+/** The deduplication window holds four times as many message ids (`dedupe.ts`). */
 export const WIDE_DEDUPE_LEVEL = 3
-/** From here on lite topics know since when nobody needs them, and those with places stay longer (`lite-idle.ts`). */
+/** Lite topics record when they became idle, and those with consumer positions are kept longer (`lite-idle.ts`). */
 export const LITE_IDLE_LEVEL = 3
-/** From here on a group that left its lite topics after dead letters came back to it can read them again. */
+/** A group that left its lite topics after a redrive can read them again. */
 export const LITE_RETURN_LEVEL = 3
-/** From here on what another machine in the log needs can be appended again above a rising floor. */
+/** Data that another machine in the log needs can be re-appended above the rising floor. */
 export const PART_MOVES_LEVEL = 3
 
 /**
- * From here on a trim keeps what fifo groups have parked, only what is to be parked takes room for parked messages, and
- * of a lane that comes again only what was parked takes room in flight. No kind came with it: what is applied before it
- * means what it meant.
+ * A trim keeps the parked messages of FIFO groups. Only messages to be parked count against the limit on parked
+ * messages, and when a lane is redelivered only its parked messages count against the in-flight limit. This adds no
+ * command kind; commands applied below this level keep their old meaning.
  */
 export const ORDER_LEVEL = 3
 
-/** From here on large deletions and offset resets (`bulk-operation.ts`), floors, trims and ledger expiries go in steps. */
+/** Large deletions and offset resets (`bulk-operation.ts`), floors, trims and ledger expiries are applied in steps. */
 export const BULK_LEVEL = 5
-/** From here on a group reads a topic from the start that was deleted under it and created again (`deleted-topics.ts`). */
+/** If a topic is deleted and created again, its former consumer groups read it from the start (`deleted-topics.ts`). */
 export const RECREATED_TOPICS_LEVEL = 5
-/** From here on no 32-bit id is given out past its limit, and the page numbers of parked messages stay below 2^53. */
+/** No 32-bit id is allocated past its limit, and the page numbers of parked messages stay below 2^53. */
 export const COUNTER_LIMITS_LEVEL = 5
-/** From here on the log holds the grace period after an outage (`grace.ts`) and counts what retention removes (`losses.ts`). */
+/** The log records the grace period after an outage (`grace.ts`) and counts retention losses (`losses.ts`). */
 export const RETENTION_LEVEL = 5
-/** From here on entries can set log time back (`time-set-back.ts`). */
+/** Entries can set log time back (`time-set-back.ts`). */
 export const SET_BACK_LEVEL = 5
 
-/** From here on the log holds users and their policies (`access/`). */
+/** Adds users and their policies (`access/`). */
 export const ACCESS_LEVEL = 6
 
-/** From here on the log holds the broker groups of a cluster and the placements of topics (`cluster/`). */
+/** Adds the broker groups of a cluster and the placements of topics (`cluster/`). */
 export const CLUSTER_LEVEL = 7
 
-/** From here on the log holds what clients of the Remoting protocol need (`classic/`). */
+/** Adds the state that clients of the Remoting protocol need (`classic/`). */
 export const CLASSIC_LEVEL = 8
 
-/** From here on `apply` follows the rules for retention, deletion and age that docs/reference/machine-formats.md lists. */
+/** `apply` follows the rules for retention, deletion and age that docs/reference/machine-formats.md lists. */
 export const INTEGRITY_LEVEL = 9
 
 /** The newest version of the kinds that have more than one. */
@@ -74,9 +74,10 @@ export const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   30: 2,
 }
 
-/** Of the kinds that came later: the level of each version, from version 1 on. */
+/** For the kinds that were added or changed after the first level: the level of each version, starting at version 1. */
 const LEVELS: Readonly<Record<number, readonly number[]>> = {
-  // createTopic, createGroup, changeInvisible, release, updateTopic and updateGroup: their numbers are in a file that needs this one.
+  // createTopic, createGroup, changeInvisible, release, updateTopic and updateGroup. The numbers are literals because
+  // the file that defines them imports this one.
   1: [1, 4],
   3: [1, 1, 2, 4],
   // contact.
@@ -110,7 +111,7 @@ const LEVELS: Readonly<Record<number, readonly number[]>> = {
   69: [PART_MOVES_LEVEL],
 }
 
-/** The level that a group must have before the command, an encoded one, may stand in its log. */
+/** The level that a group must reach before the encoded command may enter its log. */
 export function levelOf({ chunks: [head] }: { readonly chunks: readonly Uint8Array[] }): number {
   const [kind = 0, version = 1] = head ?? []
   return LEVELS[kind]?.[version - 1] ?? FIRST_LEVEL

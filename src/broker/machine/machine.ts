@@ -1,6 +1,6 @@
 /**
- * The broker machine: what the entries of the log mean. A pure function of committed entries; the same
- * entries give the same state, the same rows and the same answers on every member.
+ * The broker's state machine. It is a pure function of committed entries: the same entries produce the same state,
+ * rows and replies on every member.
  */
 import { assert, unreachable } from '../../base/assert.ts'
 import type { LogPosition } from '../../base/brand.ts'
@@ -66,11 +66,11 @@ const NOTHING_CLAIMED: Reply = { type: 'claimed', messages: [] }
 
 /** Rebuilds a machine from its table rows. */
 export interface MachineLoader {
-  /** Takes one row, in any order. What is kept is copied. Throws `UnknownVersionError`. */
+  /** Adds one row, in any order. Retained bytes are copied. Throws `UnknownVersionError`. */
   add(key: Uint8Array, value: Uint8Array): void
-  /** Takes a summary in place of its pages. */
+  /** Adds a summary instead of the pages that it covers. */
   addSummary(summary: PageSummary): void
-  /** The machine, and what is wrong with the rows: nothing when it is exactly the one that was written. */
+  /** Returns the machine and the problems found in the rows: none if it is exactly the machine that was written. */
   finish(): { readonly machine: BrokerMachine; readonly problems: readonly string[] }
 }
 
@@ -84,8 +84,8 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
   #observer: MachineObserver | undefined
 
   /**
-   * Without arguments: a machine to which nothing was applied. `part` is another machine in the same log that
-   * shares the rows of `state`.
+   * Without arguments, creates an empty machine. `part` is another machine in the same log that shares the rows of
+   * `state`.
    */
   constructor(
     state: MachineState = new MachineState(),
@@ -104,14 +104,14 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
     this.#savedIndex = state.appliedIndex
   }
 
-  /** A machine whose windows are smaller than the system's limits, so that tests reach their ends. */
+  /** A machine with windows below the production limits, so that tests can fill them. */
   static withWindows(sizes: WindowSizes): BrokerMachine {
     return new BrokerMachine(new MachineState(sizes))
   }
 
   /**
-   * Starts the rebuilding of a machine from its table rows. Without rows it gives an empty machine. `makePart`
-   * makes another machine in the same log.
+   * Starts to rebuild a machine from its table rows; no rows yield an empty machine. `makePart` creates another
+   * machine in the same log.
    */
   static loader(
     sizes: WindowSizes = {},
@@ -191,12 +191,12 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
     }
   }
 
-  /** What happened since the last call, and forgets it. */
+  /** Returns and clears the effects since the last call. */
   takeEffects(): Effects {
     return this.state.takeEffects()
   }
 
-  /** Rules that do not hold, as sentences: empty, or this program is wrong. Walks the whole state. */
+  /** Returns the violated invariants as sentences; any result is a bug. Scans the whole state. */
   faults(): readonly string[] {
     return [...stateFaults(this.state), ...(this.#part?.faults() ?? [])]
   }
@@ -235,7 +235,7 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
     return replies
   }
 
-  /** Applies the command in `[start, end)` of an entry, or has it applied by the part that it belongs to. */
+  /** Applies the command in `[start, end)` of an entry, or delegates it to the part that owns it. */
   #applyCommand(entry: DataView, start: number, end: number, position: LogPosition): Reply {
     const { state } = this
     const kind = entry.getUint8(start)
@@ -274,7 +274,7 @@ function isClassic(state: MachineState, groupId: number): boolean {
   return state.groups.byId.get(groupId)?.classic?.isClassic === true
 }
 
-/** `position` is where the command's body stands in the log. */
+/** `position` is the log position of the command's body. */
 function applyCommand(state: MachineState, command: Command, position: number): Reply {
   switch (command.type) {
     case 'createTopic':

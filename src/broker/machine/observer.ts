@@ -1,11 +1,11 @@
-/** What the machine reports while it applies an entry, for metrics. Nothing flows back into its state. */
+/** Events that the machine reports for metrics while it applies an entry. They never affect its state. */
 import type { LogIndex } from '../../base/brand.ts'
 import type { GroupId, TopicId } from './commands.ts'
 import type { Resolution } from './transaction/transaction-commands.ts'
 
 /** Each method reports a change that took effect: never a refused or deduplicated command. None may throw. */
 export interface MachineObserver {
-  /** Whether the changes of this entry are to be reported. Asked once for each entry, in order. */
+  /** Whether to report the changes of this entry. Called once for each entry, in order. */
   observes(index: LogIndex): boolean
   /** A message was sent or forwarded to a topic. `bytes` is its size in the log. */
   stored(topicId: TopicId, messageType: number, bytes: number): void

@@ -1,20 +1,20 @@
-/** What commands are made of: numbers, keys, pointers and deliveries. */
+/** The building blocks of commands: ids, keys, pointers and deliveries. */
 import type { LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
 
-/** The number of a topic, never used again after a deletion. */
+/** The id of a topic, never reused after a deletion. */
 export type TopicId = number
-/** The number of a consumer group, never used again after a deletion. */
+/** The id of a consumer group, never reused after a deletion. */
 export type GroupId = number
-/** The number of a queue in the whole broker group, never used again. A topic owns several. */
+/** The id of a queue, unique in the broker group and never reused. A topic owns several. */
 export type QueueNumber = number
 
-/** 16 bytes that name one request of one client call: a repeat at a new leader carries the same key. */
+/** 16 bytes that identify one request of one client call. A retry at a new leader carries the same key. */
 export type RequestKey = Uint8Array
 
-/** 8 bytes, a hash of a client id. Enough to know a client's claims by. */
+/** An 8-byte hash of a client id, sufficient to identify the client's claims. */
 export type ClientHash = Uint8Array
 
-/** A pointer into the log: what a queue holds for each message (RocketMQ: consume queue unit). */
+/** A pointer into the log. A queue holds one for each message (RocketMQ: consume queue unit). */
 export interface Pointer {
   readonly position: LogPosition
   readonly size: number
@@ -22,24 +22,24 @@ export interface Pointer {
   readonly tagHash: number
 }
 
-/** What a page holds of a message. */
+/** A message's entry in a queue page. */
 export interface QueueEntry extends Pointer {
-  /** When it came into the queue, in seconds of log time, if its bytes are older: dead letters, due messages. Else 0. */
+  /** The enqueue time in seconds of log time if the bytes are older (dead letters, delayed messages); otherwise 0. */
   readonly sinceSeconds: number
-  /** Of a FIFO message, made from its message group; 0 for one of another type. */
+  /** The hash of a FIFO message's message group; 0 for other message types. */
   readonly orderHash: number
 }
 
-/** Names one delivery. A later attempt of the same message is another delivery. */
+/** Identifies one delivery. A later attempt of the same message is a different delivery. */
 export interface Delivery {
   readonly groupId: GroupId
   readonly queue: QueueNumber
   readonly offset: QueueOffset
-  /** The attempt, from 1 on, and how often the group's place was reset before it (`delivery-number.ts`). */
+  /** Combines the attempt, starting at 1, and the number of earlier offset resets (`delivery-number.ts`). */
   readonly attempt: number
 }
 
-/** What a receipt handle holds: the delivery, and until when it was first invisible, in log time. */
+/** The content of a receipt handle: the delivery and its initial deadline, in log time. */
 export interface Receipt extends Delivery {
   readonly deadline: Millis
 }

@@ -1,4 +1,4 @@
-/** What the shell may read of the machine's state. Nothing here changes what any command will do. */
+/** The shell's read access to the machine's state. Nothing here affects the result of any command. */
 import type { LogIndex, LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
 import { PARKED_MAX, RENEW_MS, RENEW_TOTAL_MS_MAX } from '../../base/limits.ts'
 import type { BulkItem } from './bulk/bulk-commands.ts'
@@ -382,7 +382,8 @@ export class StateView implements MachineView {
       const claim = renewals.peek()
       if (claim === undefined || claim.visibleAt >= time) break
       renewals.pop()
-      // Over, taken over by the client, or as long as it may be: it comes back when it is handed out again.
+      // Drop a claim that has expired, is now managed by the client, or has reached the renewal limit. A redelivery
+      // adds it again.
       const isOver =
         claim.visibleAt <= this.state.ledNow || !claim.autoRenew || claim.batch?.client !== client
       if (isOver || claim.visibleAt >= claim.firstClaimedAt + RENEW_TOTAL_MS_MAX) continue
@@ -500,18 +501,18 @@ export class StateView implements MachineView {
     }
   }
 
-  /** A log time as claims count it: without the time in which nobody led. */
+  /** Converts log time to led time (`MachineState.ledNow`). */
   #led(time: number): Millis {
     return (time + this.state.setBackMs - this.state.pausedMs) as Millis
   }
 
-  /** The log time of a time that claims count. */
+  /** Converts led time to log time. */
   #inLog(time: number): Millis {
     return (time - this.state.setBackMs + this.state.pausedMs) as Millis
   }
 }
 
-/** What of a lane can be handed out, up to the first message that has no attempts left. */
+/** The deliverable messages of a lane, up to the first one that has no attempts left. */
 function nextOf({ open, parked }: Lane<Claim>, max: number): QueuePlace[] {
   const places: QueuePlace[] = []
   for (const { consumer, offset, exhausted } of open) {
@@ -522,7 +523,7 @@ function nextOf({ open, parked }: Lane<Claim>, max: number): QueuePlace[] {
   return places
 }
 
-/** The state of a message for a group; `undefined` when the group does not read the queue. Walks the lanes of a fifo group. */
+/** The state of a message for a group; `undefined` if the group does not read the queue. Scans a FIFO group's lanes. */
 function messageState(state: MachineState, groupId: GroupId, place: QueuePlace): MessageStand | undefined {
   const consumer = state.groups.consumer(groupId, place.queue)
   if (consumer === undefined) return undefined

@@ -1,5 +1,5 @@
 /**
- * The whole state of the machine. The files with the commands change it; `machine.ts` feeds it; nobody else
+ * The whole state of the machine. `machine.ts` passes it to the command handlers, which change it. No other code
  * holds a reference to it.
  */
 import type { LogIndex, LogPosition, Millis } from '../../base/brand.ts'
@@ -31,23 +31,23 @@ import { Timers } from './timer/timers.ts'
 import { Topics } from './catalog/topics.ts'
 import type { Effects, LiteTaken } from './view.ts'
 
-/** Everything that follows from the log, and what is derived from it to find things fast. */
+/** The state that follows from the log, and the lookup indexes derived from it. */
 export class MachineState {
   /** The index of the last entry applied. */
   appliedIndex = 0 as LogIndex
-  /** Log time: the largest stamp so far. */
+  /** Log time: the largest timestamp so far. */
   now = 0 as Millis
-  /** How much of log time nobody led. Rule: it never grows more than log time does. */
+  /** The total log time without a leader. Rule: it never grows by more than log time does. */
   pausedMs = 0
-  /** The sum of all steps back of log time. */
+  /** The total by which log time has been set back. */
   setBackMs = 0
-  /** The latest log time before any step back, and the next timer id at the last one: those timers may have fired. */
+  /** The highest log time before any set-back, and the next timer id at the last one. Those timers may have fired. */
   peak: { readonly timeMs: number; readonly nextTimerId: number } = { timeMs: 0, nextTimerId: 0 }
-  /** Below it nothing of the log is read. Rule: floor <= rising. */
+  /** The log is never read below this position. Rule: floor <= rising. */
   floor = 0 as LogPosition
-  /** No new pointer leads below it. */
+  /** No new pointer refers to a position below this one. */
   rising = 0 as LogPosition
-  /** The next numbers to give out. Rule: none is given out twice. */
+  /** The next ids to allocate. Rule: none is reused. */
   nextTopicId = 1
   nextGroupId = 1
   nextQueue = 1
@@ -71,24 +71,24 @@ export class MachineState {
   /** By group id, and the total under `ALL_GROUPS`. */
   readonly losses = new Map<GroupId, LossRow>()
 
-  /** Messages that may be parked for a group in a topic. */
+  /** The limit on parked messages for one group in one topic. */
   readonly parkedMax: number
   readonly bulkStepCostMax: number
   /** Only planning depends on it, so members may differ. */
   inFlightCrowd: number
 
-  /** The lowest position that another machine in the same log still needs; `undefined`: none. */
+  /** The lowest position that another machine in the same log still needs; `undefined` if none. */
   neededByPart: () => LogPosition | undefined = () => undefined
-  /** How many bytes it needs. */
+  /** How many bytes that machine needs. */
   keptByPart: () => number = () => 0
 
   /** The current entry has deleted a queue or a group, or raised the level (`dangling.ts`). */
   mayDangle = false
 
-  /** Set while an entry is applied whose changes are to be reported. */
+  /** Set while applying an entry whose changes must be reported. */
   observer: MachineObserver | undefined
 
-  // Derived: not in the tables, and no command depends on it but to find what the tables hold.
+  // Derived state. It is not stored in the tables, and commands use it only to look up stored state.
   /** Bytes of all messages that were moved up. */
   movedBytes = 0
   /** Messages parked for all groups. */
@@ -97,11 +97,11 @@ export class MachineState {
   inFlight = 0
   readonly deadlines = new Deadlines()
   readonly exhausted = new ClaimHeap<Claim>()
-  /** Who holds what, by client hash as text of a character a byte. */
+  /** The claims of each client, keyed by the `keyText` of its hash. */
   readonly clients = new Map<string, ClientClaims>()
-  /** By request, likewise. A list of one, unless another client used the key when it was forgotten. */
+  /** Keyed by the `keyText` of the request. One element, unless another client reused the key after it expired. */
   readonly batches = new Map<string, ClaimBatch[]>()
-  /** Who lost a lite topic to another client of its group, for the shell to tell. */
+  /** Clients that lost a lite topic to another client of their group. The shell notifies them. */
   liteTaken: LiteTaken[] = []
   /** Groups whose classic members or subscriptions changed. */
   consumersChanged: string[] = []
@@ -110,7 +110,7 @@ export class MachineState {
   #marks = 0
   #level = FIRST_LEVEL
 
-  /** The sizes of the windows can be made small for tests; all members must have the same. */
+  /** Tests can shrink the windows. All members must use the same sizes. */
   constructor(sizes: WindowSizes = {}) {
     this.dedupe = new Dedupe(this.rows, sizes.dedupeIdsMax)
     this.requests = new RequestWindow(this.rows, sizes.requestsMax)
@@ -120,7 +120,7 @@ export class MachineState {
     this.inFlightCrowd = sizes.inFlightCrowd ?? IN_FLIGHT_CROWD
   }
 
-  /** See `MachineView.inFlightMax`. `own`: what the group has in flight. */
+  /** See `MachineView.inFlightMax`. `own` is the group's number of in-flight messages. */
   inFlightMax(own: number): number {
     return inFlightMaxOf({ capacity: this.inFlightCrowd, total: this.inFlight, own })
   }
@@ -132,31 +132,31 @@ export class MachineState {
     return isSuspended ? (0 as Millis) : this.now
   }
 
-  /** The level of formats that the members have agreed on. */
+  /** The format level that the members have agreed on. */
   get level(): number {
     return this.#level
   }
 
-  /** The members have agreed on a level. It never goes down. */
+  /** Records a newly agreed level. The level never decreases. */
   raiseLevel(level: number): void {
     this.#level = Math.max(this.#level, level)
     if (this.#level >= WIDE_DEDUPE_LEVEL) this.dedupe.widen()
   }
 
-  /** A number that no claim is marked with. */
+  /** Returns a fresh value for `Claim.mark`. */
   nextMark(): number {
     return ++this.#marks
   }
 
   /**
-   * Log time without the time in which nobody led. Claims and the windows of repeats go by it: while nobody leads no
-   * client can acknowledge or repeat anything. It never goes back, even when log time does.
+   * Led time: log time minus the time without a leader. Claims and the deduplication windows use it, because no client
+   * can acknowledge or retry without a leader. It is monotonic, even when log time is set back.
    */
   get ledNow(): Millis {
     return (this.now + this.setBackMs - this.pausedMs) as Millis
   }
 
-  /** Log time is now `now`, and nobody led for `pausedMs` of it. */
+  /** Advances log time to `now`. `pausedMs` is the total time without a leader. */
   passTime(now: Millis, pausedMs: number): void {
     this.pausedMs = Math.max(this.pausedMs, Math.min(pausedMs, this.pausedMs + now - this.now))
     this.now = now
@@ -166,7 +166,7 @@ export class MachineState {
     return this.#arrived
   }
 
-  /** Topics or groups were made, changed or deleted. */
+  /** Records that topics or groups were created, changed or deleted. */
   catalogMoved(): void {
     this.#catalogChanged = true
   }
@@ -187,7 +187,7 @@ export class MachineState {
   }
 }
 
-/** How much the windows hold. Left out: the limits of the system. */
+/** The capacities of the windows. They default to the production limits. */
 export interface WindowSizes {
   readonly dedupeIdsMax?: number
   readonly requestsMax?: number
@@ -197,13 +197,13 @@ export interface WindowSizes {
   readonly bulkStepCostMax?: number
 }
 
-/** The answer of a command that changed nothing. */
+/** The reply to a command that changed nothing. */
 export function refused(code: ErrorCode, message: string): Refused {
   return { type: 'refused', code, message }
 }
 
-/** Bytes as text of a character a byte, to find things by them in a map. */
+/** Converts bytes to a string with one character per byte, for use as a map key. */
 export function keyText(bytes: Uint8Array): string {
-  // A spread would go through the iterator of the bytes, which takes several times as long.
+  // A spread would use the array's iterator, which is several times slower.
   return Reflect.apply(String.fromCharCode, undefined, bytes) as string
 }

@@ -1,6 +1,6 @@
 /**
- * What the broker's shell may read of the machine. Read-only and synchronous; the objects are the machine's
- * own and must not be changed or kept across an `await`.
+ * The broker shell's view of the machine. Read-only and synchronous. The objects belong to the machine and must not
+ * be changed or kept across an `await`.
  */
 import type { LogIndex, LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
 import type { Placement } from '../../base/broker-groups.ts'
@@ -43,9 +43,9 @@ export interface TopicView {
   readonly createdAt: Millis
   /** As in apache.rocketmq.v2: 1 NONE, 2 READ, 3 WRITE, 4 READ_WRITE. */
   readonly permission: number
-  /** 0: as long as the log keeps them. */
+  /** 0: messages are retained as long as the log keeps them. */
   readonly retentionMs: Millis
-  /** After what time its idle lite topics end (RocketMQ: lite.topic.expiration); 0: after the usual times. */
+  /** The idle time after which its lite topics are deleted (RocketMQ: lite.topic.expiration); 0: the defaults. */
   readonly liteExpirationMs: Millis
   /** The broker groups that take its ordered messages; `undefined` unless one was stored. */
   readonly placement: Placement | undefined
@@ -69,7 +69,7 @@ export interface GroupView {
   readonly automatic?: { readonly usedAt: Millis } | undefined
 }
 
-/** What the state holds of everything that has a count limit. */
+/** The current count of everything that has a count limit. */
 export type MachineCounts = Readonly<
   Record<
     | 'topics'
@@ -103,19 +103,19 @@ export interface QueueView {
   readonly firstPage: number | undefined
 }
 
-/** A group's place in one queue. */
+/** A group's position in one queue. */
 export interface ConsumerView {
-  /** The next message that was never handed out. */
+  /** The next message that has never been delivered. */
   readonly cursor: QueueOffset
-  /** Handed out and not acked, or waiting to be handed out again. */
+  /** Messages that are delivered and not acked, or that await redelivery. */
   readonly inFlight: number
-  /** Behind others of their message groups: not handed out yet, though the cursor has passed them. */
+  /** Messages that the cursor has passed but that wait for earlier ones of their message group. */
   readonly parked: number
   /** Everything before it is consumed (RocketMQ: consumer offset). */
   readonly committed: QueueOffset
 }
 
-/** An offset that a group keeps itself. */
+/** An offset that a group's clients manage themselves. */
 export interface PullOffsetView {
   /** The next message to read. */
   readonly offset: QueueOffset
@@ -130,7 +130,7 @@ export interface PullOffsetView {
 
 /** A message in flight. */
 export interface ClaimView extends Delivery {
-  /** In log time. At or before now: it can be handed out again. */
+  /** In log time. From this time on the message can be redelivered. */
   readonly visibleAt: Millis
   readonly firstClaimedAt: Millis
   readonly autoRenew: boolean
@@ -138,23 +138,22 @@ export interface ClaimView extends Delivery {
 }
 
 /**
- * `waiting`: not handed out yet, new or behind others of its message group. `inFlight`: handed out. `visible`: its
- * invisible time is over. `done`: acked, passed over by a filter, or dead.
+ * `waiting`: not delivered yet, either new or parked. `inFlight`: delivered. `visible`: its invisible time has
+ * expired. `done`: acked, skipped by a filter, or dead-lettered.
  */
 export type MessageStand = 'waiting' | 'inFlight' | 'visible' | 'done'
 
-/** A lite topic. */
 export interface LiteTopicView {
   readonly name: string
   readonly topicId: TopicId
   readonly queue: QueueNumber
   readonly createdAt: Millis
-  /** Clients that subscribe to it, and how many they are. */
+  /** The clients that subscribe to it, and their number. */
   readonly readers: Iterable<LiteSubscriptionView>
   readonly subscribers: number
 }
 
-/** What one client of a group reads of lite topics. */
+/** The lite topics that one client of a group subscribes to. */
 export interface LiteSubscriptionView {
   readonly groupId: GroupId
   readonly topicId: TopicId
@@ -165,15 +164,15 @@ export interface LiteSubscriptionView {
   readonly renewedAt: Millis
 }
 
-/** A message group of which a fifo group has not consumed everything that it has looked at. */
+/** A message group in which a FIFO group has unconsumed messages before its cursors. */
 export interface LaneView {
   readonly key: number
-  /** Messages in it; of these so many were handed out before. */
+  /** The number of messages in the lane; `opened` of them have been delivered before. */
   readonly size: number
   readonly opened: number
-  /** The next messages to hand out, in order, at most `max`. */
+  /** The next messages to deliver, in order, at most `max`. */
   next(max: number): readonly QueuePlace[]
-  /** Something can be handed out at this time. */
+  /** Whether a message can be delivered at this time. */
   isReady(now: number): boolean
 }
 
@@ -183,49 +182,49 @@ export interface OrderLoad {
   readonly parkedInAll: number
 }
 
-/** A topic whose messages are sent to another one as well. */
+/** A topic whose messages are copied to another topic. */
 export interface ForwardView {
   readonly from: TopicId
   readonly to: TopicId
   /** In log time. */
   readonly startedAt: Millis
-  /** Messages that were sent, and those that retention took away before. */
+  /** Counts the forwarded messages; `missed` counts those that retention removed first. */
   readonly forwarded: number
   readonly missed: number
-  /** The next message of a queue to send. */
+  /** The next offset of a queue to forward. */
   place(queue: QueueNumber): QueueOffset
 }
 
-/** A transaction that nobody has ended yet. */
+/** An open transaction. */
 export interface TransactionView extends Pointer {
   readonly transaction: TransactionNumber
   readonly topicId: TopicId
   /** The queue that a classic producer chose; `undefined` for a gRPC producer. */
   readonly queueId: number | undefined
   readonly openedAt: Millis
-  /** It was checked as often as it may be and waits for an operator or a late producer. */
+  /** It has reached the maximum number of checks and waits for an operator or a late producer. */
   readonly parked: boolean
   /** How many checks reached a producer. */
   readonly checks: number
-  /** When it is checked next, or since when it is parked, in log time. */
+  /** The time of the next check, or the time at which it was parked, in log time. */
   readonly dueAt: Millis
 }
 
 export interface MachineView {
-  /** The stamp of the last entry: log time. */
+  /** Log time: the timestamp of the last entry. */
   readonly now: Millis
-  /** How much of log time nobody led. Claims do not count it; the times of this view are log times all the same. */
+  /** The total log time without a leader. Claims do not count it, but this view still reports times in log time. */
   readonly pausedMs: number
-  /** The sum of all steps back of log time. */
+  /** The total by which log time has been set back. */
   readonly setBackMs: number
   /** Messages in flight or waiting for a retry, of all groups. */
   readonly inFlightInAll: number
-  /** With so many in flight in a queue a group is to get no new ones there. Planners heed it; no command is refused by it. */
+  /** The in-flight count at which a queue stops delivering new messages to the group. Only planners enforce it. */
   inFlightMax(groupId: GroupId): number
-  /** How many more messages a group may park in all its topics together. Planners heed it. */
+  /** How many more messages a group may park across all its topics. Planners enforce it. */
   parkedRoom(groupId: GroupId): number
   readonly counts: MachineCounts
-  /** At most `max` groups that can be reclaimed and were last used by `usedBy`, in time with a leader. */
+  /** At most `max` groups that can be reclaimed and were last used by `usedBy`, in led time. */
   abandonedGroups(usedBy: number, max: number): readonly GroupView[]
   /** The users, with their secrets. */
   readonly users: UserTable
@@ -233,7 +232,7 @@ export interface MachineView {
   readonly brokerGroups: DirectoryView
   /** Why a send of these stored messages would be refused now (`send-fence.ts`); `undefined` if it would pass. */
   fenceOf(topic: TopicView, messages: DataView): Refused | undefined
-  /** Log time without the time in which nobody led. It never goes back. */
+  /** Led time: log time minus the time without a leader. It is monotonic. */
   readonly ledNow: number
   /** The recorded leases, with their deadlines in `ledNow`. */
   readonly leases: LeaseView
@@ -241,19 +240,19 @@ export interface MachineView {
   readonly grace: Grace
   /** A snapshot of what retention removed unconsumed, by group id, and in total under `ALL_GROUPS`. */
   losses(): ReadonlyMap<GroupId, Losses>
-  /** The level of formats that the members have agreed on (`levels.ts`). */
+  /** The format level that the members have agreed on (`levels.ts`). */
   readonly level: number
-  /** Nothing of the log below `position` is read; no new pointer leads below `rising`. */
+  /** The log is never read below `position`, and no new pointer refers to a position below `rising`. */
   readonly floors: { readonly position: LogPosition; readonly rising: LogPosition }
-  /** The lowest log position that another machine in this log needs: no floor passes it. */
+  /** The lowest log position that another machine in this log needs. The floor never passes it. */
   readonly neededByPart: LogPosition | undefined
-  /** About so many bytes that machine needs, wherever they stand. */
+  /** The approximate number of bytes that this other machine needs, anywhere in the log. */
   readonly keptByPart: number
   /** Bytes of all messages that were moved up. */
   readonly movedBytes: number
-  /** How many messages wait for their time, and their bytes in the log. */
+  /** The number of pending delayed messages, and their bytes in the log. */
   readonly timers: { readonly count: number; readonly bytes: number }
-  /** How many of them each topic has. Deleted topics can be among them. */
+  /** The number of pending delayed messages by topic. It may include deleted topics. */
   readonly timersByTopic: ReadonlyMap<TopicId, number>
   topic(name: string): TopicView | undefined
   topicById(id: TopicId): TopicView | undefined
@@ -261,17 +260,17 @@ export interface MachineView {
   group(name: string): GroupView | undefined
   groupById(id: GroupId): GroupView | undefined
   groups(): Iterable<GroupView>
-  /** The topic in which a group gets dead letters of a topic back; `undefined` unless it ever got some. */
+  /** The group's retry topic for redriven dead letters of a topic; `undefined` before the first redrive. */
   retryTopic(groupId: GroupId, topicId: TopicId): TopicView | undefined
   queue(queue: QueueNumber): QueueView | undefined
   /** Every queue that `queue` finds, including those of lite topics. */
   queues(): Iterable<QueueView>
   consumer(groupId: GroupId, queue: QueueNumber): ConsumerView | undefined
-  /** Whether the queue has messages that the group was never given, or such as are visible again at `now`. */
+  /** Whether the queue has messages that were never delivered to the group or that are visible again at `now`. */
   hasWork(groupId: GroupId, queue: QueueNumber, now: Millis): boolean
-  /** Messages of a queue that retention took away before the group was given them. */
+  /** The number of messages that retention removed from a queue before they were delivered to the group. */
   missed(groupId: GroupId, queue: QueueNumber): number
-  /** The same of all groups and queues together. Walks them. */
+  /** The sum of `missed` over all groups and queues. Scans them all. */
   readonly missedInAll: number
   /** `undefined` when the group never stored one for the queue. */
   pullOffset(groupId: GroupId, queue: QueueNumber): PullOffsetView | undefined
@@ -282,58 +281,59 @@ export interface MachineView {
    * most `max`.
    */
   visibleClaims(groupId: GroupId, queue: QueueNumber, now: Millis, max: number): readonly ClaimView[]
-  /** The lane of a fifo group with this key (`laneKeyOf`); `undefined` when nothing of it is under way. */
+  /** The lane of a FIFO group with this key (`laneKeyOf`); `undefined` if it has no open or parked messages. */
   lane(groupId: GroupId, topicId: TopicId, key: number): LaneView | undefined
-  /** Lanes of which something can be handed out at `now`, those first that wait longest, at most `max`. */
+  /** Lanes with a deliverable message at `now`, longest waiting first, at most `max`. */
   readyLanes(groupId: GroupId, topicId: TopicId, now: Millis, max: number): readonly LaneView[]
-  /** How many lanes and parked messages a fifo group has in a topic, and how many are parked altogether. */
+  /** How many lanes and parked messages a FIFO group has in a topic, and how many are parked in total. */
   orderLoad(groupId: GroupId, topicId: TopicId): OrderLoad
   liteTopic(topicId: TopicId, name: string): LiteTopicView | undefined
   liteTopicOf(queue: QueueNumber): LiteTopicView | undefined
   liteTopics(topicId: TopicId): Iterable<LiteTopicView>
-  /** How many lite topics there are in a topic, and in all. */
+  /** The number of lite topics in a topic, and in total. */
   liteCounts(topicId: TopicId): { readonly mine: number; readonly all: number }
   liteSubscription(groupId: GroupId, client: ClientHash): LiteSubscriptionView | undefined
   liteSubscriptions(): Iterable<LiteSubscriptionView>
-  /** Whether a lite topic holds nothing, has no subscribers and may go at this time. */
+  /** Whether a lite topic is empty, has no subscribers and may be deleted at this time. */
   isLiteUnused(queue: QueueNumber, now: Millis): boolean
-  /** The lite topics that clients of a group read and of which there is something to get: new, held or parked. */
+  /** The lite topics that the group's clients subscribe to and that have new, in-flight or parked messages. */
   liteWork(groupId: GroupId, topicId: TopicId): ReadonlySet<QueueNumber>
-  /** How a group stands with a message; `undefined` when it does not read the queue. */
+  /** The state of a message for a group; `undefined` if the group does not read the queue. */
   standOf(groupId: GroupId, queue: QueueNumber, offset: QueueOffset): MessageStand | undefined
-  /** What a group holds or may hold again of a message; `undefined` when it is not in flight. */
+  /** A group's claim on a message, held or not; `undefined` if the message is not in flight. */
   claimAt(groupId: GroupId, queue: QueueNumber, offset: QueueOffset): ClaimView | undefined
   /** The claims of a group in a queue that have attempts left, held or not, at most `max`. */
   claimsIn(groupId: GroupId, queue: QueueNumber, max: number): readonly ClaimView[]
-  /** Claims that a request made and that are still held under it; empty when there are none. */
+  /** The claims that a request created and still holds. */
   claimsOfRequest(request: RequestKey): readonly ClaimedMessage[]
-  /** What a client holds now of a group, or with `null` of all groups; at most `max`. */
+  /** At most `max` claims that a client currently holds in a group, or in all groups if `groupId` is `null`. */
   heldBy(client: ClientHash, groupId: GroupId | null, max: number): readonly Receipt[]
   /** The earliest `visibleAt` among all claims in flight that is after `after`; `undefined` without one. */
   nextDeadline(after: Millis): Millis | undefined
   /**
-   * Claims with `autoRenew` that are not over in log time, whose `visibleAt` is before `time` and can still
-   * be extended, at most `max`. With `isAlive`, only those of such clients, so that a dead client's claims
-   * do not stand before those of live ones. A claim is renewed only after it was renewed once because its
-   * node had handed it to the client: one whose answer died on the way ends by time and comes again.
+   * At most `max` unexpired claims with `autoRenew` whose `visibleAt` is before `time` and can still be extended.
+   * `isAlive` filters by client, so that a dead client's claims do not crowd out those of live ones. A claim qualifies
+   * only after its first renewal, which its node requests on passing it to the client. A claim whose reply was lost
+   * therefore expires and is redelivered.
    */
   renewable(time: Millis, max: number, isAlive?: (client: Uint8Array) => boolean): readonly ClaimView[]
-  /** Whether the delivery still holds its message, to be renewed. */
+  /** Whether the delivery still holds its message and is renewed automatically. */
   isRenewed(delivery: Delivery): boolean
-  /** Claims whose attempts are used up and that are visible at `now`, at most `max`. */
+  /** Claims that have exhausted their attempts and are visible at `now`, at most `max`. */
   exhausted(now: Millis, max: number): readonly ClaimView[]
-  /** Whether there is such a claim. */
+  /** Whether `exhausted` would return any claim. */
   hasExhausted(now: Millis): boolean
   /**
-   * What groups need of what is in flight before the minimum of its queue, then of what is parked there: no page reaches
-   * back to it for long. A message that several groups need comes several times. Without what nobody came for since a time.
+   * The messages below their queue's minimum offset that groups still need: first those in flight, then parked ones.
+   * Their pages will soon be dropped. A message appears once for each group that needs it. Messages that no consumer
+   * has asked for since `since` are omitted.
    */
   stranded(since?: Millis, groupId?: GroupId): Iterable<QueuePlace>
-  /** The new place of a message that was moved up. */
+  /** The new location of a message that was moved up. */
   movedPointer(queue: QueueNumber, offset: QueueOffset): Pointer | undefined
-  /** The offsets from the queue's minimum on whose messages were moved to a place below `position`. */
+  /** The offsets at or above the queue's minimum whose messages were moved to a position below `position`. */
   movedBelow(queue: QueueNumber, position: LogPosition): readonly QueueOffset[]
-  /** The pages from the queue's minimum on with a late pointer below `position`, even if its message was moved since. */
+  /** The pages from the queue's minimum on with a late pointer below `position`, even if its message was moved. */
   latePages(queue: QueueNumber, position: LogPosition): readonly LatePage[]
   /** The pointer of a message that was moved up or whose page is in memory (the newest page always is). */
   pointerInMemory(queue: QueueNumber, offset: QueueOffset): Pointer | undefined
@@ -341,21 +341,21 @@ export interface MachineView {
   pageKey(queue: QueueNumber, offset: QueueOffset): Uint8Array
   /** The pointer inside a page read from the table, or `undefined` when the page does not hold it. */
   pointerInPage(page: Uint8Array, offset: QueueOffset): Pointer | undefined
-  /** The same with what else the page holds, from the page alone. */
+  /** Like `pointerInMemory`, but returns the whole page entry and ignores moves. */
   entryInMemory(queue: QueueNumber, offset: QueueOffset): QueueEntry | undefined
   entryInPage(page: Uint8Array, offset: QueueOffset): QueueEntry | undefined
-  /** A timer whose row was not handed out to be written since it changed. */
+  /** A timer whose row has changed since the last drain. */
   timerInMemory(id: number): Timer | undefined
-  /** Whether the timer waits exactly so. */
+  /** Whether a pending timer has exactly these values. */
   isWaiting(timer: Timer): boolean
   /** All topics that are forwarded. */
   forwards(): Iterable<ForwardView>
   /** The index of the entry that started the running bulk operation; `undefined` when none is running. */
   readonly bulkOperation: LogIndex | undefined
-  /** What the next step of that operation should remove. */
+  /** The items that the next step of that operation should remove. */
   bulkItems(): readonly BulkItem[]
   transaction(transaction: TransactionNumber): TransactionView | undefined
-  /** All open transactions, parked ones too. */
+  /** All open transactions, including parked ones. */
   transactions(): Iterable<TransactionView>
   /** The topics that have transactions to check, each with the time of its earliest check. */
   checkTimes(): Iterable<readonly [topicId: TopicId, dueAt: Millis]>
@@ -368,19 +368,19 @@ export interface MachineView {
   dedupeWindow(): DedupeWindow
 }
 
-/** A client that reads a lite topic no more, since another one of its group does. */
+/** A client that lost a lite topic to another client of its group. */
 export interface LiteTaken {
   readonly client: ClientHash
   readonly liteTopic: string
 }
 
-/** What happened in the last applied entries, for the shell to act on. Taken by `takeEffects`. */
+/** The effects of recently applied entries, which the shell acts on. Returned by `takeEffects`. */
 export interface Effects {
   /** Topics that got messages or whose messages became visible again. */
   readonly arrived: ReadonlySet<TopicId>
-  /** Topics or groups were made, changed or deleted. */
+  /** Topics or groups were created, changed or deleted. */
   readonly catalogChanged: boolean
-  /** Messages that wait for their time from now on, or whose bytes stand elsewhere from now on. */
+  /** Timers that were added, or whose messages were moved up. */
   readonly timersMade: readonly Timer[]
   readonly liteTaken: readonly LiteTaken[]
   /** Groups whose classic members or subscriptions changed. */

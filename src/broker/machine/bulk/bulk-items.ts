@@ -38,7 +38,7 @@ interface CostedItem extends BulkItem {
 
 type Items = Generator<CostedItem>
 
-/** Whether applying the command at once would cost more than one step may. */
+/** Whether applying the whole command would exceed the cost limit of one step. */
 export function exceedsOneStep(state: MachineState, command: BulkCommand): boolean {
   let total = 0
   for (const { cost } of itemsOf(state, command)) {
@@ -60,7 +60,7 @@ export function nextItems(state: MachineState, command: BulkCommand): BulkItem[]
   return items
 }
 
-/** Nothing for a command that would be refused. An item comes after the items that it contains. */
+/** Yields nothing for a command that would be refused. An item comes after the items that it contains. */
 function* itemsOf(state: MachineState, command: BulkCommand): Items {
   switch (command.type) {
     case 'deleteTopic': {

@@ -30,7 +30,7 @@ export class BulkOperation extends Row {
   readonly command: BulkCommand
   readonly #bytes: Uint8Array
 
-  /** Takes over `bytes`, an encoded bulk command. Throws `BytesError` for any other bytes. */
+  /** Takes ownership of `bytes`, an encoded bulk command. Throws `BytesError` for any other bytes. */
   private constructor(index: LogIndex, bytes: Uint8Array) {
     super()
     const kind = bytes[0] ?? 0

@@ -1,7 +1,8 @@
 /**
- * Consumer groups that a client's first contact created and that no operator has touched. Once such a group holds nothing
- * and is idle, it is reclaimed with its retry and dead letter topics; a consumer that returns creates an equal one. Groups
- * from below `INTEGRITY_LEVEL` have no mark, because nothing tells them from an operator's, and are never reclaimed.
+ * Consumer groups that a client's first contact created and that no operator has changed. Once such a group is empty
+ * and idle, it is reclaimed with its retry and dead letter topics; a returning consumer creates an identical one.
+ * Groups created below `INTEGRITY_LEVEL` are indistinguishable from an operator's, so they are never marked or
+ * reclaimed.
  */
 import type { Millis } from '../../../base/brand.ts'
 import { BytesError, Reader } from '../../../base/bytes.ts'
@@ -15,7 +16,7 @@ import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from './topics.ts'
 /** Followed by a group's name, each names a topic that exists for that group alone. */
 export const OWN_TOPIC_PREFIXES = [RETRY_PREFIX, DEAD_LETTER_PREFIX] as const
 
-/** Marks a group that a contact has just created, unless a topic of its own existed before: an operator may have made that. */
+/** Marks a group that a contact has just created, unless one of its own topics exists, which an operator may own. */
 export function markAutomatic(state: MachineState, group: Group): void {
   if (state.level < INTEGRITY_LEVEL) return
   if (OWN_TOPIC_PREFIXES.some((prefix) => state.topics.named(prefix + group.name) !== undefined)) return
@@ -60,7 +61,7 @@ function restartIdleTime(state: MachineState, group: Group | undefined): void {
   state.rows.touch(group.automatic)
 }
 
-/** Loads a row. All groups are read. Throws `BytesError`. */
+/** Loads a row. All groups must be loaded. Throws `BytesError`. */
 export function readAutomaticGroup(state: MachineState, keyBytes: Uint8Array, valueBytes: Uint8Array): void {
   const [key, value] = [new Reader(keyBytes, 2), new Reader(valueBytes, 1)]
   const row = new AutomaticGroup(key.uint32(), value.uint64() as Millis)

@@ -1,14 +1,14 @@
-/** The commands about topics and groups that are more than names, as bytes. Layouts: `command-encode.ts`. */
+/** Encodes the topic and group commands that carry more than names. The layouts are in `command-encode.ts`. */
 import type { Millis } from '../../../base/brand.ts'
 import { BytesError, type Reader, type Writer } from '../../../base/bytes.ts'
 import type { Command, CreateGroup, CreateTopic, StartPolicy, UpdateGroup, UpdateTopic } from '../commands.ts'
 import { hasAttributes, readAttributes } from './group-attributes.ts'
 import { isPlainPolicy, plainPolicy, readOrder, writeOrder } from './group-policy.ts'
 
-/** The starts of a group in the order of their numbers. */
+/** The start policies, each encoded as its index. */
 export const START_KINDS = ['default', 'earliest', 'latest', 'time'] as const
 
-/** The oldest version that can say a command about a topic or a group; `undefined` for a kind that is not told here. */
+/** The oldest version that can represent a topic or group command; `undefined` for other kinds. */
 export function catalogVersionOf(command: Command): number | undefined {
   if (command.type === 'createTopic' || command.type === 'updateTopic') {
     return command.liteExpirationMs === undefined ? 1 : 2
@@ -47,7 +47,7 @@ export function readUpdateGroup(version: number, body: Reader): UpdateGroup {
   return { type: 'updateGroup', name, ...policy, ...(version >= 3 && readAttributes(body)) }
 }
 
-/** In the version that `catalogVersionOf` names. */
+/** Writes the version that `catalogVersionOf` returns. */
 export function writeCreateTopic(into: Writer, command: CreateTopic): void {
   into.text16(command.name).uint8(command.messageType).uint32(command.queueCount)
   if (command.liteExpirationMs !== undefined) into.uint64(command.liteExpirationMs)

@@ -1,4 +1,4 @@
-/** Commands that make and delete topics and groups, and the first contact of a group with a topic. */
+/** Applies the commands that create and delete topics and groups, and a group's first contact with a topic. */
 import { millis, type QueueOffset } from '../../../base/brand.ts'
 import {
   ATTEMPTS_MAX,
@@ -53,7 +53,7 @@ const DONE: Reply = { type: 'done' }
 const DEFAULT_START: StartPolicy = { from: 'default' }
 const DEFAULT_POLICY = plainPolicy(DELIVERY_ATTEMPTS_DEFAULT)
 
-/** Makes a topic. Equal settings give the topic that is there. */
+/** Creates a topic, or returns the existing one if its settings are equal. */
 export function createTopic(state: MachineState, command: CreateTopic): Reply {
   const { name, messageType, queueCount, liteExpirationMs = millis(0) } = command
   const fault = expirationFault(messageType, liteExpirationMs)
@@ -85,12 +85,12 @@ export function createTopic(state: MachineState, command: CreateTopic): Reply {
   return { type: 'topic', topicId: topic.id }
 }
 
-/** Whether a topic can have all its queues: their numbers are never given out twice. */
+/** Whether enough queue numbers are left for a topic of the maximum size. They are never reused. */
 export function isRoomForQueues(state: MachineState): boolean {
   return state.nextQueue <= (state.level < COUNTER_LIMITS_LEVEL ? NUMBERS_END : QUEUE_NUMBERS_END)
 }
 
-/** Deletes a topic with its queues and every group's place in them. The bytes in the log stay. */
+/** Deletes a topic, its queues and every group's positions in them. The messages stay in the log. */
 export function deleteTopic(state: MachineState, command: DeleteTopic): Reply {
   const topic = state.topics.named(command.name)
   if (topic === undefined) return refused('TOPIC_NOT_FOUND', `topic ${command.name} does not exist`)
@@ -99,14 +99,14 @@ export function deleteTopic(state: MachineState, command: DeleteTopic): Reply {
   return DONE
 }
 
-/** Makes a group. Equal settings give the group that is there. */
+/** Creates a group, or returns the existing one if its settings are equal. */
 export function createGroup(state: MachineState, command: CreateGroup): Reply {
   const existing = state.groups.named(command.name)
   if (existing === undefined) {
     const group = addGroup(state, command.name, command.start, policyOf(command))
     return group instanceof Group ? { type: 'group', groupId: group.id } : group
   }
-  // Binding to a topic of type LITE has made the group fifo.
+  // Binding to a topic of type LITE has turned the group into a FIFO group.
   const fifo = command.fifo || boundTopic(state, existing) !== undefined
   const same =
     isSamePolicy(existing.policy, { ...command, fifo }) && isSameStart(existing.start, command.start)
@@ -136,13 +136,13 @@ function addGroup(
   return group
 }
 
-/** What is wrong with a policy, in words; `undefined` when nothing is. */
+/** Why a policy is invalid; `undefined` if it is valid. */
 export function policyFault({ attemptsMax, backoff, ...rest }: GroupPolicy): string | undefined {
   if (attemptsMax < 1 || attemptsMax > ATTEMPTS_MAX) return `a group has 1 to ${ATTEMPTS_MAX} attempts`
   return backoffFault(backoff) ?? attributesFault(rest)
 }
 
-/** The policy alone, out of a command. */
+/** Extracts the policy from a command. */
 export function policyOf({
   attemptsMax,
   fifo,
@@ -158,7 +158,7 @@ function isSameStart(one: StartPolicy, other: StartPolicy): boolean {
   return one.from === other.from && times
 }
 
-/** Deletes a group with its places and claims. Its dead letter topic stays. */
+/** Deletes a group with its positions and claims. Its dead letter topic stays. */
 export function deleteGroup(state: MachineState, command: DeleteGroup): Reply {
   const group = state.groups.named(command.name)
   if (group === undefined) return refused('GROUP_NOT_FOUND', `group ${command.name} does not exist`)
@@ -187,7 +187,7 @@ function endClassicGroup(state: MachineState, group: Group): void {
   if (retry !== undefined) removeTopic(state, retry)
 }
 
-/** First contact of a group with a topic: fixes where it starts to read. All or nothing. */
+/** Applies a group's first contact with a topic, which fixes its start positions. It is atomic. */
 export function contact(state: MachineState, command: Contact): Reply {
   const topic = command.topicId === null ? undefined : state.topics.byId.get(command.topicId)
   if (command.topicId !== null && topic === undefined) {
@@ -208,7 +208,7 @@ export function contact(state: MachineState, command: Contact): Reply {
   return { type: 'group', groupId: group.id }
 }
 
-/** A group that reads lite topics reads only those of one parent; what keeps it from reading a topic, if anything. */
+/** Why a group may not read a topic, if so. A group that reads lite topics is bound to a single parent topic. */
 function bindingFault(state: MachineState, group: Group | undefined, topic: Topic): Refused | undefined {
   if (group?.classic?.isClassic === true && topic.messageType === MESSAGE_TYPE_LITE) {
     return refused(
@@ -224,13 +224,13 @@ function bindingFault(state: MachineState, group: Group | undefined, topic: Topi
       `group ${group.name} reads the lite topics of ${state.level >= INTEGRITY_LEVEL ? 'another topic' : first.name} and no other topic`,
     )
   }
-  // What came back to a group that has left its topic is still there, in order or not.
+  // A group that has left its topic still has its retry topics, which are already either FIFO or unordered.
   const isFree = first === undefined && group.fifo
   if (topic.messageType !== MESSAGE_TYPE_LITE || isFree) return undefined
   return refused('ILLEGAL_GROUP', `group ${group.name} reads other topics, so it cannot read lite topics`)
 }
 
-/** The topic whose lite topics a group reads, if it is such a group (RocketMQ: lite.bind.topic). */
+/** The parent topic of a group that reads lite topics (RocketMQ: lite.bind.topic); otherwise `undefined`. */
 export function boundTopic(state: MachineState, group: Group): Topic | undefined {
   const topic = readTopic(state, group)
   return topic?.messageType === MESSAGE_TYPE_LITE ? topic : undefined
@@ -245,7 +245,7 @@ function startReading(state: MachineState, group: Group, topic: Topic, command: 
   group.topics = [...group.topics, topic.id]
   const { startedAt } = command
   if (startedAt !== undefined && startedAt > 0) group.startTimes.set(topic.id, startedAt)
-  // Each lite topic is read in order, whatever was said of the group.
+  // Lite topics are always read in order, regardless of the group's policy.
   if (topic.messageType === MESSAGE_TYPE_LITE) group.policy = { ...group.policy, fifo: true }
   state.rows.touch(group)
   const isRecreated = state.deletedTopics.take(group.id, topic.name) && group.start.from !== 'time'

@@ -1,7 +1,4 @@
-/**
- * Commands that change topics and groups that are in use: more queues, who may send and receive, how long
- * messages stay, how often and after what time they are delivered again.
- */
+/** Applies the commands that change existing topics and groups: queue count, permission, retention and retry policy. */
 import { topicLeft } from '../classic/membership.ts'
 import type { QueueOffset } from '../../../base/brand.ts'
 import { QUEUES_PER_TOPIC_MAX } from '../../../base/limits.ts'
@@ -16,7 +13,7 @@ import { expirationFault, isPermission, isRetryTopic, type Topic } from './topic
 
 const RETENTION_MS_MAX = 10 * 365 * 24 * 3600_000
 
-/** Changes what is given of a topic. A topic never loses queues: their messages would be lost. */
+/** Changes the given fields of a topic. The queue count never decreases, because messages would be lost. */
 export function updateTopic(state: MachineState, command: UpdateTopic): Reply {
   const { name, queueCount, permission, retentionMs, liteExpirationMs } = command
   const topic = state.topics.named(name)
@@ -44,7 +41,7 @@ export function updateTopic(state: MachineState, command: UpdateTopic): Reply {
   return { type: 'topic', topicId: topic.id }
 }
 
-/** Groups that read the topic read its new queues from their start: nothing that is sent there passes them by. */
+/** Groups that read the topic start its new queues at offset 0, so that they miss no message. */
 function grow(state: MachineState, topic: Topic, queueCount: number): void {
   const added = addQueues(state, topic.id, topic.queues.length, queueCount)
   if (added.length === 0) return
@@ -60,8 +57,8 @@ function grow(state: MachineState, topic: Topic, queueCount: number): void {
 }
 
 /**
- * Changes what a group says about its deliveries. Messages in flight follow: one with no attempt left by the
- * new rules becomes a dead letter, one that has some again is delivered again.
+ * Changes a group's delivery policy, including for in-flight messages. One with no attempts left under the new policy
+ * becomes a dead letter, and one that regains attempts is redelivered.
  */
 export function updateGroup(state: MachineState, command: UpdateGroup): Reply {
   const group = state.groups.named(command.name)
@@ -93,8 +90,9 @@ export function updateGroup(state: MachineState, command: UpdateGroup): Reply {
 }
 
 /**
- * The group no longer reads the topic. Should one of its members ask for messages again, it begins anew. What came back
- * to the group waits for that too, and it cannot leave only this: nobody would get what comes back later.
+ * Unsubscribes a group from a topic. If one of its clients receives from the topic again, the group starts afresh.
+ * Redriven messages are kept until then. A group cannot leave only its retry topic, because later redrives would never
+ * be delivered.
  */
 export function leaveTopic(state: MachineState, command: LeaveTopic): Reply {
   const group = state.groups.named(command.group)
@@ -104,7 +102,7 @@ export function leaveTopic(state: MachineState, command: LeaveTopic): Reply {
   if (isRetryTopic(topic.name)) {
     return refused('BAD_REQUEST', `${topic.name} is read with the topic that its messages were sent to`)
   }
-  // Rows of places and of claims may come back under keys that are deleted here.
+  // Consumer and claim rows may be written again under keys that are deleted here.
   state.rows.expectKeysAgain()
   forgetTopic(state, group, topic)
   state.deletedTopics.take(group.id, topic.name)

@@ -1,5 +1,5 @@
 /**
- * References that a deletion cannot find from the deleted side, because no index leads from a queue or a group to them.
+ * Removes references to deleted queues and groups that the deletion cannot find because there is no reverse index.
  * From `INTEGRITY_LEVEL` on they are removed at the end of the entry that deleted something, and of the entry that
  * activated the level. The result does not depend on the order of maps, so restarted members agree with the others.
  */

@@ -76,7 +76,7 @@ export class DeletedTopics {
     this.#rows.remove(row)
   }
 
-  /** Takes over a row that was read from the table. Throws `BytesError`. */
+  /** Loads a row. Throws `BytesError`. */
   restore(key: Uint8Array, value: Uint8Array): void {
     const keyReader = new Reader(key, 2)
     const row = new DeletedTopicsRow(keyReader.uint32())

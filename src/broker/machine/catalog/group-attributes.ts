@@ -1,6 +1,6 @@
 /**
- * The attributes of a consumer group. One at its default is left out of a policy, and a group that has none is written
- * as programs below level 4 of formats know it.
+ * The attributes of a consumer group. A policy omits attributes that have their default value, and a group without
+ * any is written in the format that versions below format level 4 understand.
  *
  * Bytes: u8 priority factor, u32 quota of lite subscriptions.
  */
@@ -11,15 +11,15 @@ import {
   PRIORITY_FACTOR_MAX,
 } from '../../../base/limits.ts'
 
-/** What is left out has its default. */
+/** An absent attribute has its default value. */
 export interface GroupAttributes {
-  /** How many of 100 receives take the highest priority first (RocketMQ: priority.factor). */
+  /** The percentage of receives that take the highest priority first (RocketMQ: priority.factor). */
   readonly priorityFactor?: number
   /** How many lite topics one client may subscribe to (RocketMQ: lite.sub.client.quota). */
   readonly liteSubscriptionQuota?: number
 }
 
-/** The attributes that hold, defaults too. */
+/** The effective attributes, including defaults. */
 export function attributesOf({
   priorityFactor = PRIORITY_FACTOR_MAX,
   liteSubscriptionQuota = LITE_SUBSCRIPTION_QUOTA,
@@ -41,7 +41,7 @@ export function hasAttributes(attributes: GroupAttributes): boolean {
   return Object.keys(withoutDefaults(attributes)).length > 0
 }
 
-/** What is wrong with attributes, in words; `undefined` when nothing is. */
+/** Why the attributes are invalid; `undefined` if they are valid. */
 export function attributesFault(attributes: GroupAttributes): string | undefined {
   const { priorityFactor: factor, liteSubscriptionQuota: quota } = attributesOf(attributes)
   if (factor < 0 || factor > PRIORITY_FACTOR_MAX)
@@ -50,12 +50,12 @@ export function attributesFault(attributes: GroupAttributes): string | undefined
   return `lite.sub.client.quota is 1 to ${LITE_SUBSCRIPTION_QUOTA_MAX}, not ${quota}`
 }
 
-/** What a client is told that asks for more than its quota. */
+/** The error message for a client that exceeds its quota. */
 export function overQuotaText(quota: number): string {
   return `a client reads at most ${quota} lite topics`
 }
 
-/** Writes all of them, defaults too. */
+/** Writes all attributes, including defaults. */
 export function writeAttributes(into: Writer, attributes: GroupAttributes): void {
   const { priorityFactor, liteSubscriptionQuota } = attributesOf(attributes)
   into.uint8(priorityFactor).uint32(liteSubscriptionQuota)

@@ -1,16 +1,16 @@
 /**
- * What a consumer group says about its deliveries, as a value: how often, in what order, and how long a
- * client should wait between the deliveries of one message (RocketMQ: SubscriptionGroupConfig).
+ * A consumer group's delivery policy: the number of attempts, the ordering, and the back-off between deliveries of one
+ * message (RocketMQ: SubscriptionGroupConfig).
  *
- * Bytes: u8 flags (1 fifo, 2 exclusive), u8 back-off (0 default, 1 list, 2 exponential), then for a list: u32 count, u64 ms each;
- * for an exponential one: u64 first ms, u64 longest ms, u32 thousandths of the multiplier.
+ * Bytes: u8 flags (1 fifo, 2 exclusive), u8 back-off (0 default, 1 list, 2 exponential), then for a list: u32 count,
+ * u64 ms each; for an exponential one: u64 first ms, u64 longest ms, u32 thousandths of the multiplier.
  */
 import { unreachable } from '../../../base/assert.ts'
 import type { Millis } from '../../../base/brand.ts'
 import { BytesError, type Reader, type Writer } from '../../../base/bytes.ts'
 import { attributesOf, type GroupAttributes, hasAttributes, writeAttributes } from './group-attributes.ts'
 
-/** How long a message stays away after a delivery that failed. `default`: RocketMQ's table. */
+/** The delay before redelivery after a failed attempt. `default`: RocketMQ's table. */
 export type RetryBackoff =
   | { readonly kind: 'default' }
   | { readonly kind: 'list'; readonly delaysMs: readonly Millis[] }
@@ -25,7 +25,7 @@ export type RetryBackoff =
 export interface GroupPolicy extends GroupAttributes {
   /** Deliveries before a message becomes a dead letter (RocketMQ: retryMaxTimes + 1). */
   readonly attemptsMax: number
-  /** Messages of one message group are delivered one after the other (RocketMQ: consumeMessageOrderly). */
+  /** Messages of one message group are delivered in order (RocketMQ: consumeMessageOrderly). */
   readonly fifo: boolean
   readonly backoff: RetryBackoff
   /** One client at a time subscribes to a lite topic: a new one takes it over (RocketMQ: lite.sub.model). */
@@ -41,12 +41,12 @@ const BACKOFF_DELAYS_MAX = 64
 const BACKOFF_MS_MAX = 30 * 24 * 3600_000
 const BACKOFF_KINDS = ['default', 'list', 'exponential'] as const
 
-/** The policy of a group that only says how often. */
+/** A policy that sets only the number of attempts. */
 export function plainPolicy(attemptsMax: number): GroupPolicy {
   return { attemptsMax, fifo: false, backoff: DEFAULT_BACKOFF }
 }
 
-/** Whether it says nothing that the first version of the format could not say. */
+/** Whether version 1 of the format can represent the policy. */
 export function isPlainPolicy(policy: GroupPolicy): boolean {
   const { fifo, backoff, exclusive = false } = policy
   return !fifo && !exclusive && backoff.kind === 'default' && !hasAttributes(policy)
@@ -62,7 +62,7 @@ export function isSamePolicy(one: GroupPolicy, other: GroupPolicy): boolean {
   )
 }
 
-/** What is wrong with a back-off, in words; `undefined` when nothing is. */
+/** Why a back-off is invalid; `undefined` if it is valid. */
 export function backoffFault(backoff: RetryBackoff): string | undefined {
   const inRange = (ms: number): boolean => ms >= 1 && ms <= BACKOFF_MS_MAX
   switch (backoff.kind) {
@@ -83,7 +83,7 @@ export function backoffFault(backoff: RetryBackoff): string | undefined {
   }
 }
 
-/** Writes order and back-off, then attributes if there are any; the attempts stand where they always stood. */
+/** Writes ordering and back-off, then any attributes. The caller writes the attempts, at their version 1 position. */
 export function writeOrder(into: Writer, policy: GroupPolicy): void {
   const { fifo, backoff, exclusive = false } = policy
   into.uint8((fifo ? FIFO : 0) | (exclusive ? EXCLUSIVE : 0)).uint8(BACKOFF_KINDS.indexOf(backoff.kind))
@@ -96,7 +96,7 @@ export function writeOrder(into: Writer, policy: GroupPolicy): void {
   if (hasAttributes(policy)) writeAttributes(into, policy)
 }
 
-/** Reads what `writeOrder` wrote, up to the attributes: only the version says whether they follow. Throws `BytesError`. */
+/** Reads what `writeOrder` wrote except the attributes, whose presence depends on the version. Throws `BytesError`. */
 export function readOrder(from: Reader, attemptsMax: number): GroupPolicy {
   const flags = from.uint8()
   if (flags > FIFO + EXCLUSIVE) throw new BytesError('a flag of a group is not known')

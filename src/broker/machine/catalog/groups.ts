@@ -1,5 +1,5 @@
 /**
- * The consumer groups: settings, the topics that each one reads, and its place in each of their queues.
+ * The consumer groups: their settings, the topics that each one reads, and its position in each of their queues.
  *
  * Group row: u8 version, u8 start, u16 has start times, u32 attempts max, u64 start time, u64 created at, name,
  * u32 count of topics, u32 topic id each; in version 2 then order and back-off (`group-policy.ts`), in version 3 also
@@ -26,7 +26,6 @@ import {
 import type { GroupView } from '../view.ts'
 import type { ClassicGroup } from '../classic/classic-group.ts'
 
-/** One group. */
 export class Group extends Row implements GroupView {
   readonly id: GroupId
   readonly name: string
@@ -34,15 +33,15 @@ export class Group extends Row implements GroupView {
   policy: GroupPolicy
   readonly createdAt: Millis
   topics: TopicId[] = []
-  /** Rule: only of `topics`, and above 0. */
+  /** Rule: every key is in `topics`, and every value is above 0. */
   readonly startTimes = new Map<TopicId, Millis>()
   /** Messages in flight in all queues. Derived. */
   inFlight = 0
-  /** The group's place in each queue of its topics. */
+  /** The group's position in each queue of its topics. */
   readonly consumers = new Map<QueueNumber, Consumer>()
-  /** By the id of a topic: the topic in which it gets dead letters of that one back. Found by their names. */
+  /** Maps a source topic to the group's retry topic for it. Derived from topic names on loading. */
   readonly retryTopics = new Map<TopicId, TopicId>()
-  /** The offsets that its clients keep there. */
+  /** The client-managed offsets. */
   readonly pullOffsets = new Map<QueueNumber, PullOffset>()
   classic: ClassicGroup | undefined = undefined
   automatic: AutomaticGroup | undefined = undefined
@@ -65,7 +64,7 @@ export class Group extends Row implements GroupView {
     return this.policy.fifo
   }
 
-  /** The order of a topic's messages for this group; `undefined` unless it is fifo. */
+  /** The group's ordering state for a topic; `undefined` unless the group is FIFO. */
   book(topicId: TopicId): OrderBook<Claim> | undefined {
     if (!this.fifo) return undefined
     let book = this.#books.get(topicId)
@@ -76,7 +75,7 @@ export class Group extends Row implements GroupView {
     return book
   }
 
-  /** All orders that were ever asked for, empty ones too. */
+  /** Every ordering state that `book` has created, including empty ones. */
   books(): Iterable<OrderBook<Claim>> {
     return this.#books.values()
   }
@@ -108,7 +107,7 @@ export class Group extends Row implements GroupView {
   }
 }
 
-/** All groups, by their names and numbers. */
+/** All groups, by name and by id. */
 export class Groups {
   readonly byId = new Map<GroupId, Group>()
   readonly #byName = new Map<string, Group>()

@@ -1,4 +1,4 @@
-/** Makes and removes topics, whoever asks for it. */
+/** Creates and removes topics, for every command that does so. */
 import { topicCreated } from '../classic/subscriptions.ts'
 import { removePlacement } from '../cluster/placements.ts'
 import type { TopicId } from '../commands.ts'
@@ -14,13 +14,13 @@ import type { MachineState } from '../state.ts'
 import { DEAD_LETTER_PREFIX, isRetryTopic, MESSAGE_TYPE_LITE, MESSAGE_TYPE_NORMAL, Topic } from './topics.ts'
 import { forgetTransactions } from '../transaction/transactions.ts'
 
-/** The dead letter topic of a group, made when it is missing. Groups are limited, so these are too. */
+/** Returns or creates a group's dead letter topic. The limit on groups also bounds the number of these topics. */
 export function deadLetterTopic(state: MachineState, group: Group): Topic {
   const name = DEAD_LETTER_PREFIX + group.name
   return state.topics.named(name) ?? addTopic(state, name, MESSAGE_TYPE_NORMAL, 1)
 }
 
-/** A topic of a name that is free, with empty queues. */
+/** Creates a topic with empty queues. The name must be unused. */
 export function addTopic(state: MachineState, name: string, messageType: number, queueCount: number): Topic {
   const id = state.nextTopicId++
   const queues = addQueues(state, id, 0, queueCount)
@@ -33,7 +33,7 @@ export function addTopic(state: MachineState, name: string, messageType: number,
   return topic
 }
 
-/** Makes the queues with the ids `[start, end)` of a topic. */
+/** Creates the queues with the ids `[start, end)` of a topic. */
 export function addQueues(state: MachineState, topicId: TopicId, start: number, end: number): Queue[] {
   const queues: Queue[] = []
   for (let queueId = start; queueId < end; queueId++) {
@@ -44,7 +44,7 @@ export function addQueues(state: MachineState, topicId: TopicId, start: number, 
   return queues
 }
 
-/** Deletes a topic with its queues and every group's place in them. The bytes in the log stay. */
+/** Deletes a topic, its queues and every group's positions in them. The messages stay in the log. */
 export function removeTopic(state: MachineState, topic: Topic): void {
   for (const group of state.groups.byId.values()) forgetDeletedTopic(state, group, topic)
   for (const queue of topic.queueList) {
@@ -61,14 +61,14 @@ export function removeTopic(state: MachineState, topic: Topic): void {
   state.catalogMoved()
 }
 
-/** As `forgetTopic`, for a topic that is being deleted: a group that reads it remembers its name. */
+/** Like `forgetTopic`, for a topic that is being deleted. A group that reads it remembers its name. */
 export function forgetDeletedTopic(state: MachineState, group: Group, topic: Topic): void {
   const isReader = group.consumers.has(topic.queues[0] ?? 0) && !isRetryTopic(topic.name)
   if (isReader && state.level >= RECREATED_TOPICS_LEVEL) state.deletedTopics.add(group.id, topic.name)
   forgetTopic(state, group, topic)
 }
 
-/** Ends a group's places in a topic, also those that it keeps itself. */
+/** Deletes a group's positions in a topic, including client-managed offsets. */
 export function forgetTopic(state: MachineState, group: Group, topic: Topic): void {
   for (const queue of topic.queues) forgetPullOffset(state, group, queue)
   if (!group.topics.includes(topic.id)) return

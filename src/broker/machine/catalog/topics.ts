@@ -1,5 +1,5 @@
 /**
- * The topics and their queues. Topic ids and queue numbers are given out once and never again.
+ * The topics and their queues. Topic ids and queue numbers are never reused.
  *
  * Topic row: u8 version, u8 message type, u16 0, u32 next queue (round robin), u64 created at, name,
  * u32 count of queues, u32 queue number each; in version 2 then u8 permission, u64 retention ms; in version 3
@@ -22,7 +22,7 @@ import {
 } from '../rows/tables.ts'
 import type { TopicView } from '../view.ts'
 
-/** The types of messages, and of topics that take only such (apache.rocketmq.v2: MessageType). */
+/** The message types. Each is also the type of a topic that accepts only it (apache.rocketmq.v2: MessageType). */
 export const MESSAGE_TYPE_NORMAL = 1
 export const MESSAGE_TYPE_FIFO = 2
 export const MESSAGE_TYPE_DELAY = 3
@@ -30,10 +30,10 @@ export const MESSAGE_TYPE_TRANSACTION = 4
 export const MESSAGE_TYPE_LITE = 5
 export const MESSAGE_TYPE_PRIORITY = 6
 
-/** A topic that takes NORMAL, FIFO, DELAY and TRANSACTION messages (RocketMQ: TopicMessageType.MIXED). */
+/** A topic that accepts NORMAL, FIFO, DELAY and TRANSACTION messages (RocketMQ: TopicMessageType.MIXED). */
 export const TOPIC_TYPE_MIXED = 127
 
-/** What a mixed topic takes. */
+/** The message types that a mixed topic accepts. */
 const MIXED_TYPES: readonly number[] = [
   MESSAGE_TYPE_NORMAL,
   MESSAGE_TYPE_FIFO,
@@ -43,12 +43,12 @@ const MIXED_TYPES: readonly number[] = [
 
 const TYPE_NAMES = ['', 'NORMAL', 'FIFO', 'DELAY', 'TRANSACTION', 'LITE', 'PRIORITY']
 
-/** The name of a type of messages or topics, for people. */
+/** The display name of a message or topic type. */
 export function messageTypeName(type: number): string {
   return type === TOPIC_TYPE_MIXED ? 'MIXED' : TYPE_NAMES[type] || `type ${type}`
 }
 
-/** Who may use a topic (apache.rocketmq.v2: Permission). */
+/** The permissions of a topic (apache.rocketmq.v2: Permission). */
 export const PERMISSION_NONE = 1
 export const PERMISSION_READ = 2
 export const PERMISSION_WRITE = 3
@@ -63,7 +63,7 @@ export function isTopicType(type: number): boolean {
   return (type >= MESSAGE_TYPE_NORMAL && type <= MESSAGE_TYPE_PRIORITY) || type === TOPIC_TYPE_MIXED
 }
 
-/** What is wrong with an expiration of lite topics, in words; `undefined` when nothing is, or there is none. */
+/** Why a lite topic expiration is invalid; `undefined` if it is valid or unset. */
 export function expirationFault(topicType: number, ms = 0): string | undefined {
   if (ms === 0) return undefined
   if (topicType !== MESSAGE_TYPE_LITE) return 'lite.topic.expiration is for topics of type LITE'
@@ -71,7 +71,7 @@ export function expirationFault(topicType: number, ms = 0): string | undefined {
   return 'lite.topic.expiration is whole minutes, from one minute to 30 days'
 }
 
-/** The types of messages that a topic of this type takes. */
+/** The message types that a topic of this type accepts. */
 export function acceptedTypes(topicType: number): readonly number[] {
   return topicType === TOPIC_TYPE_MIXED ? MIXED_TYPES : [topicType]
 }
@@ -81,25 +81,25 @@ export function takesTransactions(topicType: number): boolean {
   return topicType === MESSAGE_TYPE_TRANSACTION || topicType === TOPIC_TYPE_MIXED
 }
 
-/** The start of the name of a group's dead letter topic. */
+/** The name prefix of a group's dead letter topic. */
 export const DEAD_LETTER_PREFIX = '%DLQ%'
 
-/** The start of the name of a topic in which a group gets dead letters back. */
+/** The name prefix of a group's retry topics. */
 export const RETRY_PREFIX = '%RETRY%'
 
-/** The topic holds a group's dead letters or retries. Any topic can point to old bytes (`late-pages.ts`). */
+/** Whether the topic holds a group's dead letters or retries. Any topic can point to old bytes (`late-pages.ts`). */
 export function holdsOldMessages(name: string): boolean {
   return isDeadLetterTopic(name) || isRetryTopic(name)
 }
 
-/** The topic holds what came back to one group from another topic. */
+/** Whether the topic holds messages of other topics that were returned to one group. */
 export function isRetryTopic(name: string): boolean {
   return name.startsWith(RETRY_PREFIX)
 }
 
 /**
- * The first topic that a group reads: it says whether the group reads lite topics. Those in which dead letters come back
- * do not count, since they stay when the group leaves the topic.
+ * The first topic that a group reads, which determines whether it reads lite topics. Retry topics are ignored, because
+ * they remain when the group leaves their source topic.
  */
 export function firstTopicOf<Found extends { readonly name: string }>(
   topics: readonly TopicId[],
@@ -112,12 +112,11 @@ export function firstTopicOf<Found extends { readonly name: string }>(
   return undefined
 }
 
-/** The topic holds what a group could not consume (RocketMQ: MixAll.DLQ_GROUP_TOPIC_PREFIX). */
+/** Whether the topic holds a group's dead letters (RocketMQ: MixAll.DLQ_GROUP_TOPIC_PREFIX). */
 export function isDeadLetterTopic(name: string): boolean {
   return name.startsWith(DEAD_LETTER_PREFIX)
 }
 
-/** One topic. */
 export class Topic extends Row implements TopicView {
   readonly id: TopicId
   readonly name: string
@@ -127,7 +126,7 @@ export class Topic extends Row implements TopicView {
   /** The queues themselves, in the order of their queue ids. */
   queueList: readonly Queue[]
   permission: number = PERMISSION_READ_WRITE
-  /** 0: as long as the log keeps them. */
+  /** 0: messages are retained as long as the log keeps them. */
   retentionMs = 0 as Millis
   /** Rule: 0 unless it is of type LITE. */
   liteExpirationMs = 0 as Millis
@@ -149,19 +148,19 @@ export class Topic extends Row implements TopicView {
     return this.placementRow?.placement
   }
 
-  /** The queue for the next message: each in turn, so that queues differ by one message at most. */
+  /** The queue for the next message, round robin, so that queues differ by at most one message. */
   takeQueue(): Queue {
     const at = this.nextQueue
     this.nextQueue = at + 1 === this.queueList.length ? 0 : at + 1
     return this.queueList[at] as Queue
   }
 
-  /** The queue that a producer chose; the next in turn if it chose none. */
+  /** The queue that a producer chose, or the next one round robin if it chose none. */
   chosenQueue(queueId: number | undefined): Queue {
     return (queueId === undefined ? undefined : this.queueList[queueId]) ?? this.takeQueue()
   }
 
-  /** The queue of a priority: a queue each, the last one for all that is higher (RocketMQ: RIP-80). */
+  /** The queue of a priority: one queue each, and the last one for all higher priorities (RocketMQ: RIP-80). */
   queueOfPriority(priority: number): Queue {
     return this.queueList[Math.min(priority, this.queueList.length - 1)] as Queue
   }
@@ -195,7 +194,7 @@ export class Topic extends Row implements TopicView {
   }
 }
 
-/** All topics and queues, by their names and numbers. */
+/** All topics and queues, by name and by id. */
 export class Topics {
   readonly byId = new Map<TopicId, Topic>()
   readonly #byName = new Map<string, Topic>()
@@ -211,7 +210,7 @@ export class Topics {
     for (const queue of topic.queueList) this.queues.set(queue.queue, queue)
   }
 
-  /** Adds queues to a topic that is there. */
+  /** Adds queues to an existing topic. */
   grow(topic: Topic, added: readonly Queue[]): void {
     topic.queueList = [...topic.queueList, ...added]
     topic.queues = topic.queueList.map((queue) => queue.queue)

@@ -30,7 +30,7 @@ export function applyCluster(state: MachineState, command: ClusterCommand): Repl
 function setGroup(state: MachineState, { group, isOwn }: SetBrokerGroup): Reply {
   const { brokerGroups } = state
   const { own, groups } = brokerGroups
-  // Placements name their owners, so they would be wrong under another own name.
+  // Placements refer to groups by name, so renaming this group would invalidate them.
   if (own !== undefined && isOwn !== (own.name === group.name)) {
     const text = `this group joined its cluster as "${own.name}"; it must leave that cluster before it uses another name`
     return refused('CONDITION_FAILED', text)

@@ -18,7 +18,7 @@ export interface UpdateBrokerGroup {
   readonly members: readonly GroupMember[] | null
 }
 
-/** Removes a group. Removing the own group leaves the cluster: all groups and all placements are removed. */
+/** Removes a group. Removing this group itself leaves the cluster: all groups and all placements are removed. */
 export interface ForgetBrokerGroup {
   readonly type: 'forgetBrokerGroup'
   readonly name: string

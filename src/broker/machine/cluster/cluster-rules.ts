@@ -1,4 +1,4 @@
-/** What makes a command for broker groups or placements invalid in any state. A valid command can be encoded. */
+/** Stateless validation of the commands for broker groups and placements. A valid command can be encoded. */
 import { unreachable } from '../../../base/assert.ts'
 import {
   BROKER_GROUP_TEXT_LENGTH_MAX,

@@ -37,7 +37,7 @@ class GroupRow extends Row {
   }
 }
 
-/** Rule: at most one group is the own one. */
+/** Rule: at most one row is marked `isOwn`. */
 export class Directory implements DirectoryView {
   readonly #ledger: RowLedger
   readonly #rows = new Map<string, GroupRow>()

@@ -1,6 +1,7 @@
 /**
- * The fence: a draining group stores no new message, and no group stores an ordered message whose key it does not own or
- * whose key is moving. It is checked when a send is applied, so no send can pass the check and follow the fence in the log.
+ * The fence: a draining group stores no new message, and no group stores an ordered message whose key it does not own
+ * or whose key is moving. It is checked when a send is applied, so no send can pass the check and follow the fence in
+ * the log.
  */
 import { ownerOfHash } from '../../../base/placement.ts'
 import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
@@ -10,9 +11,9 @@ import { type MachineState, refused } from '../state.ts'
 import type { TopicView } from '../view.ts'
 
 /**
- * Why the stored messages in `[start, end)` are refused; `undefined` if they pass. A repeat of a stored message passes,
- * because its producer must get the first result instead of storing a second copy in another group. A producer that
- * chooses its queue also chooses the group, so its keys are not checked.
+ * Why the stored messages in `[start, end)` are refused; `undefined` if they pass. A duplicate of a stored message
+ * passes, because its producer must get the original result instead of storing a second copy in another group. A
+ * producer that chooses its queue also chooses the group, so its keys are not checked.
  */
 export function fenceOf(
   state: MachineState,

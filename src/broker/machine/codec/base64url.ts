@@ -1,4 +1,4 @@
-/** base64url without padding, for ids whose length is a multiple of three bytes: each value has exactly one text. */
+/** base64url without padding, for ids whose length is a multiple of three bytes, so each has exactly one encoding. */
 import { assert } from '../../../base/assert.ts'
 import { smallBytes } from '../../../base/small-bytes.ts'
 
@@ -8,10 +8,10 @@ const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789
 const SIX_BITS = new Uint8Array(128).fill(64)
 for (let i = 0; i < 64; i++) SIX_BITS[ALPHABET.charCodeAt(i)] = i
 
-/** The text of bytes whose length is a multiple of three. */
+/** Encodes bytes whose length is a multiple of three. */
 export function encodeBase64Url(bytes: Uint8Array): string {
   assert(bytes.byteLength % 3 === 0, 'a text has no spare bits')
-  // Made at once: a text that is joined piece by piece has to be put together again by whoever reads it.
+  // Build the string in one call. Concatenation would create a rope that its reader has to flatten.
   const codes: number[] = []
   for (let at = 0; at < bytes.byteLength; at += 3) {
     const bits = ((bytes[at] as number) << 16) | ((bytes[at + 1] as number) << 8) | (bytes[at + 2] as number)
@@ -20,7 +20,7 @@ export function encodeBase64Url(bytes: Uint8Array): string {
   return String.fromCharCode(...codes)
 }
 
-/** The bytes of a text, if it is one of exactly `length` bytes. */
+/** Returns `undefined` unless the text encodes exactly `length` bytes. */
 export function decodeBase64Url(text: string, length: number): Uint8Array | undefined {
   if (text.length * 3 !== length * 4) return undefined
   const bytes = smallBytes(length)

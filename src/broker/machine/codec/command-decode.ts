@@ -1,7 +1,7 @@
 /**
- * Reads commands out of entries. The layouts stand in `command-encode.ts`. Bytes come from the log and may
- * be anything: what does not decode throws `BytesError`, which the machine turns into a refusal; a version
- * or kind that is not known throws `UnknownVersionError`.
+ * Decodes the commands in entries. The layouts are in `command-encode.ts`. The bytes come from the log and are not
+ * trusted. Malformed bytes throw `BytesError`, which the machine turns into a refusal. An unknown version or kind
+ * throws `UnknownVersionError`.
  */
 import type { LogPosition, Millis, QueueOffset } from '../../../base/brand.ts'
 import { readAccess } from '../access/access-codec.ts'
@@ -279,7 +279,7 @@ function readList<T>(body: Reader, itemBytesMin: number, read: (body: Reader) =>
   return readMany(body, body.uint32(), itemBytesMin, read)
 }
 
-/** Checks the count against the bytes that are left before anything is made. */
+/** Checks the count against the remaining bytes before allocating. */
 function readMany<T>(body: Reader, count: number, itemBytesMin: number, read: (body: Reader) => T): T[] {
   if (count * itemBytesMin > body.left) throw new BytesError('a list is longer than its bytes')
   const items: T[] = []
@@ -287,7 +287,7 @@ function readMany<T>(body: Reader, count: number, itemBytesMin: number, read: (b
   return items
 }
 
-/** A number with a flag before it that says whether it is there. */
+/** Reads a presence flag followed by a u32. */
 function readOptional(body: Reader): number | null {
   const there = readFlag(body)
   const value = body.uint32()

@@ -1,11 +1,11 @@
 /**
- * Commands as bytes. `command-decode.ts` reads them. Kinds and bodies (all numbers big-endian; "name" is
- * UTF-8 with a u16 length before it; a list has a u32 count before it; version 1 unless another is said):
+ * Encodes commands; `command-decode.ts` decodes them. Kinds and bodies (all numbers big-endian; "name" is
+ * UTF-8 prefixed with a u16 length; a list starts with a u32 count; version 1 unless stated otherwise):
  *
  *   1 createTopic      name, u8 message type, u32 queue count; in version 2 then u64 lite expiration ms
  *   2 deleteTopic      name
  *   3 createGroup      name, u8 start (0 default, 1 earliest, 2 latest, 3 time), u64 time, u32 attempts max;
- *                      version 2, for a group that says so, also order and back-off (`group-policy.ts`);
+ *                      in version 2 then order and back-off (`group-policy.ts`);
  *                      in version 4 then attributes (`group-attributes.ts`)
  *   4 deleteGroup      name
  *   5 contact          name, u8 has topic, u32 topic id, list of u64 offsets; in version 2 then u64 started at
@@ -33,15 +33,15 @@
  *                      list of cursors: u32 queue, u64 start, u64 end;
  *                      list of messages: u32 queue, u64 offset, u32 order hash, u8 handed out
  *  28 to 30            timers: see `timer-codec.ts`
- *  34 to 36            of transactions, see `transaction-codec.ts`
- *  40 to 45            what groups have consumed: see `consume-codec.ts`
- *  48 to 50            of topics that are forwarded: see `forward-codec.ts`
- *  52 to 54            of lite topics: see `lite-codec.ts`
+ *  34 to 36            transactions: see `transaction-codec.ts`
+ *  40 to 45            consumer progress: see `consume-codec.ts`
+ *  48 to 50            forwards: see `forward-codec.ts`
+ *  52 to 54            lite topics: see `lite-codec.ts`
  *  55 bulkStep         see `bulk-codec.ts`
  *  58 setGrace         u64 reviewed paused ms, u64 ends at
- *  59 to 63            of users and policies: see `access-codec.ts`
- *  71 to 74            of broker groups and placements: see `cluster-codec.ts`
- *  80 to 87            of classic clients: see `classic-codec.ts`
+ *  59 to 63            users and policies: see `access-codec.ts`
+ *  71 to 74            broker groups and placements: see `cluster-codec.ts`
+ *  80 to 87            classic clients: see `classic-codec.ts`
  *  90 reclaimGroups    u64 idle ms, list of u32 group ids
  *  94 setLeases        u32 ttl ms, u32 count, a name each
  *
@@ -96,13 +96,13 @@ import { CLASSIC_KINDS, isClassicCommand, writeClassic } from '../classic/classi
 import type { ClassicCommand } from '../classic/classic-commands.ts'
 
 export const COMMAND_VERSION = 1
-/** Before the body of each command: u8 kind, u8 version, u16 0, u32 length of the body. */
+/** The header of each command: u8 kind, u8 version, u16 0, u32 length of the body. */
 export const COMMAND_HEADER_BYTES = 8
 export const REQUEST_KEY_BYTES = 16
 const NO_DEADLINE = 0 as Millis
 export const CLIENT_HASH_BYTES = 8
 
-/** The number of each kind of command in the log. Numbers are never given to another kind. */
+/** The number of each kind of command in the log. Numbers are never reassigned. */
 export const COMMAND_KINDS = {
   createTopic: 1,
   deleteTopic: 2,
@@ -145,7 +145,7 @@ export const COMMAND_KINDS = {
   ...CLASSIC_KINDS,
 } as const satisfies Record<Command['type'], number>
 
-/** A command as bytes with its header. Large message bytes are a chunk of their own and are not copied. */
+/** An encoded command with its header. Large message bytes are separate chunks and are not copied. */
 export interface EncodedCommand {
   readonly size: number
   readonly chunks: readonly Uint8Array[]
@@ -158,12 +158,12 @@ export function isKnownKind(kind: number): boolean {
   return KNOWN_KINDS.has(kind)
 }
 
-/** Whether this program knows the version of a kind that it knows. */
+/** Whether this binary supports the given version of a known kind. */
 export function isKnownVersion(kind: number, version: number): boolean {
   return version >= COMMAND_VERSION && version <= (NEWEST_VERSIONS[kind] ?? COMMAND_VERSION)
 }
 
-/** The oldest version that can say what the command says, so that older programs go on as long as they can. */
+/** The oldest version that can represent the command, so that older binaries keep working as long as possible. */
 function versionOf(command: Command): number {
   if (command.type === 'activate') return command.level
   if (command.type === 'contact') return command.startedAt === undefined ? COMMAND_VERSION : 2
@@ -179,7 +179,7 @@ function hasDeadlines({ deliveries }: Release): boolean {
   return deliveries.every(({ deadline }) => deadline !== undefined)
 }
 
-/** Turns a command into bytes. The message bytes of a `send` become a chunk as they are, without a copy. */
+/** Encodes a command. The message bytes of a `send` become a chunk without being copied. */
 export function encodeCommand(command: Command): EncodedCommand {
   if (command.type === 'send') {
     return encodeSend(command.topicId, command.count, [command.messages], command.messages.byteLength)
@@ -201,7 +201,7 @@ export function encodeCommand(command: Command): EncodedCommand {
   return { size: bytes.byteLength, chunks: [bytes] }
 }
 
-/** A `send` whose stored messages are in several chunks, `bytes` long together; they are not copied. */
+/** Encodes a `send` whose stored messages are in several chunks of `bytes` in total. They are not copied. */
 export function encodeSend(
   topicId: TopicId,
   count: number,
@@ -218,7 +218,7 @@ export function encodeSend(
   return { size: head.byteLength + bytes, chunks: [head, ...messages] }
 }
 
-/** As `encodeSend`, for a `sendToQueue`. */
+/** Like `encodeSend`, for a `sendToQueue`. */
 export function encodeSendToQueue(
   topicId: TopicId,
   queueId: number,
@@ -235,10 +235,10 @@ export function encodeSendToQueue(
   return { size: head.byteLength + send.bytes, chunks: [head, ...send.messages] }
 }
 
-/** Before the stored messages of a `moveUp`: their count, and for each of them this. */
+/** The size of each item in the list that precedes the stored messages of a `moveUp`. */
 export const MOVED_ITEM_BYTES = 24
 
-/** The stored messages become chunks as they are, without a copy. */
+/** The stored messages become chunks without being copied. */
 function encodeMoveUp(items: readonly MovedItem[]): EncodedCommand {
   const head = new Writer(COMMAND_HEADER_BYTES + 4 + MOVED_ITEM_BYTES * items.length)
   writeHeader(head, COMMAND_KINDS.moveUp, COMMAND_VERSION)
@@ -256,14 +256,14 @@ function encodeMoveTransactions(items: readonly MovedHalf[]): EncodedCommand {
   return withMessages(head.done(), items)
 }
 
-/** A command whose body goes on with stored messages. */
+/** Completes a command whose body ends with stored messages. */
 function withMessages(head: Uint8Array, items: readonly { readonly stored: Uint8Array }[]): EncodedCommand {
   const bytes = items.reduce((sum, { stored }) => sum + stored.byteLength, 0)
   viewOf(head).setUint32(4, head.byteLength - COMMAND_HEADER_BYTES + bytes)
   return { size: head.byteLength + bytes, chunks: [head, ...items.map((item) => item.stored)] }
 }
 
-/** The stored messages become chunks as they are, without a copy. */
+/** The stored messages become chunks without being copied. */
 function encodeMoveTimers(items: MoveTimers['items']): EncodedCommand {
   const head = new Writer(COMMAND_HEADER_BYTES + 4 + TIMER_BYTES * items.length)
   const timers = items.map(({ timer }) => timer)

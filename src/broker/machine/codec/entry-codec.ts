@@ -1,22 +1,22 @@
 /**
- * The bytes of one log entry of the broker: a stamp and the commands of one turn.
+ * The encoding of one log entry of the broker: a timestamp and the commands of one turn.
  *
- *   0  u8   version: 1, 2 once nobody led for a while, 3 once log time was set back
+ *   0  u8   version: 1; 2 once there was time without a leader; 3 once log time was set back
  *   1  u8   0
  *   2  u16  0
- *   4  u32  how many commands follow
- *   8  u64  stamp, milliseconds of log time
- *  16  u64  time without a leader in all log time so far, milliseconds: from version 2 on
- *  24  u64  how far log time was set back so far, milliseconds: from version 3 on
- *   .       commands, one after the other:
+ *   4  u32  number of commands
+ *   8  u64  timestamp, milliseconds of log time
+ *  16  u64  total log time without a leader, milliseconds: from version 2 on
+ *  24  u64  total by which log time was set back, milliseconds: from version 3 on
+ *   .       commands, each:
  *             0  u8   kind
  *             1  u8   version of this kind
  *             2  u16  0
  *             4  u32  length of the body
  *             8       body, see `command-encode.ts`
- *   .       zeros may follow, which mean nothing
+ *   .       optional zero padding
  *
- * An entry without bytes is Raft's own: it has no commands and no stamp.
+ * An empty entry belongs to Raft: it has no commands and no timestamp.
  */
 import { assert } from '../../../base/assert.ts'
 import type { Millis } from '../../../base/brand.ts'
@@ -27,13 +27,13 @@ import { COMMAND_HEADER_BYTES, type EncodedCommand, isKnownKind, isKnownVersion 
 
 export const ENTRY_VERSION = 1
 export const ENTRY_HEADER_BYTES = 16
-/** An entry that says how long nobody led. It may stand in the log from `PAUSES_LEVEL` on. */
+/** An entry that records the time without a leader. It is allowed from `PAUSES_LEVEL` on. */
 const ENTRY_PAUSES_VERSION = 2
 const ENTRY_PAUSES_HEADER_BYTES = 24
-/** An entry that says how far log time was set back. It may stand in the log from `SET_BACK_LEVEL` on. */
+/** An entry that records how far log time was set back. It is allowed from `SET_BACK_LEVEL` on. */
 const ENTRY_SET_BACK_VERSION = 3
 const ENTRY_SET_BACK_HEADER_BYTES = 32
-/** Stamps end here (the year 10889), so that no sum of a stamp and a duration leaves the whole numbers. */
+/** The largest timestamp (the year 10889), so that a timestamp plus a duration is always a safe integer. */
 export const STAMP_MS_MAX = 2 ** 48
 const UINT64_HIGH_MAX = 0x1f_ffff
 
@@ -44,8 +44,8 @@ export interface EncodedEntry {
 }
 
 /**
- * Puts commands of one turn into one entry. `stampMs` is log time as the leader has it, `pausedMs` how much of it
- * nobody led, `setBackMs` the sum of its steps back.
+ * Encodes the commands of one turn as one entry. `stampMs` is the leader's log time, `pausedMs` the total time without
+ * a leader, and `setBackMs` the total by which log time has been set back.
  */
 export function encodeEntry(
   stampMs: Millis,
@@ -86,13 +86,13 @@ export function isOfPart({ chunks: [head] }: EncodedCommand): boolean {
 /** The times in the header of an entry. */
 export interface EntryTimes {
   readonly stampMs: Millis
-  /** How much of log time nobody led, as the leader knows it. */
+  /** The total log time without a leader, according to the current leader. */
   readonly pausedMs: number
-  /** The sum of all steps back. Rule: `stampMs + setBackMs` never decreases along the log. */
+  /** The total by which log time has been set back. Rule: `stampMs + setBackMs` never decreases along the log. */
   readonly setBackMs: number
 }
 
-/** What stands before the commands of an entry. */
+/** The fields that precede the commands of an entry. */
 export interface EntryHeader extends EntryTimes {
   readonly commandCount: number
   /** Where the first command starts. */
@@ -100,9 +100,9 @@ export interface EntryHeader extends EntryTimes {
 }
 
 /**
- * Reads the header of an entry that has bytes, and looks at the kind and version of every command before
- * any of them is applied. Returns `undefined` for bytes that are no entry. Throws `UnknownVersionError` for
- * an entry or command of a version that this program does not know. Commands that `part` knows are known.
+ * Reads the header of a non-empty entry, and checks the kind and version of every command before any is applied.
+ * Returns `undefined` if the bytes are not an entry. Throws `UnknownVersionError` for an entry or command that neither
+ * this binary's broker machine nor `part` supports.
  */
 export function readEntryHeader(data: Uint8Array, part: MachinePart | null = null): EntryHeader | undefined {
   const view = viewOf(data)
@@ -122,7 +122,7 @@ export function readEntryHeader(data: Uint8Array, part: MachinePart | null = nul
   return { commandCount, ...times }
 }
 
-/** The times of an entry, whatever its commands are; `undefined` when the bytes are no entry that this program knows. */
+/** The times of an entry, ignoring its commands; `undefined` if the bytes are not an entry of a supported version. */
 export function timesOf(data: Uint8Array): Omit<EntryHeader, 'commandCount'> | undefined {
   const view = viewOf(data)
   const size = data.byteLength === 0 ? undefined : headerBytes(view)
@@ -154,7 +154,7 @@ function isKnown(view: DataView, at: number, part: MachinePart | null): boolean 
   return isKnownKind(kind) ? isKnownVersion(kind, version) : part?.knows(kind, version) === true
 }
 
-/** Where the command that starts at `at` ends; `undefined` when the bytes end before it does. */
+/** The end of the command that starts at `at`; `undefined` if it is truncated. */
 export function commandEnd(view: DataView, at: number): number | undefined {
   if (at + COMMAND_HEADER_BYTES > view.byteLength) return undefined
   const end = at + COMMAND_HEADER_BYTES + view.getUint32(at + 4)

@@ -1,15 +1,15 @@
 /**
- * A heap of claims by the time they become visible. A claim that moves is pushed again and its old entry
- * is dropped later, when it comes up or when half of the heap is old.
+ * A min-heap of claims by the time they become visible. A rescheduled claim is pushed again. Its stale entry is
+ * dropped lazily, when it reaches the top or when the heap has doubled since its last rebuild.
  */
 
-/** What the heap needs to know of a claim. */
+/** The fields of a claim that the heap reads. */
 export interface Timed {
   readonly visibleAt: number
   readonly offset: number
-  /** Counts how often the claim moved: an entry of an earlier turn is old. */
+  /** Incremented whenever the claim is rescheduled. An entry with an earlier value is stale. */
   readonly turn: number
-  /** The claim ended. */
+  /** The claim has been removed. */
   readonly gone: boolean
 }
 
@@ -24,12 +24,12 @@ export class ClaimHeap<T extends Timed> {
   #keys: number[] = []
   #compactAt = COMPACT_AT_MIN
 
-  /** How many entries there are, old ones included. */
+  /** The number of entries, including stale ones. */
   get size(): number {
     return this.#keys.length
   }
 
-  /** Adds a claim that is new or has just moved. */
+  /** Adds a claim that is new or has just been rescheduled. */
   push(claim: T): void {
     if (this.#keys.length >= this.#compactAt) this.#compact()
     this.#rise(this.#keys.length, claim, claim.turn, claim.visibleAt)
@@ -41,13 +41,13 @@ export class ClaimHeap<T extends Timed> {
     return this.#claims[0]
   }
 
-  /** Takes out the claim that becomes visible first. */
+  /** Removes the claim that becomes visible first. */
   pop(): T | undefined {
     this.#dropOld()
     return this.#removeTop()
   }
 
-  /** Takes out up to `max` claims that are visible at `time`, earliest first. */
+  /** Removes up to `max` claims that are visible at `time`, earliest first. */
   popUntil(time: number, max: number): T[] {
     const claims: T[] = []
     while (claims.length < max) {
@@ -59,7 +59,7 @@ export class ClaimHeap<T extends Timed> {
     return claims
   }
 
-  /** Takes out all claims that are visible at `time`, in any order. A flood of them costs one pass over the heap. */
+  /** Removes all claims that are visible at `time`, in any order. A large number costs one pass over the heap. */
   takeUntil(time: number, taken: (claim: T) => void): void {
     for (let left = this.#popsMax; left > 0; left--) {
       const top = this.peek()
@@ -74,7 +74,7 @@ export class ClaimHeap<T extends Timed> {
     return COMPACT_AT_MIN + this.#keys.length * POPPED_SHARE_MAX
   }
 
-  /** Whether the claim can still come up: for checks only, it walks. */
+  /** Whether the claim has a current entry. A linear scan, for invariant checks only. */
   has(claim: T): boolean {
     return this.#claims.some((other, at) => other === claim && this.#turns[at] === claim.turn)
   }
@@ -97,7 +97,7 @@ export class ClaimHeap<T extends Timed> {
     return top
   }
 
-  /** Rebuilds the heap without old entries, and without the claims visible at `time`, which go to `taken`. */
+  /** Rebuilds the heap without stale entries. Claims visible at `time` are removed and passed to `taken`. */
   #compact(time = Number.NEGATIVE_INFINITY, taken?: (claim: T) => void): void {
     const claims = this.#claims
     const turns = this.#turns

@@ -1,6 +1,6 @@
 /**
- * Who holds which claim, and where a claim is listed. Every change of a claim goes through here, so that
- * rows, heaps and lists agree.
+ * Tracks the holder of each claim and the indexes that list it. Every change to a claim goes through this file, which
+ * keeps rows, heaps and lists consistent.
  */
 import { assert } from '../../../base/assert.ts'
 import type { Millis, QueueOffset } from '../../../base/brand.ts'
@@ -14,7 +14,7 @@ import { forgetMoved } from '../retention/move-up.ts'
 import { keyText, type MachineState } from '../state.ts'
 import { MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
 
-/** Puts a new claim of attempt 1 into flight, held under `batch`. */
+/** Creates an in-flight claim with attempt 1. The caller then assigns it to a batch with `hold`. */
 export function addClaim(state: MachineState, consumer: Consumer, offset: QueueOffset): Claim {
   assert(offset < consumer.cursor, 'a message in flight is before the cursor')
   const claim = new Claim(consumer, offset, 1, state.ledNow)
@@ -24,14 +24,14 @@ export function addClaim(state: MachineState, consumer: Consumer, offset: QueueO
   return claim
 }
 
-/** What a request hands out to a client: joined with what the same request still holds. */
+/** Returns the batch of a request and client: the existing one if the request still holds claims, else a new one. */
 export function openBatch(state: MachineState, request: Uint8Array, client: Uint8Array): ClaimBatch {
   const key = keyText(request)
   const sameRequest = state.batches.get(key)
   const open = sameRequest?.find((batch) => keyText(batch.client.hash) === keyText(client))
   if (open !== undefined) return open
   const holder = openClient(state, client)
-  // A copy: the bytes are views of an entry, which is much larger. (`slice` of a Buffer would be no copy.)
+  // Copy the bytes, which are a view of a much larger entry. (`slice` of a Buffer would not copy.)
   const batch: ClaimBatch = { request: new Uint8Array(request), client: holder, claims: new Set() }
   holder.batches.add(batch)
   if (sameRequest === undefined) state.batches.set(key, [batch])
@@ -49,7 +49,7 @@ function openClient(state: MachineState, hash: Uint8Array): ClientClaims {
   return client
 }
 
-/** Gives a claim to the receiver of a batch until `visibleAt`. */
+/** Assigns a claim to the receiver of a batch until `visibleAt`. */
 export function hold(
   state: MachineState,
   claim: Claim,
@@ -62,7 +62,7 @@ export function hold(
   moveTo(state, claim, visibleAt)
 }
 
-/** Says who holds a claim, without a change of its time. */
+/** Sets the holder of a claim without changing its deadline. */
 export function joinBatch(state: MachineState, claim: Claim, batch: ClaimBatch): void {
   if (claim.batch === batch) return
   leaveBatch(state, claim)
@@ -70,7 +70,7 @@ export function joinBatch(state: MachineState, claim: Claim, batch: ClaimBatch):
   batch.claims.add(claim)
 }
 
-/** Nobody holds the claim any more: it is visible at once. */
+/** Releases the claim, which becomes visible immediately. */
 export function giveBack(state: MachineState, claim: Claim): void {
   leaveBatch(state, claim)
   claim.autoRenew = false
@@ -85,7 +85,7 @@ export function moveTo(state: MachineState, claim: Claim, visibleAt: Millis): vo
   listClaim(state, claim)
 }
 
-/** Lists a claim that is new, has moved or was loaded. */
+/** Indexes a claim that is new, rescheduled or loaded. */
 export function listClaim(state: MachineState, claim: Claim): void {
   claim.turn++
   const { lane } = claim
@@ -96,7 +96,7 @@ export function listClaim(state: MachineState, claim: Claim): void {
   if (claim.autoRenew && claim.batch !== undefined) claim.batch.client.renewals.push(claim)
 }
 
-/** The message is consumed: the claim ends, and in a lane what was acked behind it. */
+/** Removes the claim of a consumed message and, in a lane, the acked claims that directly follow it. */
 export function endClaim(state: MachineState, claim: Claim): void {
   dropClaim(state, claim)
   if (claim.lane !== undefined) leaveLane(state, claim, claim.lane)
@@ -116,7 +116,7 @@ function dropClaim(state: MachineState, claim: Claim): void {
   forgetMoved(state, consumer.queue, [claim.offset])
 }
 
-/** What was acked behind a message that is consumed now is consumed with it, and the lane goes on. */
+/** Removes a consumed message and the acked messages that directly follow it, so that the lane can proceed. */
 function leaveLane(state: MachineState, ended: Claim, lane: Lane<Claim>): void {
   const { book, queue } = ended.consumer
   if (book === undefined || lane.gone) return
@@ -134,12 +134,12 @@ function leaveLane(state: MachineState, ended: Claim, lane: Lane<Claim>): void {
     state.arrived.add(queue.topicId)
 }
 
-/** New messages of a lite topic are not looked at, let alone parked, before those that were handed out are consumed. */
+/** New messages of a lite topic are neither examined nor parked until the delivered ones are consumed. */
 function isNextInLite({ cursor, queue }: Consumer, lane: Lane<Claim>): boolean {
   return lane.gone && cursor < queue.nextOffset && isLiteQueueId(queue.queueId)
 }
 
-/** The message is acked while one before it in its lane is not: it may be delivered again after that one. */
+/** Acks a message while an earlier one in its lane is unacked. It may be redelivered after that one. */
 export function ackOutOfOrder(state: MachineState, claim: Claim): void {
   claim.acked = true
   claim.autoRenew = false
@@ -148,7 +148,7 @@ export function ackOutOfOrder(state: MachineState, claim: Claim): void {
   if (claim.lane?.isReady(state.ledNow) === true) state.arrived.add(claim.consumer.queue.topicId)
 }
 
-/** Deletes a group's place in a queue with all claims. All queues of the topic end together, but for those of lite topics. */
+/** Deletes a group's position in a queue and its claims. Call it for all queues of a topic, unless they are lite. */
 export function endConsumer(state: MachineState, consumer: Consumer): void {
   const parent = state.topics.byId.get(consumer.queue.topicId)
   if (parent?.messageType === MESSAGE_TYPE_LITE) endLane(state, consumer)

@@ -1,5 +1,5 @@
 /**
- * The bytes of the commands about what groups have consumed.
+ * The encoding of the commands in `consume-commands.ts`.
  *
  *  40 updateOffset   16 bytes request, u32 group id, u32 queue, u64 offset
  *  41 forwardDead    16 bytes request, receipt, u64 position, u32 size, u32 tag CRC-32
@@ -30,7 +30,6 @@ const PLACE_BYTES = 12
 const RECEIPT_BYTES = 28
 const ITEM_BYTES = 20
 
-/** Whether a command is one of these. */
 export function isConsumeCommand(command: { readonly type: string }): command is ConsumeCommand {
   return Object.hasOwn(CONSUME_KINDS, command.type)
 }
@@ -137,7 +136,7 @@ function readOffset(body: Reader): QueueOffset {
   return body.uint64() as QueueOffset
 }
 
-/** Checks the count against the bytes that are left before anything is made. */
+/** Checks the count against the remaining bytes before allocating. */
 function readList<T>(body: Reader, itemBytes: number, read: () => T): T[] {
   const count = body.uint32()
   if (count * itemBytes > body.left) throw new BytesError('a list is longer than its bytes')

@@ -1,20 +1,20 @@
-/** Commands about what groups have consumed: their own offsets, dead letters, resets, repeated receives. */
+/** Commands about consumer progress: client-managed offsets, dead letters, offset resets and retried receives. */
 import type { Millis, QueueOffset } from '../../../base/brand.ts'
 import type { GroupId, Pointer, QueueNumber, Receipt, RequestKey, TopicId } from '../primitives.ts'
 
-/** Stores how far a group that keeps its own offsets has read a queue. A repeat under the same key changes nothing. */
+/** Stores a client-managed offset for a queue. A retry with the same request key changes nothing. */
 export interface UpdateOffset {
   readonly type: 'updateOffset'
   readonly request: RequestKey
   readonly groupId: GroupId
   readonly queue: QueueNumber
-  /** The next message to read. May go back. */
+  /** The next message to read. It may be lower than the stored offset. */
   readonly offset: QueueOffset
 }
 
 /**
- * Moves a message that its receiver gives up to the group's dead letter topic, as a pointer. The leader gives the
- * pointer since applying never reads the disk.
+ * Moves a message that its receiver has given up on to the group's dead letter topic, as a pointer. The leader
+ * supplies the pointer because `apply` never reads the disk.
  */
 export interface ForwardDead {
   readonly type: 'forwardDead'
@@ -23,15 +23,15 @@ export interface ForwardDead {
   readonly pointer: Pointer
 }
 
-/** A group's place in a queue: the next message to hand out. */
+/** A group's position in a queue: the next message to deliver. */
 export interface QueuePlace {
   readonly queue: QueueNumber
   readonly offset: QueueOffset
 }
 
 /**
- * Sets where a group goes on in queues. What is in flight there ends, and no receipt of before counts any more. A
- * place outside of its queue becomes the nearest one inside.
+ * Sets a group's positions in queues. In-flight messages there are dropped and earlier receipts become invalid. An
+ * offset outside its queue is clamped.
  */
 export interface ResetOffsets {
   readonly type: 'resetOffsets'
@@ -40,29 +40,29 @@ export interface ResetOffsets {
   readonly queues: readonly QueuePlace[]
 }
 
-/** A dead letter, and the topic through which the group is to get it. */
+/** A dead letter, and the topic through which the group will receive it. */
 export interface RedriveItem extends Pointer {
   readonly topicId: TopicId
 }
 
-/** Gives the oldest dead letters of a group back to it, if its dead letter queue still begins at `start`. */
+/** Returns a group's oldest dead letters to it, if its dead letter queue still begins at `start`. */
 export interface Redrive {
   readonly type: 'redrive'
   readonly groupId: GroupId
   readonly queue: QueueNumber
   readonly start: QueueOffset
-  /** Those from `start` on, without a hole. */
+  /** Consecutive dead letters, beginning at `start`. */
   readonly items: readonly RedriveItem[]
 }
 
-/** A receive was repeated: what it still holds is hidden for another time from now on. */
+/** Restarts the invisible time of the claims that a retried receive still holds. */
 export interface ClaimRepeat {
   readonly type: 'claimRepeat'
   readonly request: RequestKey
   readonly invisibleMs: Millis
 }
 
-/** The time to live of messages was over before they left for a client: they count as consumed. */
+/** Marks messages as consumed whose time to live expired before they were sent to a client. */
 export interface Expire {
   readonly type: 'expire'
   readonly receipts: readonly Receipt[]

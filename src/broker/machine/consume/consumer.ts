@@ -1,10 +1,10 @@
 /**
- * A group's place in a queue and the messages in flight there, with who holds them.
+ * A group's position in a queue, its in-flight messages there, and their holders.
  *
  * Consumer row: u8 version, u64 cursor; in version 2 then u32 resets, u64 missed.
  * Claim row: u8 version, u8 flags (1 held, 2 auto renew, 16 suspended), u16 uncounted, u32 attempt, u64 visible at,
- * u64 first claimed at, 16 request, 8 client. Request and client are 0 when nobody holds the claim. Version 2, of
- * a fifo group, has two more flags (4 acked, 8 repeat) and then u64 lane, u64 place in the lane.
+ * u64 first claimed at, 16 request, 8 client. Request and client are 0 when the claim has no holder. Version 2, for
+ * a FIFO group, has two more flags (4 acked, 8 repeat) and then u64 lane, u64 place in the lane.
  */
 import type { Millis, QueueOffset } from '../../../base/brand.ts'
 import type { Writer } from '../../../base/bytes.ts'
@@ -34,18 +34,18 @@ export const CLAIM_SUSPENDED = 16
 const NO_REQUEST = new Uint8Array(REQUEST_KEY_BYTES)
 const NO_CLIENT = new Uint8Array(CLIENT_HASH_BYTES)
 
-/** What a place in a queue needs to know of its group. */
+/** The part of a group that a `Consumer` uses. */
 export interface ConsumerGroup {
   readonly id: GroupId
   readonly attemptsMax: number
   readonly fifo: boolean
   /** Messages in flight in all queues. */
   inFlight: number
-  /** The order of a topic's messages; `undefined` unless the group is fifo. */
+  /** The ordering state for a topic; `undefined` unless the group is FIFO. */
   book(topicId: TopicId): OrderBook<Claim> | undefined
 }
 
-/** What a place keeps when it begins anew. */
+/** The counters that survive an offset reset. */
 export interface PlaceHistory {
   readonly resets: number
   readonly missed: number
@@ -53,31 +53,31 @@ export interface PlaceHistory {
 
 const NEW_PLACE: PlaceHistory = { resets: 0, missed: 0 }
 
-/** A group's place in one queue. */
+/** A group's position in one queue. */
 export class Consumer extends Row {
   readonly groupId: GroupId
   readonly group: ConsumerGroup
   readonly queue: Queue
-  /** The next message that was never handed out. Rule: at most the queue's next offset. */
+  /** The next message that has never been delivered. Rule: at most the queue's next offset. */
   cursor: QueueOffset
   /**
-   * Messages in flight by their offsets, in ascending order unless the group is fifo: new ones come so and others
-   * keep their place. Rule: all below the cursor.
+   * In-flight messages by offset. Unless the group is FIFO, the map is in ascending order: new claims are inserted in
+   * that order and redeliveries keep their slot. Rule: all are below the cursor.
    */
   readonly inFlight = new Map<QueueOffset, Claim>()
-  /** The order of the topic, of which this queue is a part; `undefined` unless the group is fifo. */
+  /** The ordering state for this queue's topic; `undefined` unless the group is FIFO. */
   readonly book: OrderBook<Claim> | undefined
   /** Messages of this queue that are parked in lanes. */
   parked = 0
-  /** Those of them before the queue's minimum: `stranded.ts`. */
+  /** The parked messages that are below the queue's minimum offset (`stranded.ts`). */
   readonly stranded = new Set<QueueOffset>()
   /** In a lite topic: how many clients of the group read it. */
   readers = 0
-  /** Claims with attempts left, by the time they become visible. Empty when the group is fifo. */
+  /** Claims with attempts left, by the time they become visible. Empty if the group is FIFO. */
   readonly waiting = new ClaimHeap<Claim>()
-  /** How often the place was reset: see `delivery-number.ts`. */
+  /** The number of offset resets (`delivery-number.ts`). */
   readonly resets: number
-  /** Messages that retention took away before the group was given them. */
+  /** The number of messages that retention removed before they were delivered to the group. */
   missed: number
   /** Rule: nothing before it is in flight. */
   #committed: QueueOffset
@@ -95,8 +95,8 @@ export class Consumer extends Row {
   }
 
   /**
-   * Everything before it is consumed. It only moves forward, so that looking for it costs one step a message
-   * over all calls (the first key of a map with many deletions would cost a step a deletion, each time).
+   * The offset before which everything is consumed. It only moves forward, so the search costs amortized one step per
+   * message. (Reading the first key of a map costs one step per earlier deletion on every call.)
    */
   committed(): QueueOffset {
     if (this.book !== undefined) return this.#committedInOrder(this.book)
@@ -107,7 +107,7 @@ export class Consumer extends Row {
     return this.#committed
   }
 
-  /** Walks all lanes: for people who ask, not for every turn. */
+  /** Scans all lanes, so it suits operator queries but not every turn. */
   #committedInOrder(book: OrderBook<Claim>): QueueOffset {
     let first = this.cursor
     for (const offset of this.inFlight.keys()) if (offset < first) first = offset
@@ -118,13 +118,13 @@ export class Consumer extends Row {
     return first
   }
 
-  /** Moves the cursor, also backwards. Nothing is in flight from there on. */
+  /** Moves the cursor in either direction. No message at or after the new cursor may be in flight. */
   moveCursor(cursor: QueueOffset): void {
     this.cursor = cursor
     if (cursor < this.#committed) this.#committed = cursor
   }
 
-  /** Puts a claim back that was read from a table. */
+  /** Adds a claim that was loaded from a table. */
   restore(claim: Claim): void {
     this.inFlight.set(claim.offset, claim)
     if (claim.offset < this.#committed) this.#committed = claim.offset
@@ -159,31 +159,31 @@ export class Consumer extends Row {
   }
 }
 
-/** A message in flight: held by a receiver, or waiting to be handed out again. */
+/** An in-flight message: held by a receiver, or awaiting redelivery. */
 export class Claim extends Row implements Opened {
   readonly consumer: Consumer
   readonly offset: QueueOffset
-  /** Deliveries that count. 0 after the first one was given back. */
+  /** The number of deliveries so far; 0 after the first one was released. */
   attempt: number
   visibleAt: Millis
   /** When this delivery began. */
   firstClaimedAt: Millis
-  /** Deliveries of `attempt` that do not count: their receivers put the message off for a while. */
+  /** How many of the `attempt` deliveries do not count because their receivers suspended the message. */
   uncounted = 0
-  /** This delivery is one of them. */
+  /** Whether the current delivery is counted in `uncounted`. */
   suspended = false
   autoRenew = false
-  /** What it was handed out with; `undefined` when nobody holds it. */
+  /** The batch that it was delivered in; `undefined` if it has no holder. */
   batch: ClaimBatch | undefined
-  /** Of a fifo group: where the message stands in the order. */
+  /** In a FIFO group: the message's lane. `place` is its order within the lane. */
   lane: Lane<Claim> | undefined
   place = 0
-  /** Acked, but not all before it in the lane. */
+  /** It is acked, but an earlier message in the lane is not. */
   acked = false
-  /** It was acked in an earlier delivery and is repeated, whatever its attempts. */
+  /** It was acked in an earlier delivery and must be redelivered regardless of its attempts. */
   repeat = false
   turn = 0
-  /** Marks the claims that a command has named already. Means nothing afterwards. */
+  /** Scratch value that detects a claim named twice in one command. */
   mark = 0
 
   constructor(consumer: Consumer, offset: QueueOffset, attempt: number, now: Millis) {
@@ -195,7 +195,7 @@ export class Claim extends Row implements Opened {
     this.firstClaimedAt = now
   }
 
-  /** No attempts are left and none is owed: the next step is the dead letter topic. */
+  /** No attempts are left and no redelivery is required, so the message will be dead-lettered. */
   get exhausted(): boolean {
     return this.attempt - this.uncounted >= this.consumer.group.attemptsMax && !this.acked && !this.repeat
   }
@@ -242,17 +242,17 @@ export class Claim extends Row implements Opened {
   }
 }
 
-/** What one claim command handed out and what of it is still held. */
+/** The claims of one claim command that are still held. */
 export interface ClaimBatch {
   readonly request: Uint8Array
   readonly client: ClientClaims
   readonly claims: Set<Claim>
 }
 
-/** What one client holds. */
+/** The claims that one client holds. */
 export interface ClientClaims {
   readonly hash: Uint8Array
   readonly batches: Set<ClaimBatch>
-  /** Claims that are renewed while the client lives. */
+  /** Claims that are renewed while the client is alive. */
   readonly renewals: ClaimHeap<Claim>
 }

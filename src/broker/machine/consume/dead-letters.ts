@@ -1,4 +1,4 @@
-/** Messages that used up their attempts, or that their receivers give up, go to the dead letter topic of their group, as pointers. */
+/** Moves exhausted messages, and those that a receiver gives up on, to their group's dead letter topic as pointers. */
 import { COMMAND_KINDS } from '../codec/command-encode.ts'
 import type { DeadLetter, Pointer, Reply } from '../commands.ts'
 import type { ForwardDead } from './consume-commands.ts'
@@ -14,9 +14,9 @@ import { type MachineState, refused } from '../state.ts'
 const DONE: Reply = { type: 'done' }
 
 /**
- * Moves what is visible and exhausted; anything else in the list is passed over. So is what stands below the
- * rising floor: it is moved up before, and then its new place counts and not the one in the list. A claim on bytes
- * below the floor itself ends as a loss, whatever its state.
+ * Moves the listed messages that are visible and exhausted, and skips the rest. It also skips a message below the
+ * rising floor: that must be moved up first, and its new position then overrides the listed one. A claim on bytes
+ * below the floor itself is dropped as a loss, whatever its state.
  */
 export function deadLetter(state: MachineState, command: DeadLetter): Reply {
   const group = state.groups.byId.get(command.groupId)
@@ -29,7 +29,7 @@ export function deadLetter(state: MachineState, command: DeadLetter): Reply {
     const { position, size, tagHash } = held.consumer.queue.moved.get(offset) ?? item
     if (endIfUnreadable(state, held, position)) continue
     if (held.visibleAt > state.ledNow || !held.exhausted) continue
-    // In a lane those before it come first.
+    // Within a lane, earlier messages must be consumed first.
     if (held.lane !== undefined && held.lane.open[0] !== held) continue
     if (position < state.rising) continue
     bury(state, group, held, { position, size, tagHash })
@@ -38,8 +38,8 @@ export function deadLetter(state: MachineState, command: DeadLetter): Reply {
 }
 
 /**
- * Moves what the receipt's delivery holds. When nothing is in flight any more the message is over for the group, acked
- * or dead: the answer is the same, since receivers ask again until they hear that it is well.
+ * Moves the message that the receipt's delivery holds. If it is no longer in flight, it was acked or dead-lettered.
+ * The reply is success in that case too, because receivers retry until they get one.
  */
 export function forwardDead(state: MachineState, command: ForwardDead): Reply {
   const { receipt, request } = command

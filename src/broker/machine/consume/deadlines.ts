@@ -1,15 +1,15 @@
 /**
- * When claims become visible, over all queues. Kept for the view only: what commands do never depends on
- * it, so it may be lazy.
+ * The times at which claims become visible, across all queues. Only the view uses it. No command's result depends on
+ * it, so it may be updated lazily.
  */
 import type { Millis } from '../../../base/brand.ts'
 import { ClaimHeap } from './claim-heap.ts'
 import type { Claim } from './consumer.ts'
 import type { TopicId } from '../commands.ts'
 
-/** Finds the next deadline in the time that it takes to look at what is due. */
+/** Finds the next deadline in time proportional to the number of due claims. */
 export class Deadlines {
-  /** Claims visible after `#askedAfter`, and those not looked at since. */
+  /** Claims visible after `#askedAfter`, and those pushed since the last query. */
   #later = new ClaimHeap<Claim>()
   /** Claims visible at or before `#askedAfter` that log time has not reached. */
   #due = new ClaimHeap<Claim>()
@@ -19,7 +19,7 @@ export class Deadlines {
     this.#later.push(claim)
   }
 
-  /** Log time is now `now`: forgets claims that are visible, and adds their topics to `arrived`. */
+  /** Removes the claims that are visible at `now`, and adds their topics to `arrived`. */
   pass(now: Millis, arrived: Set<TopicId>): void {
     const wake = (claim: Claim): void => void arrived.add(claim.consumer.queue.topicId)
     this.#due.takeUntil(now, wake)
@@ -28,7 +28,7 @@ export class Deadlines {
 
   /** The earliest deadline after `after`, which is not before log time. */
   next(after: Millis): Millis | undefined {
-    // Somebody asks for an earlier time than before, which a clock set back may cause.
+    // The query time can be earlier than the previous one if the clock was set back.
     if (after < this.#askedAfter)
       this.#due.takeUntil(Number.POSITIVE_INFINITY, (claim) => this.#later.push(claim))
     this.#askedAfter = after
@@ -36,7 +36,7 @@ export class Deadlines {
     return this.#later.peek()?.visibleAt
   }
 
-  /** Whether the claim's deadline will be found: for checks only. */
+  /** Whether the claim's deadline is tracked. For invariant checks only. */
   has(claim: Claim): boolean {
     return this.#later.has(claim) || this.#due.has(claim)
   }

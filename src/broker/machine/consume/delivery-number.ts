@@ -1,7 +1,7 @@
 /**
- * The number by which the deliveries of one message to one group are told apart: the attempt, and how often the
- * group's place in the queue was reset before. After a reset attempts begin at 1 again, and a receipt of before must
- * not fit a delivery of after.
+ * The number that distinguishes the deliveries of one message to one group. It combines the attempt with the number
+ * of offset resets in the queue: attempts restart at 1 after a reset, and an earlier receipt must not match a later
+ * delivery.
  */
 
 const ATTEMPTS_END = 2 ** 16
@@ -16,7 +16,7 @@ export function attemptOf(deliveryNumber: number): number {
   return deliveryNumber % ATTEMPTS_END
 }
 
-/** How often the place was reset before the delivery, modulo 2^16. */
+/** The number of offset resets before the delivery, modulo 2^16. */
 export function resetsOf(deliveryNumber: number): number {
   return Math.floor(deliveryNumber / ATTEMPTS_END)
 }

@@ -1,7 +1,7 @@
 /**
- * Each consumer group's part of the memory for messages in flight and parked. A group may hold as much as is still free
- * (the dynamic threshold of shared-buffer switches), so one group takes at most half and leaves the rest to the others.
- * Planners apply these limits; no command is refused by them.
+ * Each consumer group's share of the memory for in-flight and parked messages. A group may hold as much as is still
+ * free (the dynamic threshold of shared-buffer switches), so one group takes at most half and leaves the rest to the
+ * others. Planners enforce these limits; `apply` does not.
  */
 import { IN_FLIGHT_PER_GROUP_QUEUE_CROWDED_MAX, IN_FLIGHT_PER_GROUP_QUEUE_MAX } from '../../../base/limits.ts'
 

@@ -1,6 +1,6 @@
 /**
- * Receiving (RocketMQ: pop): claims, acks, changes of the invisible time, and giving back. The leader chose;
- * here it is checked that the choice still holds.
+ * Applies the commands for receiving (RocketMQ: pop): claims, acks, invisible time changes and releases. Each checks
+ * that the leader's decision is still valid.
  */
 import type { Millis, QueueOffset } from '../../../base/brand.ts'
 import { IN_FLIGHT_PER_GROUP_QUEUE_MAX, INVISIBLE_MS_MAX, RENEW_TOTAL_MS_MAX } from '../../../base/limits.ts'
@@ -27,10 +27,10 @@ import { keyText, type MachineState, refused } from '../state.ts'
 
 const DONE: Reply = { type: 'done' }
 const NO_DEADLINE = 0 as Millis
-/** Deliveries of a message that do not count. With those that do they are less than the 2^16 that have numbers. */
+/** The limit on a message's uncounted deliveries. With the counted ones, the total stays below 2^16. */
 const UNCOUNTED_MAX = 2 ** 15
 
-/** Hands messages to one receiver. Parts that do not hold any more are skipped whole. */
+/** Delivers messages to one receiver. A part that is no longer valid is skipped entirely. */
 export function claim(state: MachineState, command: ClaimCommand): Reply {
   const group = state.groups.byId.get(command.groupId)
   if (group === undefined) return refused('GROUP_NOT_FOUND', `group ${command.groupId} does not exist`)
@@ -57,7 +57,7 @@ export function claim(state: MachineState, command: ClaimCommand): Reply {
   return { type: 'claimed', messages }
 }
 
-/** A receive was repeated, so its client has the messages only from now on: their time begins anew. */
+/** Restarts the invisible time for a retried receive, because its client gets the messages only now. */
 export function claimRepeat(state: MachineState, command: ClaimRepeat): Reply {
   if (command.invisibleMs < 1 || command.invisibleMs > INVISIBLE_MS_MAX) {
     return refused('BAD_REQUEST', `an invisible time is 1 to ${INVISIBLE_MS_MAX} ms`)
@@ -66,7 +66,7 @@ export function claimRepeat(state: MachineState, command: ClaimRepeat): Reply {
     for (const held of batch.claims) {
       if (held.visibleAt <= state.ledNow) continue
       held.firstClaimedAt = state.ledNow
-      // Later than before in any case: so what is given back under the old time is told apart.
+      // The deadline always increases, so that a release with the old deadline does not match.
       const end = Math.max(state.ledNow + command.invisibleMs, held.visibleAt + 1) as Millis
       moveTo(state, held, end)
     }
@@ -74,7 +74,7 @@ export function claimRepeat(state: MachineState, command: ClaimRepeat): Reply {
   return { type: 'claimed', messages: heldUnder(state, command.request) }
 }
 
-/** What a request that was applied before still holds, in the order of queues and offsets. */
+/** The messages that an already applied request still holds, ordered by queue and offset. */
 export function heldUnder(state: MachineState, request: Uint8Array): ClaimedMessage[] {
   return (state.batches.get(keyText(request)) ?? [])
     .flatMap((batch) => [...batch.claims])
@@ -83,7 +83,7 @@ export function heldUnder(state: MachineState, request: Uint8Array): ClaimedMess
     .map(claimed)
 }
 
-/** Messages of a lane may stand in several queues. */
+/** The messages of one lane may be in several queues. */
 function byPlace(one: Claim, other: Claim): number {
   if (one.lane !== undefined && other.lane !== undefined) {
     return one.lane.key - other.lane.key || one.place - other.place
@@ -91,7 +91,7 @@ function byPlace(one: Claim, other: Claim): number {
   return one.consumer.queue.queue - other.consumer.queue.queue || one.offset - other.offset
 }
 
-/** What a receiver hears of a message that it got. */
+/** Describes a claimed message for its receiver. */
 export function claimed(held: Claim): ClaimedMessage {
   return {
     queue: held.consumer.queue.queue,
@@ -162,7 +162,7 @@ function moveCursor(state: MachineState, consumer: Consumer, end: QueueOffset): 
   state.rows.touch(consumer)
 }
 
-/** Ends deliveries. Each receipt has an answer of its own. */
+/** Acknowledges deliveries. Each receipt has its own result. */
 export function ack(state: MachineState, command: Ack): Reply {
   const repeat = state.requests.find(command.request, COMMAND_KINDS.ack, state.ledNow)
   if (repeat >= 0) return { type: 'acked', valid: state.requests.ackAnswer(repeat) }
@@ -172,7 +172,7 @@ export function ack(state: MachineState, command: Ack): Reply {
   return { type: 'acked', valid }
 }
 
-/** As an ack that nobody repeats. */
+/** Like `ack`, but without request deduplication, because it is never retried. */
 export function expire(state: MachineState, { receipts }: Expire): Reply {
   return { type: 'acked', valid: receipts.map((receipt) => ackOne(state, receipt)) }
 }
@@ -181,7 +181,7 @@ function ackOne(state: MachineState, receipt: Receipt): boolean {
   const consumer = state.groups.consumer(receipt.groupId, receipt.queue)
   if (consumer === undefined) return false
   const held = consumer.inFlight.get(receipt.offset)
-  // Not in flight: acked before, by this delivery if its first deadline is still ahead.
+  // The message is already acked. This delivery acked it if its initial deadline has not passed.
   if (held === undefined) {
     return receipt.offset < consumer.cursor && receipt.deadline > state.ledNow && isOfNow(consumer, receipt)
   }
@@ -192,7 +192,7 @@ function ackOne(state: MachineState, receipt: Receipt): boolean {
   return true
 }
 
-/** Hides a message for another time from now on; the client has taken over from the automatic renewal. */
+/** Sets a new invisible time, counted from now. This turns off automatic renewal. */
 export function changeInvisible(state: MachineState, command: ChangeInvisible): Reply {
   const repeat = state.requests.find(command.request, COMMAND_KINDS.changeInvisible, state.ledNow)
   if (repeat >= 0) {
@@ -215,14 +215,17 @@ export function changeInvisible(state: MachineState, command: ChangeInvisible): 
   return { type: 'changed', valid, deadline }
 }
 
-/** The delivery does not count, once, however often it is put off. */
+/** Excludes the delivery from the attempt count, only once however often it is suspended. */
 function suspend(held: Claim): void {
   if (held.lane === undefined || held.suspended || held.uncounted >= UNCOUNTED_MAX) return
   held.suspended = true
   held.uncounted++
 }
 
-/** Gives back claims that never left: the delivery does not count, unless the command says so. Over or not, as long as it is the last. */
+/**
+ * Releases claims that never reached a client. The attempt is not counted unless `counts` is set. An expired delivery
+ * is released too, if it is still the latest.
+ */
 export function release(state: MachineState, command: Release): Reply {
   for (const delivery of command.deliveries) {
     const held = inFlight(state, delivery)
@@ -237,11 +240,11 @@ export function release(state: MachineState, command: Release): Reply {
 
 function uncount(held: Claim): void {
   held.attempt--
-  // It was owed before, so it still is.
+  // The message was due for redelivery before this claim, so it still is.
   if (held.lane !== undefined && held.exhausted) held.repeat = true
 }
 
-/** Gives back what a client holds, of one group or of all: these deliveries count. */
+/** Releases a client's claims in one group or in all. The deliveries count as attempts. */
 export function releaseClient(state: MachineState, command: ReleaseClient): Reply {
   leaveLite(state, command)
   const client = state.clients.get(keyText(command.client))
@@ -255,7 +258,7 @@ export function releaseClient(state: MachineState, command: ReleaseClient): Repl
   return DONE
 }
 
-/** A client that ends reads no lite topics any more. */
+/** Ends the lite subscriptions of a client that is shutting down. */
 function leaveLite(state: MachineState, { client, groupId }: ReleaseClient): void {
   const groups = groupId === null ? [...state.lite.subscriptions.keys()] : [groupId]
   for (const id of groups) {
@@ -264,7 +267,7 @@ function leaveLite(state: MachineState, { client, groupId }: ReleaseClient): voi
   }
 }
 
-/** Extends deliveries of live clients; never past the longest time that a delivery may take. */
+/** Extends deliveries of live clients, up to the maximum duration of a delivery. */
 export function renew(state: MachineState, command: Renew): Reply {
   if (command.invisibleMs > INVISIBLE_MS_MAX) {
     return refused('BAD_REQUEST', `an invisible time is at most ${INVISIBLE_MS_MAX} ms`)
@@ -281,7 +284,7 @@ export function renew(state: MachineState, command: Renew): Reply {
   return DONE
 }
 
-/** The claim that a delivery has now, before its time is over. */
+/** The claim that a delivery holds; `undefined` if it has expired or was superseded. */
 export function heldDelivery(state: MachineState, delivery: Delivery): Claim | undefined {
   const held = inFlight(state, delivery)
   return held !== undefined && isHeldBy(state, held, delivery) ? held : undefined
@@ -295,7 +298,7 @@ function isHeldBy(state: MachineState, held: Claim, delivery: Delivery): boolean
   return held.delivery === delivery.attempt && held.visibleAt > state.ledNow
 }
 
-/** Whether the delivery was made since the group's place was last reset. */
+/** Whether the delivery happened after the last offset reset. */
 export function isOfNow(consumer: Consumer, delivery: Delivery): boolean {
   return resetsOf(delivery.attempt) === resetsOf(deliveryNumber(0, consumer.resets))
 }

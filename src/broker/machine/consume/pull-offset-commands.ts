@@ -1,4 +1,4 @@
-/** Storing and forgetting the offsets that groups keep themselves. */
+/** Stores and deletes client-managed offsets. */
 import type { QueueOffset } from '../../../base/brand.ts'
 import { COMMAND_KINDS } from '../codec/command-encode.ts'
 import type { QueueNumber, Reply } from '../commands.ts'
@@ -9,7 +9,7 @@ import { type MachineState, refused } from '../state.ts'
 
 const DONE: Reply = { type: 'done' }
 
-/** A request that comes again after a later one does not bring its offset back. */
+/** A retried request does not overwrite the offset of a later request. */
 export function updateOffset(state: MachineState, command: UpdateOffset): Reply {
   const kind = COMMAND_KINDS.updateOffset
   if (state.requests.find(command.request, kind, state.ledNow) >= 0) return DONE
@@ -47,7 +47,7 @@ export function storePullOffset(
   state.rows.touch(stored)
 }
 
-/** Deletes what a group stored for a queue, if it did. */
+/** Deletes a group's stored offset for a queue, if there is one. */
 export function forgetPullOffset(state: MachineState, group: Group, queue: QueueNumber): void {
   const stored = group.pullOffsets.get(queue)
   if (stored === undefined) return

@@ -1,7 +1,7 @@
 /**
- * How far a group that keeps its own offsets has read a queue, as its clients said (`UpdateOffset`). It stands
- * beside the group's place for receiving: a group pulls or receives, and neither moves the other, unless
- * classic consumers own the group (`classic/positions.ts`).
+ * A client-managed offset of a group in a queue (`UpdateOffset`). It is independent of the group's cursor: a group
+ * either pulls or receives, and neither moves the other's offset, unless classic consumers own the group
+ * (`classic/positions.ts`).
  *
  * Pull offset row: u8 version, u64 offset, u64 stored at; in version 2 then u8 stage of a reset (0 pending, 1 pulled).
  */

@@ -1,6 +1,6 @@
 /**
- * The receipt handle: what a client sends back to ack a delivery. It names the delivery, not its deadline,
- * so that a handle stays good when the claim is extended (RocketMQ loses acks there).
+ * The receipt handle, which a client sends back to ack a delivery. It is matched by delivery, not by deadline, so it
+ * stays valid when the claim is extended (RocketMQ loses acks in that case).
  *
  * base64url, without padding, of 36 bytes:
  *   0  u8   version, 1
@@ -13,7 +13,7 @@
  *  24  u64  deadline, log time
  *  32  u32  CRC-32 of the bytes before
  *
- * The CRC finds slips, not attacks: who may ack is decided by the group's permissions.
+ * The CRC detects accidents, not attacks. The group's permissions decide who may ack.
  */
 import type { Millis, QueueOffset } from '../../../base/brand.ts'
 import { putUint32, putUint64, uint32At, uint64At } from '../../../base/bytes.ts'
@@ -27,7 +27,7 @@ const HANDLE_BYTES = 36
 const CRC_AT = 32
 const UINT64_HIGH_MAX = 0x1f_ffff
 
-/** The text that a client gets for a delivery: 48 characters of base64url, opaque to it. */
+/** Returns 48 characters of base64url, which are opaque to the client. */
 export function encodeReceiptHandle(receipt: Receipt): string {
   const bytes = smallBytes(HANDLE_BYTES)
   bytes[0] = HANDLE_VERSION
@@ -40,7 +40,7 @@ export function encodeReceiptHandle(receipt: Receipt): string {
   return encodeBase64Url(bytes)
 }
 
-/** Reads a handle. `undefined` for anything that `encodeReceiptHandle` did not make. */
+/** Returns `undefined` for any text that `encodeReceiptHandle` did not produce. */
 export function parseReceiptHandle(text: string): Receipt | undefined {
   const bytes = decodeBase64Url(text, HANDLE_BYTES)
   if (bytes === undefined) return undefined

@@ -1,4 +1,4 @@
-/** Dead letters that are given back to their group: pointers to the same bytes, for this group alone. */
+/** Returns dead letters to their group, as pointers to the same bytes that only this group reads. */
 import type { QueueOffset } from '../../../base/brand.ts'
 import type { Reply } from '../commands.ts'
 import type { Redrive } from './consume-commands.ts'
@@ -8,10 +8,9 @@ import { type MachineState, refused } from '../state.ts'
 import { DEAD_LETTER_PREFIX, isRetryTopic } from '../catalog/topics.ts'
 
 /**
- * Moves dead letters from the beginning of the queue, which then begins behind them: so none is moved twice, whoever
- * repeats the command. It ends before one whose topic the group cannot get it through, such as one
- * that is there for what comes back, since its name would not say to whom; and before one that stands below
- * the rising floor until it was moved up.
+ * Moves dead letters from the head of the queue and trims them, so a repeated command moves none twice. It stops at a
+ * dead letter whose topic can have no retry topic for the group; that includes a retry topic itself, because the
+ * resulting name would be ambiguous. It also stops at one below the rising floor, which must be moved up first.
  */
 export function redrive(state: MachineState, command: Redrive): Reply {
   const group = state.groups.byId.get(command.groupId)

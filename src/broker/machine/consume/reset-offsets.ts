@@ -1,6 +1,6 @@
 /**
- * Resets where a group goes on. Every place that is named begins anew: nothing is in flight, and receipts of before
- * count no more, since they carry the number of resets (`delivery-number.ts`).
+ * Resets a group's offsets. Each named position starts afresh: nothing is in flight, and earlier receipts are invalid
+ * because they carry the reset count (`delivery-number.ts`).
  */
 import type { QueueOffset } from '../../../base/brand.ts'
 import { COMMAND_KINDS } from '../codec/command-encode.ts'
@@ -16,7 +16,7 @@ import { storePullOffset } from './pull-offset-commands.ts'
 import { type MachineState, refused } from '../state.ts'
 import { isRetryTopic } from '../catalog/topics.ts'
 
-/** Queues that are gone, or that the group does not read, are passed over. A repeat says where the places are now. */
+/** Skips queues that are deleted or that the group does not read. A retry returns the current positions. */
 export function resetOffsets(state: MachineState, command: ResetOffsets): Reply {
   const kind = COMMAND_KINDS.resetOffsets
   const group = state.groups.byId.get(command.groupId)
@@ -27,7 +27,7 @@ export function resetOffsets(state: MachineState, command: ResetOffsets): Reply 
   }
   const isRepeat = state.requests.find(command.request, kind, state.ledNow) >= 0
   if (!isRepeat) {
-    // Rows of places and of claims come back under keys that have just been deleted.
+    // Consumer and claim rows will be written again under keys that have just been deleted.
     state.rows.expectKeysAgain()
     const before = places.map(({ queue }) => group.consumers.get(queue.queue))
     for (const consumer of before) if (consumer !== undefined) endConsumer(state, consumer)
@@ -45,7 +45,7 @@ export function consumersToReset(state: MachineState, command: ResetOffsets): Co
   return placesOf(state, group, command).flatMap(({ queue }) => group.consumers.get(queue.queue) ?? [])
 }
 
-/** The order of a topic reaches over all its queues; each lite topic has an order of its own. */
+/** A topic's order spans all its queues, so all must be named. Each lite topic has its own order. */
 function areWhole(state: MachineState, { queues }: ResetOffsets): boolean {
   const named = new Set(queues.map(({ queue }) => queue))
   return queues.every(({ queue }) => {
@@ -75,7 +75,7 @@ function nearestInside(queue: Queue, offset: QueueOffset): QueueOffset {
   return offset > queue.nextOffset ? queue.nextOffset : offset
 }
 
-/** Lets a place of a group begin anew; `before` is the one that has ended. */
+/** Restarts a group's position at `offset`. `before` is the position that was just deleted. */
 export function resetPlace(
   state: MachineState,
   group: Group,

@@ -1,6 +1,6 @@
 /**
- * Where a group gets messages back that were dead letters: a topic of its own for each topic that it reads, whose
- * queue is read together with those of the topic (RocketMQ: `%RETRY%`). No other group reads it.
+ * Retry topics, through which a group receives redriven dead letters (RocketMQ: `%RETRY%`). A group has one for each
+ * source topic and reads its queue together with that topic's queues. No other group reads it.
  */
 import { TOPICS_MAX } from '../../../base/limits.ts'
 import { Consumer } from './consumer.ts'
@@ -9,10 +9,10 @@ import { addTopic, removeTopic } from '../catalog/topic-lifecycle.ts'
 import type { MachineState } from '../state.ts'
 import { isRetryTopic, MESSAGE_TYPE_NORMAL, RETRY_PREFIX, type Topic } from '../catalog/topics.ts'
 
-/** Between the names of group and topic. Neither can have it, so that each pair has a name of its own. */
+/** Separates the group name from the topic name. Neither may contain it, so each pair has a unique name. */
 const SEPARATOR = '+'
 
-/** The topic in which the group finds what comes back to it from `topic`; `undefined` when there are too many topics. */
+/** Returns or creates the group's retry topic for `topic`; `undefined` if the topic limit is reached. */
 export function retryTopic(state: MachineState, group: Group, topic: Topic): Topic | undefined {
   const known = state.topics.byId.get(group.retryTopics.get(topic.id) ?? 0)
   if (known !== undefined) return known
@@ -30,7 +30,7 @@ export function retryTopic(state: MachineState, group: Group, topic: Topic): Top
   return made
 }
 
-/** Finds the retry topics of all groups by their names, after everything was loaded. */
+/** Links all groups to their retry topics by name, after loading. */
 export function findRetryTopics(state: MachineState): void {
   for (const topic of state.topics.byId.values()) {
     if (!isRetryTopic(topic.name)) continue
@@ -41,13 +41,13 @@ export function findRetryTopics(state: MachineState): void {
   }
 }
 
-/** Deletes the retry topics of a group, which ends. */
+/** Deletes the retry topics of a group that is being deleted. */
 export function endRetryTopics(state: MachineState, group: Group): void {
   for (const id of group.retryTopics.values()) remove(state, id)
   group.retryTopics.clear()
 }
 
-/** Deletes the retry topics of all groups for a topic, which ends; and forgets it where it is one itself. */
+/** Deletes all retry topics of a topic that is being deleted. If it is a retry topic itself, unlinks it. */
 export function endRetryTopicsOf(state: MachineState, topic: Topic): void {
   for (const group of state.groups.byId.values()) {
     for (const [of, id] of group.retryTopics) {

@@ -1,24 +1,24 @@
 /**
- * A run of slots of the window of repeats, in the order of sending, with indexes of its own. It is filled once from
- * start to end, nothing in it ever moves, and it goes as a whole when its last slot does: so the window grows and shrinks
- * without a copy. What is over stays in the indexes; the owner passes it by.
+ * A block of consecutive slots of the deduplication window, in send order, with its own indexes. It is append-only and
+ * is freed as a whole when its last slot is evicted, so the window grows and shrinks without copying. Expired slots
+ * stay in the indexes, and the owner ignores them.
  */
 import { SlotIndex } from './slot-index.ts'
 import { SLOT_WORDS } from './slot-ring.ts'
 import { mixWords } from './slot-window.ts'
 
-/** Found in it are sequence numbers, of the newest slot that fits. */
+/** Lookups return the sequence number of the newest matching slot. */
 export class DedupeBlock {
   /** The sequence number of its first slot. */
   readonly start: number
   readonly end: number
   readonly words: Uint32Array
-  /** Finds a message by everything that makes a repeat. */
+  /** Indexes messages by the full duplicate key: identity, body length, body CRC and topic. */
   #exact: SlotIndex
-  /** Finds the newest message of an identity, to see conflicts. */
+  /** Indexes the newest message of each identity, to detect conflicts. */
   #identities: SlotIndex
 
-  /** `slots` is a power of two. What is not used yet costs address space and no memory. */
+  /** `slots` is a power of two. Unused slots take address space but no resident memory. */
   constructor(start: number, slots: number) {
     this.start = start
     this.end = start + slots
@@ -27,7 +27,7 @@ export class DedupeBlock {
     this.#identities = new SlotIndex(slots, (slot) => this.#identityHash(slot))
   }
 
-  /** The newest equal message, by its sequence number, or -1. `hash` is the `exactHashOf` it. */
+  /** The sequence number of the newest equal message, or -1. `hash` comes from `exactHashOf`. */
   find(a: number, b: number, length: number, crc: number, topicId: number, hash: number): number {
     const { words } = this
     let found = -1
@@ -51,13 +51,13 @@ export class DedupeBlock {
     }
   }
 
-  /** The newest message of an identity, by its sequence number, or -1. `hash` is the `identityHashOf` it. */
+  /** The sequence number of the newest message with this identity, or -1. `hash` comes from `identityHashOf`. */
   newestOf(a: number, b: number, topicId: number, hash: number): number {
     const slot = this.#identities.slotAt(this.#placeOf(a, b, topicId, hash))
     return slot < 0 ? -1 : this.start + slot
   }
 
-  /** Adds a slot whose words are written, the newest of all. */
+  /** Indexes the newest slot, whose words must already be written. */
   add(sequence: number): void {
     const slot = sequence - this.start
     const at = slot * SLOT_WORDS
@@ -69,12 +69,12 @@ export class DedupeBlock {
     else this.#identities.replace(place, slot)
   }
 
-  /** Whether a slot is in the index: for checks only. */
+  /** Whether a slot is in the index. For invariant checks only. */
   has(sequence: number): boolean {
     return this.#exact.has(sequence - this.start)
   }
 
-  /** Where the index has an identity, or the empty place where the search for it ends. */
+  /** The bucket that holds an identity, or the empty bucket at which the probe ends. */
   #placeOf(a: number, b: number, topicId: number, hash: number): number {
     const { words } = this
     let place = this.#identities.start(hash)
@@ -107,7 +107,7 @@ export class DedupeBlock {
   }
 }
 
-/** The hash of everything that makes a repeat. */
+/** The hash of the full duplicate key. */
 export function exactHashOf(a: number, b: number, length: number, crc: number, topicId: number): number {
   return mixWords(a, b ^ topicId, length, crc)
 }

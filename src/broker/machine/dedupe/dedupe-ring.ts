@@ -1,18 +1,18 @@
 /**
- * The ring of the window of repeats. It holds up to millions of slots, which few nodes ever need at once: so it is made
- * of blocks that come as they are filled and go when all in them is over.
+ * The ring of the deduplication window. It can hold millions of slots, but few nodes ever need that many, so it
+ * consists of blocks that are allocated on demand and freed when all their slots are evicted.
  */
 import { DEDUPE_BLOCK_SLOTS_MAX } from '../../../base/limits.ts'
 import { DedupeBlock } from './dedupe-block.ts'
 import { PagedRing, SLOT_WORDS, SLOTS_PER_PAGE } from './slot-ring.ts'
 
-/** Its words, and two places in each of two indexes. */
+/** A slot's words, plus two buckets in each of two indexes. */
 const SLOT_BYTES = (SLOT_WORDS + 4) * 4
 const BLOCK_SLOTS_MIN = 2 ** 16
 
-/** Slots are named by their sequence numbers. */
+/** Slots are identified by their sequence numbers. */
 export class DedupeRing extends PagedRing {
-  /** Oldest first. Rule: they follow each other without a gap, and hold all slots that are kept. */
+  /** Oldest first. Rule: the blocks are contiguous and hold all retained slots. */
   readonly blocks: DedupeBlock[] = []
   /** A power of two. It affects only memory and speed, so members may differ. */
   blockSlotsMax = DEDUPE_BLOCK_SLOTS_MAX
@@ -22,7 +22,7 @@ export class DedupeRing extends PagedRing {
     return ((this.blocks.at(-1)?.end ?? 0) - (this.blocks[0]?.start ?? 0)) * SLOT_BYTES
   }
 
-  /** The block that holds a slot which is kept. */
+  /** The block that holds a retained slot. */
   blockOf(sequence: number): DedupeBlock {
     const { blocks } = this
     let at = blocks.length - 1
@@ -58,7 +58,7 @@ export class DedupeRing extends PagedRing {
     for (let next = start; next < end; next = this.blocks.at(-1)?.end ?? end) this.#grow(next, end - next)
   }
 
-  /** Adds a block for about so many slots. */
+  /** Adds a block for about `slots` slots. */
   #grow(start: number, slots: number): void {
     const least = Math.min(BLOCK_SLOTS_MIN, Math.max(SLOTS_PER_PAGE, this.slotsMax))
     let size = least

@@ -1,9 +1,9 @@
 /**
- * The messages that were stored lately, so that a send that a client repeats is not stored again.
+ * The deduplication window: recently stored messages, so that a send that a client retries is not stored twice.
  *
  * Slot: u32 identity A, identity B, body length, body CRC, topic id, queue id, offset (2 words), stamp (2). For a
- * message that waits for its time the three words of queue id and offset hold instead: bits 10, 16 bits of its due
- * time and 14 of its timer id; the 32 lower bits of the due time; those of the timer id.
+ * delayed message the three words of queue id and offset hold instead: the bits 10, the upper 16 bits of the due time
+ * and the upper 14 of the timer id; the lower 32 bits of the due time; the lower 32 bits of the timer id.
  */
 import { assert } from '../../../base/assert.ts'
 import type { Millis, QueueOffset } from '../../../base/brand.ts'
@@ -16,37 +16,37 @@ import { SlotWindow } from './slot-window.ts'
 import { TABLE_DEDUPE } from '../rows/tables.ts'
 
 const TWO_32 = 0x1_0000_0000
-/** The upper bits of the queue id word of a message that waits: no queue id has them. */
+/** The upper two bits of the queue id word, which mark a delayed message. Only a lite topic's id can have them too. */
 const TIMER_BITS = 2
 
-/** How far back repeated messages are known, in log time. */
+/** How far back duplicates are detected, in led time. */
 export interface DedupeWindow {
   readonly ids: number
   readonly oldestAgeMs: Millis
-  /** A message that comes again within this time is surely known. */
+  /** A duplicate that arrives within this time is guaranteed to be detected. */
   readonly reachMs: Millis
-  /** Messages with the id of another one and another body. */
+  /** The number of messages that had the id of an earlier one but a different body. */
   readonly conflicts: number
 }
 
-/** Remembers messages by identity, body and topic. Slots are named by their sequence numbers. */
+/** Records messages by identity, body and topic. Slots are identified by their sequence numbers. */
 export class Dedupe extends SlotWindow<DedupeRing> {
-  /** Messages that had the identity of another one but another body: both are stored. */
+  /** The number of messages that had the identity of an earlier one but a different body. Both are stored. */
   conflicts = 0
   readonly #idsMax: number
 
-  /** `idsMax` is how many it holds before it is widened. */
+  /** `idsMax` is the capacity before `widen` is called. */
   constructor(rows: RowLedger, idsMax: number = DEDUPE_IDS_FIRST_MAX) {
     super(new DedupeRing(TABLE_DEDUPE, idsMax, rows), DEDUPE_MS)
     this.#idsMax = idsMax
   }
 
-  /** From `WIDE_DEDUPE_LEVEL` on it holds more. */
+  /** Raises the capacity, from `WIDE_DEDUPE_LEVEL` on. */
   widen(): void {
     this.ring.slotsMax = this.#idsMax * (DEDUPE_IDS_MAX / DEDUPE_IDS_FIRST_MAX)
   }
 
-  /** How far back messages are known at a log time. */
+  /** The extent of the window at led time `now`. */
   window(now: Millis): DedupeWindow {
     const { head, tail } = this.ring
     return {
@@ -68,7 +68,7 @@ export class Dedupe extends SlotWindow<DedupeRing> {
     return -1
   }
 
-  /** What was taken out, since the window was full or its time was over, is still in the block. */
+  /** A slot that was evicted, because the window was full or it expired, is still in its block. */
   #isKept(slot: number, now: Millis): boolean {
     return slot >= this.ring.tail && this.isLive(slot, now)
   }
@@ -83,7 +83,7 @@ export class Dedupe extends SlotWindow<DedupeRing> {
     return ((words[at] as number) * TWO_32 + (words[at + 1] as number)) as QueueOffset
   }
 
-  /** The timer of a message that waited for its time when it was remembered. */
+  /** The timer of a delayed message; `undefined` for other messages. */
   timerOf(slot: number): TimerName | undefined {
     const words = this.ring.wordsOf(slot)
     const at = this.ring.wordAt(slot)
@@ -93,7 +93,7 @@ export class Dedupe extends SlotWindow<DedupeRing> {
     return { id: (high & 0x3fff) * TWO_32 + (words[at + 7] as number), dueMs: dueMs as Millis }
   }
 
-  /** Remembers a message that `find` did not know and that waits for its time. */
+  /** Records a delayed message that `find` did not find. */
   rememberTimer(
     a: number,
     b: number,
@@ -115,7 +115,7 @@ export class Dedupe extends SlotWindow<DedupeRing> {
     this.#index(sequence, a, b, topicId, now)
   }
 
-  /** Remembers a message that `find` did not know. */
+  /** Records a message that `find` did not find. */
   remember(
     a: number,
     b: number,
@@ -135,7 +135,7 @@ export class Dedupe extends SlotWindow<DedupeRing> {
     this.#index(sequence, a, b, topicId, now)
   }
 
-  /** Takes a slot for a message and returns its sequence number. */
+  /** Allocates a slot for a message and returns its sequence number. */
   #remember(a: number, b: number, length: number, crc: number, topicId: number, now: Millis): number {
     const sequence = this.pushSlot(now)
     const words = this.ring.wordsOf(sequence)
@@ -154,7 +154,7 @@ export class Dedupe extends SlotWindow<DedupeRing> {
     this.addToIndex(sequence)
   }
 
-  /** What is inconsistent: for checks only, it walks. */
+  /** Violated invariants, as sentences. Scans all slots. */
   faults(): string[] {
     const { ring } = this
     const { blocks } = ring
@@ -179,7 +179,7 @@ export class Dedupe extends SlotWindow<DedupeRing> {
   }
 
   protected override clearIndex(): void {
-    // The blocks were made anew with the ring.
+    // Restoring the ring has already created new blocks with empty indexes.
   }
 
   protected override addToIndex(slot: number): void {
@@ -187,6 +187,6 @@ export class Dedupe extends SlotWindow<DedupeRing> {
   }
 
   protected override removeFromIndex(): void {
-    // The index goes with its block.
+    // The index is freed with its block.
   }
 }

@@ -1,11 +1,11 @@
 /**
- * The requests that were answered lately, so that a request that a new leader proposes again gives the
- * answer that it gave before.
+ * The request window: recently applied requests, so that a request that a new leader proposes again gets its original
+ * reply.
  *
- * Slot: u32 request (4 words), kind, count, answer (2 words), stamp (2). The answer of an ack is one bit a
- * receipt; an ack of more than 64 receipts goes on in further slots of kind 0. The answer of a change is
- * the deadline, with count 1 when it was valid. A claim has none: its claims know their request. A recall has
- * none: only one that was good is remembered.
+ * Slot: u32 request (4 words), kind, count, reply (2 words), stamp (2). The reply to an ack is one bit per receipt; an
+ * ack of more than 64 receipts continues in further slots of kind 0. The reply to an invisible time change is the
+ * deadline, with count 1 if it was valid. A claim stores no reply, because its claims refer to their request. Nor does
+ * a recall, because only successful ones are recorded.
  */
 import type { Millis } from '../../../base/brand.ts'
 import { uint32At } from '../../../base/bytes.ts'
@@ -21,7 +21,7 @@ const TWO_32 = 0x1_0000_0000
 const BITS_PER_SLOT = 64
 const KIND_CONTINUED = 0
 
-/** Remembers requests by their keys. Slots are named by their sequence numbers. */
+/** Records requests by their keys. */
 export class RequestWindow extends SlotWindow {
   #index = new SlotIndex(1, () => 0)
 
@@ -30,7 +30,7 @@ export class RequestWindow extends SlotWindow {
     this.reindex()
   }
 
-  /** The slot of a request of this kind that was answered within the window, or -1. */
+  /** The slot of a request of this kind that was applied within the window, or -1. */
   find(request: Uint8Array, kind: number, now: Millis): number {
     const a = uint32At(request, 0)
     const b = uint32At(request, 4)
@@ -52,12 +52,12 @@ export class RequestWindow extends SlotWindow {
     this.#push(request, COMMAND_KINDS.claim, 0, 0, 0, now)
   }
 
-  /** Of a command whose answer says no more than whether it was valid. */
+  /** Records a command whose reply is only whether it was valid. */
   rememberDone(request: Uint8Array, kind: number, now: Millis, valid = true): void {
     this.#push(request, kind, valid ? 1 : 0, 0, 0, now)
   }
 
-  /** Whether what was asked was valid. */
+  /** Whether the recorded request was valid. */
   doneAnswer(slot: number): boolean {
     return this.ring.words[slot * SLOT_WORDS + 5] === 1
   }
@@ -82,7 +82,7 @@ export class RequestWindow extends SlotWindow {
     } while (start < valid.length)
   }
 
-  /** The answer of an ack. */
+  /** The recorded reply to an ack. */
   ackAnswer(slot: number): boolean[] {
     const { words, slotsMax } = this.ring
     const count = words[slot * SLOT_WORDS + 5] as number
@@ -95,7 +95,7 @@ export class RequestWindow extends SlotWindow {
     return valid
   }
 
-  /** The answer of a change of the invisible time. */
+  /** The recorded reply to an invisible time change. */
   changeAnswer(slot: number): { readonly valid: boolean; readonly deadline: Millis } {
     const at = slot * SLOT_WORDS
     const { words } = this.ring
@@ -103,7 +103,7 @@ export class RequestWindow extends SlotWindow {
     return { valid: words[at + 5] === 1, deadline: deadline as Millis }
   }
 
-  /** What is inconsistent: for checks only, it walks. */
+  /** Violated invariants, as sentences. Scans all slots. */
   faults(): string[] {
     const { ring } = this
     let requests = 0
@@ -152,7 +152,7 @@ export class RequestWindow extends SlotWindow {
   }
 }
 
-/** 32 answers as bits, the first in the lowest. */
+/** Packs 32 results into a word, the first in the lowest bit. */
 function bitsOf(valid: readonly boolean[], start: number): number {
   let bits = 0
   for (let i = 0; i < 32; i++) if (valid[start + i] === true) bits |= 1 << i

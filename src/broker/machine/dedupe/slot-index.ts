@@ -1,21 +1,21 @@
 /**
- * An open-addressed index from hashes to slots of a ring. It holds slot numbers and the upper bits of their hashes;
- * the owner compares what stands in the slots, of which few are looked at in vain.
+ * An open-addressing hash index over the slots of a ring. It stores slot numbers and the upper bits of their hashes.
+ * The owner compares the slots' contents; the hash bits keep false candidates rare.
  */
 import { assert } from '../../../base/assert.ts'
 
-/** A place holds slot + 1 in the lower bits and the upper ones of its hash, or 0. */
+/** A bucket holds slot + 1 in its lower bits and the upper bits of the hash in the rest, or 0 if it is empty. */
 const SLOT_BITS = 22
 const SLOT_MASK = 2 ** SLOT_BITS - 1
 
-/** Room for a number of slots, at half load. */
+/** Has a fixed capacity, at a load factor of at most one half. */
 export class SlotIndex {
   readonly #hashOf: (slot: number) => number
   #table: Int32Array
   #mask: number
   size = 0
 
-  /** `slots` is a power of two, at most 2^21; `hashOf` gives the hash of a slot that is in the index. */
+  /** `slots` is a power of two, at most 2^21. `hashOf` returns the hash of an indexed slot. */
   constructor(slots: number, hashOf: (slot: number) => number) {
     assert(slots < SLOT_MASK, 'slots fit a place of the index', { slots })
     this.#hashOf = hashOf
@@ -23,7 +23,7 @@ export class SlotIndex {
     this.#mask = slots * 2 - 1
   }
 
-  /** Where to look first for a hash. Go on with `after` while `slotAt` is not negative. */
+  /** The first bucket to probe for a hash. Continue with `after` while `slotAt` is not negative. */
   start(hash: number): number {
     return hash & this.#mask
   }
@@ -32,12 +32,12 @@ export class SlotIndex {
     return (at + 1) & this.#mask
   }
 
-  /** The slot in a place of the index, -1 when the search ends there. */
+  /** The slot in a bucket; -1 if the bucket is empty, which ends the probe. */
   slotAt(at: number): number {
     return ((this.#table[at] as number) & SLOT_MASK) - 1
   }
 
-  /** The first place from `at` on whose slot may have the hash, or where the search ends. */
+  /** The first bucket from `at` on that is empty or whose hash bits match. */
   next(at: number, hash: number): number {
     const table = this.#table
     for (let place = at; ; place = (place + 1) & this.#mask) {
@@ -55,19 +55,18 @@ export class SlotIndex {
     this.size++
   }
 
-  /** Puts another slot in a place that holds one with the same hash. */
+  /** Replaces the slot in a bucket with another that has the same hash. */
   replace(at: number, slot: number): void {
     this.#table[at] = ((this.#table[at] as number) & ~SLOT_MASK) | (slot + 1)
   }
 
-  /** Whether a slot is in the index. */
   has(slot: number): boolean {
     let at = this.start(this.#hashOf(slot))
     while (this.#table[at] !== 0 && this.slotAt(at) !== slot) at = this.after(at)
     return this.slotAt(at) === slot
   }
 
-  /** Takes a slot out; does nothing when it is not there. Others of the same run move up. */
+  /** Removes a slot if it is present, using backward-shift deletion. */
   remove(slot: number): void {
     let hole = this.start(this.#hashOf(slot))
     while (this.slotAt(hole) !== slot) {

@@ -1,9 +1,9 @@
 /**
- * A ring of slots of ten 32-bit words: what the machine remembers for a while, oldest first. It is kept in pages of
- * 128 slots. Slots are numbered without end; the page with the oldest slot is kept whole, so that what is written of a
- * page never depends on when it is written.
+ * A ring of slots of ten 32-bit words, oldest first, for records that the machine keeps temporarily. It is stored in
+ * pages of 128 slots. Sequence numbers grow without bound. The page of the oldest slot is kept whole, so that a page's
+ * stored content never depends on when it is written.
  *
- * Page row: u8 version, u8 0, u16 count of slots, then ten u32 a slot.
+ * Page row: u8 version, u8 0, u16 count of slots, then ten u32 per slot.
  */
 import { assert } from '../../../base/assert.ts'
 import { viewOf, Writer } from '../../../base/bytes.ts'
@@ -48,10 +48,10 @@ export class RingPage extends Row {
   }
 }
 
-/** What all rings have in common. The owner fills the words of a slot after `push` and indexes them. */
+/** The base class of all rings. After `push`, the owner fills the slot's words and indexes it. */
 export abstract class PagedRing {
   readonly table: number
-  /** Bounds what is kept, live or not. */
+  /** The limit on retained slots, live or not. */
   slotsMax: number
   readonly #rows: RowLedger
   /** Rule: tail <= head. The next slot is `head`, the oldest live one `tail`. */
@@ -66,26 +66,26 @@ export abstract class PagedRing {
     this.#rows = rows
   }
 
-  /** Where the words of a slot start in `wordsOf` it. */
+  /** The index of a slot's first word in the array that `wordsOf` returns. */
   abstract wordAt(sequence: number): number
   /** The array that holds the words of a slot. */
   abstract wordsOf(sequence: number): Uint32Array
-  /** The name of a slot in indexes, by its sequence number. */
+  /** The number by which indexes refer to the slot with this sequence number. */
   abstract slotOf(sequence: number): number
-  /** Makes room for slots that come back from their pages. */
+  /** Allocates the slots `[start, end)` before they are restored from their pages. */
   protected abstract reserve(start: number, end: number): void
 
-  /** The first slot that is kept: the start of the page of the oldest live one. */
+  /** The first retained slot: the start of the page that holds the oldest live one. */
   get keptFrom(): number {
     return this.tail - (this.tail % SLOTS_PER_PAGE)
   }
 
-  /** The ring is full: the owner evicts a page. */
+  /** If true, the owner must evict a page before the next `push`. */
   get isFull(): boolean {
     return this.head - this.keptFrom === this.slotsMax
   }
 
-  /** Adds a slot at the head and returns its number. Its words still hold what was there before. */
+  /** Adds a slot at the head and returns its sequence number. Its words are not cleared. */
   push(): number {
     assert(!this.isFull, 'the ring has room')
     const sequence = this.head++
@@ -99,7 +99,7 @@ export abstract class PagedRing {
     return sequence
   }
 
-  /** Lets the oldest live slot go, and its page when it was the last one there. */
+  /** Evicts the oldest live slot, and deletes its page if it was the last slot in it. */
   dropTail(): void {
     assert(this.tail < this.head, 'a ring with slots loses one')
     this.tail++
@@ -111,7 +111,7 @@ export abstract class PagedRing {
     this.#rows.remove(page)
   }
 
-  /** What is wrong with a stored ring. `slotCounts` has the `slotCountOf` each page that was found, by page number. */
+  /** Returns the problems of a stored ring. `slotCounts` maps each page number found to its `slotCountOf`. */
   check(head: number, tail: number, slotCounts: ReadonlyMap<number, number | undefined>): string[] {
     const keptFrom = tail - (tail % SLOTS_PER_PAGE)
     if (tail > head || head - keptFrom > this.slotsMax) return [WRONG_ENDS]
@@ -127,8 +127,8 @@ export abstract class PagedRing {
   }
 
   /**
-   * Puts the ring back as it was written. `pages` are the rows that were found, by their numbers. Returns
-   * what is wrong; the ring is then empty or has slots of zeros.
+   * Restores the ring from `pages`, its rows by page number. Returns the problems found; if there are any, the ring may
+   * be empty or contain zeroed slots.
    */
   restore(head: number, tail: number, pages: ReadonlyMap<number, Uint8Array>): string[] {
     const slotCounts = new Map(Array.from(pages, ([number, value]) => [number, slotCountOf(value)]))
@@ -170,10 +170,7 @@ export function slotCountOf(value: Uint8Array): number | undefined {
   return count >= 0 && viewOf(value).getUint16(2) === count ? count : undefined
 }
 
-/**
- * A ring in one array that has room for all it may hold from the start: what is not used yet costs address space and no
- * memory.
- */
+/** A ring in one array that is allocated at full size. Unused slots take address space but no resident memory. */
 export class SlotRing extends PagedRing {
   readonly words: Uint32Array
 
@@ -190,12 +187,12 @@ export class SlotRing extends PagedRing {
     return this.words
   }
 
-  /** Below `slotsMax`, and used again one round later. */
+  /** Below `slotsMax`, and reused when the ring wraps around. */
   override slotOf(sequence: number): number {
     return sequence % this.slotsMax
   }
 
   protected override reserve(): void {
-    // It is there.
+    // The array is already allocated.
   }
 }

@@ -1,20 +1,20 @@
 /**
- * A ring of slots that are remembered for a time of log time, at most a number of them, and found by
- * hashes. The last two words of every slot are its stamp.
+ * A ring of slots, bounded in age (led time) and in number, with hash lookup. The last two words of every slot are its
+ * timestamp.
  *
- * A slot is over as soon as its time is, whether it was taken out or not: taking out is spread over later
- * entries, so that one entry after a pause does not do the work of a million.
+ * A slot counts as expired as soon as its time has passed, whether or not it has been evicted. Eviction is spread over
+ * later entries, so that the first entry after a pause does not have to evict a million slots.
  */
 import type { Millis } from '../../../base/brand.ts'
 import { type PagedRing, SLOT_WORDS, SLOTS_PER_PAGE, type SlotRing } from './slot-ring.ts'
 
 const STAMP_WORD = SLOT_WORDS - 2
 const TWO_32 = 0x1_0000_0000
-/** At most this many slots are taken out for an entry, and so many more for each slot that comes in. */
+/** The limits on expired slots evicted per log entry and, in addition, per added slot. */
 const EVICTED_PER_ENTRY = 1024
 const EVICTED_PER_PUSH = 2
 
-/** What the ring of repeated messages and the ring of requests have in common. */
+/** The base class of the windows of messages, requests and ended transactions. */
 export abstract class SlotWindow<Ring extends PagedRing = SlotRing> {
   readonly ring: Ring
   readonly #keepMs: number
@@ -24,17 +24,17 @@ export abstract class SlotWindow<Ring extends PagedRing = SlotRing> {
     this.#keepMs = keepMs
   }
 
-  /** Makes empty indexes for a number of slots. */
+  /** Creates empty indexes with this capacity. */
   protected abstract clearIndex(slots: number): void
   protected abstract addToIndex(slot: number): void
   protected abstract removeFromIndex(slot: number): void
 
-  /** Takes out slots whose time is over, a bounded number of them. Called once for each entry. */
+  /** Evicts a bounded number of expired slots. Called once for each entry. */
   expire(now: Millis): void {
     this.#evictOver(now, EVICTED_PER_ENTRY)
   }
 
-  /** The stamp of a slot, by its name in the ring. */
+  /** The timestamp of a slot, given its `slotOf` number. */
   stampOf(slot: number): Millis {
     const at = this.ring.wordAt(slot) + STAMP_WORD
     const words = this.ring.wordsOf(slot)
@@ -51,7 +51,7 @@ export abstract class SlotWindow<Ring extends PagedRing = SlotRing> {
     return (head === tail ? 0 : now - this.stampOf(this.ring.slotOf(tail))) as Millis
   }
 
-  /** How far back slots are surely known: their whole time, unless so many came that older ones had to go. */
+  /** How far back the window is complete: its full duration, unless it overflowed and evicted slots early. */
   reach(now: Millis): Millis {
     const { head, tail, slotsMax } = this.ring
     const isFull = head - tail > slotsMax - SLOTS_PER_PAGE
@@ -95,7 +95,7 @@ export abstract class SlotWindow<Ring extends PagedRing = SlotRing> {
   }
 }
 
-/** Mixes the words that name a slot into a hash. */
+/** Hashes the key words of a slot. */
 export function mixWords(a: number, b: number, c: number, d: number): number {
   let h =
     Math.imul(a, 0x85ebca6b) ^ Math.imul(b, 0xc2b2ae35) ^ Math.imul(c, 0x27d4eb2f) ^ Math.imul(d, 0x165667b1)

@@ -1,4 +1,4 @@
-/** The rules of lanes that hold between any two entries. Walks everything: see `invariants.ts`. */
+/** The lane invariants that hold between any two entries. Scans the whole state; see `invariants.ts`. */
 import { LANES_PER_GROUP_TOPIC_MAX, PARKED_PER_GROUP_TOPIC_MAX } from '../../../base/limits.ts'
 import { pageOf } from '../queue/consume-queue.ts'
 import type { Claim } from '../consume/consumer.ts'
@@ -6,7 +6,7 @@ import type { Group } from '../catalog/groups.ts'
 import type { Lane, OrderBook } from './lane.ts'
 import type { MachineState } from '../state.ts'
 
-/** Rules of a fifo group's order in a topic that do not hold, as sentences. */
+/** Returns the violated invariants of a FIFO group's lanes in a topic, as sentences. */
 export function bookFaults(state: MachineState, group: Group, book: OrderBook<Claim>): string[] {
   const faults: string[] = []
   const rule = (holds: boolean, sentence: string): void => {

@@ -1,4 +1,4 @@
-/** Changes of lanes that need nothing of claims: what is parked, and when a lane comes up. */
+/** Lane updates that do not change claims: parking, unparking and scheduling. */
 import type { QueueOffset } from '../../../base/brand.ts'
 import type { Claim, Consumer } from '../consume/consumer.ts'
 import { type Lane, laneKeyOf, type OrderBook } from './lane.ts'
@@ -7,12 +7,12 @@ import { isLiteQueueId } from '../lite/lite-topics.ts'
 import type { QueuePlace } from './parked.ts'
 import type { MachineState } from '../state.ts'
 
-/** No entry makes so many pages in one lane without a page that is full. */
+/** One entry cannot create this many pages in one lane without filling one. */
 const PAGES_PER_ENTRY = 2 ** 16
 /** Page numbers repeat after this many entries, which keeps them below 2^53. */
 const PAGE_CYCLE_ENTRIES = 2 ** 36
 
-/** Puts a message behind the others of its lane. The caller lists the lane. */
+/** Appends a message to its lane's parked list. The caller must relist the lane. */
 export function park(state: MachineState, consumer: Consumer, lane: Lane<Claim>, offset: QueueOffset): void {
   const place = { queue: consumer.queue.queue, offset }
   if (lane.size === 0) lane.freeSince = state.ledNow
@@ -22,7 +22,7 @@ export function park(state: MachineState, consumer: Consumer, lane: Lane<Claim>,
   countParked(state, consumer, 1)
 }
 
-/** Takes the first parked message of a lane out. The caller lists the lane. */
+/** Removes the first parked message of a lane. The caller must relist the lane. */
 export function unpark(state: MachineState, consumer: Consumer, lane: Lane<Claim>): QueuePlace | undefined {
   const place = lane.parked.shift(state.rows)
   if (place === undefined) return undefined
@@ -31,16 +31,13 @@ export function unpark(state: MachineState, consumer: Consumer, lane: Lane<Claim
   return place
 }
 
-/** Lists a lane of which a claim is new, has moved or was loaded. */
+/** Relists a lane after one of its claims was added, rescheduled or loaded. */
 export function listInLane(state: MachineState, claim: Claim, lane: Lane<Claim>): void {
   if (lane.open[0] === claim && claim.exhausted) state.exhausted.push(claim)
   claim.consumer.book?.relist(lane)
 }
 
-/**
- * Lists a lite topic as one of which clients of the group have something to get, or have not any more. Of other queues
- * nothing.
- */
+/** Updates whether a lite topic has work for the group's clients (`OrderBook.work`). Ignores other queues. */
 export function noteWork({ book, queue, cursor, inFlight, parked, readers }: Consumer): void {
   if (book === undefined || !isLiteQueueId(queue.queueId)) return
   const holdsSomething = cursor < queue.nextOffset || inFlight.size > 0 || parked > 0
@@ -48,7 +45,7 @@ export function noteWork({ book, queue, cursor, inFlight, parked, readers }: Con
   else book.work.delete(queue.queue)
 }
 
-/** Ends the lane of a lite topic; the claims in it end otherwise. */
+/** Deletes the lane of a lite topic. The caller removes its claims. */
 export function endLane(state: MachineState, consumer: Consumer): void {
   const { book, queue } = consumer
   const lane = book?.lanes.get(laneKeyOf(0, queue.queue))
@@ -59,7 +56,7 @@ export function endLane(state: MachineState, consumer: Consumer): void {
   book.lanes.delete(lane.key)
 }
 
-/** Ends all lanes of a group in a topic; the claims in them end otherwise. */
+/** Deletes all lanes of a group in a topic. The caller removes their claims. */
 export function endBook(state: MachineState, book: OrderBook<Claim>): void {
   for (const lane of book.lanes.values()) {
     lane.parked.clear(state.rows)
@@ -70,7 +67,7 @@ export function endBook(state: MachineState, book: OrderBook<Claim>): void {
   book.lanes.clear()
 }
 
-/** Counts what was parked, or was taken out. */
+/** Adjusts the counts of parked messages. */
 export function countParked(state: MachineState, consumer: Consumer, change: number): void {
   consumer.parked += change
   state.parked += change

@@ -1,9 +1,9 @@
 /**
- * The order of a fifo group in a topic: one lane for each message group of which something is not consumed. What
- * was handed out of a lane stands open until it is acked; what came after it is parked. Messages without a message
- * group have one lane for each queue.
+ * The ordering state of a FIFO group in a topic: one lane for each message group that has unconsumed messages. A
+ * delivered message is open until it is acked, and later messages of its lane are parked. Messages without a message
+ * group share one lane per queue.
  *
- * Rule: nothing is handed out of a lane while something open in it is held by a receiver.
+ * Rule: a lane delivers nothing while a receiver holds one of its open messages.
  */
 import type { Millis } from '../../../base/brand.ts'
 import { ClaimHeap } from '../consume/claim-heap.ts'
@@ -13,17 +13,17 @@ import { type LanePlace, ParkedList } from './parked.ts'
 const QUEUE_LANES_START = 2 ** 32
 
 /**
- * The lane of a message: by the hash of its message group, 32 bits, or by its queue when the hash is 0. Message
- * groups with equal hashes share a lane: they keep their order and only wait for each other.
+ * A message's lane key: the 32-bit hash of its message group, or a key for its queue if the hash is 0. Message groups
+ * with colliding hashes share a lane; they keep their order but block each other.
  */
 export function laneKeyOf(orderHash: number, queue: QueueNumber): number {
   return orderHash === 0 ? QUEUE_LANES_START + queue : orderHash
 }
 
-/** What a lane needs to know of a message that was handed out. */
+/** The fields of a delivered message that a lane reads. */
 export interface Opened {
   readonly visibleAt: number
-  /** Acked out of order: it goes when all before it are acked. */
+  /** Acked out of order. It is removed once all earlier messages are acked. */
   readonly acked: boolean
   readonly exhausted: boolean
 }
@@ -32,15 +32,15 @@ export class Lane<T extends Opened> implements LanePlace {
   readonly groupId: GroupId
   readonly topicId: TopicId
   readonly key: number
-  /** What was handed out and is not consumed, in the order of sending. Rule: the first is not acked. */
+  /** Delivered and unconsumed messages, in send order. Rule: the first is not acked. */
   readonly open: T[] = []
   readonly parked: ParkedList
   /**
-   * Since when nothing is open. It is not stored: a lane that is created or loaded without an open message counts from
-   * that moment, so retention may overestimate how recently it was used, but never underestimates it.
+   * When the last open message was consumed. It is not stored: a lane that is created or loaded without an open message
+   * counts from that moment, so retention may overestimate how recently it was used, but never underestimates it.
    */
   freeSince = 0 as Millis
-  /** When everything open can be handed out again. */
+  /** When all open messages can be redelivered. */
   visibleAt = 0
   readonly offset = 0
   turn = 0
@@ -57,27 +57,27 @@ export class Lane<T extends Opened> implements LanePlace {
     return this.open.length + this.parked.count
   }
 
-  /** Its first message has no attempts left and goes to the dead letter topic. */
+  /** Its first message has no attempts left and waits to be dead-lettered. */
   get stuck(): boolean {
     return this.open[0]?.exhausted === true
   }
 
-  /** Something can be handed out at `now`. */
+  /** Whether a message can be delivered at `now`. */
   isReady(now: number): boolean {
     return !this.gone && !this.stuck && this.visibleAt <= now
   }
 }
 
-/** The lanes of one fifo group in one topic. */
+/** The lanes of one FIFO group in one topic. */
 export class OrderBook<T extends Opened> {
   readonly groupId: GroupId
   readonly topicId: TopicId
   readonly lanes = new Map<number, Lane<T>>()
-  /** Lanes by the time at which they can be handed out; none whose first message is exhausted. */
+  /** Lanes by the time at which they can deliver. Excludes lanes whose first message is exhausted. */
   readonly ready = new ClaimHeap<Lane<T>>()
   /** Messages parked in all lanes. */
   parked = 0
-  /** Lite topics that clients of the group read and of which there is something to get: new, held or parked. */
+  /** Lite topics that the group's clients subscribe to and that have new, in-flight or parked messages. */
   readonly work = new Set<QueueNumber>()
 
   constructor(groupId: GroupId, topicId: TopicId) {
@@ -85,7 +85,7 @@ export class OrderBook<T extends Opened> {
     this.topicId = topicId
   }
 
-  /** The lane with this key, made when it is missing. Rule: it gets a message at once, or is relisted. */
+  /** Returns or creates the lane with this key. Rule: the caller immediately adds a message or relists it. */
   lane(key: number): Lane<T> {
     let lane = this.lanes.get(key)
     if (lane === undefined) {
@@ -95,7 +95,7 @@ export class OrderBook<T extends Opened> {
     return lane
   }
 
-  /** Lists a lane that has changed; an empty one ends. */
+  /** Reschedules a lane that has changed, or deletes it if it is empty. */
   relist(lane: Lane<T>): void {
     lane.turn++
     if (lane.size === 0) {

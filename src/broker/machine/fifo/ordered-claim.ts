@@ -1,7 +1,7 @@
 /**
- * Receiving of fifo groups: messages are handed out lane by lane, and what comes after a message that is not
- * acked is parked. The leader chose; here it is checked that the choice still holds. What is not free any more is
- * parked and not skipped, so that order never depends on the leader.
+ * Applies receives of FIFO groups: messages are delivered lane by lane, and those that follow an unacked message are
+ * parked. It checks that the leader's decision is still valid. A message whose lane has become busy is parked rather
+ * than skipped, so ordering never depends on the leader.
  */
 import type { Millis } from '../../../base/brand.ts'
 import { IN_FLIGHT_PER_GROUP_QUEUE_MAX, INVISIBLE_MS_MAX, PARKED_MAX } from '../../../base/limits.ts'
@@ -17,7 +17,7 @@ import type { QueuePlace } from './parked.ts'
 import { claimed, heldUnder } from '../consume/pop.ts'
 import { type MachineState, refused } from '../state.ts'
 
-/** One command while it is applied. */
+/** The context of the command that is being applied. */
 interface Turn {
   readonly state: MachineState
   readonly group: Group
@@ -27,7 +27,7 @@ interface Turn {
   batch: ClaimBatch | undefined
 }
 
-/** Hands messages to one receiver of a fifo group, and parks what is not its turn. */
+/** Delivers messages to one receiver of a FIFO group, and parks those that are not next in their lane. */
 export function claimInOrder(state: MachineState, command: ClaimInOrder): Reply {
   const group = state.groups.byId.get(command.groupId)
   if (group === undefined) return refused('GROUP_NOT_FOUND', `group ${command.groupId} does not exist`)
@@ -49,7 +49,7 @@ export function claimInOrder(state: MachineState, command: ClaimInOrder): Reply 
   return { type: 'claimed', messages: turn.messages }
 }
 
-/** These are the next messages of the lane, and nobody holds any of it. */
+/** Whether these are the lane's next messages and no receiver holds any message of the lane. */
 function laneHolds(turn: Turn, lane: Lane<Claim>, messages: readonly QueuePlace[]): boolean {
   if (!lane.isReady(turn.state.ledNow) || messages.length === 0 || messages.length > lane.size) return false
   const parked = lane.parked.first(Math.max(0, messages.length - lane.open.length))
@@ -62,7 +62,7 @@ function laneHolds(turn: Turn, lane: Lane<Claim>, messages: readonly QueuePlace[
   })
 }
 
-/** Parked messages may come into flight in each of their queues. Before `ORDER_LEVEL` `count`, of all that come, had to. */
+/** Whether the parked messages fit the in-flight limit of their queues. Below `ORDER_LEVEL`, all `count` must fit. */
 function haveRoom({ state, group }: Turn, parked: readonly QueuePlace[], count: number): boolean {
   const coming = new Map<number, number>()
   for (const { queue } of parked) coming.set(queue, (coming.get(queue) ?? 0) + 1)
@@ -76,7 +76,7 @@ function isSame(one: QueuePlace | undefined, other: QueuePlace): boolean {
   return one?.queue === other.queue && one.offset === other.offset
 }
 
-/** Delivery begins again with the first open message; of what follows, acked messages are owed once more. */
+/** Delivery restarts at the first open message. Acked messages after the delivered ones must be redelivered too. */
 function takeFromLane(turn: Turn, lane: Lane<Claim>, count: number): void {
   const again = lane.open.slice(0, count)
   for (const owed of lane.open.slice(count)) {
@@ -102,8 +102,8 @@ function takeFromLane(turn: Turn, lane: Lane<Claim>, count: number): void {
 }
 
 /**
- * There is room for what the leader wants to be parked. What it wants to be handed out is parked beyond the bound when
- * it is not its turn any more: order comes first. Before `ORDER_LEVEL` both had to have room.
+ * Whether the messages that the leader wants to park fit the limits. A message that it wants to deliver but that is no
+ * longer next is parked even beyond the limit, because ordering has priority. Below `ORDER_LEVEL` both must fit.
  */
 function mayPark({ state, book, command: { messages } }: Turn): boolean {
   const isOld = state.level < ORDER_LEVEL
@@ -112,7 +112,7 @@ function mayPark({ state, book, command: { messages } }: Turn): boolean {
   return count === 0 || (book.parked + count <= state.parkedMax && state.parked + count <= PARKED_MAX)
 }
 
-/** All new messages that the leader looked at stand where it saw them. */
+/** Whether the cursors are still where the leader saw them and the new messages are within their ranges. */
 function cursorsHold({ group, command }: Turn): boolean {
   const ends = new Map<number, { at: number; readonly end: number }>()
   for (const { queue, start, end } of command.cursors) {
@@ -130,7 +130,7 @@ function cursorsHold({ group, command }: Turn): boolean {
   return true
 }
 
-/** Moves the cursors and hands out or parks what they pass, in the order of sending. */
+/** Advances the cursors and delivers or parks the messages that they pass, in send order. */
 function takeNew(turn: Turn): void {
   const { state, group, book, command } = turn
   for (const { queue, end } of command.cursors) {
@@ -155,7 +155,7 @@ function takeNew(turn: Turn): void {
   }
 }
 
-/** Nothing is before it in its lane but what this receiver gets now. */
+/** Whether every earlier message in its lane is being delivered to this receiver now. */
 function isItsTurn({ batch }: Turn, consumer: Consumer, lane: Lane<Claim>, message: NextMessage): boolean {
   if (!message.handedOut || lane.parked.count > 0) return false
   if (consumer.inFlight.size >= IN_FLIGHT_PER_GROUP_QUEUE_MAX) return false

@@ -1,7 +1,7 @@
 /**
- * Messages that stand behind others of their message group and wait for their turn, in the order of sending:
- * queue and offset of each, in pages. A page holds messages of one queue; only the last page of a list grows. Pages
- * shrink from the first one on, and where retention takes something away.
+ * The messages that wait for earlier ones of their message group, stored in send order as pages of offsets. A page
+ * holds messages of one queue, and only the last page of a list grows. Messages are removed from the head, or from
+ * any page when retention drops them.
  *
  * Parked row: u8 version, u8 0, u16 count, u32 queue, u64 offset each.
  */
@@ -19,7 +19,7 @@ export interface QueuePlace {
   readonly offset: QueueOffset
 }
 
-/** Which list a page belongs to. */
+/** Identifies the lane that a page belongs to. */
 export interface LanePlace {
   readonly groupId: GroupId
   readonly topicId: TopicId
@@ -45,12 +45,12 @@ export class ParkedPage extends Row {
     return this.#offsets.length - this.#taken
   }
 
-  /** No more fit. Rule: this depends on the row alone, since a member that restarts knows no more. */
+  /** Rule: this depends only on the row, because a restarted member has nothing else. */
   get full(): boolean {
     return this.count >= PARKED_PAGE_OFFSETS
   }
 
-  /** The offset `at` places behind the first. */
+  /** The offset at index `at`. */
   offset(at: number): QueueOffset {
     return this.#offsets[this.#taken + at] as QueueOffset
   }
@@ -77,7 +77,7 @@ export class ParkedPage extends Row {
     this.#taken = 0
   }
 
-  /** Takes out those that are named, and returns how many these were. */
+  /** Removes the given offsets and returns how many were present. */
   drop(offsets: ReadonlySet<QueueOffset>): number {
     const before = this.count
     this.#offsets = this.#offsets.slice(this.#taken).filter((offset) => !offsets.has(offset))
@@ -100,7 +100,7 @@ export class ParkedPage extends Row {
   }
 }
 
-/** What is parked in one lane. */
+/** The parked messages of one lane. */
 export class ParkedList {
   readonly #lane: LanePlace
   #pages: ParkedPage[] = []
@@ -115,8 +115,8 @@ export class ParkedList {
   }
 
   /**
-   * A new page gets `numberMin` or the next number: it must be larger than that of any page of this lane before,
-   * since the row of one that went may still wait for its deletion.
+   * A new page gets the next number, at least `numberMin`. It must exceed every earlier page number of this lane,
+   * because the row of a removed page may still await deletion.
    */
   push(rows: RowLedger, { queue, offset }: QueuePlace, numberMin: number): void {
     let page = this.#pages.at(-1)
@@ -129,7 +129,7 @@ export class ParkedList {
     rows.touch(page)
   }
 
-  /** The first ones, at most `max`. */
+  /** The first `max` messages, or fewer. */
   first(max: number): QueuePlace[] {
     const places: QueuePlace[] = []
     for (const page of this.#pages) {
@@ -141,7 +141,7 @@ export class ParkedList {
     return places
   }
 
-  /** Takes the first one out. */
+  /** Removes the first message. */
   shift(rows: RowLedger): QueuePlace | undefined {
     const page = this.#pages[0]
     if (page === undefined) return undefined
@@ -156,7 +156,7 @@ export class ParkedList {
     return this.#pages.some((page) => page.queue === queue && page.has(offset))
   }
 
-  /** What stands in `[start, end)` of a queue, in order. */
+  /** The parked offsets of a queue in `[start, end)`, in order. */
   *between(queue: QueueNumber, start: QueueOffset, end: QueueOffset): Generator<QueueOffset> {
     for (const page of this.#pagesBefore(queue, end)) {
       if ((page.last ?? -1) < start) continue
@@ -166,10 +166,10 @@ export class ParkedList {
     }
   }
 
-  /** Takes out those of a queue that are named, all before `end`, and returns how many these were. */
+  /** Removes the given offsets of a queue, all below `end`, and returns how many were present. */
   drop(rows: RowLedger, queue: QueueNumber, end: QueueOffset, offsets: ReadonlySet<QueueOffset>): number {
     const before = this.#count
-    // Empty pages end meanwhile.
+    // Copy the list, because the loop removes empty pages.
     const pages = [...this.#pagesBefore(queue, end)]
     for (const page of pages) {
       const dropped = page.drop(offsets)
@@ -178,7 +178,7 @@ export class ParkedList {
     return before - this.#count
   }
 
-  /** Those that begin before `end`. Parked offsets of a queue rise. */
+  /** The pages of a queue that begin before `end`. A queue's parked offsets are ascending. */
   *#pagesBefore(queue: QueueNumber, end: QueueOffset): Generator<ParkedPage> {
     for (const page of this.#pages) {
       if (page.queue !== queue) continue
@@ -187,14 +187,13 @@ export class ParkedList {
     }
   }
 
-  /** Takes everything out. */
   clear(rows: RowLedger): void {
     for (const page of this.#pages) rows.remove(page)
     this.#pages = []
     this.#count = 0
   }
 
-  /** So many were taken out of a page; an empty one ends. */
+  /** Records that `count` messages were removed from a page, and deletes the page if it is empty. */
   #taken(rows: RowLedger, page: ParkedPage, count: number): void {
     this.#count -= count
     if (page.count > 0) {
@@ -206,18 +205,18 @@ export class ParkedList {
     else this.#pages = this.#pages.filter((other) => other !== page)
   }
 
-  /** Puts a page back that was read from a table. Pages come in the order of their numbers. */
+  /** Adds a page that was loaded from a table. Pages must arrive in the order of their numbers. */
   restore(page: ParkedPage): void {
     this.#pages.push(page)
     this.#count += page.count
   }
 
-  /** The first offset of a queue; `undefined` when nothing of it is parked. */
+  /** The first parked offset of a queue; `undefined` if there is none. */
   firstOf(queue: QueueNumber): QueueOffset | undefined {
     return this.#pages.find((page) => page.queue === queue)?.offset(0)
   }
 
-  /** Everything in order: for checks. */
+  /** All messages in order, for invariant checks. */
   places(): QueuePlace[] {
     return this.first(Number.POSITIVE_INFINITY)
   }

@@ -1,6 +1,6 @@
 /**
- * Parked messages before the minimum of their queue. They are still needed: retention moves them up as it does with
- * messages in flight, and a group only loses what had no room.
+ * Parked messages below their queue's minimum offset. They are still needed, so retention moves them up like in-flight
+ * messages. A group loses only those for which there was no room.
  */
 import type { LogPosition, QueueOffset } from '../../../base/brand.ts'
 import type { Consumer } from '../consume/consumer.ts'
@@ -9,7 +9,7 @@ import { countLoss } from '../retention/losses.ts'
 import { forgetMoved } from '../retention/move-up.ts'
 import type { MachineState } from '../state.ts'
 
-/** Notes what of a queue has come to stand before its minimum, which was `before`. */
+/** Records the parked messages that were stranded when the queue's minimum rose from `before`. */
 export function strand({ book, queue, parked, stranded }: Consumer, before: QueueOffset): void {
   if (book === undefined || parked === 0) return
   for (const lane of book.lanes.values()) {
@@ -17,7 +17,7 @@ export function strand({ book, queue, parked, stranded }: Consumer, before: Queu
   }
 }
 
-/** Forgets stranded messages, which are not delivered any more. */
+/** Drops stranded messages, which will not be delivered. */
 export function dropStranded(
   state: MachineState,
   consumer: Consumer,
@@ -36,7 +36,7 @@ export function dropStranded(
   forgetMoved(state, queue, ended)
 }
 
-/** Forgets those whose bytes were left below a floor at `position`, and counts them as missed. */
+/** Drops the stranded messages whose bytes remain below a floor at `position`, and counts them as missed. */
 export function dropLeftBehind(state: MachineState, consumer: Consumer, position: LogPosition): void {
   const { moved } = consumer.queue
   const left = new Set<QueueOffset>()
@@ -48,6 +48,6 @@ export function dropLeftBehind(state: MachineState, consumer: Consumer, position
   consumer.missed += left.size
   countLoss(state, consumer.groupId, 'undelivered', left.size)
   state.rows.touch(consumer)
-  // There may be room again to park what is new.
+  // There may now be room to park new messages.
   state.arrived.add(consumer.queue.topicId)
 }

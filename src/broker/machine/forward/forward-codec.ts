@@ -1,10 +1,10 @@
 /**
- * The bytes of the commands that forward topics (all numbers big-endian; a list has a u32 count before it).
+ * The encoding of the commands that forward topics. All numbers are big-endian, and a list starts with a u32 count.
  *
- *  48 startForward  u32 topic id, u32 topic id of the other, u8 start (0 earliest, 1 latest)
- *  49 forward       u32 topic id, u32 topic id of the other, list of: u32 queue, u64 start, u64 end; u32 count of
- *                   messages, the stored messages one after the other
- *  50 stopForward   u32 topic id, u32 topic id of the other
+ *  48 startForward  u32 source topic id, u32 target topic id, u8 start (0 earliest, 1 latest)
+ *  49 forward       u32 source topic id, u32 target topic id, list of: u32 queue, u64 start, u64 end; u32 count of
+ *                   messages, the concatenated stored messages
+ *  50 stopForward   u32 source topic id, u32 target topic id
  */
 import { unreachable } from '../../../base/assert.ts'
 import type { QueueOffset } from '../../../base/brand.ts'
@@ -23,7 +23,7 @@ export function isForwardCommand(command: { readonly type: string }): command is
   return Object.hasOwn(FORWARD_KINDS, command.type)
 }
 
-/** Where the first message stands in the body of a `forward`. */
+/** The byte offset of the first message in the body of a `forward`. */
 export function messagesAt({ parts }: Forward): number {
   return HEAD_BYTES + PART_BYTES * parts.length
 }

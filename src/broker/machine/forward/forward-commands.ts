@@ -1,26 +1,26 @@
-/** Commands that forward a topic to another: what comes into the one is sent to the other as well, once. */
+/** The commands that forward a topic: each message of the source is copied to the target exactly once. */
 import type { QueueOffset } from '../../../base/brand.ts'
 import type { QueueNumber, TopicId } from '../primitives.ts'
 
-/** Begins to forward. What is under way already goes on as it is. */
+/** Starts a forward. An existing forward between the same topics continues unchanged. */
 export interface StartForward {
   readonly type: 'startForward'
   readonly from: TopicId
   readonly to: TopicId
-  /** With what the topic holds, or only with what comes from now on. */
+  /** Whether to include the messages that the source already holds, or only new ones. */
   readonly start: 'earliest' | 'latest'
 }
 
 /** How far one queue was read. */
 export interface ForwardedPart {
   readonly queue: QueueNumber
-  /** The place of the forward, which must still stand here. */
+  /** The expected current position of the forward. */
   readonly start: QueueOffset
-  /** Where it goes. What is missing of `[start, end)` among the messages was taken away by retention. */
+  /** The new position. Offsets in `[start, end)` that have no message in the command were removed by retention. */
   readonly end: QueueOffset
 }
 
-/** Sends the next messages to the other topic and notes how far it got: both, or neither. */
+/** Atomically appends the next messages to the target and advances the forward's positions. */
 export interface Forward {
   readonly type: 'forward'
   readonly from: TopicId
@@ -31,7 +31,7 @@ export interface Forward {
   readonly messages: readonly Uint8Array[]
 }
 
-/** Ends a forward and forgets its place. What was sent stays. */
+/** Stops a forward and deletes its positions. Forwarded messages remain. */
 export interface StopForward {
   readonly type: 'stopForward'
   readonly from: TopicId

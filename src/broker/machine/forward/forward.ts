@@ -1,4 +1,4 @@
-/** Forwarding topics: starting, the messages themselves, stopping. */
+/** Applies the commands that start, advance and stop forwards. */
 import { viewOf } from '../../../base/bytes.ts'
 import { FORWARDS_MAX } from '../../../base/limits.ts'
 import type { Reply } from '../commands.ts'
@@ -12,7 +12,7 @@ import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_NORMAL, type Topic } from '../catalog/t
 
 const DONE: Reply = { type: 'done' }
 
-/** Fixes where the forward begins. One that is there goes on as it is. */
+/** Fixes the start positions of a forward. An existing forward continues unchanged. */
 export function startForward(state: MachineState, command: StartForward): Reply {
   const { forwards, rows } = state
   const from = state.topics.byId.get(command.from)
@@ -40,7 +40,7 @@ export function startForward(state: MachineState, command: StartForward): Reply 
   return DONE
 }
 
-/** `bodyPosition` is where the command's body stands in the log. It applies as a whole, from the places that it names. */
+/** Applies atomically, and only if all start positions match. `bodyPosition` is the log position of the body. */
 export function forward(state: MachineState, command: Forward, bodyPosition: number): Reply {
   const known = state.forwards.find(command.from, command.to)
   const to = state.topics.byId.get(command.to)
@@ -77,14 +77,14 @@ function append(state: MachineState, to: Topic, message: Uint8Array, position: n
   state.observer?.stored(to.id, type, message.byteLength)
 }
 
-/** A repeat is well. */
+/** Idempotent. */
 export function stopForward(state: MachineState, { from, to }: StopForward): Reply {
   const known = state.forwards.find(from, to)
   if (known !== undefined) end(state, known)
   return DONE
 }
 
-/** Ends all forwards from and to a topic, which is deleted. */
+/** Stops all forwards from and to a topic that is being deleted. */
 export function endForwardsOf(state: MachineState, topic: Topic): void {
   for (const known of state.forwards.all) {
     if (known.from === topic.id || known.to === topic.id) end(state, known)
@@ -93,7 +93,7 @@ export function endForwardsOf(state: MachineState, topic: Topic): void {
 
 function end(state: MachineState, known: TopicForward): void {
   state.forwards.all.delete(known)
-  // A forward of the same topics may begin before the row is written.
+  // A forward between the same topics may start before the deletion is written.
   state.rows.expectKeysAgain()
   state.rows.remove(known)
   state.catalogMoved()

@@ -1,6 +1,6 @@
 /**
- * Topics that are forwarded to others, and how far. The place moves in the same command that sends the messages, so that
- * each is sent once, whoever leads.
+ * The forwards between topics, and their progress. The command that appends the messages also advances the position,
+ * so each message is forwarded exactly once, even across leader changes.
  *
  * Forward row: u8 version, u64 started at, u64 forwarded, u64 missed, list of: u32 queue, u64 offset.
  */
@@ -28,7 +28,7 @@ export class TopicForward extends Row implements ForwardView {
   readonly startedAt: Millis
   forwarded = 0
   missed = 0
-  /** Queues that are not in it are read from their beginning: they were added later. */
+  /** The next offset in each source queue. A missing queue was added later and is read from offset 0. */
   readonly places = new Map<QueueNumber, QueueOffset>()
 
   constructor(from: TopicId, to: TopicId, startedAt: Millis) {
@@ -57,7 +57,7 @@ export class TopicForward extends Row implements ForwardView {
   }
 }
 
-/** All forwards. There are few: they are looked through. */
+/** All forwards. There are few, so lookups are linear scans. */
 export class Forwards {
   readonly all = new Set<TopicForward>()
 
@@ -66,7 +66,7 @@ export class Forwards {
     return undefined
   }
 
-  /** Whether what comes into one topic comes into the other too. */
+  /** Whether messages of `from` reach `to` through a chain of forwards. */
   leads(from: TopicId, to: TopicId): boolean {
     const reached = new Set([from])
     for (const topic of reached) {
@@ -76,13 +76,13 @@ export class Forwards {
   }
 }
 
-/** The type that a message has in the topic that it is forwarded to: its time has come, its transaction is committed. */
+/** A message's type in the target topic. Delayed and transactional messages are due or committed, so become NORMAL. */
 export function forwardedType(messageType: number, to: TopicView): number {
   const isKept = messageType === MESSAGE_TYPE_FIFO || messageType === MESSAGE_TYPE_PRIORITY
   return isKept && acceptedTypes(to.messageType).includes(messageType) ? messageType : MESSAGE_TYPE_NORMAL
 }
 
-/** Why one topic cannot be forwarded to the other, in words; `undefined` when it can. */
+/** Why one topic cannot be forwarded to the other; `undefined` if it can. */
 export function forwardFault(from: TopicView, to: TopicView): string | undefined {
   if (isRetryTopic(from.name)) return `${from.name} belongs to one group and cannot be forwarded`
   if (holdsOldMessages(to.name)) return `nothing can be forwarded to ${to.name}`
@@ -96,7 +96,7 @@ export function forwardFault(from: TopicView, to: TopicView): string | undefined
   return `a topic of type ${one} cannot be forwarded to one of type ${other}: order or priority would be lost`
 }
 
-/** What a topic must take so that nothing of a message is lost. */
+/** The type that a target topic must accept to preserve a message's order or priority. */
 function forwardedAs(messageType: number): number {
   const isKept = messageType === MESSAGE_TYPE_FIFO || messageType === MESSAGE_TYPE_PRIORITY
   return isKept ? messageType : MESSAGE_TYPE_NORMAL

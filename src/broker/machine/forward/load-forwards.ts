@@ -1,4 +1,4 @@
-/** Reads the rows of forwards back into objects. */
+/** Loads the rows of forwards. */
 import type { Millis, QueueOffset } from '../../../base/brand.ts'
 import { BytesError, Reader } from '../../../base/bytes.ts'
 import { TopicForward } from './forwards.ts'
@@ -8,7 +8,7 @@ import type { MachineState } from '../state.ts'
 const KEY_START = 2
 const VALUE_START = 1
 
-/** Reads the row of a forward. All topics and queues are read. Throws `BytesError` for one that does not fit. */
+/** Reads the row of a forward. All topics and queues must be loaded. Throws `BytesError` for an invalid row. */
 export function readForwardRow(state: MachineState, row: FoundRow): void {
   const key = new Reader(row.key, KEY_START)
   const value = new Reader(row.value, VALUE_START)

@@ -109,7 +109,7 @@ function readDrop(body: Reader): DropLite {
   return { type: 'dropLite', leases, queues: readList(body, QUEUE_BYTES, () => body.uint32()) }
 }
 
-/** Checks the count against the bytes that are left before anything is made. */
+/** Checks the count against the remaining bytes before allocating. */
 function readList<T>(body: Reader, itemBytesMin: number, read: () => T): T[] {
   const count = body.uint32()
   if (count * itemBytesMin > body.left) throw new BytesError('a list is longer than its bytes')

@@ -1,26 +1,26 @@
-/** The commands of lite topics: light topics inside a topic of type LITE, and which of them a client reads. */
+/** The commands for lite topics, the lightweight queues within a topic of type LITE, and for their subscriptions. */
 import type { Millis } from '../../../base/brand.ts'
 import type { ClientHash, GroupId, QueueNumber, RequestKey, TopicId } from '../primitives.ts'
 
-/** Makes lite topics that are missing. Those that are there stay as they are. All or none. */
+/** Atomically creates the lite topics that are missing. Existing ones are unchanged. */
 export interface OpenLite {
   readonly type: 'openLite'
   readonly topicId: TopicId
-  /** Names that the facade has checked, each once. */
+  /** Distinct names that the front end has validated. */
   readonly names: readonly string[]
 }
 
-/** How queues change what a client reads (apache.rocketmq.v2: LiteSubscriptionAction, and its numbers). */
+/** How `queues` changes a subscription (apache.rocketmq.v2: LiteSubscriptionAction, with the same numbers). */
 export const LITE_ACTIONS = ['add', 'remove', 'replace', 'leave'] as const
 
 export type LiteAction = (typeof LITE_ACTIONS)[number]
 
-/** Where a group goes on in lite topics (apache.rocketmq.v2: OffsetOption). `tail`: so many messages before the end. */
+/** Where a group starts in lite topics (apache.rocketmq.v2: OffsetOption). `tail`: `value` messages before the end. */
 export type LiteStart =
   | { readonly from: 'min' | 'max' }
   | { readonly from: 'offset' | 'tail'; readonly value: number }
 
-/** Changes which lite topics a client reads, and says that it is there. */
+/** Changes which lite topics a client subscribes to, and renews its lease. */
 export interface SyncLite {
   readonly type: 'syncLite'
   readonly request: RequestKey
@@ -28,9 +28,9 @@ export interface SyncLite {
   readonly topicId: TopicId
   readonly client: ClientHash
   readonly action: LiteAction
-  /** Of the client's set, 0 without one. An older one than the last changes nothing. */
+  /** The version of the client's set, 0 without one. A command with an older version than the last changes nothing. */
   readonly version: number
-  /** Of the lite topics that are added; `null`: where the group is, or the end. */
+  /** Applies to the added lite topics. `null` keeps the group's position, or uses the default for a new one. */
   readonly start: LiteStart | null
   /** The queues of the lite topics. */
   readonly queues: readonly QueueNumber[]
@@ -40,11 +40,11 @@ export interface SyncLite {
 export interface LiteLease {
   readonly groupId: GroupId
   readonly client: ClientHash
-  /** When it was last renewed: if it was again since, the subscription stays. */
+  /** When it was last renewed. If it has been renewed since, the subscription is kept. */
   readonly renewedAt: Millis
 }
 
-/** Ends subscriptions of clients that have left, and lite topics that hold nothing and have no subscribers. */
+/** Deletes the subscriptions of clients that have left, and lite topics that are empty and have no subscribers. */
 export interface DropLite {
   readonly type: 'dropLite'
   readonly leases: readonly LiteLease[]

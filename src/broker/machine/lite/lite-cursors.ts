@@ -1,4 +1,4 @@
-/** The places of groups in lite topics, and the ends of lite topics and subscriptions. */
+/** Manages the positions of groups in lite topics, and deletes lite topics and subscriptions. */
 import { assert } from '../../../base/assert.ts'
 import type { QueueOffset } from '../../../base/brand.ts'
 import type { Topic } from '../catalog/topics.ts'
@@ -12,7 +12,7 @@ import { forgetAllMoved } from '../retention/move-up.ts'
 import { forgetPullOffset } from '../consume/pull-offset-commands.ts'
 import { keyText, type MachineState } from '../state.ts'
 
-/** Gives a group a first place in a lite topic. */
+/** Creates a group's position in a lite topic. */
 export function addLitePlace(state: MachineState, group: Group, lite: LiteTopic, offset: QueueOffset): void {
   assert(!lite.places.has(group.id), 'a group has one place in a lite topic')
   const consumer = new Consumer(group, lite.source, offset)
@@ -21,7 +21,7 @@ export function addLitePlace(state: MachineState, group: Group, lite: LiteTopic,
   listLitePlace(state, consumer)
 }
 
-/** Lists a place that is new, begins anew or was loaded; of another queue nothing. */
+/** Registers a new, reset or loaded position with its lite topic. Ignores other queues. */
 export function listLitePlace(state: MachineState, consumer: Consumer): void {
   const { queue, groupId } = consumer
   const lite = isLiteQueueId(queue.queueId) ? state.lite.byQueue.get(queue.queue) : undefined
@@ -33,7 +33,7 @@ export function listLitePlace(state: MachineState, consumer: Consumer): void {
   noteWork(consumer)
 }
 
-/** Ends a group's place in a lite topic with all that is in flight there. */
+/** Deletes a group's position in a lite topic, with its in-flight messages. */
 export function endLitePlace(state: MachineState, group: Group, lite: LiteTopic): void {
   forgetPullOffset(state, group, lite.queue)
   const consumer = group.consumers.get(lite.queue)
@@ -55,7 +55,7 @@ export function* liteTopicsOfGroup(state: MachineState, group: Group, topic: Top
   }
 }
 
-/** Ends what a group has in the lite topics of a topic. */
+/** Deletes a group's positions and subscriptions in the lite topics of a topic. */
 export function endLitePlaces(state: MachineState, group: Group, topic: Topic): void {
   for (const lite of liteTopicsOfGroup(state, group, topic)) endLitePlace(state, group, lite)
   for (const subscription of state.lite.subscriptions.get(group.id)?.values() ?? []) {
@@ -63,7 +63,7 @@ export function endLitePlaces(state: MachineState, group: Group, topic: Topic): 
   }
 }
 
-/** Deletes a lite topic with every group's place in it. Nobody subscribes to it. */
+/** Deletes a lite topic and every group's position in it. It must have no subscribers. */
 export function endLiteTopic(state: MachineState, lite: LiteTopic): void {
   assert(lite.subscribers === 0, 'a lite topic that ends has no subscribers')
   for (const groupId of lite.places.keys()) {
@@ -78,7 +78,7 @@ export function endLiteTopic(state: MachineState, lite: LiteTopic): void {
   state.mayDangle = true
 }
 
-/** The client reads no lite topics any more; the places of its group stay. */
+/** Deletes a client's subscription. Its group's positions remain. */
 export function endSubscription(state: MachineState, subscription: LiteSubscription): void {
   changeQueues(state, subscription, new Set())
   state.lite.removeSubscription(subscription, keyText(subscription.client))

@@ -1,6 +1,7 @@
 /**
- * Since when nobody needs a lite topic, and when it can go. A group's place goes with it: a message that comes later is
- * behind the place that the group gets then, so lite topics with places stay for long, unless their parent names a time.
+ * Tracks when a lite topic became idle and when it can be deleted. Deletion also removes the groups' positions, and a
+ * group's new position would skip messages sent in the meantime. Lite topics with positions are therefore kept much
+ * longer, unless their parent sets an expiration.
  */
 import type { Millis } from '../../../base/brand.ts'
 import {
@@ -17,7 +18,7 @@ import { LITE_IDLE_LEVEL } from '../levels.ts'
 import type { LiteSubscription, LiteTopic } from './lite-topics.ts'
 import type { MachineState } from '../state.ts'
 
-/** Changes what a client reads. Lite topics that it leaves may be idle from now on. */
+/** Changes the lite topics of a subscription. Those that it leaves may become idle. */
 export function changeQueues(
   state: MachineState,
   subscription: LiteSubscription,
@@ -34,7 +35,7 @@ export function changeQueues(
   }
 }
 
-/** Only a lite topic that somebody reads is work. A place that comes later counts its readers itself. */
+/** Only a lite topic with readers counts as work. A position that is created later counts its readers itself. */
 function countReaders(
   { lite }: MachineState,
   { groupId }: LiteSubscription,
@@ -47,14 +48,14 @@ function countReaders(
   noteWork(consumer)
 }
 
-/** A subscriber or messages of a lite topic went: if they were the last ones it is idle from now on. */
+/** Called when a lite topic has lost a subscriber or messages. If it has neither left, its idle time starts now. */
 export function noteIdle(state: MachineState, lite: LiteTopic): void {
   if (state.level < LITE_IDLE_LEVEL || !isEmpty(lite) || lite.idleSince === state.now) return
   lite.idleSince = state.now
   state.rows.touch(lite)
 }
 
-/** Whether a lite topic can go. */
+/** Whether a lite topic can be deleted. */
 export function isUnused(state: MachineState, lite: LiteTopic, now: Millis): boolean {
   if (!isEmpty(lite)) return false
   for (const { inFlight, parked } of lite.places.values()) if (inFlight.size + parked > 0) return false

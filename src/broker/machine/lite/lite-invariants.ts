@@ -1,9 +1,9 @@
-/** The rules of lite topics that hold between any two entries. Walks everything: see `invariants.ts`. */
+/** The lite topic invariants that hold between any two entries. Scans the whole state; see `invariants.ts`. */
 import { isLiteQueueId, liteKeyOf, liteQueueId } from './lite-topics.ts'
 import { keyText, type MachineState } from '../state.ts'
 import { MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
 
-/** Rules that do not hold, as sentences. */
+/** Violated invariants, as sentences. */
 export function liteFaults(state: MachineState): string[] {
   const faults: string[] = []
   const rule = (holds: boolean, sentence: string): void => {

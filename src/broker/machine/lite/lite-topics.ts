@@ -1,7 +1,7 @@
 /**
- * Lite topics and who reads them. A lite topic is a queue of its own of a topic of type LITE, beside the queues that
- * the topic shows: found by its name, made when something is first sent to it or somebody subscribes, and gone when
- * it holds nothing and nobody subscribes. A subscription says which of them one client of a group reads.
+ * Lite topics and their subscriptions. A lite topic is an additional, named queue of a topic of type LITE, separate
+ * from the queues that the topic lists. It is created by the first send or subscription, and deleted when it is empty
+ * and has no subscribers. A subscription lists the lite topics that one client of a group reads.
  *
  * Lite topic row: u8 version, u64 created at, name; in version 2 then u64 idle since.
  * Subscription row: u8 version, u32 topic id, u64 version of the client, u64 renewed at, u32 count, u32 queue each.
@@ -23,7 +23,7 @@ import {
 } from '../rows/tables.ts'
 import type { LiteSubscriptionView, LiteTopicView } from '../view.ts'
 
-/** The queue id of a lite topic in its parent: above those of all queues that topics show, and never used again. */
+/** The queue id of a lite topic in its parent. It is above all ordinary queue ids and is never reused. */
 export function liteQueueId(queue: QueueNumber): number {
   return QUEUES_PER_TOPIC_MAX + queue
 }
@@ -38,27 +38,26 @@ export function isLiteQueueId(queueId: number): boolean {
   return queueId >= QUEUES_PER_TOPIC_MAX
 }
 
-/** What a lite topic is found by in its parent: 53 bits of the hash that its messages carry. */
+/** The lookup key of a lite topic in its parent: 53 bits of the hash that its messages carry. */
 export function liteKey(hashHigh: number, hashLow: number): number {
   return hashHigh * 2 ** 21 + (hashLow >>> 11)
 }
 
-/** The same, of a name. */
+/** The `liteKey` of a name. */
 export function liteKeyOf(name: string): number {
   const hash = hash64(utf8(name))
   return liteKey(Number(hash >> 32n), Number(hash & 0xffff_ffffn))
 }
 
-/** One lite topic. */
 export class LiteTopic extends Row implements LiteTopicView {
   readonly name: string
   readonly source: Queue
   readonly createdAt: Millis
-  /** When the last subscriber or message was there, or it was made: since then it is idle if it has neither now. */
+  /** When it last had a subscriber or a message, or else its creation time. Meaningful only while it has neither. */
   idleSince: Millis
-  /** The groups that have a place in it. */
+  /** The groups' positions in it. */
   readonly places = new Map<GroupId, Consumer>()
-  /** Who subscribes to it. */
+  /** The subscriptions that include it. */
   readonly readers = new Set<LiteSubscription>()
 
   constructor(name: string, source: Queue, createdAt: Millis) {
@@ -99,7 +98,7 @@ export class LiteTopic extends Row implements LiteTopicView {
   }
 }
 
-/** What one client of a group reads. */
+/** The lite topics that one client of a group subscribes to. */
 export class LiteSubscription extends Row implements LiteSubscriptionView {
   readonly groupId: GroupId
   readonly topicId: TopicId
@@ -136,9 +135,9 @@ const NO_TOPICS: ReadonlyMap<number, LiteTopic> = new Map()
 export class LiteTopics {
   readonly byQueue = new Map<QueueNumber, LiteTopic>()
   readonly #byTopic = new Map<TopicId, Map<number, LiteTopic>>()
-  /** By group, then by client hash as text of a character a byte. */
+  /** By group, then by the `keyText` of the client hash. */
   readonly subscriptions = new Map<GroupId, Map<string, LiteSubscription>>()
-  /** Places of all groups, and subscriptions of all clients. */
+  /** The number of positions across all groups. `subscribed` counts the pairs of client and lite topic. */
   places = 0
   subscribed = 0
 
@@ -151,7 +150,7 @@ export class LiteTopics {
     return this.#byTopic.get(topicId) ?? NO_TOPICS
   }
 
-  /** The number of lite topics of the parent that has most. */
+  /** The largest number of lite topics in one parent. */
   get mostOfOneParent(): number {
     let most = 0
     for (const { size } of this.#byTopic.values()) most = Math.max(most, size)
@@ -177,7 +176,7 @@ export class LiteTopics {
     return this.subscriptions.get(groupId)?.get(client)
   }
 
-  /** Adds a subscription that reads nothing yet. */
+  /** Adds a subscription that has no lite topics yet. */
   addSubscription(subscription: LiteSubscription, client: string): void {
     const ofGroup = this.subscriptions.get(subscription.groupId) ?? new Map<string, LiteSubscription>()
     this.subscriptions.set(subscription.groupId, ofGroup)
@@ -190,7 +189,7 @@ export class LiteTopics {
     if (ofGroup?.size === 0) this.subscriptions.delete(groupId)
   }
 
-  /** Gives a subscription other queues, all of lite topics that are there. */
+  /** Replaces the queues of a subscription. All must belong to existing lite topics. */
   setQueues(subscription: LiteSubscription, queues: ReadonlySet<QueueNumber>): void {
     for (const queue of subscription.queues) {
       if (this.byQueue.get(queue)?.readers.delete(subscription) === true) this.subscribed--

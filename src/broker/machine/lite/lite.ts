@@ -1,4 +1,4 @@
-/** Applies the commands of lite topics. The leader found the queues by their names; here it is checked that they still are. */
+/** Applies the commands for lite topics. The leader resolved names to queues; `apply` checks that these still exist. */
 import type { QueueOffset } from '../../../base/brand.ts'
 import {
   LITE_LEASE_MS,
@@ -28,14 +28,14 @@ import { MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
 const DONE: Reply = { type: 'done' }
 const CHANGED: Reply = { type: 'changedMeanwhile' }
 
-/** Makes the lite topics that are missing. */
+/** Creates the lite topics that are missing. */
 export function openLite(state: MachineState, { topicId, names }: OpenLite): Reply {
   const topic = state.topics.byId.get(topicId)
   if (topic === undefined) return refused('TOPIC_NOT_FOUND', `topic ${topicId} does not exist`)
   if (topic.messageType !== MESSAGE_TYPE_LITE) {
     return refused('ILLEGAL_TOPIC', `topic ${topic.name} has no lite topics`)
   }
-  // By their keys: the same name, or one with its hash, may stand twice in the list.
+  // Keyed by hash, because the list may contain the same name twice or two names with the same hash.
   const missing = new Map<number, string>()
   for (const name of names) {
     const key = liteKeyOf(name)
@@ -65,7 +65,10 @@ export function openLite(state: MachineState, { topicId, names }: OpenLite): Rep
   return DONE
 }
 
-/** Changes what a client reads. A lite topic that its group never read before begins where `start` says, or at its end. */
+/**
+ * Changes a client's subscription. A group that is new to a lite topic begins at `start`. Without `start` it begins at
+ * the end, unless its start policy is `earliest`.
+ */
 export function syncLite(state: MachineState, command: SyncLite): Reply {
   const kind = COMMAND_KINDS.syncLite
   if (state.requests.find(command.request, kind, state.ledNow) >= 0) return DONE
@@ -110,7 +113,7 @@ export function syncLite(state: MachineState, command: SyncLite): Reply {
   return DONE
 }
 
-/** Of an exclusive group nobody else subscribes to it any more. */
+/** In an exclusive group, removes the lite topic from the subscriptions of all other clients. */
 function takeOver(state: MachineState, subscription: LiteSubscription, { queue, name }: LiteTopic): void {
   for (const other of state.lite.subscriptions.get(subscription.groupId)?.values() ?? []) {
     if (other === subscription || !other.queues.has(queue)) continue
@@ -120,7 +123,7 @@ function takeOver(state: MachineState, subscription: LiteSubscription, { queue, 
   }
 }
 
-/** What a client names anew takes nothing from others: it may not have heard yet that it was taken over. */
+/** A `replace` never takes a lite topic from another client, because the sender may not yet know of a takeover. */
 function isFree(state: MachineState, group: Group, client: string, queue: QueueNumber): boolean {
   if (group.policy.exclusive !== true) return true
   for (const [other, { queues }] of state.lite.subscriptions.get(group.id) ?? []) {
@@ -151,7 +154,7 @@ function quotaFault(
 ): Refused | undefined {
   const { lite } = state
   const before = known?.queues.size ?? 0
-  // Fewer than before are always fine.
+  // A change that adds neither subscriptions nor positions is always allowed.
   if (queues.size <= before && newPlaces === 0) return undefined
   const quota = attributesOf(group.policy).liteSubscriptionQuota
   if (queues.size > quota + LITE_SUBSCRIPTION_SLACK) {
@@ -164,7 +167,7 @@ function quotaFault(
   return undefined
 }
 
-/** Gives the group a place in a lite topic, or moves the one it has if the client says where to. */
+/** Creates the group's position in a lite topic, or resets the existing one if the client gave a `start`. */
 function place(state: MachineState, group: Group, lite: LiteTopic, start: LiteStart | null): void {
   const before = lite.places.get(group.id)
   const { minOffset, nextOffset } = lite.source
@@ -172,7 +175,7 @@ function place(state: MachineState, group: Group, lite: LiteTopic, start: LiteSt
     const otherwise = group.start.from === 'earliest' ? minOffset : nextOffset
     addLitePlace(state, group, lite, start === null ? otherwise : offsetOf(start, lite))
   } else if (start !== null) {
-    // Rows of the place and of claims come back under keys that have just been deleted.
+    // Consumer and claim rows will be written again under keys that have just been deleted.
     state.rows.expectKeysAgain()
     endConsumer(state, before)
     resetPlace(state, group, lite.source, offsetOf(start, lite), before)
@@ -197,7 +200,7 @@ function offsetOf(start: LiteStart, { source }: LiteTopic): QueueOffset {
   }
 }
 
-/** What was renewed, sent to or subscribed since the leader looked stays. */
+/** Keeps whatever has been renewed, sent to or subscribed to since the leader read the state. */
 export function dropLite(state: MachineState, command: DropLite): Reply {
   for (const { groupId, client, renewedAt } of command.leases) {
     const subscription = state.lite.subscription(groupId, keyText(client))

@@ -1,4 +1,4 @@
-/** Reads the rows of lite topics and subscriptions back into objects. Each throws `BytesError` for a row that does not fit. */
+/** Loads the rows of lite topics and subscriptions. Each reader throws `BytesError` for an invalid row. */
 import type { Millis } from '../../../base/brand.ts'
 import { BytesError, Reader } from '../../../base/bytes.ts'
 import { CLIENT_HASH_BYTES } from '../codec/command-encode.ts'
@@ -12,7 +12,7 @@ import { MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
 const KEY_START = 2
 const VALUE_START = 1
 
-/** Reads a lite topic row. All topics and queues are read. */
+/** Reads a lite topic row. All topics and queues must be loaded. */
 export function readLiteTopic({ state, queues }: RowSink, row: FoundRow): void {
   const key = new Reader(row.key, KEY_START)
   const value = new Reader(row.value, VALUE_START)
@@ -35,14 +35,14 @@ export function readLiteTopic({ state, queues }: RowSink, row: FoundRow): void {
   state.rows.restore(lite, row.key, row.value)
 }
 
-/** Lists the places of groups in lite topics. All rows of consumers, claims and subscriptions are read. */
+/** Registers the groups' positions with their lite topics. All consumers, claims and subscriptions must be loaded. */
 export function finishLite({ state }: RowSink): void {
   for (const group of state.groups.byId.values()) {
     for (const consumer of group.consumers.values()) listLitePlace(state, consumer)
   }
 }
 
-/** Reads a subscription row. All groups and lite topics are read. */
+/** Reads a subscription row. All groups and lite topics must be loaded. */
 export function readLiteSubscription({ state }: RowSink, row: FoundRow): void {
   const key = new Reader(row.key, KEY_START)
   const value = new Reader(row.value, VALUE_START)

@@ -1,20 +1,20 @@
 /**
- * A queue of a topic (RocketMQ: ConsumeQueue): for each message a pointer into the log, in pages at fixed
- * offsets. Page k holds the offsets [128k, 128k + 128). In memory are the newest page of a queue, and full ones until
- * they were handed out to be written: every pointer is found here or in the tables.
+ * A queue of a topic (RocketMQ: ConsumeQueue): one log pointer per message, stored in pages at fixed offsets. Page k
+ * holds the offsets [128k, 128k + 128). The newest page of a queue is always in memory, and a full page stays there
+ * until it is drained, so every pointer is either in memory or in the tables.
  *
  * Page row:                              Pointer, 20 bytes:
  *   0  u8   version, 1 or 2                0  u64  position in the log
  *   1  u8   0                              8  u32  size
- *   2  u16  how many pointers             12  u32  tag CRC-32
+ *   2  u16  number of pointers            12  u32  tag CRC-32
  *   4  u32  0                             16  u32  since
  *   8  u64  offset of the first
  *  16       pointers
  *
- * `since` is when the message came into the queue, in seconds of log time, if its bytes are older: a dead letter, a
- * delayed message that is due. For a message that came as it was sent it is 0. A pointer with a `since` is *late*.
+ * `since` is the enqueue time in seconds of log time if the message's bytes are older, as for a dead letter or a
+ * delayed message. It is 0 for a message that was enqueued when it was sent. A pointer with a `since` is *late*.
  *
- * A page that holds a FIFO message has version 2: after the pointers follows a u32 order hash for each of them
+ * A page that holds a FIFO message has version 2: the pointers are followed by a u32 order hash for each of them
  * (`orderHashOf`), 0 for a message of another type.
  *
  * Queue row: u8 version, u32 topic id, u32 queue id, u64 min offset, u64 next offset.
@@ -53,7 +53,7 @@ export class Page extends Row {
   readonly number: number
   count = 0
   #bytes = new Uint8Array(POINTERS_AT_FIRST * POINTER_BYTES)
-  /** Of each message; none while all are 0. */
+  /** One per message; `undefined` while all are 0. */
   #orderHashes: number[] | undefined
 
   constructor(queue: Queue, number: number) {
@@ -81,7 +81,7 @@ export class Page extends Row {
     this.#bytes = larger
   }
 
-  /** Takes over the pointers of a page row, which are `count`. */
+  /** Loads the `count` pointers of a page row. */
   fill(row: Uint8Array, count: number): void {
     this.#bytes = new Uint8Array(QUEUE_PAGE_POINTERS * POINTER_BYTES)
     const hashesAt = PAGE_HEADER_BYTES + count * POINTER_BYTES
@@ -126,7 +126,6 @@ export class Page extends Row {
   }
 }
 
-/** One queue. */
 export class Queue extends Row implements QueueView {
   readonly queue: QueueNumber
   readonly topicId: TopicId
@@ -136,11 +135,11 @@ export class Queue extends Row implements QueueView {
   nextOffset = 0 as QueueOffset
   /** The newest page; none before the first message. */
   page: Page | undefined
-  /** Pages before the newest that were not handed out yet, by their number. */
+  /** Pages before the newest that have not been drained yet, by page number. */
   full: Map<number, Page> | undefined
-  /** All pages of the queue. */
+  /** The digest sums of all pages of the queue. */
   readonly pages = new PageSums()
-  /** Messages that stand at another place than their page says. */
+  /** Messages that were moved up. These override the pointers in the pages. */
   readonly moved = new Map<QueueOffset, Moved>()
   /** `undefined` until the queue has a late pointer. */
   late: LatePages | undefined
@@ -157,7 +156,7 @@ export class Queue extends Row implements QueueView {
     return this.pages.first
   }
 
-  /** Appends a pointer and returns its offset. `sinceSeconds` is when, if the bytes are older, and else 0. */
+  /** Appends a pointer and returns its offset. `sinceSeconds` is the enqueue time of a late pointer, otherwise 0. */
   append(
     rows: RowLedger,
     position: number,
@@ -209,19 +208,19 @@ export class Queue extends Row implements QueueView {
     return page?.pointer(offset - page.number * QUEUE_PAGE_POINTERS)
   }
 
-  /** What a page in memory holds of an offset. */
+  /** The entry at an offset, if its page is in memory. */
   entryInMemory(offset: number): QueueEntry | undefined {
     const page = this.#pageAt(offset)
     return page?.entry(offset - page.number * QUEUE_PAGE_POINTERS)
   }
 
-  /** Deletes the pages before `endPage`; the newest one stays, since it is needed to go on. */
+  /** Deletes the pages before `endPage`, except the newest, which appends need. */
   dropPages(rows: RowLedger, endPage: number): void {
     const end = Math.min(endPage, this.page?.number ?? 0)
     this.#drop(rows, end, [...pageRowKeys(this.queue, this.pages.first ?? end, end)])
   }
 
-  /** Deletes the queue. Its pages leave the digest at once, and the tables over the next drains (`load-pages.ts`). */
+  /** Deletes the queue. Its pages leave the digest immediately, and the tables in later drains (`load-pages.ts`). */
   remove(rows: RowLedger): void {
     const { first, count } = this.pages
     if (first !== undefined) {
@@ -259,7 +258,7 @@ export function pointerInPage(page: Uint8Array, offset: number): Pointer | undef
   return slot === undefined ? undefined : readPointer(page, PAGE_HEADER_BYTES + slot * POINTER_BYTES)
 }
 
-/** As `pointerInPage`, with what else the page holds. */
+/** Like `pointerInPage`, but returns the whole entry. */
 export function entryInPage(page: Uint8Array, offset: number): QueueEntry | undefined {
   const slot = slotInPage(page, offset)
   if (slot === undefined) return undefined
@@ -289,7 +288,7 @@ function orderHashAt(page: Uint8Array, slot: number): number {
   return PAGE_HEADER_BYTES + countOf(page) * POINTER_BYTES + slot * ORDER_HASH_BYTES
 }
 
-/** Where all that belongs to an offset is there. */
+/** The slot of an offset; `undefined` unless the page contains its complete entry. */
 function slotInPage(page: Uint8Array, offset: number): number | undefined {
   const version = page[0]
   const isKnown = version === ROW_VERSION || version === PAGE_ORDER_VERSION

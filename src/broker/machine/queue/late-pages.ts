@@ -1,7 +1,7 @@
 /**
- * The pages of a queue that hold late pointers, each with the lowest log position that one of them names. A pointer is late
- * if its message entered the queue after its bytes were stored, so only a late pointer can lead below the floor although its
- * message has not expired. Derived from the pages; `apply` never reads it.
+ * The pages of a queue that hold late pointers, each with the lowest log position among them. A pointer is late if its
+ * message entered the queue after its bytes were stored, so only a late pointer can point below the floor while its
+ * message is unexpired. Derived from the pages; `apply` never reads it.
  */
 
 /** A page, and the lowest position among its late pointers. */
@@ -26,14 +26,14 @@ export class LatePages {
     }
   }
 
-  /** Forgets the pages before `end`. */
+  /** Removes the pages before `end`. */
   dropBelow(end: number): void {
     const count = this.#indexOf(end)
     this.#pages.splice(0, count)
     this.#positions.splice(0, count)
   }
 
-  /** Those among the pages `[start, end)` that name a position below `position`, in order. */
+  /** The pages in `[start, end)` that have a late pointer below `position`, in order. */
   find(start: number, end: number, position = Number.POSITIVE_INFINITY): LatePage[] {
     const found: LatePage[] = []
     for (let at = this.#indexOf(start), endAt = this.#indexOf(end); at < endAt; at++) {

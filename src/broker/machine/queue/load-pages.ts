@@ -1,6 +1,6 @@
 /**
- * Reads the pages of consume queues back: all count for the digest, only the newest of each queue stays in
- * memory. The pages of a deleted queue are an exception: they count for nothing, and their deletion is resumed.
+ * Loads the pages of consume queues. All count toward the digest, but only the newest of each queue stays in memory.
+ * The pages of a deleted queue do not count, and their deletion is resumed.
  */
 import { BytesError, Reader, viewOf } from '../../../base/bytes.ts'
 import { POINTER_BYTES, QUEUE_PAGE_POINTERS } from '../../../base/limits.ts'
@@ -26,16 +26,16 @@ interface FoundPage {
   readonly value: Uint8Array
 }
 
-/** The pages of one queue so far. */
+/** The pages of one queue that were found so far. */
 interface FoundPages {
-  /** What each page but the newest adds to the digest, in runs of consecutive pages: one run, if rows come in key order. */
+  /** The digest sums of all pages but the newest, in runs of consecutive pages. Rows in key order yield one run. */
   readonly older: PageSums[]
   olderFull: boolean
   first: number
   newest: FoundPage
 }
 
-/** Takes pages in any order. */
+/** Accepts pages in any order. */
 export class PageLoader {
   readonly #state: MachineState
   readonly #found = new Map<QueueNumber, FoundPages>()
@@ -47,7 +47,7 @@ export class PageLoader {
     this.#state = state
   }
 
-  /** Takes one page; a page that is not the newest is only counted. Throws `BytesError`. */
+  /** Adds one page. Of a page that is not the newest, only the digest sums are kept. Throws `BytesError`. */
   add(key: Uint8Array, value: Uint8Array): void {
     const reader = new Reader(key, 2)
     const queue = reader.uint32()
@@ -74,7 +74,7 @@ export class PageLoader {
     if (isNewer) found.newest = copy(page)
   }
 
-  /** Takes a summary in place of its pages, which must not be added. */
+  /** Adds a summary instead of its pages, which must not be added. */
   addSummary({ queue, firstPage, sums, late }: PageSummary): void {
     const runs = this.#summarized.get(queue) ?? []
     this.#summarized.set(queue, runs)
@@ -90,7 +90,7 @@ export class PageLoader {
     else pages.push(page)
   }
 
-  /** Gives each queue its newest page. Returns what is wrong. */
+  /** Attaches the newest page to each queue. Returns the problems found. */
   finish(queues: ReadonlyMap<QueueNumber, Queue>): string[] {
     const problems: string[] = []
     for (const [number, runs] of this.#summarized) {

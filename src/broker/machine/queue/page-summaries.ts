@@ -1,16 +1,16 @@
 /**
- * A page summary holds what 64 consecutive full pages of a queue add to the digest, and which of them have late pointers,
- * so that a start does not have to read them. Summaries are local to a member: they are stored with the tables, outside
- * the rows that are replicated.
+ * A page summary holds the digest sums of 64 consecutive full pages of a queue, and lists those with late pointers, so
+ * that startup does not have to read the pages. Summaries are local to a member: they are stored with the tables,
+ * outside the replicated rows.
  *
  *   key    u8 0xff, u8 0xff, u8 1, u32 queue number, u64 number of the first page, a multiple of 64
- *   value  u8 version, 2; for each page u32 and u32: its two sums; for each page with late pointers u8 its index among the
- *          64 and u64 their lowest position; u32 CRC-32 of the key and all before
+ *   value  u8 version, 2; for each page u32 and u32: its two sums; for each page with late pointers u8 its index among
+ *          the 64 and u64 their lowest position; u32 CRC-32 of the key and all preceding bytes
  *
  * Version 1 lacked the late pointers, so it is ignored and replaced.
  *
- * A full page never changes, so a summary holds for as long as its first page exists. The newest page of a queue is never
- * in a summary, because the machine needs its pointers.
+ * A full page never changes, so a summary is valid as long as its first page exists. The newest page of a queue is
+ * never in a summary, because the machine needs its pointers.
  */
 import { Reader, uint32At, uint64At, Writer } from '../../../base/bytes.ts'
 import type { KvWrite } from '../../../base/ports.ts'

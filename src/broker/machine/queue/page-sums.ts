@@ -1,4 +1,4 @@
-/** What each page of a queue adds to the digest, so that a page can be deleted without being read. */
+/** Each queue page's contribution to the digest, kept so that a page can be deleted without being read. */
 import { assert } from '../../../base/assert.ts'
 import { uint32At, type Writer } from '../../../base/bytes.ts'
 import { DigestSum } from '../rows/digest.ts'
@@ -7,9 +7,9 @@ import { DigestSum } from '../rows/digest.ts'
 const PAGE_WORDS = 2
 const NO_WORDS = new Uint32Array(0)
 
-/** The pages that a queue keeps: from `first` on, without a hole. They take 8 to 32 bytes each, off the heap. */
+/** The sums of a queue's retained pages, consecutive from `first`. They take 8 to 32 bytes each, off the heap. */
 export class PageSums {
-  /** What all of them add. */
+  /** The sum over all pages. */
   readonly total = new DigestSum()
   #first = 0
   #end = 0
@@ -26,17 +26,17 @@ export class PageSums {
     return this.#end - this.#first
   }
 
-  /** What a page adds to the first sum; `undefined` when it is not kept. */
+  /** A page's contribution to the first sum; `undefined` if the page is not retained. */
   sumOf(page: number): number | undefined {
     return this.#has(page) ? this.#words[this.#wordAt(page)] : undefined
   }
 
-  /** Whether `add` takes this page. */
+  /** Whether `add` accepts this page. */
   isNext(page: number): boolean {
     return this.count === 0 || page === this.#end
   }
 
-  /** The next page is there now; the first one may have any number. */
+  /** Appends the next page. The first page may have any number. */
   add(page: number, { a, b }: Pick<DigestSum, 'a' | 'b'> = { a: 0, b: 0 }): void {
     const at = this.#extend(page, 1)
     this.#words[at] = a
@@ -44,7 +44,7 @@ export class PageSums {
     this.total.move(a, b)
   }
 
-  /** Adds all pages of `other`, which follow those that are here. */
+  /** Appends all pages of `other`, which must directly follow these. */
   addAll(other: PageSums): void {
     if (other.count === 0) return
     const at = this.#extend(other.#first, other.count)
@@ -71,7 +71,7 @@ export class PageSums {
       into.uint32(word)
   }
 
-  /** The part of a page in the digest changed. */
+  /** Adjusts a page's contribution to the digest. */
   move(page: number, deltaA: number, deltaB: number): void {
     assert(this.#has(page), 'a page that changes is kept', { page })
     const { a, b } = this.#sums(page)
@@ -81,7 +81,7 @@ export class PageSums {
     this.total.move(deltaA, deltaB)
   }
 
-  /** Lets the pages before `end` go; returns what they added. Dropping all pages takes constant time. */
+  /** Removes the pages before `end` and returns their sums. Dropping all pages takes constant time. */
   dropBelow(end: number): DigestSum {
     const dropped = new DigestSum()
     if (end >= this.#end) {
@@ -97,7 +97,7 @@ export class PageSums {
     return dropped
   }
 
-  /** Makes room for the next `count` pages, from `page` on. Returns where their words go. */
+  /** Allocates `count` pages starting at `page`, and returns the index of their first word. */
   #extend(page: number, count: number): number {
     assert(this.isNext(page), 'pages have no holes', { page })
     if (this.count === 0) this.#first = this.#end = this.#base = page

@@ -1,6 +1,6 @@
 /**
- * Sending: stored messages in an entry become pointers in consume queues. The bytes are read where they
- * stand; for each message nothing is made but its answer.
+ * Applies sends: the stored messages in an entry become pointers in consume queues. The bytes are read in place, and
+ * the only allocation per message is its reply.
  */
 import type { LogPosition, Millis, QueueOffset } from '../../../base/brand.ts'
 import { getUint64 } from '../../../base/bytes.ts'
@@ -33,16 +33,16 @@ import { openTransaction } from '../transaction/transactions.ts'
 
 const UINT64_HIGH_MAX = 0x1f_ffff
 const NO_OFFSET = 0 as QueueOffset
-/** In the window of repeats: the message is a half message, and its transaction stands where others have an offset. */
+/** Marks a half message in the deduplication window. Its offset field then holds the transaction number. */
 const HALF_QUEUE_ID = 0xffff_ffff
 const TYPED_VALUE_AT = 48
 /** A send starts with the topic id and the count of messages. */
 const SEND_HEADER_BYTES = 8
 
 /**
- * Applies the send whose body is `[start, end)` of an entry. `position` is where the entry's first byte
- * stands in the log. All messages are stored or none; repeats among them are answered and not stored. With `isToQueue` the
- * command is a `sendToQueue`.
+ * Applies the send whose body is `[start, end)` of an entry. `position` is the log position of the entry's first byte.
+ * Either all messages are stored or none; duplicates get the original result and are not stored again. With
+ * `isToQueue` the command is a `sendToQueue`.
  */
 export function send(
   state: MachineState,
@@ -126,7 +126,7 @@ export function send(
   return { type: 'sent', messages }
 }
 
-/** Whether the transactions that the messages open still fit. Looks at each only when not all of them would. */
+/** Whether the transactions that the messages open fit the limits. Scans them only if the total does not fit. */
 function hasRoom(
   state: MachineState,
   topicId: TopicId,
@@ -158,7 +158,7 @@ function hasRoom(
   return halves === 0 || transactions.hasRoom(halves, bytes)
 }
 
-/** What the first of two equal messages was answered. */
+/** The result that the original of a duplicate message received. */
 function answered(dedupe: Dedupe, slot: number, isLite: boolean): SentMessage {
   // From 2^31 on, the queue id of a lite topic has the bits that otherwise mark a timer.
   const timer = isLite ? undefined : dedupe.timerOf(slot)
@@ -176,14 +176,14 @@ function answered(dedupe: Dedupe, slot: number, isLite: boolean): SentMessage {
   }
 }
 
-/** The queue of the message whose header stands at `at`: by message group, by priority, or each in turn. */
+/** Selects the queue for the message whose header is at `at`: by message group, by priority, or round robin. */
 export function queueOf(topic: Topic, type: number, entry: DataView, at: number): Queue {
   if (type === MESSAGE_TYPE_FIFO) return topic.queueOf(entry.getUint32(at + 60))
   if (type === MESSAGE_TYPE_PRIORITY) return topic.queueOfPriority(getUint64(entry, at + 48))
   return topic.takeQueue()
 }
 
-/** Whether all lite topics that the messages name are there. */
+/** Whether all lite topics that the messages name exist. */
 function areOpen(
   state: MachineState,
   topicId: TopicId,
@@ -200,7 +200,7 @@ function areOpen(
   return true
 }
 
-/** The lite topic of the message whose header stands at `at`. */
+/** The lite topic of the message whose header is at `at`. */
 function liteTopicAt(
   state: MachineState,
   topicId: TopicId,
@@ -213,7 +213,7 @@ function liteTopicAt(
     : undefined
 }
 
-/** Whether `[start, end)` is exactly `count` stored messages, one or more. The rules of `readStoredHeader`. */
+/** Whether `[start, end)` is exactly `count` stored messages, at least one, by the rules of `readStoredHeader`. */
 function areMessages(entry: DataView, start: number, end: number, count: number): boolean {
   let at = start
   for (let i = 0; i < count; i++) {

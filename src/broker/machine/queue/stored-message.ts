@@ -1,12 +1,12 @@
 /**
- * How a message stands in the log: a fixed header with what the broker needs to know of it, then the
- * client's protobuf `Message` exactly as it came.
+ * The layout of a message in the log: a fixed header with the fields that the broker needs, followed by the client's
+ * protobuf `Message` exactly as it was received.
  *
  *   0  u8   version: 1, or 2 for a type whose header has two more fields
  *   1  u8   message type (apache.rocketmq.v2: 1 NORMAL)
- *   2  u16  flags: 1 it has a time to live (a user property, `time-to-live.ts`); 2 it has a classic part (`classic-part.ts`)
+ *   2  u16  flags: 1 has a time to live (a user property, `time-to-live.ts`); 2 has a classic part (`classic-part.ts`)
  *   4  u32  identity A  \ two independent hashes of client id, topic and message id:
- *   8  u32  identity B  / a repeat has both equal, and size and CRC of the body too
+ *   8  u32  identity B  / a duplicate matches both, and also the size and CRC of the body
  *  12  u32  body CRC-32
  *  16  u32  tag CRC-32, 0 without a tag
  *  20  u32  length of the raw message
@@ -14,9 +14,9 @@
  *  28  u32  its length
  *  32  u32  where the content of field 4 (body) starts in the raw message
  *  36  u32  its length
- *  40  u64  when it was stored, milliseconds since 1970 by the leader's clock
+ *  40  u64  store time, milliseconds since 1970 by the leader's clock
  *  48       raw message; in version 2 first:
- *  48  u64  value, by type: when it is due (DELAY), ms until it is checked (TRANSACTION), its priority (PRIORITY)
+ *  48  u64  value, by type: due time (DELAY), ms until the first check (TRANSACTION), priority (PRIORITY)
  *  56  u64  hash, by type: of the message group (FIFO) or of the lite topic (LITE)
  *  64       raw message
  */
@@ -39,7 +39,7 @@ export interface StoredHeader extends NewStoredHeader {
   readonly hash: bigint
 }
 
-/** What a header says. With `value` and `hash` it is of version 2. */
+/** The fields of a header. Setting `value` or `hash` selects version 2. */
 export interface NewStoredHeader {
   readonly messageType: number
   readonly identityA: number
@@ -52,7 +52,7 @@ export interface NewStoredHeader {
   readonly bodyStart: number
   readonly bodyLength: number
   readonly storedAtMs: number
-  /** Left out: it has none. */
+  /** Absent means false. */
   readonly hasTimeToLive?: boolean
   /** Sent through the Remoting protocol. Absent means false. */
   readonly isClassic?: boolean
@@ -60,7 +60,7 @@ export interface NewStoredHeader {
   readonly hash?: bigint | undefined
 }
 
-/** What a queue keeps of a FIFO message's hash: its upper half. 0 is kept for messages without a message group. */
+/** A queue stores the upper half of a FIFO message's hash. 0 is reserved for messages without a message group. */
 export function orderHashOf(upperHalf: number): number {
   return upperHalf || 1
 }
@@ -95,8 +95,8 @@ export function writeStoredHeader(into: Uint8Array, header: NewStoredHeader): vo
 }
 
 /**
- * Reads the header at `at`. Returns `undefined` when the bytes are no stored message: too short, of another
- * version, or with ranges outside the raw message.
+ * Reads the header at `at`. Returns `undefined` if the bytes are not a stored message: they are too short, have an
+ * unknown version, or have ranges outside the raw message.
  */
 export function readStoredHeader(bytes: Uint8Array, at = 0): StoredHeader | undefined {
   if (bytes.length - at < STORED_HEADER_BYTES) return undefined

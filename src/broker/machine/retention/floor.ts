@@ -1,7 +1,7 @@
 /**
- * The retention floor: below it nothing of the log is read any more. It rises first: from then on no new
- * pointer is made to what stands below. Then queues are trimmed and what is still needed is moved up, and only
- * then the floor is passed.
+ * The retention floor, below which the log is never read again. It moves in phases. First the rising floor is raised,
+ * after which no new pointer refers to bytes below it. Then queues are trimmed and messages that are still needed are
+ * moved up. Only then does the floor itself advance.
  */
 import type { LogPosition, QueueOffset } from '../../../base/brand.ts'
 import { PAGES_DROPPED_MAX, QUEUE_PAGE_POINTERS } from '../../../base/limits.ts'
@@ -24,8 +24,9 @@ const DONE: Reply = { type: 'done' }
 const PARKED_PER_COST = 16
 
 /**
- * Neither mark goes back, and neither passes what another machine in this log still needs; the floor itself passes no
- * half message of an open transaction. What is in flight or parked below its queue's minimum and was left behind ends.
+ * Neither floor decreases or passes data that another machine in this log still needs. The floor itself never passes
+ * the half message of an open transaction. In-flight and parked messages below their queue's minimum are dropped if
+ * their bytes remain below the floor.
  */
 export function floor(state: MachineState, command: Floor): Reply {
   const needed = state.neededByPart() ?? command.rising
@@ -44,7 +45,7 @@ export function floor(state: MachineState, command: Floor): Reply {
   return DONE
 }
 
-/** Ends what a floor at `position` leaves behind, whole consumers at a time. False when a step's worth ended and it stopped. */
+/** Drops the messages left below `position`, one whole consumer at a time. False if the step's budget ran out. */
 function endLeftBehind(state: MachineState, position: LogPosition): boolean {
   const stopBelow = state.inFlight + state.parked - stepCostMax(state)
   for (const consumer of holdingConsumers(state)) {
@@ -80,8 +81,8 @@ function unfinished(state: MachineState): Reply {
 }
 
 /**
- * A minimum never goes back and never passes the end of its queue. What a group was not given before it is counted as
- * missed. Before `ORDER_LEVEL` it lost what was parked, too.
+ * A queue's minimum never decreases and never passes its end. Trimmed messages that were never delivered to a group
+ * count as missed. Below `ORDER_LEVEL` the group also loses its parked messages.
  */
 export function trim(state: MachineState, command: Trim): Reply {
   pruneLosses(state)
@@ -106,7 +107,7 @@ export function trim(state: MachineState, command: Trim): Reply {
   return DONE
 }
 
-/** How far a queue can be trimmed towards `wanted` for `costMax`. Only moved and parked messages cost anything. */
+/** How far a queue can be trimmed towards `wanted` within `costMax`. Only moved and parked messages have a cost. */
 function trimStep(
   state: MachineState,
   queue: Queue,
@@ -124,7 +125,7 @@ function trimStep(
   return { min: (queue.minOffset + Math.ceil(costMax / perOffset)) as QueueOffset, cost: costMax }
 }
 
-/** Counts what each group loses when a queue begins at `min`, and the dead letters that no group has reached. */
+/** Counts each group's losses when a queue is trimmed to `min`, and the dead letters that no group has read. */
 function countTrimmed(state: MachineState, queue: Queue, min: QueueOffset): void {
   let furthest: number = queue.minOffset
   for (const { id, consumers, pullOffsets } of state.groups.byId.values()) {
@@ -140,8 +141,8 @@ function countTrimmed(state: MachineState, queue: Queue, min: QueueOffset): void
 }
 
 /**
- * Lets a queue begin later. Places before its beginning follow. What is parked between the old beginning and the new one
- * stays if it is kept, and what was passed earlier does in any case.
+ * Raises a queue's minimum offset, and any cursors below it. Parked messages between the old and the new minimum are
+ * kept only with `keepsParked`. Those that were already stranded are always kept.
  */
 export function trimQueue(state: MachineState, queue: Queue, min: QueueOffset, keepsParked: boolean): void {
   const before = queue.minOffset
@@ -159,7 +160,7 @@ export function trimQueue(state: MachineState, queue: Queue, min: QueueOffset, k
     }
     noteWork(consumer)
   }
-  // What was moved up from before the old beginning is there only while a group needs it, and goes with that need.
+  // Moved rows below the old minimum need no check: they are deleted as soon as no group needs them.
   const passed: QueueOffset[] = []
   if (min - before < queue.moved.size) {
     for (let offset: number = before; offset < min; offset++) passed.push(offset as QueueOffset)
@@ -169,7 +170,10 @@ export function trimQueue(state: MachineState, queue: Queue, min: QueueOffset, k
   forgetMoved(state, queue, passed)
 }
 
-/** Deletes pages before the minimum, a bounded number; none while the pointer of a message in flight or parked stands only in them. */
+/**
+ * Deletes a bounded number of pages below the minimum. Deletes none if they hold the only pointer to an in-flight or
+ * parked message.
+ */
 export function dropPages(state: MachineState, command: DropPages): Reply {
   const queue = state.topics.queues.get(command.queue)
   const first = queue?.firstPage
@@ -184,11 +188,11 @@ export function dropPages(state: MachineState, command: DropPages): Reply {
   return DONE
 }
 
-/** What a group has in flight before an offset. */
+/** A consumer's in-flight messages below an offset. */
 export function* claimsBefore(consumer: Consumer, end: number): Generator<Claim> {
   for (const claim of consumer.inFlight.values()) {
     if (claim.offset < end) yield claim
-    // Messages in flight stand in the order of their offsets, unless lanes hand them out.
+    // In-flight messages are in offset order, except in a FIFO group.
     else if (consumer.book === undefined) return
   }
 }

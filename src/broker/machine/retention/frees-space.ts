@@ -1,7 +1,7 @@
 /**
- * Which commands lead to less on the disks. They are all that the log takes when nearly nothing of the reserve is left, so
- * everything that a round of retention proposes must be among them: one that is refused ends the round before the floor
- * has risen.
+ * The commands that help to free disk space. The log accepts only these when the disk reserve is nearly exhausted, so
+ * they must include everything that a retention round proposes: a refused command ends the round before the floor has
+ * risen.
  */
 import { ACCESS_KINDS } from '../access/access-codec.ts'
 import { CLUSTER_KINDS } from '../cluster/cluster-codec.ts'
@@ -16,16 +16,16 @@ const FREEING: ReadonlySet<number> = new Set([
   COMMAND_KINDS.moveTransactions,
   // Deletion by age resumes only after the grace period is recorded.
   COMMAND_KINDS.setGrace,
-  // Retention rolls back what is parked too long, and ends timers whose topic is gone.
+  // Retention rolls back transactions that are parked too long, and drops timers whose topic was deleted.
   COMMAND_KINDS.endTransaction,
   COMMAND_KINDS.fire,
-  // What is deleted need not be moved up.
+  // Deleted data need not be moved up.
   COMMAND_KINDS.deleteTopic,
   COMMAND_KINDS.deleteGroup,
   COMMAND_KINDS.bulkStep,
-  // Ledgers are moved up from a level on.
+  // Moving ledgers up requires a minimum format level.
   COMMAND_KINDS.activate,
-  // An operator must be able to get in to free space, and to lock out the client that fills the disks.
+  // An operator must be able to log in to free space, and to lock out the client that fills the disks.
   ...Object.values(ACCESS_KINDS),
   // A full group must still be able to join a new one and move its traffic there.
   ...Object.values(CLUSTER_KINDS),
@@ -36,7 +36,7 @@ const FREEING: ReadonlySet<number> = new Set([
   69,
 ])
 
-/** Whether the command, an encoded one, is taken for the sake of the room that it makes. */
+/** Whether the encoded command is accepted on a full disk. */
 export function freesSpace({ chunks: [head] }: { readonly chunks: readonly Uint8Array[] }): boolean {
   return FREEING.has(head?.[0] ?? 0)
 }

@@ -16,7 +16,7 @@ import { ROW_VERSION, startKey, TABLE_GRACE } from '../rows/tables.ts'
 export interface Grace {
   /** The value of `pausedMs` that the decision covers. */
   readonly reviewedPausedMs: number
-  /** When expiry resumes, in log time without pauses: a further outage does not use the grace period up. */
+  /** When expiry resumes, in led time, so a further outage does not consume the grace period. */
   readonly endsAt: number
 }
 
@@ -31,7 +31,7 @@ export function unreviewedOutageMs(grace: Grace, pausedMs: number): number {
   return outageMs >= OUTAGE_MS_MIN ? outageMs : 0
 }
 
-/** Whether nothing may be deleted by age after `ledNow` with a leader and `pausedMs` without one. */
+/** Whether deletion by age is suspended at led time `ledNow`, after `pausedMs` without a leader. */
 export function isExpirySuspended(grace: Grace, ledNow: number, pausedMs: number): boolean {
   return unreviewedOutageMs(grace, pausedMs) > 0 || ledNow < grace.endsAt
 }

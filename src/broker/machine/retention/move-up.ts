@@ -1,6 +1,6 @@
 /**
- * Messages that are needed for longer than the log's segments they stand in: their bytes are appended once
- * more, and the queue's pointer leads to the new place from the same entry on.
+ * Moves up messages that are needed for longer than their log segments are kept. Their bytes are appended again, and
+ * the same entry switches the queue's pointer to the new copy.
  */
 import type { LogPosition, QueueOffset } from '../../../base/brand.ts'
 import { MOVED_ITEM_BYTES } from '../codec/command-encode.ts'
@@ -13,7 +13,7 @@ import { readStoredHeader } from '../queue/stored-message.ts'
 
 const DONE: Reply = { type: 'done' }
 
-/** `bodyPosition` is where the command's body stands in the log. What changed since it was read is passed over. */
+/** `bodyPosition` is the log position of the command's body. Items that changed since they were read are skipped. */
 export function moveUp(state: MachineState, command: MoveUp, bodyPosition: number): Reply {
   let position = bodyPosition + 4 + MOVED_ITEM_BYTES * command.items.length
   for (const item of command.items) {
@@ -45,7 +45,7 @@ function moveItem(state: MachineState, item: MovedItem, position: LogPosition): 
   state.rows.touch(moved)
 }
 
-/** The places that groups have in a queue. Looks at all groups. */
+/** The positions of all groups in a queue. Scans every group. */
 export function* consumersOf(state: MachineState, queue: Queue): Generator<Consumer> {
   for (const group of state.groups.byId.values()) {
     const consumer = group.consumers.get(queue.queue)
@@ -53,7 +53,7 @@ export function* consumersOf(state: MachineState, queue: Queue): Generator<Consu
   }
 }
 
-/** The queue reaches back to the message, or a group has it in flight or parked. */
+/** Whether the message is at or above the queue's minimum, or a group has it in flight or parked. */
 function isNeeded(queue: Queue, offset: QueueOffset, consumers: Iterable<Consumer>): boolean {
   if (offset >= queue.minOffset) return true
   for (const { inFlight, stranded } of consumers)
@@ -62,8 +62,8 @@ function isNeeded(queue: Queue, offset: QueueOffset, consumers: Iterable<Consume
 }
 
 /**
- * Deletes the rows of those messages that are not needed any more. Called whenever a need ends, for all messages
- * together whose need ends at once: then all groups are looked at once.
+ * Deletes the moved rows of those messages that are no longer needed. Call it whenever a message may have become
+ * unneeded, with all such offsets together, so that the groups are scanned only once.
  */
 export function forgetMoved(state: MachineState, queue: Queue, offsets: Iterable<QueueOffset>): void {
   if (queue.moved.size === 0) return
@@ -79,7 +79,7 @@ export function forgetMoved(state: MachineState, queue: Queue, offsets: Iterable
   }
 }
 
-/** Deletes all rows of a queue, which is deleted itself. */
+/** Deletes all moved rows of a queue that is being deleted. */
 export function forgetAllMoved(state: MachineState, queue: Queue): void {
   for (const moved of queue.moved.values()) {
     state.movedBytes -= moved.size

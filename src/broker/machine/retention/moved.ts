@@ -1,6 +1,6 @@
 /**
- * A message that was moved up: its queue's page leads to a place below the floor, this row to the new one. It
- * stays while the queue reaches back to the message or a group has it in flight or parked.
+ * A message that was moved up. Its queue's page still points to the old position, and this row to the new one. The row
+ * exists while the message is at or above the queue's minimum, or a group has it in flight or parked.
  *
  * Moved row: u8 version, u64 position, u32 size, u32 tag CRC-32.
  */
@@ -26,7 +26,7 @@ export class Moved extends Row implements Pointer {
     this.tagHash = pointer.tagHash
   }
 
-  /** Without what makes it a row. */
+  /** A plain copy of the pointer fields. */
   pointer(): Pointer {
     return { position: this.position, size: this.size, tagHash: this.tagHash }
   }

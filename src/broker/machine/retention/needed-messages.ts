@@ -1,6 +1,6 @@
 /**
- * What groups still need of messages that retention passes: in flight or parked before the minimum of their queue. The
- * leader has it appended again; what is not ends with the floor.
+ * The trimmed messages that groups still need: those in flight or parked below their queue's minimum. The leader moves
+ * them up. Any that it does not move are dropped when the floor passes them.
  */
 import type { Millis, QueueOffset } from '../../../base/brand.ts'
 import type { GroupId } from '../commands.ts'
@@ -11,9 +11,9 @@ import type { MachineState } from '../state.ts'
 import { DEAD_LETTER_PREFIX, isDeadLetterTopic, isRetryTopic, RETRY_PREFIX } from '../catalog/topics.ts'
 
 /**
- * First what is in flight, then what is parked. A message that several groups need comes several times. What could be
- * handed out before `since` (time in which somebody led) and was not is left out, as any message is that nobody came for: else a consumer that died
- * with a message, and never comes back, would keep it for good. With `groupId`, only what that group needs.
+ * Yields in-flight messages, then parked ones, once for each group that needs them. Messages that have been deliverable
+ * since before `since` (in led time) are omitted and expire like any other unconsumed message; otherwise a consumer
+ * that crashed and never returned would retain them forever. `groupId` restricts the result to one group.
  */
 export function* neededMessages(
   state: MachineState,
@@ -36,7 +36,7 @@ export function* neededMessages(
   }
 }
 
-/** What is parked before the minimum in lanes that could go on before `since`. */
+/** The stranded messages in lanes that have been ready to deliver since before `since`. */
 function leftInLanes({ book, queue }: Consumer, since: Millis): ReadonlySet<QueueOffset> {
   const left = new Set<QueueOffset>()
   for (const lane of book?.lanes.values() ?? []) {

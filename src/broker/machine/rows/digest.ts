@@ -1,7 +1,7 @@
 /**
- * The digest of a machine's state: two 32-bit sums over all rows. A sum can be kept up to date row by row
- * and does not depend on the order of rows. Each row counts with its CRC-32 sent through a non-linear mix,
- * since the CRC is linear: without the mix, values swapped between two rows would cancel out.
+ * The digest of a machine's state: two 32-bit sums over all rows. A sum can be updated incrementally and does not
+ * depend on row order. Each row contributes its CRC-32 passed through a non-linear mix. The CRC is linear, so without
+ * the mix, values swapped between two rows would cancel out.
  */
 import { crc32 } from '../../../base/crc32.ts'
 
@@ -10,7 +10,7 @@ export function rowCrc(key: Uint8Array, value: Uint8Array): number {
   return crc32(value, crc32(key))
 }
 
-/** What a row adds to the first sum (the finaliser of MurmurHash3). */
+/** A row's contribution to the first sum (the finaliser of MurmurHash3). */
 export function laneA(crc: number): number {
   let h = crc ^ 0x2545f491
   h = Math.imul(h ^ (h >>> 16), 0x85ebca6b)
@@ -18,7 +18,7 @@ export function laneA(crc: number): number {
   return (h ^ (h >>> 16)) >>> 0
 }
 
-/** What a row of `length` bytes adds to the second sum (the finaliser lowbias32, which mixes differently). */
+/** A row's contribution to the second sum (the finaliser lowbias32, which mixes differently). `length` is in bytes. */
 export function laneB(crc: number, length: number): number {
   let h = ((crc << 15) | (crc >>> 17)) ^ Math.imul(length, 0x9e3779b1)
   h = Math.imul(h ^ (h >>> 16), 0x7feb352d)
@@ -36,7 +36,7 @@ export class DigestSum {
   a = 0
   b = 0
 
-  /** Adds what a change of one row brings: new lanes minus old lanes. */
+  /** Applies the change of one row: its new contributions minus its old ones. */
   move(deltaA: number, deltaB: number): void {
     this.a = (this.a + deltaA) >>> 0
     this.b = (this.b + deltaB) >>> 0

@@ -1,6 +1,6 @@
 /**
- * Reads the rows of topics, queues, groups, consumers and claims back into objects. Each function throws
- * `BytesError` for a row that does not fit, before it has changed anything.
+ * Loads the rows of topics, queues, groups, consumers and claims into objects. Each function throws `BytesError` for
+ * an invalid row before it changes anything.
  */
 import type { LogPosition, Millis, QueueOffset } from '../../../base/brand.ts'
 import { BytesError, Reader } from '../../../base/bytes.ts'
@@ -39,21 +39,21 @@ import { ClassicGroup } from '../classic/classic-group.ts'
 const KEY_START = 2
 const VALUE_START = 1
 
-/** A row as it was found. */
+/** A row as read from a table. */
 export interface FoundRow {
   readonly key: Uint8Array
   readonly value: Uint8Array
 }
 
-/** Where rows go. Queues stand apart until their topic is read. */
+/** The destination of loaded rows. Queues are kept separately until their topic is loaded. */
 export interface RowSink {
   readonly state: MachineState
   readonly queues: Map<QueueNumber, Queue>
-  /** Rows about single messages are checked and counted for the digest, but get no objects. */
+  /** Per-message rows are checked and added to the digest, but no objects are built for them. */
   readonly isDryRun: boolean
 }
 
-/** Reads a queue row. Its topic comes later. */
+/** Reads a queue row. Its topic is loaded later. */
 export function readQueue(sink: RowSink, row: FoundRow): void {
   const key = new Reader(row.key, KEY_START)
   const value = new Reader(row.value, VALUE_START)
@@ -65,7 +65,7 @@ export function readQueue(sink: RowSink, row: FoundRow): void {
   sink.state.rows.restore(queue, row.key, row.value)
 }
 
-/** Reads a topic row. All queues are read. */
+/** Reads a topic row. All queues must be loaded. */
 export function readTopic(sink: RowSink, row: FoundRow): void {
   const { state, queues } = sink
   const key = new Reader(row.key, KEY_START)
@@ -97,7 +97,7 @@ export function readTopic(sink: RowSink, row: FoundRow): void {
   state.rows.restore(topic, row.key, row.value)
 }
 
-/** Reads a group row. All topics are read. */
+/** Reads a group row. All topics must be loaded. */
 export function readGroup({ state }: RowSink, row: FoundRow): void {
   const key = new Reader(row.key, KEY_START)
   const value = new Reader(row.value)
@@ -125,7 +125,7 @@ export function readGroup({ state }: RowSink, row: FoundRow): void {
   state.rows.restore(group, row.key, row.value)
 }
 
-/** Reads a consumer row. All groups and queues are read. */
+/** Reads a consumer row. All groups and queues must be loaded. */
 export function readConsumer({ state }: RowSink, row: FoundRow): void {
   const key = new Reader(row.key, KEY_START)
   const value = new Reader(row.value)
@@ -141,7 +141,7 @@ export function readConsumer({ state }: RowSink, row: FoundRow): void {
   state.rows.restore(consumer, row.key, row.value)
 }
 
-/** Reads a claim row. All consumers are read, and smaller offsets of the same queue. */
+/** Reads a claim row. All consumers, and the queue's claims with lower offsets, must be loaded. */
 export function readClaim({ state, isDryRun }: RowSink, row: FoundRow): void {
   const key = new Reader(row.key, KEY_START)
   const value = new Reader(row.value)
@@ -185,7 +185,7 @@ export function readClaim({ state, isDryRun }: RowSink, row: FoundRow): void {
   state.rows.restore(claim, row.key, row.value)
 }
 
-/** Reads a page of parked messages. All consumers are read, and pages of the same lane with smaller numbers. */
+/** Reads a page of parked messages. All consumers, and the lane's pages with lower numbers, must be loaded. */
 export function readParked({ state, isDryRun }: RowSink, row: FoundRow): void {
   const key = new Reader(row.key, KEY_START)
   const value = new Reader(row.value, VALUE_START)
@@ -209,7 +209,7 @@ export function readParked({ state, isDryRun }: RowSink, row: FoundRow): void {
   state.rows.restore(page, row.key, row.value)
 }
 
-/** Puts lanes in order and lists them. All rows are read. */
+/** Sorts and schedules the lanes. All claims and parked messages must be loaded. */
 export function finishLanes({ state }: RowSink): void {
   for (const group of state.groups.byId.values()) {
     for (const book of group.books()) {
@@ -224,7 +224,7 @@ export function finishLanes({ state }: RowSink): void {
   }
 }
 
-/** Reads the row of a message that was moved up. All queues are read. */
+/** Reads the row of a message that was moved up. All queues must be loaded. */
 export function readMoved({ state, isDryRun }: RowSink, row: FoundRow): void {
   const key = new Reader(row.key, KEY_START)
   const value = new Reader(row.value, VALUE_START)
@@ -241,7 +241,7 @@ export function readMoved({ state, isDryRun }: RowSink, row: FoundRow): void {
 }
 
 /**
- * Reads the row of an offset that a group keeps itself. All groups and queues are read. Below `INTEGRITY_LEVEL` an offset can
+ * Reads the row of a client-managed offset. All groups and queues must be loaded. Below `INTEGRITY_LEVEL` an offset can
  * outlive its lite topic; it is loaded like any other, because members that did not restart still hold it.
  */
 export function readPullOffset({ state }: RowSink, row: FoundRow): void {
@@ -264,7 +264,7 @@ export function readPullOffset({ state }: RowSink, row: FoundRow): void {
   state.rows.restore(stored, row.key, row.value)
 }
 
-/** Reads the row of a classic group. All groups are read. */
+/** Reads the row of a classic group. All groups must be loaded. */
 export function readClassicGroup({ state }: RowSink, row: FoundRow): void {
   const classic = ClassicGroup.read(row.key, row.value)
   const group = state.groups.byId.get(classic.groupId)

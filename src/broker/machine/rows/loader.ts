@@ -1,7 +1,6 @@
 /**
- * Rebuilds the state from its rows. Rows come from a disk: anything may be wrong with them. A row that does
- * not fit is reported and left out; the digest is computed over the rows as they are, so that any change of
- * a byte shows.
+ * Rebuilds the state from its rows. Rows come from a disk and may be corrupt in any way. An invalid row is reported
+ * and skipped. The digest is computed over the rows as found, so that any changed byte is detected.
  */
 import { BytesError, Reader } from '../../../base/bytes.ts'
 import { messageOf } from '../../../base/errors.ts'
@@ -112,7 +111,7 @@ const STEP_ROWS = 2_048
 /** Work that can be paused between its steps. */
 type Steps<Result = void> = Generator<undefined, Result, undefined>
 
-/** What came out of the rows. */
+/** The result of loading. */
 export interface LoadedState {
   readonly state: MachineState
   readonly meta: Meta
@@ -121,7 +120,7 @@ export interface LoadedState {
   readonly problems: readonly string[]
 }
 
-/** Takes rows in any order, then builds the state once. */
+/** Accepts rows in any order, then builds the state once. */
 export class StateLoader {
   readonly #state: MachineState
   readonly #meta = new Meta()
@@ -135,8 +134,9 @@ export class StateLoader {
   #count = 0
 
   /**
-   * `makePart` makes another machine in the same log, whose rows are among those to come. A dry run finds the same problems
-   * and the same digest, but builds neither the deduplication window nor the messages that groups hold: its state is unusable.
+   * `makePart` creates another machine in the same log, whose rows are loaded with these. A dry run finds the same
+   * problems and the same digest, but builds neither the deduplication window nor the per-message state of groups, so
+   * its state is unusable.
    */
   constructor(
     sizes: WindowSizes = {},
@@ -149,7 +149,7 @@ export class StateLoader {
     this.#pages = new PageLoader(this.#state)
   }
 
-  /** Takes one row. What is kept of it is copied. Throws `UnknownVersionError` for a newer row. */
+  /** Adds one row. Retained bytes are copied. Throws `UnknownVersionError` for a row of a newer version. */
   add(key: Uint8Array, value: Uint8Array): void {
     this.#count++
     if (this.#state.timers.restore(key, value)) return
@@ -166,7 +166,7 @@ export class StateLoader {
     })
   }
 
-  /** Takes a summary in place of its pages. */
+  /** Adds a summary instead of the pages that it covers. */
   addSummary(summary: PageSummary): void {
     this.#pages.addSummary(summary)
   }
@@ -191,7 +191,7 @@ export class StateLoader {
     }
   }
 
-  /** As `finish`, in steps. */
+  /** Like `finish`, but in steps. */
   *build(): Steps<LoadedState> {
     const state = this.#state
     const meta = this.#loadMeta()
@@ -208,7 +208,7 @@ export class StateLoader {
     yield* this.#each(TABLE_AUTOMATIC_GROUP, ({ key, value }) => readAutomaticGroup(state, key, value))
     findRetryTopics(state)
     yield* this.#each(TABLE_CONSUMER, (row) => readConsumer(sink, row))
-    // Messages in flight are kept in the order of their offsets, whatever order the rows came in.
+    // In-flight messages must be inserted in offset order, whatever order the rows arrived in.
     yield* this.#eachSorted(TABLE_CLAIM, (row) => readClaim(sink, row))
     yield* this.#each(TABLE_MOVED, (row) => readMoved(sink, row))
     yield* this.#each(TABLE_PULL_OFFSET, (row) => readPullOffset(sink, row))
@@ -304,7 +304,7 @@ export class StateLoader {
     }
   }
 
-  /** Runs `read`. A row that does not fit is a problem and counts for the digest as it is. */
+  /** Runs `read`. An invalid row is reported as a problem and added to the digest as found. */
   #attempt(row: FoundRow, read: () => void): void {
     try {
       read()

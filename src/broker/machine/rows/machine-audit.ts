@@ -1,6 +1,6 @@
 /**
  * Verifies rows against the checksums that the machine keeps for its digest. Three tables are read at run time: queue
- * pages, timers and the pages of the machine's part. All other rows are read only as a whole, and verified by the digest.
+ * pages, timers and the pages of the machine's part. All other rows are loaded together and verified by the digest.
  */
 import { assert, broken } from '../../../base/assert.ts'
 import type { Millis } from '../../../base/brand.ts'
@@ -21,7 +21,7 @@ import {
 } from './tables.ts'
 import { readTimer, timerRowKey } from '../timer/timers.ts'
 
-/** Behind the core of the meta row (meta.ts): two sums, a count, that many digests with their indexes, a CRC-32. */
+/** The meta row after its core (meta.ts): two sums, a count, that many digests with their indexes, a CRC-32. */
 const META_TAIL_BYTES = 16
 const META_DIGEST_BYTES = 16
 
@@ -39,7 +39,7 @@ export class MachineAudit implements RowAudit {
     if (key[1] === TABLE_TIMER) return this.#checkTimer(key, value)
     const expected = this.#pageSum(key)
     if (expected === undefined) return 'obsolete'
-    // The lane is a bijection of the CRC-32.
+    // `laneA` is a bijection of the CRC-32.
     return value !== undefined && laneA(rowCrc(key, value)) === expected ? 'intact' : 'mismatch'
   }
 
@@ -73,7 +73,7 @@ function* rangesOf(counts: readonly DueCount[]): Generator<RangeCount, undefined
   for (const { startMs, endMs, count } of counts) yield { start: keyAt(startMs), end: keyAt(endMs), count }
 }
 
-/** The digest of the machine's rows, which come in key order, without building a machine. */
+/** Computes the digest of the machine's rows without building a machine. Rows must arrive in key order. */
 export class MachineDigester implements RowDigester {
   readonly #sum = new DigestSum()
   #meta: { readonly key: Uint8Array; readonly value: Uint8Array } | undefined
@@ -94,7 +94,7 @@ export class MachineDigester implements RowDigester {
     return index === 0 ? this.#count === 0 : this.digest() === digest
   }
 
-  /** The digest that the meta row records, if the rows add up to it. This holds for row versions that are not known, too. */
+  /** The digest that the meta row records, if the rows add up to it. It also works for unknown row versions. */
   digest(): string | undefined {
     if (this.#meta === undefined) return undefined
     const { key, value } = this.#meta

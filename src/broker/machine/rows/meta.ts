@@ -1,9 +1,9 @@
 /**
- * The one row about the machine as a whole. Its core counts for the digest like a row; the digest itself
- * and the checkpoints behind it do not, so that they have a checksum of their own.
+ * The single row that describes the machine as a whole. Its core counts toward the digest like any row. The digest
+ * itself and the checkpoints after it do not, so the row has its own checksum.
  *
- *   0  u8   version: 1, 2 once a floor rises, 3 above the first level of formats, 4 once nobody led for a while,
- *           5 once log time was set back
+ *   0  u8   version: 1; 2 once the floor has risen; 3 above the first format level; 4 once there was time without a
+ *           leader; 5 once log time was set back
  *   1  u8   0, u16 0
  *   4  u64  applied index
  *  12  u64  log time
@@ -12,16 +12,16 @@
  *  28  u32  next queue number
  *  32  u64  dedupe ring: head
  *  40  u64  dedupe ring: tail
- *  48  u64  messages with the identity of another and another body
+ *  48  u64  conflicts: messages with the identity of an earlier one but a different body
  *  56  u64  request ring: head
  *  64  u64  request ring: tail
  *  72  u64  floor, u64 rising floor: from version 2 on
- *  88  u32  level of formats: from version 3 on
- *  92  u64  how much of log time nobody led: from version 4 on
- * 100  u64  how far log time was set back, u64 its peak before, u64 the next timer id then: in version 5
+ *  88  u32  format level: from version 3 on
+ *  92  u64  total log time without a leader: from version 4 on
+ * 100  u64  total set-back of log time, u64 its earlier peak, u64 the next timer id at that point: in version 5
  *   .       end of the core; u32 and u32: the digest's sums
  *   .  u32  count of checkpoints; each: u64 index, u32 and u32 sums
- *   .  u32  CRC-32 of all before
+ *   .  u32  CRC-32 of all preceding bytes
  */
 import type { LogIndex, LogPosition, Millis } from '../../../base/brand.ts'
 import { BytesError, Reader, Writer } from '../../../base/bytes.ts'
@@ -56,7 +56,7 @@ export interface Checkpoint {
   readonly b: number
 }
 
-/** What the row holds beside the state. */
+/** The fields of the row that are not loaded directly into the state. */
 export interface SavedMeta {
   readonly a: number
   readonly b: number
@@ -71,13 +71,13 @@ export interface RingEnds {
   readonly tail: number
 }
 
-/** Keeps the row's part in the digest and the checkpoints. */
+/** Tracks the row's contribution to the digest, and the checkpoints. */
 export class Meta {
   #laneA = 0
   #laneB = 0
   #checkpoints: Checkpoint[] = []
 
-  /** Brings the digest up to date with the core. All other rows are settled before. */
+  /** Updates the digest with the core. All other rows must be settled first. */
   settle(state: MachineState): void {
     const writer = new Writer(2 + CORE_BYTES_MAX)
     startKey(writer, TABLE_META)
@@ -94,7 +94,7 @@ export class Meta {
     this.#laneB = b
   }
 
-  /** Notes the digest at the applied index, which is settled. */
+  /** Records the digest at the applied index. The state must be settled. */
   addCheckpoint(state: MachineState): void {
     const { a, b } = state.rows.digest
     this.#checkpoints.push({ index: state.appliedIndex, a, b })
@@ -106,7 +106,7 @@ export class Meta {
     return this.#checkpoints.map(({ index, a, b }) => ({ index, digest: digestText(a, b) }))
   }
 
-  /** The row. Everything is settled. */
+  /** Encodes the row. The state must be settled. */
   row(state: MachineState): KvWrite {
     const { a, b } = state.rows.digest
     const writer = new Writer(CORE_BYTES_MAX + 16 + 16 * this.#checkpoints.length)
@@ -175,7 +175,7 @@ function writeCore(into: Writer, state: MachineState): void {
     into.uint64(state.setBackMs).uint64(state.peak.timeMs).uint64(state.peak.nextTimerId)
 }
 
-/** The oldest version that can say it. */
+/** The oldest version that can represent the state. */
 function versionOf({ level, rising, pausedMs, setBackMs }: MachineState): number {
   if (setBackMs > 0) return META_SET_BACK_VERSION
   if (pausedMs > 0) return META_PAUSES_VERSION

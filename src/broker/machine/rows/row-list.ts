@@ -1,4 +1,4 @@
-/** The rows of one table while they wait to be loaded. They are packed, because an object for each would be several times as large. */
+/** Buffers the rows of one table until they are loaded. They are packed, as objects would be several times larger. */
 import { Reader, Writer } from '../../../base/bytes.ts'
 import type { FoundRow } from './load-rows.ts'
 

@@ -1,9 +1,9 @@
 /**
- * The rows of the machine: which of them changed, what each adds to the digest, and what the next drain
- * hands out. Rows are encoded only here, never within an entry.
+ * Tracks the machine's rows: which have changed, what each contributes to the digest, and which writes the next drain
+ * returns. Rows are encoded only here, and never while an entry is being applied.
  *
- * Promises: at most one write a key between two `take` calls; a row that came and went in between never
- * shows; the digest depends on the state alone and not on when `settle` or `take` were called.
+ * Guarantees: there is at most one write per key between two `take` calls; a row that is created and deleted in between
+ * is never written; the digest depends only on the state, not on when `settle` or `take` were called.
  */
 import { Writer } from '../../../base/bytes.ts'
 import { crc32 } from '../../../base/crc32.ts'
@@ -11,34 +11,34 @@ import { DEFERRED_DELETES_MAX, UNSETTLED_ROWS_MAX } from '../../../base/limits.t
 import type { KvWrite } from '../../../base/ports.ts'
 import { DigestSum, laneA, laneB } from './digest.ts'
 
-/** Rows are encoded one behind the other into buffers of this size: one for each would cost more than to write it. */
+/** Rows are encoded into shared buffers of this size, because allocating one per row costs more than encoding it. */
 const BUFFER_BYTES = 64 * 1024
-/** About how long a key is. */
+/** The approximate length of a key. */
 const KEY_BYTES = 24
 
-/** Something that is kept as one row of a table. */
+/** An object that is stored as one row of a table. */
 export abstract class Row {
-  /** What the row adds to the digest now. 0 before it is first settled. */
+  /** The row's current contribution to the digest; 0 until it is first settled. */
   laneA = 0
   laneB = 0
-  /** The table has the row, or had it and waits for its deletion. */
+  /** The row exists in the table, possibly with a pending deletion. */
   saved = false
-  /** The row stands in the list of changed rows. */
+  /** The row is in the list of changed rows. */
   changed = false
-  /** The row is deleted for good. */
+  /** The row is permanently deleted. */
   gone = false
-  /** Where the row's write stands in the list of those to hand out, -1 without one. */
+  /** The index of the row's pending write; -1 without one. */
   pendingAt = -1
 
-  /** About how many bytes key and value take. */
+  /** The approximate size of key and value in bytes. */
   abstract sizeHint(): number
   abstract writeKey(into: Writer): void
   abstract writeValue(into: Writer): void
 
-  /** Hears how the row's part in the digest changed. */
+  /** Called when the row's contribution to the digest changes. */
   lanesMoved(_deltaA: number, _deltaB: number): void {}
 
-  /** Hears that what it holds now was handed out to be written. */
+  /** Called when `take` has returned the row's current content for writing. */
   handedOut(): void {}
 }
 
@@ -57,42 +57,42 @@ export class RowLedger {
   readonly #deferred = new Set<Iterator<Uint8Array, undefined>>()
   #writer = new Writer(BUFFER_BYTES)
 
-  /** Whether the next `take` should come at once. */
+  /** Whether `take` should be called immediately. */
   get isDrainDue(): boolean {
     return this.#isDrainDue
   }
 
-  /** Whether `take` has deletions to hand out even if no row changes. */
+  /** Whether `take` has deletions to return even if no row changes. */
   get hasDeferredDeletes(): boolean {
     return this.#deferred.size > 0
   }
 
-  /** Many rows have changed and more will follow: they should not accumulate into one write. */
+  /** Asks for an early drain when many rows have changed and more will follow, to avoid one very large write. */
   requestDrain(): void {
     this.#isDrainDue = true
   }
 
-  /** Until the next `take`, rows may come under the keys of rows that were removed. */
+  /** Declares that, until the next `take`, new rows may reuse the keys of removed rows. */
   expectKeysAgain(): void {
     this.#keysComeAgain = true
   }
 
-  /** The row is new or has another value. */
+  /** Marks a row as new or changed. */
   touch(row: Row): void {
     if (row.changed) return
     row.changed = true
     this.#changed.push(row)
   }
 
-  /** The row is deleted and never used again. */
+  /** Deletes a row. The object must not be used again. */
   remove(row: Row): void {
     row.gone = true
     this.touch(row)
   }
 
   /**
-   * Deletes rows of which most have no object any more. `sum` is what all of them add to the digest; `unwritten` holds
-   * at least those that still wait to be written.
+   * Deletes rows, most of which no longer have an object. `sum` is their total contribution to the digest. `unwritten`
+   * must include those that have not been written yet.
    */
   removeMany(sum: DigestSum, unwritten: Iterable<Row>, keys: readonly Uint8Array[]): void {
     this.digest.move(-sum.a, -sum.b)
@@ -105,14 +105,14 @@ export class RowLedger {
   }
 
   /**
-   * Deletes rows that no longer count for the digest, at most `DEFERRED_DELETES_MAX` in each `take`. Their keys are never
-   * used again. Whoever reads the tables must recognise such rows, and after a restart must pass them here again.
+   * Deletes rows that no longer count toward the digest, at most `DEFERRED_DELETES_MAX` per `take`. Their keys are
+   * never reused. Readers of the tables must recognise such rows, and pass them here again after a restart.
    */
   deleteLater(keys: Iterator<Uint8Array, undefined>): void {
     this.#deferred.add(keys)
   }
 
-  /** Encodes every changed row and brings the digest up to date. */
+  /** Encodes every changed row and updates the digest. */
   settle(): void {
     const rows = this.#changed
     if (rows.length === 0) return
@@ -124,24 +124,24 @@ export class RowLedger {
     }
   }
 
-  /** Settles if so many rows have changed that a later `settle` would stall the member. */
+  /** Settles early if enough rows have changed that a later `settle` would stall the member. */
   settleIfMany(): void {
     if (this.#changed.length >= UNSETTLED_ROWS_MAX) this.settle()
   }
 
-  /** Takes over a row that was read from a table. */
+  /** Registers a row that was loaded from a table. */
   restore(row: Row, key: Uint8Array, value: Uint8Array): void {
     const crc = crc32(value, crc32(key))
     row.saved = true
     this.#moveLanes(row, laneA(crc), laneB(crc, key.byteLength + value.byteLength))
   }
 
-  /** Counts a row that was read from a table and has no object. */
+  /** Adds loaded rows that have no object to the digest. */
   restoreSum(sum: DigestSum): void {
     this.digest.move(sum.a, sum.b)
   }
 
-  /** Settles and hands out all writes since the last call. */
+  /** Settles, and returns all writes since the last call. */
   take(): KvWrite[] {
     this.settle()
     const writes: KvWrite[] = []
@@ -197,7 +197,7 @@ export class RowLedger {
     }
   }
 
-  /** A writer with room for about so many bytes more. */
+  /** A writer with room for about `bytes` more bytes. */
   #room(bytes: number): Writer {
     const isFull = this.#writer.length + bytes > BUFFER_BYTES
     if (isFull) this.#writer = new Writer(Math.max(BUFFER_BYTES, bytes))
@@ -224,7 +224,7 @@ export class RowLedger {
   }
 }
 
-/** Leaves nothing of a row that `removeMany` deletes by its key. */
+/** Resets a row that `removeMany` deletes by its key, so that settling it has no effect. */
 function forget(row: Row): void {
   row.gone = true
   row.saved = false
@@ -232,7 +232,7 @@ function forget(row: Row): void {
   row.laneB = 0
 }
 
-/** A key that was written more than once: what was written last counts. */
+/** Keeps only the last write to each key. */
 function lastOfEachKey(writes: readonly KvWrite[]): KvWrite[] {
   const byKey = new Map<string, KvWrite>()
   for (const write of writes) byKey.set(String.fromCharCode(...write.key), write)

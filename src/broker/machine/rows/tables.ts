@@ -1,38 +1,38 @@
 /**
- * The keys of the machine's rows and the versions of their values. All numbers are big-endian, so that rows
- * of one queue stand together in the order of their offsets.
+ * The keys of the machine's rows and the versions of their values. All numbers are big-endian, so the rows of one
+ * queue are adjacent and in offset order.
  *
  *   u8 0x6d, u8 table, then
- *     1 meta       nothing
- *     2 topic      u32 topic id
- *     3 group      u32 group id
- *     4 queue      u32 queue number
- *     5 page       u32 queue number, u64 page number    128 pointers of a consume queue
- *     6 consumer   u32 group id, u32 queue number       a group's cursor in a queue
- *     7 claim      u32 group id, u32 queue number, u64 offset
- *     8 dedupe     u64 page number                      128 remembered messages
- *     9 request    u64 page number                      128 remembered requests
- *    10 moved      u32 queue number, u64 offset         a message that was moved above the floor
- *    11 parked     u32 group id, u32 topic id, u64 lane, u64 page number    messages that wait for their turn
- *    14 timer      u64 due time, u64 timer id          a message that waits for its time
- *    15 timer ends nothing                            the number of the next timer
- *    21 pull       u32 group id, u32 queue number       an offset that a group keeps itself
- *    18 transaction  u64 transaction                    an open transaction
- *    19 ended      u64 page number                      128 remembered ends of transactions
- *    20 ended ends  nothing                             where the ring of ends begins and ends
- *    24 forward    u32 topic id, u32 topic id of the other   a topic that is forwarded to another
- *    28 lite topic    u32 topic id, u32 queue number      a light topic inside a topic of type LITE
- *    29 lite subscription  u32 group id, 8 client         the lite topics that a client reads
- *    55 bulk operation  nothing                          the deletion or offset reset that is running
- *    56 deleted topics  u32 group id                     topics that were deleted while the group read them
- *    58 grace      nothing                              the grace period after an outage
- *    59 loss       u32 group id                         what retention removed unconsumed
- *    60 user       name                                 a user with its secrets and policy entries
- *    61 broker group  name                               a broker group of the cluster
- *    62 placement  u32 topic id                         the groups that take a topic's ordered messages
- *    63 classic group  u32 group id                     protocol, members, subscriptions and queue locks
- *    81 automatic group  u32 group id                   a group that a client created, and its last use
- *    83 lease      name                                 a deadline in time with a leader
+ *     1 meta               nothing
+ *     2 topic              u32 topic id
+ *     3 group              u32 group id
+ *     4 queue              u32 queue number
+ *     5 page               u32 queue number, u64 page number    128 pointers of a consume queue
+ *     6 consumer           u32 group id, u32 queue number       a group's cursor in a queue
+ *     7 claim              u32 group id, u32 queue number, u64 offset
+ *     8 dedupe             u64 page number                      128 messages of the deduplication window
+ *     9 request            u64 page number                      128 requests of the request window
+ *    10 moved              u32 queue number, u64 offset         a message that was moved above the floor
+ *    11 parked             u32 group id, u32 topic id, u64 lane, u64 page number    parked FIFO messages
+ *    14 timer              u64 due time, u64 timer id           a pending delayed message
+ *    15 timer ends         nothing                              the next timer id
+ *    18 transaction        u64 transaction                      an open transaction
+ *    19 ended              u64 page number                      128 recently ended transactions
+ *    20 ended ends         nothing                              head and tail of the ring of ended transactions
+ *    21 pull               u32 group id, u32 queue number       a client-managed offset
+ *    24 forward            u32 source topic id, u32 target topic id    a topic that is forwarded to another
+ *    28 lite topic         u32 topic id, u32 queue number       a lite topic within a topic of type LITE
+ *    29 lite subscription  u32 group id, 8 client               the lite topics that a client reads
+ *    55 bulk operation     nothing                              the deletion or offset reset that is running
+ *    56 deleted topics     u32 group id                         topics that were deleted while the group read them
+ *    58 grace              nothing                              the grace period after an outage
+ *    59 loss               u32 group id                         counts of messages that retention removed unconsumed
+ *    60 user               name                                 a user with its secrets and policy entries
+ *    61 broker group       name                                 a broker group of the cluster
+ *    62 placement          u32 topic id                         the groups that take a topic's ordered messages
+ *    63 classic group      u32 group id                         protocol, members, subscriptions and queue locks
+ *    81 automatic group    u32 group id                         a group that a client created, and its last use
+ *    83 lease              name                                 a deadline in led time
  *
  * Every value starts with a u8 version.
  */
@@ -85,7 +85,7 @@ export function startKey(into: Writer, table: number): Writer {
   return into.uint8(FIRST_BYTE).uint8(table)
 }
 
-/** Reads the start of a key and returns the table. Throws `BytesError` for a key that is not ours. */
+/** Reads the start of a key and returns the table. Throws `BytesError` for a key outside the machine's range. */
 export function readTable(key: Reader): number {
   if (key.uint8() !== FIRST_BYTE) throw new BytesError('the key is not of the machine')
   return key.uint8()
@@ -93,11 +93,11 @@ export function readTable(key: Reader): number {
 
 /** The version of a meta row that holds the floor. */
 export const META_FLOOR_VERSION = 2
-/** The version of a meta row that holds the level of formats as well. */
+/** The version of a meta row that also holds the format level. */
 export const META_LEVEL_VERSION = 3
-/** The version of a meta row that also says how long nobody led. */
+/** The version of a meta row that also holds the time without a leader. */
 export const META_PAUSES_VERSION = 4
-/** The meta row once log time was set back. */
+/** The version of a meta row that also records that log time was set back. */
 export const META_SET_BACK_VERSION = 5
 /** The version of a topic row that holds permission and retention. */
 export const TOPIC_RULES_VERSION = 2
@@ -109,7 +109,7 @@ export const GROUP_POLICY_VERSION = 2
 export const GROUP_ATTRIBUTES_VERSION = 3
 /** The version of a page that holds a FIFO message. */
 export const PAGE_ORDER_VERSION = 2
-/** The version of a claim row of a fifo group, which knows its place in the order. */
+/** The version of a FIFO group's claim row, which holds its lane and its place in the lane. */
 export const CLAIM_LANE_VERSION = 2
 
 /** The version of a consumer row that was reset or has missed messages. */

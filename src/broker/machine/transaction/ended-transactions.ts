@@ -1,9 +1,9 @@
 /**
- * How transactions ended lately, so that a second end is answered like the first.
+ * The outcomes of recently ended transactions, so that a repeated `endTransaction` gets the original reply.
  *
  * Slot: u32 transaction (2 words), topic id, resolution, queue id, offset (2 words), 0, stamp (2).
- * The ends of the ring are a row of their own: u8 version, u8 0, u16 0, u64 head, u64 tail. It comes with the first
- * transaction that ends.
+ * The ring's head and tail have their own row: u8 version, u8 0, u16 0, u64 head, u64 tail. It is created when the
+ * first transaction ends.
  */
 import type { Millis, QueueOffset } from '../../../base/brand.ts'
 import type { Writer } from '../../../base/bytes.ts'
@@ -22,7 +22,7 @@ const TWO_32 = 0x1_0000_0000
 /** How a transaction ended. */
 export interface EndedTransaction {
   readonly resolution: Resolution
-  /** Where the message of a commit stands. */
+  /** The queue and offset of a committed message. */
   readonly queueId: number
   readonly offset: QueueOffset
 }
@@ -49,7 +49,7 @@ class RingEnds extends Row {
   }
 }
 
-/** Remembers ends by the numbers of their transactions. */
+/** Records outcomes by transaction number. */
 export class EndedTransactions extends SlotWindow {
   readonly ends: Row
   readonly #rows: RowLedger
@@ -106,7 +106,7 @@ export class EndedTransactions extends SlotWindow {
     this.#rows.touch(this.ends)
   }
 
-  /** What is inconsistent: for checks only, it walks. */
+  /** Violated invariants, as sentences. Scans all slots. */
   faults(): string[] {
     const { ring } = this
     if (this.#index.size !== ring.head - ring.tail) return ['the index knows each end of a transaction once']

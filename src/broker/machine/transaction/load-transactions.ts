@@ -1,4 +1,4 @@
-/** Reads the rows of transactions back. Each function throws `BytesError` for a row that does not fit. */
+/** Loads the rows of transactions. Each function throws `BytesError` for an invalid row. */
 import type { LogPosition, Millis } from '../../../base/brand.ts'
 import { BytesError, Reader } from '../../../base/bytes.ts'
 import type { FoundRow } from '../rows/load-rows.ts'
@@ -10,7 +10,7 @@ import { CHOSEN_QUEUE_VERSION } from '../rows/tables.ts'
 const KEY_START = 2
 const VALUE_START = 1
 
-/** Reads the row of an open transaction. All topics are read. */
+/** Reads the row of an open transaction. All topics must be loaded. */
 export function readTransaction(state: MachineState, row: FoundRow): void {
   const key = new Reader(row.key, KEY_START)
   const value = new Reader(row.value, VALUE_START)

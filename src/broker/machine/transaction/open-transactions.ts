@@ -1,9 +1,9 @@
 /**
- * The transactions that nobody has ended yet. Each is the row of a half message: no queue leads to it. It waits for
- * its end, or for the time of its next check; a parked one waits for an operator or a late producer.
+ * The open transactions. Each is a row that points to a half message, which is in no queue. A transaction waits to be
+ * ended or checked; a parked one waits for an operator or a late producer.
  *
- * Transaction row: u8 version, u8 parked, u16 queue id (version 2, else 0), u32 topic id, u64 position, u32 size, u32 tag CRC-32, u32 checks,
- * u64 opened at, u64 due (the next check, or since when it is parked).
+ * Transaction row: u8 version, u8 parked, u16 queue id (version 2, else 0), u32 topic id, u64 position, u32 size,
+ * u32 tag CRC-32, u32 checks, u64 opened at, u64 due (the next check, or when it was parked).
  */
 import { assert } from '../../../base/assert.ts'
 import type { LogPosition, Millis } from '../../../base/brand.ts'
@@ -17,11 +17,10 @@ import { CHOSEN_QUEUE_VERSION, ROW_VERSION, startKey, TABLE_TRANSACTION } from '
 import type { TransactionNumber } from './transaction-commands.ts'
 import type { TransactionView } from '../view.ts'
 
-/** One transaction that is open. */
 export class OpenTransaction extends Row implements Timed, Pointer, TransactionView {
   readonly transaction: TransactionNumber
   readonly topicId: TopicId
-  /** Where the half message stands now. */
+  /** The current log position of the half message. */
   position: LogPosition
   readonly size: number
   readonly tagHash: number
@@ -30,9 +29,9 @@ export class OpenTransaction extends Row implements Timed, Pointer, TransactionV
   parked = false
   /** How many checks reached a producer. */
   checks = 0
-  /** When it is checked next, or since when it is parked. */
+  /** The time of the next check, or the time at which it was parked. */
   dueAt: Millis
-  /** Counts how often it was listed anew: an entry of an earlier turn is old. */
+  /** Incremented whenever it is rescheduled. A heap entry with an earlier value is stale. */
   turn = 0
 
   constructor(
@@ -82,9 +81,9 @@ export class OpenTransaction extends Row implements Timed, Pointer, TransactionV
 export class OpenTransactions {
   readonly topicCounts = new TopicTally()
   readonly byNumber = new Map<TransactionNumber, OpenTransaction>()
-  /** Those to check, by topic. */
+  /** The transactions to check, by topic. */
   readonly #due = new Map<TopicId, ClaimHeap<OpenTransaction>>()
-  /** Of all half messages together. */
+  /** The total size of all half messages. */
   bytes = 0
   parked = 0
 
@@ -92,7 +91,7 @@ export class OpenTransactions {
     return this.byNumber.size
   }
 
-  /** Whether so many more may be opened, with so many bytes. */
+  /** Whether `count` more transactions with `bytes` in total fit the limits. */
   hasRoom(count: number, bytes: number): boolean {
     return this.count + count <= OPEN_TRANSACTIONS_MAX && this.bytes + bytes <= OPEN_TRANSACTION_BYTES_MAX
   }
@@ -106,7 +105,7 @@ export class OpenTransactions {
     else this.#list(open)
   }
 
-  /** It ended. The caller deletes its row. */
+  /** Removes a transaction that has ended. The caller deletes its row. */
   remove(open: OpenTransaction): void {
     this.topicCounts.add(open.topicId, -1)
     assert(this.byNumber.delete(open.transaction), 'a transaction that ends is open')
@@ -115,7 +114,7 @@ export class OpenTransactions {
     open.turn++
   }
 
-  /** A check reached a producer. */
+  /** Records that a check reached a producer. */
   checked(open: OpenTransaction, nextAt: Millis): void {
     assert(!open.parked, 'a parked transaction is not checked')
     open.checks++
@@ -123,7 +122,7 @@ export class OpenTransactions {
     this.#list(open)
   }
 
-  /** Changes the time of the next check, or since when it is parked. */
+  /** Sets `dueAt`: the time of the next check, or the time at which it was parked. */
   reschedule(open: OpenTransaction, dueAt: Millis): void {
     open.dueAt = dueAt
     if (!open.parked) this.#list(open)
@@ -145,7 +144,7 @@ export class OpenTransactions {
     }
   }
 
-  /** Those of a topic whose check is due at `time`, earliest first, at most `max`. */
+  /** The transactions of a topic whose check is due at `time`, earliest first, at most `max`. */
   dueAt(topicId: TopicId, time: Millis, max: number): readonly OpenTransaction[] {
     const heap = this.#due.get(topicId)
     if (heap === undefined) return []
@@ -154,7 +153,7 @@ export class OpenTransactions {
     return due
   }
 
-  /** The topic is deleted, and all its transactions with it. */
+  /** The open transactions of a topic. Scans all transactions. */
   *ofTopic(topicId: TopicId): Generator<OpenTransaction> {
     for (const open of this.byNumber.values()) if (open.topicId === topicId) yield open
   }
@@ -163,7 +162,7 @@ export class OpenTransactions {
     this.#due.delete(topicId)
   }
 
-  /** What is inconsistent: for checks only, it walks. */
+  /** Violated invariants, as sentences. Scans all transactions. */
   faults(): string[] {
     const faults: string[] = []
     let bytes = 0

@@ -1,5 +1,5 @@
 /**
- * Commands of transactions as bytes (all numbers big-endian; a list has a u32 count before it):
+ * The encoding of transaction commands. All numbers are big-endian, and a list starts with a u32 count.
  *
  *  34 endTransaction    u64 transaction, u32 topic id, u8 resolution (1 commit, 2 rollback)
  *  35 checkTransactions list of: u64 transaction, u32 checks before, u8 what (0 parked, 1 checked), u64 next time
@@ -17,7 +17,7 @@ import type {
   TransactionCheck,
 } from './transaction-commands.ts'
 
-/** Before the stored messages of a `moveTransactions`: their count, and for each of them this. */
+/** The size of each item in the list that precedes the stored messages of a `moveTransactions`. */
 export const MOVED_HALF_BYTES = 20
 const CHECK_BYTES = 21
 
@@ -28,7 +28,7 @@ export function resolutionNumber(resolution: Resolution): number {
   return RESOLUTIONS.indexOf(resolution)
 }
 
-/** The resolution of a number; `undefined` for a number that is none. */
+/** Decodes a resolution; `undefined` for an invalid number. */
 export function resolutionOf(number: number): Resolution | undefined {
   return RESOLUTIONS[number]
 }
@@ -69,7 +69,7 @@ function readCheck(body: Reader): TransactionCheck {
   return { transaction, checks, nextAt: what === 1 ? nextAt : null }
 }
 
-/** What stands before the stored messages of a `moveTransactions`. */
+/** Writes the list that precedes the stored messages of a `moveTransactions`. */
 export function writeMovedHalves(into: Writer, items: readonly MovedHalf[]): void {
   into.uint32(items.length)
   for (const { transaction, position, stored } of items) {
@@ -94,7 +94,7 @@ export function readMoveTransactions(body: Reader): MoveTransactions {
   return { type: 'moveTransactions', items }
 }
 
-/** Checks the count against the bytes that are left before anything is made. */
+/** Checks the count against the remaining bytes before allocating. */
 function readMany<T>(body: Reader, itemBytes: number, read: (body: Reader) => T): T[] {
   const count = body.uint32()
   if (count * itemBytes > body.left) throw new BytesError('a list is longer than its bytes')

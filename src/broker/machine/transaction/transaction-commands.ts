@@ -1,16 +1,16 @@
 /**
- * The commands of transactions and what they answer. A half message is sent like any other (`send.ts`) and opens a
+ * The transaction commands and their replies. A half message is sent like any other (`send.ts`) and opens a
  * transaction; these commands check it, move it and end it.
  */
 import type { LogPosition, Millis, QueueOffset } from '../../../base/brand.ts'
 
-/** The number of a transaction: where its half message was first stored in the log, so never used again. */
+/** Identifies a transaction: the log position at which its half message was first stored, so it is never reused. */
 export type TransactionNumber = LogPosition
 
-/** What a producer or an operator decides. */
+/** The decision of a producer or an operator. */
 export type Resolution = 'commit' | 'rollback'
 
-/** Ends a transaction. A repeat answers the same, as long as the end is remembered. */
+/** Ends a transaction. A retry gets the same reply while the outcome is still recorded. */
 export interface EndTransaction {
   readonly type: 'endTransaction'
   readonly transaction: TransactionNumber
@@ -18,31 +18,31 @@ export interface EndTransaction {
   readonly resolution: Resolution
 }
 
-/** What the leader did about one open transaction that was due. */
+/** The leader's action for one open transaction that was due. */
 export interface TransactionCheck {
   readonly transaction: TransactionNumber
-  /** How many checks had reached a producer before. Otherwise the item changes nothing. */
+  /** The expected number of earlier checks that reached a producer. If it differs, the item changes nothing. */
   readonly checks: number
-  /** When it is checked again, in log time; `null`: never, it is parked for an operator. */
+  /** The time of the next check, in log time; `null` parks the transaction for an operator. */
   readonly nextAt: Millis | null
 }
 
-/** Records that checks reached producers, and parks transactions that were checked often enough. */
+/** Records that checks reached producers, and parks transactions that have reached the check limit. */
 export interface CheckTransactions {
   readonly type: 'checkTransactions'
   readonly items: readonly TransactionCheck[]
 }
 
-/** A half message that is still needed, as it was read, with its old place. */
+/** A half message that is still needed, with its old position. */
 export interface MovedHalf {
   readonly transaction: TransactionNumber
-  /** Where it stood when the leader read it. */
+  /** Its position when the leader read it. */
   readonly position: LogPosition
   /** The stored message (`stored-message.ts`). */
   readonly stored: Uint8Array
 }
 
-/** Appends half messages once more, so that the retention floor may pass their old places. */
+/** Re-appends half messages, so that the retention floor may pass their old positions. */
 export interface MoveTransactions {
   readonly type: 'moveTransactions'
   readonly items: readonly MovedHalf[]
@@ -50,16 +50,16 @@ export interface MoveTransactions {
 
 export type TransactionCommand = EndTransaction | CheckTransactions | MoveTransactions
 
-/** The answer of an `endTransaction` that was not refused. */
+/** The reply to an `endTransaction` that was not refused. */
 export type EndReply =
   | {
       readonly type: 'ended'
       readonly resolution: Resolution
-      /** Where the message of a commit came to stand; 0 and 0 for a rollback. */
+      /** The queue and offset of the committed message; 0 and 0 for a rollback. */
       readonly queueId: number
       readonly offset: QueueOffset
-      /** It had ended the same way before. */
+      /** The transaction had already ended with the same resolution. */
       readonly repeated: boolean
     }
-  /** A pointer may not lead back so far: the half message must be moved up before it is committed. */
+  /** The half message is too far back in the log for a new pointer. It must be moved up before it is committed. */
   | { readonly type: 'tooFar' }

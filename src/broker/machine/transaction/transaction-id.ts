@@ -1,6 +1,6 @@
 /**
- * The transaction id: what a producer sends back to end its transaction. It names the transaction by itself, so that
- * every node can pass it on and every leader can read it.
+ * The transaction id, which a producer sends back to end its transaction. It is self-contained, so any node can
+ * forward it and any leader can decode it.
  *
  * base64url, without padding, of 18 bytes, which are 24 characters:
  *   0  u8   version, 1
@@ -9,7 +9,7 @@
  *   6  u64  transaction: where the half message was first stored in the log
  *  14  u32  CRC-32 of the bytes before
  *
- * The CRC finds slips, not attacks: who may end a transaction is decided by the topic's permissions.
+ * The CRC detects accidents, not attacks. The topic's permissions decide who may end a transaction.
  */
 import type { LogPosition } from '../../../base/brand.ts'
 import { getUint64, setUint64, viewOf } from '../../../base/bytes.ts'
@@ -23,13 +23,13 @@ const ID_BYTES = 18
 const CRC_AT = 14
 const UINT64_HIGH_MAX = 0x1f_ffff
 
-/** What an id holds. */
+/** The decoded fields of an id. */
 export interface TransactionId {
   readonly topicId: TopicId
   readonly transaction: TransactionNumber
 }
 
-/** The text that a producer gets: 24 characters, opaque to it. */
+/** Returns 24 characters, which are opaque to the producer. */
 export function encodeTransactionId({ topicId, transaction }: TransactionId): string {
   const bytes = new Uint8Array(ID_BYTES)
   const view = viewOf(bytes)
@@ -40,7 +40,7 @@ export function encodeTransactionId({ topicId, transaction }: TransactionId): st
   return encodeBase64Url(bytes)
 }
 
-/** Reads an id. `undefined` for anything that `encodeTransactionId` did not make. */
+/** Returns `undefined` for any text that `encodeTransactionId` did not produce. */
 export function parseTransactionId(text: string): TransactionId | undefined {
   const bytes = decodeBase64Url(text, ID_BYTES)
   if (bytes === undefined) return undefined

@@ -1,6 +1,6 @@
 /**
- * Transactions: a half message is opened, checked, perhaps moved up or parked, and ended once. A commit makes an
- * ordinary pointer to the bytes that are there; a rollback leaves them to the retention.
+ * Applies the life cycle of a transaction: it is opened, checked, possibly moved up or parked, and ended once. A commit
+ * appends an ordinary pointer to the stored half message; a rollback leaves the bytes to retention.
  */
 import { assert } from '../../../base/assert.ts'
 import type { LogPosition, Millis, QueueOffset } from '../../../base/brand.ts'
@@ -24,7 +24,7 @@ import type { DeferChecks } from '../classic/classic-commands.ts'
 
 const DONE: Reply = { type: 'done' }
 
-/** Opens a transaction for a half message that was just stored. `afterMs`: until its first check, 0 the default. */
+/** Opens a transaction for a new half message. `afterMs` is the delay until its first check; 0 selects the default. */
 export function openTransaction(
   state: MachineState,
   topic: Topic,
@@ -41,7 +41,7 @@ export function openTransaction(
   rows.touch(open)
 }
 
-/** `position` is where the command stands in the log. */
+/** `position` is the log position of the command. */
 export function endTransaction(state: MachineState, command: EndTransaction, position: number): Reply {
   const { transaction, topicId, resolution } = command
   const { transactions, ended, ledNow, rows } = state
@@ -51,7 +51,8 @@ export function endTransaction(state: MachineState, command: EndTransaction, pos
     return endedBefore(state, command)
   let place = { queueId: 0, offset: 0 as QueueOffset }
   if (resolution === 'commit') {
-    // Rule: positions in a queue fall back by less than the reach, and none is below the rising floor.
+    // Rule: positions in a queue go backwards by less than `TRANSACTION_REACH_BYTES`, and no new pointer is below the
+    // rising floor.
     const isFar = position - open.position >= TRANSACTION_REACH_BYTES || open.position < state.rising
     if (isFar) return { type: 'tooFar' }
     place = commit(state, topic, open)
@@ -85,7 +86,7 @@ function endedBefore(state: MachineState, { transaction, topicId, resolution }: 
   return refused('INVALID_TRANSACTION_ID', `the transaction was ${was} before`)
 }
 
-/** What changed since the leader looked is passed over. */
+/** Skips transactions that have changed since the leader read them. */
 export function checkTransactions(state: MachineState, { items }: CheckTransactions): Reply {
   for (const { transaction, checks, nextAt } of items) {
     const open = state.transactions.byNumber.get(transaction)
@@ -108,7 +109,7 @@ export function deferChecks(state: MachineState, { transactions, nextAt }: Defer
   return DONE
 }
 
-/** `bodyPosition` is where the command's body stands in the log. What changed since it was read is passed over. */
+/** `bodyPosition` is the log position of the command's body. Items that changed since they were read are skipped. */
 export function moveTransactions(
   state: MachineState,
   command: MoveTransactions,
@@ -130,7 +131,7 @@ function moveHalf(state: MachineState, item: MovedHalf, position: LogPosition): 
   state.rows.touch(open)
 }
 
-/** The topic is deleted: nothing of its transactions can be ended any more. */
+/** Drops the open transactions of a topic that is being deleted. */
 export function forgetTransactions(state: MachineState, topic: Topic): void {
   for (const open of Array.from(state.transactions.ofTopic(topic.id))) {
     state.transactions.remove(open)
@@ -139,7 +140,7 @@ export function forgetTransactions(state: MachineState, topic: Topic): void {
   state.transactions.forgetTopic(topic.id)
 }
 
-/** The lowest position that an open transaction needs; `undefined` without one. No floor passes it. */
+/** The lowest position that an open transaction needs; `undefined` without one. The floor never passes it. */
 export function neededByTransactions(state: MachineState): LogPosition | undefined {
   let needed: LogPosition | undefined
   for (const { position } of state.transactions.byNumber.values()) {
