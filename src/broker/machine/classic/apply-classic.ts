@@ -7,7 +7,7 @@ import { joinGroup, leaveGroup, setLocks } from './membership.ts'
 import { commitOffset, setProtocol } from './positions.ts'
 import { requeue } from './requeue.ts'
 
-/** `position` is where the command's body is in the log. */
+/** `position` is the log position of the command's body. */
 export function applyClassic(state: MachineState, command: ClassicGroupCommand, position: number): Reply {
   const group = state.groups.byId.get(command.groupId)
   if (group === undefined) return refused('GROUP_NOT_FOUND', `group ${command.groupId} does not exist`)

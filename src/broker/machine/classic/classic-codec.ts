@@ -3,7 +3,7 @@
  *
  *  80 sendToQueue   u32 topic id, u32 count, u32 queue id, stored messages
  *  81 requeue       u32 group id, u8 target (0 retry, 1 dead, 2 topic retry), u32 topic id, u64 due time,
- *                   u8 source (0 request, 1 claim, 2 next), 16 request or u32 0, u32 queue, u64 offset; a stored message
+ *                   u8 source (0 request, 1 claim, 2 next), 16 request or u32 0, u32 queue, u64 offset; stored message
  *  82 joinGroup     u32 group id, member, list of subscriptions
  *  83 leaveGroup    u32 group id, client id
  *  84 setLocks      u32 group id, client id, list of u32 queues
@@ -31,7 +31,7 @@ export const CLASSIC_KINDS = {
   deferChecks: 87,
 } as const
 
-/** What precedes the stored message in the body of a `requeue`. */
+/** The size of the fields that precede the stored message in the body of a `requeue`. */
 export const REQUEUE_HEAD_BYTES = 34
 const REQUEST_BYTES = 16
 

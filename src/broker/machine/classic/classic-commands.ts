@@ -26,7 +26,7 @@ export interface ClassicSubscription {
   readonly version: number
 }
 
-/** As `Send`, to one queue. Delayed and half messages enter that queue later. */
+/** Like `Send`, but to one queue. Delayed and half messages enter that queue later. */
 export interface SendToQueue {
   readonly type: 'sendToQueue'
   readonly topicId: TopicId
@@ -49,7 +49,7 @@ export interface LeaveGroup {
   readonly clientId: string
 }
 
-/** Gives queues to a client. The leader has checked the leases. */
+/** Locks queues for a client. The leader has checked the leases. */
 export interface SetLocks {
   readonly type: 'setLocks'
   readonly groupId: GroupId
@@ -65,7 +65,7 @@ export interface SetProtocol {
   readonly isClassic: boolean
 }
 
-/** Stores the offset of a classic group. After a reset it is ignored until a client has caught up (`pull-offset.ts`). */
+/** Stores a classic group's offset. After a reset it is ignored until a client has caught up (`pull-offset.ts`). */
 export interface CommitOffset {
   readonly type: 'commitOffset'
   readonly request: RequestKey
@@ -77,8 +77,8 @@ export interface CommitOffset {
 }
 
 /**
- * What a requeued copy replaces, which also makes the command idempotent. `request`: nothing, a client sent it back.
- * `claim`: a message in flight. `next`: the next message of a retry queue.
+ * The message that a requeued copy replaces, which also makes the command idempotent. `request`: none, a client sent
+ * the message back. `claim`: an in-flight message. `next`: the next message of a retry queue.
  */
 export type RequeueSource =
   | { readonly kind: 'request'; readonly request: RequestKey }

@@ -1,5 +1,5 @@
 /**
- * What a consumer group has once a classic client has used it: its protocol, members, subscriptions and queue locks.
+ * The state of a consumer group that a classic client has used: its protocol, members, subscriptions and queue locks.
  *
  * Row, under u32 group id: u8 version, u8 classic, list of members, list of subscriptions (`classic-codec.ts`), list of
  * locks: u32 queue, client id. Each list is sorted by its first field.
@@ -22,7 +22,7 @@ import type { ClassicMember, ClassicSubscription } from './classic-commands.ts'
 export const CLASSIC_MEMBERS_MAX = 1_024
 export const CLASSIC_SUBSCRIPTIONS_MAX = 1_024
 export const CLASSIC_LOCKS_MAX = 4_096
-/** Of all expressions of a group together, in UTF-16 code units. */
+/** The total length of a group's filter expressions, in UTF-16 code units. */
 export const CLASSIC_EXPRESSIONS_LENGTH_MAX = 256 * 1024
 
 export interface ClassicGroupView {
@@ -70,7 +70,7 @@ export class ClassicGroup extends Row implements ClassicGroupView {
     return this.members.some(({ isBroadcasting }) => !isBroadcasting)
   }
 
-  /** Rules that do not hold. */
+  /** Violated invariants, as sentences. */
   faults(): string[] {
     const faults: string[] = []
     if (!isAscending(this.members.map(({ clientId }) => clientId))) faults.push('members are sorted')

@@ -29,7 +29,7 @@ export function supersedes(next: ClassicSubscription, stored: ClassicSubscriptio
   return stored === undefined || next.version > stored.version
 }
 
-/** A sole member replaces the subscriptions, so that those of earlier clients neither accumulate nor outrank its own. */
+/** A sole member replaces all subscriptions, so those of earlier clients neither accumulate nor outrank its own. */
 export function joinGroup(state: MachineState, group: Group, { member, subscriptions }: JoinGroup): Reply {
   const others = group.classic?.members.filter(({ clientId }) => clientId !== member.clientId) ?? []
   const kept = others.length === 0 ? [] : (group.classic?.subscriptions ?? [])
@@ -61,7 +61,10 @@ export function leaveGroup(state: MachineState, group: Group, command: LeaveGrou
   return DONE
 }
 
-/** Otherwise the topic would count as the group's lag. A running consumer subscribes again with its next heartbeat. */
+/**
+ * Removes the subscription to a topic that the group has left, which would otherwise count toward its lag. A running
+ * consumer subscribes again with its next heartbeat.
+ */
 export function topicLeft(state: MachineState, group: Group, { name }: Topic): void {
   if (state.level < INTEGRITY_LEVEL || !subscribesTo(group.classic, name)) return
   const classic = changeClassicGroup(state, group)

@@ -1,6 +1,7 @@
 /**
  * The positions of a group that classic consumers use. One protocol owns them at a time. While it is the classic one,
- * nothing is claimed and each cursor follows the committed offset, so lag, retention and a return to gRPC need no special case.
+ * nothing is claimed and each cursor follows the committed offset, so lag, retention and a return to gRPC need no
+ * special case.
  */
 import type { QueueOffset } from '../../../base/brand.ts'
 import { boundTopic } from '../catalog/catalog-commands.ts'
@@ -21,7 +22,7 @@ const DONE: Reply = { type: 'done' }
 
 export function setProtocol(state: MachineState, group: Group, { isClassic }: SetProtocol): Reply {
   if ((group.classic?.isClassic ?? false) === isClassic) return DONE
-  // Offsets and positions come back under keys that are deleted here.
+  // Offset and consumer rows will be written again under keys that are deleted here.
   state.rows.expectKeysAgain()
   if (isClassic) return toClassic(state, group)
   changeClassicGroup(state, group).isClassic = false
@@ -33,8 +34,8 @@ export function setProtocol(state: MachineState, group: Group, { isClassic }: Se
 }
 
 /**
- * Offsets start at the cursors, and the leader turns the remaining claims into retries. A retry would break the order of a
- * FIFO group, so it goes back to its oldest unacknowledged message instead.
+ * Offsets start at the cursors, and the leader turns the remaining claims into retries. A retry would break the order
+ * of a FIFO group, so such a group rewinds to its oldest unacknowledged message instead.
  */
 function toClassic(state: MachineState, group: Group): Reply {
   if (boundTopic(state, group) !== undefined) {
@@ -51,18 +52,18 @@ function toClassic(state: MachineState, group: Group): Reply {
     for (const { consumer, offset } of starts) resetPlace(state, group, consumer.queue, offset, consumer)
   }
   changeClassicGroup(state, group).isClassic = true
-  // As a reset, because a client that waited for the group may hold an older offset.
+  // Treat this as a reset, because a client that waited for the group may hold an older offset.
   for (const { queue, cursor } of group.consumers.values()) resetPlace(state, group, queue, cursor, undefined)
   classicRetryTopic(state, group)
   return DONE
 }
 
-/** Whether a commit comes from a client that has not caught up with a reset. Without members there is no such client. */
+/** Whether a commit comes from a client that has not caught up with a reset. Always false without members. */
 export function isStaleCommit(stored: PullOffsetView, offset: number, hasMembers: boolean): boolean {
   return hasMembers && (stored.reset === 'pending' || (stored.reset === 'pulled' && offset < stored.offset))
 }
 
-/** A request that comes again after a later one does not bring its offset back. */
+/** A retried request does not overwrite the offset of a later request. */
 export function commitOffset(state: MachineState, group: Group, command: CommitOffset): Reply {
   const { offset, event, request } = command
   const queue = state.topics.queues.get(command.queue)

@@ -21,7 +21,7 @@ import type { Requeue } from './classic-commands.ts'
 const DONE: Reply = { type: 'done' }
 const TAG_HASH_AT = 16
 
-/** `%RETRY%group`, created if it is missing. The group has an offset in it from the start, so its retries count as lag. */
+/** Returns or creates `%RETRY%group`. The group has an offset in it from the start, so its retries count as lag. */
 export function classicRetryTopic(state: MachineState, group: Group): Topic {
   const name = RETRY_PREFIX + group.name
   const topic = state.topics.named(name) ?? addTopic(state, name, MESSAGE_TYPE_NORMAL, 1)
@@ -32,7 +32,7 @@ export function classicRetryTopic(state: MachineState, group: Group): Topic {
   return topic
 }
 
-/** Does nothing if the source has been replaced already. `bodyPosition` is where the command's body is in the log. */
+/** Does nothing if the source was already replaced. `bodyPosition` is the log position of the command's body. */
 export function requeue(state: MachineState, group: Group, command: Requeue, bodyPosition: number): Reply {
   const removeSource = sourceRemoval(state, group, command)
   if (removeSource === undefined) return DONE

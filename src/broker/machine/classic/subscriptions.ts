@@ -1,11 +1,11 @@
-/** What changes of the catalog mean for the subscriptions of classic groups. */
+/** How catalog changes affect the subscriptions of classic groups. */
 import type { Topic } from '../catalog/topics.ts'
 import { INTEGRITY_LEVEL } from '../levels.ts'
 import type { GroupId, TopicId } from '../primitives.ts'
 import type { MachineState } from '../state.ts'
 import type { ClassicGroupView } from './classic-group.ts'
 
-/** For this long after a topic is created again or a group is restored, running consumers may hold offsets from before. */
+/** For this long after a topic is re-created or a group is restored, running consumers may hold stale offsets. */
 export const STALE_OFFSETS_MS = 600_000
 
 /** The lease during which a group's consumers may hold offsets of an earlier topic of the same name. */

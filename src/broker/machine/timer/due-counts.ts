@@ -1,4 +1,4 @@
-/** The number of timers in each interval of due time. A scan of the timer table detects a missing row by it. */
+/** The number of timers in each interval of due time. A scan of the timer table uses it to detect missing rows. */
 
 /** A missing row is detected when a scan leaves its interval, so this bounds how late its timer can fire. */
 const INTERVAL_MS = 65_536

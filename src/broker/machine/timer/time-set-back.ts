@@ -1,12 +1,15 @@
 /**
- * Log time is set back when the majority's clocks are (docs/decisions/0022-the-majoritys-time.md). Claims and
- * deduplication windows are not affected, because `ledNow` does not move. Timestamps that were already recorded stay.
+ * Sets log time back when the clocks of a majority were set back (docs/decisions/0022-the-majoritys-time.md). Claims
+ * and deduplication windows are not affected, because `ledNow` does not move. Recorded timestamps are unchanged.
  */
 import type { Millis } from '../../../base/brand.ts'
 import type { EntryTimes } from '../codec/entry-codec.ts'
 import type { MachineState } from '../state.ts'
 
-/** Applies the times of an entry that sets log time back. The work is bounded by the limits on open transactions and subscriptions. */
+/**
+ * Applies the times of an entry that sets log time back. The work is bounded by the limits on open transactions and
+ * subscriptions.
+ */
 export function setTimeBack(state: MachineState, { stampMs, pausedMs, setBackMs }: EntryTimes): void {
   const before = state.now
   state.peak = { timeMs: Math.max(state.peak.timeMs, before), nextTimerId: state.timers.nextId }
@@ -19,7 +22,7 @@ export function setTimeBack(state: MachineState, { stampMs, pausedMs, setBackMs 
   limitLeases(state)
 }
 
-/** Each check keeps the time that it had left. */
+/** Each check keeps its remaining delay. */
 function rescheduleTransactions({ transactions, rows, now }: MachineState, backMs: number): void {
   for (const open of transactions.byNumber.values()) {
     const dueAt = open.parked ? Math.min(open.dueAt, now) : Math.max(0, open.dueAt - backMs)

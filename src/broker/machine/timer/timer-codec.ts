@@ -1,9 +1,9 @@
 /**
- * The bodies of the commands about timers.
+ * The encoding of the timer commands.
  *
  *   28 fire        list of timers
  *   29 recall      16 request, timer
- *   30 moveTimers  list of timers as they were; then their stored messages one after the other
+ *   30 moveTimers  list of timers with their old positions; then their concatenated stored messages
  *
  * timer: u64 id, u64 due time, u32 topic id, u64 position, u32 size, u32 tag CRC-32; in version 2 then u8 queue
  * id, 255 for none.
@@ -13,7 +13,7 @@ import { BytesError, type Reader, type Writer } from '../../../base/bytes.ts'
 import type { MoveTimers, Timer } from '../commands.ts'
 import { readStoredHeader } from '../queue/stored-message.ts'
 
-/** A timer in a command. */
+/** The encoded size of a timer in version 1. */
 export const TIMER_BYTES = 36
 
 const QUEUE_VERSION = 2
@@ -24,7 +24,7 @@ export function timerVersionOf(timers: readonly Timer[]): number {
   return timers.some(({ queueId }) => queueId !== undefined) ? QUEUE_VERSION : 1
 }
 
-/** The length of a list of these timers. */
+/** The encoded size of a list of these timers. */
 export function timerListBytes(timers: readonly Timer[]): number {
   return 4 + timers.length * (TIMER_BYTES + (timerVersionOf(timers) === QUEUE_VERSION ? 1 : 0))
 }
@@ -63,7 +63,7 @@ export function readTimers(body: Reader, version: number): Timer[] {
   return timers
 }
 
-/** Throws `BytesError` when what is moved is no message of the timer's size. */
+/** Throws `BytesError` if the moved bytes are not a stored message of the timer's size. */
 export function readMoveTimers(body: Reader, version: number): MoveTimers {
   const items = readTimers(body, version).map((timer) => {
     const stored = body.take(timer.size)

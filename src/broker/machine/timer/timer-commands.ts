@@ -1,4 +1,4 @@
-/** Timers that come due, are recalled, or are moved above the floor. */
+/** Applies the commands that fire timers, recall them, or move their messages above the floor. */
 import type { LogPosition } from '../../../base/brand.ts'
 import { COMMAND_KINDS } from '../codec/command-encode.ts'
 import type { Fire, MoveTimers, Recall, Reply } from '../commands.ts'
@@ -9,9 +9,9 @@ const DONE: Reply = { type: 'done' }
 const TOO_LATE = 'the message is due and cannot be recalled any more'
 
 /**
- * A message whose time has come gets its place in a queue: a pointer to the bytes that are there. What is not due,
- * was recalled, or stands elsewhere by now is passed over; so is what stands below the rising floor, until it was moved
- * up. A timer whose topic is gone ends, due or not.
+ * Appends a pointer to each due message to a queue of its topic. Skips timers that are not due, were recalled or have
+ * been moved since, and those below the rising floor, which must be moved up first. A timer whose topic was deleted is
+ * dropped, whether or not it is due.
  */
 export function fire(state: MachineState, command: Fire): Reply {
   const { timers, topics, now } = state
@@ -33,8 +33,8 @@ export function fire(state: MachineState, command: Fire): Reply {
 }
 
 /**
- * Ends a timer before it is due. Nothing fires early, so before that time a timer that is not there was recalled
- * already, and the answer is the same; later it may have fired, and nobody is told that it did not.
+ * Cancels a timer before it is due. Timers never fire early, so a timer that is missing before its due time was
+ * already recalled, and the reply is the same. After that time it may have fired, so the recall is refused.
  */
 export function recall(state: MachineState, command: Recall): Reply {
   const { timers, requests, now, ledNow } = state
@@ -54,7 +54,7 @@ export function recall(state: MachineState, command: Recall): Reply {
   return DONE
 }
 
-/** `bodyPosition` is where the command's body stands in the log. What changed since it was read is passed over. */
+/** `bodyPosition` is the log position of the command's body. Items that changed since they were read are skipped. */
 export function moveTimers(state: MachineState, command: MoveTimers, bodyPosition: number): Reply {
   let position = bodyPosition + timerListBytes(command.items.map(({ timer }) => timer))
   for (const { timer, stored } of command.items) {

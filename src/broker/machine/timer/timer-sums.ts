@@ -1,12 +1,12 @@
 /**
- * The CRC-32 of every timer's row, by the number of the timer: all that memory holds of a timer. By it applying a
- * command knows whether the timer that the command names is in the table, and what its row adds to the digest.
+ * The CRC-32 of every timer's row, by timer id. This is the only per-timer state in memory. `apply` uses it to check
+ * that the timer in a command matches the table, and to compute the row's contribution to the digest.
  */
 import { assert } from '../../../base/assert.ts'
 
-/** Timers in a chunk. Numbers are given out in turn, so that chunks are full but for what is over. */
+/** Timers per chunk. Ids are sequential, so a chunk has gaps only where timers have ended. */
 const CHUNK = 128
-/** Before the sums of a chunk: a bit for each timer that waits. */
+/** A chunk starts with a bitmap of its pending timers, followed by their CRCs. */
 const LIVE_WORDS = CHUNK / 32
 
 interface Chunk {
@@ -14,7 +14,7 @@ interface Chunk {
   count: number
 }
 
-/** Some 6 bytes a timer while neighbours wait, at most the size of a chunk for one that is alone. */
+/** Takes about 6 bytes per timer when chunks are dense, and at worst a whole chunk for a single timer. */
 export class TimerSums {
   readonly #chunks = new Map<number, Chunk>()
   #size = 0
@@ -39,7 +39,7 @@ export class TimerSums {
     chunk.words[LIVE_WORDS + at] = crc
   }
 
-  /** The CRC-32 of a timer that waits; `undefined` for every other number. */
+  /** The CRC-32 of a pending timer; `undefined` for any other id. */
   get(id: number): number | undefined {
     const chunk = this.#chunks.get(Math.floor(id / CHUNK))
     const at = id % CHUNK

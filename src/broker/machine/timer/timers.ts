@@ -1,11 +1,11 @@
 /**
- * Messages that wait for their time (RocketMQ: timer wheel). A timer is a row of the table, ordered by due time; in
- * memory is only its CRC-32, and the row itself until it was handed out to be written. So a command that ends or
- * changes a timer carries the row as the leader read it, and applying compares.
+ * Pending delayed messages (RocketMQ: timer wheel). A timer is a table row, ordered by due time. Memory holds only its
+ * CRC-32, and the row itself until it is drained. A command that removes or changes a timer therefore carries the row
+ * as the leader read it, and `apply` compares the CRC.
  *
  * Timer row, under u64 due time and u64 timer id: u8 version, u32 topic id, u64 position, u32 size, u32 tag CRC-32;
  * in version 2 then u8 queue id.
- * Timer ends row, under nothing: u8 version, u64 next timer id.
+ * Timer ends row, a singleton: u8 version, u64 next timer id.
  */
 import { assert } from '../../../base/assert.ts'
 import type { LogPosition, Millis } from '../../../base/brand.ts'
@@ -29,12 +29,12 @@ import { TimerSums } from './timer-sums.ts'
 const KEY_BYTES = 18
 const VALUE_BYTES = 21
 const ROW_BYTES = KEY_BYTES + VALUE_BYTES
-/** Each timer is a row of its own, and a busy second has tens of thousands: so many are written together. */
+/** A drain is requested after this many changes. Each timer is a row, and a busy second has tens of thousands. */
 const CHANGES_PER_DRAIN = 4_096
 const TWO_32 = 0x1_0000_0000
 const UINT64_HIGH_MAX = 0x1f_ffff
 
-/** A timer that changed since rows were last handed out. */
+/** A timer that has changed since the last drain. */
 class TimerRow extends Row {
   timer: Timer
 
@@ -56,7 +56,7 @@ class TimerRow extends Row {
   }
 }
 
-/** The number that the next timer gets. */
+/** The row that stores the next timer id. */
 class TimerEnds extends Row {
   nextId = 1
 
@@ -75,30 +75,30 @@ class TimerEnds extends Row {
 
 /** All timers. */
 export class Timers {
-  /** Bytes in the log of the messages that wait. */
+  /** The total size of the pending messages in the log. */
   bytes = 0
   readonly dueCounts = new DueCounts()
-  /** How many wait, by topic. A deleted topic keeps its timers until they are due. */
+  /** The number of pending timers by topic. A deleted topic keeps its timers until they are due. */
   readonly topicCounts = new TopicTally()
   readonly #rows: RowLedger
   readonly #sums = new TimerSums()
-  /** Rows that the table does not have as they are now, by timer id. */
+  /** Rows that have changed since the last drain, by timer id. */
   readonly #fresh = new Map<number, TimerRow>()
   readonly #ends = new TimerEnds()
   #made: Timer[] = []
-  /** Timers that were made, moved or ended since rows were last handed out. */
+  /** The number of timers added, moved or removed since the last drain. */
   #changes = 0
 
   constructor(rows: RowLedger) {
     this.#rows = rows
   }
 
-  /** How many wait. */
+  /** The number of pending timers. */
   get count(): number {
     return this.#sums.size
   }
 
-  /** The number that the next timer gets. Rule: none is given out twice. */
+  /** The id of the next timer. Rule: none is reused. */
   get nextId(): number {
     return this.#ends.nextId
   }
@@ -107,7 +107,6 @@ export class Timers {
     return this.#changes >= CHANGES_PER_DRAIN
   }
 
-  /** Makes a timer. */
   add(dueMs: Millis, topicId: TopicId, { position, size, tagHash }: Pointer, queueId?: number): Timer {
     const id = this.#ends.nextId++
     this.#changes++
@@ -125,29 +124,29 @@ export class Timers {
     return timer
   }
 
-  /** A timer whose row the table does not have as it is now. */
+  /** A timer whose row has changed since the last drain. */
   inMemory(id: number): Timer | undefined {
     return this.has(id) ? this.#fresh.get(id)?.timer : undefined
   }
 
-  /** The timers made or moved since the last call, for the shell. */
+  /** The timers added or moved since the last call, for the shell. */
   takeMade(): readonly Timer[] {
     const made = this.#made
     if (made.length > 0) this.#made = []
     return made
   }
 
-  /** Whether a timer of this number waits. */
+  /** Whether a timer with this id is pending. */
   has(id: number): boolean {
     return this.#sums.get(id) !== undefined
   }
 
-  /** Whether exactly this timer waits. */
+  /** Whether a pending timer has exactly these values. */
   holds(timer: Timer): boolean {
     return this.#sums.get(timer.id) === crcOf(timer)
   }
 
-  /** Ends a timer that waits exactly so. */
+  /** Removes a timer, for which `holds` must be true. */
   remove(timer: Timer): void {
     const row = this.#row(timer)
     this.#sums.delete(timer.id)
@@ -158,7 +157,7 @@ export class Timers {
     this.#rows.remove(row)
   }
 
-  /** The bytes of a timer's message stand at another place now. */
+  /** Points a timer to the new position of its message. */
   move(timer: Timer, position: LogPosition): void {
     const row = this.#row(timer)
     row.timer = { ...timer, position }
@@ -167,15 +166,15 @@ export class Timers {
     this.#made.push(row.timer)
   }
 
-  /** All changed rows were handed out: what they hold can be read from the table. */
+  /** Called after a drain, when all changed rows can be read from the table. */
   drained(): void {
     this.#fresh.clear()
     this.#changes = 0
   }
 
   /**
-   * Takes a row of the table if it is the row of a timer. A start reads one for each timer that waits, so nothing is
-   * made for it but its sum.
+   * Loads a row and returns true if it is a timer row. Startup reads one for every pending timer, so it keeps only the
+   * CRC and allocates no object.
    */
   restore(key: Uint8Array, value: Uint8Array): boolean {
     const isKey = key.byteLength === KEY_BYTES && key[0] === MACHINE_ROWS_START[0] && key[1] === TABLE_TIMER
@@ -184,7 +183,7 @@ export class Timers {
     const highest = Math.max(uint32(key, 2), uint32(key, 10), uint32(value, 5))
     const id = uint32(key, 10) * TWO_32 + uint32(key, 14)
     if (highest > UINT64_HIGH_MAX || this.has(id)) return false
-    // The row that this timer is written as: a timer has one.
+    // This equals `crcOf` of the timer, because a timer has exactly one encoding.
     const crc = crc32(value, crc32(key))
     this.#sums.set(id, crc)
     this.#rows.digest.move(laneA(crc), laneB(crc, KEY_BYTES + value.byteLength))
@@ -194,7 +193,7 @@ export class Timers {
     return true
   }
 
-  /** Takes the row with the next number. Throws `BytesError`. */
+  /** Loads the row with the next timer id. Throws `BytesError`. */
   restoreEnds(key: Uint8Array, value: Uint8Array): void {
     const reader = new Reader(value, 1)
     const nextId = reader.uint64()
@@ -204,7 +203,7 @@ export class Timers {
     this.#rows.restore(this.#ends, key, value)
   }
 
-  /** The object of a timer that waits; one that is in the table only gets it back. */
+  /** The row object of a pending timer. It is re-created if the timer exists only in the table. */
   #row(timer: Timer): TimerRow {
     assert(this.holds(timer), 'a timer that changes is known as it was', { id: timer.id })
     this.#changes++
@@ -225,13 +224,13 @@ function isTimerValue(value: Uint8Array): boolean {
   return value[0] === ROW_VERSION && value.byteLength === VALUE_BYTES
 }
 
-/** A `DataView` for each row would cost more than all the rest. */
+/** Avoids a `DataView` per row, which would cost more than the rest of the loading. */
 function uint32(bytes: Uint8Array, at: number): number {
   const low = ((bytes[at + 1] as number) << 16) | ((bytes[at + 2] as number) << 8) | (bytes[at + 3] as number)
   return (bytes[at] as number) * 0x100_0000 + low
 }
 
-/** The timer in a row of the table; `undefined` for other bytes. */
+/** Decodes a timer row; `undefined` for other bytes. */
 export function readTimer(key: Uint8Array, value: Uint8Array): Timer | undefined {
   if (key.byteLength !== KEY_BYTES || !isTimerValue(value)) return undefined
   try {
@@ -249,7 +248,7 @@ export function readTimer(key: Uint8Array, value: Uint8Array): Timer | undefined
   }
 }
 
-/** Behind the rows of all timers. */
+/** The first key after the timer rows. */
 export const TIMER_ROWS_END = startKey(new Writer(2), TABLE_TIMER + 1).done()
 
 /** The key of a timer's row. */
