@@ -61,6 +61,8 @@ interface Request {
   readonly cut: CutAppend | null
   readonly dueMono: number
   outcome: AppendOutcome | undefined
+  /** An attempt ended with an unknown outcome, so no later error may claim that nothing was appended. */
+  mayBeAppended: boolean
 }
 
 /** A batch of requests that is sent as one command. */
@@ -128,10 +130,10 @@ export class AppendStream {
       if (this.#ledger === '') throw new BrokerError('BAD_REQUEST', 'the first request names a ledger')
       this.#options.enter(bytes.byteLength)
       bufferPool.hold(bytes)
-      return { cut: { ...cut, ledger: this.#ledger }, dueMono, outcome: undefined }
+      return { cut: { ...cut, ledger: this.#ledger }, dueMono, outcome: undefined, mayBeAppended: false }
     } catch (thrown) {
       const error = asBrokerError(thrown)
-      return { cut: null, dueMono, outcome: error }
+      return { cut: null, dueMono, outcome: error, mayBeAppended: false }
     }
   }
 
@@ -188,8 +190,10 @@ export class AppendStream {
     while (this.#open[count]?.outcome !== undefined) count++
     if (count === 0) return
     const results: AppendOutcome[] = []
-    for (const { outcome, cut } of this.#open.splice(0, count)) {
-      if (outcome !== undefined) results.push(outcome)
+    for (const { outcome, cut, mayBeAppended } of this.#open.splice(0, count)) {
+      if (outcome instanceof BrokerError && mayBeAppended) {
+        results.push(new BrokerError(outcome.code, outcome.message, { outcome: 'unknown', cause: outcome }))
+      } else if (outcome !== undefined) results.push(outcome)
       if (cut === null) continue
       this.#openBytes -= cut.raw.byteLength
       this.#options.leave(cut.raw.byteLength)
@@ -256,6 +260,7 @@ export class AppendStream {
 
   #failed(group: Group, error: BrokerError): void {
     group.settled = true
+    for (const request of group.requests) request.mayBeAppended ||= error.outcome === 'unknown'
     const [first] = group.requests
     // Some of the requests may fit although the whole batch does not.
     const isSplit = group.requests.length > 1 && error.code === 'LIMIT_REACHED'
@@ -319,6 +324,7 @@ export class AppendStream {
         request.outcome = await this.#options.askOnce(ask, remainingMs, 0)
       } catch (thrown) {
         const error = asBrokerError(thrown)
+        request.mayBeAppended ||= error.outcome === 'unknown'
         const mayRepeat = error.outcome === 'none' || cut.key !== null
         const isOver = this.#options.mono() >= dueMono
         if (isOver || !mayRepeat || !(error.code === 'BUSY' || isPassing(error))) request.outcome = error

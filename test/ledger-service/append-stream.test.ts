@@ -273,6 +273,22 @@ describe('when the leader goes', () => {
     expect(one.outcomes).toEqual(['1+1'])
   })
 
+  test.each([0, 1])(
+    'an append stays unknown when a retry is refused after attempt %i was lost',
+    async (lost) => {
+      const one = new Case()
+      one.stream.feed(draft('a', { idempotencyKey: 'k' }))
+      for (const attempt of [0, 1]) {
+        await one.pass()
+        one.ask(attempt).fail('NOT_LEADER', attempt === lost ? 'unknown' : 'none')
+      }
+      await one.pass()
+      one.ask(2).fail('DISK_FULL')
+      await one.pass()
+      expect(one.outcomes).toEqual(['DISK_FULL unknown'])
+    },
+  )
+
   test('what has keys is sent again in order if one leader was asked for all of it, else only the last', async () => {
     for (const isSame of [true, false]) {
       const one = new Case()
