@@ -104,6 +104,9 @@ function columnsOf(members: readonly MemberFacts[]): readonly Column<MemberFacts
     right: true,
     cell: (member: MemberFacts) => String(value(member) ?? '-'),
   })
+  const statuses = members.flatMap(({ status }) => status ?? [])
+  const isMixed = (field: 'version' | 'formatLevelKnown'): boolean =>
+    new Set(statuses.map((status) => status[field])).size > 1
   return [
     { head: 'MEMBER', worth: 9, cell: (member) => (member.id === 0 ? '?' : String(member.id)) },
     { head: 'ENDPOINT', worth: 9, cell: (member) => member.endpoint },
@@ -121,8 +124,13 @@ function columnsOf(members: readonly MemberFacts[]): readonly Column<MemberFacts
     { head: 'UPTIME', worth: 4, right: true, cell: (member) => uptime(member) },
     { head: 'DISK', worth: 3, right: true, cell: (member) => disk(member) },
     { head: 'SCRUB', worth: 1, right: true, cell: (member) => scrub(member) },
-    { head: 'VERSION', worth: 2, cell: (member) => member.status?.version ?? '-' },
-    { head: 'FORMATS', worth: 1, right: true, cell: (member) => formats(member) },
+    { head: 'VERSION', worth: isMixed('version') ? 8 : 2, cell: (member) => member.status?.version ?? '-' },
+    {
+      head: 'FORMATS',
+      worth: isMixed('formatLevelKnown') ? 8 : 1,
+      right: true,
+      cell: (member) => formats(member),
+    },
   ]
 }
 

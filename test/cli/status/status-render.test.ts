@@ -43,6 +43,14 @@ test('a narrow terminal sees fewer columns and no broken lines', () => {
   for (const line of table) expect(line.length).toBeLessThanOrEqual(80)
 })
 
+test.each([
+  ['VERSION', { version: '9.9.9' }],
+  ['FORMATS', { formatLevelKnown: 99 }],
+])('a narrow terminal keeps the column %s while members differ in it', (head, changes) => {
+  const mixed = judgeGroup({ group: 'broker-0', members: [up(1), up(2, changes), up(3)] })
+  expect(statusText([mixed], plain, 80)).toContain(head)
+})
+
 test('programs get the verdict and every member, with an error where there is no answer', () => {
   expect(statusJson([degraded])).toMatchObject({
     verdict: 'degraded',
