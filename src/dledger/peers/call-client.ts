@@ -1,6 +1,6 @@
 /**
- * The calls that wait on one outgoing connection. Many are under way at a time; answers come in any order and
- * are matched by number. Every call ends exactly once: by its answer, its time, its signal, or the connection.
+ * The pending calls of one outgoing connection. Calls are concurrent, and replies are matched by call number. Every
+ * call ends exactly once: by its reply, its timeout, its signal, or the end of the connection.
  */
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
@@ -59,7 +59,7 @@ export class CallClient {
     })
   }
 
-  /** A frame of the connection. Throws `FrameError` when it may not come here. */
+  /** Handles a received frame. Throws `FrameError` if it is not allowed on this connection. */
   frame(kind: number, body: Uint8Array): void {
     if (kind === FrameKind.callReply) {
       const { number, reply } = readReply(body)
@@ -70,7 +70,7 @@ export class CallClient {
     } else throw new FrameError(`frame kind ${kind} may not come on a connection for calls`)
   }
 
-  /** Nobody waits for the calls of this kind any more; each ends with `NO_LEADER`, its outcome unknown. */
+  /** Rejects all pending calls of this kind with `NO_LEADER` and an unknown outcome. */
   abandon(kind: number, reason: string): void {
     for (const number of this.#waiting.keys()) {
       if (this.#waiting.get(number)?.kind !== kind) continue
@@ -78,7 +78,7 @@ export class CallClient {
     }
   }
 
-  /** The connection is gone: nobody knows what became of the calls. */
+  /** Rejects all pending calls, because the connection has ended. */
   ended(error: BrokerError): void {
     for (const number of this.#waiting.keys()) this.#take(number)?.reject(error)
   }
@@ -105,7 +105,7 @@ export class CallClient {
     this.#connection.send(FrameKind.callCancel, [numberHead(number)], 1)
   }
 
-  /** Takes out a call; `undefined` for one that was given up before its answer came. */
+  /** Removes a pending call; `undefined` if it has already ended. */
   #take(number: number): Waiting | undefined {
     const waiting = this.#waiting.take(number)
     waiting?.cancelTimer()

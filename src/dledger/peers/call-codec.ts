@@ -1,10 +1,10 @@
 /**
- * The bodies of the frames that carry calls. Every one opens with the number of the call (u32, big-endian,
- * chosen by the caller, unique among the calls that wait on the connection).
+ * The bodies of call frames. Each starts with the call number (u32, big-endian), which the caller chooses to be unique
+ * among the connection's pending calls.
  * Pure.
  *
  *   call        u32 number, u16 kind, then the request
- *   callReply   u32 number, then the answer
+ *   callReply   u32 number, then the reply
  *   callError   u32 number, u8 outcome (0 none, 1 unknown), u16 length and code, u16 length and message
  *   callCancel  u32 number
  */
@@ -16,7 +16,7 @@ export const CALL_HEAD_BYTES = 6
 export const REPLY_HEAD_BYTES = 4
 const MESSAGE_LENGTH_MAX = 1000
 
-/** Every code there is, since a peer may run another version of this program. */
+/** The known error codes. A peer of another version may send others. */
 const CODES: Readonly<Record<ErrorCode, true>> = {
   NOT_LEADER: true,
   NO_LEADER: true,
@@ -66,7 +66,7 @@ export function callHead(number: number, kind: number): Uint8Array {
   return new Writer(CALL_HEAD_BYTES).uint32(number).uint16(kind).done()
 }
 
-/** The head of an answer, and the whole body of a cancel. */
+/** The head of a reply, and the whole body of a cancel. */
 export function numberHead(number: number): Uint8Array {
   return new Writer(REPLY_HEAD_BYTES).uint32(number).done()
 }
@@ -88,7 +88,7 @@ export function readCall(body: Uint8Array): { number: number; kind: number; requ
   })
 }
 
-/** Reads an answer; it is a view. Throws `FrameError`. */
+/** Reads a reply; the result is a view. Throws `FrameError`. */
 export function readReply(body: Uint8Array): { number: number; reply: Uint8Array } {
   return refused(() => {
     const reader = new Reader(body)
@@ -106,10 +106,7 @@ export function readCancel(body: Uint8Array): number {
   })
 }
 
-/**
- * Reads the error of a call. A code that only a newer version knows becomes `NOT_IMPLEMENTED`, its outcome
- * stays. Throws `FrameError`.
- */
+/** Reads a call's error. An unknown code becomes `NOT_IMPLEMENTED`, with the same outcome. Throws `FrameError`. */
 export function readError(body: Uint8Array): { number: number; error: BrokerError } {
   return refused(() => {
     const reader = new Reader(body)

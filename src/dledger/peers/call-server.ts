@@ -1,6 +1,6 @@
 /**
- * The calls that run for one incoming connection: bounded by count and bytes, cancelled by their caller or by
- * the end of the connection. What a cancelled call answers is dropped.
+ * The running calls of one incoming connection, limited by count and bytes. The caller or the end of the connection
+ * cancels a call, and its reply is then dropped.
  */
 import type { NodeId } from '../../base/brand.ts'
 import { asBrokerError } from '../../base/defects.ts'
@@ -13,7 +13,7 @@ import { errorBody, numberHead, readCall, readCancel } from './call-codec.ts'
 import type { Connection } from './connection.ts'
 import { FrameError, FrameKind } from './frame-codec.ts'
 
-/** Requests of calls that run for one connection hold at most so many bytes: 128 MiB. */
+/** The limit on the request bytes of one connection's running calls. */
 export const CALL_BYTES_RUNNING_MAX = 128 * 1024 * 1024
 
 type CallHandlers = Pick<PeerHandlers, 'onCall' | 'holdReply'>
@@ -22,11 +22,11 @@ export class CallServer {
   readonly #peer: NodeId
   readonly #connection: Connection
   readonly #handlers: CallHandlers
-  /** The calls that somebody still waits for. */
+  /** The running calls that have not been cancelled. */
   readonly #running = new NumberMap<number, Aborter>()
   /** One for each held reply that is not written yet. */
   readonly #releases = new Set<() => void>()
-  // Rule: both count the calls whose handler is at work, also of those that were given up.
+  // Rule: both include cancelled calls whose handler is still running.
   #count = 0
   #bytes = 0
 
@@ -36,14 +36,14 @@ export class CallServer {
     this.#handlers = handlers
   }
 
-  /** A frame of the connection. Throws `FrameError` when it may not come here. */
+  /** Handles a received frame. Throws `FrameError` if it is not allowed on this connection. */
   frame(kind: number, body: Uint8Array): void {
     if (kind === FrameKind.call) this.#start(body)
     else if (kind === FrameKind.callCancel) this.#giveUp(readCancel(body))
     else throw new FrameError(`frame kind ${kind} may not come on a connection for calls`)
   }
 
-  /** The connection is gone: every handler learns it, no answer leaves. */
+  /** Cancels all calls without replying, because the connection has ended. */
   ended(): void {
     for (const number of this.#running.keys()) this.#giveUp(number)
     for (const release of this.#releases) release()
@@ -66,7 +66,7 @@ export class CallServer {
     this.#bytes += request.byteLength
     try {
       const reply = await this.#handlers.onCall(this.#peer, kind, request, signal)
-      // The caller may have given up, and used the number again, while the handler was at work.
+      // The caller may have cancelled the call and reused its number while the handler ran.
       if (signal.aborted) return
       this.#running.take(number)
       this.#send(FrameKind.callReply, [numberHead(number), ...reply], this.#hold(kind, reply))
@@ -95,7 +95,7 @@ export class CallServer {
     this.#send(FrameKind.callError, [errorBody(number, error)])
   }
 
-  /** A caller that does not read its answers loses the connection rather than single answers. */
+  /** If the caller does not read its replies, the connection is closed rather than single replies dropped. */
   #send(kind: number, chunks: readonly Uint8Array[], release?: () => void): void {
     if (this.#connection.send(kind, chunks, chunks.length, release)) return
     release?.()

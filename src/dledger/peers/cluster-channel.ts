@@ -1,6 +1,6 @@
 /**
- * The `cluster` channel: call connections between members of different broker groups. It shares the port, the framing
- * and the TLS settings with the channels within a group, and nothing else: no frame on it reaches Raft or `PeerHandlers`.
+ * The `cluster` channel: call connections between members of different broker groups. It shares only the port, the
+ * framing and the TLS settings with the channels within a group: no frame on it reaches Raft or `PeerHandlers`.
  */
 import { Prng } from '../../base/prng.ts'
 import type { Signal } from '../../base/signal.ts'
@@ -13,7 +13,7 @@ import { Dialer } from './dialer.ts'
 import { type Hello, PEER_PROTOCOL_VERSION } from './greeting-codec.ts'
 import { TlsUpgrade } from './tls-upgrade.ts'
 
-/** Ends the refusal by a group that is in a cluster without the dialer's group, which then stops taking sends. */
+/** The suffix of a refusal from a cluster that excludes the dialer's group. That group then stops accepting sends. */
 export const GROUP_REMOVED = 'it has not joined, or was removed'
 
 /** Connections from one other group. A further one closes the oldest. */
@@ -86,7 +86,7 @@ export class ClusterChannel {
     }
   }
 
-  /** Connects to a member of `group`, or of its successor after a recovery. `onEvent` is never called from within. */
+  /** Connects to a member of `group`, or of its successor after a recovery. Never calls `onEvent` synchronously. */
   dial(
     group: GroupIdentity,
     member: PeerAddress,

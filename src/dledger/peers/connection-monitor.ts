@@ -1,13 +1,13 @@
-/** What the connections to the other members tell: who is gone, who refuses whom. */
+/** Derives dead peers and refusals from connection events. */
 import type { NodeId } from '../../base/brand.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { ConnectionEvent } from './index.ts'
 import { PeerFailureDetector } from './peer-failure-detector.ts'
 
-/** A refused peer dials again and again, so a refusal that has not recurred for this long is over. */
+/** A refused peer keeps redialling, so a refusal that has not recurred for this long has expired. */
 const REFUSAL_STALE_MS = 10_000
 
-/** The log as connections change it. */
+/** The replicated log's handlers for these findings. */
 export interface WatchedLog {
   gone(peer: NodeId): void
   unreachable(peer: NodeId): void

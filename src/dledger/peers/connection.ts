@@ -1,10 +1,10 @@
 /**
- * One TCP connection between two members, in either direction: cuts what comes in into frames, gathers what
- * goes out into one write a turn, and notices when nothing is heard any more.
+ * One TCP connection between two members. It parses incoming frames, batches outgoing ones into one write per
+ * event-loop turn, and detects silence.
  *
- * Both sides send an empty frame whenever they sent nothing else for a quarter of `silenceMs`. So a connection
- * on which nothing comes in for `silenceMs` is dead or the peer is stuck, whatever TCP still hopes for, and a
- * long queue in one direction does not look like silence in the other (reliability notes 0.3).
+ * Each side sends an empty keepalive frame if it has sent nothing for a quarter of `silenceMs`. Silence for
+ * `silenceMs` therefore means a dead connection or a stuck peer, even while TCP still retries, and a long queue in one
+ * direction does not look like silence in the other.
  */
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
@@ -16,7 +16,7 @@ import { FrameError, FrameKind, FrameParser } from './frame-codec.ts'
 import { GREETING_BYTES_MAX } from './greeting-codec.ts'
 import { SendBuffer } from './send-buffer.ts'
 
-/** More than this is never queued for one connection: 64 MiB. */
+/** The send queue limit of one connection. */
 export const QUEUE_BYTES_MAX = 64 * 1024 * 1024
 /** How many ticks make up `silenceMs`. */
 export const TICKS_PER_SILENCE = 4
@@ -25,11 +25,11 @@ assert(PEER_FRAME_BYTES_MAX < QUEUE_BYTES_MAX, 'the largest frame fits an empty 
 
 const NO_CHUNKS: readonly Uint8Array[] = []
 
-/** Who owns the connection at the moment: the greeting first, then what the channel carries. */
+/** The connection's current owner: first the handshake, then the channel. */
 export interface ConnectionUser {
-  /** A frame that is whole. A `FrameError` thrown here ends the connection as `broken`. */
+  /** Handles a complete frame. A `FrameError` thrown here ends the connection as `broken`. */
   frame(kind: number, body: Uint8Array, link: number): void
-  /** Called once. Nothing comes after it. */
+  /** Called once; no frame follows. */
   ended(ending: Ending, reason: string): void
 }
 
@@ -39,7 +39,7 @@ export class Connection {
   readonly #buffer = new SendBuffer()
   readonly #flush: () => void
   #user: ConnectionUser
-  /** Who waits until what he gave is not needed any more. */
+  /** The `sent` callbacks of the queued frames. */
   #senders: (() => void)[] = []
   #outLink = 0
   #bound = false
@@ -79,26 +79,26 @@ export class Connection {
     return this.#socket.writableLength + this.#buffer.bytes + bytes <= QUEUE_BYTES_MAX
   }
 
-  /** From now on another owner gets the frames and the end. */
+  /** Passes all further frames and the end event to another owner. */
   handTo(user: ConnectionUser): void {
     this.#user = user
   }
 
-  /** What this side sends is bound to `outLink`. */
+  /** Sets the link hash of outgoing frames. */
   bindOut(outLink: number): void {
     this.#outLink = outLink
   }
 
-  /** Only frames that are bound to `inLink` pass, with bodies up to the limit of the system. */
+  /** Accepts only frames with this link hash. `bodyBytesMax` defaults to the protocol's limit. */
   bindIn(inLink: number, bodyBytesMax?: number): void {
     this.#bound = true
     this.#parser.bind(inLink, bodyBytesMax)
   }
 
   /**
-   * Queues one frame; it leaves with the others of this turn. `covered`: how many chunks the frame's CRC guards.
-   * Returns false, and nothing is sent, when the connection ended or the queue is full. The chunks must not be changed
-   * before `sent` is called, which is never when the connection ends before.
+   * Queues one frame, to be written with the others of this turn. The frame's CRC covers the first `covered` chunks.
+   * Returns false, and sends nothing, if the connection has ended or the queue is full. The chunks must not change until
+   * `sent` is called, which never happens if the connection ends first.
    */
   send(kind: number, chunks: readonly Uint8Array[], covered: number, sent?: () => void): boolean {
     if (this.#ended) return false
@@ -115,7 +115,7 @@ export class Connection {
     return true
   }
 
-  /** Hands over to the system what was gathered, as one write. */
+  /** Passes the queued frames to the socket as one write. */
   flush(): void {
     this.#flushScheduled = false
     if (this.#ended || this.#buffer.bytes === 0) return
@@ -137,7 +137,7 @@ export class Connection {
     }
   }
 
-  /** Stops reading. While it is paused, silence means nothing. */
+  /** Stops reading and suspends silence detection. */
   pause(): void {
     this.#paused = true
     this.#socket.pause()
@@ -150,8 +150,8 @@ export class Connection {
   }
 
   /**
-   * To be called `TICKS_PER_SILENCE` times in `silenceMs`. `judge` is false when the caller itself was late, for
-   * then bytes may have come that nobody had time to read.
+   * Call it `TICKS_PER_SILENCE` times per `silenceMs`. `judge` is false if the tick itself was late, because received
+   * bytes may then still be unread.
    */
   tick(judge: boolean): void {
     if (this.#ended) return
@@ -163,7 +163,7 @@ export class Connection {
     if (this.#silentTicks >= TICKS_PER_SILENCE) this.end('silent', 'nothing was heard for too long')
   }
 
-  /** Ends the connection at once; what is queued is lost. The user is told unless the end came before. */
+  /** Ends the connection immediately and discards the queue. Notifies the owner unless it had already ended. */
   end(ending: Ending, reason: string): void {
     this.#socket.destroy()
     if (this.#ended) return
@@ -173,8 +173,8 @@ export class Connection {
   }
 
   /**
-   * Sends what is queued, says goodbye and hears nothing more. The user is not told. Whoever calls this also
-   * calls `end` later, in case the peer does not close its side.
+   * Flushes the queue, half-closes the socket and ignores further input, without notifying the owner. The caller must
+   * call `end` later, in case the peer does not close its side.
    */
   endAfterSending(): void {
     if (this.#ended) return
@@ -184,7 +184,7 @@ export class Connection {
     this.#socket.end()
   }
 
-  /** Signs of life are for nobody but the tick; before the connection is bound they are not allowed. */
+  /** Keepalives are consumed here. Before the connection is bound, the owner receives and rejects them. */
   #frame(kind: number, body: Uint8Array, link: number): void {
     if (kind !== FrameKind.alive || !this.#bound) this.#user.frame(kind, body, link)
   }

@@ -1,7 +1,7 @@
 /**
- * Keeps one outgoing connection to one peer for one channel: dials, greets, and dials again after a pause that
- * doubles up to a limit. At any time there is at most one socket. Each dial resolves the peer's name again.
- * In mode `prefer`, a failed TLS handshake is followed at once by one attempt in plaintext.
+ * Maintains the outgoing connection to one peer for one channel: dials, greets, and redials with exponential backoff.
+ * There is at most one socket at a time, and each dial resolves the peer's name again. In mode `prefer`, a failed TLS
+ * handshake is followed immediately by one attempt in plaintext.
  */
 import { connect, type Socket } from 'node:net'
 import { BrokerError } from '../../base/errors.ts'
@@ -48,9 +48,9 @@ export class Dialer {
   readonly #reachability: ReachabilityLog | null
   /** The address of the current or next attempt. */
   #address: Address
-  /** The address that worked last. Failures of the other one say nothing about the peer and are not reported. */
+  /** The address that worked last. Failures of the other one prove nothing about the peer and are not reported. */
   #trusted: Address
-  // Rule: while it runs there is either a socket or a timer for the next one.
+  // Rule: a running dialer has either a socket or a redial timer.
   #attempt: Connection | null = null
   /** The socket of `#attempt`, if that uses TLS. */
   #socket: Socket | null = null
@@ -108,7 +108,7 @@ export class Dialer {
     return this.#failure
   }
 
-  /** Does it keep the connection to this address? */
+  /** Whether this dialer is for the same peer at the same addresses. */
   isFor(peer: PeerAddress): boolean {
     return this.#peer.id === peer.id && isSame(this.#peer, peer) && isSame(this.#peer.fallback, peer.fallback)
   }
@@ -117,21 +117,21 @@ export class Dialer {
     this.#dial()
   }
 
-  /** Ends the connection for good. Calls that wait end with `CLOSED`, their outcome unknown. */
+  /** Stops permanently. Pending calls fail with `CLOSED` and an unknown outcome. */
   stop(reason: string): void {
     this.#stopped = true
     this.#cancelRedial?.()
     this.#attempt?.end('local', reason)
   }
 
-  /** The peer lives, so it is dialled now if a pause before the next try is running. */
+  /** Skips the current backoff, because the peer is known to be alive. */
   kick(): void {
     if (this.#cancelRedial === null || this.#stopped) return
     this.#cancelRedial()
     this.#dial()
   }
 
-  /** Replaces the connection without a pause. Calls that wait end as after any lost connection. */
+  /** Reconnects without backoff. Pending calls fail as after any lost connection. */
   reconnect(reason: string): void {
     this.#attempt?.end('local', reason)
     this.kick()
@@ -240,7 +240,7 @@ export class Dialer {
     void this.#judge(connection, reply)
   }
 
-  /** The one who was dialled is judged too: its folder may be the older copy. */
+  /** The dialled peer is checked too, because its data directory may be an older copy. */
   async #judge(connection: Connection, reply: HelloReply): Promise<void> {
     const { folderId, startCount, processId, level } = reply
     const about = { fromId: this.#peer.id, channel: this.#channel, version: '' }
@@ -326,7 +326,7 @@ export class Dialer {
     return new BrokerError(code, message, { outcome: 'unknown' })
   }
 
-  /** Jitter takes away up to half, so that members that start together do not dial in step. */
+  /** Jitter subtracts up to half of the backoff, so that members that start together do not dial in lockstep. */
   #redialLater(): void {
     const { min, max } = this.#options.redialMs
     const whole = Math.min(max, min * 2 ** Math.min(this.#failures, 20))

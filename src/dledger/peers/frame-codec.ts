@@ -1,5 +1,5 @@
 /**
- * Cuts the bytes of a peer connection into frames and makes the headers of frames.
+ * Parses the frames of a peer connection and encodes frame headers.
  * Pure.
  *
  * A frame is a header of 24 bytes, big-endian, and a body:
@@ -13,9 +13,9 @@
  *   16  u32  CRC-32 of the covered bytes
  *   20  u32  CRC-32 of bytes 0 to 19
  *
- * The header's CRC is checked before anything in it is trusted, and the length is checked before anything is
- * allocated. All bodies are covered as a whole but for Raft frames: there only the head of the message is, for
- * the log records after it carry CRCs of their own, which the log store checks.
+ * The header CRC is verified before any field is trusted, and the length before any allocation. The body CRC covers
+ * the whole body, except in Raft frames. There it covers only the message head, because the log records that follow
+ * have their own CRCs, which the log store verifies.
  */
 import { Writer } from '../../base/bytes.ts'
 import { assert } from '../../base/assert.ts'
@@ -31,7 +31,7 @@ const FRAME_VERSION = 1
 export const FrameKind = {
   hello: 1,
   helloReply: 2,
-  /** No body. Says that the sender lives. */
+  /** A keepalive, without a body. */
   alive: 3,
   raft: 4,
   call: 5,
@@ -41,7 +41,7 @@ export const FrameKind = {
 } as const
 const KIND_LAST = FrameKind.callCancel
 
-/** Bytes from a peer that are no frame, or not one that may come now. The connection is closed. */
+/** A malformed or unexpected frame from a peer. It closes the connection. */
 export class FrameError extends Error {
   constructor(message: string) {
     super(message)
@@ -49,12 +49,11 @@ export class FrameError extends Error {
   }
 }
 
-/** The short hash that binds a frame to its cluster, group, sender and receiver. Against mistakes, not attacks. */
+/** Binds a frame to its cluster, group, sender and receiver. It detects misconfiguration, not attacks. */
 export function linkHash(clusterId: string, group: string, from: NodeId, to: NodeId): number {
   return crc32(new Writer().text16(clusterId).text16(group).uint32(from).uint32(to).done())
 }
 
-/** What one frame header says. */
 export interface FrameHeader {
   readonly kind: number
   readonly link: number
@@ -63,7 +62,7 @@ export interface FrameHeader {
   readonly bodyCrc: number
 }
 
-/** Writes a header at `into[at]`. The caller has room for `FRAME_HEADER_BYTES` there. */
+/** Writes a header at `into[at]`, where `FRAME_HEADER_BYTES` must be available. */
 export function writeFrameHeader(into: Uint8Array, at: number, header: FrameHeader): void {
   assert(header.bodyBytes <= PEER_FRAME_BYTES_MAX, 'a frame is not larger than the limit', {
     bodyBytes: header.bodyBytes,
@@ -80,7 +79,7 @@ export function writeFrameHeader(into: Uint8Array, at: number, header: FrameHead
   writeUint32(into, at + 20, crc32(into.subarray(at, at + 20)))
 }
 
-/** One whole frame as bytes, its body covered as a whole. For greetings and tests; not for hot paths. */
+/** Encodes a frame whose CRC covers the whole body. For greetings and tests, not for hot paths. */
 export function frameOf(kind: number, link: number, body: Uint8Array): Uint8Array {
   const frame = new Uint8Array(FRAME_HEADER_BYTES + body.length)
   const bodyBytes = body.length
@@ -89,21 +88,21 @@ export function frameOf(kind: number, link: number, body: Uint8Array): Uint8Arra
   return frame
 }
 
-/** Takes each frame as it is complete, in order. May throw `FrameError` to end the connection. */
+/** Receives each complete frame, in order. May throw `FrameError` to end the connection. */
 export interface FrameSink {
   frame(kind: number, body: Uint8Array, link: number): void
 }
 
 /**
- * Cuts chunks of any size into frames. One parser serves one connection: bytes of an older connection never
- * meet those of a newer one (pitfall 59). After a `FrameError` it must not be used any more.
+ * Parses chunks of any size into frames. Each connection has its own parser, so bytes of an old connection never mix
+ * with those of a new one. It must not be used after a `FrameError`.
  */
 export class FrameParser {
   readonly #sink: FrameSink
   readonly #header = new Uint8Array(FRAME_HEADER_BYTES)
   #link: number | null = null
   #bodyBytesMax: number
-  // Rule: either a header is being gathered, or `#body` holds the body that is, never both.
+  // Rule: either a header or a body (`#body`) is being assembled, never both.
   #headerFill = 0
   #body: Uint8Array | null = null
   #bodyFill = 0
@@ -114,7 +113,7 @@ export class FrameParser {
   #bodyBytes = 0
   #stopped = false
 
-  /** Until `bind` frames of any link are let through, with bodies of at most `bodyBytesMax`. */
+  /** Until `bind`, frames of any link are accepted, with bodies of at most `bodyBytesMax`. */
   constructor(sink: FrameSink, bodyBytesMax: number) {
     this.#sink = sink
     this.#bodyBytesMax = bodyBytesMax
@@ -127,15 +126,15 @@ export class FrameParser {
     this.#bodyBytesMax = bodyBytesMax
   }
 
-  /** Hands over nothing more, also of the chunk that is being cut. For a connection that ends. */
+  /** Emits no further frames, even from the current chunk. */
   stop(): void {
     this.#stopped = true
     this.#body = null
   }
 
   /**
-   * Cuts the next chunk. A body that lies within it is given as a view of it; one that does not is put
-   * together in a buffer of the pool. Throws `FrameError` when the bytes are not allowed.
+   * Parses the next chunk. A body within the chunk is emitted as a view; any other is assembled in a pooled buffer.
+   * Throws `FrameError` on invalid input.
    */
   push(chunk: Uint8Array): void {
     let at = 0

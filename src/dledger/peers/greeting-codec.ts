@@ -1,6 +1,6 @@
 /**
- * The greeting that opens every connection between members, and what is checked in it before the data folder
- * is judged: protocol version, cluster, group, members. The body of a greeting and of its answer is the
+ * The greeting (handshake) that opens every connection between members, and the checks that precede admission of the
+ * data directory: protocol version, cluster, group and member ids. The body of a greeting and of its reply is the
  * process id (u16 length, text), then the protobuf message of proto/dledger/v1/peer.proto.
  */
 import { loadSync } from '@grpc/proto-loader'
@@ -14,7 +14,7 @@ import { FrameError } from './frame-codec.ts'
 
 /** A larger greeting is refused unread. */
 export const GREETING_BYTES_MAX = 4096
-/** The version of everything that goes over a connection, agreed on by the greeting. */
+/** The version of the whole peer protocol, checked in the greeting. */
 export const PEER_PROTOCOL_VERSION = 1
 
 const definitions = loadSync('dledger/v1/peer.proto', {
@@ -25,7 +25,7 @@ const definitions = loadSync('dledger/v1/peer.proto', {
   arrays: true,
 })
 
-/** A message of the definition file, as its codec. */
+/** The codec of one protobuf message type. */
 interface MessageCodec {
   serialize(value: object): Buffer
   deserialize(bytes: Buffer): object
@@ -42,7 +42,7 @@ function codecOf(name: string): MessageCodec {
 const helloCodec = codecOf('dledger.v1.PeerHello')
 const replyCodec = codecOf('dledger.v1.PeerHelloReply')
 
-/** The opening words of the one who dials. */
+/** The dialer's greeting. */
 export interface Hello extends PeerIdentity {
   readonly protocolVersion: number
   readonly clusterId: string
@@ -56,7 +56,7 @@ export interface Hello extends PeerIdentity {
   readonly fromClusterId?: string
 }
 
-/** The answer of the one who was dialled, with the identity of its own folder. */
+/** The listener's reply, with the identity of its own data directory. */
 export interface HelloReply extends PeerIdentity {
   readonly accepted: boolean
   readonly reason: string
@@ -71,7 +71,7 @@ export function encodeHelloReply(reply: HelloReply): Uint8Array {
   return encoded(replyCodec, reply)
 }
 
-/** Reads a greeting. Throws `FrameError` for bytes that are none. */
+/** Throws `FrameError` on malformed input. */
 export function decodeHello(body: Uint8Array): Hello {
   const { processId, fields } = decoded(helloCodec, body)
   const origin = { fromGroup: textIn(fields, 'fromGroup'), fromClusterId: textIn(fields, 'fromClusterId') }
@@ -91,7 +91,7 @@ export function decodeHello(body: Uint8Array): Hello {
   }
 }
 
-/** Reads the answer to a greeting. Throws `FrameError` for bytes that are none. */
+/** Throws `FrameError` on malformed input. */
 export function decodeHelloReply(body: Uint8Array): HelloReply {
   const { processId, fields } = decoded(replyCodec, body)
   return {
@@ -105,7 +105,7 @@ export function decodeHelloReply(body: Uint8Array): HelloReply {
   }
 }
 
-/** Who answers greetings: what a greeting must name. */
+/** The values that a greeting must match. */
 export interface GreetingRules {
   readonly clusterId: string
   readonly group: string
@@ -113,10 +113,7 @@ export interface GreetingRules {
   readonly isMember: (id: NodeId) => boolean
 }
 
-/**
- * What is wrong with a greeting before the folder is looked at: one sentence, or the greeting as the shell
- * judges it.
- */
+/** Validates all of a greeting except its data directory. Returns it for admission, or a one-sentence refusal. */
 export function checkHello(hello: Hello, rules: GreetingRules): PeerGreeting | string {
   if (hello.protocolVersion !== PEER_PROTOCOL_VERSION) {
     return `Peer protocol version ${hello.protocolVersion} is not known here, only ${PEER_PROTOCOL_VERSION}: run versions of the program that are at most one apart`
@@ -162,7 +159,7 @@ function decoded(
     const fields = codec.deserialize(Buffer.from(rest.buffer, rest.byteOffset, rest.byteLength))
     return { processId, fields: { ...fields } }
   } catch (error) {
-    // The protobuf reader throws errors of several classes; whatever it is, these bytes are no greeting.
+    // The protobuf reader throws several error classes; each means a malformed greeting.
     const what = error instanceof BytesError ? error.message : messageOf(error)
     throw new FrameError(`the greeting is not readable: ${what}`)
   }
@@ -174,7 +171,7 @@ function textIn(fields: Readonly<Record<string, unknown>>, name: string): string
   return value
 }
 
-/** Programs from before there were levels say nothing of them, and know the first. */
+/** Versions that predate format levels omit the field and support level 1. */
 function levelIn(fields: Readonly<Record<string, unknown>>): number {
   return Math.max(1, wholeIn(fields, 'level'))
 }

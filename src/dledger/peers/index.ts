@@ -1,4 +1,4 @@
-/** The door of the transport between members: everything that the rest of the program uses of it. */
+/** The public interface of the peer transport. */
 export { admit, type Admission, type RememberedPeer } from './admission.ts'
 export type {
   CallOptions,

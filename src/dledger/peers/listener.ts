@@ -1,7 +1,7 @@
 /**
- * Where the other members come in. A socket is nobody until its greeting was judged: it has three seconds and
- * 4 KiB for that, and when too many such sockets are open the oldest of them makes room, so that strangers
- * cannot keep members out. A TLS handshake counts against the same time and number.
+ * Accepts connections from other members. A socket is untrusted until its greeting is accepted, which must happen
+ * within three seconds and 4 KiB. If too many such sockets are open, the oldest is closed, so that other clients cannot
+ * lock members out. TLS handshakes count against the same time and socket limits.
  */
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net'
 import type { NodeId } from '../../base/brand.ts'
@@ -23,17 +23,16 @@ import { FrameError, FrameKind, linkHash } from './frame-codec.ts'
 import { checkHello, decodeHello, encodeHelloReply, type Hello } from './greeting-codec.ts'
 import { CERTIFICATE_REFUSED, clientFault, detectTls, TlsAcceptor } from './peer-tls.ts'
 
-/** How long a socket that came in may take to greet, and a refused one to go. */
+/** The time for an incoming socket to greet, or to close after a refusal. */
 export const GREETING_MS = 3000
-/** Sockets that have not been accepted yet, at most. */
+/** The maximum number of sockets that have not been accepted yet. */
 export const STRANGERS_MAX = 64
 
-/** What the listener asks and tells its owner. */
 export interface ListenerOwner {
   isMember(id: NodeId): boolean
-  /** Takes over an accepted connection. `serial` grows with each socket that came in. */
+  /** Takes over an accepted connection. `serial` increases with each incoming socket. */
   accepted(connection: Connection, greeting: PeerGreeting, serial: number): void
-  /** Decides on members of other groups, and takes over their connections. */
+  /** Admits members of other groups, and takes over their connections. */
   readonly cluster: Pick<ClusterChannel, 'refusalOf' | 'accepted'>
 }
 
@@ -53,7 +52,7 @@ export class Listener {
   readonly #handlers: PeerHandlers
   readonly #owner: ListenerOwner
   readonly #server: Server
-  /** In the order in which they came. */
+  /** Oldest first. */
   readonly #strangers = new Set<Stranger>()
   readonly #tlsRefusals: RefusalLog
   #acceptor: TlsAcceptor | undefined
@@ -73,7 +72,7 @@ export class Listener {
     return address === null || typeof address === 'string' ? 0 : address.port
   }
 
-  /** Resolves when sockets can come in. Rejects with the system's error, for example EADDRINUSE. */
+  /** Resolves once listening. Rejects with the system's error, for example EADDRINUSE. */
   async start(): Promise<void> {
     await new Promise<void>((resolve, reject) => {
       this.#server.once('error', reject)
@@ -87,7 +86,7 @@ export class Listener {
     })
   }
 
-  /** Closes the door and every socket that was not accepted; resolves when all that came in are gone. */
+  /** Stops listening and closes the unaccepted sockets. Resolves once all incoming connections have closed. */
   async close(): Promise<void> {
     this.dropStrangers('the transport closes')
     await new Promise<void>((resolve) => void this.#server.close(() => resolve()))
@@ -150,7 +149,7 @@ export class Listener {
     )
   }
 
-  /** `refusalAs` tells why the client cannot be a member of a group (default: the own) under the TLS settings. */
+  /** `refusalAs` returns why the TLS settings reject the client as a member of a group (default: this one). */
   #awaitGreeting(
     stranger: Stranger,
     socket: Socket,
@@ -185,7 +184,7 @@ export class Listener {
     if (link !== linkHash(hello.clusterId, hello.group, hello.fromId, hello.toId)) {
       throw new FrameError('a greeting is bound to others than it names')
     }
-    // The answer is bound to what the greeting claims, so that a refused peer can read why.
+    // The reply uses the link hash that the greeting claims, so that a refused peer can read the reason.
     connection.bindOut(linkHash(hello.clusterId, hello.group, hello.toId, hello.fromId))
     return hello
   }

@@ -1,8 +1,8 @@
 /**
- * Raft messages as bytes. Who sends and who receives a message is not in it: the connection says so.
+ * The wire format of Raft messages. Sender and receiver are implied by the connection.
  * Pure.
  *
- * Every message opens with u8 kind and u64 term, all numbers big-endian, and goes on with:
+ * All numbers are big-endian. Every message starts with u8 kind and u64 term, followed by:
  *
  *   1 preVote       u64 lastIndex, u64 lastTerm
  *   2 preVoteReply  u8 answer (0 no, 1 yes, 2 yes in doubt)
@@ -10,12 +10,12 @@
  *   4 voteReply     u8 answer, as above
  *   5 append        u64 prevIndex, u64 prevTerm, u64 commitIndex, u64 round, u32 count, then `count` log records
  *   6 appendReply   u64 round, u8 result (0 rejected, 1 matched), u64 index, u64 hintIndex, u64 hintTerm
- *   7 vote          as 3, for an election that the leader wants (thesis 3.10)
+ *   7 vote          as 3, for a leadership transfer (thesis 3.10)
  *   8 timeoutNow    nothing more
  *
- * A program that does not know a kind refuses the message, and with 7 and 8 no more than a hand-over fails.
+ * A version that does not know a kind refuses the message. For 7 and 8, this only fails a leadership transfer.
  *
- * A head is the first chunk of its frame and so guarded by the frame's CRC; records carry their own (record-codec.ts).
+ * The head is the frame's first chunk, so the frame's CRC covers it; records have their own (record-codec.ts).
  */
 import { assert, unreachable } from '../../base/assert.ts'
 import { logIndex, term, type LogIndex, type Term } from '../../base/brand.ts'
@@ -47,15 +47,15 @@ const APPEND_HEAD_BYTES = 45
 const APPEND_REPLY_BYTES = 42
 const TIMEOUT_NOW_BYTES = 9
 
-/** Bytes that are no Raft message. Stays inside this file: outside it is a refusal. */
+/** A malformed Raft message. Internal: callers see a refusal. */
 class MessageError extends Error {}
 
-/** A message, or why the bytes are none: then the sender runs another program, for its CRC was right. */
+/** A message, or why it cannot be decoded. Its CRC was valid, so a refusal implies a different software version. */
 export type DecodedRaft =
   | { readonly type: 'message'; readonly message: WireMessage }
   | { readonly type: 'refused'; readonly reason: string }
 
-/** AppendEntries as it comes in: the records are still bytes, which the log store checks and counts. */
+/** An incoming AppendEntries with raw records, which the log store verifies and counts. */
 export interface AppendBytes {
   readonly type: 'append'
   readonly term: Term
@@ -63,16 +63,16 @@ export interface AppendBytes {
   readonly prevTerm: Term
   readonly commitIndex: LogIndex
   readonly round: number
-  /** How many records the sender says there are. */
+  /** The number of records that the sender declares. */
   readonly count: number
   /** The raw records: a view of the message's bytes. Empty exactly when `count` is 0. */
   readonly records: Uint8Array
 }
 
-/** A message of Raft as it comes in, appends with raw records. */
+/** An incoming Raft message; appends still have raw records. */
 export type WireMessage = PlainMessage | AppendBytes
 
-/** The bytes of a message other than an append. They are new and may be kept. */
+/** Encodes any message except an append. The caller may keep the bytes. */
 export function encodeMessage(message: PlainMessage): Uint8Array {
   switch (message.type) {
     case 'preVote':
@@ -101,8 +101,8 @@ export function encodeMessage(message: PlainMessage): Uint8Array {
 }
 
 /**
- * The head of an append with `count` records, whose raw bytes the caller puts behind it in the same frame.
- * 0 for a heartbeat. New bytes, which may be kept.
+ * Encodes the head of an append with `count` records (0 for a heartbeat). The caller adds the raw records to the same
+ * frame, and may keep the returned bytes.
  */
 export function encodeAppend(message: AppendOut, count: number): Uint8Array {
   assert(count <= APPEND_ENTRIES_MAX, 'an append is not larger than the limit', { count })

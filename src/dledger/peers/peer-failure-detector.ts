@@ -1,7 +1,6 @@
 /**
- * Tells from what happens to connections whether a peer's process is gone: a connection ended because the peer
- * or its system closed it, and a new one is turned away at once. Silence never counts, and neither does a
- * connection that can be made again: a live leader whose links were reset stays the leader. Pure.
+ * Detects that a peer's process has exited: the peer or its OS closed a connection, and a new one is refused. Silence
+ * never counts, nor does a connection that can be re-established, so a live leader survives connection resets. Pure.
  */
 import { unreachable } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
@@ -10,7 +9,7 @@ import type { ConnectionEvent, Ending } from './index.ts'
 export class PeerFailureDetector {
   readonly #closed = new Set<NodeId>()
 
-  /** True once, when the event shows that its peer's process is gone. */
+  /** Returns true once, for the event that shows that its peer's process has exited. */
   sees(event: ConnectionEvent): boolean {
     switch (event.type) {
       case 'up':
@@ -29,7 +28,7 @@ export class PeerFailureDetector {
   }
 }
 
-/** Somebody answered, be it the system in place of the process. */
+/** Whether the peer or its OS actively ended the connection. */
 function isAnswer(ending: Ending): boolean {
   return ending === 'closed' || ending === 'reset'
 }

@@ -28,7 +28,7 @@ export interface PeerTls {
   readonly credentials: PeerCredentials
   /** The names that `certificateFault` accepts besides the URI of a member. */
   readonly names: readonly string[]
-  /** Why a certificate with a valid chain is not that of a member of `group` (default: the own); `undefined` if it is. */
+  /** Why a certificate with a valid chain is not that of a member of `group` (default: this one), if it is not. */
   readonly certificateFault: (certificate: X509Certificate, group?: string) => string | undefined
 }
 
@@ -64,7 +64,7 @@ export function detectTls(socket: Socket, decided: (isTls: boolean) => void): vo
 /** The result of a handshake. The client is not authenticated until `clientFault` has found no fault. */
 export type Secured = (socket: TLSSocket) => void
 
-/** Why the client of an accepted socket is not a member of `group` (default: the own); `undefined` if it is. */
+/** Why the client of an accepted socket is not a member of `group` (default: this one); `undefined` if it is. */
 export function clientFault(socket: TLSSocket, tls: PeerTls, group?: string): string | undefined {
   const certificate = socket.getPeerX509Certificate()
   if (certificate === undefined) return 'no certificate was presented'
@@ -81,7 +81,7 @@ export class TlsAcceptor {
 
   constructor(tls: PeerTls, failed: (from: string | undefined, reason: string) => void) {
     this.tls = tls
-    // The certificate is judged here and not by Node, so that the reason can be sent to a misconfigured member.
+    // The certificate is checked here and not by Node, so that the reason can be sent to a misconfigured member.
     const options = { ...tls.credentials, ...PROTOCOL, requestCert: true, rejectUnauthorized: false }
     this.#server = createServer(options, (socket) => {
       const secured = this.#pending.get(endsOf(socket))

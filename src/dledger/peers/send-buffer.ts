@@ -1,4 +1,4 @@
-/** Gathers the frames of one turn of the event loop for one connection. */
+/** Batches the frames of one event-loop turn for one connection. */
 import { crc32 } from '../../base/crc32.ts'
 import { GatherBuffer } from '../../base/gather-buffer.ts'
 import { FRAME_HEADER_BYTES, writeFrameHeader } from './frame-codec.ts'
@@ -8,14 +8,14 @@ const SLAB_BYTES = 64 * 1024
 export class SendBuffer {
   readonly #gathered = new GatherBuffer(SLAB_BYTES)
 
-  /** How many bytes `take` would give. */
+  /** The number of buffered bytes. */
   get bytes(): number {
     return this.#gathered.bytes
   }
 
   /**
-   * Adds one frame whose body is `chunks`. `covered`: how many of the chunks, from the first, the frame's CRC
-   * guards. Large chunks are kept by reference and must not change any more.
+   * Adds one frame whose body is `chunks`. Its CRC covers the first `covered` chunks. Large chunks are kept by reference
+   * and must not change afterwards.
    */
   add(kind: number, link: number, chunks: readonly Uint8Array[], covered: number): void {
     let bodyBytes = 0
@@ -34,7 +34,7 @@ export class SendBuffer {
     for (const chunk of chunks) this.#gathered.add(chunk)
   }
 
-  /** Hands out everything that was added, in order, and starts anew. */
+  /** Returns the buffered bytes in order, and empties the buffer. */
   take(): readonly Uint8Array[] {
     return this.#gathered.take()
   }

@@ -1,7 +1,7 @@
 /**
  * Name resolution for dialers. Nothing is cached, but dials of one name share the lookup that is in flight. A lookup
- * cannot be cancelled and occupies a thread of the pool that also serves the disk, so redials must not queue more of
- * them behind a slow DNS server; and an answer that outlasts one connect timeout still serves a later dial.
+ * cannot be cancelled and occupies a thread of the pool that also serves the disk, so redials must not pile up lookups
+ * on a slow DNS server. An answer that outlasts one connect timeout still serves a later dial.
  */
 import { lookup } from 'node:dns'
 import type { LookupFunction } from 'node:net'

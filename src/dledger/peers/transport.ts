@@ -1,10 +1,9 @@
 /**
- * The transport between the members of a group, over TCP or mutual TLS with frames of its own (frame-codec.ts).
+ * The transport between the members of a group: custom frames (frame-codec.ts) over TCP or mutual TLS.
  *
- * Each member dials every other one four times. Its `raft` connection carries its Raft messages to the peer and
- * nothing back but signs of life; the peer's messages come on the connection that the peer dialled. Beside it `beat`
- * carries those that tell that a leader lives: they never stand behind megabytes of log. Its `call` connection carries
- * its calls and their answers, `bulk` the calls of members that catch up.
+ * Each member opens four connections to every peer. `raft` carries its Raft messages, and only keepalives in return;
+ * the peer's messages arrive on the connection that the peer dialled. `beat` carries heartbeats that must not queue
+ * after megabytes of log. `call` carries calls and their replies, and `bulk` the calls of members that are catching up.
  */
 import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
@@ -75,8 +74,8 @@ export class PeerTransport {
   }
 
   /**
-   * From now on these are the members: new ones are dialled, at new addresses too, and all connections with others end
-   * but those that came in from whom `isWelcome` lets in.
+   * Replaces the member list and dials new members and changed addresses. Closes all connections with non-members,
+   * except incoming ones for which `isWelcome` is true.
    */
   setMembers(members: readonly PeerAddress[], isWelcome: (id: NodeId) => boolean = () => false): void {
     const peers = members.filter((member) => member.id !== this.#options.ownId)
@@ -117,7 +116,7 @@ export class PeerTransport {
     this.#isDialling = true
   }
 
-  /** Closes every connection and the listener. Calls that wait end with `CLOSED`. May be called again. */
+  /** Closes every connection and the listener. Pending calls fail with `CLOSED`. Idempotent. */
   async close(): Promise<void> {
     if (this.#closed) return
     this.#state = 'closed'
@@ -180,24 +179,23 @@ export class PeerTransport {
   }
 
   /**
-   * Sends one Raft message made of `chunks`. The frame guards `chunks[0]` with a CRC; the others must carry
-   * their own (log records do). Returns false, and nothing was or will be sent, when the peer is not connected
-   * or more than 64 MiB wait for it. Leaves at the end of this turn of the event loop, or at `flush`. One that
-   * `mayOvertake` goes beside those that were sent before. `sent` is called when the chunks may be changed again: never,
-   * if the connection ends before.
+   * Sends one Raft message. The frame's CRC covers `chunks[0]`; other chunks need their own, as log records have. Returns
+   * false, and sends nothing, if the peer is not connected or its queue would exceed 64 MiB. The message is written at
+   * the end of this event-loop turn, or at `flush`. With `mayOvertake` it bypasses earlier messages. `sent` is called
+   * when the chunks may be reused, and never if the connection ends first.
    */
   sendRaft(to: NodeId, chunks: readonly Uint8Array[], mayOvertake = false, sent?: () => void): boolean {
     const connection = this.#dialers[mayOvertake ? 'beat' : 'raft'].get(to)?.up
     return connection != null && connection.send(FrameKind.raft, chunks, 1, sent)
   }
 
-  /** Hands over to the system at once what the sends of this turn gathered. */
+  /** Writes the queued Raft messages immediately. */
   flush(): void {
     for (const dialer of this.#dialers.beat.values()) dialer.up?.flush()
     for (const dialer of this.#dialers.raft.values()) dialer.up?.flush()
   }
 
-  /** Stops reading Raft messages of a peer. Up to 64 KiB that were read already may still come. */
+  /** Stops reading a peer's Raft messages. Up to 64 KiB that were already read may still be delivered. */
   pause(from: NodeId): void {
     this.#paused.add(from)
     this.#inbound.raft.get(from)?.connection.pause()
@@ -209,9 +207,9 @@ export class PeerTransport {
   }
 
   /**
-   * Asks a peer and resolves with its answer. Rejects with `BrokerError`: the peer's own error as it was
-   * thrown; `NO_LEADER`/none when not connected, `NO_LEADER`/unknown when the connection broke while waiting;
-   * `TIMEOUT`/unknown; `CANCELLED`; `BUSY`/none when too much waits; `CLOSED` when the transport closes.
+   * Calls a peer and resolves with its reply. Rejects with a `BrokerError` (code/outcome): the peer's own error;
+   * `NO_LEADER`/none if not connected; `NO_LEADER`/unknown if the connection breaks during the call; `TIMEOUT`/unknown;
+   * `CANCELLED`; `BUSY`/none if the queue is full; `CLOSED` when the transport closes.
    */
   call(to: NodeId, kind: number, body: readonly Uint8Array[], options: CallOptions): Promise<Uint8Array> {
     if (this.#closed) return Promise.reject(new BrokerError('CLOSED', 'the transport is closed'))
@@ -223,8 +221,8 @@ export class PeerTransport {
   }
 
   /**
-   * Gives up the calls of one kind that wait for a peer: they end at once with `NO_LEADER`/unknown, and the
-   * peer, if it still hears, is told to stop. For callers that know before TCP does that no answer matters.
+   * Fails the pending calls of one kind to a peer with `NO_LEADER`/unknown, and sends cancellations. For callers that
+   * know before TCP does that the replies no longer matter.
    */
   abandonCalls(to: NodeId, kind: number, reason: string): void {
     this.#dialers.call.get(to)?.abandonCalls(kind, reason)
@@ -242,7 +240,7 @@ export class PeerTransport {
     return Object.values(this.#inbound).flatMap((places) => [...places.values()])
   }
 
-  /** A newer connection takes the place of an older one, never the other way round. */
+  /** A newer connection replaces an older one, never the reverse. */
   #accepted(connection: Connection, greeting: PeerGreeting, serial: number): void {
     const { fromId: peer, channel } = greeting
     const places = this.#inbound[channel]
@@ -291,7 +289,7 @@ export class PeerTransport {
   #tickLater(): void {
     this.#cancelTick = this.#options.clock.timer(this.#tickMs, () => {
       const now = this.#options.clock.mono()
-      // After a long stop of our own the bytes of the peers may wait unread: nobody is called silent then.
+      // After a long pause of this process, received bytes may be unread, so silence is not counted.
       const judge = now - this.#lastTick < 2 * this.#tickMs
       this.#lastTick = now
       for (const dialer of this.#allDialers()) dialer.tick(judge)

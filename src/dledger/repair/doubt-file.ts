@@ -1,10 +1,9 @@
 /**
- * The file `log/doubt`: there while this member may have lost records that it had acknowledged, without knowing
- * which. It holds the highest term in which they can have been acknowledged. One slot of slot-pair.ts, first
- * value the term.
+ * The file `log/doubt`, which exists while this member may have lost unknown acknowledged records. It is one slot
+ * (slot-pair.ts) whose first value is the highest term in which they can have been acknowledged.
  *
- * Rule: the file is durable before the log is cut in doubt, and goes only when the doubt is over or an operator
- * abandons it. A file that does not read well means doubt too, up to the term that the member has now.
+ * Rule: the file is durable before a truncation that causes doubt, and is deleted only when the doubt ends or an
+ * operator abandons it. An unreadable file means doubt up to the member's current term.
  */
 import { type Term, term } from '../../base/brand.ts'
 import type { Disk, Logger } from '../../base/ports.ts'
@@ -13,7 +12,7 @@ import { MetaStore } from '../log/files/meta-store.ts'
 import { LOG_FOLDER } from '../log/files/segment.ts'
 import { decodeSlot, SLOT_BYTES, writeSlot } from '../log/files/slot-pair.ts'
 
-/** The path of the file below the data folder. */
+/** Relative to the data directory. */
 export const DOUBT_PATH = `${LOG_FOLDER}/doubt`
 /** "DLDT". */
 export const DOUBT_MAGIC = 0x444c4454
@@ -59,7 +58,7 @@ export class DoubtFile {
     this.#term = current
   }
 
-  /** The member holds again whatever it may have lost. */
+  /** Durably ends the doubt, once the member has regained whatever it may have lost. */
   async clear(): Promise<void> {
     if (this.#term === null) return
     await this.#disk.remove(DOUBT_PATH)
@@ -76,7 +75,7 @@ export async function readDoubt(disk: Disk, logger: Logger): Promise<Term | null
 }
 
 /**
- * Ends the doubt of a stopped member on an operator's word, so that its vote counts again. Its term first moves past
+ * Ends the doubt of a stopped member at an operator's request, so that its vote counts again. Its term first moves past
  * the doubt: a leader of that term may still count acknowledgements that are lost (raft/doubt.ts).
  */
 export async function abandonDoubt(disk: Disk, logger: Logger): Promise<void> {

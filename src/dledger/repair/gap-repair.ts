@@ -1,20 +1,20 @@
 /**
- * Repair during recovery: puts records of a peer where this member's disk has none that make sense. What stood
- * there is not known, so bytes of a peer are taken only when one of these things shows that they are right:
+ * Fills a gap in the log with a peer's records during recovery. The original content is unknown, so the records are
+ * accepted only with one of these proofs:
  *
- * - the record behind them, here, continues them. Its chain is the checksum of the whole history before it.
- * - the peer knows that they are committed.
- * - the peer's log ends in the term of this member or in a later one. What was committed with this member's word
- *   is then in that log as far as it goes (docs/decisions/0014).
- * - nothing sound follows here, and all others of the newest configuration that is known have told how their logs
- *   end. Whatever was committed and has a sound copy left is then in the one that ends in the latest term. Where that
- *   ends before the hole, nothing that counts stood there.
+ * - The next local record continues them. Its chain is the checksum of the whole history before it.
+ * - The peer knows that they are committed.
+ * - The peer's log ends in this member's term or a later one. Up to its end, that log then contains every entry that
+ *   was committed with this member's acknowledgement (docs/decisions/0014).
+ * - No intact record follows locally, and all other members of the newest known configuration have reported their last
+ *   terms. The log with the latest term then contains every committed entry of which an intact copy remains. If that
+ *   log ends before the gap, the gap held nothing that counts.
  *
- * In all cases but the first the log may have gone on behind them here: the member is in doubt, durably, before they
- * are written.
+ * In all but the first case the local log may have continued past these records, so the member durably records that it
+ * is in doubt before writing them.
  *
- * Nothing is cut here: what is committed and continues another record than the last one here is told instead, and
- * so is that the others have removed the record.
+ * This file never truncates. It reports to the caller if the committed log diverges from the last local record, or if
+ * the peers have deleted the record.
  */
 import type { LogIndex, NodeId, Term } from '../../base/brand.ts'
 import { BytesError } from '../../base/bytes.ts'
@@ -32,25 +32,25 @@ import { intactSuffix } from './intact-suffix.ts'
 
 const PAUSE_MS = 200
 const FEW_BYTES = 64 * 1024
-/** How often it is said that the member waits. */
+/** The interval between warnings that the member is waiting. */
 const SAY_EVERY_MS = 10_000
-/** What a disk has not given back for so long is lost: a fault of its cable may pass. */
+/** Data counts as lost only after being unreadable for this long, because a fault such as a bad cable may pass. */
 const UNREADABLE_MS = 60_000
 
-/** `otherHistory`: the log that counts has another record before the hole than this member, or ends there. */
+/** `otherHistory`: the authoritative log has a different record before the gap, or ends there. */
 export type Filled = 'filled' | 'otherHistory'
 
 export interface GapRepairOptions {
   readonly files: SegmentFiles
-  /** What is sound so far; the hole begins behind it. */
+  /** The intact prefix; the gap starts after it. */
   readonly index: RecordIndex
   readonly shape: LogShape
-  /** Everything up to here is committed, as the tables know. */
+  /** The tables prove that everything up to here is committed. */
   readonly committedIndex: LogIndex
   readonly source: LogSource
   /** The term on this member's disk. */
   readonly term: Term
-  /** Called before records are written that no record here continues. */
+  /** Called before writing records that no local record continues. */
   readonly raiseDoubt: () => Promise<void>
   readonly clock: Clock
   readonly logger: Logger
@@ -59,7 +59,7 @@ export interface GapRepairOptions {
 
 export class GapRepair {
   readonly #options: GapRepairOptions
-  /** Little is asked for where the last repair was soon followed by sound records. */
+  /** The fetch size. It is small if intact records closely followed the last repair. */
   #bytesMax = FEW_BYTES
   #lastFilled = 0
 
@@ -73,8 +73,8 @@ export class GapRepair {
   }
 
   /**
-   * Repairs one record or more behind the last sound one, durably, asking all peers in turn for as long as it
-   * takes. Rejects with `RecordsGone`, and when the signal aborts or the disk fails.
+   * Durably repairs at least one record after the last intact one, polling all peers for as long as necessary. Rejects
+   * with `RecordsGone`, and when the signal aborts or the disk fails.
    */
   async fill(): Promise<Filled> {
     const { source, clock, logger, signal, index } = this.#options
@@ -87,13 +87,13 @@ export class GapRepair {
       for (const peer of source.peers) {
         signal.throwIfAborted()
         const fetched = await this.#fetch(peer, first)
-        // It is committed there and not there any more.
+        // The peer committed the record and has since deleted it.
         if (fetched?.records.byteLength === 0 && fetched.commitIndex >= first) isGone = true
         const filled = fetched === undefined ? undefined : await this.#take(peer, first, fetched)
         if (filled !== undefined) return filled
         if (fetched !== undefined && fetched.lastTerm > 0) told.push({ peer, fetched })
       }
-      // A peer may have told meanwhile who belongs to the group by now.
+      // A peer may have reported a newer membership meanwhile.
       const { peers } = source
       if (peers.length === 0) throw noOthers(index.lastIndex)
       const counting = told.filter(({ peer }) => peers.includes(peer))
@@ -123,14 +123,14 @@ export class GapRepair {
     }
   }
 
-  /** Does nothing sound follow the hole? */
+  /** Whether no intact record follows the gap. */
   async #isEnd(begunAt: number): Promise<boolean> {
     const { files, shape, index, clock } = this.#options
     const rest = await intactSuffix(files, shape, index)
     return rest === 'nothing' || (rest === 'unreadable' && clock.mono() - begunAt >= UNREADABLE_MS)
   }
 
-  /** All others have told how their logs end: the newest one is right. */
+  /** All peers have reported their last terms, so the log with the latest one is authoritative. */
   async #takeOfAll(
     first: LogIndex,
     told: readonly { readonly peer: NodeId; readonly fetched: FetchedLog }[],
@@ -169,7 +169,7 @@ export class GapRepair {
     this.#bytesMax = joining === undefined ? REPAIR_BYTES_MAX : FEW_BYTES
     if (joining === undefined && records.length === 0) return undefined
     if (joining === undefined) await this.#options.raiseDoubt()
-    // The segment of the last sound record ends with it when the next one stands in another.
+    // If the next record starts a new segment, the current segment must end with the last intact record.
     if (accepted.records[0]?.position !== index.end) await this.#options.files.trim(index.end)
     await this.#write(records)
     this.#lastFilled = records.at(-1)?.index ?? this.#lastFilled
@@ -177,7 +177,7 @@ export class GapRepair {
     return 'filled'
   }
 
-  /** The records up to where the log here goes on: one stands here as it is, or is continued here. */
+  /** The records up to the first one that exists intact locally, or through one that a local record continues. */
   async #joining(records: readonly LogRecord[]): Promise<readonly LogRecord[] | undefined> {
     for (const [at, record] of records.entries()) {
       if (await this.#isHere(record)) return records.slice(0, at)
@@ -186,7 +186,7 @@ export class GapRepair {
     return undefined
   }
 
-  /** The records that the peer's word makes right. */
+  /** The records that the peer's last term or commit index proves correct. */
   #backed(records: readonly LogRecord[], { commitIndex, lastTerm }: FetchedLog): readonly LogRecord[] {
     if (lastTerm > 0 && lastTerm >= this.#options.term) return records
     return records.filter((record) => record.index <= commitIndex)
@@ -227,7 +227,7 @@ export class GapRepair {
   }
 }
 
-/** Nobody is left who could have what is missing: nothing is cut. */
+/** No peer remains that could have the missing records. The log is not truncated. */
 function noOthers(lastIndex: LogIndex): BrokerError {
   const message = `The log is damaged behind index ${lastIndex}, and no other member belongs to the group.`
   return new BrokerError('DATA_DAMAGED', message)
@@ -239,7 +239,7 @@ async function bytesAt(file: DiskFile, offset: number, size: number): Promise<Ui
   return bytes?.byteLength === size ? bytes : undefined
 }
 
-/** The records from `at` on that stand in one segment. */
+/** The contiguous records from `at` within one segment. */
 function runFrom(records: readonly LogRecord[], at: number, { segmentBytes }: LogShape): LogRecord[] {
   const run = [records[at] as LogRecord]
   for (const record of records.slice(at + 1)) {

@@ -1,10 +1,10 @@
 /**
- * What a damaged log holds behind a hole. Whole records there may be the last copy of what was committed, so nothing
- * is decided over them. These are none:
+ * Searches a corrupt log for intact records after a gap. They may be the last copy of committed entries, so repair must
+ * not overrule them. These records do not count:
  *
- * - A record of which only the header is sound: nobody can have it back from here.
- * - One of an earlier term than the record before the hole, which a repair has put there. Terms never go down along a
- *   log (thesis 3.5), so whoever led that later term did not have it, and no majority acknowledged it.
+ * - One of which only the header is intact, because it cannot be recovered from here.
+ * - One with an earlier term than the (repaired) record before the gap. Terms never decrease along a log (thesis 3.5),
+ *   so the leader of the later term lacked it, and no majority acknowledged it.
  */
 import type { DiskFile } from '../../base/ports.ts'
 import { readIfReadable } from '../../store/read-fully.ts'
@@ -13,15 +13,15 @@ import { checkParsed, parseHeader, RECORD_HEADER_BYTES, RECORD_MAGIC } from '../
 import { type LogShape, type SegmentFiles, segmentStart } from '../log/files/segment.ts'
 
 const CHUNK_BYTES = 1024 * 1024
-/** What a disk loses as a whole. */
+/** The unit in which a disk loses data. */
 const SECTOR_BYTES = 4096
 const MAGIC = Buffer.alloc(4)
 MAGIC.writeUInt32BE(RECORD_MAGIC)
 
-/** `unreadable`: nothing sound was found, and a part could not be read just now. */
+/** `unreadable`: no intact record was found, but some bytes are currently unreadable. */
 export type Rest = 'nothing' | 'unreadable' | 'sound'
 
-/** Looks for such records behind the last one of `index`, wherever they stand in their place. */
+/** Searches after the last record of `index` for records that are stored at the position in their header. */
 export async function intactSuffix(
   files: SegmentFiles,
   { segmentBytes }: LogShape,
@@ -39,7 +39,7 @@ export async function intactSuffix(
   return rest
 }
 
-/** The same for one segment, from `from` bytes after its start on. */
+/** Searches one segment, starting at offset `from`. */
 async function restIn(file: DiskFile, start: number, from: number, index: RecordIndex): Promise<Rest> {
   const termMin = index.termOf(index.lastIndex)
   let rest: Rest = 'nothing'
@@ -62,7 +62,7 @@ async function restIn(file: DiskFile, start: number, from: number, index: Record
   return rest
 }
 
-/** Reads what can be read; the rest is zeros. Returns whether that was all. */
+/** Fills unreadable sectors with zeros. Returns whether everything was readable. */
 async function readAround(file: DiskFile, into: Uint8Array, position: number): Promise<boolean> {
   if ((await readIfReadable(file, into, position)) !== undefined) return true
   let isAll = true

@@ -1,6 +1,6 @@
 /**
- * What a log knows and does about its own soundness: whether acknowledged records may be lost, what was found
- * damaged, repair from the peers, and what peers are told that repair theirs.
+ * The integrity of a log: whether acknowledged records may be lost, the corruption found so far, repair from peers, and
+ * serving the peers' repair requests.
  */
 import { type LogIndex, logIndex, type Term, term } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -30,7 +30,7 @@ export interface CaredLog {
   readonly durableIndex: () => number
 }
 
-/** A member without others: its damage is found and stays. */
+/** The source for a member without peers, whose corruption is detected but not repaired. */
 const NOBODY: LogSource = {
   peers: [],
   fetch: () => Promise.reject(new BrokerError('NO_LEADER', 'this member has no others')),
@@ -64,7 +64,7 @@ export class LogIntegrity {
     return this.#log.doubt.term
   }
 
-  /** The log holds again whatever it may have lost. Resolves when that is durable. Throws STORAGE_FAILED. */
+  /** Durably ends the doubt, once the log has regained whatever it may have lost. Throws STORAGE_FAILED. */
   async endDoubt(): Promise<void> {
     try {
       await this.#log.doubt.clear()
@@ -73,12 +73,12 @@ export class LogIntegrity {
     }
   }
 
-  /** From now on `read` tells what is committed: only that is scrubbed, and peers are told it. */
+  /** Sets the source of the commit index, which limits the scrub and is reported to peers. */
   knowCommitted(read: () => LogIndex): void {
     this.#committedIndex = read
   }
 
-  /** Since the start: damage that was found, repairs, and records that could not be repaired so far. */
+  /** Counts since startup: corrupt records found, repaired, and still unrepaired. */
   get damage(): { readonly found: number; readonly repaired: number; readonly open: number } {
     const { repaired } = this.#log
     return {
@@ -88,19 +88,19 @@ export class LogIntegrity {
     }
   }
 
-  /** All that there is to check. */
+  /** The size of the retained log. */
   get bytes(): number {
     return this.#log.index.end - this.#log.index.base.position
   }
 
-  /** How much of that stands before `from`, which may be outside of the log. */
+  /** The retained bytes before `from`, which may be outside the log. */
   bytesBefore(from: LogIndex): number {
     const { base, lastIndex } = this.#log.index
     const last = Math.min(from - 1, lastIndex)
     return last <= base.index ? 0 : this.#log.index.endAtLeast(last) - base.position
   }
 
-  /** Reads, checks and repairs what is committed: see `ScrubbedLog`. */
+  /** Reads, verifies and repairs committed records. See `ScrubbedLog`. */
   async check(from: LogIndex, bytesMax: number): Promise<CheckedRecords | null> {
     const { index, reader, durableIndex } = this.#log
     const first = Math.max(from, index.base.index + 1)
@@ -127,7 +127,7 @@ export class LogIntegrity {
   }
 }
 
-/** What recovery needs for its repairs: meanwhile peers are answered from what is sound so far. */
+/** The repair source for recovery. During recovery, peers are served from the intact prefix. */
 export function recoveryRepair(
   repair: LogRepair | undefined,
   { segmentBytes }: LogShape,
@@ -145,7 +145,7 @@ export function recoveryRepair(
         durableIndex: () => index.lastIndex,
         committedIndex: () => committed,
       }
-      // What is sound so far is not how this log ends.
+      // The intact prefix is not the end of this log, so its last term is unknown.
       recovering(async (first, bytesMax) => ({
         ...(await serveLog(log, first, bytesMax)),
         lastTerm: term(0),

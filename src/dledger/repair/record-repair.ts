@@ -1,10 +1,10 @@
 /**
- * Repair while the log is in use: a durable record that the disk gives back wrong, short or not at all is
- * fetched from a peer, compared to its entry in the index, written in its place, made durable and read again.
- * The header checksum in the index stands for the record and all before it, so nothing else is ever taken.
+ * Repairs records while the log is in use. A durable record that is corrupt, short or unreadable is fetched from a
+ * peer, verified against the index, durably written in place and read back. The header CRC in the index identifies the
+ * record and its whole history, so no other record is ever accepted.
  *
- * A record that is not committed may be cut meanwhile. So its write begins in the same turn in which it was compared for the
- * last time, and a cut of the files waits for that write (segment.ts).
+ * An uncommitted record may be truncated meanwhile. Its write therefore starts in the same event-loop turn as its last
+ * check, and a truncation of the files waits for that write (segment.ts).
  */
 import type { LogIndex, NodeId } from '../../base/brand.ts'
 import { BytesError } from '../../base/bytes.ts'
@@ -19,7 +19,7 @@ import { checkRecord, type RecordHeader } from '../log/files/record-codec.ts'
 import { type SegmentFiles, segmentPath, segmentStart } from '../log/files/segment.ts'
 
 const PAUSE_MS = 200
-/** Peers are asked so often before a read is told that its record is damaged. */
+/** The number of times that the peers are asked before the read fails. */
 const ROUNDS_MAX = 25
 
 export interface RecordRepairOptions {
@@ -27,7 +27,7 @@ export interface RecordRepairOptions {
   readonly index: RecordIndex
   readonly reader: LogReader
   readonly source: LogSource
-  /** The last record that the disk should hold as memory knows it. Goes down as soon as a cut is decided. */
+  /** The last record that should be on disk. It decreases as soon as the in-memory log is truncated. */
   readonly durableIndex: () => number
   readonly segmentBytes: number
   readonly failStop: FailStop
@@ -62,11 +62,11 @@ export class RecordRepair {
     return this.#repaired
   }
 
-  /** Repairs those of the records that are damaged. True when all of them are sound now. */
+  /** Repairs the corrupt ones among these records. Returns whether all are now intact. */
   async mend(places: readonly RecordPlace[]): Promise<boolean> {
     let isSound = true
     for (const place of places) {
-      // Where one record could not be had, the peers are not waited for again.
+      // After one record has failed, the peers are asked only once for each of the others.
       isSound = (await this.#mendOne(place, isSound ? ROUNDS_MAX : 1)) && isSound
     }
     return isSound
@@ -98,7 +98,7 @@ export class RecordRepair {
     return work
   }
 
-  /** The record stands below the start of the log, or was cut: nobody needs it. */
+  /** Whether the record was deleted by retention or truncated, so that it needs no repair. */
   #isGone(record: Pick<RecordPlace, 'index' | 'term'>): boolean {
     return !this.#options.index.holds(record) || record.index > this.#options.durableIndex()
   }
@@ -171,8 +171,8 @@ export class RecordRepair {
   }
 
   /**
-   * The others have removed the record: a start that reads the segment takes a state of theirs (state/state-taker.ts).
-   * In all other cases a start can do no more than this repair, and would serve nothing before it could.
+   * The peers have deleted the record. Dropping the index file makes the next startup scan the segment and fetch a
+   * snapshot (snapshot/state-fetcher.ts). In other cases startup could do no more than this repair, and would block on it.
    */
   async #leaveToStart(position: number): Promise<void> {
     const { files, index, failStop } = this.#options
@@ -184,7 +184,7 @@ export class RecordRepair {
     }
   }
 
-  /** What is wrong with a record on the disk; `undefined` when it is sound. */
+  /** The fault of a record on disk; `undefined` if it is intact. */
   async #damageOf(place: RecordPlace): Promise<string | undefined> {
     if (this.#isGone(place)) return undefined
     try {
@@ -196,11 +196,11 @@ export class RecordRepair {
     }
   }
 
-  /** `gone`: it was committed there, and the peer has removed it. */
+  /** `gone`: the peer committed the record and has since deleted it. */
   async #fetch(peer: NodeId, index: number): Promise<Uint8Array | 'gone' | undefined> {
     const { source, logger } = this.#options
     try {
-      // Room for this record alone: the first one comes whole, whatever its size.
+      // A limit of 1 byte fetches only this record, because the first record is always sent whole.
       const { records, commitIndex } = await source.fetch(peer, index as LogIndex, 1)
       return records.byteLength === 0 && commitIndex >= index ? 'gone' : records
     } catch (error) {
@@ -216,7 +216,7 @@ export class RecordRepair {
     return check.type === 'ok' && check.header.headerCrc === place.headerCrc
   }
 
-  /** False when it is another record, was cut, or the disk still does not give it back. */
+  /** Returns false if the record does not match, was truncated, or is still unreadable after the write. */
   async #write(record: Uint8Array, place: RecordPlace): Promise<boolean> {
     const { files, failStop } = this.#options
     failStop.check()

@@ -1,8 +1,8 @@
-/** Damage that no record of a peer can repair, since the others have removed the record. */
+/** The error for a corrupt record that cannot be repaired, because the peers have deleted it. */
 import type { LogIndex } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 
-/** DATA_DAMAGED, as long as no state of a peer takes the place of the log (state/state-taker.ts). */
+/** Surfaces as DATA_DAMAGED unless a peer's snapshot replaces the log (snapshot/state-fetcher.ts). */
 export class RecordsGone extends BrokerError {
   /** The damaged record. */
   readonly index: LogIndex

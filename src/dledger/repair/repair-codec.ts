@@ -1,29 +1,29 @@
 /**
- * Raw records of the log as members ask each other for them: to repair what a disk lost. The files are equal on
- * all members, so a record of a peer is the record that was lost, or none at all.
+ * The call by which a member fetches raw records from a peer to repair its log. The files are identical on all members,
+ * so a matching record from a peer is an exact replacement.
  *
- *   request  u64 first index, u32 bytes at most
- *   answer   u64 commit index of the peer, u64 term of its last durable record, then whole records from the first index on, as many as fit, at least
- *            one if the peer has it durable and sound; none otherwise
+ *   request  u64 first index, u32 maximum bytes
+ *   reply    u64 commit index of the peer, u64 term of its last durable record, then as many whole records from the
+ *            first index as fit: at least one if the peer has it durable and intact, otherwise none
  */
 import { type LogIndex, logIndex, type NodeId, type Term, term } from '../../base/brand.ts'
 import { Reader, Writer } from '../../base/bytes.ts'
 
-/** What a peer has from the index on that was asked for. */
+/** A peer's reply. */
 export interface FetchedLog {
-  /** Everything up to here is known to be committed by the peer. */
+  /** The peer's commit index. */
   readonly commitIndex: LogIndex
   /** The term of the last record that is durable there; 0 when there is none, or the peer does not know yet. */
   readonly lastTerm: Term
-  /** One record behind the other, without the gaps of the segments' ends. Not to be trusted unchecked. */
+  /** Concatenated records, without the gaps at segment ends. They must be verified before use. */
   readonly records: Uint8Array
 }
 
-/** The other members, as far as repair needs them. */
+/** The peers that supply records for repair. */
 export interface LogSource {
-  /** Their logs together have all that was committed. May change while the others are asked. */
+  /** Their logs together contain all committed entries. The list may change during a repair. */
   readonly peers: readonly NodeId[]
-  /** Rejects when the peer is not reached in time or has nothing to say. */
+  /** Rejects if the peer is not reached in time or cannot answer. */
   fetch(peer: NodeId, first: LogIndex, bytesMax: number): Promise<FetchedLog>
 }
 

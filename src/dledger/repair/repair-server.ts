@@ -1,6 +1,6 @@
 /**
- * Answers members that repair their log: whole records that are durable here and were just checked. It never
- * repairs by itself, so that two members that are damaged at the same place do not wait for each other.
+ * Serves the repair requests of peers with durable, freshly verified records. It never triggers a repair itself, so
+ * that two members with the same corrupt record do not wait for each other.
  */
 import { logIndex, type LogIndex } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -8,7 +8,6 @@ import type { RecordIndex, RecordPlace } from '../log/log-index.ts'
 import { isDamage, type Located, type LogReader } from '../log/log-reader.ts'
 import type { FetchedLog } from './repair-codec.ts'
 
-/** What may be told of a log. */
 export interface ServedLog {
   readonly index: RecordIndex
   readonly reader: LogReader
@@ -19,8 +18,8 @@ export interface ServedLog {
 }
 
 /**
- * The records from `first` on, as many as fit `bytesMax` but at least one, none when this log does not reach so
- * far. Throws DATA_DAMAGED when the first one is damaged here too, and CANCELLED when the log was just cut.
+ * The records from `first` that fit `bytesMax`: at least one, or none if this log does not have `first`. Throws
+ * DATA_DAMAGED if the first one is corrupt here too, and CANCELLED after a concurrent truncation.
  */
 export async function serveLog(log: ServedLog, first: LogIndex, bytesMax: number): Promise<FetchedLog> {
   const durableIndex = log.durableIndex()
@@ -52,7 +51,7 @@ async function locate(log: ServedLog, first: number, last: number, bytesMax: num
   }
 }
 
-/** Record by record up to the first that is damaged here. */
+/** Reads records one by one, up to the first corrupt one. */
 async function soundPrefix(log: ServedLog, places: readonly RecordPlace[]): Promise<Uint8Array> {
   const records: Uint8Array[] = []
   for (const place of places) {

@@ -1,21 +1,21 @@
 /**
- * The file `log/scrub`: how far the scrub of the log is, so that a restart costs no more than a minute of it. One slot
- * of slot-pair.ts, first value the next index, second value the milliseconds that the pass has taken. It is worth
- * nothing else: when it is missing, torn or damaged, the pass begins anew.
+ * The file `log/scrub`, which stores the scrub's progress so that a restart loses at most a minute of it. It is one
+ * slot (slot-pair.ts) with the next index and the elapsed milliseconds of the pass. If it is missing or corrupt, the
+ * pass starts over.
  */
 import { type LogIndex, logIndex } from '../../base/brand.ts'
 import type { Disk } from '../../base/ports.ts'
 import { LOG_FOLDER } from '../log/files/segment.ts'
 import { decodeSlot, SLOT_BYTES, writeSlot } from '../log/files/slot-pair.ts'
 
-/** The path of the file below the data folder. */
+/** Relative to the data directory. */
 export const SCRUB_PATH = `${LOG_FOLDER}/scrub`
 /** "DLSC". */
 export const SCRUB_MAGIC = 0x444c5343
 
-/** How far a pass is. */
+/** The progress of a pass. */
 export interface ScrubPlace {
-  /** What it reads next. */
+  /** The next index to read. */
   readonly next: LogIndex
   /** How long the member has run since the pass began. */
   readonly elapsedMs: number
@@ -28,7 +28,7 @@ export class ScrubFile {
     this.#disk = disk
   }
 
-  /** `undefined` when nothing is known. */
+  /** `undefined` if the file is missing or corrupt. */
   async read(): Promise<ScrubPlace | undefined> {
     if (!(await this.#disk.list(LOG_FOLDER)).includes('scrub')) return undefined
     const file = await this.#disk.open(SCRUB_PATH, { create: false })

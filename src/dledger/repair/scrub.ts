@@ -1,8 +1,8 @@
 /**
- * Reads the whole log again and again, slowly, so that what rots on the disk is found while the other members
- * still have it. A pass takes about one period, however long the log is, and never reads faster than a bound. It goes on
- * where it was when the member starts again, and ahead of the floor: of what the log holds at any time, the pass has read
- * as large a share as has passed of its period. What is damaged is repaired like by any other read (record-repair.ts).
+ * Continuously rereads the whole log at a limited rate, to find corruption while peers still have intact copies. A pass
+ * takes about one period whatever the log's size, and resumes after a restart. It stays ahead of the floor: the share
+ * of the current log that it has read equals the elapsed share of the period. Corrupt records are repaired as in any
+ * other read (record-repair.ts).
  */
 import { rethrowInvariant } from '../../base/assert.ts'
 import { type LogIndex, logIndex } from '../../base/brand.ts'
@@ -11,23 +11,21 @@ import { SCRUB_BYTES_PER_SECOND_MAX, SCRUB_CHUNK_BYTES } from '../../base/limits
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { ScrubFile } from './scrub-file.ts'
 
-/** How often the scrub looks at what is due. */
+/** The interval between scrub steps. */
 const TURN_MS = 1_000
 
-/** The place is written at most so often. */
+/** The progress is saved at most this often. */
 const SAVE_EVERY_MS = 60_000
 
-/** What the scrub reads. */
 export interface ScrubbedLog {
   /**
-   * Reads and checks whole records from `first` on, or from where the log begins, as many as fit `bytesMax` but at
-   * least one. `null` when nothing that is committed and durable stands there. `sound` is false when some could not be
-   * repaired.
+   * Verifies the records from `first`, or from the start of the log, that fit `bytesMax`, at least one. Returns `null` if
+   * no committed, durable record is there. `sound` is false if some could not be repaired.
    */
   check(first: LogIndex, bytesMax: number): Promise<CheckedRecords | null>
-  /** How much there is to read now. */
+  /** The size of the retained log. */
   readonly bytes: number
-  /** How much of that stands before `index`, which may be outside of the log. */
+  /** The retained bytes before `index`, which may be outside the log. */
   bytesBefore(index: LogIndex): number
 }
 
@@ -37,17 +35,16 @@ export interface CheckedRecords {
   readonly sound: boolean
 }
 
-/** How far the scrub is. */
 export interface ScrubState {
   readonly passes: number
-  /** Bytes of the present log that the pass under way has read. */
+  /** The bytes of the retained log that the current pass has read. */
   readonly bytes: number
 }
 
 export interface ScrubOptions {
   readonly log: ScrubbedLog
   readonly file: ScrubFile
-  /** One pass takes about so long. */
+  /** The target duration of one pass. */
   readonly periodMs: number
   readonly clock: Clock
   readonly logger: Logger
@@ -57,10 +54,10 @@ export class Scrub {
   readonly health: JobHealth
   readonly #options: ScrubOptions
   #passes = 0
-  /** Reads of this pass that found what could not be repaired. */
+  /** The reads of this pass that found unrepairable records. */
   #unsound = 0
   #next: LogIndex = logIndex(1)
-  /** When the pass would have begun if the member had run ever since. */
+  /** The start of the pass, not counting downtime. */
   #startedAt: number
   #savedAt: number
 
@@ -75,7 +72,7 @@ export class Scrub {
     return { passes: this.#passes, bytes: this.#options.log.bytesBefore(this.#next) }
   }
 
-  /** Reads until the signal aborts. A disk that fails is others' concern: the scrub tells it and goes on. */
+  /** Runs until the signal aborts. On a disk error, the scrub only reports it and continues. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock } = this.#options
     await this.#trying(signal, () => this.#resume())
@@ -112,7 +109,7 @@ export class Scrub {
     await file.write({ next: this.#next, elapsedMs: this.#savedAt - this.#startedAt })
   }
 
-  /** Reads what is due since the pass began. A pass ends after its period, at the end of the log. */
+  /** Reads as far as the elapsed time requires. A pass ends at the end of the log, once its period has elapsed. */
   async #turn(signal: AbortSignal): Promise<void> {
     const { log, clock, periodMs } = this.#options
     const share = Math.min(1, (clock.mono() - this.#startedAt) / periodMs)

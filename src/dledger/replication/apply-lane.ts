@@ -1,28 +1,27 @@
 /**
- * Feeds committed entries to the machine, in order, each once. The only caller of `StateMachine.apply`.
- * Entries whose bytes are in memory are applied at once, in slices, so that a long backlog never blocks the
- * loop; others are read from the disk first.
+ * Applies committed entries to the state machine, in order and exactly once. It is the only caller of
+ * `StateMachine.apply`. Cached entries are applied synchronously in time slices, so that a long backlog never blocks
+ * the event loop; others are read from disk first.
  */
 import { assert } from '../../base/assert.ts'
 import type { LogIndex, LogPosition } from '../../base/brand.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { StateMachine } from '../../base/state-machine.ts'
 
-/** The lane gives the loop back after this long. */
+/** The lane yields to the event loop after this long. */
 const SLICE_MS = 8
-/** Entries that take a noticeable part of a second to apply. */
+/** A backlog of this many entries takes a noticeable part of a second to apply. */
 const BEHIND_ENTRIES = 1_000
 
-/** The body of an entry and where its first byte stands in the log. */
+/** The body of an entry and its position in the log. */
 export interface EntryBody {
   readonly position: LogPosition
   readonly body: Uint8Array
 }
 
-/** Where the lane gets entries from. */
 export interface EntrySource {
   cachedBody(index: LogIndex): EntryBody | undefined
-  /** Entries up to `last` may be read with it: nothing cuts them any more. */
+  /** May read ahead up to `last`, because those entries can no longer be truncated. */
   readBody(index: LogIndex, last: LogIndex): Promise<EntryBody>
 }
 
@@ -40,7 +39,7 @@ export class ApplyLane<Reply> {
   readonly #schedule: (run: () => void) => void
   readonly #events: ApplyLaneEvents<Reply>
   #target: LogIndex
-  /** A read or a later slice will go on by itself. */
+  /** A pending read or a scheduled slice will resume the lane. */
   #waiting = false
   #stopped = false
 
@@ -59,7 +58,7 @@ export class ApplyLane<Reply> {
     this.#target = machine.appliedIndex
   }
 
-  /** Is so much left to apply that a leader could not serve for a while? */
+  /** Whether the backlog would keep a leader from serving for a while. */
   get isBehind(): boolean {
     return this.#target - this.#machine.appliedIndex > BEHIND_ENTRIES
   }
@@ -71,7 +70,6 @@ export class ApplyLane<Reply> {
     if (!this.#waiting && this.#machine.appliedIndex < index) this.#slice()
   }
 
-  /** Applies nothing more. */
   stop(): void {
     this.#stopped = true
   }
@@ -95,7 +93,7 @@ export class ApplyLane<Reply> {
         }
       }
     } catch (error) {
-      // The owner has stopped by this; the end of a slice would let it serve again.
+      // Skip `sliceDone`: the failure stops the owner, and that event would make it serve again.
       return this.#fail(error)
     }
     this.#events.sliceDone()

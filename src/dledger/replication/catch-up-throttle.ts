@@ -1,7 +1,7 @@
 /**
- * How fast a leader may append while another member is far behind. At full load that member might never get to the
- * tail, for it needs the same disks and cores. So if its gap does not close by itself, the group appends a little slower
- * every second until it does. Nobody is waited for who does not answer, or who is only a little behind.
+ * Limits the leader's append rate while a member lags far behind. At full load that member might never catch up,
+ * because it competes for the same disks and cores. If its gap does not shrink, the limit is lowered every second until
+ * it does. Unresponsive members and small lags are ignored.
  */
 import type { LogIndex, LogPosition, NodeId } from '../../base/brand.ts'
 import { CATCH_UP_BYTES_PER_SECOND } from '../../base/limits.ts'
@@ -11,26 +11,26 @@ import type { DLedgerOptions } from '../server-options.ts'
 
 const MIB = 1024 * 1024
 const LOOK_EVERY_MS = 1_000
-/** After so long without a look nothing is known any more. */
+/** The measurements are discarded after this long without a sample. */
 const FORGET_MS = 3 * LOOK_EVERY_MS
-/** A member so far behind counts, until it is so near. */
+/** A member counts as lagging once its gap exceeds `FAR_BYTES`, and until it falls to `NEAR_BYTES`. */
 const FAR_BYTES = 256 * MIB
 const NEAR_BYTES = 32 * MIB
-/** The gap is to close within about so long. */
+/** The target time for closing the gap. */
 const CLOSE_MS = 120_000
 const SLOWER = 0.8
 const FASTER = 1.1
-/** Who was not heard for so long does not answer. */
+/** A member that is silent for this long is unresponsive. */
 const SILENT_MS = 1_000
-/** Bytes a millisecond: slower than this the group never gets. */
+/** The lowest limit, in bytes per millisecond. */
 const LEAST = (8 * MIB) / 1_000
-/** While a state is received nobody sees how fast; what is appended meanwhile is to be less than the state. */
+/** The fixed limit during a snapshot transfer, whose progress is unknown. Appends must stay below the snapshot's size. */
 const WHILE_STATE = CATCH_UP_BYTES_PER_SECOND / 4 / 1_000
 
 export interface CatchUpThrottleOptions {
-  /** What the leader knows of the others. */
+  /** The leader's replication progress for each peer. */
   readonly peers: () => readonly PeerProgress[]
-  /** Where the record ends that has this index. */
+  /** The end position of the record at `index`. */
   readonly endOf: (index: LogIndex) => LogPosition
   readonly end: () => LogPosition
   readonly tickMs: number
@@ -39,7 +39,7 @@ export interface CatchUpThrottleOptions {
 
 export class CatchUpThrottle {
   readonly #options: CatchUpThrottleOptions
-  /** Bytes that each member was behind at the last look, of those that count. */
+  /** The gap of each lagging member at the last sample, in bytes. */
   #gaps = new Map<NodeId, number>()
   #lookedAt = Number.NEGATIVE_INFINITY
   #end = 0
@@ -50,7 +50,6 @@ export class CatchUpThrottle {
     this.#options = options
   }
 
-  /** For the log of a member. */
   static of(
     options: Pick<DLedgerOptions<unknown>, 'raft' | 'log' | 'tickMs' | 'logger' | 'spares'>,
   ): CatchUpThrottle {
@@ -66,7 +65,7 @@ export class CatchUpThrottle {
     })
   }
 
-  /** Bytes a millisecond that may be appended; no limit unless somebody is far behind. To be asked before appending. */
+  /** The limit in bytes per millisecond; infinite unless a member lags. Call it before appending. */
   limitAt(now: number): number {
     const elapsed = now - this.#lookedAt
     if (elapsed >= LOOK_EVERY_MS) {
@@ -81,7 +80,7 @@ export class CatchUpThrottle {
     return this.#receivesState ? Math.min(this.#limit, WHILE_STATE) : this.#limit
   }
 
-  /** Whoever wonders why the group is slow finds it in the log. */
+  /** Logs the start and end of throttling, so that an operator can see why the group is slow. */
   #tell(before: number): void {
     if (Number.isFinite(before) === Number.isFinite(this.#allowed)) return
     const { logger } = this.#options

@@ -1,6 +1,6 @@
 /**
- * Tells the log what the core knows of it: how far it is committed, and when a doubt about it is over; and the owner
- * of the member when other members are in the log, or those that are become committed.
+ * Propagates the Raft core's state. The log store learns the commit index and the end of a doubt, and the member learns
+ * when a configuration is appended or committed.
  */
 import type { LogIndex } from '../../base/brand.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
@@ -10,7 +10,6 @@ import type { LoggedMembers } from '../membership/known-members.ts'
 import type { LogStore } from '../log/log-store.ts'
 import { LatencyMonitor } from './latency-monitor.ts'
 
-/** What is watched, and who hears. */
 export interface CommitObserverOptions {
   readonly raft: Raft
   readonly log: LogStore
@@ -22,13 +21,13 @@ export interface CommitObserverOptions {
 export class CommitObserver {
   readonly #options: CommitObserverOptions
   readonly #failed: (error: unknown) => void
-  /** Hears how long writes take. */
+  /** Receives write latencies. */
   readonly slow: LatencyMonitor
   #isInDoubt: boolean
   /** The newest configuration in the log is not committed. */
   #isChanging: boolean
 
-  /** `failed` hears that the end of a doubt could not be made durable. */
+  /** `failed` is called if the end of a doubt cannot be persisted. */
   constructor(options: CommitObserverOptions, failed: (error: unknown) => void) {
     this.#options = options
     this.#failed = failed
@@ -39,7 +38,7 @@ export class CommitObserver {
     this.#isChanging = configuration.index > commitIndex
   }
 
-  /** The core took a step. Once it is in no doubt any more, neither is the log (raft/doubt.ts). */
+  /** Runs after each step. Clears the log's doubt once the core's has ended (raft/doubt.ts). */
   stepped({ configuration, commitIndex, losses }: Ready): void {
     this.slow.tick(() => this.#options.raft.status())
     for (const { peer, after } of losses) {
@@ -65,7 +64,7 @@ export class CommitObserver {
   }
 }
 
-/** Who belongs to the group by the log of this core, and who did at its commit index. */
+/** The latest configuration in the core's log, and the one at its commit index. */
 export function membersIn(raft: Raft, commitIndex = raft.head().commitIndex): LoggedMembers {
   const latest = raft.head().configuration
   const isCommitted = latest.index <= commitIndex

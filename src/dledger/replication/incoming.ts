@@ -1,11 +1,11 @@
-/** What a peer sent, as the Raft core takes it: the records of an append are checked and cut here. */
+/** Converts a peer's message into input for the Raft core, splitting and verifying the records of an append. */
 import type { InMessage } from '../../raft/types.ts'
 import type { LogStore } from '../log/log-store.ts'
 import { decodeRaft } from '../peers/index.ts'
 
 /**
- * A message of Raft from a frame body of the peer protocol, or why it is refused. The records stay views of
- * `body`, which must not change any more. `null`: an append for which there is no room now, as if it had been lost.
+ * Returns the Raft message in a frame body, or the reason for refusing it. The records are views of `body`, which must
+ * not change afterwards. Returns `null` for an append that is dropped for lack of room.
  */
 export function decodeIncoming(
   log: LogStore,

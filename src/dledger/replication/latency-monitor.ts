@@ -1,14 +1,14 @@
-/** Says when this member's disk, or a peer that this leader hears, is slow, and when it is no more: once each. */
+/** Logs once when this member's disk or one of this leader's peers becomes slow, and once when it recovers. */
 import type { LogIndex, NodeId } from '../../base/brand.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { RaftStatus } from '../../raft/types.ts'
 
-/** A write with its fdatasync that takes longer is slow: clients feel it. */
+/** A write and its fdatasync are slow enough for clients to notice after this long. */
 const SLOW_WRITE_MS = 500
-/** So long without a slow write, and the disk is not slow any more. */
+/** The disk has recovered after this long without a slow write. */
 const CALM_MS = 10_000
 const LOOK_EVERY_MS = 1_000
-/** A peer is slow that lacks what the log held so many looks ago. */
+/** A peer is slow if it lacks entries that the log had this many samples ago. */
 const LOOKS_BEHIND = 3
 
 export class LatencyMonitor {
@@ -16,7 +16,7 @@ export class LatencyMonitor {
   readonly #logger: Logger
   #slowWriteAt: number | null = null
   #lookedAt = Number.NEGATIVE_INFINITY
-  /** Where the log ended at the last looks of this term, oldest first. */
+  /** The last index at the recent samples of this term, oldest first. */
   #ends: LogIndex[] = []
   #term = 0
   #slowPeers: ReadonlySet<NodeId> = new Set()
@@ -26,7 +26,7 @@ export class LatencyMonitor {
     this.#logger = logger
   }
 
-  /** A write of the log took so long. */
+  /** Records the duration of a log write. */
   wrote(ms: number): void {
     const now = this.#clock.mono()
     if (ms >= SLOW_WRITE_MS) {
@@ -38,7 +38,7 @@ export class LatencyMonitor {
     }
   }
 
-  /** Time passes. Looks once a second. */
+  /** Samples the peers at most once a second. */
   tick(status: () => RaftStatus): void {
     const now = this.#clock.mono()
     if (now - this.#lookedAt < LOOK_EVERY_MS) return

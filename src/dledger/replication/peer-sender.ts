@@ -1,7 +1,7 @@
 /**
- * Turns the core's messages into frames. An append names a range of entries; their bytes come from memory, or,
- * for a peer that is behind, from the disk. What goes to one peer keeps its order: behind an append that
- * waits for the disk, everything else for that peer waits too, but for what may overtake.
+ * Encodes and sends the core's messages. An append names a range of entries, whose bytes come from memory or, for a
+ * lagging peer, from disk. Messages to one peer stay in order: while an append waits for a disk read, later messages
+ * wait too, except those marked `mayOvertake`.
  */
 import { rethrowInvariant } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
@@ -16,15 +16,15 @@ import { encodeAppend, encodeMessage } from '../peers/index.ts'
 /** The part of the peer transport that carries Raft messages. */
 export interface RaftLink {
   /**
-   * False: not connected, or too much waits; nothing was sent. `mayOvertake`: it need not keep its place. `sent` may be
-   * called once, when the chunks are not needed any more.
+   * Returns false, and sends nothing, if the peer is not connected or its queue is full. `mayOvertake` permits
+   * reordering. `sent` is called at most once, when the chunks are no longer needed.
    */
   sendRaft(to: NodeId, chunks: readonly Uint8Array[], mayOvertake?: boolean, sent?: () => void): boolean
-  /** Hands over what the sends of this turn gathered. */
+  /** Writes the queued messages immediately. */
   flush(): void
 }
 
-/** What a sender works with, as in `DLedgerOptions`. */
+/** As in `DLedgerOptions`. */
 export interface PeerSenderOptions {
   readonly link: RaftLink
   readonly log: LogStore
@@ -43,12 +43,12 @@ export class PeerSender {
   readonly #logger: Logger
   readonly #spares: (peer: NodeId) => boolean
   readonly #input: (input: Input) => void
-  /** Peers with an append that waits for the disk, and what waits behind it. */
+  /** The peers with an append that waits for the disk, and the messages queued after it. */
   readonly #behind = new Map<NodeId, SentMessage[]>()
 
   /**
-   * `input` tells the core of an append that could not be read. An append that the link does not take is simply
-   * lost: the link says by itself when a connection ends, and a later heartbeat finds the gap.
+   * `input` reports an unreadable append to the core. An append that the link refuses is simply dropped: the link reports
+   * lost connections itself, and a later heartbeat detects the gap.
    */
   constructor({ link, log, logger, spares }: PeerSenderOptions, input: (input: Input) => void) {
     this.#link = link
@@ -75,7 +75,7 @@ export class PeerSender {
       return
     }
     if (this.#spares(to)) return
-    // The append waited behind a disk read, and meanwhile another leader truncated this log.
+    // The append was queued after a disk read, and meanwhile another leader truncated this log.
     if (message.last > this.#log.lastIndex) return
     const records = this.#log.cachedRecords(message.first, message.last)
     if (records !== undefined) this.#sendAppend(to, message, records)

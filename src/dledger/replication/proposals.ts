@@ -1,6 +1,6 @@
 /**
- * Commands on their way into the log and the callers that wait for them. A caller hears the machine's reply,
- * or that nothing happened (`none`), or that nobody can tell yet (`unknown`).
+ * Tracks proposed commands and their waiting callers. A caller receives the state machine's reply, or an error whose
+ * outcome is `none` (no effect) or `unknown` (may still commit).
  */
 import type { LogIndex, Term } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -13,7 +13,7 @@ export interface EncodedCommand {
   readonly chunks: readonly Uint8Array[]
 }
 
-/** What a proposal ends with. */
+/** The result of a proposal. */
 export interface Applied<Reply> {
   readonly index: LogIndex
   readonly reply: Reply
@@ -73,13 +73,13 @@ export class Proposals<Reply> {
     return { commands: callers.map((caller) => caller.command), callers }
   }
 
-  /** The batch became the entry at `index`. */
+  /** Records that the batch was appended at `index`. */
   appended(index: LogIndex, term: Term, batch: CommandBatch<Reply>): void {
     this.#appended.set(index, { term, callers: batch.callers })
     this.#appendedBytes += bytesOf(batch.callers)
   }
 
-  /** The entry at `index`, of `term`, was applied: its callers hear their replies. */
+  /** Completes the callers of the applied entry at `index`, or rejects them if it has a different `term`. */
   applied(index: LogIndex, term: Term, replies: readonly Reply[]): void {
     const entry = this.#appended.take(index)
     if (entry === undefined) return
@@ -93,12 +93,12 @@ export class Proposals<Reply> {
     }
   }
 
-  /** Nothing happened to these commands. */
+  /** Rejects a batch that was never appended. */
   refuse(batch: CommandBatch<Reply>): void {
     reject(batch.callers, 'NOT_LEADER', 'this member does not lead', 'none')
   }
 
-  /** This member leads no more: what waits never went in, what is in the log may still commit. */
+  /** Rejects all callers: queued commands had no effect, and appended ones may still commit. */
   leadershipLost(): void {
     const waiting = this.#waiting
     this.#waiting = []
