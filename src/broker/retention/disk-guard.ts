@@ -19,6 +19,7 @@ export class DiskGuard {
   readonly #clock: Clock
   #freeBytes = Number.POSITIVE_INFINITY
   #totalBytes = 0
+  #isStopped = false
   #cancelTimer: () => void = () => undefined
 
   constructor(disk: Disk, reserveBytes: number, clock: Clock, logger: Logger) {
@@ -56,10 +57,12 @@ export class DiskGuard {
   /** Checks now and then every second. */
   async start(): Promise<void> {
     await this.#check()
+    if (this.#isStopped) return
     this.#cancelTimer = this.#clock.timer(CHECK_EVERY_MS, () => void this.start())
   }
 
   stop(): void {
+    this.#isStopped = true
     this.#cancelTimer()
   }
 

@@ -32,3 +32,12 @@ test('a member that is asked for its space before it has started answers with a 
   const guard = new DiskGuard(disk, 4 << 20, new ManualClock(), new QuietLogger())
   expect(await guard.measuredSpace()).toMatchObject({ freeBytes: 1 << 20, reserveBytes: 4 << 20 })
 })
+
+test('a guard that is stopped during a check does not check again', async () => {
+  const clock = new ManualClock()
+  const guard = new DiskGuard(new SimDisk(), 0, clock, new QuietLogger())
+  const starting = guard.start()
+  guard.stop()
+  await starting
+  expect(clock.timers).toBe(0)
+})
