@@ -243,7 +243,7 @@ export const brokerSchema = section({
   checkTlsKeys(config, context)
   checkRemotingKeys(config.remoting, fault)
   if (config.join !== undefined && config.bootstrap !== undefined) {
-    fault(['join'], 'nothing beside "bootstrap": a member founds a cluster or joins one')
+    fault(['join'], 'no value when "bootstrap" is set: a member founds a cluster or joins one')
   }
   const ids = config.members.map((one) => one.id)
   const addresses = config.members.flatMap((one) => [one.client, one.peer])
@@ -256,7 +256,7 @@ export const brokerSchema = section({
       ['peer', 2 * at + 1],
     ] as const) {
       if (addresses.indexOf(one[key]) !== own)
-        fault(['members', at, key], 'an address that stands nowhere else')
+        fault(['members', at, key], 'an address that is not used elsewhere')
     }
   }
 })

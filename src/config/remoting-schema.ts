@@ -86,7 +86,7 @@ export function checkRemotingKeys(
   if (written.stableAddress !== undefined) {
     fault(
       ['remoting', 'aliasPort'],
-      'nothing beside "remoting.stableAddress", which makes the alias unnecessary',
+      'no value when "remoting.stableAddress" is set, which makes the alias unnecessary',
     )
   }
   const distance = Math.abs(written.aliasPort - listenPort(written))

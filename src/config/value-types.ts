@@ -10,7 +10,7 @@ import { splitEndpoint } from './config.ts'
 
 const HOUR_MS = 3_600_000
 const NAME_EXPECTED = '1 to 100 letters, digits, ".", "_" or "-"'
-const PATH_EXPECTED = 'the path of a file or folder'
+const PATH_EXPECTED = 'the path of a file or directory'
 const ENDPOINT_EXPECTED = 'an address as host:port'
 const LISTEN_EXPECTED = 'an address as host:port, :port or port'
 const FLAGS = new Map([

@@ -34,8 +34,8 @@ describe('ports', () => {
   })
 
   test.each<[string, Partial<DevShape>, RegExp]>([
-    ['asked for twice', { namesrvPort: 8082 }, /port 8082 is asked for twice: .*--namesrv-port.*--port/],
-    ['beyond the last', { peerPort: 65_535 }, /--peer-port: 65536 .* beyond 65535/],
+    ['asked for twice', { namesrvPort: 8082 }, /port 8082 is requested twice: .*--namesrv-port.*--port/],
+    ['beyond the last', { peerPort: 65_535 }, /--peer-port: 65536 .* exceeds 65535/],
   ])('a port %s is refused in one sentence', (_, change, words) => {
     expect(() => portsOf({ ...SHAPE, ...change })).toThrow(words)
   })
@@ -106,7 +106,7 @@ describe('a data folder', () => {
 
   test('with other files in it is neither used nor deleted', async () => {
     writeFileSync(join(folder, 'thesis.txt'), 'years of work')
-    await expect(DevDirectory.open(folder)).rejects.toThrow(/holds something else \(thesis\.txt\)/)
+    await expect(DevDirectory.open(folder)).rejects.toThrow(/contains unrelated files \(thesis\.txt\)/)
     expect(readFileSync(join(folder, 'thesis.txt'), 'utf8')).toBe('years of work')
   })
 
@@ -157,7 +157,7 @@ describe('texts', () => {
   test('killing and ending are told as the system says it', () => {
     expect(killLine(7, true)).toBe('taskkill /F /PID 7')
     expect(endText('member 2', 7, null, 'SIGKILL')).toBe('member 2 (pid 7) was killed by SIGKILL')
-    expect(endText('member 2', 7, 78, null)).toBe('member 2 (pid 7) ended with code 78')
+    expect(endText('member 2', 7, 78, null)).toBe('member 2 (pid 7) exited with code 78')
   })
 })
 

@@ -95,7 +95,7 @@ describe('each fault names the key, what is there and what was expected', () => 
     [
       'no data',
       GOOD.replace('data: data/2', ''),
-      'key "data" is missing, expected the path of a file or folder',
+      'key "data" is missing, expected the path of a file or directory',
     ],
     [
       'no members',
@@ -110,7 +110,7 @@ describe('each fault names the key, what is there and what was expected', () => 
     [
       'an address twice',
       GOOD.replace('10.0.0.3:8081', '10.0.0.1:8081'),
-      'key "members[2].client" is "10.0.0.1:8081", expected an address that stands nowhere else',
+      'key "members[2].client" is "10.0.0.1:8081", expected an address that is not used elsewhere',
     ],
     [
       'an id twice',

@@ -52,7 +52,7 @@ test.each([
   ['delayLevels: 1s soon', /remoting\.delayLevels\[1\]" is "soon"/],
   ['delayLevels: []', /1 to 64 durations/],
   ['aliasPort: 10909', /does not collide/],
-  ['aliasPort: 10921, stableAddress: "lb:10911"', /nothing beside "remoting.stableAddress"/],
+  ['aliasPort: 10921, stableAddress: "lb:10911"', /no value when "remoting.stableAddress" is set/],
 ])('%s is refused', (keys, message) => {
   expect(() => remotingOf(`remoting: {${keys}}`)).toThrow(message)
 })

@@ -22,7 +22,11 @@ function run(...args: readonly string[]): SpawnSyncReturns<string> {
 
 describe('wrong usage ends with 64 and says what to give', () => {
   test.each([
-    ['an address without a port', ['status', '--endpoints', 'nonsense'], /^error: "nonsense" is no address/],
+    [
+      'an address without a port',
+      ['status', '--endpoints', 'nonsense'],
+      /^error: "nonsense" is not a valid address/,
+    ],
     ['a time that is none', ['status', '--watch', 'abc'], /give seconds from 0\.1 to 3600/],
     ['an unknown command', ['stats'], /unknown command/],
     ['a choice that was not made', ['group', 'reset', 'g', '--topic', 't'], /give one of --latest/],

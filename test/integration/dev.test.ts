@@ -110,7 +110,7 @@ test('a mistyped topic is told with the one that is meant', () => {
   const { status: code, stderr } = cli('produce', 'helo', 'x')
   expect(code).toBe(1)
   expect(stderr).toBe(
-    'error: topic "helo" does not exist; did you mean "hello"? to make it: dledger-cli topic create helo\n',
+    'error: topic "helo" does not exist; did you mean "hello"? to create it: dledger-cli topic create helo\n',
   )
 })
 
@@ -134,7 +134,7 @@ test('a killed leader is named, replaced by another member and started again', a
   )
   expect(status().members.find(({ id }) => id === leader.id)).toMatchObject({ role: 'unreachable' })
   await dev.says(new RegExp(`member ${leader.id} \\(pid ${leader.processId}\\) was killed by SIGKILL`))
-  await dev.says(new RegExp(`member ${leader.id} is started again`))
+  await dev.says(new RegExp(`member ${leader.id} was restarted`))
   await until(
     () => status().verdict === 'healthy',
     () => 'a healthy cluster',

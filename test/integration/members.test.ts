@@ -83,7 +83,7 @@ test('a member whose folder is lost is replaced under load, and then another one
     ...asked,
   )
   expect(replaced).toMatchObject({ code: 0 })
-  expect(replaced.text).toContain(`Member 4 votes in the place of member ${lost.id}.`)
+  expect(replaced.text).toContain(`Member 4 replaced member ${lost.id} as a voter.`)
   group.members.splice(group.members.indexOf(lost), 1, added)
   await group.leader()
   expect(JSON.parse((await cli('member', 'list', '--json', ...asked)).text)).toMatchObject({
@@ -135,7 +135,7 @@ test('members are added, lead, and are removed, each by one command, and what ca
   const again = await cli('member', 'add', '--id', '3', ...addresses(added), ...asked)
   expect(again.text).toContain('member 3 belongs to the group already')
   const done = await cli('member', 'add', ...addresses(added), ...asked)
-  expect(done.text).toContain('Member 4 votes.')
+  expect(done.text).toContain('Member 4 is a voter.')
   group.members.push(added)
   await group.healthy()
 

@@ -39,13 +39,13 @@ test('an ack that began may have counted', () => {
 
 test('a message before the one before it is done is out of turn', () => {
   expect(outOfTurn(new Story().receives('a:0').receives('a:1').events)).toEqual([
-    'a:1 came although a:0 was not acknowledged',
+    'a:1 was delivered although a:0 was not acknowledged',
   ])
 })
 
 test('a message that overtakes one never seen is out of turn', () => {
   expect(outOfTurn(new Story().receives('a:1').events)).toEqual([
-    'a:1 came although a:0 was not acknowledged',
+    'a:1 was delivered although a:0 was not acknowledged',
   ])
 })
 
@@ -64,18 +64,18 @@ test('a repeated message is done only when it is acknowledged anew', () => {
   expect(outOfTurn(again.events)).toEqual([])
   expect(outOfTurn(again.ok({ f: 'receive' }, taken('a:2/3')).events)).toEqual([])
   expect(outOfTurn(again.ok({ f: 'receive' }, taken('a:3/1')).events)).toEqual([
-    'a:3 came although a:2 was not acknowledged',
+    'a:3 was delivered although a:2 was not acknowledged',
   ])
 })
 
 test('a repeat that leaves out what was acknowledged after the gap is out of turn', () => {
   expect(outOfTurn(gapped().ok({ f: 'receive' }, taken('a:1/2', 'a:3/1')).events)).toEqual([
-    'a:3 came although a:2 was not acknowledged',
+    'a:3 was delivered although a:2 was not acknowledged',
   ])
 })
 
 test('what is acknowledged with all before it never comes again', () => {
-  const came = ' came again after it and all before it were acknowledged'
+  const came = ' was redelivered after it and all earlier messages were acknowledged'
   expect(outOfTurn(gapped().ok({ f: 'receive' }, taken('a:0/2', 'a:1/2')).events)).toEqual([`a:0${came}`])
   const story = gapped().acks('a:1').ok({ f: 'receive' }, taken('a:2/2'))
   expect(outOfTurn(story.events)).toEqual([`a:2${came}`])

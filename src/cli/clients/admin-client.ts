@@ -69,7 +69,7 @@ export async function withTopicHint<T>(
     return await use()
   } catch (error) {
     if (!(error instanceof BrokerError) || error.code !== 'TOPIC_NOT_FOUND') throw error
-    const make = `to make it: ${cliCommand()} topic create ${topic}`
+    const make = `to create it: ${cliCommand()} topic create ${topic}`
     throw unknownName('topic', topic, await namesOrNone(client.topicNames()), make, error)
   }
 }
@@ -84,7 +84,7 @@ export async function withGroupHint<T>(
     return await use()
   } catch (error) {
     if (!(error instanceof BrokerError) || error.code !== 'GROUP_NOT_FOUND') throw error
-    const make = `to make it: ${cliCommand()} group create ${group}`
+    const make = `to create it: ${cliCommand()} group create ${group}`
     throw unknownName('consumer group', group, await namesOrNone(client.groupNames()), make, error)
   }
 }

@@ -50,18 +50,18 @@ export function missingText(
   if (waiting !== null) return waitingText(waiting, nowMs)
   if (waitingUnseen === 0) return emptyText(`There is no message with id ${id}.`)
   const unseen = countText(waitingUnseen, 'message')
-  return `No queue has a message with id ${id}. Too many wait to look at all: ${unseen} of them may still be it.`
+  return `No queue has a message with id ${id}. It may be pending: the search reached its limit and skipped ${unseen}.`
 }
 
 function waitingText({ message, dueMs, transactionId, parked }: WaitingMessage, nowMs: number): string {
   const head = `Message ${message?.messageId ?? ''} of topic ${message?.topic ?? ''}`
   if (transactionId === '') {
-    return `${head} is delayed: it comes at ${timeText(dueMs)}, in ${durationText(Math.max(0, dueMs - nowMs))}.`
+    return `${head} is delayed: it is due at ${timeText(dueMs)}, in ${durationText(Math.max(0, dueMs - nowMs))}.`
   }
   const next = parked
-    ? `No producer said so until ${timeText(dueMs)}: ${cliCommand()} transaction commit|rollback ${transactionId}`
-    : `Its producer is asked at ${timeText(dueMs)} if it says nothing before.`
-  return `${head} is a half message: it comes when transaction ${transactionId} is committed. ${next}`
+    ? `No producer had resolved it by ${timeText(dueMs)}. To resolve it: ${cliCommand()} transaction commit|rollback ${transactionId}`
+    : `The next transaction check is at ${timeText(dueMs)}.`
+  return `${head} is a half message: it becomes visible when transaction ${transactionId} is committed. ${next}`
 }
 
 /** The body in one line for a table. */

@@ -112,7 +112,7 @@ async function remove(group: string, options: RemoveOptions): Promise<void> {
   reportChanges(
     options,
     { ...result, group },
-    `Removed ${group}. Stop its members, and take their addresses out of the clients' endpoints.`,
+    `Removed ${group}. Stop its members, and remove their addresses from the clients' endpoints.`,
   )
 }
 

@@ -141,7 +141,7 @@ export function clientText(client: ConnectedClient): string {
     `Address      ${address}${hostname === '' ? '' : ` (${hostname})`}`,
     ...(client.brokerGroup === undefined ? [] : [`Broker group ${client.brokerGroup}`]),
     `Member       ${memberId}`,
-    `Connected    ${durationText(client.connectedMs)}, heard of ${durationText(client.silentMs)} ago`,
+    `Connected    ${durationText(client.connectedMs)}, last seen ${durationText(client.silentMs)} ago`,
   ]
   if (client.protocol === 'remoting') lines.push('Protocol     remoting')
   if (group !== '') lines.push(`Group        ${group}`)
@@ -175,5 +175,5 @@ export function answerText({ code, message }: VerifyMessageResponse): string {
 
 async function reconnect(clientId: string, options: CommonOptions): Promise<void> {
   await withClients(options, (call) => call('Reconnect', { clientId }))
-  say(options.json === true ? JSON.stringify({ told: clientId }) : `Told ${clientId} to connect anew.`)
+  say(options.json === true ? JSON.stringify({ told: clientId }) : `Asked ${clientId} to reconnect.`)
 }

@@ -74,7 +74,7 @@ async function receiveAll(
     shown += deliveries.length
     if (deliveries.length === 0 && !quiet && !signal.aborted) {
       quiet = true
-      note(`Waiting for messages in ${topic}; Ctrl-C ends.`)
+      note(`Waiting for messages in ${topic}; press Ctrl-C to stop.`)
     }
   }
   note(`${shown} message${shown === 1 ? '' : 's'} ${options.ack ? 'received and acknowledged' : 'shown'}.`)
@@ -130,6 +130,6 @@ function bodyText(body: Uint8Array): string {
   try {
     return new TextDecoder('utf-8', { fatal: true }).decode(body)
   } catch {
-    return `(${body.byteLength} bytes that are no text)`
+    return `(${body.byteLength} bytes of binary data)`
   }
 }

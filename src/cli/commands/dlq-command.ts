@@ -194,8 +194,8 @@ async function redrive(group: string, options: RedriveOptions): Promise<void> {
     withGroupHint(client, group, () => redriveAll(client, group, options)),
   )
   if (options.json === true) say(JSON.stringify({ group, moved, ...(reason !== '' && { reason }) }))
-  else say(`Group ${group} gets ${moved} message${moved === 1 ? '' : 's'} again.`)
-  if (reason !== '') throw new BrokerError('BAD_REQUEST', `not all were moved: ${reason}`)
+  else say(`Redrove ${moved} message${moved === 1 ? '' : 's'} to group ${group}.`)
+  if (reason !== '') throw new BrokerError('BAD_REQUEST', `not all dead letters were redriven: ${reason}`)
 }
 
 /** In parts, each of which may be repeated. */

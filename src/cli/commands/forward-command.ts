@@ -51,15 +51,15 @@ async function forward(from: string, to: string, options: ForwardOptions): Promi
     })
   })
   if (options.json === true) say(JSON.stringify(stops ? { stopped: { from, to } } : { from, to, ...status }))
-  else if (stops) say(`${from} is not forwarded to ${to} any more.`)
-  else say(`Forwarding ${from} to ${to}. To see how far: ${cliCommand()} topic forwards`)
+  else if (stops) say(`Stopped forwarding ${from} to ${to}.`)
+  else say(`Forwarding ${from} to ${to}. To see the progress: ${cliCommand()} topic forwards`)
 }
 
 async function list(options: CommonOptions): Promise<void> {
   const { forwards } = await withAdmin(options, (client) => client.call('ListForwards', {}))
   if (options.json === true) say(JSON.stringify({ forwards }))
   else if (forwards.length === 0)
-    say(emptyText(`No topic is forwarded. To begin: ${cliCommand()} topic forward FROM TO`))
+    say(emptyText(`No topic is forwarded. To forward one: ${cliCommand()} topic forward FROM TO`))
   else say(forwardTable(forwards))
 }
 

@@ -44,7 +44,7 @@ export function attributeWish(options: AttributeOptions, before: Attributes | nu
 /** A sentence, with a space before it, for each attribute that is not at its default. */
 export function attributeText(group: Attributes | null): string {
   const { priorityFactor: factor, liteSubscriptionQuota: quota } = attributeWish({}, group)
-  const share = factor === PRIORITY_FACTOR_MAX ? '' : ` ${factor}% of its receives go by priority.`
+  const share = factor === PRIORITY_FACTOR_MAX ? '' : ` ${factor}% of its receives are served by priority.`
   if (quota === LITE_SUBSCRIPTION_QUOTA) return share
-  return `${share} A client subscribes to ${countText(quota, 'lite topic')} at most.`
+  return `${share} A client can subscribe to at most ${countText(quota, 'lite topic')}.`
 }

@@ -146,7 +146,7 @@ async function list(options: CommonOptions): Promise<void> {
   const { groups } = await withAdmin(options, (client) => client.call('ListGroups', {}))
   if (options.json === true) say(jsonOf({ groups }))
   else if (groups.length === 0)
-    say(emptyText('There is no consumer group yet. One is made when a consumer first connects.'))
+    say(emptyText('There is no consumer group yet. One is created when a consumer first connects.'))
   else say(groupTable([...groups].sort((a, b) => (a.name < b.name ? -1 : 1))))
 }
 
@@ -186,10 +186,10 @@ async function describe(name: string, options: CommonOptions): Promise<void> {
 }
 
 function groupText(name: string, { summary, queues, losses }: GroupDescription): string {
-  const order = summary?.fifo === true ? 'in order, ' : ''
+  const order = summary?.fifo === true ? 'Delivery is in order. ' : ''
   const protocol = summary?.protocol === 'remoting' ? ' Its consumers use the Remoting protocol.' : ''
-  const rules = `It is delivered to ${order}${summary?.attemptsMax ?? 0} times at most.${attributeText(summary)}${protocol}`
-  const head = `Consumer group ${name}: ${summary?.lag ?? 0} messages to go, ${summary?.inFlight ?? 0} in flight. ${rules}`
+  const rules = `${order}Maximum attempts: ${summary?.attemptsMax ?? 0}.${attributeText(summary)}${protocol}`
+  const head = `Consumer group ${name}: ${summary?.lag ?? 0} messages in the backlog, ${summary?.inFlight ?? 0} in flight. ${rules}`
   const lost = lossLines(losses)
   if (queues.length === 0) return [`${head} It has not read any topic yet.`, ...lost].join('\n')
   const rows = tableText(

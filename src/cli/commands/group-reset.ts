@@ -69,7 +69,9 @@ async function reset(name: string, options: ResetOptions): Promise<void> {
     return
   }
   if (time !== undefined) say(`The time was understood as ${time}.`)
-  say(`Group ${name} ${dryRun ? 'would go' : 'goes'} on in ${topic} from here:\n\n${resetTable(queues)}`)
+  say(
+    `Offsets of group ${name} in topic ${topic} ${dryRun ? 'would be' : 'were'} reset:\n\n${resetTable(queues)}`,
+  )
   if (dryRun) say('\nDry run: nothing was changed.')
 }
 

@@ -95,7 +95,7 @@ async function create(name: string, options: CreateOptions): Promise<void> {
     return client.call('Status', { ledger: name }, { timeoutMs: CALL_MS })
   })
   if (options.json === true) say(JSON.stringify(made))
-  else say(`Made ledger ${name}${placeText(made)}: it keeps ${retentionText(made)}.`)
+  else say(`Created ledger ${name}${placeText(made)}: it keeps ${retentionText(made)}.`)
 }
 
 function groupOf({ brokerGroup }: GroupOptions): { brokerGroup?: string } {
@@ -128,7 +128,7 @@ async function list(options: GroupOptions): Promise<void> {
   )
   if (options.json === true) say(JSON.stringify({ ledgers }))
   else if (ledgers.length === 0)
-    say(`There is no ledger yet. To make one: ${cliCommand()} ledger create NAME`)
+    say(`There is no ledger yet. To create one: ${cliCommand()} ledger create NAME`)
   else say(ledgerTable([...ledgers].sort((a, b) => (a.name < b.name ? -1 : 1))))
 }
 

@@ -84,7 +84,9 @@ async function append(name: string, texts: readonly string[], options: AppendOpt
       return
     }
     if (options.expect !== undefined || options.key !== undefined) {
-      throw new UsageError('standard input is many appends: --expect and --key are for one')
+      throw new UsageError(
+        '--expect and --key apply to a single append, so they cannot be used with lines from standard input',
+      )
     }
     const lines = readLines(openInput('-'), LEDGER_ENTRY_BYTES_MAX)
     for await (const batch of inBatches(lines, LINES_TOGETHER))
@@ -97,8 +99,8 @@ async function append(name: string, texts: readonly string[], options: AppendOpt
 function report(appended: AppendResponse, options: CommonOptions): void {
   const { firstIndex, lastIndex, repeated } = appended
   if (options.json === true) say(JSON.stringify(appended))
-  else if (firstIndex === lastIndex) say(`${repeated ? 'Was there already' : 'Appended'} at ${firstIndex}.`)
-  else say(`${repeated ? 'Were there already' : 'Appended'} at ${firstIndex} to ${lastIndex}.`)
+  else if (firstIndex === lastIndex) say(`${repeated ? 'Already appended' : 'Appended'} at ${firstIndex}.`)
+  else say(`${repeated ? 'Already appended' : 'Appended'} at ${firstIndex} to ${lastIndex}.`)
 }
 
 async function read(name: string, options: ReadOptions, follow: boolean): Promise<void> {
@@ -108,7 +110,7 @@ async function read(name: string, options: ReadOptions, follow: boolean): Promis
     open: (address) => openCliClient<LedgerCalls>({ service: 'dledger.v1.Ledger', address }),
     request: await requestOf(name, options, follow, addresses),
     take: (entry) => print(entry, options),
-    moved: (error) => note(`${error.message}; asking the next member ...`),
+    moved: (error) => note(`${error.message}; trying the next member ...`),
     pause: (ms) => pause(ms),
   })
 }

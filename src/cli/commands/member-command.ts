@@ -133,7 +133,7 @@ async function add(options: AddOptions): Promise<void> {
     const wanted = (found: MemberList): boolean =>
       found.members.some((one) => one.id === id && one.role === 'voter')
     const isDone = learner || (await waited(call, id, options, wanted))
-    tell({ id, done: isDone }, options, `Member ${id} ${learner ? 'listens' : 'votes'}.`)
+    tell({ id, done: isDone }, options, `Member ${id} ${learner ? 'is a learner' : 'is a voter'}.`)
   })
 }
 
@@ -148,11 +148,7 @@ async function replace(oldId: number, options: ReplaceOptions): Promise<void> {
         members.some((one) => one.id === id && one.role === 'voter')
       )
     })
-    tell(
-      { id, replaced: oldId, done: isDone },
-      options,
-      `Member ${id} votes in the place of member ${oldId}.`,
-    )
+    tell({ id, replaced: oldId, done: isDone }, options, `Member ${id} replaced member ${oldId} as a voter.`)
   })
 }
 
@@ -198,14 +194,14 @@ async function checkClientAddress(id: number, address: string, group: MemberList
 
 async function remove(id: number, options: CommonOptions): Promise<void> {
   await withMembers(options, (call) => call('Remove', { id }))
-  tell({ removed: id }, options, `Member ${id} was removed. Stop it; its id is never given again.`)
+  tell({ removed: id }, options, `Member ${id} was removed. Stop it; its id cannot be reused.`)
 }
 
 async function transfer(to: number | undefined, options: CommonOptions): Promise<void> {
   await withMembers(options, async (call) => {
     await call('Transfer', { to: to ?? 0 })
     const { leaderId } = await newLeader(call, to)
-    tell({ leaderId }, options, leaderId === 0 ? 'Nobody leads yet.' : `Member ${leaderId} leads.`)
+    tell({ leaderId }, options, leaderId === 0 ? 'There is no leader yet.' : `Member ${leaderId} leads.`)
   })
 }
 
@@ -270,12 +266,12 @@ function pause(): Promise<void> {
 function tell(answer: Readonly<Record<string, unknown>>, options: CommonOptions, text: string): void {
   if (options.json === true) say(JSON.stringify(answer))
   else if (answer['done'] === false)
-    say(`It goes on by itself: ${cliCommand()} member list shows how far it is.`)
+    say(`The change continues in the background. To see its progress: ${cliCommand()} member list`)
   else say(text)
 }
 
 function listText(found: MemberList): string {
-  const change = found.committed ? '' : ' A change is under way.'
+  const change = found.committed ? '' : ' A membership change is in progress.'
   const head = `Group ${found.group} of cluster ${found.clusterId}, the next id is ${found.nextId}.${change}`
   const rows = tableText<ListedMember>(
     [
@@ -299,7 +295,7 @@ function listText(found: MemberList): string {
 function roleText({ id, role, joining, replaces }: ListedMember, leaderId: number): string {
   if (id === leaderId) return 'leader'
   if (!joining) return role
-  return replaces === 0 ? 'learner, to vote' : `learner, to vote for ${replaces}`
+  return replaces === 0 ? 'learner, joining as voter' : `learner, replacing ${replaces}`
 }
 
 function hasText({ id, matchIndex }: ListedMember, { leaderId, lastIndex }: MemberList): string {

@@ -110,7 +110,7 @@ async function recover(member: StoppedMember, options: GuardedOptions): Promise<
   conclude(options, { ...plan, clusterId, nextId }, [
     `Member ${config.id} is now the only voter of cluster ${clusterId}. To get a full group again:`,
     '1. Start it.',
-    `2. Start each new member with an empty data folder, an id from ${nextId} on, and "join: ${clusterId}".`,
+    `2. Start each new member with an empty data directory, an id from ${nextId} on, and "join: ${clusterId}".`,
     `3. For each: ${cliCommand()} member add --id ID --peer HOST:PORT --client HOST:PORT -e ${own.client}`,
   ])
 }

@@ -71,7 +71,7 @@ export function addMessageCommand(program: Command): void {
 function parseNumber(text: string): number {
   const number = Number(text)
   if (/^\d+$/.test(text) && Number.isSafeInteger(number)) return number
-  throw new InvalidArgumentError('give a whole number from 0 on.')
+  throw new InvalidArgumentError('give a whole number of 0 or more.')
 }
 
 function parseLimit(text: string): number {
@@ -125,7 +125,7 @@ async function browse(topic: string, options: BrowseOptions): Promise<void> {
     messagesMax,
     withBody: true,
   })
-  show(options, found, `No message of ${topic} is stored there.`)
+  show(options, found, `No message of ${topic} matches.`)
 }
 
 function show(options: CommonOptions, found: MessagesResponse, nothing: string): void {

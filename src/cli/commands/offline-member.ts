@@ -62,7 +62,7 @@ export async function withStoppedMember<T>(
   config: BrokerConfig,
   use: (member: StoppedMember) => Promise<T>,
 ): Promise<T> {
-  const empty = new BrokerError('FOLDER_REFUSED', `${config.dataFolder} holds no member.`)
+  const empty = new BrokerError('FOLDER_REFUSED', `${config.dataFolder} contains no member data.`)
   if (!existsSync(config.dataFolder)) throw empty
   return withDirectory(config, async (directory) => {
     const identity = await IdentityStore.read(directory.disk, expectedIdentity(config, undefined))
@@ -113,6 +113,6 @@ export function clusterIdOption(text: string): string {
 export function refuseSelfFounding({ bootstrap, join: joined }: BrokerConfig): void {
   if (bootstrap === undefined && joined === undefined) return
   const key = bootstrap === undefined ? 'join' : 'bootstrap'
-  const message = `--cluster-id takes the place of "${key}": remove that key from the configuration`
+  const message = `--cluster-id replaces "${key}": remove that key from the configuration`
   throw new BrokerError('CONFIG_INVALID', message)
 }

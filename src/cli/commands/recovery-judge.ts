@@ -36,7 +36,7 @@ export function recoveryRefusal(survivor: Survivor, answers: readonly MemberStat
   const votes = [id, ...running.map((answer) => answer.id)].filter((one) => voters.includes(one)).length
   if (votes >= majorityOf(voters.length) || running.some(({ role }) => role === 'leader')) {
     const ids = running.map((answer) => answer.id).join(', ')
-    return `the majority is not lost, because these members answer: ${ids}. Start member ${id} and follow "status". If they run on emptied data folders, stop them first`
+    return `the majority is not lost, because these members answer: ${ids}. Start member ${id} and follow "status". If they run on emptied data directories, stop them first`
   }
   const [other] = running
   if (other !== undefined) {

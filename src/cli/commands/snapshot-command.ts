@@ -110,7 +110,7 @@ async function save(path: string, options: SaveOptions): Promise<void> {
     return saveStopped(path, { ...options, config })
   }
   if (config !== undefined || (!endpoint && nameServersOf(options) === undefined)) {
-    throw new UsageError('give either --endpoint of a member that runs or --config of a stopped one')
+    throw new UsageError('give either --endpoint of a running member or --config of a stopped one')
   }
   const [address = ''] = await locateMembers(
     endpoint === undefined ? options : { ...options, endpoints: endpoint },
@@ -178,7 +178,7 @@ async function restore(
     if ((await disk.list('.')).includes(IDENTITY_PATH)) {
       throw new BrokerError(
         'FOLDER_REFUSED',
-        `${config.dataFolder} holds a member already; give an empty folder.`,
+        `${config.dataFolder} already contains member data; give an empty directory.`,
       )
     }
     const shape = { ...LOG_LIMITS, segmentBytes: config.log.segmentBytes }

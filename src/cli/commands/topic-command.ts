@@ -109,7 +109,7 @@ async function create(name: string, options: CreateOptions): Promise<void> {
   if (made.coverage !== undefined) say(`Broker groups: ${made.coverage.brokerGroups.join(', ')}.`)
   if (made.unreachable.length > 0) {
     note(
-      `Members ${listText(made.unreachable.map(String))} did not answer; they learn of it when they are back.`,
+      `Members ${listText(made.unreachable.map(String))} did not answer; they apply the change when they reconnect.`,
     )
   }
 }
@@ -145,7 +145,7 @@ async function list(options: CommonOptions): Promise<void> {
   const { topics } = await withAdmin(options, (client) => client.call('ListTopics', {}))
   if (options.json === true) say(JSON.stringify({ topics }))
   else if (topics.length === 0)
-    say(emptyText(`There is no topic yet. To make one: ${cliCommand()} topic create NAME`))
+    say(emptyText(`There is no topic yet. To create one: ${cliCommand()} topic create NAME`))
   else say(topicTable([...topics].sort((a, b) => (a.name < b.name ? -1 : 1))))
 }
 

@@ -78,7 +78,7 @@ async function list(options: ListOptions): Promise<void> {
   if (options.json === true) return say(JSON.stringify(found))
   say(listText(found, Date.now()))
   const last = found.transactions.at(-1)
-  if (found.more && last !== undefined) note(`There are more: --after ${last.transactionId}`)
+  if (found.more && last !== undefined) note(`To list more, add --after ${last.transactionId}`)
 }
 
 /** What `list` shows at a time, in milliseconds since 1970. */

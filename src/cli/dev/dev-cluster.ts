@@ -52,7 +52,7 @@ export class DevCluster {
       message: (name, pid, message) => this.#heard(name, pid, message),
       ended: (name, pid, code, signal) => this.#ended(name, pid, code, signal),
       started: (name, pid) => {
-        if (this.#welcomed) tell(`${name} is started again, pid ${pid}`)
+        if (this.#welcomed) tell(`${name} was restarted, pid ${pid}`)
       },
     })
   }
@@ -137,7 +137,7 @@ export class DevCluster {
 
   #ended(name: string, pid: number, code: number | null, signal: string | null): void {
     const text = endText(name, pid, code, signal)
-    if (this.#welcomed) tell(`${text}; it is started again in ${RESTART_MS / 1_000} s`)
+    if (this.#welcomed) tell(`${text}; restarting it in ${RESTART_MS / 1_000} s`)
     else this.#fail(name, text)
   }
 
@@ -210,7 +210,7 @@ export class DevCluster {
     try {
       await this.#told(
         Promise.race([createTopic(client), this.#failure]),
-        () => `topic ${DEV_TOPIC} to be made`,
+        () => `topic ${DEV_TOPIC} to be created`,
       )
     } finally {
       client.close()

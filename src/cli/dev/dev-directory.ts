@@ -48,9 +48,13 @@ export class DevDirectory {
     try {
       mkdirSync(join(path, 'logs'), { recursive: true })
     } catch (cause) {
-      throw new BrokerError('FOLDER_REFUSED', `the data folder ${path} cannot be made: ${messageOf(cause)}`, {
-        cause,
-      })
+      throw new BrokerError(
+        'FOLDER_REFUSED',
+        `the data directory ${path} cannot be created: ${messageOf(cause)}`,
+        {
+          cause,
+        },
+      )
     }
     return new DevDirectory(path, await takeLock(path))
   }
@@ -116,7 +120,7 @@ async function takeLock(path: string): Promise<FolderLock> {
     return await FolderLock.take(path)
   } catch (error) {
     if (!(error instanceof BrokerError) || error.code !== 'FOLDER_REFUSED') throw error
-    const words = `${error.message.replace(/\.$/, '')}: stop that one, or choose another folder with --data`
+    const words = `${error.message.replace(/\.$/, '')}: stop that process, or choose another directory with --data`
     throw new BrokerError('FOLDER_REFUSED', words, { cause: error })
   }
 }
@@ -127,7 +131,7 @@ function refuseForeign(path: string): void {
   if (names.length === 0 || names.includes(DEV_FILE)) return
   throw new BrokerError(
     'FOLDER_REFUSED',
-    `${path} holds something else (${names[0] ?? ''}): choose another folder with --data`,
+    `${path} contains unrelated files (${names[0] ?? ''}): choose another directory with --data`,
   )
 }
 
@@ -148,7 +152,7 @@ function readNote(path: string): DevNote | undefined {
   } catch (cause) {
     throw new BrokerError(
       'FOLDER_REFUSED',
-      `${file} cannot be read: start anew with --reset, or choose another folder with --data`,
+      `${file} cannot be read: start a new cluster with --reset, or choose another directory with --data`,
       { cause },
     )
   }

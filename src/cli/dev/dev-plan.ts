@@ -161,11 +161,11 @@ export function portsOf(shape: DevShape): NeededPort[] {
     ...(shape.remotingPort === undefined ? [] : remotingPortsOf(shape, shape.remotingPort)),
   ]
   for (const [at, { port, flag, what }] of ports.entries()) {
-    if (port > PORT_MAX) throw new UsageError(`${flag}: ${port} for ${what} is beyond ${PORT_MAX}`)
+    if (port > PORT_MAX) throw new UsageError(`${flag}: ${port} for ${what} exceeds ${PORT_MAX}`)
     const other = ports.slice(0, at).find((one) => one.port === port)
     if (other === undefined) continue
     throw new UsageError(
-      `port ${port} is asked for twice: by ${other.what} (${other.flag}) and ${what} (${flag})`,
+      `port ${port} is requested twice: by ${other.what} (${other.flag}) and ${what} (${flag})`,
     )
   }
   return ports

@@ -9,7 +9,7 @@ export type Keyboard = Readable & { readonly isTTY?: boolean }
 /** Whether a person agrees: only `y` and `yes` do. Throws `UsageError` when nobody can be asked. */
 export async function mayReset(folder: string, keyboard: Keyboard, screen: Writable): Promise<boolean> {
   if (keyboard.isTTY !== true) {
-    throw new UsageError(`--reset deletes ${folder}: add --yes where nobody can be asked`)
+    throw new UsageError(`--reset deletes ${folder}: add --yes to confirm without a terminal`)
   }
   const terminal = createInterface({ input: keyboard, output: screen })
   // Ctrl-C and the end of the input are no answer, and so no.

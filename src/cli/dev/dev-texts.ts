@@ -77,7 +77,7 @@ export function welcomeText(welcome: Welcome): string {
       ? []
       : [`  ${killLine(leader.pid, welcome.windows)}    kills the leader, ${leader.name}`]),
     '',
-    `Ctrl-C stops everything and keeps the data; ${devCommand('--reset')} begins anew.`,
+    `Ctrl-C stops everything and keeps the data; ${devCommand('--reset')} starts a new cluster.`,
   ].join('\n')
 }
 
@@ -105,6 +105,6 @@ export function killLine(pid: number, windows: boolean): string {
 
 /** How a process ended. */
 export function endText(name: string, pid: number, code: number | null, signal: string | null): string {
-  const how = signal === null ? `ended with code ${code ?? '?'}` : `was killed by ${signal}`
+  const how = signal === null ? `exited with code ${code ?? '?'}` : `was killed by ${signal}`
   return `${name} (pid ${pid}) ${how}`
 }

@@ -24,7 +24,7 @@ export function parseAddresses(text: string): string[] {
   const addresses = parseList(text).map((one) => (/^:\d+$/.test(one) ? `127.0.0.1${one}` : one))
   for (const address of addresses) {
     if (splitEndpoint(address) === undefined) {
-      throw new UsageError(`"${address}" is no address: give HOST:PORT, for example 127.0.0.1:8081`)
+      throw new UsageError(`"${address}" is not a valid address: give HOST:PORT, for example 127.0.0.1:8081`)
     }
   }
   if (addresses.length === 0) throw new UsageError('no address was given: give HOST:PORT')

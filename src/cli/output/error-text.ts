@@ -5,6 +5,6 @@ import { BrokerError, messageOf } from '../../base/errors.ts'
 export function sentenceOf(error: unknown): string {
   if (error instanceof BrokerError) return error.message
   return error instanceof Error && process.env['DLEDGER_DEBUG'] === undefined
-    ? `${messageOf(error)} (set DLEDGER_DEBUG=1 to see where)`
+    ? `${messageOf(error)} (set DLEDGER_DEBUG=1 for a stack trace)`
     : String(error instanceof Error ? error.stack : error)
 }

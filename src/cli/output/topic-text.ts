@@ -16,7 +16,7 @@ import { brokerGroupColumn } from '../clients/cluster-scope.ts'
 const LITE_TOPICS_SHOWN_MAX = 50
 
 const LITE_MAX = LITE_TOPICS_PER_TOPIC_MAX.toLocaleString('en')
-const LITE_RULES = `A client subscribes to ${LITE_SUBSCRIPTION_QUOTA.toLocaleString('en')} of them at most, unless its group says otherwise. One that is empty and without subscribers ends after`
+const LITE_RULES = `A client can subscribe to at most ${LITE_SUBSCRIPTION_QUOTA.toLocaleString('en')} of them, unless its group sets another quota. An empty lite topic without subscribers is deleted after`
 const USUAL_TIMES = `${durationText(LITE_EMPTY_MS)}, or ${durationText(LITE_IDLE_MS)} if a group read it`
 
 /** In the order of apache.rocketmq.v2.Permission. */
@@ -28,7 +28,7 @@ export const PERMISSIONS = ['none', 'read', 'write', 'read-write'] as const
  */
 export function readyText(name: string, type: string, queues: number): string {
   if (type === 'LITE') {
-    return `Topic ${name} (LITE) is ready: up to ${LITE_MAX} lite topics by name, each made by its first message or subscriber.`
+    return `Topic ${name} (LITE) is ready: up to ${LITE_MAX} lite topics by name, each created by its first message or subscriber.`
   }
   const ready = `Topic ${name} (${type}, ${countText(queues, 'queue')}) is ready`
   if (type !== 'PRIORITY') return `${ready}.`
@@ -94,7 +94,7 @@ function liteText({ liteTopics, liteTopicCount }: TopicDescription): string {
 
 function ruleText(summary: TopicSummary | null): string {
   const permission = PERMISSIONS[(summary?.permission ?? 4) - 1] ?? 'read-write'
-  const open = permission === 'read-write' ? '' : `It is open for: ${permission}. `
+  const open = permission === 'read-write' ? '' : `Permission: ${permission}. `
   const kept = summary?.retentionMs ?? 0
-  return kept === 0 ? open : `${open}Messages stay for ${durationText(kept)}. `
+  return kept === 0 ? open : `${open}Messages are retained for ${durationText(kept)}. `
 }

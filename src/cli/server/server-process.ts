@@ -41,7 +41,7 @@ export async function runServer(
   start: (failed: (error: unknown) => void) => Promise<Running>,
 ): Promise<void> {
   const failed = (error: unknown): void => {
-    logger.error({ error }, 'the process cannot go on')
+    logger.error({ error }, 'the process cannot continue')
     giveUp(error, flush)
   }
   process.on('uncaughtException', failed)

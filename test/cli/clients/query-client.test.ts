@@ -10,17 +10,17 @@ test('who asks for a message that no queue has is told what it waits for, and un
   const textOf = (changes: object, waitingUnseen = 0): string =>
     missingText('01AB', { waiting: { ...WAITING, ...changes }, waitingUnseen }, NOW_MS)
   expect(textOf({})).toBe(
-    'Message 01AB of topic orders is delayed: it comes at 2026-11-01T13:30:00.000Z, in 1h30m.',
+    'Message 01AB of topic orders is delayed: it is due at 2026-11-01T13:30:00.000Z, in 1h30m.',
   )
   const half = textOf({ transactionId: 'AQ' })
-  expect(half).toContain('is a half message: it comes when transaction AQ is committed.')
-  expect(half).toContain('Its producer is asked at 2026-11-01T13:30:00.000Z')
+  expect(half).toContain('is a half message: it becomes visible when transaction AQ is committed.')
+  expect(half).toContain('The next transaction check is at 2026-11-01T13:30:00.000Z')
   expect(textOf({ transactionId: 'AQ', parked: true })).toContain('transaction commit|rollback AQ')
 })
 
 test('"there is no message" is said only when all that wait were looked at', () => {
   expect(missingText('x', { waiting: null, waitingUnseen: 0 }, 0)).toBe('There is no message with id x.')
   expect(missingText('x', { waiting: null, waitingUnseen: 5 }, 0)).toContain(
-    '5 messages of them may still be it',
+    'the search reached its limit and skipped 5 messages',
   )
 })

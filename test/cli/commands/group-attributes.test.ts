@@ -10,7 +10,7 @@ test('an update keeps the attribute that it does not name', () => {
 
 test('a group is described with the attributes that were set, and with none by an older member', () => {
   expect(attributeText(SET)).toBe(
-    ' 80% of its receives go by priority. A client subscribes to 50 lite topics at most.',
+    ' 80% of its receives are served by priority. A client can subscribe to at most 50 lite topics.',
   )
   expect(attributeText({ priorityFactor: 100, liteSubscriptionQuota: 2_000 })).toBe('')
   expect(attributeText({ liteSubscriptionQuota: 0 })).toBe('')

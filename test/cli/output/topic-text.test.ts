@@ -32,9 +32,11 @@ test('a topic of type LITE is described with its lite topics and what bounds the
   const lite = { name: 'session-1', queueId: 70, minOffset: 1, nextOffset: 7, subscribers: 2, createdMs: 0 }
   const text = topicText('s', described(MessageType.LITE, { liteTopics: [lite], liteTopicCount: 3 }))
   expect(text).toContain('Topic s (LITE): 6 messages in 3 lite topics, of 65,536 at most.')
-  expect(text).toContain('A client subscribes to 2,000 of them at most, unless its group says otherwise.')
   expect(text).toContain(
-    'One that is empty and without subscribers ends after 10m, or 30d if a group read it.',
+    'A client can subscribe to at most 2,000 of them, unless its group sets another quota.',
+  )
+  expect(text).toContain(
+    'An empty lite topic without subscribers is deleted after 10m, or 30d if a group read it.',
   )
   expect(text).toMatch(/session-1 +6 +2 +70/)
   expect(text).toContain('2 more with fewer messages.')
@@ -50,11 +52,13 @@ test('who makes a topic is told what its queues stand for', () => {
     'Topic t (PRIORITY, 1 queue) is ready: with one queue all messages have the same priority.',
   )
   expect(readyText('t', 'LITE', 1)).toBe(
-    'Topic t (LITE) is ready: up to 65,536 lite topics by name, each made by its first message or subscriber.',
+    'Topic t (LITE) is ready: up to 65,536 lite topics by name, each created by its first message or subscriber.',
   )
 })
 
 test('a topic with an expiration is described with that in place of the usual times', () => {
   const summary = { ...SUMMARY, messageType: MessageType.LITE, liteExpirationMs: 7_200_000 }
-  expect(topicText('s', described(MessageType.LITE, { summary }))).toMatch(/subscribers ends after 2h\.$/)
+  expect(topicText('s', described(MessageType.LITE, { summary }))).toMatch(
+    /subscribers is deleted after 2h\.$/,
+  )
 })

@@ -108,17 +108,17 @@ class Lane {
         return {
           type: 'overtaken',
           key: name,
-          text: `${name} came behind ${this.#name}:${before} in one batch`,
+          text: `${name} was delivered after ${this.#name}:${before} in one batch`,
         }
       }
       if (message.doneAt < begun) {
-        const text = `${name} came again after it and all before it were acknowledged`
+        const text = `${name} was redelivered after it and all earlier messages were acknowledged`
         return { type: 'repeated', key: name, text }
       }
       for (let one = this.#first; one < number; one++) {
         if (numbers.has(one) || this.#known(one).mayBeAcked) continue
         const key = `${this.#name}:${one}`
-        return { type: 'overtaken', key, text: `${name} came although ${key} was not acknowledged` }
+        return { type: 'overtaken', key, text: `${name} was delivered although ${key} was not acknowledged` }
       }
       numbers.add(number)
       before = number
