@@ -1,4 +1,4 @@
-/** What a member of a replicated log is made of, and what its owner hears of it. */
+/** The dependencies of a `DLedgerServer`, and the events that it reports to its owner. */
 import type { NodeId } from '../base/brand.ts'
 import type { BrokerError } from '../base/errors.ts'
 import type { Clock, Kv, Logger } from '../base/ports.ts'
@@ -23,15 +23,15 @@ export interface DLedgerOptions<Reply> {
   readonly clock: Clock
   readonly logger: Logger
   readonly tickMs: number
-  /** Turns the commands of one turn into the body of an entry, with its time stamp. Its record is likely to stand at `position`. */
+  /** Encodes a batch of commands as a timestamped entry body. `position` is the record's likely position. */
   readonly encodeBatch: (commands: readonly EncodedCommand[], position: number) => EncodedCommand
-  /** Why a command may not go into the log now; `null` when it may. Not there: all may. */
+  /** Why a command may not be appended now; `null` if it may. By default all may. */
   readonly refusalOf?: (command: EncodedCommand) => BrokerError | null
-  /** Has this member room for more of the log? What comes else is not taken. Not there: always. */
+  /** Whether this member has disk space for more entries. If not, incoming ones are dropped. Default: true. */
   readonly hasRoom?: () => boolean
-  /** Is this member to get no more of the log for now? Not there: nobody is. */
+  /** Whether to withhold entries from this peer for now. Default: false. */
   readonly spares?: (peer: NodeId) => boolean
-  /** How states travel between members. */
+  /** The dependencies of snapshot transfer. */
   readonly states: StateOptions
   readonly events: DLedgerEvents
   /** Calls back at the end of this turn of the event loop. */
@@ -41,16 +41,16 @@ export interface DLedgerOptions<Reply> {
 export interface DLedgerEvents {
   /** The role, the term or the known leader changed. */
   roleChanged(change: RoleChange): void
-  /** This member leads and has applied everything of earlier terms; or it leads no more. */
+  /** True once this member is leader and has applied all entries of earlier terms; false when it loses leadership. */
   leadingChanged(leading: boolean): void
-  /** Other members are in the log, or those that are became committed. */
+  /** The configuration in the log has changed or was committed. */
   membersChanged?(members: LoggedMembers): void
   /** The waiting commands are about to become entries. A command that is proposed during this call follows them. */
   gathering?(): void
   /** Entries were applied. */
   applied(): void
-  /** A state takes the place of tables and log: the member is to be closed and opened again. */
+  /** A snapshot will replace the tables and the log. The owner must close and reopen the member. */
   stateTaken(): void
-  /** The member cannot go on. After `TablesDamaged` it is to be closed and opened again; otherwise the process must end. */
+  /** The member cannot continue. After `TablesDamaged` the owner reopens it; otherwise the process must exit. */
   failed(error: unknown): void
 }

@@ -1,7 +1,6 @@
 /**
- * One member of a replicated log: drives the Raft core, the disk, the peers and the machine. It owns no rule
- * of Raft. Whatever happens fills the inbox; the loop takes everything that waits, makes one step of it, and
- * carries out what the core says.
+ * One member of a replicated log: drives the Raft core, the disk, the peers and the state machine. It contains no Raft
+ * rules. Events fill an inbox; the loop passes the whole inbox to the core as one step and executes the result.
  */
 import type { LogIndex, NodeId } from '../base/brand.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
@@ -48,9 +47,9 @@ export class DLedgerServer<Reply> {
   readonly #changes: LogChanges<Reply>
   readonly #writeLane: WriteLane
   readonly #applyLane: ApplyLane<Reply>
-  /** What this member keeps of the log. */
+  /** Retention of this member's log. */
   readonly kept: RetainedLog
-  /** Members that catch up by state. */
+  /** Sends and receives snapshots. */
   readonly states: StateTransfer
   readonly #tables: TableStore
   readonly #sender: PeerSender
@@ -62,11 +61,11 @@ export class DLedgerServer<Reply> {
   #turnScheduled = false
   #cancelTick: () => void = () => undefined
   #stopped = false
-  /** Closed, or broken beyond closing. */
+  /** Closed, or failed in a way that rules out an orderly close. */
   #isOver = false
   #refusal: string | null = null
   #role: RoleChange
-  /** The index that must be applied before this leader serves; `null` when it does not lead. */
+  /** The index that must be applied before this leader serves; `null` on a non-leader. */
   #serveFrom: LogIndex | null = null
   #leading = false
 
@@ -135,13 +134,13 @@ export class DLedgerServer<Reply> {
     this.#sender = new PeerSender(options, (input) => this.#input(input))
   }
 
-  /** Begins to tick, to vote and to answer. */
+  /** Starts the ticks and the retention work. */
   start(): void {
     this.kept.look()
     this.#tick()
   }
 
-  /** Stops taking part; what is durable stays, what waits ends as unknown. */
+  /** Stops the member. Pending proposals fail, with an unknown outcome if they were appended. */
   async close(): Promise<void> {
     if (this.#isOver) return
     this.#isOver = true
@@ -166,12 +165,14 @@ export class DLedgerServer<Reply> {
     return this.#raft.status()
   }
 
-  /** Why this member takes no part, in one sentence; `null` when it does. */
+  /** Why the group refused this member, in one sentence; otherwise `null`. */
   get refusal(): string | null {
     return this.#refusal
   }
 
-  /** Puts a command into the log. Throws NOT_LEADER, BUSY or its refusal; resolves when it was applied here. */
+  /**
+   * Appends a command and resolves once it is applied locally. Rejects with NOT_LEADER, BUSY or `refusalOf`'s error.
+   */
   readonly propose = this.boundary.guard((command: EncodedCommand) => this.#propose(command))
   readonly cachedRow = this.boundary.guard((key: Uint8Array) => this.#tables.cached(key))
   readonly readRow = this.boundary.guard((key: Uint8Array) => this.#tables.get(key))
@@ -201,13 +202,13 @@ export class DLedgerServer<Reply> {
     if (this.#options.machine.appliedIndex < index) await this.#appliedWaiters.wait(index, signal)
   }
 
-  /** Lets another lead, 0: anyone. What is in the log is answered first, within `patience`. */
+  /** Transfers leadership to `to` (0 for any voter), after appended commands are answered or `patience` aborts. */
   handOver(patience: Signal, to: NodeId | 0 = 0): ReturnType<RaftRequests['handOver']> {
     const settled = this.#leading ? this.waitApplied(this.#log.lastIndex, patience) : Promise.resolve()
     return this.requests.handOver(settled, to)
   }
 
-  /** A Raft message of a peer: a frame body of the peer protocol. */
+  /** Handles a peer's Raft message, given as a frame body. */
   received(from: NodeId, body: Uint8Array): void {
     const message = decodeIncoming(this.#log, body, this.#options.hasRoom)
     if (message === null) return
@@ -215,17 +216,17 @@ export class DLedgerServer<Reply> {
     else this.#options.logger.warn({ peer: from, reason: message }, 'peer message refused')
   }
 
-  /** What was sent to this peer may be lost. */
+  /** Messages to this peer may have been lost. */
   unreachable(peer: NodeId): void {
     this.#input({ type: 'unreachable', peer })
   }
 
-  /** The peer's process is gone: its connections closed and a new one is refused. */
+  /** The peer's process has exited: its connections closed and a new one was refused. */
   gone(peer: NodeId): void {
     this.#input({ type: 'gone', peer })
   }
 
-  /** The group does not take this member's folder: from now on it neither votes nor acknowledges, nor knows a leader. */
+  /** The group refused this member's data directory. It stops voting and acknowledging, and reports no leader. */
   refuse(reason: string): void {
     if (this.#refusal !== null) return
     this.#refusal = reason
@@ -243,7 +244,7 @@ export class DLedgerServer<Reply> {
     this.#leaveAll()
   }
 
-  /** Takes no part any more: whoever waits for this member to lead waits in vain. */
+  /** Stops participating, and fails the requests that depend on this member's leadership. */
   #leaveAll(): void {
     this.#cancelTick()
     this.#proposals.leadershipLost()
@@ -278,7 +279,7 @@ export class DLedgerServer<Reply> {
     })
   }
 
-  /** One turn of the loop: everything that waits becomes one step. */
+  /** One turn of the loop: all queued inputs become one step. */
   #turn(): void {
     const inputs = this.#inbox
     this.#inbox = []
@@ -305,8 +306,8 @@ export class DLedgerServer<Reply> {
   }
 
   /**
-   * A state takes the place of tables and log. Nothing that the core decided after it counts, as if the process had
-   * ended here: with the next start the member has the state, or never had it.
+   * Commits a snapshot that replaces the tables and the log. The core's later decisions are discarded, as after a crash
+   * at this point: at its next start the member has either the whole snapshot or none of it.
    */
   async #takeState({ hardState, restore }: Write): Promise<void> {
     this.#halt()
@@ -328,8 +329,7 @@ export class DLedgerServer<Reply> {
   }
 
   /**
-   * Waiting commands as payloads of new entries: only while the disk is free and not right after the last
-   * ones, so that they gather.
+   * Turns queued commands into payloads, but only when the disk is idle and the pacer allows it, so that they batch.
    */
   #gather(): BatchPayload<Reply>[] {
     if (this.#role.role !== 'leader' || this.#proposals.waitingCount === 0) return []
@@ -367,7 +367,7 @@ export class DLedgerServer<Reply> {
       this.#setLeading(false)
     }
     if (change.role === 'leader' && this.#serveFrom === null) {
-      // The no-op of the term is the last entry now: once applied, everything of earlier terms is.
+      // The term's no-op is now the last entry. Once it is applied, so are all entries of earlier terms.
       this.#serveFrom = (ready.write?.entries.at(-1)?.index ?? this.#log.lastIndex) as LogIndex
     }
     this.#options.logger.info({ ...change }, 'role changed')

@@ -190,8 +190,8 @@ export type Input =
    */
   | { readonly type: 'readIndex'; readonly ids: readonly number[] }
   /**
-   * Compacts the log up to `index`. These entries must be applied and durable in the tables. A peer that lacks them gets
-   * a snapshot.
+   * Compacts the log up to `index`. These entries must be applied and durable in the tables. A peer that lacks them
+   * gets a snapshot.
    */
   | { readonly type: 'forget'; readonly index: LogIndex }
   /** A snapshot transfer has ended. `ok`: the peer has the snapshot at `index`, or will soon. */
@@ -223,7 +223,9 @@ export type Input =
 export interface Write {
   readonly id: number
   readonly hardState: HardState | null
-  /** Replaces the tables and the log with this snapshot, atomically across crashes. The log continues after the mark. */
+  /**
+   * Replaces the tables and the log with this snapshot, atomically across crashes. The log continues after the mark.
+   */
   readonly restore: SnapshotMark | null
   /** Remove this index and everything after it before appending; `null` when nothing is removed. */
   readonly truncateFrom: LogIndex | null
@@ -374,15 +376,15 @@ export interface RaftOptions {
     /** The runs after the base; the first starts immediately after it. */
     readonly termRuns: readonly TermRun[]
     /**
-     * The configurations in the log, oldest first; absent if there are none. If the log has a base, the first is the one in
-     * effect there.
+     * The configurations in the log, oldest first; absent if there are none. If the log has a base, the first is the
+     * one in effect there.
      */
     readonly configurations?: readonly ConfigurationAt[]
     /** Everything up to here is known to be committed, since the tables hold it. */
     readonly appliedIndex: LogIndex
     /**
-     * The record size of a stored entry in bytes, or an upper bound. The core calls it at run time for recovered and old
-     * entries, so that it need not keep every size.
+     * The record size of a stored entry in bytes, or an upper bound. The core calls it at run time for recovered and
+     * old entries, so that it need not keep every size.
      */
     readonly sizeOf: (index: LogIndex) => number
   }

@@ -73,8 +73,8 @@ export class LogStart {
 
   /**
    * Durably deletes the segments entirely below `position`, oldest first, after persisting the new base. Reads in
-   * progress continue; later reads of deleted data are refused. Everything below `position` must be committed and durably
-   * applied. Rejects with ENOSPC, without effect, if there is no space for the new base, and otherwise with
+   * progress continue; later reads of deleted data are refused. Everything below `position` must be committed and
+   * durably applied. Rejects with ENOSPC, without effect, if there is no space for the new base, and otherwise with
    * STORAGE_FAILED. One call at a time.
    */
   async dropBelow(position: LogPosition): Promise<void> {

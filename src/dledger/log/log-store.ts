@@ -92,8 +92,8 @@ export class LogStore {
   }
 
   /**
-   * Recovers the log: verifies the records, truncates a torn tail, repairs other corruption and syncs the result. Throws
-   * DATA_DAMAGED if the log is missing or durable records are corrupt, FOLDER_REFUSED if `create` finds a log,
+   * Recovers the log: verifies the records, truncates a torn tail, repairs other corruption and syncs the result.
+   * Throws DATA_DAMAGED if the log is missing or durable records are corrupt, FOLDER_REFUSED if `create` finds a log,
    * CONFIG_INVALID for inconsistent sizes, and STORAGE_FAILED.
    */
   static async open(disk: Disk, options: LogStoreOptions, logger: Logger): Promise<LogStore> {
@@ -241,10 +241,10 @@ export class LogStore {
   }
 
   /**
-   * Splits and verifies records from a peer, without changing the log. They follow an entry of term `prevTerm` (0 at the
-   * start of the log). If this log has that entry, the records must continue it exactly. Otherwise either Raft rejects
-   * the append, or the entry is in an earlier append that is not adopted yet and `adopt` does the check. The records are
-   * views of `bytes`, which must not change afterwards.
+   * Splits and verifies records from a peer, without changing the log. They follow an entry of term `prevTerm` (0 at
+   * the start of the log). If this log has that entry, the records must continue it exactly. Otherwise either Raft
+   * rejects the append, or the entry is in an earlier append that is not adopted yet and `adopt` does the check. The
+   * records are views of `bytes`, which must not change afterwards.
    */
   acceptRecords(bytes: Uint8Array, prevTerm: Term): Acceptance {
     return splitRecords(bytes, prevTerm, this.#shape, (firstIndex) => {

@@ -123,7 +123,9 @@ export interface PeerHandlers {
    * bytes must not be modified afterwards.
    */
   onCall(from: NodeId, kind: number, body: Uint8Array, signal: Signal): Promise<readonly Uint8Array[]>
-  /** Called for each queued reply. The returned function runs once, when the reply is written or its connection ends. */
+  /**
+   * Called for each queued reply. The returned function runs once, when the reply is written or its connection ends.
+   */
   readonly holdReply?: (kind: number, reply: readonly Uint8Array[]) => (() => void) | undefined
   onConnection(event: ConnectionEvent): void
 }
@@ -138,7 +140,9 @@ export interface PeerTransportOptions {
   readonly listen: { readonly host: string; readonly port: number }
   readonly clusterId: string
   readonly group: string
-  /** For a dialer on the `cluster` channel: its own group. `clusterId` and `group` then name the group that it dials. */
+  /**
+   * For a dialer on the `cluster` channel: its own group. `clusterId` and `group` then name the group that it dials.
+   */
   readonly origin?: GroupIdentity
   readonly identity: PeerIdentity
   /** The software version, for display. */

@@ -97,8 +97,8 @@ export class Connection {
 
   /**
    * Queues one frame, to be written with the others of this turn. The frame's CRC covers the first `covered` chunks.
-   * Returns false, and sends nothing, if the connection has ended or the queue is full. The chunks must not change until
-   * `sent` is called, which never happens if the connection ends first.
+   * Returns false, and sends nothing, if the connection has ended or the queue is full. The chunks must not change
+   * until `sent` is called, which never happens if the connection ends first.
    */
   send(kind: number, chunks: readonly Uint8Array[], covered: number, sent?: () => void): boolean {
     if (this.#ended) return false

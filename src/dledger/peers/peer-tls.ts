@@ -7,7 +7,7 @@ import type { Socket, TcpNetConnectOpts } from 'node:net'
 import { connect, createSecureContext, createServer, type SecureContext, type TLSSocket } from 'node:tls'
 import { HARDENED_TLS_OPTIONS } from '../../rpc/tls/tls-options.ts'
 
-/** TLS 1.3 has neither renegotiation nor weak ciphers, and both ends are this program. */
+/** TLS 1.3 has neither renegotiation nor weak ciphers, and both ends run dledger. */
 const PROTOCOL = { ...HARDENED_TLS_OPTIONS, minVersion: 'TLSv1.3' } as const
 const TLS_HANDSHAKE_RECORD = 0x16
 

@@ -14,8 +14,8 @@ export class SendBuffer {
   }
 
   /**
-   * Adds one frame whose body is `chunks`. Its CRC covers the first `covered` chunks. Large chunks are kept by reference
-   * and must not change afterwards.
+   * Adds one frame whose body is `chunks`. Its CRC covers the first `covered` chunks. Large chunks are kept by
+   * reference and must not change afterwards.
    */
   add(kind: number, link: number, chunks: readonly Uint8Array[], covered: number): void {
     let bodyBytes = 0

@@ -179,10 +179,10 @@ export class PeerTransport {
   }
 
   /**
-   * Sends one Raft message. The frame's CRC covers `chunks[0]`; other chunks need their own, as log records have. Returns
-   * false, and sends nothing, if the peer is not connected or its queue would exceed 64 MiB. The message is written at
-   * the end of this event-loop turn, or at `flush`. With `mayOvertake` it bypasses earlier messages. `sent` is called
-   * when the chunks may be reused, and never if the connection ends first.
+   * Sends one Raft message. The frame's CRC covers `chunks[0]`; other chunks need their own, as log records have.
+   * Returns false, and sends nothing, if the peer is not connected or its queue would exceed 64 MiB. The message is
+   * written at the end of this event-loop turn, or at `flush`. With `mayOvertake` it bypasses earlier messages. `sent`
+   * is called when the chunks may be reused, and never if the connection ends first.
    */
   sendRaft(to: NodeId, chunks: readonly Uint8Array[], mayOvertake = false, sent?: () => void): boolean {
     const connection = this.#dialers[mayOvertake ? 'beat' : 'raft'].get(to)?.up

@@ -19,8 +19,8 @@ const SAVE_EVERY_MS = 60_000
 
 export interface ScrubbedLog {
   /**
-   * Verifies the records from `first`, or from the start of the log, that fit `bytesMax`, at least one. Returns `null` if
-   * no committed, durable record is there. `sound` is false if some could not be repaired.
+   * Verifies the records from `first`, or from the start of the log, that fit `bytesMax`, at least one. Returns `null`
+   * if no committed, durable record is there. `sound` is false if some could not be repaired.
    */
   check(first: LogIndex, bytesMax: number): Promise<CheckedRecords | null>
   /** The size of the retained log. */

@@ -24,7 +24,9 @@ const FASTER = 1.1
 const SILENT_MS = 1_000
 /** The lowest limit, in bytes per millisecond. */
 const LEAST = (8 * MIB) / 1_000
-/** The fixed limit during a snapshot transfer, whose progress is unknown. Appends must stay below the snapshot's size. */
+/**
+ * The fixed limit during a snapshot transfer, whose progress is unknown. Appends must stay below the snapshot's size.
+ */
 const WHILE_STATE = CATCH_UP_BYTES_PER_SECOND / 4 / 1_000
 
 export interface CatchUpThrottleOptions {

@@ -47,8 +47,8 @@ export class PeerSender {
   readonly #behind = new Map<NodeId, SentMessage[]>()
 
   /**
-   * `input` reports an unreadable append to the core. An append that the link refuses is simply dropped: the link reports
-   * lost connections itself, and a later heartbeat detects the gap.
+   * `input` reports an unreadable append to the core. An append that the link refuses is simply dropped: the link
+   * reports lost connections itself, and a later heartbeat detects the gap.
    */
   constructor({ link, log, logger, spares }: PeerSenderOptions, input: (input: Input) => void) {
     this.#link = link

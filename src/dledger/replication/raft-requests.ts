@@ -1,7 +1,4 @@
-/**
- * What this process asked of its own core, and who waits for the outcome: reads, hand-overs of leadership and changes
- * of the members.
- */
+/** Tracks this process's pending requests to its Raft core: reads, leadership transfers and membership changes. */
 import type { LogIndex, NodeId } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { ChangeOutcome, Input, Ready, Target, TransferOutcome } from '../../raft/types.ts'
@@ -18,17 +15,17 @@ export class RaftRequests {
   readonly #readers = new Map<number, Reader>()
   #lastRead = 0
   #leaver: ((outcome: TransferOutcome) => void) | null = null
-  /** Who waits for the change of members that is under way. */
+  /** Resolves the membership change in progress. */
   #changer: ((outcome: ChangeOutcome) => void) | null = null
   #isHandingOver = false
   #isOver = false
 
-  /** `input` takes what the core is to hear in its next step. */
+  /** `input` queues an input for the core's next step. */
   constructor(input: (input: Input) => void) {
     this.#input = input
   }
 
-  /** Resolves with the index that a read beginning now must see (thesis 6.4). Rejects with NOT_LEADER, outcome none. */
+  /** Resolves with the index that a read starting now must see (thesis 6.4). Rejects with NOT_LEADER, outcome none. */
   readIndex(): Promise<LogIndex> {
     if (this.#isOver) return Promise.reject(notLeader())
     const id = ++this.#lastRead
@@ -38,14 +35,14 @@ export class RaftRequests {
     })
   }
 
-  /** Is leadership about to go? Then new commands wait. */
+  /** Whether a leadership transfer is pending. New commands are queued meanwhile. */
   get isHandingOver(): boolean {
     return this.#isHandingOver
   }
 
   /**
-   * Lets `to` lead, or whoever has most of the log if it is 0, once `settled` is fulfilled or rejected. Commands that
-   * come meanwhile wait. One at a time.
+   * Transfers leadership to `to` (0 for the most up-to-date voter) once `settled` is fulfilled or rejected. New
+   * commands are queued meanwhile. One transfer at a time.
    */
   async handOver(settled: Promise<void>, to: NodeId | 0): Promise<TransferOutcome> {
     const isSettled = settled.catch(() => undefined)
@@ -57,14 +54,14 @@ export class RaftRequests {
     return outcome
   }
 
-  /** The process ends soon: this member is not to lead again. */
+  /** The process is shutting down, so this member must not campaign again. */
   stopping(): void {
     this.#input({ type: 'stopping' })
   }
 
   /**
-   * Makes these the members, in one change. Resolves with how that ended, when the configuration is committed or was
-   * refused, or when this member leads no more. One at a time.
+   * Changes the membership to `target`. Resolves when the configuration is committed or refused, or when this member
+   * loses leadership. One change at a time.
    */
   changeMembers(target: Target): Promise<ChangeOutcome> {
     if (this.#isOver) return Promise.resolve(NOT_LEADING)
@@ -77,7 +74,7 @@ export class RaftRequests {
     })
   }
 
-  /** A step of the core ended some of them. Of transfers and of changes there is one at a time. */
+  /** Completes the requests that a step has finished. At most one transfer and one change are pending. */
   ended({ reads, readsRefused, transfers, changes }: Ready): void {
     for (const { id, index } of reads) this.#take(id)?.resolve(index)
     for (const id of readsRefused) this.#take(id)?.reject(notLeader())
@@ -85,7 +82,7 @@ export class RaftRequests {
     for (const outcome of changes) this.#endChange(outcome)
   }
 
-  /** No step follows any more. */
+  /** Ends all pending requests, because the core takes no further steps. */
   stop(): void {
     this.#isOver = true
     for (const { reject } of this.#readers.values()) reject(notLeader())

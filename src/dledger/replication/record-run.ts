@@ -1,30 +1,29 @@
 /**
- * Records that a peer sent: raw bytes, one record behind the other, without the gaps that the segments' ends
- * leave between positions. They are refused as a whole when anything about them is wrong.
+ * Splits and verifies a run of records from a peer: concatenated raw bytes, without the gaps at segment ends. Any fault
+ * rejects the whole run.
  */
 import type { Term } from '../../base/brand.ts'
 import { configurationIn } from '../membership/configuration-record.ts'
 import { checkParsed, type LogRecord, parseHeader, type RecordExpected } from '../log/files/record-codec.ts'
 import { type LogShape, placeRecord } from '../log/files/segment.ts'
 
-/** The outcome of looking at a peer's records. Nothing was changed. */
+/** The result of verifying a peer's records, which has no side effects. */
 export type Acceptance =
   | { readonly type: 'ok'; readonly records: readonly LogRecord[] }
   | { readonly type: 'refused'; readonly reason: string }
 
-/** What a record must continue: the one before it, as far as it is known. */
+/** The preceding record, which a run must continue. */
 export interface RunStart {
   readonly index: number
-  /** Where the record before ends. */
+  /** The end position of that record. */
   readonly end: number
   readonly chain: number
   readonly term: number
 }
 
 /**
- * Splits `bytes` into records and checks each: CRCs, and that it continues the one before. `startOf` tells
- * what the first record must continue, from its index; `undefined` when that is not known. The records are
- * views of `bytes`. Never throws.
+ * Splits `bytes` into records, and verifies each one's CRCs and that it continues its predecessor. `startOf` returns
+ * the predecessor of the first record, or `undefined` if it is unknown. The records are views of `bytes`. Never throws.
  */
 export function splitRecords(
   bytes: Uint8Array,

@@ -1,9 +1,9 @@
 /**
- * The one road to the disk for Raft state. One write is under way at a time and everything that comes in
- * meanwhile is gathered into the next one, so one fdatasync serves all that waits (group commit).
+ * The only write path for Raft state. One write is in flight at a time, and everything that arrives meanwhile is
+ * batched into the next, so that one fdatasync serves them all (group commit).
  *
- * Order inside a write: hard state, then the cut, then the records (raft/types.ts `Write`). The first failure
- * ends the lane: a failed fsync leaves the page cache unknowable, so nothing is ever tried again.
+ * A write persists the hard state, then the truncation, then the records (raft/types.ts `Write`). The first failure
+ * stops the lane without a retry, because a failed fsync leaves the page cache in an unknown state.
  */
 import { assert } from '../../base/assert.ts'
 import type { HardState } from '../../raft/types.ts'
@@ -16,7 +16,6 @@ export interface LaneWrite {
   readonly change: LogChange | null
 }
 
-/** Where the lane writes to. */
 export interface LaneTarget {
   /** Resolves when term and vote are durable. */
   saveHardState(hardState: HardState): Promise<void>
@@ -27,7 +26,7 @@ export interface LaneTarget {
 export interface WriteLaneEvents {
   /** The write with this id, and all before it, are durable. */
   persisted(id: number): void
-  /** The lane is dead. */
+  /** A write failed, and the lane has stopped permanently. */
   failed(error: unknown): void
 }
 
@@ -44,7 +43,7 @@ export class WriteLane {
     this.#events = events
   }
 
-  /** Nothing is under way or waiting. */
+  /** No write is in progress or queued. */
   get idle(): boolean {
     return !this.#busy && this.#waiting.length === 0
   }
@@ -56,7 +55,7 @@ export class WriteLane {
     if (!this.#busy && !this.#failed) this.#run = this.#work()
   }
 
-  /** Resolves when nothing is under way any more. */
+  /** Resolves when no write is in progress. */
   async drained(): Promise<void> {
     while (this.#busy && !this.#failed) await this.#run
   }

@@ -1,6 +1,6 @@
 /**
- * The state of this member at one index, held while it is read: its rows as LevelDB keeps them for a reader, and
- * the log from its start on, of which nothing is removed meanwhile.
+ * Pins this member's state at one index while it is read: the rows through a LevelDB snapshot, and the whole log by
+ * suspending retention.
  */
 import { logIndex, type LogIndex, type LogPosition, logPosition } from '../../base/brand.ts'
 import { broken } from '../../base/assert.ts'
@@ -15,7 +15,7 @@ import type { StateHead } from './state-head.ts'
 export interface FrozenState {
   readonly head: StateHead
   readonly rows: KvSnapshot
-  /** Lets go of it. Reads that are under way end first. */
+  /** Unpins the state, after reads in progress have finished. */
   release(): Promise<void>
 }
 
@@ -26,17 +26,17 @@ export interface FreezerOptions {
   readonly configurationAt: (index: LogIndex) => Configuration
 }
 
-/** Makes frozen states and knows what is held for them. */
+/** Creates frozen states and tracks the log that they pin. */
 export class StateFreezer {
   readonly #options: FreezerOptions
-  /** Where the log of each state begins that is held. */
+  /** The start of the log of each frozen state. */
   readonly #held = new Set<{ readonly from: LogPosition }>()
 
   constructor(options: FreezerOptions) {
     this.#options = options
   }
 
-  /** From here on the log stays, as a state is read; `undefined` when none is. */
+  /** Retention must keep the log from this position; `undefined` if no state is frozen. */
   get heldFrom(): LogPosition | undefined {
     let least: LogPosition | undefined
     for (const { from } of this.#held) if (least === undefined || from < least) least = from
@@ -44,8 +44,8 @@ export class StateFreezer {
   }
 
   /**
-   * The state as it is now. `settled` resolves when no removal of segments is under way that began before. Rejects
-   * with STORAGE_FAILED, or BAD_REQUEST before anything was applied.
+   * Freezes the current state. `settled` must resolve once earlier segment deletions have finished. Rejects with
+   * STORAGE_FAILED, or BAD_REQUEST if nothing has been applied yet.
    */
   async freeze(settled: () => Promise<void>): Promise<FrozenState> {
     const { log, tables, machine, configurationAt } = this.#options

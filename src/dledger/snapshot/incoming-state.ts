@@ -1,7 +1,7 @@
 /**
- * The files of a state that is being received: its head, its rows and its log, beside the tables and the log in use
- * (side-files.ts). Nothing of it counts before `commit`, a rename; from then on every start finishes what is left to
- * do (state-install.ts). After a crash or a broken connection it goes on with what is whole.
+ * The files of an incoming snapshot (head, rows and log), stored beside the live ones (side-files.ts). They have no
+ * effect until `commit`, an atomic rename, after which the next startup completes the installation (state-install.ts).
+ * After a crash or a broken connection, the transfer resumes from the intact part.
  */
 import { assert, rethrowInvariant } from '../../base/assert.ts'
 import type { LogIndex } from '../../base/brand.ts'
@@ -19,13 +19,16 @@ import { decodeHead, encodeHead, isSameState, type StateHead } from './state-hea
 
 /** The head, among the side files. */
 const HEAD_PATH = `${LOG_FOLDER}/state`
-/** The head once the state is taken: the old tables and log are to go. */
+/** The head's name after `commit`. It marks the old tables and log for deletion. */
 export const TAKEN_PATH = `${LOG_FOLDER}/state.taken`
 
-/** What is received needs no cache: nobody reads it before it is in use. */
+/** The incoming log needs little cache, because it serves no reads until it is installed. */
 const TAIL_CACHE_BYTES = 4 * 1024 * 1024
 
-/** Makes a machine of rows and tells what it is, without keeping it. Rejects with DATA_DAMAGED. Long work awaits `pause`. */
+/**
+ * Loads a temporary state machine from rows and returns its index and digest. Rejects with DATA_DAMAGED. Long work
+ * awaits `pause`.
+ */
 export type ExamineRows = (
   rows: AsyncIterable<readonly Row[]>,
   pause?: () => Promise<void>,
@@ -59,7 +62,7 @@ export class IncomingState {
     this.#head = head
   }
 
-  /** Finds what an earlier life received. */
+  /** Opens whatever an earlier attempt received. */
   static async open(options: IncomingStateOptions): Promise<IncomingState> {
     const side = new SideFiles(options.disk)
     const head = await readHead(side)
@@ -68,14 +71,14 @@ export class IncomingState {
     return state
   }
 
-  /** Removes all that an earlier life received. */
+  /** Deletes all received files. */
   static async discard(disk: Disk): Promise<void> {
     const names = (await disk.list(LOG_FOLDER)).filter((name) => name.endsWith(SIDE_ENDING))
     for (const name of names) await disk.remove(`${LOG_FOLDER}/${name}`)
     if (names.length > 0) await disk.syncFolder(LOG_FOLDER)
   }
 
-  /** What is received; `null` before the first `begin`. */
+  /** The head of the incoming snapshot; `null` before the first `begin`. */
   get head(): StateHead | null {
     return this.#head
   }
@@ -89,14 +92,14 @@ export class IncomingState {
     return this.#log
   }
 
-  /** All of it is there, was checked and is durable. */
+  /** The snapshot is complete, verified and durable. */
   get isSealed(): boolean {
     return this.#isSealed
   }
 
   /**
-   * From now on the offered state is received; or the one at hand, if that is at `needed` or later and lacks no
-   * rows: then only its log may be missing, which everybody has who still has the log behind it.
+   * Starts or resumes receiving the offered snapshot. An earlier one is continued instead if it is at `needed` or later
+   * and has all its rows: it lacks only log records, which any peer that still retains them can supply.
    */
   async begin(offered: StateHead, needed: LogIndex): Promise<StateHead> {
     if (this.#head === null || !this.#serves(this.#head, offered, needed)) {
@@ -107,7 +110,7 @@ export class IncomingState {
     }
     if (!this.#isSealed) this.#log ??= await this.#openLog(this.#head.base)
     if (this.#log !== null && this.#log.lastIndex < offered.base.index) {
-      // The others have removed what follows.
+      // The sender has deleted the records that would follow.
       await this.dropLog()
       this.#log = await this.#openLog(offered.base)
     }
@@ -119,7 +122,7 @@ export class IncomingState {
     return this.#rows.isComplete && head.index >= needed && head.index > offered.base.index
   }
 
-  /** Removes the received log: it does not go on, or is not sound. */
+  /** Deletes the received log, because it cannot be continued or is corrupt. */
   async dropLog(): Promise<void> {
     await this.#log?.close()
     this.#log = null
@@ -130,8 +133,8 @@ export class IncomingState {
   }
 
   /**
-   * Checks the whole and makes it durable. Throws DATA_DAMAGED when it is not the state that its head says: then all
-   * of it is to be discarded.
+   * Verifies and syncs the complete snapshot. Throws DATA_DAMAGED if it does not match its head; the caller must then
+   * discard all of it.
    */
   async seal(): Promise<void> {
     const head = this.#head
@@ -153,7 +156,7 @@ export class IncomingState {
     this.#isSealed = true
   }
 
-  /** The state takes the place of tables and log: durable when this resolves, carried out by the next start. */
+  /** Durably marks the snapshot to replace the tables and the log at the next startup. */
   async commit(): Promise<void> {
     assert(this.#isSealed, 'a state is whole before it is taken')
     await this.#options.disk.rename(HEAD_PATH + SIDE_ENDING, TAKEN_PATH)
@@ -180,7 +183,7 @@ export class IncomingState {
     await this.#side.syncFolder(LOG_FOLDER)
   }
 
-  /** The received log as far as it is sound; an empty one that begins at `base` when there is none. */
+  /** Opens the intact part of the received log, or creates an empty one at `base`. */
   async #openLog(base: LogBase): Promise<LogStore> {
     const { clock, shape, logger } = this.#options
     const options = { ...shape, clock, tailCacheBytesMax: TAIL_CACHE_BYTES }

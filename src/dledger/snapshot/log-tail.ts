@@ -1,6 +1,6 @@
 /**
- * When a state takes the place of a damaged log, the records of that log behind the state stay, as far as they are
- * sound and continue it. This member may have acknowledged them, and may be the only one left that did.
+ * Preserves the tail of a corrupt log that a snapshot replaces: the intact records that continue the snapshot. This
+ * member may have acknowledged them, and may hold the last copy.
  */
 import type { Disk } from '../../base/ports.ts'
 import { hasCode } from '../../store/has-code.ts'
@@ -9,21 +9,21 @@ import type { LogStore } from '../log/log-store.ts'
 import { checkParsed, parseHeader } from '../log/files/record-codec.ts'
 import { type LogShape, segmentPath, segmentStart } from '../log/files/segment.ts'
 
-/** Appends to `log` what `disk` holds in the files of the log in use behind its end. Rejects when that fails. */
+/** Appends to `log` the records of the live log on `disk` that continue it. */
 export async function keepTail(disk: Disk, log: LogStore, shape: LogShape): Promise<void> {
   for (;;) {
     const next = segmentStart(log.end, shape.segmentBytes) + shape.segmentBytes
     const run = (await runAt(disk, log, log.end, shape)) ?? (await runAt(disk, log, next, shape))
     if (run === undefined) return
     const accepted = log.acceptRecords(run, log.termOf(log.lastIndex))
-    // The committed log is another one from there on.
+    // The committed log diverges from here on.
     if (accepted.type === 'refused') return
     log.adopt(accepted.records, null)
     await log.write([{ cut: null, records: accepted.records }])
   }
 }
 
-/** Sound records from a position on, as many as fit a write, if the next one of `log` stands there. */
+/** The intact records at `position` that fit one write, provided that the first has the next index of `log`. */
 async function runAt(
   disk: Disk,
   log: LogStore,
@@ -44,7 +44,7 @@ async function runAt(
   return end === 0 ? undefined : bytes.subarray(0, end)
 }
 
-/** Nothing where there is no file or it cannot be read. */
+/** Empty if the file is missing or unreadable. */
 async function bytesAt(disk: Disk, path: string, offset: number, bytesMax: number): Promise<Uint8Array> {
   try {
     const file = await disk.open(path, { create: false })

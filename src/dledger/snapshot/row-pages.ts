@@ -1,8 +1,8 @@
 /**
- * Pages of table rows, as they travel and as the file of received rows keeps them.
+ * The format of a page of table rows, on the wire and in the file of received rows.
  *
  * ```
- * page   u32 CRC-32 of what follows, u8 1 for the last page of a state, u32 count,
+ * page   u32 CRC-32 of what follows, u8 1 for the last page of a snapshot, u32 count,
  *        then for each row u32 key length, u32 value length, key, value
  * file   pages, each with its u32 length before it
  * ```
@@ -13,7 +13,7 @@ import type { KvSnapshot } from '../../base/ports.ts'
 
 export type Row = readonly [key: Uint8Array, value: Uint8Array]
 
-/** All rows of a table store: no row has an empty key or one behind the end. */
+/** The key range of all rows: no key is empty or beyond this end. */
 export const ALL_ROWS_START = Uint8Array.of(0)
 export const ALL_ROWS_END = Uint8Array.of(0xff, 0xff)
 
@@ -25,7 +25,7 @@ export interface RowPage {
   readonly rows: readonly Row[]
 }
 
-/** The next page behind a key: as many rows as fit, at least one if there is one. */
+/** The page after a key: as many rows as fit, and at least one if any remain. */
 export async function readPage(
   from: KvSnapshot,
   after: Uint8Array | null,
@@ -55,7 +55,7 @@ export function encodePage({ isLast, rows }: RowPage): Uint8Array {
   return new Writer(4 + content.byteLength).uint32(crc32(content)).raw(content).done()
 }
 
-/** The rows are views. Throws `BytesError` when the page is not whole. */
+/** The rows are views. Throws `BytesError` if the page is truncated or corrupt. */
 export function decodePage(bytes: Uint8Array): RowPage {
   const reader = new Reader(bytes)
   if (reader.uint32() !== crc32(bytes.subarray(4)))

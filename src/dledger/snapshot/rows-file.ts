@@ -1,6 +1,6 @@
 /**
- * The rows of a state that is being received, in a file: pages (row-pages.ts), each with its length before it. It
- * is only appended to. Each page has its own checksum, so that after a crash it goes on behind the last whole page.
+ * The append-only file of an incoming snapshot's rows: length-prefixed pages (row-pages.ts). Each page has its own
+ * checksum, so that after a crash the transfer resumes after the last intact page.
  */
 import { BytesError, Reader, Writer } from '../../base/bytes.ts'
 import type { Disk, DiskFile } from '../../base/ports.ts'
@@ -24,7 +24,7 @@ export class RowsFile {
     this.#file = file
   }
 
-  /** Opens or makes the file, and cuts what is not whole at its end. */
+  /** Opens or creates the file, and truncates a torn tail. */
   static async open(side: Disk): Promise<RowsFile> {
     const file = new RowsFile(await side.open(ROWS_PATH, { create: true }))
     for await (const { page, end } of pagesOf(file.#file)) file.#take(page, end)
@@ -37,12 +37,12 @@ export class RowsFile {
     return this.#lastKey
   }
 
-  /** The last page is there. */
+  /** The last page has been received. */
   get isComplete(): boolean {
     return this.#isComplete
   }
 
-  /** Appends a page as it came in. Throws `BytesError`, and writes nothing, when it is not whole. */
+  /** Appends a page as received. Throws `BytesError`, and writes nothing, if it is corrupt. */
   async append(bytes: Uint8Array): Promise<void> {
     const page = decodePage(bytes)
     const length = new Writer(LENGTH_BYTES).uint32(bytes.byteLength).done()
@@ -55,7 +55,6 @@ export class RowsFile {
     for await (const { page } of pagesOf(this.#file)) yield page.rows
   }
 
-  /** Begins anew. */
   async clear(): Promise<void> {
     await this.#file.truncate(0)
     this.#end = 0
@@ -78,7 +77,7 @@ export class RowsFile {
   }
 }
 
-/** The whole pages from the start on, and where each ends. */
+/** The leading intact pages, each with its end offset. */
 async function* pagesOf(file: DiskFile): AsyncGenerator<{ readonly page: RowPage; readonly end: number }> {
   for (let at = 0; ; ) {
     const head = await readFully(file, new Uint8Array(LENGTH_BYTES), at)

@@ -1,11 +1,10 @@
 /**
- * The files of a log that is being received, beside those of the log in use: in the same folder, each with an
- * ending of its own. Seen through this they have the usual names, so that everything that works on a log works on
- * them. To take their places they are renamed inside their folder, which no crash does by half.
+ * A `Disk` view of an incoming log's files, which share the live log's directory and have an extra suffix. The view
+ * hides the suffix, so that all log code works on them. Installing one is an atomic rename within the directory.
  */
 import type { Disk, DiskFile, OpenOptions } from '../../base/ports.ts'
 
-/** What the real names end with. */
+/** The suffix of the names on disk. */
 export const SIDE_ENDING = '.incoming'
 
 export class SideFiles implements Disk {

@@ -1,6 +1,6 @@
 /**
- * The bytes of a saved group: the tables at one applied index, the log up to it, and the log tail after it. A stream
- * of frames that is written and read from front to end; nothing of it is ever whole in memory.
+ * The backup file format: the tables at one applied index, the log up to it, and the log tail after it. It is a stream
+ * of frames that is written and read sequentially, and never held in memory as a whole.
  *
  * Version 2 adds `tail` to the manifest. A backup without a tail is written as version 1, which older binaries restore.
  *
@@ -10,12 +10,12 @@
  *  8       frames: u32 kind, u32 length of the body, body, u32 CRC-32
  * ```
  *
- * The CRC covers the frame before it and goes on from the CRC of the frame before, so that a frame that is
- * missing, doubled or of another file shows. Kinds, in this order:
+ * Each CRC covers its frame and continues from the previous frame's CRC, which detects a missing, duplicated or foreign
+ * frame. Kinds, in this order:
  *
  *   1 manifest  once: JSON, see `SnapshotManifest`
  *   2 rows      table rows in the order of their keys: u32 count, then u32 key length, u32 value length, key, value
- *   3 log       u64 position, raw bytes of one segment from there on; positions only go up
+ *   3 log       u64 position, raw bytes of one segment from there on; positions increase
  *   4 end       once: u64 count of rows, u64 bytes of the log
  */
 import { z } from 'zod'
@@ -31,13 +31,13 @@ const VERSION = 2
 const START_BYTES = 8
 const HEAD_BYTES = 8
 const CRC_BYTES = 4
-/** A body is at most this large, so that a damaged length asks for no memory. */
+/** Bounds the allocation that a corrupt length can cause. */
 const BODY_BYTES_MAX = 64 * 1024 * 1024
-/** A row costs far more memory than its bytes. The largest frames, pages of a checkpoint, have at most half as many. */
+/** A row costs far more memory than its bytes. The largest frames, checkpoint pages, have at most half as many. */
 const FRAME_ROWS_MAX = 512 * 1024
 const KINDS = { manifest: 1, rows: 2, log: 3, end: 4 } as const
 
-/** What a saved group is. */
+/** Describes a backup. */
 export interface SnapshotManifest {
   readonly formatVersion: number
   readonly clusterId: string
@@ -63,7 +63,7 @@ export interface SnapshotManifest {
   readonly tail?: SnapshotTail | undefined
 }
 
-/** The log after the applied index. Any entry in it may have been acknowledged, so a restored group commits them all. */
+/** The log after the applied index. Any of its entries may be acknowledged, so a restored group commits them all. */
 export interface SnapshotTail {
   /** Rule: lastIndex >= appliedIndex. */
   readonly lastIndex: number
@@ -110,11 +110,11 @@ const MANIFEST_SCHEMA = z.strictObject({
   tail: z.strictObject({ lastIndex: WHOLE, lastTerm: WHOLE, inDoubt: z.boolean() }).optional(),
 })
 
-/** Makes the bytes of one file, frame by frame. */
+/** Encodes one backup file, frame by frame. */
 export class SnapshotEncoder {
   #crc = 0
 
-  /** What the file starts with, the manifest included. */
+  /** The file header and the manifest. */
   start(manifest: SnapshotManifest): readonly Uint8Array[] {
     const start = new Writer(START_BYTES).uint32(SNAPSHOT_MAGIC).uint32(manifest.formatVersion).done()
     return [start, ...this.frame({ type: 'manifest', manifest })]
@@ -131,8 +131,8 @@ export class SnapshotEncoder {
 }
 
 /**
- * Reads the frames of one file. Throws DATA_DAMAGED for anything that is not a whole saved group and
- * FOLDER_REFUSED for one of a newer version; what came before that was right.
+ * Reads the frames of a backup; each yielded frame is verified. Throws DATA_DAMAGED for a truncated or corrupt file,
+ * and FOLDER_REFUSED for a newer version.
  */
 export async function* readSnapshot(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<SnapshotFrame> {
   const bytes = new ByteQueue(chunks)

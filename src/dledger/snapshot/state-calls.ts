@@ -1,29 +1,29 @@
 /**
- * What members say to each other about states, as calls. The log of a state is fetched as repair does
- * (repair-codec.ts): it is the same on all members.
+ * The calls of snapshot transfer. A snapshot's log is identical on all members, so it is fetched with the repair call
+ * (repair-codec.ts).
  *
  *   offer   u8 1, u64 term of the leader, u64 index that the receiver must have, head (state-head.ts)
- *           answer: u8 1 has, u64 index / u8 2 working / u8 3 refused, reason
- *   rows    u8 2, u64 index of the state, u32 bytes at most, key behind which to go on; without one from the start
- *           answer: a page of rows (row-pages.ts)
- *   wanted  u8 3, u64 index that the state must hold
- *           answer: head (state-head.ts)
+ *           reply: u8 1 has, u64 index / u8 2 working / u8 3 refused, reason
+ *   rows    u8 2, u64 index of the snapshot, u32 maximum bytes; to continue after a key: u8 1, the key
+ *           reply: a page of rows (row-pages.ts)
+ *   wanted  u8 3, u64 index that the snapshot must include
+ *           reply: head (state-head.ts)
  */
 import { unreachable } from '../../base/assert.ts'
 import { type LogIndex, logIndex, type NodeId, type Term, term } from '../../base/brand.ts'
 import { BytesError, Reader, utf8Text, Writer } from '../../base/bytes.ts'
 import { decodeHead, encodeHead, type StateHead } from './state-head.ts'
 
-/** A leader says that it has a state for who needs one. */
+/** The leader offers a snapshot to a peer that needs one. */
 export interface StateOffer {
   readonly type: 'offer'
   readonly term: Term
-  /** The receiver needs a state at this entry or a later one. */
+  /** The receiver needs a snapshot at this index or later. */
   readonly needed: LogIndex
   readonly head: StateHead
 }
 
-/** Rows of a state, behind the key. */
+/** Requests the rows of a snapshot after a key. */
 export interface RowsAsked {
   readonly type: 'rows'
   readonly index: LogIndex
@@ -31,7 +31,7 @@ export interface RowsAsked {
   readonly after: Uint8Array | null
 }
 
-/** A member that cannot read its log asks for a state at this entry or a later one. */
+/** A member that cannot read its log requests a snapshot at this index or later. */
 export interface StateWanted {
   readonly type: 'wanted'
   readonly needed: LogIndex
@@ -45,7 +45,7 @@ export type OfferAnswer =
   | { readonly type: 'working' }
   | { readonly type: 'refused'; readonly reason: string }
 
-/** The other members, as far as states need them. */
+/** The transport for these calls. */
 export interface StateLink {
   /** Rejects when the peer is not reached in time or refuses. The answer is a view. */
   call(to: NodeId, request: Uint8Array): Promise<Uint8Array>

@@ -1,8 +1,7 @@
 /**
- * A member that cannot read its log to the end, since the others have removed what is damaged in it, takes the state
- * of one of them before it takes part again. Who leads does not matter, and whether anybody does: tables and committed
- * log are the same everywhere.
- * What is sound here behind that state stays (log-tail.ts). More may have stood there: the member starts in doubt.
+ * Fetches a snapshot at startup for a member whose log has a corrupt record that the peers have deleted. Any peer will
+ * do, even without a leader, because the tables and the committed log are identical everywhere. Intact local records
+ * after the snapshot are kept (log-tail.ts). Further ones may be lost, so the member starts in doubt.
  */
 import { type LogIndex, logIndex, type NodeId, type Term } from '../../base/brand.ts'
 import { BytesError } from '../../base/bytes.ts'
@@ -22,7 +21,7 @@ import type { StateOptions } from './state-transfer.ts'
 const ASK_EVERY_MS = 500
 
 export interface StateFetcherOptions extends StateOptions {
-  /** As the log is opened. */
+  /** The options with which the log is opened. */
   readonly log: LogStoreOptions & { readonly term: Term }
   readonly clock: Clock
   readonly logger: Logger
@@ -30,8 +29,8 @@ export interface StateFetcherOptions extends StateOptions {
 }
 
 /**
- * Runs `open`, which installs a taken state and opens tables and log. Where that ends with `RecordsGone`, a state is
- * taken, as long as it takes, and `open` runs again. Rejects with what else it throws, and when the signal aborts.
+ * Runs `open`, which installs a committed snapshot and opens the tables and the log. On `RecordsGone` it fetches a
+ * snapshot, however long that takes, and runs `open` again. Rejects on any other error, and when the signal aborts.
  */
 export async function openOrFetchState<Opened>(
   open: () => Promise<Opened>,
@@ -75,7 +74,7 @@ async function takeState(options: StateFetcherOptions, needed: LogIndex): Promis
       if (isWhole) break
       await clock.sleep(ASK_EVERY_MS, signal)
     }
-    // What was acknowledged here may be more than what could be read.
+    // This member may have acknowledged more than it can still read.
     await (await DoubtFile.open(disk, log.term)).raise(log.term)
     receiver.take()
     const received = await LogStore.open(new SideFiles(disk), { ...shape, clock, create: false }, logger)
@@ -93,7 +92,7 @@ async function takeState(options: StateFetcherOptions, needed: LogIndex): Promis
   }
 }
 
-/** The first peer with a state that holds the entry, and what it is. */
+/** The first peer that offers a snapshot at `needed` or later, and the snapshot's head. */
 async function firstOffer(
   { source, link, logger }: StateFetcherOptions,
   needed: LogIndex,

@@ -1,14 +1,14 @@
 /**
- * What a state is: the machine's tables after one entry, and the log up to that entry. The machine is
- * deterministic and the log is one, so a state is known by its index, whoever made it; digest and chain show that
- * it is that one. Travels before everything else, and stays with what was received.
+ * The head of a snapshot, which consists of the tables after one entry and the log up to that entry. The state machine
+ * is deterministic, so the index identifies a snapshot on any member; digest and chain verify it. The head is sent
+ * first, and is stored with the received files.
  *
  * ```
  *  0  u32  magic "DLST"
  *  4  u32  format version, 1
  *  8       JSON, see `StateHead`; in base64: `configuration` as in the log (configuration-codec.ts), `base` as in the
  *          file `log/base` (log-base.ts)
- *  .  u32  CRC-32 of all before
+ *  .  u32  CRC-32 of all preceding bytes
  * ```
  */
 import { z } from 'zod'
@@ -31,13 +31,13 @@ export interface StateHead {
   /** The tables hold everything up to this entry. */
   readonly index: LogIndex
   readonly term: Term
-  /** The header CRC of its record, which stands for the whole log before it. */
+  /** The header CRC of that entry's record, which identifies the whole log up to it. */
   readonly chain: number
   /** Where that record ends. */
   readonly end: LogPosition
   /** The digest of the tables. */
   readonly digest: string
-  /** Who belonged to the group after that entry. */
+  /** The configuration in effect after that entry. */
   readonly configuration: Configuration
   readonly segmentBytes: number
   /** Where the log of the sender begins. */
@@ -56,7 +56,7 @@ const SCHEMA = z.object({
   base: z.base64(),
 })
 
-/** Is it the same state, so that parts of one are parts of the other? */
+/** Whether both describe the same snapshot, so that their parts are interchangeable. */
 export function isSameState(a: StateHead, b: StateHead): boolean {
   return a.index === b.index && a.term === b.term && a.chain === b.chain && a.digest === b.digest
 }
@@ -75,7 +75,7 @@ export function encodeHead(head: StateHead): Uint8Array {
   return writer.uint32(crc32(writer.done())).done()
 }
 
-/** Throws DATA_DAMAGED for what is no head, and FOLDER_REFUSED for one of a newer version. */
+/** Throws DATA_DAMAGED for a malformed head, and FOLDER_REFUSED for a newer version. */
 export function decodeHead(bytes: Uint8Array): StateHead {
   const end = bytes.byteLength - CRC_BYTES
   if (end < START_BYTES) throw damaged('it is too short')

@@ -1,12 +1,12 @@
 /**
- * Puts a state that was taken in the place of tables and log, at a start, before anything of them is opened. Each
- * step can be done again, so a crash at any point leaves a folder in which the next start goes on:
+ * Replaces the tables and the log with a committed snapshot at startup, before either is used. Each step is idempotent,
+ * so the next startup resumes after a crash at any point:
  *
- * 1. `log/state.taken` is there: the tables are made those of the state, with a sync; then segments, their indexes
- *    and the start and the checkpoint of the old log are removed, durably; then the file is renamed to `log/state.moving`.
- * 2. `log/state.moving` is there: what was received gets its real name, durably; then the file goes.
+ * 1. If `log/state.taken` exists: replace and sync the tables; durably delete the old segments, index files, base and
+ *    checkpoint; rename the marker to `log/state.moving`.
+ * 2. If `log/state.moving` exists: durably give the received files their final names; delete the marker.
  *
- * Term, vote and doubt stay as they are.
+ * Term, vote and doubt are unchanged.
  */
 import { BrokerError } from '../../base/errors.ts'
 import type { Disk, Kv, KvWrite, Logger } from '../../base/ports.ts'
@@ -20,14 +20,14 @@ import { SIDE_ENDING, SideFiles } from './side-files.ts'
 const MOVING_PATH = `${LOG_FOLDER}/state.moving`
 
 /**
- * Finishes what `IncomingState.commit` began. Without it only leftovers go. Rejects with what disk or tables throw,
- * DATA_DAMAGED when what was taken is not whole any more.
+ * Completes an `IncomingState.commit`, or only deletes leftovers if there was none. Rejects with disk or table errors,
+ * and with DATA_DAMAGED if the committed snapshot is corrupt.
  */
 export async function installState(disk: Disk, kv: Kv, logger: Logger): Promise<void> {
   const names = await disk.list(LOG_FOLDER)
   if (names.includes('state.taken')) await makeRoom(disk, kv)
   else if (!names.includes('state.moving')) {
-    // Without a head nothing goes on: it is what a crash left at the end of an installation.
+    // Side files without a head cannot be resumed: they are left over from a crash at the end of an installation.
     if (!names.includes(`state${SIDE_ENDING}`)) await IncomingState.discard(disk)
     return
   }

@@ -1,6 +1,6 @@
 /**
- * The leader's side of catching up by state: offers each peer that the core names a state, again and again until it
- * has one, and tells the core how that ended. The peer fetches by itself.
+ * The leader's side of snapshot transfer. It repeats its offer to each peer that the core names until the peer has a
+ * snapshot, and reports the result to the core. The peer pulls the data.
  */
 import type { LogIndex, NodeId, Term } from '../../base/brand.ts'
 import { BytesError } from '../../base/bytes.ts'
@@ -10,32 +10,32 @@ import { decodeOfferAnswer, encodeStateCall, type OfferAnswer, type StateLink } 
 import type { StateHead } from './state-head.ts'
 import { unlessAborted } from './unless-aborted.ts'
 
-/** How often a peer is asked how far it is. */
+/** The interval at which an offer is repeated to poll the peer. */
 const ASK_EVERY_MS = 500
 
 export interface StateOffersOptions {
   readonly link: StateLink
   readonly clock: Clock
   readonly logger: Logger
-  /** The head of a state at this entry or later. */
+  /** The head of a snapshot at this index or later. */
   readonly stateAt: (needed: LogIndex) => Promise<StateHead>
-  /** Does the core, as the leader of this term, still wait for this peer to get a state? */
+  /** Whether the core, as leader of this term, still waits for this peer to get a snapshot. */
   readonly isNeeded: (peer: NodeId, term: Term) => boolean
-  /** The peer has everything up to `index`; or, `ok` false, it has nothing new as far as is known. */
+  /** If `ok`, the peer has everything up to `index`; otherwise no progress is known. */
   readonly report: (peer: NodeId, index: LogIndex, ok: boolean) => void
   readonly signal: AbortSignal
 }
 
 export class StateOffers {
   readonly #options: StateOffersOptions
-  /** By peer and term: what an earlier term began may still be ending. */
+  /** By peer and term, because an earlier term's offer may still be finishing. */
   readonly #running = new Map<string, Promise<void>>()
 
   constructor(options: StateOffersOptions) {
     this.#options = options
   }
 
-  /** The core says that a peer needs a state at `needed` or later. */
+  /** Starts offering a snapshot at `needed` or later. */
   offer(peer: NodeId, needed: LogIndex, term: Term): void {
     const name = `${peer} in ${term}`
     if (this.#running.has(name)) return
@@ -43,7 +43,7 @@ export class StateOffers {
     this.#running.set(name, run)
   }
 
-  /** Resolves when nothing is under way; the signal was aborted before. */
+  /** Resolves when all offers have ended. Abort the signal first. */
   async drained(): Promise<void> {
     await Promise.all(this.#running.values())
   }
@@ -64,7 +64,7 @@ export class StateOffers {
         logger.warn({ peer, reason: refused }, 'peer refuses a state')
       }
       await clock.sleep(ASK_EVERY_MS, signal).catch(() => undefined)
-      // Where it stands now is found out by the core, which names it again if need be.
+      // The core probes the peer, and requests another offer if necessary.
       if (answer === undefined) return report(peer, needed, false)
     }
   }

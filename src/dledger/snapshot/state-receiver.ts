@@ -1,7 +1,7 @@
 /**
- * The receiver's side of catching up by state: fetches rows and log of what a leader offers, at a bounded rate, while
- * the member goes on as it is. When the whole was checked and is durable, the core hears of it with the next offer
- * and decides.
+ * The receiver's side of snapshot transfer. It fetches the offered rows and log at a limited rate while the member
+ * keeps running. Once the snapshot is verified and durable, the next offer passes it to the core, which decides whether
+ * to install it.
  */
 import { assert, rethrowInvariant } from '../../base/assert.ts'
 import type { LogIndex, NodeId } from '../../base/brand.ts'
@@ -16,21 +16,21 @@ import { encodeStateCall, type OfferAnswer, type StateLink, type StateOffer } fr
 import type { StateHead } from './state-head.ts'
 import { unlessAborted } from './unless-aborted.ts'
 
-/** A page of rows as it travels. */
+/** The requested size of a page of rows. */
 const PAGE_BYTES = 512 * 1024
 
 export interface StateReceiverOptions extends IncomingStateOptions {
   readonly link: StateLink
   readonly source: LogSource
   readonly bytesPerSecond: number
-  /** Everything up to here is known here to be committed. */
+  /** The local commit index. */
   readonly committedIndex: () => LogIndex
-  /** A whole state is here, as the leader `from` is to hear: the core decides whether it is taken. */
+  /** Passes a complete snapshot, offered by the leader `from`, to the core. */
   readonly ready: (from: NodeId, offer: StateOffer, mark: SnapshotMark) => void
   readonly signal: AbortSignal
 }
 
-/** How much of the log of a state has been received. */
+/** How much of a snapshot's log has been received. */
 export interface StateProgress {
   readonly doneBytes: number
   readonly totalBytes: number
@@ -41,11 +41,11 @@ export class StateReceiver {
   readonly #pace: Pace
   #incoming: IncomingState | null = null
   #running: Promise<void> | null = null
-  /** Whom to fetch from. */
+  /** The peer to fetch from. */
   #from: NodeId | null = null
-  /** The core has decided for what was received. */
+  /** The core has decided to install the received snapshot. */
   #isTaken = false
-  /** Something of an earlier state may lie around. */
+  /** Files of an earlier transfer may remain. */
   #mayHoldOld = true
   #progress: StateProgress | undefined
 
@@ -54,12 +54,12 @@ export class StateReceiver {
     this.#pace = new Pace(options.bytesPerSecond, options.clock)
   }
 
-  /** `undefined` unless a state is being received. */
+  /** `undefined` unless a snapshot is being received. */
   get progress(): StateProgress | undefined {
     return this.#progress
   }
 
-  /** A leader offers a state. */
+  /** Handles a snapshot offer. */
   async offered(from: NodeId, offer: StateOffer): Promise<OfferAnswer> {
     const { committedIndex, signal } = this.#options
     const index = committedIndex()
@@ -81,7 +81,7 @@ export class StateReceiver {
     return { type: 'working' }
   }
 
-  /** Why a state cannot be received here, in words. */
+  /** Why this member cannot receive the snapshot; `null` if it can. */
   async #refusal({ segmentBytes, base, end }: StateHead): Promise<string | null> {
     const { shape, disk } = this.#options
     if (segmentBytes !== shape.segmentBytes) {
@@ -93,18 +93,18 @@ export class StateReceiver {
     return freeBytes > bytes ? null : `the log has ${bytes} bytes, and only ${freeBytes} are free`
   }
 
-  /** The core takes the state: durable when this resolves. The next start carries it out. */
+  /** Durably commits the snapshot. The next startup installs it. */
   async commit(): Promise<void> {
     assert(this.#running === null && this.#incoming !== null, 'what is taken is whole')
     await this.#incoming.commit()
   }
 
-  /** The core takes it: from now on nothing of it is touched. */
+  /** Refuses further offers, so that the received files stay unchanged. */
   take(): void {
     this.#isTaken = true
   }
 
-  /** The signal was aborted: resolves when nothing is under way. */
+  /** Resolves when no work is in progress. Abort the signal first. */
   async close(): Promise<void> {
     await this.#running
     await this.#incoming?.close()
@@ -150,7 +150,7 @@ export class StateReceiver {
     }
   }
 
-  /** What follows is asked for while what came is written. */
+  /** Fetches the next batch while the previous one is written. */
   async #fetchLog(incoming: IncomingState, head: StateHead): Promise<void> {
     if (incoming.isSealed) return
     const { log } = incoming
@@ -164,7 +164,7 @@ export class StateReceiver {
       if (wanted.length === 0) throw new BrokerError('CANCELLED', `what follows ${log.lastIndex} is gone`)
       log.adopt(wanted, null)
       coming = log.lastIndex < head.index ? this.#fetch(log.lastIndex) : null
-      // It is awaited in the next round, which may not come.
+      // The next iteration awaits it, but may never run.
       coming?.catch(rethrowInvariant)
       await log.write([{ cut: null, records: wanted }])
       log.indexer.look(log.lastIndex)
@@ -173,7 +173,9 @@ export class StateReceiver {
     }
   }
 
-  /** The leader's records behind an entry; of another member that knows them to be committed where they are damaged. */
+  /**
+   * Fetches the records after `last` from the leader or, if its copy is corrupt, from a peer that has committed them.
+   */
   async #fetch(last: LogIndex): Promise<FetchedLog> {
     const { source } = this.#options
     const first = (last + 1) as LogIndex
@@ -192,7 +194,7 @@ export class StateReceiver {
         if (!(error instanceof BrokerError || error instanceof BytesError)) throw error
       }
     }
-    // What came in so far is sound: it stays for the next offer.
+    // The data received so far is intact, and is kept for the next offer.
     throw new BrokerError(
       'CANCELLED',
       `what follows ${last} is damaged at the leader, and no other member gave it`,
@@ -208,7 +210,7 @@ export class StateReceiver {
     await this.#pace.passed(bytes, this.#options.signal)
   }
 
-  /** What came in stays, unless it may be what is wrong: then the next offer begins anew. */
+  /** Keeps the received data after a transport error. After any other error, the next offer starts over. */
   async #broke(error: unknown): Promise<void> {
     rethrowInvariant(error)
     const { logger, signal } = this.#options
@@ -232,7 +234,7 @@ export class StateReceiver {
   }
 }
 
-/** What a call ends with when the peer is not there, is busy or has another state by now. */
+/** The errors of a peer that is unreachable, busy, or no longer holds this snapshot. */
 const LINK_CODES: ReadonlySet<string> = new Set([
   'NO_LEADER',
   'TIMEOUT',
@@ -254,7 +256,7 @@ function notWhole(reason: string): BrokerError {
   return new BrokerError('DATA_DAMAGED', `the log of the state cannot be taken: ${reason}`)
 }
 
-/** Lets so many bytes a second pass. */
+/** A rate limiter, in bytes per second. */
 class Pace {
   readonly #bytesPerMs: number
   readonly #clock: Clock

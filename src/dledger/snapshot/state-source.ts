@@ -1,7 +1,4 @@
-/**
- * The states that this member gives away. One is held at a time and shared by all who need one; it goes when nobody
- * asked for it for a while.
- */
+/** Serves snapshots to peers. One is held at a time, shared by all receivers and released when idle. */
 import type { LogIndex } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
@@ -10,7 +7,7 @@ import { readPage } from './row-pages.ts'
 import type { RowsAsked } from './state-calls.ts'
 import type { StateHead } from './state-head.ts'
 
-/** A state that nobody asks for is let go after this long. */
+/** A snapshot is released after this long without a request. */
 const IDLE_MS = 60_000
 
 export interface StateSourceOptions {
@@ -30,7 +27,7 @@ export class StateSource {
     this.#options = options
   }
 
-  /** The head of a state at `needed` or later. */
+  /** The head of a snapshot at `needed` or later. */
   async atLeast(needed: LogIndex): Promise<StateHead> {
     this.#asked()
     if (this.#held !== null && this.#held.head.index < needed) await this.#letGo()
@@ -41,7 +38,7 @@ export class StateSource {
     return (await this.#freezing).head
   }
 
-  /** A page of rows. Rejects with CANCELLED when the state is not held any more. */
+  /** A page of rows. Rejects with CANCELLED if the snapshot has been released. */
   async rows({ index, after, bytesMax }: RowsAsked): Promise<Uint8Array> {
     const held = this.#held
     if (held === null || held.head.index !== index) {
@@ -51,7 +48,6 @@ export class StateSource {
     return readPage(held.rows, after, bytesMax)
   }
 
-  /** Lets go of everything. */
   async close(): Promise<void> {
     this.#closed = true
     this.#cancelTimer?.()

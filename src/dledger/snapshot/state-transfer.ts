@@ -1,6 +1,6 @@
 /**
- * Members that catch up by state instead of by entries (thesis 5.3; docs/decisions/0029): what a member does for the
- * others, and what it does when it needs a state itself.
+ * Snapshot transfer, both sending and receiving, for members that cannot catch up from the log (thesis 5.3;
+ * docs/decisions/0029). Identifiers call a snapshot a "state": the tables at one entry and the retained log up to it.
  */
 import type { LogIndex, LogPosition, NodeId } from '../../base/brand.ts'
 import type { Clock, Disk, Kv, Logger } from '../../base/ports.ts'
@@ -17,14 +17,14 @@ import { StateOffers } from './state-offers.ts'
 import { type StateProgress, StateReceiver } from './state-receiver.ts'
 import { StateSource } from './state-source.ts'
 
-/** What the owner of a member gives, so that states can travel. */
+/** The dependencies that the member's owner supplies. */
 export interface StateOptions {
   readonly disk: Disk
   readonly link: StateLink
-  /** The logs of the others. */
+  /** The peers' logs. */
   readonly source: LogSource
   readonly examine: ExamineRows
-  /** A state is received at this rate at most. */
+  /** The rate limit for receiving a snapshot. */
   readonly bytesPerSecond: number
 }
 
@@ -36,9 +36,9 @@ export interface StateTransferOptions extends StateOptions {
   readonly machine: StateMachine<unknown>
   readonly clock: Clock
   readonly logger: Logger
-  /** Resolves when no removal of segments is under way. */
+  /** Resolves when no segment deletion is in progress. */
   readonly settled: () => Promise<void>
-  /** The core is to hear of this. */
+  /** Delivers a message to the core. */
   readonly message: (from: NodeId, message: InMessage) => void
   readonly report: (peer: NodeId, index: LogIndex, ok: boolean) => void
 }
@@ -81,17 +81,17 @@ export class StateTransfer {
     })
   }
 
-  /** From here on the log stays, as a state is being read; `undefined`: nothing is held. */
+  /** Retention must keep the log from this position; `undefined` if no snapshot is being read. */
   get heldFrom(): LogPosition | undefined {
     return this.#freezer.heldFrom
   }
 
-  /** `undefined` unless this member is receiving a state. */
+  /** `undefined` unless this member is receiving a snapshot. */
   get progress(): StateProgress | undefined {
     return this.#receiver.progress
   }
 
-  /** The core says that a peer needs a state. */
+  /** Offers a snapshot to a peer, at the core's request. */
   offer(peer: NodeId, { mark, term }: InstallSnapshot): void {
     this.#offers.offer(peer, mark.index, term)
   }
@@ -105,14 +105,14 @@ export class StateTransfer {
     return encodeOfferAnswer(await this.#receiver.offered(from, call))
   }
 
-  /** The state of this member as it is now. To be released. */
+  /** Freezes this member's current state. The caller must release it. */
   freeze(): Promise<FrozenState> {
     return this.#freezer.freeze(this.#settled)
   }
 
   /**
-   * What was received takes the place of tables and log at the next start: durable when this resolves. From now on
-   * no offer is heard, and nothing of it is touched. `first` comes before, as the order of writes asks for.
+   * Durably commits the received snapshot, which replaces the tables and the log at the next startup. Further offers
+   * are refused immediately. `first` runs before the commit, to preserve the order of writes.
    */
   async commit(first: () => Promise<void>): Promise<void> {
     this.#receiver.take()
@@ -120,7 +120,7 @@ export class StateTransfer {
     await this.#receiver.commit()
   }
 
-  /** Ends what is under way. What came in so far stays for the next start. */
+  /** Aborts all transfers. The data received so far is kept for the next startup. */
   async close(reason: Error): Promise<void> {
     this.#stop.abort(reason)
     await this.#offers.drained()

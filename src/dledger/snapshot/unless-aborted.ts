@@ -1,6 +1,6 @@
-/** Waits that end with a signal, for promises that do not hear of it themselves. */
+/** Makes the wait for a promise abortable. */
 
-/** As `work`; rejects with the reason of the signal as soon as that aborts. What `work` does then nobody hears. */
+/** Settles as `work` does, or rejects with the signal's reason on abort. `work` is then ignored, not cancelled. */
 export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const abort = (): void => reject(signal.reason as Error)

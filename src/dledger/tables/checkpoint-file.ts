@@ -1,5 +1,5 @@
 /**
- * The file `log/checkpoint`: all table rows after one entry. With the entries behind it, it rebuilds the tables once
+ * The file `log/checkpoint`: all table rows after one entry. With the later entries, it rebuilds the tables once
  * retention has removed the start of the log. It is replaced atomically, and read and written one page at a time.
  *
  * ```
@@ -7,7 +7,7 @@
  *  4  u32  format version, 1
  *  8  u64  index of the last entry applied to the rows
  * 16  u32  CRC-32 of the 16 bytes before it
- * 20       frames: u32 length of a page of rows (state/row-pages.ts), u32 chain, the page
+ * 20       frames: u32 length of a page of rows (snapshot/row-pages.ts), u32 chain, the page
  * ```
  *
  * The chain is the CRC-32 of the page's own checksum, continued from the previous chain or from the header's CRC-32. A
@@ -24,7 +24,7 @@ import { decodePage, encodePage, type Row, type RowPage } from '../snapshot/row-
 
 const NAME = 'checkpoint'
 const NEW_NAME = `${NAME}.new`
-/** The path of the file below the data directory. */
+/** Relative to the data directory. */
 export const CHECKPOINT_PATH = `${LOG_FOLDER}/${NAME}`
 /** "DLCP". */
 export const CHECKPOINT_MAGIC = 0x444c4350
@@ -35,14 +35,14 @@ const HEADER_BYTES = 20
 const FRAME_HEADER_BYTES = 8
 /** A page is closed once its rows exceed this size. */
 const PAGE_BYTES = 512 * 1024
-/** A longer page is damage. No row comes near this size. */
+/** A longer page indicates corruption. No row comes near this size. */
 const PAGE_BYTES_MAX = 64 * 1024 * 1024
 /** Unsynced bytes are bounded, so that the last sync does not stall the syncs of the log. */
 const SYNC_EVERY_BYTES = 16 * 1024 * 1024
 
 /**
- * Replaces the checkpoint durably and returns its size. `beforeWrite` is told the size of each write and may reject to
- * cancel, as may `beforeReplace`, which is given the rows of the new file. After any rejection the previous checkpoint is
+ * Replaces the checkpoint durably and returns its size. `beforeWrite` receives the size of each write, and
+ * `beforeReplace` the rows of the new file; either may reject to cancel. After any rejection the previous checkpoint is
  * still in place.
  */
 export async function writeCheckpoint(

@@ -1,7 +1,7 @@
 /**
- * Keeps a checkpoint from which the retained log can be replayed, and scrubs it and the tables. A checkpoint is taken at
- * the applied index, so the next one is needed only when retention reaches that index: one per retention window.
- * A checkpoint counts only after the machine's loader has accepted it.
+ * Keeps a checkpoint from which the retained log can be replayed, and scrubs it and the tables. A checkpoint is taken
+ * at the applied index, so the next one is needed only when retention reaches that index: one per retention window. A
+ * checkpoint counts only after the machine's loader has accepted it.
  */
 import { rethrowInvariant } from '../../base/assert.ts'
 import type { LogIndex } from '../../base/brand.ts'
@@ -22,10 +22,10 @@ import { ALL_ROWS_END, ALL_ROWS_START } from '../snapshot/row-pages.ts'
 import type { TableStore } from './table-store.ts'
 import { isCorruption } from './tables-damaged.ts'
 
-/** The least pause after a checkpoint that failed, and after a scrub. */
+/** The minimum pauses after a failed checkpoint and after a scrub. */
 const RETRY_MS = 5_000
 const SCRUB_PAUSE_MS = 60_000
-/** A pause is also at least this many times as long as the work before it took. */
+/** A pause is also at least this multiple of the preceding work's duration. */
 const PAUSE_FACTOR = 100
 
 export interface CheckpointKeeperOptions {
@@ -38,21 +38,21 @@ export interface CheckpointKeeperOptions {
   readonly logger: Logger
 }
 
-/** Rows that were read without error are not a state that the loader accepts. */
+/** The rows were read without error, but the loader rejects them. */
 class Unloadable extends Error {}
 
 export class CheckpointKeeper {
   readonly writeHealth: JobHealth
   readonly scrubHealth: JobHealth
   readonly #options: CheckpointKeeperOptions
-  /** The index of the checkpoint on disk, 0 without one; `undefined` until the file was looked at. */
+  /** The index of the checkpoint on disk, 0 without one; `undefined` until the file has been checked. */
   #index: number | undefined
   #provenIndex = 0
   #failure: string | null = null
   #loadFailure: string | null = null
   #retryMono = 0
   #scrubMono: number
-  /** The end of the queue of all work on the file. Never rejects. */
+  /** The tail of the queue that serializes work on the file. Never rejects. */
   #working: Promise<void> = Promise.resolve()
   #isMaintaining = false
   #isScrubbing = false
@@ -85,13 +85,13 @@ export class CheckpointKeeper {
     return this.#loadFailure
   }
 
-  /** Writes a checkpoint unless there is one at `index` or later. Never rejects: `index` and `provenIndex` show the result. */
+  /** Writes a checkpoint unless one exists at `index` or later. Never rejects: check `index` and `provenIndex`. */
   cover(index: LogIndex): Promise<void> {
     this.#working = this.#working.then(() => this.#cover(index))
     return this.#working
   }
 
-  /** Starts what is due: a checkpoint that is missing, as after an upgrade, a restore or a state transfer, or a scrub. */
+  /** Starts a scrub when due, and writes a missing checkpoint, as after an upgrade, a restore or a state transfer. */
   tick(): void {
     const { clock, log } = this.#options
     if (this.#isStopped) return
@@ -109,7 +109,7 @@ export class CheckpointKeeper {
     return this.#isStopped
   }
 
-  /** Cancels the work under way at its next page. */
+  /** Cancels the work in progress at its next page. */
   stop(): void {
     this.#isStopped = true
   }
@@ -127,7 +127,7 @@ export class CheckpointKeeper {
       this.#throwIfStopped()
       this.#index ??= await this.#proveExisting()
       if (this.#index >= index) return
-      // One that the log does not continue only takes space.
+      // A checkpoint that the log does not continue only wastes space.
       if (((await readCheckpointIndex(disk)) ?? 0) < log.base.index) await removeCheckpoint(disk)
       await this.#write()
       this.#failure = null
@@ -142,7 +142,7 @@ export class CheckpointKeeper {
     }
   }
 
-  /** The index of the file that an earlier process left, which may not have proven it; 0 unless it loads. */
+  /** The index of an existing checkpoint, or 0 unless it loads. An earlier process may not have verified it. */
   async #proveExisting(): Promise<number> {
     const { disk, log, logger } = this.#options
     const index = await readCheckpointIndex(disk)
@@ -168,7 +168,7 @@ export class CheckpointKeeper {
       this.#index = index
       logger.info({ index, bytes }, 'checkpoint written')
     } catch (error) {
-      // Retention may be the only way to free the disk. It goes on without a file, provided that the tables load.
+      // Retention may be the only way to free space, so it proceeds without a checkpoint if the tables load.
       if (!(error instanceof Unloadable) && !this.#isStopped) await this.#prove(all(), state)
       throw error
     } finally {
@@ -192,7 +192,7 @@ export class CheckpointKeeper {
       }
     }
     const pause = (): Promise<void> => new Promise((resolve) => clock.timer(0, resolve))
-    // A defect of the loader must keep the log, not stop a member that works.
+    // A bug in the loader must only suspend retention, not stop a working member.
     const { index, digest } = await examine(
       read(() => this.#throwIfStopped()),
       pause,

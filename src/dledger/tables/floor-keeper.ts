@@ -1,7 +1,7 @@
 /**
- * Removes the segments that the machine reads no more. What the machine did with the entries in them must be on
- * the disk first, with a sync: those entries can never be applied again. A checkpoint behind them is written first too, so
- * that the rest of the log can rebuild the tables. No entry is removed until a state that includes it is known to load.
+ * Deletes the segments below the state machine's floor. Their entries can never be applied again, so the tables are
+ * synced first. A checkpoint that covers them is also written first, so that the remaining log can rebuild the tables.
+ * No entry is deleted until a state that includes it is known to load.
  */
 import { JobHealth } from '../../base/job-health.ts'
 import { hasCode } from '../../store/has-code.ts'
@@ -13,7 +13,7 @@ import type { LogStore } from '../log/log-store.ts'
 import type { ExamineRows } from '../snapshot/incoming-state.ts'
 import type { TableStore } from './table-store.ts'
 
-/** After a full disk the same floor is tried again so much later: each try syncs the tables and warns. */
+/** The retry delay after a full disk, because each attempt syncs the tables and logs a warning. */
 const RETRY_MS = 5_000
 
 export interface FloorKeeperOptions {
@@ -25,9 +25,9 @@ export interface FloorKeeperOptions {
   readonly clock: Clock
   readonly logger: Logger
   readonly failed: (error: unknown) => void
-  /** From here on the log stays, as it is being read to be sent; `undefined`: nothing is held. */
+  /** The log must be kept from this position for a snapshot reader; `undefined` if there is none. */
   readonly heldFrom: () => LogPosition | undefined
-  /** Entries up to `index` are gone for good. */
+  /** Entries up to `index` have been deleted permanently. */
   readonly dropped: (index: LogIndex) => void
 }
 
@@ -46,7 +46,7 @@ export class FloorKeeper {
     this.checkpoint = new CheckpointKeeper(options)
   }
 
-  /** Entries were applied: the floor may have moved. */
+  /** Call it after applying entries, which may have moved the floor. */
   look(): void {
     const { machine, log, heldFrom } = this.#options
     if (this.checkpoint.isStopped) return
@@ -55,12 +55,12 @@ export class FloorKeeper {
     this.#tried = floor
     this.#working = this.#drop(floor).finally(() => {
       this.#working = undefined
-      // It may have moved meanwhile, and in an idle group nothing more is applied.
+      // The floor may have moved meanwhile, and an idle group applies no further entry to trigger this.
       this.look()
     })
   }
 
-  /** Time has passed: there may be room again, or what was held was released, with no entry to tell of it. */
+  /** Retries periodically, because no entry signals that space was freed or a hold released. */
   tick(): void {
     if (this.#retryMono !== undefined && this.#options.clock.mono() >= this.#retryMono) {
       this.#retryMono = undefined
@@ -70,7 +70,7 @@ export class FloorKeeper {
     this.checkpoint.tick()
   }
 
-  /** Resolves when nothing is under way. */
+  /** Resolves when no work is in progress. */
   async drained(): Promise<void> {
     while (this.#working !== undefined) await this.#working
     await this.checkpoint.drained()
@@ -101,9 +101,9 @@ export class FloorKeeper {
   }
 
   /**
-   * Takes a checkpoint if `floor` needs one, and returns how far segments go now. When that fails, those that the old
-   * checkpoint covers go first, which may free the space for the next attempt. Then the rest goes without a checkpoint,
-   * if the tables load; otherwise the result is `undefined`.
+   * Writes a checkpoint if `floor` needs one, and returns the position below which segments may be deleted. If the
+   * write fails, the segments that the old checkpoint covers are deleted first, which may free space for the next
+   * attempt. The rest are then deleted without a checkpoint if the tables load; otherwise the result is `undefined`.
    */
   async #checkpointed(floor: LogPosition): Promise<LogPosition | undefined> {
     const { start } = this.#options.log

@@ -1,4 +1,4 @@
-/** The rebuilds of derived data in one process. It outlives the member, which is reopened for each rebuild of its tables. */
+/** Tracks a process's rebuilds of derived data. It outlives the member, which is reopened for each table rebuild. */
 import { BrokerError } from '../../base/errors.ts'
 
 /** Damage that is found sooner than this after the previous one counts as a repeat. */

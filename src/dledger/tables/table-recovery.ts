@@ -1,9 +1,9 @@
 /**
- * Opens the tables at the start of a member, and rebuilds them when they are damaged, missing or older than the start
- * of the log. The sources are, in this order: the checkpoint, an empty store if the log is complete, the state of a peer.
- * Raft then applies the committed entries again.
+ * Opens the tables at startup, and rebuilds them if they are corrupt, missing or older than the start of the log. The
+ * sources are, in order: the checkpoint, an empty store if the log is complete, a peer's snapshot. Raft then applies
+ * the committed entries again.
  *
- * A crash during a rebuild needs no marker: a part of the rows fails verification, and the next start rebuilds again.
+ * A crash during a rebuild needs no marker: the partial rows fail verification, and the next startup rebuilds again.
  */
 import { type LogIndex, logIndex } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -29,7 +29,7 @@ export interface TableRecoveryOptions<Loaded> {
   readonly load: (kv: Kv) => Promise<Loaded>
   /** A faster `load` that may leave damage to be found by a later read. Not used on tables that had damage. */
   readonly resume?: ((kv: Kv) => Promise<Loaded>) | undefined
-  /** Whether the group has other members to take a state from. */
+  /** Whether the group has other members that can supply a snapshot. */
   readonly hasPeers: () => boolean
   /** Damage found while the member last ran. The tables are then rebuilt even if they verify now. */
   readonly knownDamage?: string | undefined
@@ -39,9 +39,9 @@ export interface TableRecoveryOptions<Loaded> {
 }
 
 /**
- * Installs a state that was taken, and returns the open tables with their machine. Rejects with `RecordsGone` when only a
- * peer's state can help (`openOrFetchState` takes one), with DATA_DAMAGED when there is no peer either, and with what the
- * disk throws. The tables are left as they are in the first two cases.
+ * Installs any committed snapshot, and returns the open tables with their machine. Rejects with `RecordsGone` if only a
+ * peer's snapshot can help (`openOrFetchState` fetches one), with DATA_DAMAGED if there is no peer either, and with
+ * disk errors. The tables are left as they are in the first two cases.
  */
 export async function recoverTables<Loaded extends WithMachine>(
   options: TableRecoveryOptions<Loaded>,
@@ -54,7 +54,7 @@ export async function recoverTables<Loaded extends WithMachine>(
   if (reason === undefined) {
     const found = await attempt(options, (kv) => installState(disk, kv, logger))
     if (typeof found !== 'string') return found
-    // The rows of the new state are damaged, and the old log may be gone in part.
+    // The snapshot's rows are corrupt, and the old log may be partly deleted.
     if (await isStateTaken(disk)) throw new BrokerError('DATA_DAMAGED', found)
     reason = found
   }

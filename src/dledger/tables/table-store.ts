@@ -1,7 +1,7 @@
 /**
- * The machine's tables on the disk: everything that changed goes out as one batch together with the applied
- * index, some time later, and nobody waits until it is durable, since the log is the truth and is replayed from that
- * index. Reads see what is still on its way.
+ * Persists the state machine's tables. Changes are written behind, as one batch with the applied index. No request
+ * waits for their durability, because the log is authoritative and is replayed from that index. Reads see the batch in
+ * flight.
  *
  * LevelDB does not verify its checksums on reads, so every row that it returns is verified here against the machine's
  * `RowAudit`. After the first damage the store reports `TablesDamaged`, and nothing more is read or written.
@@ -16,18 +16,18 @@ import { isCorruption, TablesDamaged } from './tables-damaged.ts'
 import { withCensus, withDigest } from './verified-scans.ts'
 
 /**
- * Changed rows are written this often, as a rule. What comes and goes in between is never written, as most claims do, and
- * a row that changes all the time is written once; after a crash so much more of the log is applied again.
+ * The usual flush interval. Rows created and deleted within it, like most claims, are never written, and a hot row is
+ * written once. After a crash, this much more of the log is replayed.
  */
 const FLUSH_EVERY_MS = 1_000
-/** Where many rows change, with thousands of queues in use, writing them rests so many times as long as it took. */
+/** After a large batch, as with thousands of active queues, flushing pauses for this multiple of its duration. */
 const REST_FACTOR = 20
-/** With fewer rows it was the disk that took the time, and resting would only make the next batch larger. */
+/** A smaller batch was slow because of the disk, so a pause would only enlarge the next one. */
 const REST_ROWS_MIN = 4_096
 const REST_MS_MAX = 10_000
-/** But what changes fast is not gathered to more than about so much: LevelDB keeps a batch several times in memory. */
+/** Pauses are shortened to keep a batch near this size, because LevelDB holds several copies of it in memory. */
 const BATCH_BYTES = 16 * 1024 * 1024
-/** And made durable at most this often: after a power cut so much more of the log is applied again. */
+/** The tables are synced at most this often. After a power failure, this much more of the log is replayed. */
 const SYNC_EVERY_MS = 5_000
 /** Pages kept in memory after a read. */
 const CACHED_ROWS_MAX = 2048
@@ -35,7 +35,7 @@ const CACHED_ROWS_MAX = 2048
 /** Rows in chunks. */
 export type TableRows = AsyncGenerator<readonly (readonly [key: Uint8Array, value: Uint8Array])[]>
 
-/** A scan under way. Rule: `changed` holds every key in `(position, end)` that was written since its snapshot. */
+/** A scan in progress. Rule: `changed` holds every key in `(position, end)` that was written since its snapshot. */
 interface OpenScan {
   position: string
   readonly end: string
@@ -52,11 +52,11 @@ export class TableStore {
   /** Rows of the batch that is being written. */
   #overlay = new Map<string, Uint8Array | null>()
   readonly #cache = new Map<string, Uint8Array>()
-  /** Rows that are being read: many ask for the same one at once. */
+  /** Reads in flight, shared by concurrent requests for the same row. */
   readonly #reads = new Map<string, Promise<Uint8Array | undefined>>()
   #timer: (() => void) | null = null
   #restMs = FLUSH_EVERY_MS
-  /** Since then rows have changed that are not written yet. */
+  /** When the changed rows were last drained. */
   #drainedMono: number
   #writing: Promise<void> | null = null
   #syncing: Promise<void> = Promise.resolve()
@@ -64,7 +64,7 @@ export class TableStore {
   #closed = false
   #failure: Error | null = null
 
-  /** `drain` hands out the machine's changed rows; `failed` hears of a store that is damaged or cannot be written. */
+  /** `drain` returns the machine's changed rows. `failed` is called if the store is corrupt or cannot be written. */
   constructor(
     kv: Kv,
     clock: Clock,
@@ -81,7 +81,7 @@ export class TableStore {
     this.#drainedMono = clock.mono()
   }
 
-  /** Says that the machine has changed rows. `isUrgent`: they are written at once, unless others are being written. */
+  /** Schedules a flush. With `isUrgent` it starts immediately, unless a write is in progress. */
   markDirty(isUrgent = false): void {
     if (isUrgent && this.#writing === null && !this.#closed) void this.flush()
     if (this.#timer !== null || this.#closed) return
@@ -93,8 +93,8 @@ export class TableStore {
   }
 
   /**
-   * Writes everything that changed so far. Nothing more after a batch failed: its rows were handed out and are
-   * lost, and later ones must not stand in the tables without them.
+   * Writes all changes so far. After a failed batch it writes nothing: that batch's rows are lost, and later rows must
+   * not be stored without them.
    */
   async flush(): Promise<void> {
     while (this.#writing !== null) await this.#writing
@@ -111,10 +111,10 @@ export class TableStore {
   }
 
   /**
-   * The rows as of one moment, with everything that changed before it and nothing that changed after. `told` is
-   * what `tell` says of the machine at that moment. Rejects when the tables could not be written.
+   * A point-in-time view of the rows. `told` is the result of `tell`, called at that same moment. Rejects if the tables
+   * could not be written.
    *
-   * A scan of all rows is verified against the digest when it ends. Whoever reads the rows in parts verifies them.
+   * A full scan is verified against the digest when it ends. A caller that reads ranges must verify them itself.
    */
   async freeze<Told>(tell: () => Told): Promise<{ readonly told: Told; readonly rows: KvSnapshot }> {
     const frozen = await this.#snapshot(() => ({ told: tell(), digest: this.#machine?.digests().applied }))
@@ -176,7 +176,7 @@ export class TableStore {
     if (this.#failure !== null) throw this.#failure
   }
 
-  /** One after the other: a disk tells only once that it has lost something, and whoever asks next hears nothing. */
+  /** Syncs are serialized, because the kernel reports a write error only once and a concurrent sync would miss it. */
   #sync(): Promise<void> {
     this.#syncedMono = this.#clock.mono()
     this.#syncing = this.#syncing.then(() => this.#kv.sync()).catch((error: unknown) => this.#fail(error))
@@ -229,7 +229,7 @@ export class TableStore {
     }
   }
 
-  /** A row that is in memory: on its way to the disk, or read lately. `null`: it is being deleted. */
+  /** A row from the batch in flight or from the read cache. `null`: it is being deleted. */
   cached(key: Uint8Array): Uint8Array | null | undefined {
     const text = keyText(key)
     const onItsWay = this.#overlay.get(text)
@@ -247,7 +247,7 @@ export class TableStore {
     return row ?? null
   }
 
-  /** Reads a row from the disk, verifies it and keeps it, unless it changed meanwhile. */
+  /** Reads and verifies a row, and caches it unless it changed meanwhile. */
   #read(text: string, key: Uint8Array): Promise<Uint8Array | undefined> {
     const isNewest = (): boolean => this.#reads.get(text) === read
     const read: Promise<Uint8Array | undefined> = this.#kv
@@ -283,8 +283,8 @@ export class TableStore {
   }
 
   /**
-   * All rows with `start <= key < end` as they are at the call or later, in the order of their keys. A row that changes
-   * during the scan may be left out. Rejects with CLOSED when one is damaged or missing.
+   * The rows with `start <= key < end` in key order, as of the call or later. A row that changes during the scan may be
+   * omitted. Rejects with CLOSED if a row is corrupt or missing.
    */
   async *scan(start: Uint8Array, end: Uint8Array): TableRows {
     const audit = this.#machine?.audit
@@ -310,7 +310,7 @@ export class TableStore {
     }
   }
 
-  /** A row that the machine does not have is damage, unless it changed after the snapshot of the scan. */
+  /** A row that fails the machine's audit is corrupt, unless it changed after the scan's snapshot. */
   async #intactRows(audit: RowAudit, scan: OpenScan, rows: readonly Row[]): Promise<readonly Row[]> {
     const intact: Row[] = []
     const suspects: Uint8Array[] = []
@@ -328,7 +328,7 @@ export class TableStore {
     return intact
   }
 
-  /** Writes what is left and closes the store. */
+  /** Flushes the remaining changes and closes the store. */
   async close(): Promise<void> {
     this.#closed = true
     this.#timer?.()

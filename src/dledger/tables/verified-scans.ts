@@ -18,7 +18,7 @@ export async function* withDigest(
   throw new TablesDamaged(`the rows do not add up to digest ${expected.digest} at entry ${expected.index}`)
 }
 
-/** The rows in `[start, end)`. Each range of `census` is counted when the scan leaves it. `end` is the end of the table. */
+/** The rows in `[start, end)`, where `end` ends the table. Each `census` range is checked as the scan leaves it. */
 export async function* withCensus(
   snapshot: KvSnapshot,
   start: Uint8Array,

@@ -67,8 +67,8 @@ export class MetaStore {
   }
 
   /**
-   * Resolves when `state` is durable. One call at a time. Rule: the term never decreases, and a vote never changes within
-   * a term. Throws STORAGE_FAILED, permanently after the first failure.
+   * Resolves when `state` is durable. One call at a time. Rule: the term never decreases, and a vote never changes
+   * within a term. Throws STORAGE_FAILED, permanently after the first failure.
    */
   async save(state: HardState): Promise<void> {
     this.#failStop.check()

@@ -246,9 +246,9 @@ export class SegmentFiles {
 
   /**
    * Durably truncates the log at `end`. Segments, including one left empty, are deleted newest first and each durably,
-   * so that a crash leaves no gap. The last file shrinks in steps, because a crash may leave zeros from the step's start
-   * to the old end. These zeros and the partial record before them must fit one write, or recovery would not accept them
-   * as a torn tail.
+   * so that a crash leaves no gap. The last file shrinks in steps, because a crash may leave zeros from the step's
+   * start to the old end. These zeros and the partial record before them must fit one write, or recovery would not
+   * accept them as a torn tail.
    */
   async truncate(end: number): Promise<void> {
     // A repair in progress may target the truncated range.
