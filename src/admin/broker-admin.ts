@@ -214,7 +214,7 @@ export class BrokerAdmin {
       case 'deleteGroup':
         return catalog.deleteGroup(request.name)
       default:
-        throw new BrokerError('NOT_IMPLEMENTED', `there is no administration call ${call.method}`)
+        throw new BrokerError('NOT_IMPLEMENTED', `unknown administration call ${call.method}`)
     }
   }
 

@@ -229,7 +229,7 @@ export class ClientAdmin {
     for (const member of members()) {
       this.#runAt(member, { method: `${PREFIX}liteTaken`, request }, LIST_MS_MAX).catch((error: unknown) => {
         rethrowInvariant(error)
-        logger.debug({ member, error: messageOf(error) }, 'clients not told of lite topics that others took')
+        logger.debug({ member, error: messageOf(error) }, 'could not notify clients of a lite topic takeover')
       })
     }
   }
@@ -284,10 +284,7 @@ export class ClientAdmin {
         if (!(error instanceof BrokerError) || !isElsewhere(error, member === ownId)) throw error
       }
     }
-    throw new BrokerError(
-      'CLIENT_NOT_FOUND',
-      `no member that can be reached has a stream of client ${clientId}`,
-    )
+    throw new BrokerError('CLIENT_NOT_FOUND', `no reachable member has a stream of client ${clientId}`)
   }
 
   #runAt(member: NodeId, call: AdminCall, timeoutMs: number): Promise<unknown> {

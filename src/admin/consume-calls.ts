@@ -67,6 +67,6 @@ export function runConsumeCall({ deadLetters, offsetReset }: Broker, call: Admin
     case 'redrive':
       return deadLetters.redrive(call.request as RedriveWish)
     default:
-      throw new BrokerError('NOT_IMPLEMENTED', `there is no administration call ${call.method}`)
+      throw new BrokerError('NOT_IMPLEMENTED', `unknown administration call ${call.method}`)
   }
 }

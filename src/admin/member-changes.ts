@@ -157,26 +157,27 @@ export class MemberChanges {
     const outcome = await ledger.handOver(AbortSignal.timeout(SETTLE_MS), to)
     if (outcome.type === 'left') return
     if (outcome.type === 'refused') throw refused(outcome.reason)
-    throw new BrokerError('TIMEOUT', `member ${outcome.to} did not take over in time; this one leads on`)
+    throw new BrokerError(
+      'TIMEOUT',
+      `member ${outcome.to} did not take over in time; this member remains the leader`,
+    )
   }
 
   #checkNew({ id, peer, client, replaces }: NewMember, members: readonly KnownMember[]): void {
     const { highestId } = this.#options.members
     if (id <= highestId) {
-      throw refused(
-        `id ${id} was given before and is never given again: take ${highestId + 1} or a higher one`,
-      )
+      throw refused(`id ${id} was already used and cannot be reused: use ${highestId + 1} or higher`)
     }
     if (id > 65_535) throw refused(`an id is at most 65535, not ${id}`)
     if (members.length >= MEMBERS_MAX) throw refused(`a group has at most ${MEMBERS_MAX} members`)
     for (const address of [peer, client]) {
-      if (splitEndpoint(address) === undefined) throw refused(`"${address}" is no address as host:port`)
+      if (splitEndpoint(address) === undefined) throw refused(`"${address}" is not a host:port address`)
     }
     if (replaces !== 0 && members.every((member) => member.id !== replaces || member.role !== 'voter')) {
-      throw refused(`member ${replaces} is no voter, so nobody can take its place`)
+      throw refused(`member ${replaces} is not a voter, so it cannot be replaced`)
     }
     const taken = members.find((member) => member.id !== replaces && sharesAddress(member, peer, client))
-    if (taken !== undefined) throw refused(`member ${taken.id} is reached at one of these addresses`)
+    if (taken !== undefined) throw refused(`member ${taken.id} already uses one of these addresses`)
   }
 
   /** A group whose voters do not answer could not even take its change back. */
@@ -186,7 +187,7 @@ export class MemberChanges {
       const silent = decide.filter((id) => !this.#answers(status, id))
       if (silent.length * 2 < decide.length) continue
       const names = silent.join(', ')
-      const reason = `of the voters ${decide.join(', ')} these do not answer: ${names}; the group would stand still`
+      const reason = `of the voters ${decide.join(', ')} these do not answer: ${names}; the group would have no quorum`
       throw refused(reason)
     }
   }
@@ -207,7 +208,7 @@ export class MemberChanges {
   /** One change at a time. */
   async #alone(change: () => Promise<void>): Promise<void> {
     if (!this.#options.ledger.leading) throw notLeader('none')
-    if (this.#isBusy) throw new BrokerError('BUSY', 'another change of the members is under way; try again')
+    if (this.#isBusy) throw new BrokerError('BUSY', 'another membership change is in progress; try again')
     this.#isBusy = true
     try {
       await change()
@@ -251,7 +252,7 @@ export class MemberChanges {
     this.#cancelLook = this.#options.clock.timer(LOOK_MS, () => {
       this.#look().catch((error: unknown) => {
         rethrowInvariant(error)
-        this.#options.logger.debug({ error: messageOf(error) }, 'learner not made a voter yet')
+        this.#options.logger.debug({ error: messageOf(error) }, 'learner not promoted yet')
       })
       this.#lookLater()
     })
@@ -267,7 +268,7 @@ export class MemberChanges {
     await this.#alone(() =>
       this.#change(target, { ...this.#detailsOf(id, [learner]), goal: 'none', replaces: 0 }),
     )
-    this.#options.logger.info({ peer: id, replaces }, 'learner made a voter')
+    this.#options.logger.info({ peer: id, replaces }, 'learner promoted to voter')
   }
 }
 
@@ -277,7 +278,7 @@ function checkSame(known: KnownMember, { id, peer, client, listens, replaces }: 
   const isOnItsWay = known.role !== 'learner' || (known.goal === 'none') === listens
   const isInPlace = known.role !== 'learner' || known.replaces === replaces
   if (isSame && isOnItsWay && isInPlace) return
-  throw refused(`member ${id} belongs to the group already, otherwise than asked for here`)
+  throw refused(`member ${id} already exists with different settings`)
 }
 
 /** Throws ILLEGAL_OPERATION for an address that nobody can connect to. */
@@ -285,7 +286,7 @@ function checkDialable(endpoint: string): void {
   if (endpoint.length > ENDPOINT_LENGTH_MAX)
     throw refused(`an address has at most ${ENDPOINT_LENGTH_MAX} characters`)
   const address = splitEndpoint(endpoint)
-  if (address === undefined) throw refused(`"${endpoint}" is no address as host:port`)
+  if (address === undefined) throw refused(`"${endpoint}" is not a host:port address`)
   if (address.port === 0 || /^[0.:]+$/.test(address.host)) {
     throw refused(`${endpoint} is a bind address: give the address that others connect to`)
   }

@@ -24,7 +24,7 @@ export interface Shown {
 export function storedMessage(found: Shown, withBody: boolean): Draft<StoredMessage> {
   const { topic, queueId, offset, stored } = found
   const header = readStoredHeader(stored)
-  if (header === undefined) throw new BrokerError('DATA_DAMAGED', 'the log holds bytes that are no message')
+  if (header === undefined) throw new BrokerError('DATA_DAMAGED', 'the log contains a malformed message')
   const { headerBytes, rawLength, messageType, storedAtMs } = header
   const message = messages.decode(stored.subarray(headerBytes, headerBytes + rawLength))
   const system = message.systemProperties

@@ -75,7 +75,8 @@ export class QueryAdmin {
     const { topic, key, beginMs, endMs, messagesMax, withBody } = request
     const { queries } = this.#options
     return this.read(async (signal) => {
-      if (key === '' || /\s/.test(key)) throw new BrokerError('BAD_REQUEST', 'give one key without blanks')
+      if (key === '' || /\s/.test(key))
+        throw new BrokerError('BAD_REQUEST', 'give one key without whitespace')
       const query = { topic, key, beginMs, endMs: boundOf(endMs), messagesMax: countOf(messagesMax) }
       return answer(queries.messages(await queries.byKey(query, signal)), withBody)
     })
@@ -194,7 +195,7 @@ export class QueryAdmin {
     const text =
       late.found === undefined
         ? `there is no message with id "${messageId}"`
-        : `message "${messageId}" is in no queue yet, so nobody got it; "message get" says what it waits for`
+        : `message "${messageId}" is in no queue yet, so it has not been delivered; "message get" shows what it is waiting for`
     throw new BrokerError('OFFSET_NOT_FOUND', text)
   }
 

@@ -59,7 +59,7 @@ function queuesOf(
     throw new BrokerError('BAD_REQUEST', `topic "${topic}" has the queues 0 to ${queues.length - 1}`)
   }
   if (described.summary?.fifo === true && queues.length > 1 && queues.includes(queue)) {
-    throw new BrokerError('BAD_REQUEST', `group "${group}" reads in order: reset all queues together`)
+    throw new BrokerError('BAD_REQUEST', `group "${group}" is FIFO: reset all queues together`)
   }
   return [queue]
 }

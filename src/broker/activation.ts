@@ -36,7 +36,7 @@ export class Activation {
   constructor(options: ActivationOptions) {
     this.#options = options
     const { clock, logger } = options
-    const phrase = 'level of formats not raised'
+    const phrase = 'format level not raised'
     this.#rounds = new LeaderJob({
       name: 'activation',
       everyMs: LOOK_EVERY_MS,
@@ -66,7 +66,7 @@ export class Activation {
     const needed = levelOf(command)
     const { level } = this.#options.view
     if (needed <= level) return null
-    const message = `this needs formats of level ${needed}, and the members have agreed on level ${level}: it is possible once all of them are there with a version of the program that knows it (dledger-cli status)`
+    const message = `this needs format level ${needed}, and the group is at level ${level}: the level rises once every member is connected and runs a version that supports it (dledger-cli status)`
     return new BrokerError('NOT_IMPLEMENTED', message)
   }
 

@@ -126,14 +126,14 @@ export class Operations implements LeaderOperations {
     this.#requireLeading()
     const topic = await this.#names.topic(name)
     if (topic.id !== id.topicId) {
-      throw new BrokerError('INVALID_TRANSACTION_ID', `the transaction is not one of topic "${name}"`)
+      throw new BrokerError('INVALID_TRANSACTION_ID', `the transaction does not belong to topic "${name}"`)
     }
     for (let moves = 0; moves < MOVES_MAX; moves++) {
       const reply = await this.#propose({ type: 'endTransaction', ...id, resolution })
       if (reply.type !== 'tooFar') return void expectReply(reply, 'ended')
       await this.#options.mover.move(id.transaction)
     }
-    throw new BrokerError('BUSY', 'the log moves on faster than the half message can be moved up')
+    throw new BrokerError('BUSY', 'the log advances faster than the half message can be relocated')
   }
 
   async recall(request: RecallRequest): Promise<void> {

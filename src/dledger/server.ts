@@ -145,7 +145,7 @@ export class DLedgerServer<Reply> {
     if (this.#isOver) return
     this.#isOver = true
     if (!this.#stopped) this.#halt()
-    await this.states.close(new BrokerError('CLOSED', 'the member stops'))
+    await this.states.close(new BrokerError('CLOSED', 'the member is stopping'))
     await this.#writeLane.drained()
     await this.kept.drained()
     await this.#tables.close()
@@ -184,7 +184,7 @@ export class DLedgerServer<Reply> {
     }
     if (!this.#pace.mayWait(command.size, this.#proposals.waitingBytes + this.#proposals.appendedBytes)) {
       this.metrics.refusedBusy.add()
-      return Promise.reject(new BrokerError('BUSY', 'too much waits to be committed; try again'))
+      return Promise.reject(new BrokerError('BUSY', 'too much data is waiting to be committed; try again'))
     }
     const refusal = this.#options.refusalOf?.(command) ?? null
     if (refusal !== null) return Promise.reject(refusal)

@@ -127,7 +127,7 @@ export class AppendStream {
     try {
       const cut = cutAppend(bytes)
       if (cut.ledger !== '') this.#ledger = cut.ledger
-      if (this.#ledger === '') throw new BrokerError('BAD_REQUEST', 'the first request names a ledger')
+      if (this.#ledger === '') throw new BrokerError('BAD_REQUEST', 'the first request must name a ledger')
       this.#options.enter(bytes.byteLength)
       bufferPool.hold(bytes)
       return { cut: { ...cut, ledger: this.#ledger }, dueMono, outcome: undefined, mayBeAppended: false }

@@ -40,7 +40,7 @@ export function cutAppend(raw: Uint8Array): CutAppend {
     return cut(raw)
   } catch (error) {
     if (!(error instanceof WireError)) throw error
-    throw new BrokerError('BAD_REQUEST', `the bytes are no append: ${error.message}`, { cause: error })
+    throw new BrokerError('BAD_REQUEST', `malformed append request: ${error.message}`, { cause: error })
   }
 }
 

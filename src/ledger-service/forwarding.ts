@@ -27,7 +27,7 @@ export function ledgerCluster(
     callLeader: async (head, request, signal) => {
       const to = leader()
       if (to === 0 || cluster.leaderPlace() !== 'elsewhere') {
-        throw new BrokerError('NO_LEADER', 'nobody leads at the moment')
+        throw new BrokerError('NO_LEADER', 'there is currently no leader')
       }
       const timeoutMs = Math.max(1, head.remainingMs)
       return answerOf(to, await calls.ledgerCall(to, encodeLedgerCall(head, request), timeoutMs, signal))
@@ -50,7 +50,7 @@ function answerOf(from: NodeId, bytes: Uint8Array): LedgerAnswer {
     return decodeLedgerAnswer(bytes)
   } catch (cause) {
     if (!(cause instanceof BytesError)) throw cause
-    const message = `member ${from} answered what this one cannot read`
+    const message = `member ${from} sent a reply that this member cannot decode`
     throw new BrokerError('CLOSED', message, { outcome: 'unknown', cause })
   }
 }

@@ -141,7 +141,7 @@ export class LedgerService {
         if (add !== undefined) await members.Add(context, add)
         else if (replace !== undefined) await members.Replace(context, replace)
         else if (remove !== undefined) await members.Remove(context, remove)
-        else throw new BrokerError('BAD_REQUEST', 'say which member is to come or to go')
+        else throw new BrokerError('BAD_REQUEST', 'specify a member to add, replace or remove')
         return members.List(context, {})
       },
       ReadPage: (context, request) => this.#readPage(context, request),
@@ -209,10 +209,10 @@ export class LedgerService {
   async #askOnce(request: LedgerRequest, remainingMs: number, term: number): Promise<LedgerAnswer> {
     const { cluster, leaderPart } = this.#options
     if (remainingMs <= 0)
-      throw new BrokerError('TIMEOUT', 'no leader took the append in time, nothing was done')
+      throw new BrokerError('TIMEOUT', 'no leader accepted the append in time, nothing was done')
     const place = cluster.leaderPlace()
     if (place === 'here') return leaderPart.run(request, term)
-    if (place !== 'elsewhere') throw new BrokerError('NO_LEADER', 'nobody leads at the moment')
+    if (place !== 'elsewhere') throw new BrokerError('NO_LEADER', 'there is currently no leader')
     return cluster.callLeader({ method: request.type, remainingMs, term }, request, NEVER_ABORTED)
   }
 

@@ -26,7 +26,7 @@ export class Sweeper {
 
   constructor(options: SweeperOptions) {
     this.#options = options
-    this.health = new JobHealth('ledger_sweeper', 'ledgers were not swept', {
+    this.health = new JobHealth('ledger_sweeper', 'ledger cleanup failed', {
       ...options,
       isStopped: () => this.#stopped,
     })

@@ -93,7 +93,7 @@ export class MemberBrokerGroups {
 
   /** Resolves when the directory refresh has stopped, which may not happen until the broker has closed. */
   close(): Promise<void> {
-    this.#stop.abort(new BrokerError('CLOSED', 'the member stops'))
+    this.#stop.abort(new BrokerError('CLOSED', 'the member is stopping'))
     this.routes.close()
     this.links.close()
     return this.#refreshing

@@ -46,7 +46,7 @@ export class MemberTls {
     if (this.#config.tls?.cert !== undefined) return
     this.#logger.info(
       { caPath: join(this.#config.dataFolder, 'tls', 'ca.crt') },
-      'certificate made by this member is used',
+      'using a certificate that this member generated',
     )
   }
 

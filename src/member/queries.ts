@@ -100,7 +100,7 @@ class IndexDirectory {
   }
 
   async recreate(reason: string): Promise<Kv> {
-    this.#options.logger.warn({ error: reason }, 'the message index is made anew')
+    this.#options.logger.warn({ error: reason }, 'rebuilding the message index')
     this.#options.rebuilds.indexCount++
     await this.close()
     await LevelKv.destroy(this.#path)

@@ -393,7 +393,7 @@ export class Proxy {
       patience.close()
       this.#untold.delete(patience)
     })
-    this.#tasks.add(told, 'the leader could not be told')
+    this.#tasks.add(told, 'could not notify the leader')
   }
 }
 

@@ -38,8 +38,7 @@ export class AdminRouter {
     let outcome: Outcome = 'none'
     do {
       const place = cluster.leaderPlace()
-      if (place === 'never')
-        throw new BrokerError('NO_LEADER', 'the group does not take this member', { outcome })
+      if (place === 'never') throw new BrokerError('NO_LEADER', 'the group rejects this member', { outcome })
       try {
         if (place === 'here') return await run(call)
         if (place === 'elsewhere') return await calls.adminCall(leader() as NodeId, call, CALL_MS_MAX)

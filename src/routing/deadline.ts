@@ -14,7 +14,7 @@ const WAIT_MS_MAX = 60_000
 /** The error with which a call's waits fail when its deadline expires. */
 export class DeadlineExceeded extends BrokerError {
   constructor() {
-    super('TIMEOUT', 'the time for the request is over')
+    super('TIMEOUT', 'the request deadline has passed')
     this.name = 'DeadlineExceeded'
   }
 }
@@ -71,7 +71,7 @@ export class Deadline {
 
   /** Ends the call immediately, for example because the member is stopping. */
   abandon(): void {
-    this.#end(new BrokerError('CLOSED', 'the node stops'))
+    this.#end(new BrokerError('CLOSED', 'the node is stopping'))
   }
 
   close(): void {

@@ -69,7 +69,7 @@ export class GroupCluster implements Cluster {
   async callLeader(head: CallHead, request: Uint8Array, signal: Signal): Promise<readonly Uint8Array[]> {
     const { leader } = this.#ledger.role
     if (leader === 0 || leader === this.#ownId)
-      throw new BrokerError('NO_LEADER', 'nobody leads at the moment')
+      throw new BrokerError('NO_LEADER', 'there is currently no leader')
     return this.#calls.clientCall(leader, head, request, signal)
   }
 }

@@ -158,7 +158,7 @@ export class PeerLink {
     const known = members.members.map(({ id, peer, client }) => ({ id, peer, client }))
     identity.rememberMembers(known).catch((error: unknown) => {
       rethrowInvariant(error)
-      this.#logger.warn({ error: messageOf(error) }, 'addresses of the members not remembered')
+      this.#logger.warn({ error: messageOf(error) }, 'could not store the member addresses')
     })
   }
 
@@ -227,7 +227,7 @@ export class PeerLink {
       await calls.tellMembers(peer, members.told)
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error
-      this.#logger.debug({ peer, error: error.message }, 'members not told')
+      this.#logger.debug({ peer, error: error.message }, 'could not send the member list to a peer')
     }
   }
 
@@ -288,7 +288,7 @@ export class PeerLink {
 
   /** Aborts repairs that are waiting for a peer. */
   stopRepairs(): void {
-    this.#stop.abort(new BrokerError('CLOSED', 'the member stops'))
+    this.#stop.abort(new BrokerError('CLOSED', 'the member is stopping'))
   }
 
   async close(): Promise<void> {

@@ -29,6 +29,6 @@ export function isMomentary(error: unknown): error is BrokerError {
 
 /** Gives a refusal the outcome `unknown`, because an earlier attempt may have succeeded. */
 export function mayHaveWorked(method: string, refusal: BrokerError): BrokerError {
-  const message = `${method}: an earlier try was not confirmed, and now: ${refusal.message}`
+  const message = `${method}: an earlier attempt was not confirmed, and the retry failed: ${refusal.message}`
   return new BrokerError(refusal.code, message, { outcome: 'unknown', cause: refusal })
 }

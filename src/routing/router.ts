@@ -213,7 +213,7 @@ function isLost(error: BrokerError): boolean {
 function refusedHere(
   method: string,
   { unknown }: Pick<Attempts<unknown>, 'unknown'>,
-  outage = 'the group does not take this node, ask another one',
+  outage = 'the group rejects this node, try another one',
 ): BrokerError {
   const message = `${method}: ${outage}`
   return new BrokerError('NO_LEADER', message, { outcome: unknown ? 'unknown' : 'none' })

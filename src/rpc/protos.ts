@@ -185,7 +185,7 @@ function guarded<Message extends object>(
         // A plain Uint8Array can be decoded too, but its `bytes` fields are then copies.
         return deserialize(bytes as Buffer)
       } catch (cause) {
-        throw new BrokerError('BAD_REQUEST', `the bytes are no ${what}`, { cause })
+        throw new BrokerError('BAD_REQUEST', `the bytes are not a valid ${what}`, { cause })
       }
     },
   }

@@ -137,11 +137,11 @@ describe('a member that is added', () => {
   })
 
   test.each([
-    ['an id that was given before', newMember(2, { peer: 'x:1' }), 'belongs to the group already'],
-    ['an id below the highest', newMember(0), 'was given before'],
+    ['an id that was given before', newMember(2, { peer: 'x:1' }), 'already exists with different settings'],
+    ['an id below the highest', newMember(0), 'was already used'],
     ['an id that is too high', newMember(70_000), 'at most 65535'],
-    ['an address that is none', newMember(4, { client: 'here' }), 'is no address'],
-    ['the place of nobody', newMember(4, { replaces: nodeId(9) }), 'member 9 is no voter'],
+    ['an address that is none', newMember(4, { client: 'here' }), 'is not a host:port address'],
+    ['the place of nobody', newMember(4, { replaces: nodeId(9) }), 'member 9 is not a voter'],
   ])('is refused with %s', async (_, member, reason) => {
     const refusal = ask((changes) => changes.add(member))
     await expect(refusal).rejects.toMatchObject({ code: 'ILLEGAL_OPERATION' })
@@ -152,7 +152,7 @@ describe('a member that is added', () => {
     await joined()
     await ask((changes) => changes.add(newMember(4, { listens: true })))
     await expect(ask((changes) => changes.add(newMember(5, { peer: 'h4:1' })))).rejects.toThrow(
-      'member 4 is reached',
+      'member 4 already uses',
     )
   })
 
@@ -173,7 +173,7 @@ describe('a member that is removed', () => {
     expect(Object.keys(rolesAt(leader))).not.toContain(String(gone.id))
     expect(leader.known.standingOf(gone.id)).toBe('removed')
     await ask((changes) => changes.remove(gone.id))
-    await expect(ask((changes) => changes.add(newMember(gone.id)))).rejects.toThrow('never given again')
+    await expect(ask((changes) => changes.add(newMember(gone.id)))).rejects.toThrow('cannot be reused')
     await expect(ask((changes) => changes.remove(nodeId(9)))).rejects.toThrow('does not belong')
   })
 
@@ -208,7 +208,7 @@ describe('a member that is removed', () => {
     group.crash(one)
     await group.run(1_000)
     const refusal = ask((changes) => changes.remove(other.id))
-    await expect(refusal).rejects.toThrow(`these do not answer: ${one.id}; the group would stand still`)
+    await expect(refusal).rejects.toThrow(`these do not answer: ${one.id}; the group would have no quorum`)
     await ask((changes) => changes.remove(one.id))
   })
 

@@ -63,7 +63,7 @@ test.each(['CLOSED', 'CANCELLED'] as const)('%s is a failure unless the job was 
   running.fail(3, 10_000, new BrokerError(code, 'position 7 is gone'))
   expect(running.health.problem).toContain('position 7 is gone')
   const { health, logger, fail } = open(() => true)
-  fail(3, 10_000, new BrokerError(code, 'the member stops'))
+  fail(3, 10_000, new BrokerError(code, 'the member is stopping'))
   expect([health.problem, health.failuresTotal, logger.phrases]).toEqual([undefined, 0, []])
 })
 

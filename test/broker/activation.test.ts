@@ -64,7 +64,7 @@ test('attributes are refused until all members know them, and a group with the d
     () => sim.admin.createTopic('t', 5, 0, 60_000),
     () => sim.admin.updateTopic({ name: 't', queueCount: 0, permission: 0, liteExpirationMs: 120_000 }),
   ]
-  for (const change of changes) await expect(sim.finish(change())).rejects.toThrow('needs formats of level 4')
+  for (const change of changes) await expect(sim.finish(change())).rejects.toThrow('needs format level 4')
   peerLevels.known[0] = 4
   await sim.run(1_500)
   for (const change of changes) await sim.finish(change())

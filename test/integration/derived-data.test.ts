@@ -95,7 +95,7 @@ test('corrupt table files of the tables and of the index are rebuilt at the star
     member.start()
   })
   expect(logged).toContain('tables are rebuilt from the log')
-  expect(logged).toContain('the message index is made anew')
+  expect(logged).toContain('rebuilding the message index')
 })
 
 test('a running member whose tables are deleted under it repairs itself in its process', async () => {

@@ -110,7 +110,7 @@ possible(
     const client = new RawClient(leader.endpoint)
     fill(full.dataFolder, 5 * MIB)
     await until('the leader spares it', 10_000, () =>
-      says(leader, `member ${full.id} gets no more of the log`),
+      says(leader, `member ${full.id} receives no log entries`),
     )
     const sendMany = async (name: string): Promise<void> => {
       for (let n = 0; n < 800; n += 8) {

@@ -70,7 +70,7 @@ test('a member whose folder is lost is replaced under load, and then another one
   const added = await group.joining(4)
   await until('the new member waits', 20_000, async () => {
     const problems = (await added.admin.describeMember())?.problems ?? []
-    return problems.some((text) => text.includes('waits to be made one of the group'))
+    return problems.some((text) => text.includes('is waiting to be added to the group'))
   })
   const asked = ['--endpoints', node.endpoint]
   const replaced = await cli(
@@ -133,7 +133,7 @@ test('members are added, lead, and are removed, each by one command, and what ca
   expect(away.text).toContain('member 4 does not answer at 127.0.0.1:1: start it first')
   const added = await group.joining(4)
   const again = await cli('member', 'add', '--id', '3', ...addresses(added), ...asked)
-  expect(again.text).toContain('member 3 belongs to the group already')
+  expect(again.text).toContain('member 3 already exists with different settings')
   const done = await cli('member', 'add', ...addresses(added), ...asked)
   expect(done.text).toContain('Member 4 is a voter.')
   group.members.push(added)
@@ -180,7 +180,7 @@ test('clients of a member that is removed while it follows hear at once that the
   await polling
   expect(Date.now() - since).toBeLessThan(5_000)
   expect(status).toMatchObject({ code: Code.INTERNAL_SERVER_ERROR })
-  expect(status?.message).toContain('ask another one')
+  expect(status?.message).toContain('try another one')
   client.close()
 })
 

@@ -162,6 +162,8 @@ test('who asks any node for a delayed message is told when it comes, and its tra
       messages: [],
       waiting: { dueMs: deliveryTimestamp.getTime(), message: { topic: 'later', bodyText: 'x' } },
     })
-    await expect(cli(member, 'trace', messageId)).rejects.toThrow('is in no queue yet, so nobody got it')
+    await expect(cli(member, 'trace', messageId)).rejects.toThrow(
+      'is in no queue yet, so it has not been delivered',
+    )
   }
 }, 30_000)

@@ -105,7 +105,7 @@ const REACHED: Readonly<Record<Ring, readonly string[]>> = {
   ],
   node: [
     'conflict repaired',
-    'damaged log replaced by a state',
+    'damaged log replaced by a snapshot',
     'doubt about the log ended',
     'leadership left',
     'log removed',

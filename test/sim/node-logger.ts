@@ -6,7 +6,7 @@ import type { Tally } from './tally.ts'
 const TOLD: ReadonlySet<string> = new Set([
   'log repaired',
   'doubt about the log ended',
-  'damaged log replaced by a state',
+  'damaged log replaced by a snapshot',
 ])
 
 export function countingLogger(

@@ -60,7 +60,7 @@ export async function restoreSnapshot(
   } finally {
     await writer.close()
   }
-  if (manifest === undefined) throw damaged('it does not say what it is')
+  if (manifest === undefined) throw damaged('it has no manifest')
   await kv.sync()
   const stateTimeMs = await checkTables(kv, manifest)
   await finishLog(folder, manifest)
@@ -159,5 +159,5 @@ async function checkLog(
 }
 
 function damaged(reason: string): BrokerError {
-  return new BrokerError('DATA_DAMAGED', `The saved group cannot be restored: ${reason}.`)
+  return new BrokerError('DATA_DAMAGED', `The backup cannot be restored: ${reason}.`)
 }

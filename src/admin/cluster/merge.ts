@@ -52,7 +52,9 @@ export function differences<Value>(
   const shown = JSON.stringify(settingsOf(first.value))
   const others = rest.filter(({ value }) => JSON.stringify(settingsOf(value)) !== shown)
   if (others.length === 0) return []
-  return [`${what} has other settings in ${namesOf(others)} than in ${first.group}, whose settings are shown`]
+  return [
+    `${what} has different settings in ${namesOf(others)} than in ${first.group}, whose settings are shown`,
+  ]
 }
 
 /**

@@ -68,7 +68,7 @@ export async function browseMessages(
   if (brokerGroups.length === 0) {
     throw new BrokerError(
       'BAD_REQUEST',
-      'the places to continue from are in none of the selected broker groups',
+      'the continuation positions belong to none of the selected broker groups',
     )
   }
   const answers = await readGroups(

@@ -17,7 +17,7 @@ export async function probePeerPort(
   tls: PeerTls | undefined,
 ): Promise<string | undefined> {
   const target = splitEndpoint(address)
-  if (target === undefined) return 'that is not an address as host:port'
+  if (target === undefined) return 'that is not a host:port address'
   const isTls = tls?.mode === 'required'
   const socket = isTls
     ? connectTls(target, {

@@ -20,7 +20,7 @@ export function membersHandlers(members: MemberAdmin): TypedHandlers<MembersCall
       return {}
     },
     Replace: async (_context, { oldId, id, peerEndpoint, clientEndpoint }) => {
-      if (oldId === 0) throw new BrokerError('BAD_REQUEST', 'say which member is to be replaced')
+      if (oldId === 0) throw new BrokerError('BAD_REQUEST', 'specify the member to replace')
       const replaces = nodeId(oldId)
       const addresses = { id: nodeId(id), peer: peerEndpoint, client: clientEndpoint }
       await members.add({ ...addresses, listens: false, replaces })

@@ -18,7 +18,8 @@ export function snapshotMethods(member: SavedMember, boundary: Boundary): readon
   const encode = (data: Uint8Array): Uint8Array => call.response.encode({ data } satisfies SnapshotPart)
   let isSaving = false
   const save = async (flow: Flow): Promise<void> => {
-    if (isSaving) throw new BrokerError('BUSY', 'this member is being saved already; try again later')
+    if (isSaving)
+      throw new BrokerError('BUSY', 'a backup of this member is already in progress; try again later')
     isSaving = true
     try {
       await boundary.guard(saveRunning)(member, (chunks) => flow.send(encode(Buffer.concat(chunks))))

@@ -37,7 +37,7 @@ function ownId<Request extends { readonly transactionId: string }>(request: Requ
 
 function detail({ transaction, stored }: HalfMessage): Draft<TransactionDetail> {
   const header = readStoredHeader(stored)
-  if (header === undefined) throw new BrokerError('DATA_DAMAGED', 'the log holds bytes that are no message')
+  if (header === undefined) throw new BrokerError('DATA_DAMAGED', 'the log contains a malformed message')
   const { systemProperties, userProperties, body } = messages.decode(stored.subarray(header.headerBytes))
   return {
     transaction,

@@ -40,7 +40,7 @@ export function groupLagFamilies(named: readonly GroupLag[], labelSetsMax: numbe
   })
   return [
     gauge('lag', 'Messages that a group has not consumed.', 'lag'),
-    gauge('inflight', 'Those that its consumers have.', 'inFlight'),
+    gauge('inflight', 'Messages delivered to a group and not acknowledged.', 'inFlight'),
   ]
 }
 

@@ -70,7 +70,7 @@ export function topicFamilies(view: MachineView, traffic: Traffic): Family[] {
     ),
     counter(
       'rocketmq_timer_enqueue_total',
-      'Messages that began to wait for their time.',
+      'Delayed messages that were scheduled.',
       byTopic(delayed, (of) => of.delays?.count ?? 0),
     ),
     counter(

@@ -226,7 +226,7 @@ function settingFindings(own: CatalogSummary, others: readonly NamedCatalog[], c
     catalog.consumerGroups
       .filter(({ name, digest }) => (digests.get(name) ?? digest) !== digest)
       .map(({ name }) => ({
-        reason: `consumer group "${name}" has other settings in group ${other}`,
+        reason: `consumer group "${name}" has different settings in group ${other}`,
         advice: advice('group'),
       })),
   )

@@ -201,7 +201,7 @@ function problemsOf(facts: MemberFacts): string[] {
   const { rejoinReason } = facts.broker.brokerGroups
   const { open } = facts.storage.log.care.damage
   if (open > 0)
-    problems.push(`${open} records of the log are damaged and no other member could give them yet`)
+    problems.push(`${open} records of the log are damaged and no other member could supply them yet`)
   if (facts.broker.ledger.status.doubtTerm !== null) {
     problems.push('the end of the log was damaged: its vote counts only where all members vote')
   }
@@ -235,9 +235,7 @@ function problemsOf(facts: MemberFacts): string[] {
   problems.push(...facts.broker.time.problems)
   const { isOff, offsetMs } = facts.broker.clocks.state
   if (isOff) {
-    problems.push(
-      `the clock of this member differs from the majority's by ${offsetMs} ms and is not followed`,
-    )
+    problems.push(`the clock of this member differs from the majority's by ${offsetMs} ms and is ignored`)
   }
   problems.push(...diskProblems(facts.broker), ...diskHealthProblems(facts.broker.ledger.diskHealth))
   problems.push(...facts.jobs.flatMap(({ problem }) => problem ?? []))
@@ -248,18 +246,18 @@ function problemsOf(facts: MemberFacts): string[] {
 function diskProblems({ diskGuard, groupSpace, ledger }: Broker): string[] {
   if (!ledger.leading) {
     if (!diskGuard.low) return []
-    return ['the disk is nearly full: before its end this member takes no more of the log']
+    return ['the disk is nearly full: this member stops replicating before it fills up']
   }
   const problems: string[] = []
   if (diskGuard.low) problems.push('the disk is nearly full: sends are refused')
   if (groupSpace.refusal !== null) problems.push(`sends are refused: ${groupSpace.refusal}`)
   if (groupSpace.isAtEnd) {
     problems.push(
-      'nothing is received or acknowledged either: what is left of the disks is kept for retention',
+      'nothing is received or acknowledged either: the remaining disk space is reserved for retention',
     )
   }
   for (const id of groupSpace.spared) {
-    problems.push(`member ${id} gets no more of the log until there is room on its disk`)
+    problems.push(`member ${id} receives no log entries until its disk has free space`)
   }
   return problems
 }
@@ -267,10 +265,10 @@ function diskProblems({ diskGuard, groupSpace, ledger }: Broker): string[] {
 /** What is to be said of a member that does not belong to the group, yet or any more. */
 function ownStanding({ members, config, storage }: MemberFacts): string[] {
   const id = config.id as NodeId
-  if (members.isRemoved(id)) return ['this member was removed from the group: stop it for good']
+  if (members.isRemoved(id)) return ['this member was removed from the group: stop it permanently']
   const isMember = members.members.some((member) => member.id === id)
   if (isMember || storage.identity.identity.members.length > 0) return []
-  return ['this member waits to be made one of the group: dledger-cli member add, or member replace']
+  return ['this member is waiting to be added to the group: dledger-cli member add, or member replace']
 }
 
 const GROUPS_NAMED_MAX = 5

@@ -29,14 +29,14 @@ function raftGauges({ broker, storage }: MemberFacts): readonly Family[] {
   const raft = broker.ledger.status
   const role = broker.ledger.refusal === null ? (ROLES[raft.role] ?? 0) : 0
   return [
-    gauge('role', 'What this member is: 0 refused, 1 candidate, 2 follower, 3 leader.', role),
+    gauge('role', 'The role of this member: 0 refused, 1 candidate, 2 follower, 3 leader.', role),
     gauge('has_leader', 'Whether this member knows a leader.', raft.leader === 0 ? 0 : 1),
     gauge('term', 'The current term.', raft.term),
     gauge('last_index', 'The last entry in the log.', raft.lastIndex),
-    gauge('durable_index', 'The last entry that is on the disk here.', raft.durableIndex),
+    gauge('durable_index', 'The last entry that is durable on this member.', raft.durableIndex),
     gauge('commit_index', 'The last entry that is known to be committed.', raft.commitIndex),
     gauge('applied_index', 'The last entry that was applied.', broker.machine.appliedIndex),
-    gauge('log_bytes', 'Where the log ends.', storage.log.end),
+    gauge('log_bytes', 'The end position of the log.', storage.log.end),
   ]
 }
 
@@ -81,17 +81,17 @@ function logFamilies({ broker }: MemberFacts): readonly Family[] {
     samples: [{ value }],
   })
   return [
-    timed('append', 'From making an entry to answering its commands.', metrics.appendMs),
-    timed('fsync', 'One write of the log with its fdatasync.', metrics.syncMs),
+    timed('append', 'Time from creating an entry to answering its commands.', metrics.appendMs),
+    timed('fsync', 'Duration of a log write, including its fdatasync.', metrics.syncMs),
     gauge('disk_slow', 'Whether the disk is slow or hung.', diskHealth.condition.type === 'healthy' ? 0 : 1),
     gauge(
       'disk_write_pending_milliseconds',
       'The age of the outstanding durable write.',
       diskHealth.pendingMs,
     ),
-    timed('quorum_ack', 'From making an entry until a majority had it on disk.', metrics.quorumMs),
-    timed('apply', 'From committing an entry to having applied it.', metrics.applyMs),
-    counter('entries_total', 'Entries that this member made as a leader.', metrics.entriesMade.value),
+    timed('quorum_ack', 'Time from creating an entry until it is durable on a majority.', metrics.quorumMs),
+    timed('apply', 'Time from committing an entry until it is applied.', metrics.applyMs),
+    counter('entries_total', 'Entries that this member proposed as leader.', metrics.entriesMade.value),
     counter('written_bytes_total', 'Bytes written to the log.', metrics.bytesWritten.value),
     counter('leader_changes_total', 'How often this member saw a new leader.', metrics.leaderChanges.value),
     {
@@ -106,7 +106,7 @@ function logFamilies({ broker }: MemberFacts): readonly Family[] {
     {
       type: 'counter',
       name: `${PREFIX}rejected_appends_total`,
-      help: 'Commands that were not taken, and why.',
+      help: 'Rejected commands, by reason.',
       samples: [
         { labels: { reason: 'overload' }, value: metrics.refusedBusy },
         { labels: { reason: 'not_leader' }, value: metrics.refusedNotLeader },
@@ -123,9 +123,9 @@ function queueGauges({ broker, storage }: MemberFacts): readonly Family[] {
   const committed = logIndex(Math.min(status.commitIndex, storage.log.lastIndex))
   const uncommitted = storage.log.end - storage.log.start.endOf(committed)
   return [
-    gauge('waiting_commands', 'Commands that wait to become an entry.', waitingCount),
+    gauge('waiting_commands', 'Commands queued for the next log entry.', waitingCount),
     gauge('waiting_bytes', 'Their bytes.', waitingBytes),
-    gauge('unanswered_bytes', 'Bytes of commands in the log whose callers wait.', appendedBytes),
+    gauge('unanswered_bytes', 'Bytes of appended commands that are not yet answered.', appendedBytes),
     gauge('uncommitted_bytes', 'Bytes of the log that are not known to be committed.', uncommitted),
   ]
 }
@@ -137,7 +137,7 @@ function conditionFamilies({ storage, broker, scrub }: MemberFacts): readonly Fa
     gauge('in_doubt', 'Whether this member may lack what it acknowledged: its vote counts less.', inDoubt),
     counter('damaged_records_total', 'Records that were found damaged on the disk.', found),
     counter('repaired_records_total', 'Repairs of damaged records from other members.', repaired),
-    gauge('open_records', 'Damaged records that no other member could give so far.', open),
+    gauge('open_records', 'Damaged records that no other member could supply yet.', open),
     counter('table_rebuilds_total', 'Rebuilds of damaged or missing tables.', storage.rebuilds.tableCount),
     counter('index_rebuilds_total', 'Rebuilds of a damaged message index.', storage.rebuilds.indexCount),
     gauge(
@@ -145,8 +145,8 @@ function conditionFamilies({ storage, broker, scrub }: MemberFacts): readonly Fa
       'The entry of the checkpoint of the tables, 0 without one.',
       broker.ledger.kept.checkpoint.index,
     ),
-    counter('scrub_passes_total', 'Whole readings of the log in the background.', scrub.passes),
-    gauge('scrubbed_bytes', 'How far the present reading of the log is.', scrub.bytes),
+    counter('scrub_passes_total', 'Completed background scrubs of the log.', scrub.passes),
+    gauge('scrubbed_bytes', 'Progress of the current log scrub.', scrub.bytes),
   ]
 }
 
@@ -178,25 +178,29 @@ function timeFamilies({ broker, clock }: MemberFacts): readonly Family[] {
   return [
     gauge('clocks_agree', 'Whether the clocks of a majority of the members agree.', agreed ? 1 : 0),
     gauge('clock_offset_milliseconds', "This member's clock minus the majority's time.", offsetMs),
-    gauge('clock_off', "Whether this member's clock is not followed.", isOff ? 1 : 0),
-    gauge('log_time_behind_milliseconds', 'How far log time is behind the time. 0 but on a leader.', behind),
+    gauge('clock_off', "Whether this member's clock is ignored.", isOff ? 1 : 0),
+    gauge(
+      'log_time_behind_milliseconds',
+      'How far log time lags the current time. 0 except on a leader.',
+      behind,
+    ),
     gauge(
       'log_time_skew_milliseconds',
       "Log time minus the majority's time. On a leader only.",
       broker.time.skewMs,
     ),
     counter('log_time_set_back_milliseconds_total', 'How far log time was set back.', machine.setBackMs),
-    gauge('transactions_open', 'Transactions that nobody has ended, parked ones too.', transactions.open),
-    gauge('transactions_parked', 'Those that were checked as often as they may be.', transactions.parked),
-    gauge('transactions_open_bytes', 'The bytes of their half messages.', transactions.bytes),
-    gauge('timers_pending', 'Delayed messages that wait for their time.', machine.timers.count),
-    gauge('timers_pending_bytes', 'Their bytes in the log.', machine.timers.bytes),
-    counter('timers_fired_total', 'Delayed messages that came, on this leader.', timerMetrics.fired.value),
-    counter('timers_recalled_total', 'Delayed messages that were taken back.', timerMetrics.recalled.value),
+    gauge('transactions_open', 'Open transactions, including parked ones.', transactions.open),
+    gauge('transactions_parked', 'Open transactions that reached the check limit.', transactions.parked),
+    gauge('transactions_open_bytes', 'Bytes of the half messages of open transactions.', transactions.bytes),
+    gauge('timers_pending', 'Delayed messages that are not yet delivered.', machine.timers.count),
+    gauge('timers_pending_bytes', 'Log bytes of pending delayed messages.', machine.timers.bytes),
+    counter('timers_fired_total', 'Delayed messages that this leader released.', timerMetrics.fired.value),
+    counter('timers_recalled_total', 'Delayed messages that were recalled.', timerMetrics.recalled.value),
     {
       type: 'histogram',
       name: `${PREFIX}timer_lateness_milliseconds`,
-      help: 'From the due time of a delayed message to its place in a queue.',
+      help: 'Time from when a delayed message is due until it is enqueued.',
       samples: [{ value: timerMetrics.latenessMs }],
     },
   ]
@@ -205,9 +209,9 @@ function timeFamilies({ broker, clock }: MemberFacts): readonly Family[] {
 function repeatFamilies({ broker }: MemberFacts): readonly Family[] {
   const { ids, reachMs, conflicts } = broker.machine.dedupeWindow()
   return [
-    gauge('dedupe_window_milliseconds', 'How far back messages that are sent again are known.', reachMs),
-    gauge('dedupe_messages', 'Messages that are remembered for it.', ids),
-    counter('dedupe_conflicts_total', 'Messages with the id of another one and another body.', conflicts),
+    gauge('dedupe_window_milliseconds', 'The time span of the deduplication window.', reachMs),
+    gauge('dedupe_messages', 'Messages in the deduplication window.', ids),
+    counter('dedupe_conflicts_total', 'Messages that reused a message id with a different body.', conflicts),
   ]
 }
 
@@ -215,19 +219,15 @@ function consumeFamilies({ broker }: MemberFacts): readonly Family[] {
   const passed = broker.queueReads.passedMessages
   const losses = broker.machine.losses().get(ALL_GROUPS) ?? NO_LOSSES
   return [
-    gauge(
-      'in_flight_messages',
-      'Messages with consumers or waiting for a retry.',
-      broker.machine.inFlightInAll,
-    ),
+    gauge('in_flight_messages', 'Messages in flight or waiting for a retry.', broker.machine.inFlightInAll),
     gauge(
       'missed_messages',
-      'Messages that retention took before groups were given them.',
+      'Messages that retention deleted before delivery to a group.',
       broker.machine.missedInAll,
     ),
     counter(
       'given_up_messages_total',
-      'Messages in flight or parked that retention had no room to move up.',
+      'Messages in flight or parked that retention had no space to relocate.',
       broker.retention.givenUp,
     ),
     counter(
@@ -252,20 +252,24 @@ function consumeFamilies({ broker }: MemberFacts): readonly Family[] {
     ),
     counter(
       'expired_messages_total',
-      'Messages whose time to live was over before a receiver got them.',
+      'Messages whose time to live expired before delivery.',
       broker.receivers.expired,
     ),
-    counter('pulls_passed_messages_total', 'Messages that pulls asked for and retention had taken.', passed),
+    counter(
+      'pulls_passed_messages_total',
+      'Messages that pulls requested after retention deleted them.',
+      passed,
+    ),
   ]
 }
 
 function processGauges({ broker, clock, startedMono, indexBehind }: MemberFacts): readonly Family[] {
   const { freeBytes, totalBytes } = broker.diskGuard.space
   return [
-    gauge('index_behind_messages', 'Messages that the message index lacks yet.', indexBehind()),
-    gauge('disk_free_bytes', 'What is free on the disk of the data folder.', freeBytes),
-    gauge('disk_total_bytes', 'The size of the disk of the data folder.', totalBytes),
-    gauge('uptime_seconds', 'How long this process serves.', (clock.mono() - startedMono) / 1000),
+    gauge('index_behind_messages', 'Messages that are not yet in the message index.', indexBehind()),
+    gauge('disk_free_bytes', 'Free space on the disk of the data directory.', freeBytes),
+    gauge('disk_total_bytes', 'The size of the disk of the data directory.', totalBytes),
+    gauge('uptime_seconds', 'Uptime of this process.', (clock.mono() - startedMono) / 1000),
     {
       type: 'gauge',
       name: 'process_resident_memory_bytes',

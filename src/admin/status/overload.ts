@@ -62,7 +62,7 @@ export class Overload {
     const { descriptorLimit } = connections
     return [
       gauge('client_connections', 'Open client connections.', connections.count),
-      gauge('client_connections_max', 'Client connections that are accepted at most.', connections.max),
+      gauge('client_connections_max', 'The limit of client connections.', connections.max),
       gauge(
         'descriptors_max',
         'The open file limit of the process; 0 without one.',
@@ -75,7 +75,11 @@ export class Overload {
         metrics: this.metricsRefusals,
       }),
       gauge('client_memory_bytes', 'Bytes held for client calls, inbound and outbound.', budget.usedBytes),
-      gauge('client_memory_max_bytes', 'The budget for them: clients.memoryBytes.', budget.limitBytes),
+      gauge(
+        'client_memory_max_bytes',
+        'The memory budget for client calls: clients.memoryBytes.',
+        budget.limitBytes,
+      ),
       gauge('client_memory_waiting_reads', 'Log reads that wait for the budget.', budget.waitingReads),
       counter('client_memory_rejections_total', 'Calls that the budget ended.', 'reason', {
         refused: budget.refused,

@@ -123,7 +123,7 @@ export class CatalogAdmin {
     const type = messageType === 0 ? MESSAGE_TYPE_NORMAL : messageType
     if (!isTopicType(type)) throw new BrokerError('BAD_REQUEST', `there is no topic type ${type}`)
     if (type === MESSAGE_TYPE_LITE && this.#view.level < LITE_LEVEL) {
-      const text = 'topics of type LITE can be made once all members run a version that knows them'
+      const text = 'topics of type LITE can be created once all members run a version that supports them'
       throw new BrokerError('NOT_IMPLEMENTED', text)
     }
     // The queues of a topic of type LITE hold nothing: each lite topic has its own.

@@ -87,7 +87,7 @@ export class ClassicOffsets {
 
   async commit({ requestKey, group: name, offset, ...queueName }: CommitRequest): Promise<void> {
     if (!Number.isSafeInteger(offset) || offset < 0) {
-      throw new BrokerError('ILLEGAL_OFFSET', `an offset is a whole number from 0 on, not ${offset}`)
+      throw new BrokerError('ILLEGAL_OFFSET', `an offset must be a non-negative integer, not ${offset}`)
     }
     const queue = await this.#queue(queueName)
     const group = await this.#admit(name)

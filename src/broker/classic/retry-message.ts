@@ -15,7 +15,7 @@ export function reconsumeTimesOf(stored: Uint8Array): number {
 /** A copy with this count. Throws DATA_DAMAGED if `stored` is not a message. */
 export function retryMessage(stored: Uint8Array, reconsumeTimes: number): Uint8Array {
   const header = readStoredHeader(stored)
-  if (header === undefined) throw new BrokerError('DATA_DAMAGED', 'the bytes to send back are no message')
+  if (header === undefined) throw new BrokerError('DATA_DAMAGED', 'the message to send back is malformed')
   const rest = stored.subarray(header.headerBytes)
   const copy = new Uint8Array(TYPED_HEADER_BYTES + rest.byteLength)
   writeStoredHeader(copy, { ...header, messageType: MESSAGE_TYPE_NORMAL, value: reconsumeTimes, hash: 0n })

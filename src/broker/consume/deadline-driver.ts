@@ -47,7 +47,7 @@ export class DeadlineDriver {
 
   constructor(options: DeadlineDriverOptions) {
     this.#options = options
-    this.health = new JobHealth('deadlines', 'deadlines could not be worked off', {
+    this.health = new JobHealth('deadlines', 'could not process expired deadlines', {
       ...options,
       isStopped: () => !this.#running,
     })

@@ -254,7 +254,10 @@ export class QueueReads implements OffsetOperations {
     if (offset >= minOffset) return offset
     this.#passedMessages += minOffset - offset
     const facts = { group, topic, queueId, offset, minOffset }
-    this.#options.logger.warn(facts, 'pull goes on at the minimum: retention has taken what it asked for')
+    this.#options.logger.warn(
+      facts,
+      'pull continues at the minimum offset: retention deleted the requested messages',
+    )
     return minOffset
   }
 }

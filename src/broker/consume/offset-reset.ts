@@ -76,7 +76,7 @@ export class OffsetReset {
     const queue = this.#options.view.queue(number)
     if (queue === undefined) throw new BrokerError('TOPIC_NOT_FOUND', 'the topic was deleted meanwhile')
     if (!Number.isSafeInteger(value) || value < 0) {
-      throw new BrokerError('BAD_REQUEST', 'an offset or a time is a whole number from 0 on')
+      throw new BrokerError('BAD_REQUEST', 'an offset or a time must be a non-negative integer')
     }
     switch (to) {
       case 'earliest':
@@ -111,7 +111,7 @@ function queuesOf(
     )
   }
   if (group.fifo && topic.queues.length > 1 && view.liteTopicOf(queue) === undefined) {
-    throw new BrokerError('BAD_REQUEST', `group "${group.name}" reads in order: reset all queues together`)
+    throw new BrokerError('BAD_REQUEST', `group "${group.name}" is FIFO: reset all queues together`)
   }
   return [queue]
 }

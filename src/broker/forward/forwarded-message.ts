@@ -20,7 +20,7 @@ const NAME_FIELD = 2
 /** Returns a copy, with its header. Throws DATA_DAMAGED if `stored` is not a message. */
 export function forwardedMessage(stored: Uint8Array, to: TopicView, now: Millis): Uint8Array {
   const header = readStoredHeader(stored)
-  if (header === undefined) throw new BrokerError('DATA_DAMAGED', 'the log holds bytes that are no message')
+  if (header === undefined) throw new BrokerError('DATA_DAMAGED', 'the log contains a malformed message')
   const raw = stored.subarray(header.headerBytes, header.headerBytes + header.rawLength)
   const [start, end] = topicField(raw)
   const name = new WireWriter().bytes(NAME_FIELD, utf8(to.name)).done()
@@ -54,7 +54,7 @@ function topicField(raw: Uint8Array): readonly [start: number, end: number] {
     while (reader.next()) if (reader.field === TOPIC_FIELD) return [reader.fieldStart, reader.valueEnd]
   } catch (error) {
     if (!(error instanceof WireError)) throw error
-    throw new BrokerError('DATA_DAMAGED', `the log holds bytes that are no message: ${error.message}`)
+    throw new BrokerError('DATA_DAMAGED', `the log contains a malformed message: ${error.message}`)
   }
   return [0, 0]
 }

@@ -39,7 +39,7 @@ export class LiteCleanup {
     this.#options = options
     const { clock, logger } = options
     const round = (): Promise<void> => this.#round()
-    const phrase = 'lite topics could not be looked after'
+    const phrase = 'lite topic cleanup failed'
     this.#rounds = new LeaderJob({
       name: 'lite_topics',
       everyMs: LITE_CHECK_MS,

@@ -66,7 +66,7 @@ export class LiteOperations {
       const result = await store()
       if (result !== undefined) return result
     }
-    throw new BrokerError('BUSY', 'lite topics end faster than they can be used')
+    throw new BrokerError('BUSY', 'lite topics are being deleted faster than they can be used')
   }
 
   /**
@@ -132,7 +132,7 @@ export class LiteOperations {
     const [queue] = queues
     const view = queue === undefined ? undefined : this.#options.view.queue(queue)
     if (view === undefined) return null
-    if (queues.length > 1) throw new BrokerError('BAD_REQUEST', 'a start by time is for one lite topic')
+    if (queues.length > 1) throw new BrokerError('BAD_REQUEST', 'a start time applies to only one lite topic')
     return { from: 'offset', value: await offsetByTime(this.#options.reader, view, millis(start.time)) }
   }
 

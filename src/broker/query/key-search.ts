@@ -63,7 +63,7 @@ export class KeySearch {
         if (signal.aborted)
           throw new BrokerError(
             'BUSY',
-            'too many messages have this key to look at all in time; browse by time',
+            'too many messages have this key to search them in time; browse by time',
           )
         await this.#look(place)
         if (this.#newest.length === this.#options.messagesMax) beyondEnough++

@@ -80,7 +80,7 @@ export class MessageIndex {
     this.#options = options
     this.health = new JobHealth(
       'message_index',
-      'the message index could not go on with a queue or its runs',
+      'the message index could not process a queue or its runs',
       options,
     )
     this.#rows = rows

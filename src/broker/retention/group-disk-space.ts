@@ -71,7 +71,7 @@ export class GroupDiskSpace {
   /** The error for a command that must not enter the log now; otherwise `null`. */
   refusalOf(command: { readonly chunks: readonly Uint8Array[] }): BrokerError | null {
     if (!this.#isAtEnd || freesSpace(command)) return null
-    return new BrokerError('DISK_FULL', `${this.#refusal}; what is left is kept for retention`)
+    return new BrokerError('DISK_FULL', `${this.#refusal}; the remaining space is reserved for retention`)
   }
 
   /** The members that currently get no entries. Never includes the leader. */

@@ -122,7 +122,7 @@ export class QueueTrimmer {
     for (const [place, missed] of this.#missed(queues)) {
       const messages = missed - (before.get(place) ?? 0)
       if (messages > 0)
-        this.#logger.warn({ place, messages }, 'retention took messages that a group had not got')
+        this.#logger.warn({ place, messages }, 'retention deleted messages that a group had not received')
     }
   }
 

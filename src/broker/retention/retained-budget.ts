@@ -57,7 +57,7 @@ export class RetainedBudget {
     const reservedBytes = Math.min(movedBytes, bytesMax / 4)
     const kept = timers.bytes + transactionCounts.bytes + reservedBytes + keptByPart
     if (kept + this.#bytes + bytes <= bytesMax) return
-    const text = `delayed messages, open transactions, entries of ledgers and what else is kept would take more than half of the retention size, ${bytesMax} bytes`
+    const text = `delayed messages, open transactions, ledger entries and other retained data would take more than half of the retention size, ${bytesMax} bytes`
     throw new BrokerError('LIMIT_REACHED', text)
   }
 }

@@ -75,7 +75,7 @@ export class Retention {
         this.#logLosses(before)
       }
     }
-    const phrase = 'retention could not go on'
+    const phrase = 'retention failed'
     this.#rounds = new LeaderJob({
       name: 'retention',
       everyMs: RETENTION_CHECK_MS,
@@ -145,7 +145,8 @@ export class Retention {
       await proposeUntilFinished(log, { type: 'floor', rising: target, position: target })
       this.#sayGivenUp(left)
       const messages = view.missedInAll - missed
-      if (messages > 0) logger.warn({ messages }, 'retention took messages that waited behind others')
+      if (messages > 0)
+        logger.warn({ messages }, 'retention deleted messages that were blocked by earlier ones')
       logger.info({ floor: target, movedBytes: view.movedBytes }, 'retention floor moved')
       passed()
     }
@@ -197,7 +198,8 @@ export class Retention {
   #sayLeft(since: Millis): void {
     const { view, logger } = this.#options
     const messages = [...view.stranded()].length - [...view.stranded(since)].length
-    if (messages > 0) logger.warn({ messages }, 'retention takes messages that no consumer came for again')
+    if (messages > 0)
+      logger.warn({ messages }, 'retention deletes unacknowledged messages that no consumer received again')
   }
 
   /** Moves ledger entries up. False if some remain below `target`; the next round then continues. */

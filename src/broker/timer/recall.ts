@@ -88,7 +88,7 @@ export class MessageRecall {
 
 function requireTopic(topic: TopicView, topicId: number): void {
   if (topic.id === topicId) return
-  throw new BrokerError('ILLEGAL_OPERATION', `the recall handle is not one of topic ${topic.name}`)
+  throw new BrokerError('ILLEGAL_OPERATION', `the recall handle does not belong to topic ${topic.name}`)
 }
 
 /** Whether any of the stored messages is delayed and due in `(afterMs, lastMs]`. */

@@ -49,7 +49,7 @@ export class TimerDriver {
 
   constructor(options: TimerDriverOptions) {
     this.#options = options
-    this.health = new JobHealth('timers', 'timers could not be worked off', {
+    this.health = new JobHealth('timers', 'could not process due timers', {
       ...options,
       isStopped: () => !this.#running,
     })

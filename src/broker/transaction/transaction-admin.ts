@@ -131,7 +131,7 @@ export class TransactionAdmin {
 
 function idOf(text: string): TransactionId {
   const id = parseTransactionId(text)
-  if (id === undefined) throw new BrokerError('INVALID_TRANSACTION_ID', `"${text}" is no transaction id`)
+  if (id === undefined) throw new BrokerError('INVALID_TRANSACTION_ID', `"${text}" is not a transaction id`)
   return id
 }
 

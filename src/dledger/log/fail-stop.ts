@@ -32,7 +32,7 @@ export class FailStop {
    */
   fail(doing: string, cause: unknown): Error {
     if (cause instanceof InvariantError) return cause
-    const message = `${this.#what} stopped for good because ${doing} failed: ${messageOf(cause)}`
+    const message = `${this.#what} stopped permanently because ${doing} failed: ${messageOf(cause)}`
     const error = new BrokerError('STORAGE_FAILED', message, { outcome: 'unknown', cause })
     if (this.#failure === undefined) {
       this.#failure = error

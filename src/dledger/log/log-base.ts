@@ -87,7 +87,7 @@ export async function readLogBase(disk: Disk): Promise<LogBase> {
   }
   throw new BrokerError(
     'DATA_DAMAGED',
-    `The file ${LOG_BASE_PATH}, which tells where the log begins, is damaged.`,
+    `The file ${LOG_BASE_PATH}, which records the start of the log, is damaged.`,
   )
 }
 

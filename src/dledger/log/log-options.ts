@@ -69,7 +69,7 @@ export function checkSegmentBytes(made: number, wanted: number): void {
 /** Throws DATA_DAMAGED if the log starts after the tables' applied index, so that the entries in between are lost. */
 export function checkReach(base: LogBase, appliedIndex: LogIndex | undefined): void {
   if (appliedIndex === undefined || appliedIndex >= base.index) return
-  const message = `The log begins behind entry ${base.index} but the tables know only entry ${appliedIndex}: they are lost or an older copy.`
+  const message = `The log begins after entry ${base.index} but the tables know only entry ${appliedIndex}: they are lost or an older copy.`
   throw new BrokerError('DATA_DAMAGED', message)
 }
 
@@ -79,5 +79,5 @@ export async function refuseExisting(disk: Disk): Promise<void> {
   await disk.syncFolder('.')
   const names = await disk.list(LOG_FOLDER)
   if (names.every((name) => segmentStartOf(name) === undefined)) return
-  throw new BrokerError('FOLDER_REFUSED', 'The data folder holds a log already, but no identity.')
+  throw new BrokerError('FOLDER_REFUSED', 'The data directory already holds a log, but no identity.')
 }

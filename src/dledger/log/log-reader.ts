@@ -227,7 +227,7 @@ export class LogReader {
     const bytes = await readFully(run.file, into, offset)
     if (bytes.byteLength === run.size) return
     const name = segmentPath(run.position - offset)
-    const message = `${name} ends before offset ${offset + run.size}, where records stood.`
+    const message = `${name} ends before offset ${offset + run.size}, where records are expected.`
     throw new BrokerError('DATA_DAMAGED', message)
   }
 
@@ -242,13 +242,13 @@ export class LogReader {
       const reason = check.type === 'bad' ? check.reason : 'it is not the record that was written'
       const offset = wanted.position % this.#segmentBytes
       const where = `${segmentPath(wanted.position - offset)} is damaged at offset ${offset}`
-      throw new BrokerError('DATA_DAMAGED', `${where}, where index ${wanted.index} stands: ${reason}.`)
+      throw new BrokerError('DATA_DAMAGED', `${where}, in the record of index ${wanted.index}: ${reason}.`)
     }
   }
 }
 
 function cutMeanwhile(cause: unknown): BrokerError {
-  return new BrokerError('CANCELLED', 'The log was cut while it was read.', { cause })
+  return new BrokerError('CANCELLED', 'The log was truncated during the read.', { cause })
 }
 
 /** Whether an error indicates corrupt or unreadable data on disk. */

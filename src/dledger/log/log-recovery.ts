@@ -121,7 +121,7 @@ class Recovery {
         break
       }
       if ((await this.#repair(fault)) === 'filled') continue
-      await this.#cut(fault, 'damaged log cut where the committed log is another one')
+      await this.#cut(fault, 'damaged log truncated where it diverges from the committed log')
       break
     }
     await this.#files.truncate(this.#index.end)
@@ -155,7 +155,7 @@ class Recovery {
     if (segment < this.#files.count - 1) return 'a later segment follows'
     const size = (await this.#files.at(position)?.size()) ?? 0
     const behind = size - (position % shape.segmentBytes)
-    if (behind > shape.writeBytesMax) return `the ${behind} bytes behind it are more than one write`
+    if (behind > shape.writeBytesMax) return `the ${behind} bytes after it are more than one write`
     return undefined
   }
 
@@ -165,7 +165,7 @@ class Recovery {
     const facts = { ...this.#factsOf(fault), damage }
     if (repair === undefined || repair.source.peers.length === 0) {
       const { file, offset, index, reason } = facts
-      const what = `${file} is damaged at offset ${offset}, where index ${index} should stand: ${reason}`
+      const what = `${file} is damaged at offset ${offset}, where index ${index} is expected: ${reason}`
       throw new BrokerError('DATA_DAMAGED', `${what}; ${damage}.`)
     }
     logger.warn(facts, 'record damaged')

@@ -109,7 +109,7 @@ export class LogScan {
         continue
       }
       if (window.end >= offset + Math.min(check.needed, size - offset)) {
-        return { position: at, reason: 'it is not whole', isUnfinished: true }
+        return { position: at, reason: 'it is incomplete', isUnfinished: true }
       }
       const failure = await window.fill(offset, check.needed)
       if (failure !== undefined) return { position: at, reason: failure }
@@ -137,7 +137,7 @@ export class LogScan {
     if (check.type !== 'ok') return check
     const { length } = check.header
     if (length > segmentBytes || placeRecord(index.end, length, segmentBytes) !== position) {
-      return { type: 'bad', reason: 'it does not stand where the layout puts it' }
+      return { type: 'bad', reason: 'it is at the wrong position for the log layout' }
     }
     return check
   }

@@ -159,5 +159,5 @@ function deleted(index: number): BrokerError {
 
 function damaged(start: number, offset: number, index: number, reason: string): BrokerError {
   const where = `${segmentPath(start)} is damaged at offset ${offset}`
-  return new BrokerError('DATA_DAMAGED', `${where}, where index ${index} stands: ${reason}.`)
+  return new BrokerError('DATA_DAMAGED', `${where}, in the record of index ${index}: ${reason}.`)
 }

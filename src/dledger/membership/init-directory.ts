@@ -24,7 +24,7 @@ export async function initDirectory(member: NewMember): Promise<void> {
   if ((await disk.list('.')).includes(IDENTITY_PATH)) {
     throw new BrokerError(
       'FOLDER_REFUSED',
-      'The data folder holds a member already; it is initialized only once.',
+      'The data directory already holds a member; it is initialized only once.',
     )
   }
   await (await MetaStore.open(disk, { create: true }, logger)).close()

@@ -81,7 +81,7 @@ export class PeerAdmission {
   #levelFault({ fromId, level }: PeerGreeting): Verdict | null {
     const used = this.#groupLevel()
     if (level >= used) return null
-    const reason = `Member ${fromId} runs a program that knows formats up to level ${level}, and this group uses level ${used}: run a newer version there`
+    const reason = `Member ${fromId} runs a version that supports formats up to level ${level}, and this group uses level ${used}: run a newer version there`
     return { accepted: false, reason, folderRefused: false }
   }
 
@@ -91,7 +91,7 @@ export class PeerAdmission {
       return { accepted: false, reason: `Member ${id} does not belong to this group`, folderRefused: false }
     }
     if (standing === 'removed') {
-      const reason = `Member ${id} was removed from this group. Stop it for good; its machine may come back as a new member under a new id with an empty data folder`
+      const reason = `Member ${id} was removed from this group. Stop it permanently; its machine may come back as a new member under a new id with an empty data folder`
       return { accepted: false, reason, folderRefused: true }
     }
     const folder = this.#members.reach.find((member) => member.id === id)?.folderId ?? ''

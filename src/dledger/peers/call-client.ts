@@ -39,12 +39,12 @@ export class CallClient {
     const { signal } = options
     if (signal?.aborted === true) return Promise.reject(cancelled('none'))
     if (this.#waiting.size >= REQUESTS_WAITING_MAX) {
-      return Promise.reject(new BrokerError('BUSY', 'too many calls wait for this member'))
+      return Promise.reject(new BrokerError('BUSY', 'too many calls to this member are pending'))
     }
     const number = this.#nextNumber()
     const chunks = [callHead(number, kind), ...body]
     if (!this.#connection.send(FrameKind.call, chunks, chunks.length)) {
-      return Promise.reject(new BrokerError('BUSY', 'too many bytes wait for this member'))
+      return Promise.reject(new BrokerError('BUSY', 'too many bytes are queued for this member'))
     }
     return new Promise((resolve, reject) => {
       const onAbort = (): void => this.#aborted(number, options.lingerMs ?? 0)
@@ -67,7 +67,7 @@ export class CallClient {
     } else if (kind === FrameKind.callError) {
       const { number, error } = readError(body)
       this.#take(number)?.reject(error)
-    } else throw new FrameError(`frame kind ${kind} may not come on a connection for calls`)
+    } else throw new FrameError(`frame kind ${kind} is not allowed on a call connection`)
   }
 
   /** Rejects all pending calls of this kind with `NO_LEADER` and an unknown outcome. */

@@ -40,7 +40,7 @@ export class CallServer {
   frame(kind: number, body: Uint8Array): void {
     if (kind === FrameKind.call) this.#start(body)
     else if (kind === FrameKind.callCancel) this.#giveUp(readCancel(body))
-    else throw new FrameError(`frame kind ${kind} may not come on a connection for calls`)
+    else throw new FrameError(`frame kind ${kind} is not allowed on a call connection`)
   }
 
   /** Cancels all calls without replying, because the connection has ended. */
@@ -53,7 +53,10 @@ export class CallServer {
     const { number, kind, request } = readCall(body)
     if (this.#running.has(number)) throw new FrameError('two calls have the same number')
     if (this.#count >= REQUESTS_WAITING_MAX || this.#bytes + body.byteLength > CALL_BYTES_RUNNING_MAX) {
-      this.#answerError(number, new BrokerError('BUSY', 'the member works on too many calls of this one'))
+      this.#answerError(
+        number,
+        new BrokerError('BUSY', 'the member has too many calls in progress from this peer'),
+      )
       return
     }
     const aborter = new Aborter()

@@ -135,7 +135,7 @@ export class ClusterChannel {
   /** For the listener: takes over a connection whose greeting was accepted. */
   accepted(connection: Connection, hello: Hello): void {
     const handlers = this.#handlers
-    if (handlers === undefined || this.#isClosed) return connection.end('local', 'the transport closes')
+    if (handlers === undefined || this.#isClosed) return connection.end('local', 'the transport is closing')
     const origin = originOf(hello)
     const others = this.inbound.filter((other) => this.#inbound.get(other)?.name === origin.name)
     if (others.length >= GROUP_CONNECTIONS_MAX)
@@ -167,8 +167,8 @@ export class ClusterChannel {
     this.#isClosed = true
     const { dialers } = this
     this.#outbound.clear()
-    for (const dialer of dialers) dialer.stop('the transport closes')
-    for (const connection of this.inbound) connection.end('local', 'the transport closes')
+    for (const dialer of dialers) dialer.stop('the transport is closing')
+    for (const connection of this.inbound) connection.end('local', 'the transport is closing')
   }
 
   #optionsToward({ name, clusterId }: GroupIdentity): PeerTransportOptions {

@@ -160,7 +160,7 @@ export class Connection {
     if (this.#heard || this.#paused) this.#silentTicks = 0
     else if (judge) this.#silentTicks++
     this.#heard = false
-    if (this.#silentTicks >= TICKS_PER_SILENCE) this.end('silent', 'nothing was heard for too long')
+    if (this.#silentTicks >= TICKS_PER_SILENCE) this.end('silent', 'the connection timed out without traffic')
   }
 
   /** Ends the connection immediately and discards the queue. Notifies the owner unless it had already ended. */

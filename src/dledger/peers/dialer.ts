@@ -219,7 +219,7 @@ export class Dialer {
   }
 
   #answered(connection: Connection, kind: number, body: Uint8Array): void {
-    if (kind !== FrameKind.helloReply) throw new FrameError('the first frame is no answer to the greeting')
+    if (kind !== FrameKind.helloReply) throw new FrameError('the first frame is not a handshake reply')
     const reply = decodeHelloReply(body)
     if (!reply.accepted && connection.isTls && reply.reason.startsWith(CERTIFICATE_REFUSED)) {
       const fault = reply.reason.slice(CERTIFICATE_REFUSED.length)
@@ -233,7 +233,7 @@ export class Dialer {
     }
     connection.handTo({
       frame: () => {
-        throw new FrameError('a frame came that nobody asked for')
+        throw new FrameError('received an unexpected frame')
       },
       ended: (ending, reason) => this.#ended(ending, reason),
     })
@@ -258,7 +258,7 @@ export class Dialer {
     this.#trusted = this.#address
     this.#reachability?.connected(addressText(this.#address))
     let frame: (kind: number, body: Uint8Array) => void = () => {
-      throw new FrameError('a Raft message came on a connection that carries them the other way')
+      throw new FrameError('received a Raft message on an outbound connection')
     }
     if (this.#channel === 'call' || this.#channel === 'bulk') {
       const { clusterId, group, ownId } = this.#options

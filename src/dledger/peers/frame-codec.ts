@@ -158,7 +158,7 @@ export class FrameParser {
   }
 
   #readHeader(bytes: Uint8Array, at: number): void {
-    if (readUint16(bytes, at) !== MAGIC) throw new FrameError('this is not the protocol of the peers')
+    if (readUint16(bytes, at) !== MAGIC) throw new FrameError('this is not the peer protocol')
     const version = bytes[at + 2]
     if (version !== FRAME_VERSION) throw new FrameError(`frame version ${version} is not known here`)
     if (readUint32(bytes, at + 20) !== crc32(bytes.subarray(at, at + 20))) {

@@ -88,7 +88,7 @@ export class Listener {
 
   /** Stops listening and closes the unaccepted sockets. Resolves once all incoming connections have closed. */
   async close(): Promise<void> {
-    this.dropStrangers('the transport closes')
+    this.dropStrangers('the transport is closing')
     await new Promise<void>((resolve) => void this.#server.close(() => resolve()))
   }
 
@@ -106,13 +106,13 @@ export class Listener {
   #cameIn(socket: Socket): void {
     const oldest = this.#strangers.values().next().value
     if (oldest !== undefined && this.#strangers.size >= STRANGERS_MAX) {
-      this.#drop(oldest, 'too many connections have not greeted')
+      this.#drop(oldest, 'too many connections are awaiting a handshake')
       this.#options.onCrowded?.()
     }
     const stranger: Stranger = { socket, serial: ++this.#serial, connection: null }
     this.#strangers.add(stranger)
     const cancelTimer = this.#options.clock.timer(GREETING_MS, () => {
-      if (this.#strangers.has(stranger)) this.#drop(stranger, 'no greeting came in time')
+      if (this.#strangers.has(stranger)) this.#drop(stranger, 'the handshake timed out')
     })
     socket.on('error', () => socket.destroy())
     socket.once('close', () => {
@@ -179,10 +179,10 @@ export class Listener {
   }
 
   #readHello(connection: Connection, kind: number, body: Uint8Array, link: number): Hello {
-    if (kind !== FrameKind.hello) throw new FrameError('the first frame is no greeting')
+    if (kind !== FrameKind.hello) throw new FrameError('the first frame is not a handshake')
     const hello = decodeHello(body)
     if (link !== linkHash(hello.clusterId, hello.group, hello.fromId, hello.toId)) {
-      throw new FrameError('a greeting is bound to others than it names')
+      throw new FrameError('the handshake does not match its frame header')
     }
     // The reply uses the link hash that the greeting claims, so that a refused peer can read the reason.
     connection.bindOut(linkHash(hello.clusterId, hello.group, hello.toId, hello.fromId))
@@ -213,7 +213,7 @@ export class Listener {
     }
     connection.handTo({
       frame: () => {
-        throw new FrameError('a frame came before the greeting was answered')
+        throw new FrameError('a frame arrived before the handshake completed')
       },
       ended: () => void this.#strangers.delete(stranger),
     })

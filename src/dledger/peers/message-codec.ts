@@ -167,7 +167,7 @@ function decoded(bytes: Uint8Array): WireMessage {
     case APPEND_REPLY:
       return decodeAppendReply(bytes)
     default:
-      throw new MessageError('a Raft message is of a kind that is not known here')
+      throw new MessageError('unknown Raft message kind')
   }
 }
 
@@ -183,7 +183,7 @@ function decodeAsk(bytes: Uint8Array): Omit<PreVote, 'type'> {
 function decodeAnswer(bytes: Uint8Array): Omit<VoteReply, 'type'> {
   const view = ofLength(bytes, ANSWER_BYTES)
   const said = view.getUint8(9)
-  if (said > 2) throw new MessageError('the answer of a Raft message is none that is known here')
+  if (said > 2) throw new MessageError('unknown reply type in a Raft message')
   const head = { term: term(getUint64(view, 1)), granted: said > 0 }
   return said === 2 ? { ...head, inDoubt: true } : head
 }
@@ -194,7 +194,7 @@ function decodeAppend(bytes: Uint8Array): AppendBytes {
   const count = view.getUint32(41)
   if (count > APPEND_ENTRIES_MAX) throw new MessageError('an append has too many records')
   if ((count === 0) !== (bytes.byteLength === APPEND_HEAD_BYTES)) {
-    throw new MessageError('an append has other records than it says')
+    throw new MessageError('the records of an append do not match its header')
   }
   return {
     type: 'append',

@@ -85,11 +85,11 @@ export class PeerTransport {
         const stays = peers.find((peer) => peer.id === id)
         if (stays !== undefined && dialer.isFor(stays)) continue
         dialers.delete(id)
-        dialer.stop(stays === undefined ? 'it is no member any more' : 'its address changed')
+        dialer.stop(stays === undefined ? 'it is no longer a member' : 'its address changed')
       }
       for (const peer of peers) if (!dialers.has(peer.id)) this.#dial(peer, channel)
       for (const [id, { connection }] of this.#inbound[channel]) {
-        if (!dialers.has(id) && !isWelcome(id)) connection.end('local', 'it is no member any more')
+        if (!dialers.has(id) && !isWelcome(id)) connection.end('local', 'it is no longer a member')
       }
     }
   }
@@ -121,8 +121,8 @@ export class PeerTransport {
     if (this.#closed) return
     this.#state = 'closed'
     this.#cancelTick()
-    for (const dialer of this.#allDialers()) dialer.stop('the transport closes')
-    for (const inbound of this.#allInbound()) inbound.connection.end('local', 'the transport closes')
+    for (const dialer of this.#allDialers()) dialer.stop('the transport is closing')
+    for (const inbound of this.#allInbound()) inbound.connection.end('local', 'the transport is closing')
     this.cluster.close()
     await this.#listener.close()
   }
@@ -247,7 +247,7 @@ export class PeerTransport {
     const older = places.get(peer)
     if (this.#closed || (older !== undefined && older.serial > serial)) {
       connection.handTo(NOBODY)
-      connection.end('local', 'a newer connection is there')
+      connection.end('local', 'a newer connection replaced it')
       return
     }
     older?.connection.end('replaced', 'the peer opened a newer connection')
@@ -263,7 +263,8 @@ export class PeerTransport {
   #raftUser(peer: NodeId, channel: PeerChannel): ConnectionUser {
     return {
       frame: (kind, body) => {
-        if (kind !== FrameKind.raft) throw new FrameError(`frame kind ${kind} may not come here`)
+        if (kind !== FrameKind.raft)
+          throw new FrameError(`frame kind ${kind} is not allowed on this connection`)
         this.#handlers.onRaft(peer, body)
       },
       ended: (ending, reason) => this.#inboundEnded(peer, channel, ending, reason),

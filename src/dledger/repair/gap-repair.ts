@@ -229,7 +229,7 @@ export class GapRepair {
 
 /** No peer remains that could have the missing records. The log is not truncated. */
 function noOthers(lastIndex: LogIndex): BrokerError {
-  const message = `The log is damaged behind index ${lastIndex}, and no other member belongs to the group.`
+  const message = `The log is damaged after index ${lastIndex}, and no other member belongs to the group.`
   return new BrokerError('DATA_DAMAGED', message)
 }
 

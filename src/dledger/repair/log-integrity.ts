@@ -33,7 +33,7 @@ export interface CaredLog {
 /** The source for a member without peers, whose corruption is detected but not repaired. */
 const NOBODY: LogSource = {
   peers: [],
-  fetch: () => Promise.reject(new BrokerError('NO_LEADER', 'this member has no others')),
+  fetch: () => Promise.reject(new BrokerError('NO_LEADER', 'this member has no peers')),
 }
 
 export class LogIntegrity {

@@ -42,7 +42,7 @@ export class CommitObserver {
   stepped({ configuration, commitIndex, losses }: Ready): void {
     this.slow.tick(() => this.#options.raft.status())
     for (const { peer, after } of losses) {
-      this.#options.logger.warn({ peer, after }, 'peer lost what its disk had confirmed')
+      this.#options.logger.warn({ peer, after }, 'peer lost entries that it had acknowledged as durable')
     }
     if (configuration !== null || this.#isChanging) this.#membersChanged(configuration !== null, commitIndex)
     if (!this.#isInDoubt || this.#options.raft.isInDoubt) return

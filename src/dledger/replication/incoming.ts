@@ -20,7 +20,7 @@ export function decodeIncoming(
   if (count > 0 && !hasRoom()) return null
   const accepted = log.acceptRecords(records, head.prevTerm)
   if (accepted.type === 'refused') return `an append: ${accepted.reason}`
-  if (accepted.records.length !== count) return 'an append holds another number of records than it says'
+  if (accepted.records.length !== count) return 'the record count of an append does not match its header'
   const entries = accepted.records.map((record) => ({
     index: record.index,
     term: record.term,

@@ -85,7 +85,7 @@ export class Proposals<Reply> {
     if (entry === undefined) return
     this.#appendedBytes -= bytesOf(entry.callers)
     if (entry.term !== term) {
-      reject(entry.callers, 'NOT_LEADER', 'another leader wrote this place of the log', 'none')
+      reject(entry.callers, 'NOT_LEADER', 'another leader overwrote this log entry', 'none')
       return
     }
     for (let i = 0; i < entry.callers.length; i++) {

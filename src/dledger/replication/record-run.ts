@@ -34,7 +34,7 @@ export function splitRecords(
   const records: LogRecord[] = []
   const first = parseHeader(bytes)
   if (bytes.byteLength === 0) return { type: 'ok', records }
-  if (first.type !== 'ok') return refused(0, first.type === 'bad' ? first.reason : 'it is not whole')
+  if (first.type !== 'ok') return refused(0, first.type === 'bad' ? first.reason : 'it is incomplete')
   const { header } = first
   let before = startOf(header.index)
   let at = 0
@@ -71,7 +71,7 @@ export function splitRecords(
 function reasonOf(
   check: { readonly type: 'torn' } | { readonly type: 'bad'; readonly reason: string },
 ): string {
-  return check.type === 'bad' ? check.reason : 'it is not whole'
+  return check.type === 'bad' ? check.reason : 'it is incomplete'
 }
 
 function refused(place: number, reason: string): Acceptance {

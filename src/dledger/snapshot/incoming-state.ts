@@ -143,7 +143,7 @@ export class IncomingState {
     const { log } = this
     const parsed = parseHeader(await log.readRecords(head.index, head.index, 0))
     const isEnd = parsed.type === 'ok' && parsed.header.headerCrc === head.chain
-    if (!isEnd || log.termOf(head.index) !== head.term) throw damaged('its log is another one')
+    if (!isEnd || log.termOf(head.index) !== head.term) throw damaged('its log does not match')
     const { index, digest } = await this.#options.examine(this.#rows.rows())
     if (index !== head.index || digest !== head.digest) {
       throw damaged(`its rows give ${digest} at ${index}, not ${head.digest} at ${head.index}`)
@@ -215,5 +215,5 @@ async function readHead(side: Disk): Promise<StateHead | null> {
 }
 
 function damaged(reason: string): BrokerError {
-  return new BrokerError('DATA_DAMAGED', `The state that was received is not whole: ${reason}.`)
+  return new BrokerError('DATA_DAMAGED', `The received snapshot is incomplete: ${reason}.`)
 }

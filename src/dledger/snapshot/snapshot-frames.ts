@@ -137,10 +137,10 @@ export class SnapshotEncoder {
 export async function* readSnapshot(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<SnapshotFrame> {
   const bytes = new ByteQueue(chunks)
   const start = new Reader(await bytes.take(START_BYTES))
-  if (start.uint32() !== SNAPSHOT_MAGIC) throw damaged('it does not start like one')
+  if (start.uint32() !== SNAPSHOT_MAGIC) throw damaged('its magic number is wrong')
   const version = start.uint32()
   if (version < 1 || version > VERSION) {
-    const message = `The saved group has format ${version}, this program knows formats up to ${VERSION}.`
+    const message = `The backup has format ${version}, but this version supports formats up to ${VERSION}.`
     throw new BrokerError('FOLDER_REFUSED', message)
   }
   let crc = 0
@@ -159,7 +159,7 @@ export async function* readSnapshot(chunks: AsyncIterable<Uint8Array>): AsyncGen
     }
     yield frame
   }
-  if (!(await bytes.isAtEnd())) throw damaged('something stands behind its end')
+  if (!(await bytes.isAtEnd())) throw damaged('it has trailing data')
 }
 
 function bodyOf(frame: SnapshotFrame): Uint8Array[] {
@@ -223,7 +223,7 @@ function readRows(reader: Reader): SnapshotRow[] {
 }
 
 function damaged(reason: string, cause?: unknown): BrokerError {
-  return new BrokerError('DATA_DAMAGED', `The file is no whole saved group: ${reason}.`, { cause })
+  return new BrokerError('DATA_DAMAGED', `The file is not a complete backup: ${reason}.`, { cause })
 }
 
 /** Takes exact numbers of bytes out of chunks of any size. */

@@ -75,7 +75,7 @@ export function decodeStateCall(bytes: Uint8Array): StateCall {
     return { type: 'offer', ...at, head: decodeHead(reader.take(reader.left)) }
   }
   if (kind === 3) return { type: 'wanted', needed: logIndex(reader.uint64()) }
-  if (kind !== 2) throw new BytesError('a call about a state is of no known kind')
+  if (kind !== 2) throw new BytesError('unknown kind of snapshot call')
   const at = { index: logIndex(reader.uint64()), bytesMax: reader.uint32() }
   if (reader.left === 0) return { type: 'rows', ...at, after: null }
   reader.skip(1)
@@ -101,6 +101,6 @@ export function decodeOfferAnswer(bytes: Uint8Array): OfferAnswer {
   const kind = reader.uint8()
   if (kind === 1) return { type: 'has', index: logIndex(reader.uint64()) }
   if (kind === 2) return { type: 'working' }
-  if (kind !== 3) throw new BytesError('an answer about a state is of no known kind')
+  if (kind !== 3) throw new BytesError('unknown kind of snapshot reply')
   return { type: 'refused', reason: utf8Text(reader.take(reader.uint16())) }
 }

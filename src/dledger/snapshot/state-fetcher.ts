@@ -69,7 +69,7 @@ async function takeState(options: StateFetcherOptions, needed: LogIndex): Promis
           needed,
           head,
         })
-        if (answer.type === 'refused') logger.warn({ reason: answer.reason }, 'a state cannot be received')
+        if (answer.type === 'refused') logger.warn({ reason: answer.reason }, 'cannot receive a snapshot')
       }
       if (isWhole) break
       await clock.sleep(ASK_EVERY_MS, signal)
@@ -86,7 +86,7 @@ async function takeState(options: StateFetcherOptions, needed: LogIndex): Promis
     }
     await receiver.commit()
     const kept = received.lastIndex - lastIndex
-    logger.info({ index: lastIndex, kept }, 'damaged log replaced by a state')
+    logger.info({ index: lastIndex, kept }, 'damaged log replaced by a snapshot')
   } finally {
     await receiver.close()
   }
@@ -102,7 +102,7 @@ async function firstOffer(
       return { peer, head: decodeHead(await link.call(peer, encodeStateCall({ type: 'wanted', needed }))) }
     } catch (error) {
       if (!(error instanceof BrokerError || error instanceof BytesError)) throw error
-      logger.debug({ peer, error: messageOf(error) }, 'no state was offered')
+      logger.debug({ peer, error: messageOf(error) }, 'no snapshot was offered')
     }
   }
   return undefined

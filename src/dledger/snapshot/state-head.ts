@@ -82,10 +82,10 @@ export function decodeHead(bytes: Uint8Array): StateHead {
   if (new Reader(bytes, end).uint32() !== crc32(bytes.subarray(0, end)))
     throw damaged('its checksum is wrong')
   const reader = new Reader(bytes.subarray(0, end))
-  if (reader.uint32() !== STATE_MAGIC) throw damaged('it does not start like one')
+  if (reader.uint32() !== STATE_MAGIC) throw damaged('its magic number is wrong')
   const version = reader.uint32()
   if (version !== VERSION) {
-    const message = `A state of format ${version} is offered, this program knows formats up to ${VERSION}.`
+    const message = `The offered snapshot has format ${version}, but this version supports formats up to ${VERSION}.`
     throw new BrokerError('FOLDER_REFUSED', message)
   }
   try {
@@ -102,5 +102,5 @@ export function decodeHead(bytes: Uint8Array): StateHead {
 }
 
 function damaged(reason: string, cause?: unknown): BrokerError {
-  return new BrokerError('DATA_DAMAGED', `The head of a state is damaged: ${reason}.`, { cause })
+  return new BrokerError('DATA_DAMAGED', `The snapshot header is damaged: ${reason}.`, { cause })
 }

@@ -71,7 +71,7 @@ async function replaceRows(disk: Disk, kv: Kv): Promise<void> {
   const file = await RowsFile.open(new SideFiles(disk))
   try {
     if (!file.isComplete)
-      throw new BrokerError('DATA_DAMAGED', 'The rows of the state that was taken are damaged.')
+      throw new BrokerError('DATA_DAMAGED', 'The rows of the received snapshot are damaged.')
     for await (const rows of kv.scan(ALL_ROWS_START, ALL_ROWS_END)) {
       await kv.batch(rows.map(([key]): KvWrite => ({ key, value: null })))
     }

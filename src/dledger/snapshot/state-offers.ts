@@ -51,17 +51,17 @@ export class StateOffers {
   /** Never rejects. */
   async #run(peer: NodeId, needed: LogIndex, term: Term): Promise<void> {
     const { logger, isNeeded, report, signal, clock } = this.#options
-    logger.info({ peer, index: needed }, 'peer needs a state')
+    logger.info({ peer, index: needed }, 'peer needs a snapshot')
     let refused: string | null = null
     while (!signal.aborted && isNeeded(peer, term)) {
       const answer = await this.#ask(peer, needed, term)
       if (answer?.type === 'has') {
-        logger.info({ peer, index: answer.index }, 'peer has a state')
+        logger.info({ peer, index: answer.index }, 'peer has the snapshot')
         return report(peer, answer.index, true)
       }
       if (answer?.type === 'refused' && answer.reason !== refused) {
         refused = answer.reason
-        logger.warn({ peer, reason: refused }, 'peer refuses a state')
+        logger.warn({ peer, reason: refused }, 'peer refuses a snapshot')
       }
       await clock.sleep(ASK_EVERY_MS, signal).catch(() => undefined)
       // The core probes the peer, and requests another offer if necessary.
@@ -78,7 +78,7 @@ export class StateOffers {
       return decodeOfferAnswer(await unlessAborted(call, signal))
     } catch (error) {
       if (!(error instanceof BrokerError || error instanceof BytesError)) throw error
-      logger.debug({ peer, error: messageOf(error) }, 'state was not offered')
+      logger.debug({ peer, error: messageOf(error) }, 'snapshot offer failed')
       return undefined
     }
   }

@@ -65,7 +65,7 @@ export class StateReceiver {
     const index = committedIndex()
     const refusal = index >= offer.needed ? null : await this.#refusal(offer.head)
     signal.throwIfAborted()
-    if (this.#isTaken) throw new BrokerError('CLOSED', 'this member is about to take a state')
+    if (this.#isTaken) throw new BrokerError('CLOSED', 'this member is about to install a snapshot')
     if (index >= offer.needed) {
       if (this.#running === null && this.#mayHoldOld) this.#start(() => this.#discard())
       return { type: 'has', index }
@@ -137,7 +137,7 @@ export class StateReceiver {
     await this.#fetchRows(incoming, head)
     await this.#fetchLog(incoming, head)
     await incoming.seal()
-    logger.info({ index, end }, 'state is whole')
+    logger.info({ index, end }, 'snapshot received completely')
   }
 
   async #fetchRows({ rows }: IncomingState, { index }: StateHead): Promise<void> {
@@ -222,7 +222,7 @@ export class StateReceiver {
       await this.#discard()
     } catch (cause) {
       rethrowInvariant(cause)
-      logger.warn({ error: messageOf(cause) }, 'received state could not be removed')
+      logger.warn({ error: messageOf(cause) }, 'received snapshot could not be removed')
     }
   }
 
@@ -253,7 +253,7 @@ function markOf({ index, term, configuration }: StateHead): SnapshotMark {
 }
 
 function notWhole(reason: string): BrokerError {
-  return new BrokerError('DATA_DAMAGED', `the log of the state cannot be taken: ${reason}`)
+  return new BrokerError('DATA_DAMAGED', `the log of the snapshot is rejected: ${reason}`)
 }
 
 /** A rate limiter, in bytes per second. */

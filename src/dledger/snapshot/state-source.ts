@@ -42,7 +42,7 @@ export class StateSource {
   async rows({ index, after, bytesMax }: RowsAsked): Promise<Uint8Array> {
     const held = this.#held
     if (held === null || held.head.index !== index) {
-      throw new BrokerError('CANCELLED', `The state at entry ${index} is not held here any more.`)
+      throw new BrokerError('CANCELLED', `The snapshot at entry ${index} is no longer available.`)
     }
     this.#asked()
     return readPage(held.rows, after, bytesMax)
@@ -60,7 +60,7 @@ export class StateSource {
     const state = await this.#options.freeze()
     if (this.#closed) {
       await state.release()
-      throw new BrokerError('CLOSED', 'the member stops')
+      throw new BrokerError('CLOSED', 'the member is stopping')
     }
     this.#held = state
     return state

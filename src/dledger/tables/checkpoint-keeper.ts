@@ -265,6 +265,6 @@ export class CheckpointKeeper {
   }
 
   #throwIfStopped(): void {
-    if (this.#isStopped) throw new BrokerError('CLOSED', 'the member stops')
+    if (this.#isStopped) throw new BrokerError('CLOSED', 'the member is stopping')
   }
 }

@@ -95,7 +95,7 @@ async function attempt<Loaded extends WithMachine>(
     const { appliedIndex } = loaded.machine
     const base = await readLogBase(disk)
     if (appliedIndex >= base.index) return { ...loaded, kv }
-    reason = `The log begins behind entry ${base.index} but the tables know only entry ${appliedIndex}.`
+    reason = `The log begins after entry ${base.index} but the tables know only entry ${appliedIndex}.`
   } catch (error) {
     if (!isCorruption(error)) {
       await kv?.close()

@@ -89,7 +89,11 @@ export class MemberMemory {
     return [
       gauge('limit_bytes', 'The memory limit of the member; 0 without one.', this.#plan.limitBytes),
       gauge('working_bytes', 'The heap and buffers in use; 0 without a limit.', guard.workingBytes),
-      gauge('working_max_bytes', 'The budget for them; 0 without a limit.', this.#plan.workingBytes),
+      gauge(
+        'working_max_bytes',
+        'The budget for heap and buffers; 0 without a limit.',
+        this.#plan.workingBytes,
+      ),
       gauge('exhausted', '1 while the member is near its memory limit.', Number(guard.isExhausted)),
       gauge(
         'send_rate_max',

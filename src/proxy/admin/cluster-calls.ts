@@ -113,7 +113,7 @@ const OPERATIONS: Operations = {
   },
   async ResetGroupOffset(cluster, { group, topic, resetTimestamp }) {
     const value = durationMs(resetTimestamp)
-    if (value === undefined) throw new BrokerError('BAD_REQUEST', 'the time to go back to is missing')
+    if (value === undefined) throw new BrokerError('BAD_REQUEST', 'the reset timestamp is missing')
     await resetOffsets(cluster, {
       ...ALL,
       group: checkGroup(group?.name),

@@ -126,7 +126,7 @@ export function runningInfo(
   queues: readonly GroupQueueStatus[],
 ): Draft<GetConsumerRunningInfoResponse> {
   if (client === undefined) {
-    throw new BrokerError('CLIENT_NOT_FOUND', 'no member that can be reached has a stream of this client')
+    throw new BrokerError('CLIENT_NOT_FOUND', 'no reachable member has a stream of this client')
   }
   const { kind, language, version, address, memberId, connectedMs, silentMs } = client
   const read = new Set(client.subscriptions.map(({ topic }) => topic))

@@ -81,7 +81,7 @@ async function whatFits(
 function passedBy({ scrollId }: ListMessageRequest): number | undefined {
   if (!scrollId) return undefined
   if (/^\d+$/.test(scrollId)) return Number(scrollId)
-  throw new BrokerError('BAD_REQUEST', 'the scroll id is not one that was answered')
+  throw new BrokerError('BAD_REQUEST', 'the scroll id is invalid')
 }
 
 function bytesOf({ stored, topic, queueId, offset }: FoundMessage, storeHost: string): Uint8Array {
@@ -104,7 +104,7 @@ function pageOf({ maxMessageNums, pageNum, pageSize }: ListMessageRequest): { sk
   if (size < 1 || skip + size > QUERY_MESSAGES_MAX) {
     throw new BrokerError(
       'BAD_REQUEST',
-      `a query finds 1 to ${QUERY_MESSAGES_MAX} messages: go on by scroll id`,
+      `a query finds 1 to ${QUERY_MESSAGES_MAX} messages: continue with the scroll id`,
     )
   }
   return { skip, count: size }
@@ -119,7 +119,7 @@ function placesOf(scrollId: string): readonly QueuePlace[] {
   } catch {
     // Reported below.
   }
-  throw new BrokerError('BAD_REQUEST', 'the scroll id is not one that was answered')
+  throw new BrokerError('BAD_REQUEST', 'the scroll id is invalid')
 }
 
 /** Builds a SendMessageRequest with one message. Generates a message id if the sender supplied none. */

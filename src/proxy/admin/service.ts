@@ -177,7 +177,7 @@ export class ApacheAdmin {
 
   async #reset({ group, topic, resetTimestamp }: ResetGroupOffsetRequest): Promise<object> {
     const value = durationMs(resetTimestamp)
-    if (value === undefined) throw new BrokerError('BAD_REQUEST', 'the time to go back to is missing')
+    if (value === undefined) throw new BrokerError('BAD_REQUEST', 'the reset timestamp is missing')
     const wish = { group: checkGroup(group?.name), topic: checkTopic(topic?.name), to: 'time', value }
     await this.#options.brokerAdmin.resetOffsets({ ...wish, brokerGroups: [] })
     return {}

@@ -68,7 +68,7 @@ const nested = new WireWriter(64)
 /** Encodes `ReceiveMessageResponse{message}`. Throws DATA_DAMAGED if the stored bytes are not a valid message. */
 export function deliverMessage(delivery: Delivery): Uint8Array {
   const header = readStoredHeader(delivery.stored)
-  if (header === undefined) throw new BrokerError('DATA_DAMAGED', 'the log holds bytes that are no message')
+  if (header === undefined) throw new BrokerError('DATA_DAMAGED', 'the log contains a malformed message')
   const { stored } = delivery
   const raw = new Uint8Array(stored.buffer, stored.byteOffset + header.headerBytes, header.rawLength)
   const messageId = writeSystemProperties(raw, header, delivery)

@@ -8,9 +8,9 @@ import type { ClientStatus } from '../status.ts'
 
 const CAUSES = {
   unreadable: 'is not readable',
-  otherGroup: 'is not one of this group',
-  otherTopic: 'is not one of this topic',
-  expired: 'is not of the current delivery, or has expired',
+  otherGroup: 'belongs to another group',
+  otherTopic: 'belongs to another topic',
+  expired: 'is from an earlier delivery, or has expired',
 } as const
 
 /** The status for a handle that is invalid for the given cause. */

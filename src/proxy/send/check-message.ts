@@ -40,7 +40,7 @@ export function checkMessage(message: MessageScan, nowMs: number, delayMsMax: nu
   if (type !== MessageType.NORMAL && !hasFieldOf(type, message)) {
     refuse(
       Code.MESSAGE_PROPERTY_CONFLICT_WITH_TYPE,
-      `the message says that it is of type ${messageTypeName(type)}, and has nothing that makes it one`,
+      `the message has type ${messageTypeName(type)} but lacks the property that this type requires`,
     )
   }
   return type
@@ -120,7 +120,7 @@ function checkProperties(message: MessageScan): void {
 
 function checkTimeToLive({ bytes, timeToLive }: MessageScan): void {
   if (TIME_TO_LIVE.test(utf8Text(bytes.subarray(timeToLive.start, timeToLive.end)))) return
-  const text = `the property ${TIME_TO_LIVE_PROPERTY} is a whole number of milliseconds from 1 on`
+  const text = `the property ${TIME_TO_LIVE_PROPERTY} must be a positive whole number of milliseconds`
   refuse(Code.ILLEGAL_MESSAGE_PROPERTY_KEY, text)
 }
 
@@ -158,7 +158,7 @@ function checkSizes(message: MessageScan): void {
   if (rest > MESSAGE_OVERHEAD_BYTES_MAX) {
     refuse(
       Code.MESSAGE_PROPERTIES_TOO_LARGE,
-      `beside body and properties a message has at most ${MESSAGE_OVERHEAD_BYTES_MAX} bytes`,
+      `excluding body and properties, a message has at most ${MESSAGE_OVERHEAD_BYTES_MAX} bytes`,
     )
   }
 }

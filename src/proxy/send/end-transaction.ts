@@ -20,7 +20,7 @@ export const endTransaction: LeaderPart = async ({ operations, brokerName }, _he
   const topic = checkTopic(wish.topic?.name)
   if (wish.transactionId.trim() === '') refuse(Code.INVALID_TRANSACTION_ID, 'transaction id cannot be blank')
   const id = parseTransactionId(withoutGroup(wish.transactionId))
-  if (id === undefined) refuse(Code.INVALID_TRANSACTION_ID, 'the transaction id is none of this broker')
+  if (id === undefined) refuse(Code.INVALID_TRANSACTION_ID, 'invalid transaction id')
   if ((groupOfHandle(wish.transactionId) ?? brokerName) !== brokerName) {
     refuse(Code.INVALID_TRANSACTION_ID, 'the transaction id names a broker group that is not in the cluster')
   }

@@ -230,5 +230,5 @@ function set(range: Range, start: number, end: number): void {
 
 /** Refuses a duplicate field. Protobuf allows duplicates, but clients differ in how they merge them. */
 function once(first: boolean): void {
-  if (!first) throw new WireError('a part of the message is there twice')
+  if (!first) throw new WireError('a field of the message appears twice')
 }

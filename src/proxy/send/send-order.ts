@@ -47,8 +47,7 @@ export class SendOrder {
       await patience.wait(Promise.all(before))
     } catch (error) {
       if (error !== patience.over || patience.over === undefined) throw error
-      const message =
-        'sendMessage: the sends before it in its message group took all the time, nothing was done'
+      const message = 'sendMessage: timed out behind earlier sends of its message group, nothing was done'
       throw new BrokerError(patience.over.code, message, { outcome: 'none', cause: error })
     }
   }

@@ -152,7 +152,7 @@ export class ClientCommands {
   ): Promise<TelemetryCommand> {
     const session = this.#sessionOf(clientId)
     if (this.#questions.size >= QUESTIONS_MAX)
-      throw new BrokerError('BUSY', 'too many clients are asked at once')
+      throw new BrokerError('BUSY', 'too many requests to clients are pending')
     const nonce = this.#nextNonce()
     return new Promise((resolve, reject) => {
       const cancelTimer = this.#clock.timer(ANSWER_MS, () => {

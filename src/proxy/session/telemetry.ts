@@ -228,7 +228,7 @@ function checked(settings: Settings): Settings {
   } else if (publishing !== undefined) {
     for (const { name } of publishing.topics) if (name.trim() !== '') checkTopic(name)
   } else {
-    throw new BrokerError('BAD_REQUEST', 'the settings are neither of a producer nor of a consumer')
+    throw new BrokerError('BAD_REQUEST', 'the settings describe neither a producer nor a consumer')
   }
   return settings
 }

@@ -68,7 +68,7 @@ export class RunningCall implements Call, CallFacts {
     const cancel = (): void =>
       aborter.abort(new BrokerError('CANCELLED', 'the client is gone, or the member stops'))
     const cancelTimer = this.#clock.timer(this.remainingMs(), () =>
-      aborter.abort(new BrokerError('TIMEOUT', 'the time for the request is over')),
+      aborter.abort(new BrokerError('TIMEOUT', 'the request deadline has passed')),
     )
     const unfollow = this.follow(cancel)
     this.#cleanUp = () => {

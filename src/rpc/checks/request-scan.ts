@@ -56,7 +56,9 @@ export class RequestScan {
       this.#message(bytes, new WireReader(bytes), this.#fields, bytes.length)
     } catch (cause) {
       if (!(cause instanceof WireError)) throw cause
-      throw new BrokerError('BAD_REQUEST', `the bytes are no ${this.#name}: ${cause.message}`, { cause })
+      throw new BrokerError('BAD_REQUEST', `the bytes are not a valid ${this.#name}: ${cause.message}`, {
+        cause,
+      })
     }
   }
 

@@ -24,7 +24,7 @@ export function evicted(): BrokerError {
 
 /** UNAVAILABLE: the connection is drained while a response is still streaming. */
 export function draining(): BrokerError {
-  return new BrokerError('CLOSED', 'the member stops; go on at another one')
+  return new BrokerError('CLOSED', 'the member is stopping; retry on another member')
 }
 
 /** Converts any value thrown during a call to a gRPC status. */

@@ -324,7 +324,7 @@ export abstract class SingleRequestCall extends Call {
   protected half(): void {
     const request = this.#request
     if (request === undefined || this.#reader?.atBorder === false) {
-      throw new GrpcFailure(GrpcCode.INTERNAL, 'the request ended before its message did')
+      throw new GrpcFailure(GrpcCode.INTERNAL, 'the request ended inside its message')
     }
     this.#dropRequest()
     if (this.ended) return
@@ -364,7 +364,7 @@ export abstract class SingleRequestCall extends Call {
 
   #keep(request: Buffer): void {
     if (this.#request !== undefined) {
-      throw new GrpcFailure(GrpcCode.INTERNAL, 'the call takes one request, more have come')
+      throw new GrpcFailure(GrpcCode.INTERNAL, 'the call takes one request, but received more')
     }
     this.#request = request
   }

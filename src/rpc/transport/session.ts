@@ -94,7 +94,7 @@ export class Session implements ConnectionUser, TransportConnection {
    */
   ping(): void {
     if (this.#pinging) {
-      this.#host.logger.debug({ peer: this.ends.peer }, 'a connection gives no sign of life')
+      this.#host.logger.debug({ peer: this.ends.peer }, 'connection is unresponsive')
       this.destroy()
       return
     }

@@ -204,7 +204,7 @@ test('different users and consumer group settings are warnings, and long lists a
   const groups = await status('a:1', [member('a', [a, b], catalog('x')), member('b', [a, b], catalog('y'))])
   expect(verdicts(groups)).toEqual(['a healthy', 'b healthy'])
   expect(groups[0]?.warnings.slice(-3)).toEqual([
-    'consumer group "g4" has other settings in group b',
+    'consumer group "g4" has different settings in group b',
     'and 2 more differences of this kind',
     'users or policies differ from those of group b',
   ])

@@ -53,7 +53,7 @@ test('a disk with an eighth of its reserve takes what retention needs and nothin
   await sim.run(3_000, 1_000)
   const refused = {
     code: 'DISK_FULL',
-    message: expect.stringContaining('what is left is kept for retention'),
+    message: expect.stringContaining('the remaining space is reserved for retention'),
   }
   await expect(sim.finish(sim.receive())).rejects.toMatchObject(refused)
   const receipts = [held?.receipt]

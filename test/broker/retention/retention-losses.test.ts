@@ -94,5 +94,5 @@ test('below format level 5 no counter enters the state, and the loss is still lo
   const sim = await start(9, false, { peerLevels: { peers: () => [nodeId(2)], levelOf: () => 4 } })
   await expire(sim)
   expect(sim.broker.machine.losses().size).toBe(0)
-  expect(sim.logger.phrases).toContain('retention took messages that a group had not got')
+  expect(sim.logger.phrases).toContain('retention deleted messages that a group had not received')
 })

@@ -181,7 +181,9 @@ describe('messages in a segment that is older than the retention time', () => {
     const { machine } = sim.broker
     expect(machine.consumer(machine.group('g')?.id ?? 0, 1)?.inFlight).toBe(0)
     expect(machine.movedBytes).toBe(0)
-    expect(sim.logger.phrases).toContain('retention takes messages that no consumer came for again')
+    expect(sim.logger.phrases).toContain(
+      'retention deletes unacknowledged messages that no consumer received again',
+    )
   })
 
   test('are missed by a group that reads in order if they have no room, and the operator hears of it', async () => {
@@ -190,7 +192,7 @@ describe('messages in a segment that is older than the retention time', () => {
     const { machine } = sim.broker
     expect(machine.missedInAll).toBeGreaterThan(0)
     expect(machine.missedInAll).toBeLessThan(2 * SEGMENT_MESSAGES)
-    expect(sim.logger.phrases).toContain('retention took messages that waited behind others')
+    expect(sim.logger.phrases).toContain('retention deleted messages that were blocked by earlier ones')
   })
 
   test('come to a group that reads in order once what is before them is consumed', async () => {

@@ -8,7 +8,7 @@ test('after the first failure every check throws, and the owner hears of it once
   failStop.check()
   const error = failStop.fail('a write', new Error('EIO'))
   expect(error).toMatchObject({ code: 'STORAGE_FAILED', outcome: 'unknown' })
-  expect(error.message).toBe('the log stopped for good because a write failed: EIO')
+  expect(error.message).toBe('the log stopped permanently because a write failed: EIO')
   failStop.fail('a write', new Error('EIO again'))
   expect(heard).toEqual([error])
   expect(failStop.failed).toBe(true)

@@ -104,7 +104,9 @@ describe('records from the disk', () => {
     })
     await expect(log.readRecords(logIndex(4), logIndex(7), 1_000_000)).rejects.toMatchObject({
       code: 'DATA_DAMAGED',
-      message: expect.stringMatching(/00004096\.segment is damaged at offset 964, where index 6 stands: /),
+      message: expect.stringMatching(
+        /00004096\.segment is damaged at offset 964, in the record of index 6: /,
+      ),
     })
     await expect(log.readBody(logIndex(6))).rejects.toMatchObject({ code: 'DATA_DAMAGED' })
     expect(await log.readBody(logIndex(5))).toHaveLength(900)

@@ -209,7 +209,7 @@ describe('damage', () => {
         const { code, message } = await openError(copy)
         expect(code, `${path} ${offset}`).toBe('DATA_DAMAGED')
         expect(message).toMatch(
-          new RegExp(`^${path} is damaged at offset \\d+, where index \\d+ should stand: `),
+          new RegExp(`^${path} is damaged at offset \\d+, where index \\d+ is expected: `),
         )
         expect(copy.paths().map((name) => Buffer.from(copy.bytesOf(name)).toString('hex'))).toEqual(before)
       }

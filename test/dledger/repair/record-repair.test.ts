@@ -178,7 +178,7 @@ test('a peer that asks when a recovery has failed is told so', async () => {
   let serve: Serve | undefined
   const stop = new AbortController()
   const gone: Serve = () => {
-    stop.abort(new BrokerError('CLOSED', 'the member stops'))
+    stop.abort(new BrokerError('CLOSED', 'the member is stopping'))
     return Promise.reject(new BrokerError('NO_LEADER', 'not connected'))
   }
   const repair = { ...repairFrom(sourceOf(gone), stop.signal), recovering: (by: Serve) => (serve = by) }

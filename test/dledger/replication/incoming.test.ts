@@ -46,7 +46,7 @@ test('the records of an append become its entries, in order', async () => {
 })
 
 test.each([2, 4])('an append that says %i records and holds three is refused', async (count) => {
-  expect(await appendOf(count)).toBe('an append holds another number of records than it says')
+  expect(await appendOf(count)).toBe('the record count of an append does not match its header')
 })
 
 test('an append with a damaged record is refused, and says why', async () => {

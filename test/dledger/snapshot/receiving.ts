@@ -160,7 +160,7 @@ export class ReceiverLife {
   }
 
   async close(): Promise<void> {
-    this.stop.abort(new BrokerError('CLOSED', 'the member stops'))
+    this.stop.abort(new BrokerError('CLOSED', 'the member is stopping'))
     await this.receiver.close()
   }
 }

@@ -127,7 +127,7 @@ async function joined(group: Group, id: number): Promise<Member> {
   const member = await group.joining(id)
   await until('the new member waits', 20_000, async () => {
     const { problems = [] } = (await member.admin.describeMember()) ?? {}
-    return problems.some((text) => text.includes('waits to be made one of the group'))
+    return problems.some((text) => text.includes('is waiting to be added to the group'))
   })
   group.members.push(member)
   return member

@@ -90,7 +90,7 @@ test('a recall handle does not recall a message of another topic, even with its 
   })
   for (const handle of [recallHandle, forged]) {
     const { status } = await at.call('u', 'RecallMessage', { topic: { name: 'mine' }, recallHandle: handle })
-    expect(status.message).toBe('the recall handle is not one of topic mine')
+    expect(status.message).toBe('the recall handle does not belong to topic mine')
   }
   expect(machine.timers.count).toBe(1)
   expect(await at.code('owner', 'RecallMessage', { topic: { name: 'theirs' }, recallHandle })).toBe(Code.OK)

@@ -89,7 +89,9 @@ test.each([
   ['a tag of six bytes', [0x9a, 0x80, 0x80, 0x80, 0x80, 0, 0]],
   ['a length of six bytes', [0x1a, 0x80, 0x80, 0x80, 0x80, 0x80, 0]],
 ])('%s is refused, because the decoder would read other fields than the scan', (_, bytes) => {
-  expect(verdict(ACK, Buffer.from(bytes))).toMatch(/^BAD_REQUEST: the bytes are no AckMessageRequest/)
+  expect(verdict(ACK, Buffer.from(bytes))).toMatch(
+    /^BAD_REQUEST: the bytes are not a valid AckMessageRequest/,
+  )
 })
 
 test('a recursive message type is bounded in depth', () => {

@@ -130,7 +130,10 @@ async function openFile<T>(
 
 async function makeNew(disk: Disk, file: DiskFile, found: Slot | undefined): Promise<Slot> {
   if (found !== undefined && found.first !== 0) {
-    throw new BrokerError('FOLDER_REFUSED', 'The data folder holds term and vote already, but no identity.')
+    throw new BrokerError(
+      'FOLDER_REFUSED',
+      'The data directory already holds a term and vote, but no identity.',
+    )
   }
   const slot = { sequence: 1, first: 0, second: 0 }
   await saveBoth(file, slot, 0)

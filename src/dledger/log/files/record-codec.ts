@@ -132,7 +132,7 @@ export function parseHeader(bytes: Uint8Array, at = 0): RecordCheck {
   if (length < RECORD_HEADER_BYTES) return bad('its length is less than a header')
   const kind = view.getUint8(at + KIND_AT)
   if (kind !== RECORD_KIND.commands && kind !== RECORD_KIND.configuration) {
-    return bad(`it is of kind ${kind}, which only a newer program knows`)
+    return bad(`it is of kind ${kind}, which requires a newer version`)
   }
   if ((view.getUint32(at + KIND_AT) & 0xff_ffff) !== 0) return bad('its reserved bytes are not zero')
   for (let i = KIND_AT + 4; i < HEADER_CRC_AT; i += 4) {
