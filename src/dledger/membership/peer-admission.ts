@@ -47,7 +47,7 @@ export class PeerAdmission {
     return this.#met.get(id)
   }
 
-  /** The highest format level that a member's binary supports; `undefined` before its first greeting. */
+  /** The highest format level that a member's binary supports; `undefined` before its first accepted greeting. */
   levelOf(id: NodeId): number | undefined {
     return this.#levels.get(id)
   }
@@ -62,12 +62,12 @@ export class PeerAdmission {
   async #judge(greeting: PeerGreeting): Promise<Verdict> {
     const id = greeting.fromId
     const standing = this.#members.standingOf(id)
-    this.#levels.set(id, greeting.level)
     const fault = this.#faultOf(greeting, standing) ?? this.#levelFault(greeting)
     if (fault !== null) return fault
     const before = this.#remembered.get(id)
     const { verdict, remember } = admit(before, greeting, this.#own)
     if (!verdict.accepted) return verdict
+    this.#levels.set(id, greeting.level)
     this.#met.set(id, greeting.folderId)
     // A newcomer may still change its directory until it becomes a member.
     if (standing === 'newcomer' || remember === undefined || remember === before) return verdict

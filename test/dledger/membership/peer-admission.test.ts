@@ -90,3 +90,10 @@ test('a program that does not know the formats of the group is refused until it 
   expect(await judge.judge(greeting(2, 'two', 2))).toEqual({ accepted: true })
   expect(judge.levelOf(nodeId(2))).toBe(2)
 })
+
+test('a refused greeting does not change the format level known for that member', async () => {
+  const { judge } = await judges()
+  await judge.judge(greeting(2, 'two', 8))
+  expect(await judge.judge(greeting(2, 'another', 9))).toMatchObject({ accepted: false })
+  expect(judge.levelOf(nodeId(2))).toBe(8)
+})
