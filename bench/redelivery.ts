@@ -46,10 +46,10 @@ class Redeliveries {
 
   /** Receives until each message came twice, and acknowledges only then. */
   async receive(end: number): Promise<void> {
-    const wish = { topic: TOPIC, group: 'g', messagesMax: 32, waitMs: WAIT_MS, invisibleMs: INVISIBLE_MS }
+    const request = { topic: TOPIC, group: 'g', messagesMax: 32, waitMs: WAIT_MS, invisibleMs: INVISIBLE_MS }
     while (this.#count < MESSAGES) {
       if (performance.now() > end) throw new Error(`only ${this.#count} of ${MESSAGES} messages came again`)
-      const messages = await this.#client.receive(wish)
+      const messages = await this.#client.receive(request)
       const now = performance.now()
       const again = messages.filter(({ messageId }) => this.#received.has(messageId))
       for (const { messageId, body } of messages) {
@@ -61,7 +61,7 @@ class Redeliveries {
         }
       }
       this.#count += again.length
-      if (again.length > 0) await this.#client.acknowledge(TOPIC, wish.group, again)
+      if (again.length > 0) await this.#client.acknowledge(TOPIC, request.group, again)
     }
   }
 

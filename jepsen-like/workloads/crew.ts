@@ -115,7 +115,7 @@ export class Crew {
       } catch (error) {
         if (!(error instanceof BrokerError)) throw error
         unknown ||= error.outcome === 'unknown'
-        if (!isPassing(error) || performance.now() > Math.min(end, this.#giveUpAt)) {
+        if (!isRetryable(error) || performance.now() > Math.min(end, this.#giveUpAt)) {
           this.#failed(process, ref, error, unknown)
           return error
         }
@@ -142,7 +142,7 @@ export class Crew {
       } catch (error) {
         if (!(error instanceof BrokerError)) throw error
         unknown ||= error.outcome === 'unknown'
-        if (isPassing(error) && tried < tries) continue
+        if (isRetryable(error) && tried < tries) continue
         for (const ref of refs) this.#failed(process, ref, error, unknown)
         return
       }
@@ -184,7 +184,7 @@ function noted({ seen, value, id }: Answer): Answer {
 }
 
 /** Whether a retry may succeed, at this member or another. */
-function isPassing({ outcome, code }: BrokerError): boolean {
+function isRetryable({ outcome, code }: BrokerError): boolean {
   return outcome === 'unknown' || code === 'BUSY' || code === 'NO_LEADER' || code === 'CLOSED'
 }
 

@@ -44,12 +44,12 @@ export class Administration {
 
   constructor(options: AdministrationOptions) {
     const { ownId, members, broker, catalog, changes, cluster, calls, facts, clock, logger } = options
-    const { machine, ledger, reader, operations } = broker
+    const { machine, log, reader, operations } = broker
     const atLeader = new AdminRouter({
       cluster,
       calls,
       clock,
-      leader: () => ledger.role.leader,
+      leader: () => log.role.leader,
       run: (call) => this.run(call),
     })
     this.broker = new BrokerAdmin({
@@ -73,12 +73,12 @@ export class Administration {
       logger,
     })
     this.transactions = new TransactionOperations(
-      new TransactionAdmin(machine, ledger, reader, operations),
+      new TransactionAdmin(machine, log, reader, operations),
       atLeader,
     )
     this.access = new AccessAdmin({
       view: machine,
-      log: ledger,
+      log,
       atLeader,
       caughtUp: () => this.broker.caughtUp(AbortSignal.timeout(READ_MS_MAX)),
       serving: (index) => this.broker.serving(index),

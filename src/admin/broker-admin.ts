@@ -12,7 +12,7 @@ import type { Signal } from '../base/signal.ts'
 import type { CatalogAdmin } from '../broker/catalog/catalog-admin.ts'
 import type { Broker } from '../broker/broker.ts'
 import { withBacklog } from '../broker/catalog/queue-backlog.ts'
-import { ForwardAdmin, type ForwardWish } from '../broker/forward/forward-admin.ts'
+import { ForwardAdmin, type ForwardingRequest } from '../broker/forward/forward-admin.ts'
 import type {
   CreateGroupRequest,
   CreateTopicRequest,
@@ -64,7 +64,7 @@ export class BrokerAdmin {
   constructor(options: BrokerAdminOptions) {
     this.#options = options
     this.catalog = options.catalog
-    this.#forwards = new ForwardAdmin(options.broker.machine, options.broker.ledger)
+    this.#forwards = new ForwardAdmin(options.broker.machine, options.broker.log)
   }
 
   async createTopic(request: CreateTopicRequest): Promise<ServingMembers> {
@@ -99,7 +99,7 @@ export class BrokerAdmin {
     })
   }
 
-  async startForward(request: ForwardWish): Promise<void> {
+  async startForward(request: ForwardingRequest): Promise<void> {
     await this.#atLeader({ method: 'startForward', request })
   }
 
@@ -166,7 +166,7 @@ export class BrokerAdmin {
 
   /** Resolves once this member holds all that was acknowledged before the call. */
   async caughtUp(signal: AbortSignal): Promise<void> {
-    await this.#options.broker.ledger.waitApplied(await this.readIndex(), signal)
+    await this.#options.broker.log.waitApplied(await this.readIndex(), signal)
   }
 
   async #read<T>(make: () => T): Promise<T> {
@@ -186,8 +186,8 @@ export class BrokerAdmin {
     const request = call.request as { readonly name: string }
     switch (call.method) {
       case 'readIndex':
-        if (!broker.ledger.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
-        return broker.ledger.requests.readIndex()
+        if (!broker.log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
+        return broker.log.requests.readIndex()
       case 'createTopic': {
         const { name, messageType, queueCount, liteExpirationMs, placement } =
           call.request as CreateTopicRequest
@@ -206,9 +206,9 @@ export class BrokerAdmin {
       case 'deleteTopic':
         return catalog.deleteTopic(request.name)
       case 'startForward':
-        return this.#forwards.start(call.request as ForwardWish)
+        return this.#forwards.start(call.request as ForwardingRequest)
       case 'stopForward':
-        return this.#forwards.stop(call.request as ForwardWish)
+        return this.#forwards.stop(call.request as ForwardingRequest)
       case 'createGroup':
         return catalog.createGroup(call.request as CreateGroupRequest)
       case 'deleteGroup':
@@ -221,8 +221,8 @@ export class BrokerAdmin {
   /** Waits until this member has applied the entry. The leader also publishes the routes, because only it registers topics. */
   async servingHere(index: LogIndex, signal: Signal): Promise<void> {
     const { broker, routesPublished } = this.#options
-    await broker.ledger.waitApplied(index, signal)
-    if (broker.ledger.leading) await routesPublished()
+    await broker.log.waitApplied(index, signal)
+    if (broker.log.leading) await routesPublished()
   }
 
   /** Waits until the members that can be reached have applied the entry. */

@@ -98,7 +98,7 @@ export class ClientAdmin {
 
   /** What is odd about the clients, as the leader saw it last; nothing on other members. */
   get warnings(): readonly string[] {
-    return this.#options.broker.ledger.leading ? this.#warnings : []
+    return this.#options.broker.log.leading ? this.#warnings : []
   }
 
   /** Begins to look at subscriptions, every minute. */
@@ -160,7 +160,7 @@ export class ClientAdmin {
   }
 
   /** The clients of all members that can be reached. */
-  async list(wish: ListClientsRequest): Promise<ClientList> {
+  async list(request: ListClientsRequest): Promise<ClientList> {
     const { members, broker } = this.#options
     const call = { method: `${PREFIX}list`, request: {} }
     const reported: ConnectedClient[] = []
@@ -177,14 +177,14 @@ export class ClientAdmin {
     )
     const clients = distinctClients(reported)
     const listed = clients
-      .filter((client) => isListed(client, wish))
+      .filter((client) => isListed(client, request))
       .flatMap((client) => {
         const names = client.group === '' ? [] : liteTopicsOf(broker.machine, client.group, client.clientId)
-        const isAsked = wish.liteTopic === '' || names.includes(wish.liteTopic)
+        const isAsked = request.liteTopic === '' || names.includes(request.liteTopic)
         return isAsked ? [withLiteTopics(client, names)] : []
       })
     listed.sort((one, other) => (one.clientId < other.clientId ? -1 : 1))
-    const warned = clients.filter(({ group }) => wish.group === '' || group === wish.group)
+    const warned = clients.filter(({ group }) => request.group === '' || group === request.group)
     const warnings = subscriptionWarnings(warned)
     return { clients: listed, warnings, unreachable: unreachable.sort((a, b) => a - b) }
   }
@@ -294,7 +294,7 @@ export class ClientAdmin {
 
   async #look(): Promise<void> {
     const { broker, logger } = this.#options
-    if (!broker.ledger.leading) return
+    if (!broker.log.leading) return
     const { warnings } = await this.list(EVERYBODY)
     for (const warning of warnings) {
       if (!this.#warnings.includes(warning)) logger.warn({ warning }, 'subscriptions of a group differ')

@@ -47,15 +47,15 @@ export function subscriptionWarnings(clients: readonly ConnectedClient[]): strin
   const groups = new Map<string, Map<string, string[]>>()
   for (const client of clients) {
     if (client.group === '') continue
-    const wishes = groups.get(client.group) ?? new Map<string, string[]>()
-    groups.set(client.group, wishes)
-    const wish = wishText(client)
-    wishes.set(wish, [...(wishes.get(wish) ?? []), client.clientId])
+    const clientsByText = groups.get(client.group) ?? new Map<string, string[]>()
+    groups.set(client.group, clientsByText)
+    const text = subscriptionsText(client)
+    clientsByText.set(text, [...(clientsByText.get(text) ?? []), client.clientId])
   }
   const warnings: string[] = []
-  for (const [group, wishes] of [...groups].sort(([one], [other]) => (one < other ? -1 : 1))) {
-    if (wishes.size < 2) continue
-    const parts = [...wishes].map(([wish, ids]) => `${ids[0] ?? ''}${more(ids)}: ${wish}`)
+  for (const [group, clientsByText] of [...groups].sort(([one], [other]) => (one < other ? -1 : 1))) {
+    if (clientsByText.size < 2) continue
+    const parts = [...clientsByText].map(([text, ids]) => `${ids[0] ?? ''}${more(ids)}: ${text}`)
     warnings.push(`members of consumer group ${group} differ in what they subscribe to: ${parts.join('; ')}`)
   }
   return warnings
@@ -65,7 +65,7 @@ function more(ids: readonly string[]): string {
   return ids.length === 1 ? '' : ` and ${ids.length - 1} more`
 }
 
-function wishText({ subscriptions }: ConnectedClient): string {
+function subscriptionsText({ subscriptions }: ConnectedClient): string {
   if (subscriptions.length === 0) return 'nothing'
   return subscriptions
     .map(({ topic, expression }) => `${topic} ${expression === '' ? '*' : expression}`)

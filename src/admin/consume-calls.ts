@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { BrokerError } from '../base/errors.ts'
 import type { Broker } from '../broker/broker.ts'
-import type { RedriveWish } from '../broker/consume/dead-letter-operations.ts'
+import type { RedriveRequest } from '../broker/consume/dead-letter-operations.ts'
 import type {
   RedriveDeadLettersRequest,
   RedriveDeadLettersResponse,
@@ -38,7 +38,7 @@ export async function redriveDeadLetters(
 ): Promise<RedriveDeadLettersResponse> {
   const count = Math.min(Math.max(max, 1), REDRIVEN_MAX)
   const plan = { method: 'planRedrive', request: { group, max: count } }
-  const until = (await atLeader.call(plan)) as RedriveWish['until']
+  const until = (await atLeader.call(plan)) as RedriveRequest['until']
   const redriven = await atLeader.call({ method: 'redrive', request: { group, to, until } })
   return redriven as RedriveDeadLettersResponse
 }
@@ -57,15 +57,15 @@ export function isConsumeCall({ method }: AdminCall): boolean {
 export function runConsumeCall({ deadLetters, offsetReset }: Broker, call: AdminCall): Promise<unknown> {
   switch (call.method) {
     case 'resetOffsets': {
-      const { key, queueId, ...wish } = call.request as ResetCall
-      return offsetReset.reset({ ...wish, queueId, requestKey: Buffer.from(key, 'hex') })
+      const { key, queueId, ...request } = call.request as ResetCall
+      return offsetReset.reset({ ...request, queueId, requestKey: Buffer.from(key, 'hex') })
     }
     case 'planRedrive': {
       const { group, max } = call.request as { readonly group: string; readonly max: number }
       return deadLetters.planRedrive(group, max)
     }
     case 'redrive':
-      return deadLetters.redrive(call.request as RedriveWish)
+      return deadLetters.redrive(call.request as RedriveRequest)
     default:
       throw new BrokerError('NOT_IMPLEMENTED', `unknown administration call ${call.method}`)
   }

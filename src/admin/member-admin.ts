@@ -29,12 +29,12 @@ export class MemberAdmin {
   async list(): Promise<Draft<MemberList>> {
     const facts = this.#options.facts()
     const list = await this.#groupList(facts)
-    const ownTransfer = facts.broker.ledger.states.progress
+    const ownTransfer = facts.broker.log.states.progress
     return ownTransfer === undefined ? list : { ...list, ownTransfer }
   }
 
   async #groupList(facts: MemberFacts): Promise<Draft<MemberList>> {
-    if (facts.broker.ledger.role.leader === 0) return memberList(facts)
+    if (facts.broker.log.role.leader === 0) return memberList(facts)
     try {
       const call = { method: `${PREFIX}list`, request: {} }
       return (await this.#options.atLeader.read(call)) as Draft<MemberList>
@@ -102,7 +102,7 @@ export class MemberAdmin {
 /** The group as this member knows it. */
 function memberList(facts: MemberFacts): Draft<MemberList> {
   const { members, broker, storage, config } = facts
-  const { status } = broker.ledger
+  const { status } = broker.log
   const peers = new Map(peerStates(facts).map((peer) => [peer.id, peer]))
   return {
     clusterId: storage.identity.identity.clusterId,

@@ -36,7 +36,7 @@ export interface NewMember extends MemberAddresses {
 
 export interface MemberChangesOptions {
   readonly ownId: NodeId
-  readonly ledger: Pick<DLedgerServer<unknown>, 'leading' | 'status' | 'requests' | 'handOver'>
+  readonly log: Pick<DLedgerServer<unknown>, 'leading' | 'status' | 'requests' | 'handOver'>
   readonly members: KnownMembers
   /** Connects to a member that is to come; resolves with the id of its data folder. */
   readonly meet: (candidate: MemberAddresses) => Promise<string>
@@ -151,10 +151,10 @@ export class MemberChanges {
 
   /** Lets another voter lead, 0: whoever has most of the log. Throws ILLEGAL_OPERATION, TIMEOUT, NOT_LEADER. */
   async transfer(to: NodeId | 0): Promise<void> {
-    const { ledger, ownId } = this.#options
-    if (!ledger.leading) throw notLeader('none')
+    const { log, ownId } = this.#options
+    if (!log.leading) throw notLeader('none')
     if (to === ownId) return
-    const outcome = await ledger.handOver(AbortSignal.timeout(SETTLE_MS), to)
+    const outcome = await log.handOver(AbortSignal.timeout(SETTLE_MS), to)
     if (outcome.type === 'left') return
     if (outcome.type === 'refused') throw refused(outcome.reason)
     throw new BrokerError(
@@ -182,7 +182,7 @@ export class MemberChanges {
 
   /** A group whose voters do not answer could not even take its change back. */
   #checkAlive(voters: readonly NodeId[]): void {
-    const status = this.#options.ledger.status
+    const status = this.#options.log.status
     for (const decide of [voters, status.configuration.configuration.voters]) {
       const silent = decide.filter((id) => !this.#answers(status, id))
       if (silent.length * 2 < decide.length) continue
@@ -202,12 +202,12 @@ export class MemberChanges {
   }
 
   #current(): Target {
-    return this.#options.ledger.status.configuration.configuration
+    return this.#options.log.status.configuration.configuration
   }
 
   /** One change at a time. */
   async #alone(change: () => Promise<void>): Promise<void> {
-    if (!this.#options.ledger.leading) throw notLeader('none')
+    if (!this.#options.log.leading) throw notLeader('none')
     if (this.#isBusy) throw new BrokerError('BUSY', 'another membership change is in progress; try again')
     this.#isBusy = true
     try {
@@ -219,7 +219,7 @@ export class MemberChanges {
 
   /** Makes these the members; `changed` are the details of one that differ from what is known. */
   async #change({ voters, learners }: Target, changed?: MemberDetails): Promise<void> {
-    const { ledger, members } = this.#options
+    const { log, members } = this.#options
     const known = members.inLog
     // Who leaves is to be reached until the change is over: its vote may be needed for it.
     const ids = new Set([...voters, ...learners, ...this.#current().voters])
@@ -228,10 +228,10 @@ export class MemberChanges {
     })
     const highestId = nodeId(Math.max(members.highestId, ...details.map(({ id }) => id)))
     const target = { voters, learners, details: encodeDetails({ highestId, members: details }) }
-    const outcome = await ledger.requests.changeMembers(target)
+    const outcome = await log.requests.changeMembers(target)
     if (outcome.type === 'unknown') throw notLeader('unknown')
     if (outcome.type === 'changed') return
-    if (!ledger.leading) throw notLeader('none')
+    if (!log.leading) throw notLeader('none')
     throw new BrokerError('BUSY', `the members cannot be changed now: ${outcome.reason}`)
   }
 
@@ -261,7 +261,7 @@ export class MemberChanges {
   /** Makes a learner that is to vote, and has caught up, a voter, in the place of another one if it says so. */
   async #look(): Promise<void> {
     const learner = this.#members().find(({ role, goal }) => role === 'learner' && goal === 'voter')
-    if (learner === undefined || this.#isBusy || !this.#options.ledger.leading) return
+    if (learner === undefined || this.#isBusy || !this.#options.log.leading) return
     const { id, replaces } = learner
     const { voters, learners } = this.#current()
     const target = { voters: [...without(voters, replaces), id], learners: without(learners, id) }

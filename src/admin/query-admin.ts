@@ -12,7 +12,7 @@ import type { MessagePlace } from '../broker/query/message-place.ts'
 import { positionByTime } from '../broker/query/position-by-time.ts'
 import type { BrowseStart, FoundMessage, Queries } from '../broker/query/queries.ts'
 import { holdsOldMessages } from '../broker/machine/catalog/topics.ts'
-import { retryTopicsOf, standsNow, traceLog } from '../broker/query/trace.ts'
+import { retryTopicsOf, currentDeliveryStatesOf, traceLog } from '../broker/query/trace.ts'
 import type { WaitingAnswer, WaitingMessages } from '../broker/query/waiting-messages.ts'
 import { Admission } from '../routing/admission.ts'
 import type { Draft } from '../rpc/draft.ts'
@@ -138,7 +138,7 @@ export class QueryAdmin {
     const { messageId } = storedMessage(found, false)
     const find = async (retryTopic: string): Promise<readonly MessagePlace[]> =>
       messageId ? this.#options.queries.byId(messageId, retryTopic, signal) : []
-    const stands = await standsNow(view, found, find)
+    const stands = await currentDeliveryStatesOf(view, found, find)
     const returned: MessagePlace[] = []
     for (const retryTopic of retryTopicsOf(view, stands)) returned.push(...(await find(retryTopic)))
     const others = returned.filter(({ queue, offset }) => queue !== found.queue || offset !== found.offset)

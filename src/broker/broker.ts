@@ -111,14 +111,14 @@ export interface BrokerEvents {
   /** On the leader: these clients have lost lite topics and must be notified. */
   liteTaken?(taken: readonly LiteTaken[]): void
   /** A state transfer was received: the member must be closed and reopened. */
-  stateTaken(): void
+  stateReceived(): void
   /** A fatal error: the process must exit. */
   failed(error: unknown): void
 }
 
 export class Broker {
   readonly machine: BrokerMachine
-  readonly ledger: DLedgerServer<Reply>
+  readonly log: DLedgerServer<Reply>
   readonly operations: Operations
   readonly classic: ClassicBroker
   readonly leases: Leases
@@ -178,7 +178,7 @@ export class Broker {
     this.traffic = traffic
     this.creationTimes = new CreationTimes(clock)
     machine.setObserver(traffic)
-    this.ledger = new DLedgerServer<Reply>({
+    this.log = new DLedgerServer<Reply>({
       ...options,
       encodeBatch: (commands: readonly EncodedCommand[], position: number) => {
         const entry = this.time.encodeEntry(commands)
@@ -199,12 +199,12 @@ export class Broker {
         membersChanged: (members) => events.membersChanged?.(members),
         gathering: () => this.receivers.claimEarly(),
         applied: () => this.#applied(),
-        stateTaken: () => events.stateTaken(),
+        stateReceived: () => events.stateReceived(),
         failed: (error) => events.failed(error),
       },
     })
     this.clocks = new ClockMonitor(options.peerClocks, clock, logger)
-    const log = this.ledger
+    const log = this.log
     this.clusterChanges = new ClusterChanges(log)
     this.placementProgress = new PlacementProgress(machine, () => readBarrier(log))
     const stepped = (): void => {
@@ -340,7 +340,7 @@ export class Broker {
       protocols,
     })
     const ledNow = (): number => this.time.ledNow()
-    const canWrite = (): boolean => !groupSpace.isAtEnd
+    const canWrite = (): boolean => !groupSpace.isReserveExhausted
     this.leases = new Leases({ view: machine, log, ledNow, canWrite, clock, logger })
     this.#reclaimer = new GroupReclaimer({
       view: machine,
@@ -390,7 +390,7 @@ export class Broker {
       this.leases,
       this.classic,
       this.diskGuard,
-      this.ledger.kept,
+      this.log.kept,
     ].map(({ health }) => health)
   }
 
@@ -412,7 +412,7 @@ export class Broker {
   async start(): Promise<void> {
     await this.diskGuard.start()
     this.clocks.start()
-    this.ledger.start()
+    this.log.start()
   }
 
   async close(): Promise<void> {
@@ -433,7 +433,7 @@ export class Broker {
     this.classic.stop()
     this.groupSpace.stop()
     this.diskGuard.stop()
-    await this.ledger.close()
+    await this.log.close()
   }
 
   #roleChanged(change: RoleChange): void {
@@ -490,7 +490,7 @@ export class Broker {
     if (effects.catalogChanged) this.traffic.catalogChanged()
     if (effects.catalogChanged) this.#events.catalogChanged()
     this.classic.applied(effects.consumersChanged)
-    if (!this.ledger.leading) return
+    if (!this.log.leading) return
     if (effects.liteTaken.length > 0) this.#events.liteTaken?.(effects.liteTaken)
     if (effects.arrived.size > 0) {
       this.receivers.arrived(effects.arrived)

@@ -50,7 +50,7 @@ export interface DLedgerEvents {
   /** Entries were applied. */
   applied(): void
   /** A snapshot will replace the tables and the log. The owner must close and reopen the member. */
-  stateTaken(): void
+  stateReceived(): void
   /** The member cannot continue. After `TablesDamaged` the owner reopens it; otherwise the process must exit. */
   failed(error: unknown): void
 }

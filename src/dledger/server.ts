@@ -202,9 +202,9 @@ export class DLedgerServer<Reply> {
     if (this.#options.machine.appliedIndex < index) await this.#appliedWaiters.wait(index, signal)
   }
 
-  /** Transfers leadership to `to` (0 for any voter), after appended commands are answered or `patience` aborts. */
-  handOver(patience: Signal, to: NodeId | 0 = 0): ReturnType<RaftRequests['handOver']> {
-    const settled = this.#leading ? this.waitApplied(this.#log.lastIndex, patience) : Promise.resolve()
+  /** Transfers leadership to `to` (0 for any voter), after appended commands are answered or `deadline` aborts. */
+  handOver(deadline: Signal, to: NodeId | 0 = 0): ReturnType<RaftRequests['handOver']> {
+    const settled = this.#leading ? this.waitApplied(this.#log.lastIndex, deadline) : Promise.resolve()
     return this.requests.handOver(settled, to)
   }
 
@@ -317,7 +317,7 @@ export class DLedgerServer<Reply> {
         if (hardState !== null) await this.#options.meta.save(hardState)
       })
       this.#options.logger.info({ index: restore?.index }, 'state taken')
-      this.#options.events.stateTaken()
+      this.#options.events.stateReceived()
     } catch (error) {
       this.#broke(error)
     }

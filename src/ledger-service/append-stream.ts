@@ -16,11 +16,11 @@ import { ENTRY_BYTES_TARGET, LEDGER_APPEND_ENTRIES_MAX } from '../base/limits.ts
 import type { BidiStream } from '../rpc/service.ts'
 import { bodyOf, type CutAppend, cutAppend } from './cut-append.ts'
 import type { LedgerAnswer, LedgerRequest } from './leader-calls.ts'
-import { isPassing } from '../routing/retry.ts'
+import { isRetryable } from '../routing/retry.ts'
 
 /** Reading from the client pauses while this many of its requests or bytes are outstanding. */
-const UNDER_WAY_MAX = 4_096
-const UNDER_WAY_BYTES_MAX = 16 * 1024 * 1024
+const OUTSTANDING_MAX = 4_096
+const OUTSTANDING_BYTES_MAX = 16 * 1024 * 1024
 /** A request fails if no leader has accepted it within this time. */
 const REQUEST_MS_MAX = 10_000
 /** The retry interval while there is no leader. */
@@ -100,7 +100,8 @@ export class AppendStream {
   async run(): Promise<void> {
     for await (const bytes of this.#stream) {
       this.#take(bytes)
-      while (this.#open.length >= UNDER_WAY_MAX || this.#openBytes >= UNDER_WAY_BYTES_MAX) await this.#woken()
+      while (this.#open.length >= OUTSTANDING_MAX || this.#openBytes >= OUTSTANDING_BYTES_MAX)
+        await this.#woken()
     }
     while (this.#open.length > 0) await this.#woken()
   }
@@ -264,7 +265,7 @@ export class AppendStream {
     const [first] = group.requests
     // Some of the requests may fit although the whole batch does not.
     const isSplit = group.requests.length > 1 && error.code === 'LIMIT_REACHED'
-    const isWorthIt = isSplit || error.code === 'BUSY' || isPassing(error)
+    const isWorthIt = isSplit || error.code === 'BUSY' || isRetryable(error)
     const isSafe = error.outcome === 'none' || first?.cut?.key != null
     if (isWorthIt && isSafe && this.#options.mono() < (first?.dueMono ?? 0)) {
       if (this.#state === 'open') this.#state = 'holding'
@@ -305,13 +306,13 @@ export class AppendStream {
 
   async #oneByOne(requests: readonly Request[]): Promise<void> {
     for (const request of requests) {
-      await this.#patiently(request)
+      await this.#runWithDeadline(request)
       this.#report()
     }
   }
 
   /** Retries one request until it has a final outcome. */
-  async #patiently(request: Request): Promise<void> {
+  async #runWithDeadline(request: Request): Promise<void> {
     const { cut, dueMono } = request
     if (cut === null) return
     // Never released, because an earlier attempt may still be queued for an unresponsive leader.
@@ -327,7 +328,7 @@ export class AppendStream {
         request.mayBeAppended ||= error.outcome === 'unknown'
         const mayRepeat = error.outcome === 'none' || cut.key !== null
         const isOver = this.#options.mono() >= dueMono
-        if (isOver || !mayRepeat || !(error.code === 'BUSY' || isPassing(error))) request.outcome = error
+        if (isOver || !mayRepeat || !(error.code === 'BUSY' || isRetryable(error))) request.outcome = error
         else await this.#options.leaderChange(LEADER_WAIT_MS)
       }
     }

@@ -267,11 +267,11 @@ export class LedgerService {
 
   async #waitApplied(context: Caller, index: LogIndex): Promise<void> {
     const { clock, log } = this.#options
-    const patience = new Deadline(clock, clock.mono() + READ_WAIT_MS_MAX, context.signal)
+    const deadline = new Deadline(clock, clock.mono() + READ_WAIT_MS_MAX, context.signal)
     try {
-      await log.waitApplied(index, patience.signal)
+      await log.waitApplied(index, deadline.signal)
     } finally {
-      patience.close()
+      deadline.close()
     }
   }
 
@@ -284,13 +284,13 @@ export class LedgerService {
   /** Calls the leader. Retries after outcome none, and after an unknown outcome only if `repeatable`. */
   async #ask(context: Caller, request: LedgerRequest, repeatable: boolean): Promise<LedgerAnswer> {
     const { clock } = this.#options
-    const patience = new Deadline(clock, dueMonoOf(context.deadlineMono, clock.mono()))
+    const deadline = new Deadline(clock, dueMonoOf(context.deadlineMono, clock.mono()))
     try {
       const head = { method: request.type, remainingMs: 0, term: 0 }
-      const call = { head, request, patience, reserveMs: 0, repeatable, abortable: false }
+      const call = { head, request, deadline, reserveMs: 0, repeatable, abortable: false }
       return await this.#router.call({ ...call, admission: this.#admission })
     } finally {
-      patience.close()
+      deadline.close()
     }
   }
 

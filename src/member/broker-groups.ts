@@ -56,7 +56,7 @@ export class MemberBrokerGroups {
       self: () => ({ id, peer: members.find((member) => member.id === id)?.peer ?? '' }),
       directory: () => broker.brokerGroups,
       transport: link.transport,
-      own: { leaderPlace: () => cluster.leaderPlace(), leaderId: () => broker.ledger.role.leader },
+      own: { leaderPlace: () => cluster.leaderPlace(), leaderId: () => broker.log.role.leader },
       services: this.forwarded,
       report: () => this.#report(),
       memberIdentity: () => access.memberIdentity,
@@ -103,8 +103,8 @@ export class MemberBrokerGroups {
     const { broker, clusterId, link } = this.#options
     return {
       clusterId,
-      term: broker.ledger.role.term,
-      isLeading: broker.ledger.leading,
+      term: broker.log.role.term,
+      isLeading: broker.log.leading,
       state: broker.brokerGroups.groups.get(this.links.ownGroup)?.state ?? 'active',
       members: link.members.members.map(({ id, peer, client }) => ({ id, peer, client })),
     }

@@ -75,7 +75,9 @@ export function openRaft({ id, raft: times }: BrokerConfig, storage: MemberStora
   return new Raft({
     id: nodeId(id),
     voters: identity.identity.members,
-    priorities: new Map(Object.entries(times.priorities).map(([of, wish]) => [nodeId(Number(of)), wish])),
+    priorities: new Map(
+      Object.entries(times.priorities).map(([of, request]) => [nodeId(Number(of)), request]),
+    ),
     seed: randomInt(2 ** 47),
     electionTicksMin: times.electionTicksMin,
     electionTicksMax: times.electionTicksMax,

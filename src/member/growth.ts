@@ -38,7 +38,7 @@ export function openGrowth(options: GrowthOptions, stop: AbortSignal): MemberGro
   const { ownGroup } = links
   const steps = new LeaderSteps({
     view: broker.machine,
-    log: broker.ledger,
+    log: broker.log,
     catalog,
     changes: broker.clusterChanges,
     progress: broker.placementProgress,
@@ -50,7 +50,7 @@ export function openGrowth(options: GrowthOptions, stop: AbortSignal): MemberGro
   const watch = {
     ownGroup,
     directory: broker.brokerGroups,
-    isLeading: () => broker.ledger.leading,
+    isLeading: () => broker.log.leading,
     reachability: () => links.reachability(),
     changes: broker.clusterChanges,
     clock,

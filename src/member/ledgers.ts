@@ -42,10 +42,10 @@ export interface MemberLedgers {
 
 export function openLedgers(options: MemberLedgersOptions): MemberLedgers {
   const { view, broker, members, clock, logger } = options
-  const shared = { view, log: broker.ledger, clock }
+  const shared = { view, log: broker.log, clock }
   const leaderPart = new LedgerLeader({
     ...shared,
-    term: () => broker.ledger.role.term,
+    term: () => broker.log.role.term,
     requireSpace: () => {
       broker.groupSpace.requireSpace()
       const refusal = options.memory.admit(0)
@@ -59,8 +59,8 @@ export function openLedgers(options: MemberLedgersOptions): MemberLedgers {
     leaderPart,
     members: membersHandlers(members),
     budget: options.budget,
-    cluster: ledgerCluster(options.cluster, () => broker.ledger.role.leader, options.calls),
-    leadership: () => broker.ledger.role,
+    cluster: ledgerCluster(options.cluster, () => broker.log.role.leader, options.calls),
+    leadership: () => broker.log.role,
   })
   return {
     leaderPart,

@@ -85,7 +85,7 @@ const CLOSE_GRACE_MS = 3_000
 export interface MemberEvents {
   roleChanged(change: RoleChange): void
   /** A state transfer has completed. The member must be closed and reopened to install the received state. */
-  stateTaken(): void
+  stateReceived(): void
   /** An operator has requested another log level. */
   setLogLevel(level: LogLevel): void
   /** A super user asks for the configuration in effect. */
@@ -173,7 +173,7 @@ class Member implements RunningMember {
   readonly #scrub: Scrub
   readonly #countLimits: CountLimits
   #registering: Promise<void> = Promise.resolve()
-  #sendingAway: Promise<void> = Promise.resolve()
+  #draining: Promise<void> = Promise.resolve()
   #scrubbing: Promise<void> = Promise.resolve()
   #sampling: Promise<void> = Promise.resolve()
   #rpc: RpcServer | null = null
@@ -218,17 +218,17 @@ class Member implements RunningMember {
       logger: logger.child({ part: 'memory' }),
     })
     this.#broker = this.#openBroker()
-    this.#connections = new ConnectionMonitor(this.#broker.ledger, clock)
+    this.#connections = new ConnectionMonitor(this.#broker.log, clock)
     this.#founding = new FoundingGuard(
       storage,
       clock,
       (error) => events.failed(error),
       config.awaitsAllFounders,
     )
-    this.#cluster = new GroupCluster(this.#ownId, this.#broker.ledger, calls)
+    this.#cluster = new GroupCluster(this.#ownId, this.#broker.log, calls)
     this.#changes = new MemberChanges({
       ownId: this.#ownId,
-      ledger: this.#broker.ledger,
+      log: this.#broker.log,
       members: link.members,
       meet: (candidate) => link.meet(candidate),
       probe: (id, peer) => link.probe(id, peer),
@@ -296,7 +296,7 @@ class Member implements RunningMember {
       broker: this.#broker,
       catalog: new CatalogAdmin(
         this.#broker.machine,
-        this.#broker.ledger,
+        this.#broker.log,
         config.retention,
         this.#broker.creationTimes,
       ),
@@ -374,7 +374,7 @@ class Member implements RunningMember {
     this.#memory.guard.start()
     this.#link.attach({
       onRaft: (from, body) => {
-        if (this.#founding.admitsRaft()) this.#broker.ledger.received(from, body)
+        if (this.#founding.admitsRaft()) this.#broker.log.received(from, body)
       },
       onConnection: (event) => {
         this.#connections.changed(event)
@@ -430,7 +430,7 @@ class Member implements RunningMember {
     this.#sampling = this.#monitor.run(this.#stop.signal)
     this.#registering = this.#registrar.run(this.#stop.signal)
     const away = { cluster: this.#cluster, clock: this.#clock, sendAway: () => this.#rpc?.sendAway() }
-    this.#sendingAway = drainClients(away, this.#stop.signal)
+    this.#draining = drainClients(away, this.#stop.signal)
     if (this.#config.log.scrubPeriodMs > 0) this.#scrubbing = this.#scrub.run(this.#stop.signal)
   }
 
@@ -443,15 +443,15 @@ class Member implements RunningMember {
   async drain(hurry: AbortSignal): Promise<void> {
     this.#monitor.stopping()
     if (this.#config.remoting === undefined) return
-    const { ledger } = this.#broker
+    const { log } = this.#broker
     const member = {
       leaveRoutes: (): void => {
         this.#isLeaving = true
         this.#registrar.poke()
       },
       handOver: async (): Promise<void> => {
-        ledger.requests.stopping()
-        await ledger.handOver(AbortSignal.timeout(HAND_OVER_MS))
+        log.requests.stopping()
+        await log.handOver(AbortSignal.timeout(HAND_OVER_MS))
       },
       connections: (): number => (this.#stop.signal.aborted ? 0 : this.#remoting.server.connectionCount),
       hasSuccessors: (): boolean => {
@@ -507,13 +507,13 @@ class Member implements RunningMember {
           ...clusterWideApache(this.#apacheAdmin(queries).methods(), (context) => clusterOf(scope, context)),
           ...snapshotMethods(
             {
-              freeze: () => this.#broker.ledger.states.freeze(),
+              freeze: () => this.#broker.log.states.freeze(),
               log: this.#storage.log,
               identity: this.#storage.identity.identity,
               members: () => this.#link.members.members.map(({ id }) => id),
               clock: this.#clock,
             },
-            this.#broker.ledger.boundary,
+            this.#broker.log.boundary,
           ),
         ],
       }),
@@ -530,8 +530,8 @@ class Member implements RunningMember {
     this.#countLimits.stop()
     this.#link.stopRepairs()
     await this.#scrubbing
-    this.#broker.ledger.requests.stopping()
-    await this.#broker.ledger.handOver(AbortSignal.timeout(HAND_OVER_MS))
+    this.#broker.log.requests.stopping()
+    await this.#broker.log.handOver(AbortSignal.timeout(HAND_OVER_MS))
     // Redirects clients before ending their polls, so that they poll another member next.
     const closed = this.#rpc?.close(CLOSE_GRACE_MS)
     this.#proxy.endPolls()
@@ -551,7 +551,7 @@ class Member implements RunningMember {
     await this.#growth.stopped
     await this.#link.close()
     await this.#registering
-    await this.#sendingAway
+    await this.#draining
     await this.#sampling
     this.#nameServers.close()
     await this.#storage.lock.release()
@@ -620,7 +620,7 @@ class Member implements RunningMember {
           this.#ledgers.service.changed(this.#storage.ledgers.takeChanged())
         },
         liteTaken: (taken) => this.#takeovers.announce(taken),
-        stateTaken: () => this.#events.stateTaken(),
+        stateReceived: () => this.#events.stateReceived(),
         failed: (error) => this.#events.failed(error),
       },
     )
@@ -638,7 +638,7 @@ class Member implements RunningMember {
       space: () => this.#broker.diskGuard.measuredSpace(),
       memory: async () => this.#memory.report(),
       fetchLog: (first, bytesMax) => this.#storage.log.care.serve(first, bytesMax),
-      stateCall: (from, request) => this.#broker.ledger.states.answer(from, request),
+      stateCall: (from, request) => this.#broker.log.states.answer(from, request),
       check: async (topic, id, stored) => this.#proxy.commands.check(topic, id, stored),
       ledgerCall: (request) => answerLedgerCall(this.#ledgers.leaderPart, budget, request),
       remotingAsLeader: (request, aborted) =>
@@ -675,8 +675,8 @@ class Member implements RunningMember {
     const { members } = this.#link.members
     return unreadyReason({
       place: this.#cluster.leaderPlace(),
-      refusal: this.#broker.ledger.refusal,
-      isReceivingState: this.#broker.ledger.states.progress !== undefined,
+      refusal: this.#broker.log.refusal,
+      isReceivingState: this.#broker.log.states.progress !== undefined,
       hasOutdatedUsers: this.#access.control.isBehind,
       isMember: members.some(({ id }) => id === this.#ownId),
       unreachable: members.filter(
@@ -717,8 +717,8 @@ class Member implements RunningMember {
       indexBehind: () => this.#queries?.index.behind ?? 0,
       jobs: [
         ...this.#broker.jobs,
-        this.#broker.ledger.kept.checkpoint.writeHealth,
-        this.#broker.ledger.kept.checkpoint.scrubHealth,
+        this.#broker.log.kept.checkpoint.writeHealth,
+        this.#broker.log.kept.checkpoint.scrubHealth,
         this.#scrub.health,
         this.#storage.log.indexer.health,
         this.#ledgers.sweeper.health,
@@ -736,7 +736,7 @@ class Member implements RunningMember {
         ...this.#broker.unreadable.warnings,
         ...this.#monitoring.defects.warnings(),
         // The counts are replicated, so one member reports them.
-        ...(this.#broker.ledger.leading ? this.#countLimits.warnings() : []),
+        ...(this.#broker.log.leading ? this.#countLimits.warnings() : []),
       ],
       nameServerFailures: this.#nameServerFailures.current,
       securityModes: {

@@ -77,12 +77,12 @@ export class MemberMonitor {
   /** Samples, and copies the journals of the other members, until `signal` aborts. */
   async run(signal: Signal): Promise<void> {
     const { broker, journal, clock } = this.#options
-    const { ledger, traffic, machine } = broker
+    const { log, traffic, machine } = broker
     const stopSampler = startSampler({
       traffic: () => traffic.totals,
-      commitMs: ledger.metrics.quorumMs,
-      fsyncMs: ledger.metrics.syncMs,
-      isLeading: () => ledger.leading,
+      commitMs: log.metrics.quorumMs,
+      fsyncMs: log.metrics.syncMs,
+      isLeading: () => log.leading,
       lag: new TotalLag(machine),
       journal,
       clock,

@@ -42,16 +42,16 @@ export class MemberQueries {
   ) {
     this.#directory = directory
     this.index = index
-    const { machine, ledger } = options.broker
+    const { machine, log } = options.broker
     this.queries = new Queries({ view: machine, reader, index })
     this.admin = new QueryAdmin({
       queries: this.queries,
-      waiting: new WaitingMessages({ view: machine, log: ledger, reader, clock: options.clock }),
+      waiting: new WaitingMessages({ view: machine, log, reader, clock: options.clock }),
       view: machine,
       reader,
       readIndex: options.readIndex,
-      waitApplied: (applied, signal) => ledger.waitApplied(applied, signal),
-      bodiesFrom: (position) => ledger.kept.bodiesFrom(position),
+      waitApplied: (applied, signal) => log.waitApplied(applied, signal),
+      bodiesFrom: (position) => log.kept.bodiesFrom(position),
     })
     this.#running = index.run(this.#stop.signal)
   }

@@ -64,7 +64,7 @@ export class MemberRemoting {
     this.group = new GroupRequests({
       ownId: nodeId(config.id),
       members: () => link.members.members.map(({ id }) => id),
-      leader: () => broker.ledger.role.leader,
+      leader: () => broker.log.role.leader,
       cluster,
       calls: link.calls,
       handlers,

@@ -22,7 +22,7 @@ export async function startMember(
   config: BrokerConfig,
   clock: Clock,
   logger: Logger,
-  events: Omit<MemberEvents, 'stateTaken'>,
+  events: Omit<MemberEvents, 'stateReceived'>,
   tls: MemberTls,
   access: AccessSetup,
 ): Promise<RunningMember> {
@@ -31,7 +31,7 @@ export async function startMember(
   const rebuilds = new Rebuilds()
   const monitoring = new Monitoring(clock, logger)
   await monitoring.listen({ config, tls, access, clock, logger })
-  const lives = new MemberLives(config, monitoring, async (current, reopen) => {
+  const reopenable = new ReopenableMember(config, monitoring, async (current, reopen) => {
     const failed = (error: unknown): void => {
       if (!(error instanceof TablesDamaged)) return events.failed(error)
       logger.error({ error: error.message }, 'tables damaged')
@@ -44,7 +44,7 @@ export async function startMember(
       bound,
       clock,
       recordingLogger(logger, journal, clock),
-      { ...events, stateTaken: reopen, failed },
+      { ...events, stateReceived: reopen, failed },
       rebuilds,
       monitoring,
       tls,
@@ -52,15 +52,15 @@ export async function startMember(
       journal,
     )
   })
-  await lives.open().catch(async (error: unknown) => {
+  await reopenable.open().catch(async (error: unknown) => {
     await monitoring.close()
     throw error
   })
-  lives.onFailure = (error) => events.failed(error)
-  return lives
+  reopenable.onFailure = (error) => events.failed(error)
+  return reopenable
 }
 
-class MemberLives implements RunningMember {
+class ReopenableMember implements RunningMember {
   readonly #monitoring: Monitoring
   readonly #open: (config: BrokerConfig, reopen: () => void) => Promise<RunningMember>
   /** Called when reopening the member fails. */

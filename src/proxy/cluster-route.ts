@@ -60,17 +60,17 @@ async function create(
   const use = { name, isEnabled: createTopic !== null, isConfined: call.head.isConfined === true }
   const refusal = autoTopicRefusal({ ...use, isLookUp: true, isDraining: false })
   if (refusal !== undefined) throw refusal
-  const dueMono = clock.mono() + call.patience.remainingMs() * CREATE_SHARE
+  const dueMono = clock.mono() + call.deadline.remainingMs() * CREATE_SHARE
   const createIn = async (group: string): Promise<BrokerError | undefined> => {
-    const patience = new Deadline(clock, dueMono)
+    const deadline = new Deadline(clock, dueMono)
     try {
-      await groups.routerOf(group).call({ ...call, patience })
+      await groups.routerOf(group).call({ ...call, deadline })
       return undefined
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error
       return error
     } finally {
-      patience.close()
+      deadline.close()
     }
   }
   const active = [...groups.links.directory.groups.values()].filter(({ state }) => state === 'active')

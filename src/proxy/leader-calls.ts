@@ -25,7 +25,7 @@ import { statusOf, type ClientStatus } from './status.ts'
 import { statusReply } from './status-reply.ts'
 import { syncLite } from './receive/sync-lite.ts'
 import type { Signal } from '../base/signal.ts'
-import { isMomentary, isPassing } from '../routing/retry.ts'
+import { isTransientRefusal, isRetryable } from '../routing/retry.ts'
 import { leaderCallViolation, violationReply } from './request-checks.ts'
 
 const PARTS: Readonly<Record<LeaderMethod, LeaderPart>> = {
@@ -71,7 +71,7 @@ export async function runLeaderCall(
   try {
     return await PARTS[head.method](context, head, request, signal)
   } catch (error) {
-    if (isPassing(error) || isMomentary(error)) throw error
+    if (isRetryable(error) || isTransientRefusal(error)) throw error
     return refusalReply(head.method, request, statusOf(error), clock.wall())
   }
 }

@@ -41,7 +41,7 @@ import { notTaken, OK, statusOf } from './status.ts'
 import { statusReply } from './status-reply.ts'
 import { Tasks } from './tasks.ts'
 import { Telemetry } from './session/telemetry.ts'
-import { isPassing } from '../routing/retry.ts'
+import { isRetryable } from '../routing/retry.ts'
 
 const PREFIX = '/apache.rocketmq.v2.MessagingService'
 /** The timeout of background calls to the leader, for which no client waits. */
@@ -177,7 +177,7 @@ export class Proxy {
   async close(): Promise<void> {
     this.#handedOver.flush()
     this.#isClosed = true
-    for (const patience of this.#untold) patience.abandon()
+    for (const deadline of this.#untold) deadline.abandon()
     await this.#tasks.idle()
   }
 
@@ -251,7 +251,7 @@ export class Proxy {
         if (method === 'heartbeat') this.#heard(caller)
         return await this.#ask(context, caller, method, request)
       } catch (error) {
-        if (unreached !== undefined && isPassing(error)) return unreached
+        if (unreached !== undefined && isRetryable(error)) return unreached
         return this.#refusal(method, request, error)
       }
     }
@@ -267,7 +267,7 @@ export class Proxy {
 
   async #clusterRoute(groups: GroupRouters, call: CallContext, request: Uint8Array): Promise<Uint8Array> {
     const { context } = this.#options
-    const patience = new Deadline(context.clock, dueMonoOf(call.deadlineMono, context.clock.mono()))
+    const deadline = new Deadline(context.clock, dueMonoOf(call.deadlineMono, context.clock.mono()))
     try {
       const caller = this.#access.identify(call)
       const head = this.#access.confine(
@@ -277,11 +277,11 @@ export class Proxy {
       )
       this.#life.seen(caller)
       const how = { admission: this.#calls, reserveMs: 0, repeatable: true, abortable: false }
-      return await clusterRoute(groups, context, { head, request, patience, ...how })
+      return await clusterRoute(groups, context, { head, request, deadline, ...how })
     } catch (error) {
       return this.#refusal('queryRoute', request, error)
     } finally {
-      patience.close()
+      deadline.close()
     }
   }
 
@@ -308,13 +308,13 @@ export class Proxy {
   ): Promise<Uint8Array> {
     const { clock } = this.#options.context
     const head = this.#access.confine(headOf(caller, method, this.#requestKeys.next()), caller, request)
-    const patience = new Deadline(clock, dueMonoOf(context.deadlineMono, clock.mono()))
+    const deadline = new Deadline(clock, dueMonoOf(context.deadlineMono, clock.mono()))
     try {
       const route = (asked: Uint8Array): Promise<readonly Uint8Array[]> =>
         this.#route({
           head,
           request: asked,
-          patience,
+          deadline,
           admission: this.#calls,
           reserveMs: 0,
           repeatable: true,
@@ -322,7 +322,7 @@ export class Proxy {
         })
       const groups = method === 'sendMessage' ? messageGroupsOf(request, caller.clientId) : []
       if (groups.length > 0) {
-        return await this.#inOrder(groups, request, patience, async (all) => firstOf(await route(all)))
+        return await this.#inOrder(groups, request, deadline, async (all) => firstOf(await route(all)))
       }
       // The transport joins a multi-frame request in pooled memory. An answered send has been copied into the log.
       const isRecycled = method === 'sendMessage' && this.joined === undefined
@@ -331,7 +331,7 @@ export class Proxy {
       if (isRecycled) bufferPool.release(request)
       return reply
     } finally {
-      patience.close()
+      deadline.close()
     }
   }
 
@@ -339,7 +339,7 @@ export class Proxy {
   async #inOrder(
     groups: readonly string[],
     request: Uint8Array,
-    patience: Deadline,
+    deadline: Deadline,
     send: (request: Uint8Array) => Promise<Uint8Array>,
   ): Promise<Uint8Array> {
     const bytes = request.byteLength
@@ -354,7 +354,7 @@ export class Proxy {
         leave()
         return send(all)
       }
-      return await this.#sends.run(groups, request, patience, start, this.joined === undefined)
+      return await this.#sends.run(groups, request, deadline, start, this.joined === undefined)
     } finally {
       leave()
     }
@@ -385,13 +385,13 @@ export class Proxy {
   #tell(head: CallHead, request: Uint8Array, repeatable: boolean): void {
     if (this.#isClosed) return
     const { clock } = this.#options.context
-    const patience = new Deadline(clock, clock.mono() + BACKGROUND_MS)
-    this.#untold.add(patience)
+    const deadline = new Deadline(clock, clock.mono() + BACKGROUND_MS)
+    this.#untold.add(deadline)
     const admission = this.#background
-    const call = { head, request, patience, admission, reserveMs: 0, repeatable, abortable: false }
+    const call = { head, request, deadline, admission, reserveMs: 0, repeatable, abortable: false }
     const told = this.#route(call).finally(() => {
-      patience.close()
-      this.#untold.delete(patience)
+      deadline.close()
+      this.#untold.delete(deadline)
     })
     this.#tasks.add(told, 'could not notify the leader')
   }

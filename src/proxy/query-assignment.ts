@@ -23,18 +23,18 @@ const ALL_QUEUES = -1
 
 /** The leader side, used only for topics that the client's member does not know. */
 export const queryAssignment: LeaderPart = async (context, _head, request) => {
-  const wish = assignmentRequests.decode(request)
-  const name = checkedTopic(wish)
+  const decoded = assignmentRequests.decode(request)
+  const name = checkedTopic(decoded)
   const topic = context.view.topic(name) ?? (await confirmedTopic(context, name))
   if (topic === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(name))
-  return [assignmentReply(context, wish, topic)]
+  return [assignmentReply(context, decoded, topic)]
 }
 
 /** Answers from local state, or returns `undefined` if the topic is unknown here. Throws `Refusal`. */
 export function assignmentHere(context: LeaderContext, request: Uint8Array): Uint8Array | undefined {
-  const wish = assignmentRequests.decode(request)
-  const topic = context.view.topic(checkedTopic(wish))
-  return topic === undefined ? undefined : assignmentReply(context, wish, topic)
+  const decoded = assignmentRequests.decode(request)
+  const topic = context.view.topic(checkedTopic(decoded))
+  return topic === undefined ? undefined : assignmentReply(context, decoded, topic)
 }
 
 /** In a cluster: the assignments of every broker group in which the topic is readable, even one that is down. */
@@ -43,8 +43,8 @@ export async function clusterAssignment(
   context: LeaderContext,
   call: RoutedCall<GroupCallHead>,
 ): Promise<readonly Uint8Array[]> {
-  const wish = assignmentRequests.decode(call.request)
-  const [topic, group] = [checkedTopic(wish), wish.group?.name ?? '']
+  const decoded = assignmentRequests.decode(call.request)
+  const [topic, group] = [checkedTopic(decoded), decoded.group?.name ?? '']
   const shards = (await cluster.routing.routeOf(call, topic)).shards.filter(
     ({ permission }) => permission === Permission.READ || permission === Permission.READ_WRITE,
   )
@@ -54,9 +54,9 @@ export async function clusterAssignment(
   const assignments = shards.flatMap((shard) => {
     const ids = policy?.fifo ? Array.from({ length: shard.queueCount }, (_, id) => id) : [ALL_QUEUES]
     const common = {
-      topic: wish.topic,
+      topic: decoded.topic,
       permission: Permission.READ,
-      broker: brokerOf({ brokerName: shard.group, advertised: context.advertised }, wish.endpoints),
+      broker: brokerOf({ brokerName: shard.group, advertised: context.advertised }, decoded.endpoints),
       acceptMessageTypes: acceptedTypes(shard.messageType),
     }
     return ids.map((id) => ({ messageQueue: { ...common, id } }))
@@ -70,14 +70,18 @@ function checkedTopic({ topic, group }: QueryAssignmentRequest): string {
   return name
 }
 
-function assignmentReply(context: LeaderContext, wish: QueryAssignmentRequest, topic: TopicView): Uint8Array {
+function assignmentReply(
+  context: LeaderContext,
+  decoded: QueryAssignmentRequest,
+  topic: TopicView,
+): Uint8Array {
   requireReadable(topic)
-  const fifo = context.view.group(wish.group?.name ?? '')?.fifo === true
+  const fifo = context.view.group(decoded.group?.name ?? '')?.fifo === true
   const ids = fifo ? topic.queues.map((_, id) => id) : [ALL_QUEUES]
   const common = {
-    topic: wish.topic,
+    topic: decoded.topic,
     permission: Permission.READ,
-    broker: brokerOf(context, wish.endpoints),
+    broker: brokerOf(context, decoded.endpoints),
     acceptMessageTypes: acceptedTypes(topic.messageType),
   }
   const assignments = ids.map((id) => ({ messageQueue: { ...common, id } }))

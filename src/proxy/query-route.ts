@@ -16,16 +16,16 @@ import { OK } from './status.ts'
 
 /** The leader side, used only for topics that the client's member does not know. */
 export const queryRoute: LeaderPart = async (context, head, request) => {
-  const wish = routeRequests.decode(request)
-  const topic = await topicAtLeader(context, checkTopic(wish.topic?.name), head.isConfined === true)
-  return [routeReply(context, wish, topic)]
+  const decoded = routeRequests.decode(request)
+  const topic = await topicAtLeader(context, checkTopic(decoded.topic?.name), head.isConfined === true)
+  return [routeReply(context, decoded, topic)]
 }
 
 /** Answers from local state, or returns `undefined` if the topic is unknown here. Throws `Refusal`. */
 export function routeHere(context: LeaderContext, request: Uint8Array): Uint8Array | undefined {
-  const wish = routeRequests.decode(request)
-  const topic = context.view.topic(checkTopic(wish.topic?.name))
-  return topic === undefined ? undefined : routeReply(context, wish, topic)
+  const decoded = routeRequests.decode(request)
+  const topic = context.view.topic(checkTopic(decoded.topic?.name))
+  return topic === undefined ? undefined : routeReply(context, decoded, topic)
 }
 
 /** Finds the topic, or creates it if so configured. Throws TOPIC_NOT_FOUND only after confirming its absence. */
@@ -59,13 +59,13 @@ export async function confirmedTopic(
   return view.topic(name)
 }
 
-function routeReply(context: LeaderContext, wish: QueryRouteRequest, topic: TopicView): Uint8Array {
-  const broker = brokerOf(context, wish.endpoints)
+function routeReply(context: LeaderContext, decoded: QueryRouteRequest, topic: TopicView): Uint8Array {
+  const broker = brokerOf(context, decoded.endpoints)
   const acceptMessageTypes = acceptedTypes(topic.messageType)
   return routeResponses.encode({
     status: OK,
     messageQueues: topic.queues.map((_, id) => ({
-      topic: wish.topic,
+      topic: decoded.topic,
       id,
       permission: topic.permission,
       broker,

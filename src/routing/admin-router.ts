@@ -5,7 +5,7 @@ import type { Clock } from '../base/ports.ts'
 import type { Cluster } from './cluster.ts'
 import { Deadline } from './deadline.ts'
 import type { AdminCall, InternalCalls } from './internal-calls.ts'
-import { isMomentary, mayHaveWorked } from './retry.ts'
+import { isTransientRefusal, mayHaveWorked } from './retry.ts'
 
 /** Limits both the wait for a leader and the wait for its response. */
 const CALL_MS_MAX = 10_000
@@ -46,7 +46,7 @@ export class AdminRouter {
         if (!(error instanceof BrokerError)) throw error
         const settled = outcome === 'unknown' ? settle(error) : undefined
         if (settled !== undefined) return settled
-        if (outcome === 'unknown' && isMomentary(error)) throw mayHaveWorked(call.method, error)
+        if (outcome === 'unknown' && isTransientRefusal(error)) throw mayHaveWorked(call.method, error)
         if (!isAboutLeadership(error)) throw error
         if (error.outcome === 'unknown') outcome = 'unknown'
       }

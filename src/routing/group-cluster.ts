@@ -22,7 +22,7 @@ export type LeaderCalls = Pick<InternalCalls, 'clientCall' | 'abandonClientCalls
 
 export class GroupCluster implements Cluster {
   readonly #ownId: NodeId
-  readonly #ledger: Leadership
+  readonly #log: Leadership
   readonly #calls: LeaderCalls
   readonly #changes = new ChangeSignal()
   /** The last known leader. */
@@ -30,9 +30,9 @@ export class GroupCluster implements Cluster {
   /** The place at the last change. */
   #place: LeaderPlace = 'nobody'
 
-  constructor(ownId: NodeId, ledger: Leadership, calls: LeaderCalls) {
+  constructor(ownId: NodeId, log: Leadership, calls: LeaderCalls) {
     this.#ownId = ownId
-    this.#ledger = ledger
+    this.#log = log
     this.#calls = calls
   }
 
@@ -42,7 +42,7 @@ export class GroupCluster implements Cluster {
    * hang until the connection is detected as dead.
    */
   changed(): void {
-    const { leader } = this.#ledger.role
+    const { leader } = this.#log.role
     if (leader !== 0 && leader !== this.#leader) {
       const earlier = this.#leader
       this.#leader = leader
@@ -56,9 +56,9 @@ export class GroupCluster implements Cluster {
   }
 
   leaderPlace(): LeaderPlace {
-    if (this.#ledger.leading) return 'here'
-    if (this.#ledger.refusal !== null) return 'never'
-    const { leader } = this.#ledger.role
+    if (this.#log.leading) return 'here'
+    if (this.#log.refusal !== null) return 'never'
+    const { leader } = this.#log.role
     return leader === 0 || leader === this.#ownId ? 'nobody' : 'elsewhere'
   }
 
@@ -67,7 +67,7 @@ export class GroupCluster implements Cluster {
   }
 
   async callLeader(head: CallHead, request: Uint8Array, signal: Signal): Promise<readonly Uint8Array[]> {
-    const { leader } = this.#ledger.role
+    const { leader } = this.#log.role
     if (leader === 0 || leader === this.#ownId)
       throw new BrokerError('NO_LEADER', 'there is currently no leader')
     return this.#calls.clientCall(leader, head, request, signal)

@@ -222,7 +222,7 @@ export class InternalCalls {
   }
 
   /** Sends the group's configuration to the other member. */
-  async tellMembers(to: NodeId, { index, configuration }: ConfigurationAt): Promise<void> {
+  async sendMembership(to: NodeId, { index, configuration }: ConfigurationAt): Promise<void> {
     const body = [new Writer(8).uint64(index).done(), encodeConfiguration(configuration)]
     await this.#transport.call(to, MEMBERS_CALL, body, { timeoutMs: MEMBERS_MS_MAX })
   }
@@ -270,8 +270,8 @@ export class InternalCalls {
   }
 }
 
-/** Decodes the request of `tellMembers`. Throws `BytesError`. */
-export function decodeTold(body: Uint8Array): ConfigurationAt {
+/** Decodes the request of `sendMembership`. Throws `BytesError`. */
+export function decodeMembership(body: Uint8Array): ConfigurationAt {
   const reader = new Reader(body)
   return { index: logIndex(reader.uint64()), configuration: decodeConfiguration(reader.take(reader.left)) }
 }

@@ -31,7 +31,7 @@ import { PROGRAM_VERSION } from '../observe/version.ts'
 import { LinkCall } from './groups/link-codec.ts'
 import {
   answerCall,
-  decodeTold,
+  decodeMembership,
   InternalCalls,
   type InternalHandlers,
   MEMBERS_CALL,
@@ -224,7 +224,7 @@ export class PeerLink {
   async #tell(peer: NodeId): Promise<void> {
     const { members, calls } = this.#parts
     try {
-      await calls.tellMembers(peer, members.told)
+      await calls.sendMembership(peer, members.told)
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error
       this.#logger.debug({ peer, error: error.message }, 'could not send the member list to a peer')
@@ -234,7 +234,7 @@ export class PeerLink {
   #told(from: NodeId, body: Uint8Array): Promise<readonly Uint8Array[]> {
     let told: ConfigurationAt
     try {
-      told = decodeTold(body)
+      told = decodeMembership(body)
     } catch (error) {
       if (!(error instanceof BytesError)) throw error
       return Promise.reject(new BrokerError('BAD_REQUEST', error.message, { cause: error }))

@@ -17,13 +17,13 @@ const MOMENTARY: ReadonlySet<ErrorCode> = new Set([
 ])
 
 /** Whether the request may be retried, later or on another leader, before the client gets a response. */
-export function isPassing(error: unknown): error is BrokerError {
+export function isRetryable(error: unknown): error is BrokerError {
   if (!(error instanceof BrokerError) || error.code === 'INTERNAL') return false
   return error.outcome === 'unknown' || PASSING.has(error.code)
 }
 
 /** Whether the request was refused only because of the leader's current state. */
-export function isMomentary(error: unknown): error is BrokerError {
+export function isTransientRefusal(error: unknown): error is BrokerError {
   return error instanceof BrokerError && MOMENTARY.has(error.code)
 }
 

@@ -11,7 +11,7 @@ import type { Admission } from './admission.ts'
 import type { CallHead } from './call-head.ts'
 import type { Cluster } from './cluster.ts'
 import { DeadlineExceeded, type Deadline } from './deadline.ts'
-import { isMomentary, isPassing, mayHaveWorked } from './retry.ts'
+import { isTransientRefusal, isRetryable, mayHaveWorked } from './retry.ts'
 
 /** Runs a call's leader part on this node. */
 export type RunHere<Head = CallHead, Request = Uint8Array, Reply = readonly Uint8Array[]> = (
@@ -38,7 +38,7 @@ export interface RouterOptions<Head = CallHead, Request = Uint8Array, Reply = re
 export interface RoutedCall<Head = CallHead, Request = Uint8Array, Reply = readonly Uint8Array[]> {
   readonly head: Head
   readonly request: Request
-  readonly patience: Deadline
+  readonly deadline: Deadline
   /** Subtracted from the remaining time that is reported to the leader. */
   readonly reserveMs: number
   /** Counts the call until it and all its attempts have finished. */
@@ -51,7 +51,7 @@ export interface RoutedCall<Head = CallHead, Request = Uint8Array, Reply = reado
    * Called if the call failed although an attempt may have succeeded: with the late reply if one arrives, or with
    * `undefined` if it was lost.
    */
-  readonly unheard?: (reply: Reply | undefined) => void
+  readonly onReplyLost?: (reply: Reply | undefined) => void
   /** Checked between attempts. True fails the call with NO_LEADER and the outcome so far, to try another group. */
   readonly givesUp?: (mayHaveWorked: boolean) => boolean
 }
@@ -92,23 +92,23 @@ export class Router<
 
   /** An abandoned attempt holds its memory until it finishes. */
   async #leaveUnheard(
-    { admission, request, unheard }: RoutedCall<Head, Request, Reply>,
+    { admission, request, onReplyLost }: RoutedCall<Head, Request, Reply>,
     attempts: Attempts<Reply>,
   ): Promise<void> {
     try {
       const reply = await attempts.running
-      unheard?.(reply)
+      onReplyLost?.(reply)
     } catch (error) {
-      if (isLost(asBrokerError(error))) unheard?.(undefined)
+      if (isLost(asBrokerError(error))) onReplyLost?.(undefined)
     } finally {
       admission.leave(request.byteLength)
     }
   }
 
   async #attempt(call: RoutedCall<Head, Request, Reply>, attempts: Attempts<Reply>): Promise<Reply> {
-    const { patience } = call
+    const { deadline } = call
     for (let pauseMs = PAUSE_MS_FIRST; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
-      if (patience.over !== undefined) throw this.#overdue(call, attempts, patience.over)
+      if (deadline.over !== undefined) throw this.#overdue(call, attempts, deadline.over)
       const place = this.#options.cluster.leaderPlace()
       if (place === 'never') throw refusedHere(call.head.method, attempts, this.#options.cluster.outage)
       const nobody = place === 'nobody'
@@ -116,7 +116,7 @@ export class Router<
         try {
           const running = this.#start(call)
           attempts.running = running
-          const reply = await patience.wait(running)
+          const reply = await deadline.wait(running)
           attempts.running = undefined
           attempts.unknown = false
           return reply
@@ -138,29 +138,29 @@ export class Router<
   #start({
     head,
     request,
-    patience,
+    deadline,
     reserveMs,
     abortable,
   }: RoutedCall<Head, Request, Reply>): Promise<Reply> {
-    const remainingMs = Math.max(0, Math.ceil(patience.remainingMs() - reserveMs))
+    const remainingMs = Math.max(0, Math.ceil(deadline.remainingMs() - reserveMs))
     const sent = { ...head, remainingMs }
     if (this.#options.cluster.leaderPlace() === 'here') {
-      return this.#options.runHere(sent, request, abortable ? patience.signal : NEVER_ABORTED)
+      return this.#options.runHere(sent, request, abortable ? deadline.signal : NEVER_ABORTED)
     }
-    return this.#options.cluster.callLeader(sent, request, patience.signal)
+    return this.#options.cluster.callLeader(sent, request, deadline.signal)
   }
 
   /** Returns if the call should be retried; otherwise throws the error for the client. */
   #judge(call: RoutedCall<Head, Request, Reply>, attempts: Attempts<Reply>, error: unknown): void {
-    const { over } = call.patience
+    const { over } = call.deadline
     if (over !== undefined && error === over) {
       // The attempt was in progress, so it may have taken effect.
       attempts.unknown = true
       throw this.#overdue(call, attempts, over)
     }
     attempts.running = undefined
-    if (!isPassing(error)) {
-      if (!attempts.unknown || !isMomentary(error)) throw error
+    if (!isRetryable(error)) {
+      if (!attempts.unknown || !isTransientRefusal(error)) throw error
       if (error.code === 'BUSY') return
       throw mayHaveWorked(call.head.method, error)
     }
@@ -187,16 +187,16 @@ export class Router<
   }
 
   /** Waits for a leadership change, for at most `pauseMs` and not beyond the call's deadline. */
-  async #change({ patience }: RoutedCall<Head, Request, Reply>, pauseMs: number): Promise<void> {
+  async #change({ deadline }: RoutedCall<Head, Request, Reply>, pauseMs: number): Promise<void> {
     const { cluster, clock } = this.#options
     const aborter = new AbortController()
     const cancelTimer = Number.isFinite(pauseMs) ? clock.timer(pauseMs, () => aborter.abort()) : undefined
     const change = cluster.leaderChange(aborter.signal)
     try {
-      await patience.wait(change)
+      await deadline.wait(change)
     } catch (error) {
       // The end of the pause and the expired deadline are handled by the caller. No other error is expected.
-      if (!aborter.signal.aborted && patience.over === undefined) throw error
+      if (!aborter.signal.aborted && deadline.over === undefined) throw error
     } finally {
       cancelTimer?.()
       aborter.abort()

@@ -20,8 +20,8 @@ function session(clientId: string, settings: Partial<Settings>): Session {
   }
 }
 
-function consumer(clientId: string, group: string, ...wishes: readonly (readonly [string, string])[]) {
-  const subscriptions = wishes.map(([name, expression]) => ({
+function consumer(clientId: string, group: string, ...filters: readonly (readonly [string, string])[]) {
+  const subscriptions = filters.map(([name, expression]) => ({
     topic: { ...RESOURCE, name },
     expression: { type: 1, expression },
   }))

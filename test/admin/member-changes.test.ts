@@ -18,7 +18,7 @@ function attach(member: SimMember): void {
   if (server === null) throw new Error('the member is down')
   const changes = new MemberChanges({
     ownId: member.id,
-    ledger: server,
+    log: server,
     members: member.known,
     meet: ({ id }) => meet(id),
     probe: async (id, peer) => (peer === `moved${id}:1` ? undefined : 'ECONNREFUSED'),

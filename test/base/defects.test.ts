@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { InvariantError } from '../../src/base/assert.ts'
 import { asBrokerError } from '../../src/base/defects.ts'
 import { BrokerError, clientMessageOf } from '../../src/base/errors.ts'
-import { isMomentary, isPassing } from '../../src/routing/retry.ts'
+import { isTransientRefusal, isRetryable } from '../../src/routing/retry.ts'
 import { recordDefects } from '../support/defects.ts'
 
 test.each([new InvariantError('secret'), new TypeError('secret'), 'secret'])(
@@ -12,7 +12,7 @@ test.each([new InvariantError('secret'), new TypeError('secret'), 'secret'])(
     const error = asBrokerError(thrown)
     expect(error).toMatchObject({ code: 'INTERNAL', outcome: 'unknown', cause: thrown })
     expect(error.message).not.toContain('secret')
-    expect([isPassing(error), isMomentary(error)]).toEqual([false, false])
+    expect([isRetryable(error), isTransientRefusal(error)]).toEqual([false, false])
     expect(defects).toEqual(['secret'])
   },
 )

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { nodeId } from '../../src/base/brand.ts'
 import type { PeerLevels } from '../../src/broker/activation.ts'
 import { encodeCommand, NEWEST_LEVEL } from '../../src/broker/machine/index.ts'
-import { groupWish, SimBroker } from '../support/sim-broker.ts'
+import { groupRequest, SimBroker } from '../support/sim-broker.ts'
 
 /** A group of whose other members the programs know these levels, or which are away. */
 function others(...levels: readonly (number | undefined)[]): PeerLevels & { known: (number | undefined)[] } {
@@ -39,11 +39,11 @@ test('a command of a higher level does not go into the log, and is refused with 
     outcome: 'none',
     message: expect.stringMatching(/level 2.*level 1/),
   }
-  await expect(sim.broker.ledger.propose(openLite)).rejects.toMatchObject(refusal)
+  await expect(sim.broker.log.propose(openLite)).rejects.toMatchObject(refusal)
   expect(sim.log.lastIndex).toBe(before)
   peerLevels.known[0] = 2
   await sim.run(1_500)
-  const { reply } = await sim.finish(sim.broker.ledger.propose(openLite))
+  const { reply } = await sim.finish(sim.broker.log.propose(openLite))
   expect(reply).toMatchObject({ type: 'refused', code: 'TOPIC_NOT_FOUND' })
 })
 
@@ -55,7 +55,7 @@ test('members that know more than this program bring the group no higher than it
 test('attributes are refused until all members know them, and a group with the defaults is not', async () => {
   const peerLevels = others(3)
   const sim = await SimBroker.start({ peerLevels })
-  const group = { ...groupWish('g', '', 0, 0), priorityFactor: 100, liteSubscriptionQuota: 2_000 }
+  const group = { ...groupRequest('g', '', 0, 0), priorityFactor: 100, liteSubscriptionQuota: 2_000 }
   await sim.finish(sim.admin.createGroup(group))
   await sim.finish(sim.admin.updateGroup(group))
   const changes = [

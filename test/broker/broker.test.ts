@@ -2,7 +2,7 @@ import { beforeEach, expect, test } from 'vitest'
 import { millis } from '../../src/base/brand.ts'
 import type { MessageFilter } from '../../src/broker/filter/message-filter.ts'
 import { ALL_MESSAGES, parseTagFilter } from '../../src/broker/filter/tag-filter.ts'
-import { bodyText, groupWish, requestKey, SimBroker } from '../support/sim-broker.ts'
+import { bodyText, groupRequest, requestKey, SimBroker } from '../support/sim-broker.ts'
 
 let sim: SimBroker
 
@@ -42,15 +42,15 @@ test('a topic closed for sending or receiving refuses just that, until it is ope
 })
 
 test('a receiver that waits gets nothing of a topic that was closed meanwhile, but hears of it', async () => {
-  const wish = { queueCount: 0, retentionMs: 0 }
+  const request = { queueCount: 0, retentionMs: 0 }
   const waiting = sim.receive({ pollUntilMono: sim.clock.mono() + 20_000 })
   const failed = expect(waiting).rejects.toMatchObject({ code: 'FORBIDDEN' })
   await sim.run(50)
-  await sim.finish(sim.admin.updateTopic({ ...wish, name: 't', permission: 3 }))
+  await sim.finish(sim.admin.updateTopic({ ...request, name: 't', permission: 3 }))
   await sim.send('t', ['x'])
   await sim.run(100)
   await failed
-  await sim.finish(sim.admin.updateTopic({ ...wish, name: 't', permission: 4 }))
+  await sim.finish(sim.admin.updateTopic({ ...request, name: 't', permission: 4 }))
   expect((await sim.finish(sim.receive())).map(bodyText)).toEqual(['x'])
 })
 
@@ -156,7 +156,7 @@ test('a claim that nobody says was handed over is not renewed, however alive its
 })
 
 test('a message without an attempt left goes to the dead letter topic of its group and can be read there', async () => {
-  await sim.finish(sim.admin.createGroup(groupWish('g', 'default', 0, 2)))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'default', 0, 2)))
   await sim.send('t', ['a'])
   for (let attempt = 1; attempt <= 2; attempt++) {
     const got = await sim.finish(sim.receive({ pollUntilMono: sim.clock.mono() + 30_000 }))
@@ -171,9 +171,9 @@ test('a message without an attempt left goes to the dead letter topic of its gro
 
 test('a group that starts at a time gets what was stored from then on', async () => {
   await sim.send('t', ['old'])
-  await sim.finish(sim.admin.createGroup(groupWish('g', 'time', 2, 0)))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'time', 2, 0)))
   expect(await sim.finish(sim.receive())).toEqual([])
-  await sim.finish(sim.admin.createGroup(groupWish('early', 'time', 1, 0)))
+  await sim.finish(sim.admin.createGroup(groupRequest('early', 'time', 1, 0)))
   expect((await sim.finish(sim.receive({ group: 'early' }))).map(bodyText)).toEqual(['old'])
 })
 
@@ -218,7 +218,7 @@ test('a message that fails again and again at once does not keep new ones away, 
 })
 
 test('a message that is given up at once at its last attempt is a dead letter soon', async () => {
-  await sim.finish(sim.admin.createGroup(groupWish('g', 'default', 0, 1)))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'default', 0, 1)))
   await sim.send('t', ['a'])
   const [message] = await sim.finish(sim.receive())
   if (message === undefined) throw new Error('it is received')
@@ -272,13 +272,13 @@ test('claims of many clients are renewed by one entry', async () => {
   }
   expect(claims).toHaveLength(40)
   await sim.finish(sim.broker.operations.handedOver(claims))
-  const before = sim.broker.ledger.status.lastIndex
+  const before = sim.broker.log.status.lastIndex
   for (let i = 0; i < 20; i++) sim.broker.operations.clientSeen(`worker-${i}`)
   await sim.run(50_000, 100)
   const visible = sim.broker.machine.nextDeadline(sim.broker.machine.now) ?? 0
   expect(visible - sim.broker.machine.now).toBeGreaterThan(30_000)
   // Two entries a second move log time on while something is held; the renewal of all 40 stands in few of them.
-  expect(sim.broker.ledger.status.lastIndex - before).toBeLessThan(110)
+  expect(sim.broker.log.status.lastIndex - before).toBeLessThan(110)
 })
 
 test('nothing is kept of receivers that are gone', async () => {
@@ -301,6 +301,6 @@ test('nothing is made under a name that no client could use', async () => {
   for (const name of ['TBW102', 'rmq_sys_wheel_timer']) {
     await expect(sim.admin.createTopic(name, 0, 0)).rejects.toMatchObject({ code: 'ILLEGAL_TOPIC' })
   }
-  const group = groupWish('CID_RMQ_SYS_x', 'default', 0, 3)
+  const group = groupRequest('CID_RMQ_SYS_x', 'default', 0, 3)
   await expect(sim.admin.createGroup(group)).rejects.toMatchObject({ code: 'ILLEGAL_GROUP' })
 })

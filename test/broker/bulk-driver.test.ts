@@ -43,7 +43,7 @@ test('a deletion returns once it is complete, and changes that waited for it fol
 })
 
 test('a reset in steps replies with the new offsets, and the messages are delivered again', async () => {
-  const wish = {
+  const request = {
     requestKey: requestKey(),
     group: 'g',
     topic: 't',
@@ -51,13 +51,13 @@ test('a reset in steps replies with the new offsets, and the messages are delive
     value: 60,
     queueId: undefined,
   }
-  expect(await sim.finish(sim.broker.offsetReset.reset(wish))).toEqual([{ queueId: 0, offset: 60 }])
+  expect(await sim.finish(sim.broker.offsetReset.reset(request))).toEqual([{ queueId: 0, offset: 60 }])
   expect((await sim.finish(sim.receive())).map(({ receipt }) => receipt.offset)).toEqual([60, 61, 62, 63])
 })
 
 test('an operation whose caller is gone is completed by the next leader', async () => {
   const { reply } = await sim.finish(
-    sim.broker.ledger.propose(encodeCommand({ type: 'deleteGroup', name: 'g' })),
+    sim.broker.log.propose(encodeCommand({ type: 'deleteGroup', name: 'g' })),
   )
   expect(reply.type).toBe('inProgress')
   await sim.finish(sim.broker.close())

@@ -4,7 +4,7 @@ import { SimBroker } from '../support/sim-broker.ts'
 
 test('a change of role is told with its reason', async () => {
   const { logger, broker } = await SimBroker.start()
-  const { reason } = broker.ledger.role
+  const { reason } = broker.log.role
   expect(reason).toMatch(/\w+ \w+/)
   expect(logger.events).toContainEqual({ phrase: 'role changed', role: 'leader', term: 1, leader: 1, reason })
 })

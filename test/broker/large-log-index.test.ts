@@ -44,12 +44,12 @@ test.each([2 ** 31, 2 ** 32])(
     }
     await sim.finish(sim.admin.deleteGroup('g'))
     await sim.run(21_000, 100)
-    const { start, end } = sim.broker.ledger.kept.span
+    const { start, end } = sim.broker.log.kept.span
     expect(start).toBeGreaterThan(boundary)
     expect(end - start).toBeLessThanOrEqual(3 * SEGMENT_BYTES)
     await sim.finish(sim.broker.close())
     const { broker } = await SimBroker.start({ ...OPTIONS, after: sim })
-    expect(broker.ledger.status.term).toBe(boundary + 1)
+    expect(broker.log.status.term).toBe(boundary + 1)
     expect(broker.machine.appliedIndex).toBeGreaterThan(boundary)
     expect(broker.machine.queue(1)?.nextOffset).toBe(30)
   },

@@ -10,19 +10,19 @@ test('a command of an unknown kind stops the member with a sentence, and no star
   const failed = (error: unknown): void => void failures.push(String(error))
   const sim = await SimBroker.start({ failed })
   await sim.finish(sim.admin.createTopic('t', 0, 1))
-  const { ledger, machine } = sim.broker
+  const { log, machine } = sim.broker
   const before = machine.digests().applied
   const command = new Uint8Array(COMMAND_HEADER_BYTES)
   command.set([255, 1])
-  const proposed = ledger.propose({ size: command.byteLength, chunks: [command] })
+  const proposed = log.propose({ size: command.byteLength, chunks: [command] })
   await expect(sim.finish(proposed)).rejects.toMatchObject({ outcome: 'unknown' })
   expect(failures).toEqual([expect.stringMatching(SENTENCE)])
   expect(sim.logger.phrases).toContain('member stopped')
-  expect(ledger.status.commitIndex).toBeGreaterThan(before.index)
-  expect([machine.digests().applied, ledger.leading]).toEqual([before, false])
+  expect(log.status.commitIndex).toBeGreaterThan(before.index)
+  expect([machine.digests().applied, log.leading]).toEqual([before, false])
 
   sim.crash(new Prng(1))
   const { broker } = await SimBroker.start({ failed, after: sim })
   expect(failures.slice(1)).toEqual([expect.stringMatching(SENTENCE)])
-  expect([broker.machine.digests().applied, broker.ledger.leading]).toEqual([before, false])
+  expect([broker.machine.digests().applied, broker.log.leading]).toEqual([before, false])
 })

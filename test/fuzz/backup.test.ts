@@ -19,7 +19,7 @@ import {
   type SnapshotRow,
 } from '../../src/dledger/snapshot/snapshot-frames.ts'
 import { ManualClock, QuietLogger } from '../support/manual-clock.ts'
-import { groupWish, SimBroker, SMALL_LOG } from '../support/sim-broker.ts'
+import { groupRequest, SimBroker, SMALL_LOG } from '../support/sim-broker.ts'
 import { SimDisk } from '../support/sim-disk.ts'
 import { SimKv } from '../support/sim-kv.ts'
 
@@ -37,7 +37,7 @@ let file: Buffer
 beforeAll(async () => {
   const sim = await SimBroker.start({ segmentBytes: SEGMENT_BYTES })
   await sim.finish(sim.admin.createTopic('t', 0, 2))
-  await sim.finish(sim.admin.createGroup(groupWish('g', 'earliest', 0, 3)))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 3)))
   for (let n = 0; n < 16; n++) await sim.send('t', ['small', 'x'.repeat(10_000)])
   await sim.finish(sim.receive({ invisibleMs: 3_600_000 }))
   await sim.broker.close()

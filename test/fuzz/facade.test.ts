@@ -8,7 +8,7 @@ import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { callsOf, codecOf } from '../../src/rpc/protos.ts'
 import { GrpcCode, GrpcFailure } from '../../src/rpc/service.ts'
 import { OUTCOME_KEY } from '../../src/rpc/status.ts'
-import { groupWish, SimBroker } from '../support/sim-broker.ts'
+import { groupRequest, SimBroker } from '../support/sim-broker.ts'
 import { simAdmin } from '../support/sim-admin.ts'
 import { SimFacade } from '../support/sim-facade.ts'
 import { neededBytes } from '../support/needed-bytes.ts'
@@ -70,8 +70,9 @@ interface World {
 async function world(): Promise<World> {
   const sim = await SimBroker.start()
   for (const [name, type] of TOPICS) await sim.finish(sim.admin.createTopic(name, type, type === 5 ? 1 : 4))
-  for (const name of ['g', 'lite']) await sim.finish(sim.admin.createGroup(groupWish(name, 'earliest', 0, 3)))
-  await sim.finish(sim.admin.createGroup({ ...groupWish('ordered', 'earliest', 0, 3), fifo: true }))
+  for (const name of ['g', 'lite'])
+    await sim.finish(sim.admin.createGroup(groupRequest(name, 'earliest', 0, 3)))
+  await sim.finish(sim.admin.createGroup({ ...groupRequest('ordered', 'earliest', 0, 3), fifo: true }))
   await sim.send('t', ['a', 'b', 'c', 'd'])
   const facade = new SimFacade(sim)
   const { path, request } = receiveFrom('t', 'g')

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
-import { groupWish, requestKey, SimBroker } from '../support/sim-broker.ts'
+import { groupRequest, requestKey, SimBroker } from '../support/sim-broker.ts'
 import { stateOf } from './state-of.ts'
 
 test('the state shows the topics of a group, deadlines, attempts and cursors, and not that time passes', async () => {
   const sim = await SimBroker.start()
   await sim.finish(sim.admin.createTopic('t', 0, 1))
-  await sim.finish(sim.admin.createGroup(groupWish('g', 'earliest', 0, 5)))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 5)))
   const shows = async (work: () => Promise<unknown>): Promise<boolean> => {
     const before = stateOf(sim)
     await sim.finish(work())

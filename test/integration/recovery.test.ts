@@ -8,7 +8,7 @@ import { cli, editConfig, startInVain } from './programs.ts'
 import { RawClient } from './raw-client.ts'
 
 const NAMES = Array.from({ length: 40 }, (_, n) => `m${n}`)
-const PATIENCE = { timeout: 30_000, interval: 100 }
+const DEADLINE = { timeout: 30_000, interval: 100 }
 
 let group: Group
 
@@ -26,8 +26,8 @@ async function killAll(): Promise<void> {
 
 async function expectFenced(member: Member): Promise<void> {
   const identity = (): string => readFileSync(join(member.dataFolder, 'identity.json'), 'utf8')
-  await expect.poll(identity, PATIENCE).toContain('"fenced"')
-  await expect.poll(async () => (await member.admin.describeMember())?.role, PATIENCE).toBe('refused')
+  await expect.poll(identity, DEADLINE).toContain('"fenced"')
+  await expect.poll(async () => (await member.admin.describeMember())?.role, DEADLINE).toBe('refused')
   await member.signal('SIGKILL')
   expect(await startInVain(member)).toMatchObject({
     code: 78,
@@ -78,7 +78,7 @@ test('a group that lost two of three disks founds no empty group, recovers, fenc
   for (const id of [nextId, nextId + 1]) {
     const member = await group.joining(id, clusterId)
     group.members.push(member)
-    await expect.poll(() => member.admin.describeMember(), PATIENCE).toBeDefined()
+    await expect.poll(() => member.admin.describeMember(), DEADLINE).toBeDefined()
     const addresses = ['--peer', `127.0.0.1:${member.peerPort}`, '--client', member.endpoint]
     expect(
       await cli('member', 'add', '--id', String(id), ...addresses, '-e', survivor.endpoint),

@@ -22,7 +22,7 @@ async function start(retention: typeof BY_SIZE | typeof BY_TIME): Promise<SimBro
   const sim = await SimBroker.start({ segmentBytes: SEGMENT_BYTES, retention })
   await sim.finish(sim.admin.createTopic('t', 0, 1))
   const create = encodeLedgerCommand({ type: 'createLedger', name: 'l', retention: KEPT })
-  await sim.finish(sim.broker.ledger.propose(create))
+  await sim.finish(sim.broker.log.propose(create))
   return sim
 }
 
@@ -34,7 +34,7 @@ async function append(sim: SimBroker, texts: readonly string[]): Promise<void> {
     at += text.length
   }
   const body = encodeAppendBody({ expectedLast: null, key: null }, places, [Buffer.from(texts.join(''))], at)
-  await sim.finish(sim.broker.ledger.propose(encodeAppend(1, body)))
+  await sim.finish(sim.broker.log.propose(encodeAppend(1, body)))
 }
 
 /** Fills the log with messages of topics. */
@@ -48,7 +48,7 @@ async function send(sim: SimBroker, segments: number): Promise<void> {
   }
 }
 
-async function texts(sim: SimBroker, log: ReadableLog = sim.broker.ledger, from = 1): Promise<string[]> {
+async function texts(sim: SimBroker, log: ReadableLog = sim.broker.log, from = 1): Promise<string[]> {
   const reader = new EntryReader(sim.ledgers, log)
   const found: string[] = []
   const last = (sim.ledgers.ledger('l')?.nextIndex ?? 1) - 1
@@ -69,11 +69,11 @@ test('a log with old entries of a ledger stays within the retention size, and th
   for (let round = 0; round < 4; round++) {
     await send(sim, 3)
     await sim.run(30_000, 500)
-    const { end } = sim.broker.ledger.kept.span
+    const { end } = sim.broker.log.kept.span
     expect(end - sim.broker.machine.floor).toBeLessThanOrEqual(BY_SIZE.bytes)
   }
   expect(sim.broker.retention.isHeldByLedgers).toBe(false)
-  expect(sim.broker.ledger.kept.span.start).toBe(sim.broker.machine.floor)
+  expect(sim.broker.log.kept.span.start).toBe(sim.broker.machine.floor)
   expect(await texts(sim)).toEqual(numbered(1_800))
   expect(sim.broker.machine.faults()).toEqual([])
 })
@@ -82,7 +82,7 @@ test('the log ends with a block after each large append, and the zeros for that 
   const sim = await start(BY_TIME)
   for (const from of [0, 400]) {
     await append(sim, numbered(400, from))
-    expect(sim.broker.ledger.kept.span.end % BLOCK_BYTES).toBe(0)
+    expect(sim.broker.log.kept.span.end % BLOCK_BYTES).toBe(0)
   }
   expect(await texts(sim)).toEqual(numbered(800))
 })
@@ -92,10 +92,10 @@ test('an idle group writes its ledgers again once in a retention time, not in ea
   await append(sim, numbered(100))
   await send(sim, 3)
   await sim.run(1.1 * HOUR_MS, 20_000)
-  const { end } = sim.broker.ledger.kept.span
+  const { end } = sim.broker.log.kept.span
   expect(sim.broker.machine.floor).toBeGreaterThanOrEqual(SEGMENT_BYTES)
   await sim.run(0.8 * HOUR_MS, 20_000)
-  expect(sim.broker.ledger.kept.span.end - end).toBeLessThan(5_000)
+  expect(sim.broker.log.kept.span.end - end).toBeLessThan(5_000)
   expect(await texts(sim)).toEqual(numbered(100))
 })
 
@@ -103,26 +103,26 @@ test('a reader whose entries are moved up and deleted under it finds them at the
   const sim = await start(BY_SIZE)
   await append(sim, numbered(300))
   await send(sim, 2)
-  const { ledger } = sim.broker
+  const { log } = sim.broker
   let reads = 0
   // As with a log of which nothing is in memory.
-  const log: ReadableLog = {
+  const uncached: ReadableLog = {
     bytes: {
       cached: () => undefined,
       read: async (position, size) => {
         if (reads++ === 150) {
           await send(sim, 4)
           await sim.run(20_000, 500)
-          expect(ledger.kept.span.start).toBeGreaterThan(position)
+          expect(log.kept.span.start).toBeGreaterThan(position)
         }
-        if (position < ledger.kept.span.start) throw sim.log.start.gone(`position ${position}`)
-        return ledger.bytes.read(position, size)
+        if (position < log.kept.span.start) throw sim.log.start.gone(`position ${position}`)
+        return log.bytes.read(position, size)
       },
     },
-    cachedRow: (key) => ledger.cachedRow(key),
-    readRow: (key) => ledger.readRow(key),
+    cachedRow: (key) => log.cachedRow(key),
+    readRow: (key) => log.readRow(key),
   }
-  expect(await texts(sim, log)).toEqual(numbered(300))
+  expect(await texts(sim, uncached)).toEqual(numbered(300))
   expect(reads).toBeGreaterThan(300)
 })
 
@@ -158,7 +158,7 @@ test('a move that is not committed leaves the cached pages of the ledger unchang
     const row = await get(key)
     return row && Buffer.from(row)
   }
-  const { ledger: log } = sim.broker
+  const { log } = sim.broker
   log.propose = () => Promise.reject(new Error('leadership was lost'))
   const mover = new EntryMover({ view: sim.ledgers, log, clock: sim.clock })
   await expect(sim.finish(mover.moveAbove(log.kept.span.end))).rejects.toThrow('leadership was lost')

@@ -30,23 +30,23 @@ class Case {
   private constructor(sim: SimBroker) {
     this.sim = sim
     const { broker, ledgers, clock } = sim
-    const common = { view: ledgers, log: broker.ledger, clock }
+    const common = { view: ledgers, log: broker.log, clock }
     this.budget = new ByteBudget(64 * MIB, clock, sim.logger)
     this.service = new LedgerService({
       budget: this.budget,
       ...common,
       leaderPart: new LedgerLeader({
         ...common,
-        term: () => broker.ledger.role.term,
+        term: () => broker.log.role.term,
         requireSpace: () => broker.groupSpace.requireSpace(),
         room: broker.room,
       }),
       cluster: {
-        leaderPlace: () => (broker.ledger.leading ? 'here' : 'nobody'),
+        leaderPlace: () => (broker.log.leading ? 'here' : 'nobody'),
         leaderChange: () => new Promise(() => undefined),
         callLeader: () => Promise.reject(new Error('this member is alone')),
       },
-      leadership: () => broker.ledger.role,
+      leadership: () => broker.log.role,
       members: ALONE,
     })
     sim.onLedgers = (ids) => this.service.changed(ids)
@@ -192,7 +192,7 @@ describe('reading', () => {
     expect(await one.readAll({ ledger: 'l' })).toEqual(['1:a'])
     await one.unary('Status', { ledger: 'l' })
     await one.unary('ListLedgers', {})
-    expect(one.sim.broker.ledger.status.lastIndex).toBe(before)
+    expect(one.sim.broker.log.status.lastIndex).toBe(before)
   })
 
   test('a reader that follows waits for more, up to its last index', async () => {
@@ -296,7 +296,7 @@ describe('changing', () => {
     const { broker, ledgers, clock } = one.sim
     const sweeper = new Sweeper({
       view: ledgers,
-      log: broker.ledger,
+      log: broker.log,
       clock,
       logger: new QuietLogger(),
       now: () => broker.now(),

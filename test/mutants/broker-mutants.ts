@@ -130,8 +130,8 @@ export const BROKER_MUTANTS = [
   ...mutantsOf('broker/machine/consume/dead-letters.ts', null, [
     [
       'buries from below the rising floor',
-      'if (pointer.position >= state.rising) bury',
-      'if (pointer.position >= 0) bury',
+      'if (pointer.position >= state.rising) moveToDeadLetters',
+      'if (pointer.position >= 0) moveToDeadLetters',
     ],
     [
       'refuses what is dead already',
@@ -185,7 +185,7 @@ export const BROKER_MUTANTS = [
   ...mutantsOf('proxy/receive/receive.ts', null, [
     [
       'leaves messages hidden whose answer comes too late',
-      'if (items !== undefined) giveBack(options, head, items)',
+      'if (items !== undefined) releaseClaims(options, head, items)',
       'if (items !== undefined) return',
     ],
   ]),

@@ -16,7 +16,7 @@ import type {
 } from '../../src/rpc/generated/apache-service.ts'
 import { codecOf } from '../../src/rpc/protos.ts'
 import { ManualClock } from '../support/manual-clock.ts'
-import { bodyText, groupWish, requestKey, SimBroker } from '../support/sim-broker.ts'
+import { bodyText, groupRequest, requestKey, SimBroker } from '../support/sim-broker.ts'
 import { SimFacade } from '../support/sim-facade.ts'
 import { headFor, world } from './support/facade-world.ts'
 
@@ -28,7 +28,7 @@ const responses = codecOf<ReceiveMessageResponse>('apache.rocketmq.v2.ReceiveMes
 test('an invisible time in parts of a millisecond is served, rounded down', async () => {
   const sim = await SimBroker.start()
   await sim.finish(sim.admin.createTopic('t', 1, 1))
-  await sim.finish(sim.admin.createGroup(groupWish('g', 'earliest', 0, 3)))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 3)))
   await sim.send('t', ['a'])
   const facade = new SimFacade(sim)
   const request = requests.encode({
@@ -46,7 +46,7 @@ test('an invisible time in parts of a millisecond is served, rounded down', asyn
 test('the server picks the queues, whatever ids a client names: one that knows queue 0 alone gets everything', async () => {
   const sim = await SimBroker.start()
   await sim.finish(sim.admin.createTopic('t', 1, 8))
-  await sim.finish(sim.admin.createGroup(groupWish('g', 'earliest', 0, 3)))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 3)))
   const facade = new SimFacade(sim)
   const sends = codecOf<SendMessageRequest>('apache.rocketmq.v2.SendMessageRequest')
   const topic = { name: 't' }
@@ -70,7 +70,7 @@ test('the server picks the queues, whatever ids a client names: one that knows q
 test('what a receive was given in an answer that was lost comes again at once, as the same attempt', async () => {
   const sim = await SimBroker.start()
   await sim.finish(sim.admin.createTopic('t', 1, 1))
-  await sim.finish(sim.admin.createGroup(groupWish('g', 'earliest', 0, 3)))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 3)))
   await sim.send('t', ['a', 'b'])
   const lost = requestKey()
   expect(await sim.finish(sim.receive({ requestKey: lost, messagesMax: 1 }))).toHaveLength(1)
@@ -110,8 +110,8 @@ test('a message names its lite topic, and who subscribed to it by that name gets
     )
     expect(sent.decode(reply ?? Buffer.alloc(0)).status?.code).toBe(Code.OK)
   }
-  const wish = { ...names, messageQueue: { topic: names.topic, id: 0 }, batchSize: 32, autoRenew: true }
-  const items = await sim.finish(facade.call(RECEIVE, requests.encode(wish)))
+  const request = { ...names, messageQueue: { topic: names.topic, id: 0 }, batchSize: 32, autoRenew: true }
+  const items = await sim.finish(facade.call(RECEIVE, requests.encode(request)))
   const messages = items.flatMap((item) => responses.decode(item).message ?? [])
   expect(messages.map(({ body }) => String(body))).toEqual(['s-1'])
   expect(messages[0]?.systemProperties).toMatchObject({
@@ -132,7 +132,7 @@ test('a message is as old as the majority says, not as the clock of a leader tha
   own = sim.clock
   await sim.run(6_000)
   await sim.finish(sim.admin.createTopic('t', 1, 1))
-  await sim.finish(sim.admin.createGroup(groupWish('g', 'earliest', 0, 3)))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 3)))
   const facade = new SimFacade(sim)
   await sim.finish(sendFresh(facade))
   expect((await sim.finish(sim.receive())).map(bodyText)).toEqual(['fresh'])
@@ -142,7 +142,7 @@ test('a message is as old as the majority says, not as the clock of a leader tha
 test('a message that comes right after an outage of an hour is new', async () => {
   const first = await SimBroker.start()
   await first.finish(first.admin.createTopic('t', 1, 1))
-  await first.finish(first.admin.createGroup(groupWish('g', 'earliest', 0, 3)))
+  await first.finish(first.admin.createGroup(groupRequest('g', 'earliest', 0, 3)))
   await first.run(2_000)
   first.crash(new Prng(1))
   first.clock.advance(3_600_000)

@@ -18,7 +18,7 @@ import {
 import { checkInvariants, markOf } from '../../src/raft/invariants.ts'
 import { founding } from '../../src/raft/membership.ts'
 import { ReadyBuilder } from '../../src/raft/ready.ts'
-import { Ghost } from '../sim/ghost.ts'
+import { InvariantChecker } from '../sim/invariant-checker.ts'
 import { SimNode, type Packet } from '../sim/node.ts'
 import {
   append,
@@ -253,17 +253,17 @@ describe('a group of nodes', () => {
     fc.assert(
       fc.property(events, fc.nat(1000), (happening, seed) => {
         const group = new Map(nodes(count).map((id) => [id, new SimNode(nodeOptions(id, count))]))
-        const ghost = new Ghost(group)
+        const checker = new InvariantChecker(group)
         const all = [...group.values()]
         let packets: Packet[] = []
         const step = (node: SimNode, ...inputs: Parameters<SimNode['step']>[0]): void => {
           const stepped = node.step(inputs)
-          ghost.stepped(node, stepped.ready, stepped.packets)
+          checker.stepped(node, stepped.ready, stepped.packets)
           packets.push(...stepped.packets)
         }
         for (const node of all) {
           node.start(logIndex(0), seed + node.id)
-          ghost.started(node)
+          checker.started(node)
         }
         for (const [kind, pick] of happening) {
           const node = all[pick % count]
@@ -287,14 +287,14 @@ describe('a group of nodes', () => {
           } else if (kind < 98 && node.isUp) {
             node.stop()
             node.disk.crash(new Prng(pick))
-            ghost.checkMajority()
+            checker.checkMajority()
           } else if (!node.isUp) {
             node.start(logIndex(0), pick)
-            ghost.started(node)
+            checker.started(node)
           }
         }
-        ghost.checkAll()
-        committed += ghost.committedCount
+        checker.checkAll()
+        committed += checker.committedCount
       }),
       { numRuns: 60 },
     )

@@ -6,53 +6,53 @@ const never = new Promise<never>(() => undefined)
 
 describe('waiting', () => {
   test('gives what the promise gives while there is time', async () => {
-    const patience = new Deadline(new ManualClock(), 100)
-    expect(await patience.wait(Promise.resolve(5))).toBe(5)
-    await expect(patience.wait(Promise.reject(new Error('no')))).rejects.toThrow('no')
-    expect(patience.over).toBeUndefined()
-    patience.close()
+    const deadline = new Deadline(new ManualClock(), 100)
+    expect(await deadline.wait(Promise.resolve(5))).toBe(5)
+    await expect(deadline.wait(Promise.reject(new Error('no')))).rejects.toThrow('no')
+    expect(deadline.over).toBeUndefined()
+    deadline.close()
   })
 
   test('ends when the time is over', async () => {
     const clock = new ManualClock()
-    const patience = new Deadline(clock, 100)
-    const waiting = expect(patience.wait(never)).rejects.toThrow(DeadlineExceeded)
+    const deadline = new Deadline(clock, 100)
+    const waiting = expect(deadline.wait(never)).rejects.toThrow(DeadlineExceeded)
     clock.advance(99)
-    expect([patience.over, patience.remainingMs()]).toEqual([undefined, 1])
+    expect([deadline.over, deadline.remainingMs()]).toEqual([undefined, 1])
     clock.advance(1)
     await waiting
-    expect(patience.over).toBeInstanceOf(DeadlineExceeded)
-    await expect(patience.wait(never)).rejects.toThrow(DeadlineExceeded)
+    expect(deadline.over).toBeInstanceOf(DeadlineExceeded)
+    await expect(deadline.wait(never)).rejects.toThrow(DeadlineExceeded)
   })
 
   test('ends when the client is gone', async () => {
     const client = new AbortController()
-    const patience = new Deadline(new ManualClock(), 100, client.signal)
-    const waiting = expect(patience.wait(never)).rejects.toMatchObject({ code: 'CANCELLED' })
+    const deadline = new Deadline(new ManualClock(), 100, client.signal)
+    const waiting = expect(deadline.wait(never)).rejects.toMatchObject({ code: 'CANCELLED' })
     client.abort()
     await waiting
   })
 
   test('ends when it is abandoned', async () => {
-    const patience = new Deadline(new ManualClock(), 100)
-    const waiting = expect(patience.wait(never)).rejects.toMatchObject({ code: 'CLOSED' })
-    patience.abandon()
+    const deadline = new Deadline(new ManualClock(), 100)
+    const waiting = expect(deadline.wait(never)).rejects.toMatchObject({ code: 'CLOSED' })
+    deadline.abandon()
     await waiting
   })
 
   test('for a client that was gone before ends at once', async () => {
-    const patience = new Deadline(new ManualClock(), 100, AbortSignal.abort())
-    await expect(patience.wait(never)).rejects.toMatchObject({ code: 'CANCELLED' })
+    const deadline = new Deadline(new ManualClock(), 100, AbortSignal.abort())
+    await expect(deadline.wait(never)).rejects.toMatchObject({ code: 'CANCELLED' })
   })
 })
 
 test('the signal aborts when the time is over, whenever it is asked for', () => {
   const clock = new ManualClock()
-  const patience = new Deadline(clock, 100)
-  const early = patience.signal
+  const deadline = new Deadline(clock, 100)
+  const early = deadline.signal
   expect(early.aborted).toBe(false)
   clock.advance(100)
-  expect([early.aborted, patience.signal.aborted]).toEqual([true, true])
+  expect([early.aborted, deadline.signal.aborted]).toEqual([true, true])
   const late = new Deadline(clock, 100)
   clock.advance(1)
   expect(late.signal.aborted).toBe(true)
@@ -61,10 +61,10 @@ test('the signal aborts when the time is over, whenever it is asked for', () => 
 test('closing leaves no timer and no listener', () => {
   const clock = new ManualClock()
   const client = new AbortController()
-  const patience = new Deadline(clock, 100, client.signal)
-  patience.close()
+  const deadline = new Deadline(clock, 100, client.signal)
+  deadline.close()
   client.abort()
-  expect([clock.timers, patience.over]).toEqual([0, undefined])
+  expect([clock.timers, deadline.over]).toEqual([0, undefined])
 })
 
 describe('the answer is due', () => {

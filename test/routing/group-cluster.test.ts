@@ -10,17 +10,17 @@ function groupOf(): {
   refuse: () => void
 } {
   const abandoned: NodeId[] = []
-  const ledger = { leading: false, role: { leader: 0 as NodeId | 0 }, refusal: null as string | null }
-  const cluster = new GroupCluster(nodeId(1), ledger, {
+  const log = { leading: false, role: { leader: 0 as NodeId | 0 }, refusal: null as string | null }
+  const cluster = new GroupCluster(nodeId(1), log, {
     clientCall: () => new Promise(() => undefined),
     abandonClientCalls: (to) => abandoned.push(to),
   })
   const leads = (leader: 0 | 1 | 2 | 3): void => {
-    ledger.role = { leader: leader === 0 ? 0 : nodeId(leader) }
+    log.role = { leader: leader === 0 ? 0 : nodeId(leader) }
     cluster.changed()
   }
   const refuse = (): void => {
-    ledger.refusal = 'it was removed'
+    log.refusal = 'it was removed'
     leads(0)
   }
   return { cluster, abandoned, leads, refuse }

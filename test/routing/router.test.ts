@@ -36,15 +36,15 @@ class Case {
   /** Starts a call with 2.5 s and keeps what becomes of it. */
   call(changes: Partial<RoutedCall> = {}): { result: unknown } {
     const kept: { result: unknown } = { result: 'waiting' }
-    const patience = new Deadline(this.clock, this.clock.mono() + 2500)
-    const call = { head: headFor('sendMessage'), request: REQUEST, patience, admission: this.admission }
+    const deadline = new Deadline(this.clock, this.clock.mono() + 2500)
+    const call = { head: headFor('sendMessage'), request: REQUEST, deadline, admission: this.admission }
     void this.#router
       .call({ ...call, reserveMs: 0, repeatable: true, abortable: false, ...changes })
       .then(
         (reply) => (kept.result = reply),
         (error: unknown) => (kept.result = error),
       )
-      .finally(() => patience.close())
+      .finally(() => deadline.close())
     return kept
   }
 

@@ -79,8 +79,8 @@ export class AlertClient {
   }
 
   #claim(machine: BrokerMachine, group: GroupView, now: Millis, prng: Prng): Command | null {
-    const wish = { messagesMax: prng.below(6, 1), rotation: prng.below(8) }
-    const parts = planClaim(machine, { topic: ALERT_TOPIC, group: ALERT_GROUP }, now, wish)
+    const request = { messagesMax: prng.below(6, 1), rotation: prng.below(8) }
+    const parts = planClaim(machine, { topic: ALERT_TOPIC, group: ALERT_GROUP }, now, request)
     if (parts.length === 0) return null
     return {
       type: 'claim',

@@ -152,8 +152,8 @@ export class BrokerClient {
   #claim(machine: BrokerMachine, now: Millis, prng: Prng): Claim | null {
     const group = machine.group(GROUP)
     if (group === undefined) return null
-    const wish = { messagesMax: prng.below(6, 1), rotation: prng.below(QUEUE_COUNT) }
-    const parts = planClaim(machine, { topic: TOPIC, group: GROUP }, now, wish)
+    const request = { messagesMax: prng.below(6, 1), rotation: prng.below(QUEUE_COUNT) }
+    const parts = planClaim(machine, { topic: TOPIC, group: GROUP }, now, request)
     if (parts.length === 0) return null
     return {
       type: 'claim',

@@ -51,7 +51,7 @@ export class Cart {
   }
 
   /** Dead-letters the message if it is the first unconsumed one, its claim has expired and it has no attempts left. */
-  bury(number: number, now: number): void {
+  moveToDeadLetters(number: number, now: number): void {
     const held = this.#held.get(number)
     const isOver = held !== undefined && held.until <= now && held.attempt >= this.#attemptsMax
     if (number === this.#committed && isOver) this.#end(number)

@@ -113,8 +113,8 @@ export class LiteClient {
       busy: new Set(),
       liteTurns: this.#turns,
     })
-    const wish = { filter: ALL_MESSAGES, messagesMax: prng.below(6, 1) }
-    const { lanes, cursors, messages } = planner.plan(wish, this.#hash)
+    const request = { filter: ALL_MESSAGES, messagesMax: prng.below(6, 1) }
+    const { lanes, cursors, messages } = planner.plan(request, this.#hash)
     if (lanes.length + cursors.length === 0) return null
     return {
       type: 'claimInOrder',

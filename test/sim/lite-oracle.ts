@@ -19,7 +19,7 @@ export class LiteOracle {
   /** `now` excludes leaderless periods. `ids` are those of a send, or `null` for commands of other clients. */
   observe(command: Command, reply: Reply, now: number, ids: readonly number[] | null): void {
     if (command.type === 'deadLetter') {
-      for (const { offset } of command.items) this.#carts.get(command.queue)?.bury(offset, now)
+      for (const { offset } of command.items) this.#carts.get(command.queue)?.moveToDeadLetters(offset, now)
     } else if (ids !== null && reply.type === 'sent') this.#sentBy(ids, reply)
     else if (ids !== null && 'request' in command) this.#asked(command, reply, now)
   }

@@ -31,7 +31,7 @@ import { SimKv } from '../support/sim-kv.ts'
 import type { AppendMachine, AppendReply } from './append-machine.ts'
 import { DurableLog } from './durable-log.ts'
 import type { DiskWeather } from './disk-weather.ts'
-import type { Watched } from './ghost.ts'
+import type { Watched } from './invariant-checker.ts'
 import type { MemberClock } from './member-clock.ts'
 import type { Serve, Surroundings } from './surroundings.ts'
 import { examineRows, machineIn, watched, watchedMachine } from './node-parts.ts'
@@ -156,9 +156,9 @@ export class NodeMember implements Watched {
 
   /** Transfers leadership to `to` (0: any member), as the broker does before it stops. The member must be up. */
   handOver(to: NodeId | 0): Promise<TransferOutcome> {
-    const patience = new AbortController()
-    this.clock?.timer(HAND_OVER_MS, () => patience.abort())
-    return this.server.handOver(patience.signal, to)
+    const deadline = new AbortController()
+    this.clock?.timer(HAND_OVER_MS, () => deadline.abort())
+    return this.server.handOver(deadline.signal, to)
   }
 
   /** Stops gracefully. Resolves to false if the process ended for another reason first. */
@@ -381,7 +381,7 @@ export class NodeMember implements Watched {
       }),
       states: this.#states(life),
       events: {
-        stateTaken: () => {
+        stateReceived: () => {
           if (this.#life === life) this.#world.renewed(this)
         },
         roleChanged: () => undefined,

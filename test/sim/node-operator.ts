@@ -7,8 +7,8 @@ import type { NodeWorld } from './node-world.ts'
 import { changeFrom } from './operator.ts'
 
 /** The members of the newest committed configuration. */
-export function currentMembers({ ghost, founders, members }: NodeWorld): readonly NodeMember[] {
-  const { configuration } = ghost
+export function currentMembers({ checker, founders, members }: NodeWorld): readonly NodeMember[] {
+  const { configuration } = checker
   const ids: readonly NodeId[] =
     configuration === null ? founders : [...votersOf(configuration), ...configuration.learners]
   return [...members.values()].filter(({ id }) => ids.includes(id))

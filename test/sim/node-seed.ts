@@ -56,7 +56,7 @@ export async function runNodeSeed(settings: NodeSettings, keepLines = 0): Promis
     failure,
     hash: trace.hash,
     events: trace.count,
-    committed: world?.ghost.committedCount ?? 0,
+    committed: world?.checker.committedCount ?? 0,
     terms: Math.max(0, ...(world === null ? [] : ups(world).map((member) => member.status().term))),
     answered: world?.answered ?? 0,
     simulatedMs: (world?.now ?? 0) * 10,
@@ -88,7 +88,7 @@ async function runWorld(world: NodeWorld, workload: AppendWorkload): Promise<voi
   world.drain()
   await settle(world)
   await scrub(world)
-  world.ghost.checkAll()
+  world.checker.checkAll()
   judge(world)
   workload.finish()
 }
@@ -96,15 +96,15 @@ async function runWorld(world: NodeWorld, workload: AppendWorkload): Promise<voi
 /** Waits until all members except `away` follow one leader and apply new proposals. */
 async function converge(world: NodeWorld, away: NodeMember | null): Promise<void> {
   const { electionTicksMax, tickMs } = world.settings
-  const patience = (electionTicksMax * tickMs * 16) / 10 + 3000
+  const timeoutMs = (electionTicksMax * tickMs * 16) / 10 + 3000
   const start = world.now
-  const before = world.ghost.committedCount
+  const before = world.checker.committedCount
   let target = 0
-  while (world.now - start < patience) {
+  while (world.now - start < timeoutMs) {
     await world.runTo(world.now + 20)
     const here = currentMembers(world).filter((member) => member !== away)
     const leaders = ups(world).filter((member) => member.leads)
-    const served = world.ghost.committedCount
+    const served = world.checker.committedCount
     if (leaders.length === 1 && served > before + 1 && target === 0) target = served
     if (target > 0 && here.every((member) => member.isUp && member.machine.appliedIndex >= target)) return
   }

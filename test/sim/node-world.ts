@@ -13,7 +13,7 @@ import { AppliedChecker } from './applied.ts'
 import { ClientPace } from './client-pace.ts'
 import type { AppendWorkload } from './append-workload.ts'
 import { DiskWeather } from './disk-weather.ts'
-import { Ghost } from './ghost.ts'
+import { InvariantChecker } from './invariant-checker.ts'
 import { Links } from './links.ts'
 import { MemberClock } from './member-clock.ts'
 import { countingLogger } from './node-logger.ts'
@@ -28,7 +28,7 @@ import type { Action, Outcome } from './workload.ts'
 
 const UNIT_US = 10_000
 /** The client timeout, after which a client retries, possibly at another member. */
-const PATIENCE_US = 8_000_000
+const DEADLINE_US = 8_000_000
 /** The maximum delay before a member restarts after a disk fault. */
 const RESTART_US = 2_000_000
 /** The probability that a client action also starts a read. */
@@ -41,7 +41,7 @@ export class NodeWorld {
   /** The initial members. The others may join later. */
   readonly founders: readonly NodeId[]
   readonly links: Links
-  readonly ghost: Ghost
+  readonly checker: InvariantChecker
   readonly #peerCalls: PeerCalls<NodeMember>
   readonly tally = new Tally(() => this.#scheduler.now / 1000)
   readonly #trace: Trace
@@ -86,7 +86,7 @@ export class NodeWorld {
       prng: this.#prng,
     })
     for (const id of ids) this.members.set(id, this.#newMember(id, ids))
-    this.ghost = new Ghost(this.members)
+    this.checker = new InvariantChecker(this.members)
     for (const member of this.members.values()) member.start()
     for (let client = 0; client < settings.clientCount; client++)
       this.#pause(client, this.#prng.split(), true)
@@ -115,7 +115,7 @@ export class NodeWorld {
     this.#note(member, [2], () => 'loses its power')
     member.crash()
     this.#ended(member, false)
-    this.ghost.checkMajority()
+    this.checker.checkMajority()
   }
 
   /** Kills the process, which its peers notice immediately. */
@@ -221,7 +221,7 @@ export class NodeWorld {
     if (member.machine.appliedIndex > 0 && member.machine.appliedIndex < lastIndex) {
       this.tally.add('reached: tables behind the log at a start')
     }
-    this.ghost.started(member)
+    this.checker.started(member)
     this.links.started(member.id)
   }
 
@@ -237,7 +237,7 @@ export class NodeWorld {
     for (let index = this.#positions.length + 1; index <= commitIndex; index++) {
       this.#positions.push(member.positionOf(index))
     }
-    this.ghost.stepped(member, ready, send)
+    this.checker.stepped(member, ready, send)
   }
 
   /** Ends the process of a member whose disk failed, and schedules its restart. */
@@ -338,7 +338,7 @@ export class NodeWorld {
       if (calls.delete(end)) done(outcome)
     }
     calls.add(end)
-    this.#scheduler.at(this.#scheduler.now + PATIENCE_US, () => end({ type: 'unknown' }))
+    this.#scheduler.at(this.#scheduler.now + DEADLINE_US, () => end({ type: 'unknown' }))
     member.server.propose({ size: data.byteLength, chunks: [data] }).then(
       ({ index, reply }) => end({ type: 'applied', index, replies: [reply] }),
       (error: unknown) => {

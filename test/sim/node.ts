@@ -20,7 +20,7 @@ import {
   type Write,
 } from '../../src/raft/index.ts'
 import { SimDisk } from './disk.ts'
-import type { Watched } from './ghost.ts'
+import type { Watched } from './invariant-checker.ts'
 
 /** A payload with content. The no-op has none. */
 export interface DataPayload extends Payload {

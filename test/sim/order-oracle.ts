@@ -114,7 +114,7 @@ export class OrderOracle {
   #buried(queue: number, items: readonly { readonly offset: number }[]): void {
     for (const { offset } of items) {
       const place = this.#placeOf(queue, offset)
-      place?.cart.bury(place.number, this.#now)
+      place?.cart.moveToDeadLetters(place.number, this.#now)
     }
   }
 

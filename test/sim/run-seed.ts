@@ -59,7 +59,7 @@ export function runSeed<Reply, Machine extends StateMachine<Reply>>(
     failure,
     hash: trace.hash,
     events: trace.count,
-    committed: world?.ghost.committedCount ?? 0,
+    committed: world?.checker.committedCount ?? 0,
     terms,
     answered: world?.answered ?? 0,
     simulatedMs: (world?.now ?? 0) * UNIT_MS,
@@ -79,19 +79,19 @@ function runWorld<Reply, Machine extends StateMachine<Reply>>(
   operate(world, prng.split(), settings.stormUnits)
   world.runTo(settings.stormUnits)
   world.calm()
-  const patience = settings.electionTicksMax * settings.tickUnits * 12 + 1500
+  const timeoutUnits = settings.electionTicksMax * settings.tickUnits * 12 + 1500
   const spared = needless(world)
   // A group with damaged tails may need all of its members to start.
   const mayLack = spared.length > 0 && !settings.faults.has('damagedTail')
   const minority = mayLack && prng.chance(0.3) ? prng.pick(spared) : null
   if (minority?.node.isUp === true) world.crash(minority)
   for (const member of world.members.values()) if (member !== minority) world.restart(member)
-  converge(world, patience)
+  converge(world, timeoutUnits)
   if (minority !== null) {
     world.restart(minority)
-    converge(world, patience)
+    converge(world, timeoutUnits)
   }
-  world.ghost.checkAll()
+  world.checker.checkAll()
   world.compareAll()
   const [furthest] = [...ups(world)].sort((a, b) => b.appliedIndex - a.appliedIndex)
   assert(furthest !== undefined, 'a member is up')
@@ -123,7 +123,7 @@ function needless<Reply, Machine extends StateMachine<Reply>>(
 function present<Reply, Machine extends StateMachine<Reply>>(
   world: World<Reply, Machine>,
 ): readonly Member<Reply, Machine>[] {
-  const { configuration } = world.ghost
+  const { configuration } = world.checker
   if (configuration === null) return ups(world).filter(({ id }) => id <= world.settings.nodeCount)
   return ups(world).filter(
     ({ id }) => configuration.voters.includes(id) || configuration.learners.includes(id),
@@ -133,18 +133,18 @@ function present<Reply, Machine extends StateMachine<Reply>>(
 /** Waits until all running members follow one leader and apply new proposals. */
 function converge<Reply, Machine extends StateMachine<Reply>>(
   world: World<Reply, Machine>,
-  patience: number,
+  timeoutUnits: number,
 ): void {
   const start = world.now
-  const before = world.ghost.committedCount
+  const before = world.checker.committedCount
   // With windows of one entry a member catches up one round trip at a time.
   const furthest = Math.max(0, ...ups(world).map(({ appliedIndex }) => appliedIndex))
   const behind = Math.max(0, ...present(world).map(({ appliedIndex }) => furthest - appliedIndex))
   let target = 0
-  while (world.now - start < patience + behind * ROUND_TRIP_UNITS) {
+  while (world.now - start < timeoutUnits + behind * ROUND_TRIP_UNITS) {
     world.runTo(world.now + 50)
     const leaders = ups(world).filter((member) => member.leads)
-    const served = world.ghost.committedCount
+    const served = world.checker.committedCount
     const isSettled = leaders.every(({ node }) => !isJoint(node.raft.status().configuration.configuration))
     if (leaders.length === 1 && isSettled && served > before + 1 && target === 0) target = served
     if (target > 0 && present(world).every((member) => member.appliedIndex >= target)) return

@@ -81,7 +81,7 @@ function parts<Reply, Machine extends StateMachine<Reply>>(
   prng: Prng,
   side: Set<Member<Reply, Machine>>,
 ): void {
-  const { configuration } = world.ghost
+  const { configuration } = world.checker
   for (const member of world.members.values()) {
     const isOld =
       configuration === null

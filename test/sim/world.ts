@@ -17,7 +17,7 @@ import {
 } from '../../src/raft/index.ts'
 import { AppliedChecker } from './applied.ts'
 import { ClientPace } from './client-pace.ts'
-import { Ghost } from './ghost.ts'
+import { InvariantChecker } from './invariant-checker.ts'
 import { Marks } from './marks.ts'
 import { Member, type MemberState } from './member.ts'
 import { Network } from './network.ts'
@@ -41,7 +41,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
   readonly settings: Settings
   readonly members = new Map<NodeId, Member<Reply, Machine>>()
   readonly network: Network
-  readonly ghost: Ghost
+  readonly checker: InvariantChecker
   readonly trace: Trace
   readonly marks = new Marks()
   readonly #workload: Workload<Reply, Machine>
@@ -78,7 +78,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
       })
       this.members.set(id, member)
     }
-    this.ghost = new Ghost(new Map([...this.members].map(([id, member]) => [id, member.node])))
+    this.checker = new InvariantChecker(new Map([...this.members].map(([id, member]) => [id, member.node])))
     for (const member of this.members.values()) this.start(member)
     for (let client = 0; client < settings.clientCount; client++)
       this.#pause(client, this.#prng.split(), true)
@@ -102,7 +102,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
   start(member: Member<Reply, Machine>): void {
     member.start(this.#prng.uint32())
     this.#note(member, [1], () => 'starts')
-    this.ghost.started(member.node)
+    this.checker.started(member.node)
     const skew = this.settings.faults.has('skew') ? this.#prng.below(4, -3) : 0
     if (skew !== 0) this.tally.add('fault: clock that runs fast or slow')
     this.#tick(member, member.node.raft, this.settings.tickUnits + skew)
@@ -118,7 +118,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
     if (this.settings.faults.has('gone')) {
       for (const other of this.members.values()) if (other !== member) this.tellGone(other, member.id)
     }
-    this.ghost.checkMajority()
+    this.checker.checkMajority()
   }
 
   /** Sometimes damages the tail of a log, but never the last copy of an entry or an entry in the durable tables. */
@@ -207,7 +207,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
     this.#note(member, [4, inputs.length, ready.commitIndex, ready.applyTo, packets.length], () =>
       [...inputs.map(describeInput), ...describeReady({ ...ready, send: [] })].join(' | '),
     )
-    this.ghost.stepped(member.node, ready, packets)
+    this.checker.stepped(member.node, ready, packets)
     this.#mark(ready, inputs)
     this.#reads.ended(ready)
     for (const packet of packets) {
@@ -376,7 +376,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
 
   /** Reads at a member that considers itself the leader. Two members may do so, but only one may answer. */
   #read(member: Member<Reply, Machine>): void {
-    this.give(member, { type: 'readIndex', ids: [this.#reads.begin(this.ghost.committedCount)] })
+    this.give(member, { type: 'readIndex', ids: [this.#reads.begin(this.checker.committedCount)] })
   }
 
   /**

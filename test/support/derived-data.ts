@@ -5,7 +5,7 @@ import { ALL_ROWS_END, ALL_ROWS_START, type Row } from '../../src/dledger/snapsh
 import { recoverTables, type TableRecoveryOptions } from '../../src/dledger/tables/table-recovery.ts'
 import { type LoadedMachine, loadVerifiedMachine } from '../../src/broker/load-machine.ts'
 import { QuietLogger } from './manual-clock.ts'
-import { groupWish, SimBroker, type SimBrokerOptions } from './sim-broker.ts'
+import { groupRequest, SimBroker, type SimBrokerOptions } from './sim-broker.ts'
 import type { SimDisk } from './sim-disk.ts'
 import { SimKv } from './sim-kv.ts'
 
@@ -22,7 +22,7 @@ export const SMALL_RETENTION: SimBrokerOptions = {
 export async function startWithTopic(options: SimBrokerOptions): Promise<SimBroker> {
   const sim = await SimBroker.start(options)
   await sim.finish(sim.admin.createTopic('t', MIXED_TYPES, 1))
-  await sim.finish(sim.admin.createGroup(groupWish('g', 'earliest', 0, 20)))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 20)))
   return sim
 }
 

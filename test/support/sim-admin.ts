@@ -40,7 +40,7 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
   const { broker, clock, admin } = sim
   const logger = new QuietLogger()
   const calls = new InternalCalls(nobody(sim, logger))
-  const cluster = new GroupCluster(OWN, broker.ledger, calls)
+  const cluster = new GroupCluster(OWN, broker.log, calls)
   const members = () => MEMBERS
   const administration = new Administration({
     ownId: OWN,
@@ -85,12 +85,12 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
   const queries = new Queries({ view, reader, index })
   const queryAdmin = new QueryAdmin({
     queries,
-    waiting: new WaitingMessages({ view, log: broker.ledger, reader, clock }),
+    waiting: new WaitingMessages({ view, log: broker.log, reader, clock }),
     view,
     reader,
     readIndex: () => administration.broker.readIndex(),
-    waitApplied: (applied, signal) => broker.ledger.waitApplied(applied, signal),
-    bodiesFrom: (position) => broker.ledger.kept.bodiesFrom(position),
+    waitApplied: (applied, signal) => broker.log.waitApplied(applied, signal),
+    bodiesFrom: (position) => broker.log.kept.bodiesFrom(position),
   })
   const service = new ApacheAdmin({
     broker,
@@ -126,7 +126,7 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
 function changesOf({ broker, clock, logger }: SimBroker): MemberChanges {
   return new MemberChanges({
     ownId: OWN,
-    ledger: broker.ledger,
+    log: broker.log,
     members: new KnownMembers(MEMBERS, []),
     meet: () => Promise.reject(new BrokerError('PEER_REFUSED', 'there are no others')),
     folderOf: () => '',

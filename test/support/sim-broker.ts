@@ -1,5 +1,5 @@
 /** One broker, the only member of its group, on a simulated disk and a clock that the test moves. */
-import type { GroupWish } from '../../src/broker/catalog/catalog-admin.ts'
+import type { GroupRequest } from '../../src/broker/catalog/catalog-admin.ts'
 import { policyUpdateOf } from '../../src/broker/catalog/policy-update.ts'
 import { plainPolicy } from '../../src/broker/machine/catalog/group-policy.ts'
 import { nodeId } from '../../src/base/brand.ts'
@@ -82,7 +82,7 @@ export class SimBroker {
 
   private constructor(broker: (self: SimBroker) => Broker, retention: RetentionConfig) {
     this.broker = broker(this)
-    this.admin = new CatalogAdmin(this.broker.machine, this.broker.ledger, retention)
+    this.admin = new CatalogAdmin(this.broker.machine, this.broker.log, retention)
   }
 
   static async start({
@@ -183,12 +183,12 @@ export class SimBroker {
         roleChanged: nothing,
         leadingChanged: nothing,
         catalogChanged: nothing,
-        stateTaken: nothing,
+        stateReceived: nothing,
         applied,
         failed,
       },
     )
-    broker.retention.moveLedgersBy(new EntryMover({ view: ledgers, log: broker.ledger, clock }))
+    broker.retention.moveLedgersBy(new EntryMover({ view: ledgers, log: broker.log, clock }))
     self = new SimBroker(() => broker, retention)
     Object.assign(self, { clock, disk, kv, ledgers, log, logger })
     await broker.start()
@@ -296,7 +296,12 @@ function messageOf(topic: string, body: string, tag: string, checkMs?: number, s
 }
 
 /** What a person asks who only says where a group starts and how often it tries. */
-export function groupWish(name: string, start: string, startTimeMs: number, attemptsMax: number): GroupWish {
+export function groupRequest(
+  name: string,
+  start: string,
+  startTimeMs: number,
+  attemptsMax: number,
+): GroupRequest {
   return { name, start, startTimeMs, ...policyUpdateOf(plainPolicy(attemptsMax)) }
 }
 

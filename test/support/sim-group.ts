@@ -224,7 +224,7 @@ export class SimGroup {
       }),
       states: this.#states(member),
       events: {
-        stateTaken: () => void this.#reopen(member, server),
+        stateReceived: () => void this.#reopen(member, server),
         roleChanged: () => undefined,
         leadingChanged: (leading) => member.onLeading(leading),
         membersChanged: (members) => member.known.follow(members),

@@ -4,7 +4,7 @@ import type { User } from '../../base/access.ts'
 import { queueOffset } from '../../base/brand.ts'
 import type { GroupState, KnownGroup } from '../../base/broker-groups.ts'
 import { BrokerError } from '../../base/errors.ts'
-import type { CatalogAdmin, GroupWish } from '../../broker/catalog/catalog-admin.ts'
+import type { CatalogAdmin, GroupRequest } from '../../broker/catalog/catalog-admin.ts'
 import { expectReply } from '../../broker/catalog/name-resolver.ts'
 import { policyUpdateOf } from '../../broker/catalog/policy-update.ts'
 import { allQueuesOf } from '../../broker/catalog/topic-queues.ts'
@@ -186,7 +186,7 @@ export class LeaderSteps implements GroupSteps {
     names,
   }: {
     readonly names: readonly string[]
-  }): Promise<readonly GroupWish[]> {
+  }): Promise<readonly GroupRequest[]> {
     const view = await this.#read()
     return names
       .flatMap((name) => view.group(name) ?? [])
@@ -198,7 +198,7 @@ export class LeaderSteps implements GroupSteps {
       }))
   }
 
-  async importConsumerGroups({ groups }: { readonly groups: readonly GroupWish[] }): Promise<void> {
+  async importConsumerGroups({ groups }: { readonly groups: readonly GroupRequest[] }): Promise<void> {
     const view = await this.#read()
     const { catalog } = this.#options
     await Promise.all(

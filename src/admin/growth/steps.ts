@@ -1,7 +1,7 @@
 /** The idempotent steps that a cluster-wide change runs on the leader of each group. Requests and results survive JSON. */
 import type { User } from '../../base/access.ts'
 import type { GroupState, KnownGroup, Placement, ShardProgress } from '../../base/broker-groups.ts'
-import type { GroupWish } from '../../broker/catalog/catalog-admin.ts'
+import type { GroupRequest } from '../../broker/catalog/catalog-admin.ts'
 import type {
   ForwardInventory,
   GroupBacklog,
@@ -47,8 +47,8 @@ export interface GroupSteps {
   exportUsers(request: { readonly names: readonly string[] }): Promise<readonly User[]>
   importUsers(request: { readonly users: readonly User[] }): Promise<void>
   deleteUsers(request: { readonly names: readonly string[] }): Promise<void>
-  exportConsumerGroups(request: { readonly names: readonly string[] }): Promise<readonly GroupWish[]>
-  importConsumerGroups(request: { readonly groups: readonly GroupWish[] }): Promise<void>
+  exportConsumerGroups(request: { readonly names: readonly string[] }): Promise<readonly GroupRequest[]>
+  importConsumerGroups(request: { readonly groups: readonly GroupRequest[] }): Promise<void>
   /** Creates a topic, which takes no message before its readers have subscribed, or updates its settings. */
   addTopic(request: NewTopic): Promise<void>
   deleteTopic(request: { readonly name: string }): Promise<void>

@@ -11,9 +11,9 @@ const READ = 4
 const WRITE = 2
 
 export function brokerFamilies(broker: Broker): Family[] {
-  const { machine, ledger, creationTimes, traffic } = broker
+  const { machine, log, creationTimes, traffic } = broker
   const onLeader = (counts: ReadonlyMap<TopicId, number>): Sample<number>[] =>
-    ledger.leading ? largest(machine, counts, traffic.labelSetsMax) : []
+    log.leading ? largest(machine, counts, traffic.labelSetsMax) : []
   return [
     gauge('rocketmq_topic_number', 'Topics of the broker group.', [{ value: [...machine.topics()].length }]),
     gauge('rocketmq_consumer_group_number', 'Consumer groups of the broker group.', [
@@ -23,7 +23,7 @@ export function brokerFamilies(broker: Broker): Family[] {
       { value: permissionOf(broker) },
     ]),
     gauge('rocketmq_proxy_up', '1 while the member serves gRPC clients.', [
-      { labels: { node_type: 'proxy', proxy_mode: 'local' }, value: ledger.refusal === null ? 1 : 0 },
+      { labels: { node_type: 'proxy', proxy_mode: 'local' }, value: log.refusal === null ? 1 : 0 },
     ]),
     creations('rocketmq_topic_create_execution_time_milliseconds', 'a topic', creationTimes.topic),
     creations(
@@ -36,15 +36,15 @@ export function brokerFamilies(broker: Broker): Family[] {
     gauge(
       'rocketmq_timer_dequeue_latency_milliseconds',
       'How long the earliest pending delayed message has been due.',
-      ledger.leading ? [{ value: broker.timersOverdueMs }] : [],
+      log.leading ? [{ value: broker.timersOverdueMs }] : [],
     ),
   ]
 }
 
-function permissionOf({ ledger, machine }: Broker): number {
-  if (ledger.refusal !== null) return 0
+function permissionOf({ log, machine }: Broker): number {
+  if (log.refusal !== null) return 0
   const isActive = (machine.brokerGroups.own?.state ?? 'active') === 'active'
-  return ledger.leading && isActive ? READ | WRITE : READ
+  return log.leading && isActive ? READ | WRITE : READ
 }
 
 /** The timers of a deleted topic are left out: they will never be delivered. */

@@ -54,17 +54,17 @@ export class MetricsPage {
 
   async #render(): Promise<string> {
     const { identity, broker, requests, clients, ownFamilies, clock } = this.#options
-    const { machine, traffic, ledger } = broker
+    const { machine, traffic, log } = broker
     const own = [...ownFamilies(), overflowFamily(traffic)]
     const slices = new Slices()
     await slices.next()
-    const { leading } = ledger
+    const { leading } = log
     const lags = leading ? await measureLags(machine) : []
     own.push(...groupLagFamilies(groupLags(leading ? machine.groups() : [], lags), traffic.labelSetsMax))
     await this.#read(lags)
     const rocketMq: Family[] = []
     for (const step of [
-      () => lagFamilies(ledger.leading ? lags : [], (lag) => this.#ages.of(lag), traffic.labelSetsMax),
+      () => lagFamilies(log.leading ? lags : [], (lag) => this.#ages.of(lag), traffic.labelSetsMax),
       () => topicFamilies(machine, traffic),
       () => subscriptionFamilies(machine, traffic),
       () => brokerFamilies(broker),

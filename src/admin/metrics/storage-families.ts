@@ -37,7 +37,8 @@ export class StorageGauges {
   /** `nowMs` is the current time: a follower's log time stands still while the group is idle. */
   families(nowMs: number): Family[] {
     const log = this.#log
-    const { ledger, machine, diskGuard } = this.#broker
+    const { machine, diskGuard } = this.#broker
+    const { durableIndex } = this.#broker.log.status
     // After a state transfer, the machine is ahead of the log that is still open.
     const behind = (index: number): number =>
       log.end - log.start.endOf(logIndex(Math.max(log.base.index, Math.min(index, log.lastIndex))))
@@ -48,7 +49,7 @@ export class StorageGauges {
         'Used space of the file system.',
         diskGuard.space.totalBytes - diskGuard.space.freeBytes,
       ),
-      gauge('flush_behind_bytes', 'Log bytes that are not yet durable.', behind(ledger.status.durableIndex)),
+      gauge('flush_behind_bytes', 'Log bytes that are not yet durable.', behind(durableIndex)),
       gauge('dispatch_behind_bytes', 'Log bytes that are not yet applied.', behind(machine.appliedIndex)),
       gauge(
         'message_reserve_time_milliseconds',

@@ -87,7 +87,7 @@ export function describeMember(
   summarize: typeof catalogSummary = catalogSummary,
 ): Draft<MemberStatus> {
   const { config, storage, broker, clock } = facts
-  const raft = broker.ledger.status
+  const raft = broker.log.status
   const digests = broker.machine.digests()
   const dedupe = broker.machine.dedupeWindow()
   const { descriptorLimit } = facts.overload.connections
@@ -98,7 +98,7 @@ export function describeMember(
     clusterId: storage.identity.identity.clusterId,
     group: config.group,
     id: config.id,
-    role: broker.ledger.refusal === null ? raft.role : 'refused',
+    role: broker.log.refusal === null ? raft.role : 'refused',
     term: raft.term,
     leaderId: raft.leader,
     lastIndex: raft.lastIndex,
@@ -146,14 +146,14 @@ export function describeMember(
       remotingConnections: facts.classic.connections,
     }),
     brokerGroups,
-    ...(brokerGroups.length > 0 && broker.ledger.leading ? { catalog: summarize(broker.machine) } : {}),
+    ...(brokerGroups.length > 0 && broker.log.leading ? { catalog: summarize(broker.machine) } : {}),
   }
 }
 
 function logCondition({ storage, broker, scrub }: MemberFacts): LogCondition {
   const { found, repaired, open } = storage.log.care.damage
   return {
-    inDoubt: broker.ledger.status.doubtTerm !== null,
+    inDoubt: broker.log.status.doubtTerm !== null,
     damagedRecords: found,
     repairedRecords: repaired,
     openRecords: open,
@@ -164,7 +164,7 @@ function logCondition({ storage, broker, scrub }: MemberFacts): LogCondition {
 
 /** The other members as this one sees them. */
 export function peerStates(facts: MemberFacts): PeerStatus[] {
-  const progress = new Map(facts.broker.ledger.status.peers.map((peer) => [peer.peer, peer]))
+  const progress = new Map(facts.broker.log.status.peers.map((peer) => [peer.peer, peer]))
   return facts.members.members
     .filter((member) => member.id !== facts.config.id)
     .map(({ id }) => {
@@ -185,7 +185,7 @@ export function peerStates(facts: MemberFacts): PeerStatus[] {
 
 function problemsOf(facts: MemberFacts): string[] {
   const problems: string[] = []
-  const { failure, loadFailure } = facts.broker.ledger.kept.checkpoint
+  const { failure, loadFailure } = facts.broker.log.kept.checkpoint
   if (loadFailure !== null) {
     problems.push(
       `the state of this member does not load (${loadFailure}), so it keeps its log and its disk fills: report this defect, and do not delete its log`,
@@ -196,13 +196,13 @@ function problemsOf(facts: MemberFacts): string[] {
       `no checkpoint could be written (${failure}), so this member cannot rebuild its tables from its own log: free space on its disk; it is retried automatically`,
     )
   }
-  const { refusal } = facts.broker.ledger
+  const { refusal } = facts.broker.log
   problems.push(...(refusal === null ? facts.foundingProblems : [refusal]))
   const { rejoinReason } = facts.broker.brokerGroups
   const { open } = facts.storage.log.care.damage
   if (open > 0)
     problems.push(`${open} records of the log are damaged and no other member could supply them yet`)
-  if (facts.broker.ledger.status.doubtTerm !== null) {
+  if (facts.broker.log.status.doubtTerm !== null) {
     problems.push('the end of the log was damaged: its vote counts only where all members vote')
   }
   problems.push(
@@ -220,12 +220,12 @@ function problemsOf(facts: MemberFacts): string[] {
     )
   }
   const { parked } = facts.broker.machine.transactionCounts
-  if (parked > 0 && facts.broker.ledger.leading) {
+  if (parked > 0 && facts.broker.log.leading) {
     problems.push(
       `${parked} transactions were not ended by their producers: dledger-cli transaction list --parked`,
     )
   }
-  if (facts.broker.ledger.leading) {
+  if (facts.broker.log.leading) {
     for (const topic of unaskedTopics(facts.broker.machine, facts.broker.now())) {
       problems.push(
         `no producer of topic "${topic}" is there to be asked about its transactions: dledger-cli transaction list --topic ${topic}`,
@@ -237,21 +237,21 @@ function problemsOf(facts: MemberFacts): string[] {
   if (isOff) {
     problems.push(`the clock of this member differs from the majority's by ${offsetMs} ms and is ignored`)
   }
-  problems.push(...diskProblems(facts.broker), ...diskHealthProblems(facts.broker.ledger.diskHealth))
+  problems.push(...diskProblems(facts.broker), ...diskHealthProblems(facts.broker.log.diskHealth))
   problems.push(...facts.jobs.flatMap(({ problem }) => problem ?? []))
   return problems
 }
 
 /** The leader says what becomes of sends and of members without room, another member how it stands itself. */
-function diskProblems({ diskGuard, groupSpace, ledger }: Broker): string[] {
-  if (!ledger.leading) {
+function diskProblems({ diskGuard, groupSpace, log }: Broker): string[] {
+  if (!log.leading) {
     if (!diskGuard.low) return []
     return ['the disk is nearly full: this member stops replicating before it fills up']
   }
   const problems: string[] = []
   if (diskGuard.low) problems.push('the disk is nearly full: sends are refused')
   if (groupSpace.refusal !== null) problems.push(`sends are refused: ${groupSpace.refusal}`)
-  if (groupSpace.isAtEnd) {
+  if (groupSpace.isReserveExhausted) {
     problems.push(
       'nothing is received or acknowledged either: the remaining disk space is reserved for retention',
     )

@@ -26,8 +26,8 @@ export function memberMetrics(facts: MemberFacts): readonly Family[] {
 }
 
 function raftGauges({ broker, storage }: MemberFacts): readonly Family[] {
-  const raft = broker.ledger.status
-  const role = broker.ledger.refusal === null ? (ROLES[raft.role] ?? 0) : 0
+  const raft = broker.log.status
+  const role = broker.log.refusal === null ? (ROLES[raft.role] ?? 0) : 0
   return [
     gauge('role', 'The role of this member: 0 refused, 1 candidate, 2 follower, 3 leader.', role),
     gauge('has_leader', 'Whether this member knows a leader.', raft.leader === 0 ? 0 : 1),
@@ -41,7 +41,7 @@ function raftGauges({ broker, storage }: MemberFacts): readonly Family[] {
 }
 
 function peerGauges({ broker, config }: MemberFacts): readonly Family[] {
-  const { peers, lastIndex } = broker.ledger.status
+  const { peers, lastIndex } = broker.log.status
   const samples = (value: (peer: (typeof peers)[number]) => number) =>
     peers.map((peer) => ({ labels: { peer: String(peer.peer) }, value: value(peer) }))
   return [
@@ -73,7 +73,7 @@ function peerGauges({ broker, config }: MemberFacts): readonly Family[] {
 }
 
 function logFamilies({ broker }: MemberFacts): readonly Family[] {
-  const { metrics, diskHealth } = broker.ledger
+  const { metrics, diskHealth } = broker.log
   const timed = (name: string, help: string, value: (typeof metrics)['appendMs']): Family => ({
     type: 'histogram',
     name: `${PREFIX}${name}_latency_milliseconds`,
@@ -117,7 +117,7 @@ function logFamilies({ broker }: MemberFacts): readonly Family[] {
 
 /** What waits on this member, in the order of its way. */
 function queueGauges({ broker, storage }: MemberFacts): readonly Family[] {
-  const { metrics, status } = broker.ledger
+  const { metrics, status } = broker.log
   const { waitingCount, waitingBytes, appendedBytes } = metrics.queue
   // A state that was just taken is ahead of the log that is still open.
   const committed = logIndex(Math.min(status.commitIndex, storage.log.lastIndex))
@@ -132,7 +132,7 @@ function queueGauges({ broker, storage }: MemberFacts): readonly Family[] {
 
 function conditionFamilies({ storage, broker, scrub }: MemberFacts): readonly Family[] {
   const { found, repaired, open } = storage.log.care.damage
-  const inDoubt = broker.ledger.status.doubtTerm === null ? 0 : 1
+  const inDoubt = broker.log.status.doubtTerm === null ? 0 : 1
   return [
     gauge('in_doubt', 'Whether this member may lack what it acknowledged: its vote counts less.', inDoubt),
     counter('damaged_records_total', 'Records that were found damaged on the disk.', found),
@@ -143,7 +143,7 @@ function conditionFamilies({ storage, broker, scrub }: MemberFacts): readonly Fa
     gauge(
       'checkpoint_index',
       'The entry of the checkpoint of the tables, 0 without one.',
-      broker.ledger.kept.checkpoint.index,
+      broker.log.kept.checkpoint.index,
     ),
     counter('scrub_passes_total', 'Completed background scrubs of the log.', scrub.passes),
     gauge('scrubbed_bytes', 'Progress of the current log scrub.', scrub.bytes),
@@ -174,7 +174,7 @@ function timeFamilies({ broker, clock }: MemberFacts): readonly Family[] {
   const { machine, clocks, timerMetrics } = broker
   const transactions = machine.transactionCounts
   const { agreed, offsetMs, isOff } = clocks.state
-  const behind = broker.ledger.leading ? Math.max(0, clock.wall() - offsetMs - broker.now()) : 0
+  const behind = broker.log.leading ? Math.max(0, clock.wall() - offsetMs - broker.now()) : 0
   return [
     gauge('clocks_agree', 'Whether the clocks of a majority of the members agree.', agreed ? 1 : 0),
     gauge('clock_offset_milliseconds', "This member's clock minus the majority's time.", offsetMs),

@@ -12,7 +12,7 @@ export function registration(facts: MemberFacts): RegisterRequest {
   const { config, members, storage, broker } = facts
   const classic = classicRegistration(facts)
   const { cluster, group, id } = config
-  const { leader, term } = broker.ledger.role
+  const { leader, term } = broker.log.role
   // Also before it serves: name servers take the newest leader's word, and each topic it still applies pokes.
   const topics = leader === id ? [...broker.machine.topics()] : []
   const directory = broker.machine.brokerGroups
@@ -48,7 +48,7 @@ function classicRegistration({
   connected,
 }: MemberFacts): ClassicRegistration | undefined {
   if (config.remoting === undefined || classic === undefined) return undefined
-  const leads = broker.ledger.role.leader === config.id
+  const leads = broker.log.role.leader === config.id
   return {
     address: classic.address,
     stableAddress: config.remoting.stableAddress ?? '',

@@ -24,7 +24,7 @@ import type { ReplicatedLog } from '../replicated-log.ts'
 const HOUR_MS = 3_600_000
 
 /** A request to create a group. `start` is default, earliest, latest or time, which needs `startTimeMs`. */
-export interface GroupWish extends PolicyUpdate {
+export interface GroupRequest extends PolicyUpdate {
   readonly name: string
   readonly start: string
   readonly startTimeMs: number
@@ -169,9 +169,9 @@ export class CatalogAdmin {
     return this.#change({ type: 'deleteTopic', name }, 'done')
   }
 
-  async createGroup({ name, start, startTimeMs, ...wish }: GroupWish): Promise<LogIndex> {
+  async createGroup({ name, start, startTimeMs, ...update }: GroupRequest): Promise<LogIndex> {
     checkGroup(name)
-    const policy = groupPolicy(wish)
+    const policy = groupPolicy(update)
     return this.#create(
       { type: 'createGroup', name, start: startPolicy(start, startTimeMs), ...policy },
       'group',
@@ -179,8 +179,8 @@ export class CatalogAdmin {
   }
 
   /** Replaces the policy of an existing group. Omitted fields get their defaults. */
-  async updateGroup({ name, ...wish }: PolicyUpdate & { readonly name: string }): Promise<LogIndex> {
-    return this.#change({ type: 'updateGroup', name, ...groupPolicy(wish) }, 'group')
+  async updateGroup({ name, ...update }: PolicyUpdate & { readonly name: string }): Promise<LogIndex> {
+    return this.#change({ type: 'updateGroup', name, ...groupPolicy(update) }, 'group')
   }
 
   /** Unsubscribes the group from the topic. */

@@ -33,23 +33,23 @@ export interface PolicyUpdate {
 }
 
 /** The policy, with defaults for unset fields. Throws BAD_REQUEST. */
-export function groupPolicy(wish: PolicyUpdate): GroupPolicy {
-  const backoff = backoffOf(wish)
-  const { liteSubscriptionQuota, ...withoutQuota } = wish
-  const attributes = withoutDefaults(liteSubscriptionQuota === 0 ? withoutQuota : wish)
+export function groupPolicy(update: PolicyUpdate): GroupPolicy {
+  const backoff = backoffOf(update)
+  const { liteSubscriptionQuota, ...withoutQuota } = update
+  const attributes = withoutDefaults(liteSubscriptionQuota === 0 ? withoutQuota : update)
   const fault = backoffFault(backoff) ?? attributesFault(attributes)
   if (fault !== undefined) throw new BrokerError('BAD_REQUEST', fault)
   return {
-    attemptsMax: wish.attemptsMax === 0 ? DELIVERY_ATTEMPTS_DEFAULT : wish.attemptsMax,
-    fifo: wish.fifo,
+    attemptsMax: update.attemptsMax === 0 ? DELIVERY_ATTEMPTS_DEFAULT : update.attemptsMax,
+    fifo: update.fifo,
     backoff,
-    ...(wish.liteExclusive === true && { exclusive: true }),
+    ...(update.liteExclusive === true && { exclusive: true }),
     ...attributes,
   }
 }
 
-function backoffOf(wish: PolicyUpdate): RetryBackoff {
-  const { backoffDelaysMs, backoffInitialMs, backoffMaxMs, backoffMultiplier } = wish
+function backoffOf(update: PolicyUpdate): RetryBackoff {
+  const { backoffDelaysMs, backoffInitialMs, backoffMaxMs, backoffMultiplier } = update
   const exponential = backoffInitialMs !== 0 || backoffMaxMs !== 0 || backoffMultiplier !== 0
   if (exponential && backoffDelaysMs.length > 0) {
     throw new BrokerError('BAD_REQUEST', 'a back-off is a list or exponential, not both')

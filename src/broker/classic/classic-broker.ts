@@ -190,7 +190,7 @@ export class ClassicBroker implements ClassicOperations {
     this.#offsets.sweep()
     const failures: unknown[] = []
     for (const group of [...view.groups()].filter(({ classic }) => classic !== undefined)) {
-      if (!log.leading || space.isAtEnd) break
+      if (!log.leading || space.isReserveExhausted) break
       try {
         await this.#members.expire(group)
         await this.#locks.expire(group)

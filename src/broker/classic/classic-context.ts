@@ -29,7 +29,7 @@ export interface ClassicContext {
   readonly reads: Pick<OffsetOperations, 'pull'>
   readonly delays: MessageRecall
   readonly room: RetainedBudget
-  readonly space: Pick<GroupDiskSpace, 'requireSpace' | 'isAtEnd'>
+  readonly space: Pick<GroupDiskSpace, 'requireSpace' | 'isReserveExhausted'>
   readonly clock: Clock
   readonly logger: Logger
   /** The current log time. */

@@ -130,7 +130,7 @@ export class ClockMonitor {
     if (answered - asked > ROUND_TRIP_MS_MAX) return
     const reading = { base: wall - (asked + answered) / 2, at: answered, errorMs: (answered - asked) / 2 }
     const known = this.#readings.get(peer)
-    if (known === undefined || tellsMore(reading, known)) this.#readings.set(peer, reading)
+    if (known === undefined || supersedes(reading, known)) this.#readings.set(peer, reading)
   }
 }
 
@@ -138,7 +138,7 @@ export class ClockMonitor {
  * Whether a new reading replaces the known one: if it is more precise after allowing for drift, if it shows that the
  * clock was set, or if the known one is too old. Under packet loss, some responses take hundreds of milliseconds.
  */
-function tellsMore(reading: Reading, known: Reading): boolean {
+function supersedes(reading: Reading, known: Reading): boolean {
   const age = reading.at - known.at
   const knownErrorMs = known.errorMs + DRIFT * age
   const wasSet = Math.abs(reading.base - known.base) > reading.errorMs + knownErrorMs

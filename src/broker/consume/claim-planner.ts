@@ -29,7 +29,7 @@ export interface Plan {
   readonly missing: readonly Missing[]
 }
 
-export interface Wish {
+export interface ClaimRequest {
   readonly filter: MessageFilter
   readonly messagesMax: number
 }
@@ -95,8 +95,8 @@ export class ClaimPlanner {
    * topic, the share of plans given by the group's priority factor starts at the highest priority, and serves the retry
    * queues alternately first and last.
    */
-  plan(wish: Wish, rotation: number): Plan {
-    const draft = new Draft(wish.messagesMax)
+  plan(request: ClaimRequest, rotation: number): Plan {
+    const draft = new Draft(request.messagesMax)
     const queues = this.#queues
     const { byPriority, turn } = priorityTurn(rotation, this.#priorityFactor)
     const first = byPriority ? (turn % 2 === 0 ? this.#returned : 0) : turn
@@ -107,7 +107,7 @@ export class ClaimPlanner {
       const isBusy = this.#isBusy(queue)
       if (!isBusy && !this.#view.hasWork(this.#group.id, queue, this.#now)) continue
       const consumer = isBusy ? undefined : this.#view.consumer(this.#group.id, queue)
-      if (consumer !== undefined) this.#planQueue(draft, queue, consumer, wish.filter, newFirst)
+      if (consumer !== undefined) this.#planQueue(draft, queue, consumer, request.filter, newFirst)
       // Unknown messages here may outrank all later queues, so stop and leave them to the next round.
       // This also keeps a low priority from losing its rare turn to a disk read.
       if (this.#byPriority && (isBusy || draft.missing.length > 0 || this.#hasUnseen(queue))) break

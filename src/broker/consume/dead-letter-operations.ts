@@ -29,7 +29,7 @@ export interface ForwardRequest {
 }
 
 /** A request to redrive a group's dead letters, up to an end offset per queue. */
-export interface RedriveWish {
+export interface RedriveRequest {
   readonly group: string
   /** The topic through which the group receives them; empty for each message's original topic. */
   readonly to: string
@@ -73,7 +73,7 @@ export class DeadLetters {
   }
 
   /** The end offsets of a group's oldest `max` dead letters. Throws GROUP_NOT_FOUND, or BAD_REQUEST if it has none. */
-  async planRedrive(groupName: string, max: number): Promise<RedriveWish['until']> {
+  async planRedrive(groupName: string, max: number): Promise<RedriveRequest['until']> {
     const { view, log, names } = this.#options
     await readBarrier(log)
     const group = await names.group(groupName)
@@ -90,7 +90,7 @@ export class DeadLetters {
    * Redrives dead letters, oldest first, up to the offsets of a plan. Idempotent: any leader may repeat the same plan,
    * and each message moves once.
    */
-  async redrive({ group: groupName, to, until }: RedriveWish): Promise<Redriven> {
+  async redrive({ group: groupName, to, until }: RedriveRequest): Promise<Redriven> {
     const group = await this.#options.names.group(groupName)
     let moved = 0
     for (const [queueId, queue] of this.#deadQueues(group).entries()) {

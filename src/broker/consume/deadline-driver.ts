@@ -29,7 +29,7 @@ export interface DeadlineDriverOptions {
   readonly clock: Clock
   readonly logger: Logger
   readonly liveness: ClientLiveness
-  readonly space: Pick<GroupDiskSpace, 'isAtEnd'>
+  readonly space: Pick<GroupDiskSpace, 'isReserveExhausted'>
   readonly now: () => Millis
   /** Messages may have become visible. */
   readonly pump: () => void
@@ -110,9 +110,9 @@ export class DeadlineDriver {
 
   async #work(): Promise<void> {
     const { view, log, space, now, pump } = this.#options
-    if (!log.leading || space.isAtEnd) return
+    if (!log.leading || space.isReserveExhausted) return
     pump()
-    const proposed = await Promise.all([this.#buryExhausted(), this.#renewLive()])
+    const proposed = await Promise.all([this.#deadLetterExhausted(), this.#renewLive()])
     const held = view.nextDeadline(view.now) !== undefined
     if (!proposed.includes(true) && held && now() - view.now >= ADVANCE_EVERY_MS / 2) {
       await log.propose(encodeCommand({ type: 'advance' }))
@@ -123,7 +123,7 @@ export class DeadlineDriver {
   #again(ahead: Millis | undefined): void {
     if (!this.#running) return
     const { view, space, clock, now } = this.#options
-    if (space.isAtEnd) return this.#sleepUntil(clock.mono() + ADVANCE_EVERY_MS)
+    if (space.isReserveExhausted) return this.#sleepUntil(clock.mono() + ADVANCE_EVERY_MS)
     const time = now()
     const cameMeanwhile = ahead !== undefined && ahead <= time
     const deadline = this.#wokenMeanwhile || cameMeanwhile ? time : view.nextDeadline(time)
@@ -132,7 +132,7 @@ export class DeadlineDriver {
   }
 
   /** Moves messages that used up their attempts to the dead letter topics of their groups. */
-  async #buryExhausted(): Promise<boolean> {
+  async #deadLetterExhausted(): Promise<boolean> {
     const { view, log, reader, now } = this.#options
     const exhausted = view.exhausted(now(), ITEMS_PER_TURN_MAX)
     const byQueue = new Map<string, ClaimView[]>()

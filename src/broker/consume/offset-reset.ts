@@ -10,7 +10,7 @@ import { offsetByTime } from '../queue/offset-by-time.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import { allQueuesOf, queueOf } from '../catalog/topic-queues.ts'
 
-export interface ResetWish {
+export interface OffsetResetRequest {
   /** 16 bytes. A retry with the same key has no further effect. */
   readonly requestKey: Uint8Array
   readonly group: string
@@ -38,19 +38,21 @@ export class OffsetReset {
   }
 
   /** Returns the new offset of each queue. */
-  async reset(wish: ResetWish): Promise<readonly { readonly queueId: number; readonly offset: number }[]> {
+  async reset(
+    request: OffsetResetRequest,
+  ): Promise<readonly { readonly queueId: number; readonly offset: number }[]> {
     const { names, view } = this.#options
-    const topic = await names.topic(wish.topic)
-    const known = await names.group(wish.group)
+    const topic = await names.topic(request.topic)
+    const known = await names.group(request.group)
     // Checked before the contact, which fixes the group's start, so that a refused request changes nothing.
-    const places = await this.#places(wish, topic, known)
+    const places = await this.#places(request, topic, known)
     const keepsOwn =
       known.classic?.isClassic === true ||
       topic.queues.some((queue) => view.pullOffset(known.id, queue) !== undefined)
-    const group = keepsOwn ? known : await names.contact(wish.group, topic)
+    const group = keepsOwn ? known : await names.contact(request.group, topic)
     const { reply } = await proposeInSteps(this.#options, {
       type: 'resetOffsets',
-      request: wish.requestKey,
+      request: request.requestKey,
       groupId: group.id,
       queues: places,
     })
@@ -60,19 +62,19 @@ export class OffsetReset {
       .map(({ queue, offset }) => ({ queueId: view.queue(queue)?.queueId ?? 0, offset }))
   }
 
-  async #places(wish: ResetWish, topic: TopicView, group: GroupView): Promise<QueuePlace[]> {
+  async #places(request: OffsetResetRequest, topic: TopicView, group: GroupView): Promise<QueuePlace[]> {
     const places: QueuePlace[] = []
-    for (const queue of queuesOf(this.#options.view, wish, topic, group)) {
-      places.push({ queue, offset: await this.#offset(wish, queue) })
+    for (const queue of queuesOf(this.#options.view, request, topic, group)) {
+      places.push({ queue, offset: await this.#offset(request, queue) })
     }
     // Resetting the whole topic to `latest` also skips the group's retry topic.
     const retry = this.#options.view.retryTopic(group.id, topic.id)
-    if (wish.to !== 'latest' || wish.queueId !== undefined || retry === undefined) return places
-    for (const queue of retry.queues) places.push({ queue, offset: await this.#offset(wish, queue) })
+    if (request.to !== 'latest' || request.queueId !== undefined || retry === undefined) return places
+    for (const queue of retry.queues) places.push({ queue, offset: await this.#offset(request, queue) })
     return places
   }
 
-  async #offset({ to, value }: ResetWish, number: QueueNumber): Promise<QueueOffset> {
+  async #offset({ to, value }: OffsetResetRequest, number: QueueNumber): Promise<QueueOffset> {
     const queue = this.#options.view.queue(number)
     if (queue === undefined) throw new BrokerError('TOPIC_NOT_FOUND', 'the topic was deleted meanwhile')
     if (!Number.isSafeInteger(value) || value < 0) {
@@ -98,7 +100,7 @@ export class OffsetReset {
 
 function queuesOf(
   view: MachineView,
-  { queueId }: ResetWish,
+  { queueId }: OffsetResetRequest,
   topic: TopicView,
   group: GroupView,
 ): readonly QueueNumber[] {

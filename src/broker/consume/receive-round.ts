@@ -3,7 +3,7 @@
  * plan can be turned into the command that claims its messages.
  */
 import type { Millis } from '../../base/brand.ts'
-import { type Chosen, ClaimPlanner, type Wish } from './claim-planner.ts'
+import { type Chosen, ClaimPlanner, type ClaimRequest } from './claim-planner.ts'
 import { clientHash } from './client-liveness.ts'
 import type { MessageLookup, Missing, PointerLookup } from '../filter/filter-reads.ts'
 import type { ReceiveRequest } from '../leader-port.ts'
@@ -46,7 +46,7 @@ export interface RoundOptions {
 }
 
 /** A receiver with the client that it belongs to. */
-export interface Receiver extends Wish {
+export interface Receiver extends ClaimRequest {
   readonly client: ClientHash
 }
 
@@ -72,8 +72,8 @@ function freeRound({ view, group, topic, now, stored, reader, busy }: RoundOptio
     pointer: reader.cachedPointers(),
     isBusy: (queue) => busy.has(queue),
   })
-  return (wish, rotation) => {
-    const { parts, chosen, missing } = planner.plan(wish, rotation)
+  return (request, rotation) => {
+    const { parts, chosen, missing } = planner.plan(request, rotation)
     const command = (head: ClaimHead): Command => ({ type: 'claim', groupId: group.id, parts, ...head })
     return { chosen, missing, queues: parts.map(({ queue }) => queue), command }
   }
@@ -88,14 +88,14 @@ function orderedRound({ reader, busy, ...options }: RoundOptions): RoundPlanner 
     from,
     planner: new OrderPlanner({ ...options, topic: from, reader }),
   }))
-  return (wish, rotation) => {
+  return (request, rotation) => {
     if (busy.size > 0) return NOTHING
     const [first, second] = rotation % 2 === 0 ? sources : sources.toReversed()
     // A source counts only the turns in which it is first, or it would always start with the same kind of work.
     const turn = Math.floor(rotation / sources.length)
-    const plan = first === undefined ? undefined : orderedPlan(first, options, wish, turn)
+    const plan = first === undefined ? undefined : orderedPlan(first, options, request, turn)
     const isDone = plan !== undefined && plan.queues.length + plan.missing.length > 0
-    return second === undefined || isDone ? (plan ?? NOTHING) : orderedPlan(second, options, wish, turn)
+    return second === undefined || isDone ? (plan ?? NOTHING) : orderedPlan(second, options, request, turn)
   }
 }
 
@@ -151,10 +151,10 @@ interface OrderedSource {
 function orderedPlan(
   { from, planner }: OrderedSource,
   { group }: Pick<RoundOptions, 'group'>,
-  wish: Wish,
+  request: ClaimRequest,
   rotation: number,
 ): RoundPlan {
-  return orderedRoundPlan(planner.plan(wish, rotation), group, from)
+  return orderedRoundPlan(planner.plan(request, rotation), group, from)
 }
 
 /** A plan that occupies all queues of its source topic. */

@@ -5,7 +5,7 @@
  */
 import type { Millis, QueueOffset } from '../../base/brand.ts'
 import { LANES_PER_GROUP_TOPIC_MAX, PARKED_PER_GROUP_TOPIC_MAX } from '../../base/limits.ts'
-import { type Chosen, Draft, type Wish } from '../consume/claim-planner.ts'
+import { type Chosen, Draft, type ClaimRequest } from '../consume/claim-planner.ts'
 import { FilterReads, type MessageLookup, type Missing } from '../filter/filter-reads.ts'
 import type { ClaimInOrder, NextMessage, Pointer, QueueEntry, QueueNumber } from '../machine/commands.ts'
 import { laneKeyOf } from '../machine/index.ts'
@@ -84,13 +84,13 @@ export class OrderPlanner {
   }
 
   /** Plans for one receiver. New messages and waiting lanes alternate in coming first, so that neither starves. */
-  plan(wish: Wish, rotation: number): OrderPlan {
-    const draft = new Draft(wish.messagesMax)
+  plan(request: ClaimRequest, rotation: number): OrderPlan {
+    const draft = new Draft(request.messagesMax)
     const starts = this.#queues.map(({ cursor }) => cursor)
     const lanes: ClaimInOrder['lanes'][number][] = []
     const messages: NextMessage[] = []
     if (rotation % 2 === 0) this.#planLanes(draft, lanes)
-    this.#planNew(draft, messages, wish)
+    this.#planNew(draft, messages, request)
     if (rotation % 2 === 1) this.#planLanes(draft, lanes)
     return { lanes, cursors: this.#moved(starts), messages, chosen: draft.chosen, missing: draft.missing }
   }
@@ -138,13 +138,13 @@ export class OrderPlanner {
   }
 
   /** Messages from the cursors on, in the order of the log. */
-  #planNew(draft: Draft, into: NextMessage[], wish: Wish): void {
+  #planNew(draft: Draft, into: NextMessage[], request: ClaimRequest): void {
     for (let scanned = 0; scanned < SCAN_MAX && !draft.full; scanned++) {
       if (!this.#findHeads(draft)) return
       const next = this.#earliest()
       if (next?.head === undefined) return
       const { queue, cursor, head } = next
-      const matches = this.#reads.matches(wish.filter, queue, cursor, head, draft.missing)
+      const matches = this.#reads.matches(request.filter, queue, cursor, head, draft.missing)
       if (matches === undefined || (matches && !this.#take(draft, into, next, head))) return
       next.cursor = (next.cursor + 1) as QueueOffset
       next.head = undefined

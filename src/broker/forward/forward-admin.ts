@@ -9,7 +9,7 @@ import type { ReplicatedLog } from '../replicated-log.ts'
 import { isReadable, isWritable } from '../catalog/topic-rules.ts'
 
 /** The source and target topic names. `start` is earliest (the default) or latest. */
-export interface ForwardWish {
+export interface ForwardingRequest {
   readonly from: string
   readonly to: string
   readonly start: string
@@ -37,7 +37,7 @@ export class ForwardAdmin {
   }
 
   /** An existing forward keeps its position. Throws TOPIC_NOT_FOUND, ILLEGAL_OPERATION, LIMIT_REACHED. */
-  async start({ from, to, start }: ForwardWish): Promise<LogIndex> {
+  async start({ from, to, start }: ForwardingRequest): Promise<LogIndex> {
     const isEarliest = start === '' || start === 'earliest'
     if (!isEarliest && start !== 'latest') {
       throw new BrokerError('BAD_REQUEST', `a forward starts at earliest or latest: ${start}`)
@@ -47,7 +47,7 @@ export class ForwardAdmin {
   }
 
   /** Succeeds if there is no such forward. Throws TOPIC_NOT_FOUND. */
-  async stop({ from, to }: Pick<ForwardWish, 'from' | 'to'>): Promise<LogIndex> {
+  async stop({ from, to }: Pick<ForwardingRequest, 'from' | 'to'>): Promise<LogIndex> {
     return this.#change({ type: 'stopForward', from: this.#topic(from).id, to: this.#topic(to).id })
   }
 

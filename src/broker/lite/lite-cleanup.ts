@@ -22,7 +22,7 @@ export interface LiteCleanupOptions {
   readonly view: MachineView
   readonly log: ReplicatedLog
   readonly liveness: ClientLiveness
-  readonly space: Pick<GroupDiskSpace, 'isAtEnd'>
+  readonly space: Pick<GroupDiskSpace, 'isReserveExhausted'>
   readonly clock: Clock
   readonly logger: Logger
   /** The current log time. */
@@ -65,7 +65,7 @@ export class LiteCleanup {
 
   async #round(): Promise<void> {
     const { log, space } = this.#options
-    if (!log.leading || space.isAtEnd) return
+    if (!log.leading || space.isReserveExhausted) return
     const queues = this.#unused()
     for (const leases of this.#inCommands(this.#overLeases())) {
       await log.propose(encodeCommand({ type: 'dropLite', leases, queues: [] }))

@@ -4,7 +4,7 @@
  * in flight. The least recently served lite topic comes first.
  */
 import type { Millis, QueueOffset } from '../../base/brand.ts'
-import { Draft, type Wish } from '../consume/claim-planner.ts'
+import { Draft, type ClaimRequest } from '../consume/claim-planner.ts'
 import { FilterReads, type MessageLookup, type PointerLookup } from '../filter/filter-reads.ts'
 import type { ClaimInOrder, ClientHash, GroupId, NextMessage, QueueNumber } from '../machine/commands.ts'
 import { laneKeyOf } from '../machine/index.ts'
@@ -70,8 +70,8 @@ export class LitePlanner {
     this.#reads = new FilterReads(options.view, options.pointer, options.stored)
   }
 
-  plan(wish: Wish, client: ClientHash): LitePlan {
-    const draft = new Draft(wish.messagesMax)
+  plan(request: ClaimRequest, client: ClientHash): LitePlan {
+    const draft = new Draft(request.messagesMax)
     const lanes: ClaimInOrder['lanes'][number][] = []
     const cursors: ClaimInOrder['cursors'][number][] = []
     const messages: NextMessage[] = []
@@ -81,7 +81,7 @@ export class LitePlanner {
       if (draft.full) break
       const lane = view.lane(group.id, topic.id, laneKeyOf(0, queue))
       const before = lanes.length + cursors.length
-      if (lane === undefined) this.#planNew(draft, queue, wish, cursors, messages)
+      if (lane === undefined) this.#planNew(draft, queue, request, cursors, messages)
       else if (lane.isReady(now)) this.#planLane(draft, lane, lanes)
       if (lanes.length + cursors.length === before) continue
       queues.push(queue)
@@ -125,7 +125,7 @@ export class LitePlanner {
   #planNew(
     draft: Draft,
     queue: QueueNumber,
-    wish: Wish,
+    request: ClaimRequest,
     cursors: ClaimInOrder['cursors'][number][],
     into: NextMessage[],
   ): void {
@@ -140,7 +140,7 @@ export class LitePlanner {
         draft.missing.push({ queue, offset: end, pointer })
         break
       }
-      const matches = this.#reads.matches(wish.filter, queue, end, pointer, draft.missing)
+      const matches = this.#reads.matches(request.filter, queue, end, pointer, draft.missing)
       if (matches === undefined || (matches && !draft.choose(queue, end, pointer))) break
       if (matches) into.push({ queue, offset: end, orderHash: 0, handedOut: true })
     }

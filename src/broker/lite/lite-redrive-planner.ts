@@ -11,7 +11,7 @@ import {
   LANES_PER_GROUP_TOPIC_MAX,
   PARKED_PER_GROUP_TOPIC_MAX,
 } from '../../base/limits.ts'
-import { Draft, type Wish } from '../consume/claim-planner.ts'
+import { Draft, type ClaimRequest } from '../consume/claim-planner.ts'
 import { FilterReads, type MessageLookup, type Missing, type PointerLookup } from '../filter/filter-reads.ts'
 import type { ClaimInOrder, ClientHash, NextMessage, QueueNumber, QueuePlace } from '../machine/commands.ts'
 import { laneKeyOf } from '../machine/index.ts'
@@ -50,9 +50,9 @@ export class LiteRedrivePlanner {
     this.#reads = new FilterReads(options.view, options.pointer, options.stored)
   }
 
-  plan(wish: Wish, client: ClientHash): OrderPlan {
+  plan(request: ClaimRequest, client: ClientHash): OrderPlan {
     const { view, group, retry } = this.#options
-    const draft = new Draft(wish.messagesMax)
+    const draft = new Draft(request.messagesMax)
     const subscribed = view.liteSubscription(group.id, client)?.queues ?? NO_QUEUES
     const lanes: ClaimInOrder['lanes'][number][] = []
     const cursors: ClaimInOrder['cursors'][number][] = []

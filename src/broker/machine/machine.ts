@@ -47,7 +47,7 @@ import { setTimeBack } from './timer/time-set-back.ts'
 import type { Dedupe } from './dedupe/dedupe.ts'
 import { PageSummaries, type PageSummary } from './queue/page-summaries.ts'
 import { send } from './queue/send.ts'
-import type { RowLedger } from './rows/rows.ts'
+import type { RowTracker } from './rows/rows.ts'
 import { fire, moveTimers, recall } from './timer/timer-commands.ts'
 import { MachineState, refused, type WindowSizes } from './state.ts'
 import type { Effects } from './view.ts'
@@ -115,7 +115,7 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
    */
   static loader(
     sizes: WindowSizes = {},
-    makePart: ((rows: RowLedger) => MachinePart) | null = null,
+    makePart: ((rows: RowTracker) => MachinePart) | null = null,
   ): MachineLoader {
     const loader = new StateLoader(sizes, makePart)
     return {

@@ -48,7 +48,7 @@ import type {
   LiteTopicView,
   MachineCounts,
   MachineView,
-  MessageStand,
+  MessageState,
   OrderLoad,
   PullOffsetView,
   QueueView,
@@ -274,7 +274,7 @@ export class StateView implements MachineView {
     return claims
   }
 
-  standOf(groupId: GroupId, queue: QueueNumber, offset: QueueOffset): MessageStand | undefined {
+  stateOf(groupId: GroupId, queue: QueueNumber, offset: QueueOffset): MessageState | undefined {
     return messageState(this.state, groupId, { queue, offset })
   }
 
@@ -524,7 +524,7 @@ function nextOf({ open, parked }: Lane<Claim>, max: number): QueuePlace[] {
 }
 
 /** The state of a message for a group; `undefined` if the group does not read the queue. Scans a FIFO group's lanes. */
-function messageState(state: MachineState, groupId: GroupId, place: QueuePlace): MessageStand | undefined {
+function messageState(state: MachineState, groupId: GroupId, place: QueuePlace): MessageState | undefined {
   const consumer = state.groups.consumer(groupId, place.queue)
   if (consumer === undefined) return undefined
   const claim = consumer.inFlight.get(place.offset)

@@ -26,7 +26,7 @@ import type { LossRow } from './retention/losses.ts'
 import type { MachineObserver } from './observer.ts'
 import { OpenTransactions } from './transaction/open-transactions.ts'
 import { RequestWindow } from './dedupe/request-window.ts'
-import { RowLedger } from './rows/rows.ts'
+import { RowTracker } from './rows/rows.ts'
 import { Timers } from './timer/timers.ts'
 import { Topics } from './catalog/topics.ts'
 import type { Effects, LiteTaken } from './view.ts'
@@ -51,7 +51,7 @@ export class MachineState {
   nextTopicId = 1
   nextGroupId = 1
   nextQueue = 1
-  readonly rows = new RowLedger()
+  readonly rows = new RowTracker()
   readonly topics = new Topics()
   readonly groups = new Groups()
   readonly dedupe: Dedupe
@@ -167,7 +167,7 @@ export class MachineState {
   }
 
   /** Records that topics or groups were created, changed or deleted. */
-  catalogMoved(): void {
+  markCatalogChanged(): void {
     this.#catalogChanged = true
   }
 

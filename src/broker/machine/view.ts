@@ -141,7 +141,7 @@ export interface ClaimView extends Delivery {
  * `waiting`: not delivered yet, either new or parked. `inFlight`: delivered. `visible`: its invisible time has
  * expired. `done`: acked, skipped by a filter, or dead-lettered.
  */
-export type MessageStand = 'waiting' | 'inFlight' | 'visible' | 'done'
+export type MessageState = 'waiting' | 'inFlight' | 'visible' | 'done'
 
 export interface LiteTopicView {
   readonly name: string
@@ -299,7 +299,7 @@ export interface MachineView {
   /** The lite topics that the group's clients subscribe to and that have new, in-flight or parked messages. */
   liteWork(groupId: GroupId, topicId: TopicId): ReadonlySet<QueueNumber>
   /** The state of a message for a group; `undefined` if the group does not read the queue. */
-  standOf(groupId: GroupId, queue: QueueNumber, offset: QueueOffset): MessageStand | undefined
+  stateOf(groupId: GroupId, queue: QueueNumber, offset: QueueOffset): MessageState | undefined
   /** A group's claim on a message, held or not; `undefined` if the message is not in flight. */
   claimAt(groupId: GroupId, queue: QueueNumber, offset: QueueOffset): ClaimView | undefined
   /** The claims of a group in a queue that have attempts left, held or not, at most `max`. */

@@ -17,7 +17,7 @@ import { decodeCommand } from '../machine/codec/command-decode.ts'
 import { COMMAND_HEADER_BYTES, COMMAND_KINDS } from '../machine/codec/command-encode.ts'
 import { commandEnd, type EntryTimes, timesOf } from '../machine/codec/entry-codec.ts'
 import { DEAD_LETTER_PREFIX } from '../machine/catalog/topics.ts'
-import type { GroupView, MachineView, MessageStand } from '../machine/view.ts'
+import type { GroupView, MachineView, MessageState } from '../machine/view.ts'
 import type { MessagePlace } from './message-place.ts'
 
 /** The events in the history of a message. */
@@ -48,11 +48,11 @@ export interface TraceEvent {
 }
 
 /** The current state of a message in one group. */
-export interface GroupStand {
+export interface DeliveryState {
   readonly group: string
   readonly groupId: GroupId
   /** A group that keeps only offsets has `committed` an offset past the message, or it is `uncommitted`. */
-  readonly state: MessageStand | 'committed' | 'uncommitted'
+  readonly state: MessageState | 'committed' | 'uncommitted'
   readonly attempt: number
   readonly visibleAtMs: number
   /** The topic that its dead letters go to, if it has one. */
@@ -68,9 +68,13 @@ export interface LogTrace {
 }
 
 /** The state of a message in each group that reads its topic. */
-export function standsOf(view: MachineView, queue: QueueNumber, offset: QueueOffset): GroupStand[] {
+export function deliveryStatesOf(
+  view: MachineView,
+  queue: QueueNumber,
+  offset: QueueOffset,
+): DeliveryState[] {
   const topicId = view.queue(queue)?.topicId
-  const stands: GroupStand[] = []
+  const stands: DeliveryState[] = []
   for (const group of view.groups()) {
     const state = topicId === undefined ? undefined : stateOf(view, group, topicId, { queue, offset })
     if (state === undefined) continue
@@ -94,35 +98,35 @@ function stateOf(
   group: GroupView,
   topicId: TopicId,
   { queue, offset }: MessagePlace,
-): GroupStand['state'] | undefined {
-  const claimed = group.topics.includes(topicId) ? view.standOf(group.id, queue, offset) : undefined
+): DeliveryState['state'] | undefined {
+  const claimed = group.topics.includes(topicId) ? view.stateOf(group.id, queue, offset) : undefined
   const stored = view.pullOffset(group.id, queue)
   if (stored === undefined || (claimed !== undefined && group.classic?.isClassic !== true)) return claimed
   return offset < stored.offset ? 'committed' : 'uncommitted'
 }
 
 /**
- * As `standsOf`, but for a redriven dead letter it reports the state of the redriven copy. `find` looks the message up
+ * As `deliveryStatesOf`, but for a redriven dead letter it reports the state of the redriven copy. `find` looks the message up
  * in a retry topic.
  */
-export async function standsNow(
+export async function currentDeliveryStatesOf(
   view: MachineView,
   { queue, offset }: MessagePlace,
   find: (retryTopic: string) => Promise<readonly MessagePlace[]>,
-): Promise<GroupStand[]> {
-  const stands: GroupStand[] = []
-  for (const stand of standsOf(view, queue, offset)) {
+): Promise<DeliveryState[]> {
+  const stands: DeliveryState[] = []
+  for (const stand of deliveryStatesOf(view, queue, offset)) {
     const { groupId, state } = stand
     const retry = state === 'done' ? view.retryTopic(groupId, view.queue(queue)?.topicId ?? 0) : undefined
     const returned = retry === undefined ? [] : await find(retry.name)
-    const again = returned.flatMap((place) => standsOf(view, place.queue, place.offset))
+    const again = returned.flatMap((place) => deliveryStatesOf(view, place.queue, place.offset))
     stands.push(again.find((one) => one.groupId === groupId && one.state !== 'done') ?? stand)
   }
   return stands
 }
 
 /** The retry topics that may hold a redriven copy: a redrive can use any topic that the group reads. */
-export function retryTopicsOf(view: MachineView, stands: readonly GroupStand[]): string[] {
+export function retryTopicsOf(view: MachineView, stands: readonly DeliveryState[]): string[] {
   return stands.flatMap(({ groupId }) =>
     (view.groupById(groupId)?.topics ?? []).flatMap((id) => view.retryTopic(groupId, id)?.name ?? []),
   )

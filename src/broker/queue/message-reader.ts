@@ -136,7 +136,7 @@ export class MessageReader {
   #isWanted(queue: QueueNumber, offset: QueueOffset): boolean {
     if (offset >= (this.#view.queue(queue)?.minOffset ?? Infinity)) return true
     for (const { id } of this.#view.groups()) {
-      if ((this.#view.standOf(id, queue, offset) ?? 'done') !== 'done') return true
+      if ((this.#view.stateOf(id, queue, offset) ?? 'done') !== 'done') return true
     }
     return false
   }

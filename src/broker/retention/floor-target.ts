@@ -1,6 +1,6 @@
 /** Computes how far the retention floor may rise when members lag. Positions and sizes are in bytes of the log. */
 
-export interface FloorWish {
+export interface FloorRequest {
   /** The floor if no member lagged: the start of a segment. */
   readonly target: number
   /** The lower bound: the current floor, or the start of the log. */
@@ -18,8 +18,8 @@ export interface FloorWish {
  * The start of the first retained segment. The newest segment that every member has is retained if that costs at most
  * `awayBytes` beyond the target. A member that lags further gets a state transfer (dledger/state).
  */
-export function floorTarget(wish: FloorWish): number {
-  const { target, least, sharedEnd, segmentBytes, awayBytes, stepEnd } = wish
+export function floorTarget(request: FloorRequest): number {
+  const { target, least, sharedEnd, segmentBytes, awayBytes, stepEnd } = request
   const up = (bytes: number): number => Math.ceil(bytes / segmentBytes) * segmentBytes
   const shared = up(sharedEnd - segmentBytes)
   return Math.max(least, Math.min(target, stepEnd, Math.max(shared, target - up(awayBytes))))

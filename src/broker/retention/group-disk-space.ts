@@ -48,7 +48,7 @@ export class GroupDiskSpace {
   readonly #options: GroupDiskSpaceOptions
   #refusal: string | null = null
   /** Rule: only with a refusal. */
-  #isAtEnd = false
+  #isReserveExhausted = false
   #spared: ReadonlySet<NodeId> = new Set()
   /** Incremented at each leadership change, so that the result of a stale round is discarded. */
   #life = 0
@@ -64,13 +64,13 @@ export class GroupDiskSpace {
   }
 
   /** Whether only commands that free space are accepted. Other background jobs pause meanwhile. */
-  get isAtEnd(): boolean {
-    return this.#isAtEnd
+  get isReserveExhausted(): boolean {
+    return this.#isReserveExhausted
   }
 
   /** The error for a command that must not enter the log now; otherwise `null`. */
   refusalOf(command: { readonly chunks: readonly Uint8Array[] }): BrokerError | null {
-    if (!this.#isAtEnd || freesSpace(command)) return null
+    if (!this.#isReserveExhausted || freesSpace(command)) return null
     return new BrokerError('DISK_FULL', `${this.#refusal}; the remaining space is reserved for retention`)
   }
 
@@ -98,7 +98,7 @@ export class GroupDiskSpace {
     this.#life++
     this.#cancelTimer()
     this.#refusal = null
-    this.#isAtEnd = false
+    this.#isReserveExhausted = false
     this.#spared = new Set()
   }
 
@@ -126,7 +126,7 @@ export class GroupDiskSpace {
     const lowVoters = (share: number): NodeId[] => without(share).filter((id) => voters.includes(id))
     const low = lowVoters(1)
     this.#refusal = low.length === 0 || suffice(1) ? null : noRoom(low, known)
-    this.#isAtEnd = lowVoters(KEPT_SHARE).length > 0 && !suffice(KEPT_SHARE)
+    this.#isReserveExhausted = lowVoters(KEPT_SHARE).length > 0 && !suffice(KEPT_SHARE)
     // A silent member stays spared, or after a restart it would get a backlog that it has no space for.
     const silent = spaces.peers().filter((id) => this.#spared.has(id) && !known.has(id))
     const spared = suffice(SPARED_SHARE) ? [...without(SPARED_SHARE), ...silent] : []

@@ -29,7 +29,7 @@ const ADVANCE_FAR_MS = 60_000
 export interface TimerDriverOptions {
   readonly view: MachineView
   readonly log: ReplicatedLog
-  readonly space: Pick<GroupDiskSpace, 'isAtEnd'>
+  readonly space: Pick<GroupDiskSpace, 'isReserveExhausted'>
   readonly clock: Clock
   readonly logger: Logger
   readonly metrics: TimerMetrics
@@ -125,7 +125,7 @@ export class TimerDriver {
   /** Fires all due timers in bounded commands. Returns the delay before a retry, or 0 if none is needed. */
   async #work(): Promise<number> {
     const { time, log, space } = this.#options
-    if (space.isAtEnd) return ADVANCE_MS
+    if (space.isReserveExhausted) return ADVANCE_MS
     while (this.#running && log.leading) {
       if (this.#window.size === 0 && !this.#window.isWhole) await this.#load()
       await time.verify()

@@ -56,7 +56,7 @@ export interface TransactionCheckerOptions {
   readonly log: ReplicatedLog
   readonly reader: MessageReader
   readonly relay: CheckRelay
-  readonly space: Pick<GroupDiskSpace, 'isAtEnd'>
+  readonly space: Pick<GroupDiskSpace, 'isReserveExhausted'>
   readonly clock: Clock
   readonly logger: Logger
   readonly now: () => Millis
@@ -101,7 +101,7 @@ export class TransactionChecker {
     const { view, log, space, now, clock } = this.#options
     const { open, parked } = view.transactionCounts
     // A check that cannot be recorded would be repeated immediately.
-    if (!log.leading || space.isAtEnd || open === parked) return
+    if (!log.leading || space.isReserveExhausted || open === parked) return
     const time = now()
     const items: TransactionCheck[] = []
     for (const [topicId, dueAt] of Array.from(view.checkTimes())) {

@@ -33,7 +33,7 @@ export function withAttributeOptions(command: Command): Command {
 }
 
 /** The fields of a request: what is given, else what the group had `before`, else the default. */
-export function attributeWish(options: AttributeOptions, before: Attributes | null): Required<Attributes> {
+export function attributeUpdate(options: AttributeOptions, before: Attributes | null): Required<Attributes> {
   return {
     priorityFactor: options.priorityFactor ?? before?.priorityFactor ?? PRIORITY_FACTOR_MAX,
     // A member that knows no quota answers 0.
@@ -43,7 +43,7 @@ export function attributeWish(options: AttributeOptions, before: Attributes | nu
 
 /** A sentence, with a space before it, for each attribute that is not at its default. */
 export function attributeText(group: Attributes | null): string {
-  const { priorityFactor: factor, liteSubscriptionQuota: quota } = attributeWish({}, group)
+  const { priorityFactor: factor, liteSubscriptionQuota: quota } = attributeUpdate({}, group)
   const share = factor === PRIORITY_FACTOR_MAX ? '' : ` ${factor}% of its receives are served by priority.`
   if (quota === LITE_SUBSCRIPTION_QUOTA) return share
   return `${share} A client can subscribe to at most ${countText(quota, 'lite topic')}.`

@@ -3,13 +3,13 @@ import { type Command, Option } from 'commander'
 import { ATTEMPTS_MAX } from '../../base/limits.ts'
 import type { GroupDescription, GroupSummary } from '../../rpc/generated/admin-types.ts'
 import { withAdmin, withGroupHint } from '../clients/admin-client.ts'
-import { type BackoffWish, backoffOf, NO_BACKOFF, parseBackoff } from '../options/backoff-option.ts'
+import { type BackoffUpdate, backoffOf, NO_BACKOFF, parseBackoff } from '../options/backoff-option.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { TIME_FORMS, timeMs } from '../options/time-option.ts'
 import {
   type AttributeOptions,
   attributeText,
-  attributeWish,
+  attributeUpdate,
   withAttributeOptions,
 } from './group-attributes.ts'
 import { addGroupReset } from './group-reset.ts'
@@ -44,7 +44,7 @@ interface CreateOptions extends CommonOptions, AttributeOptions {
   readonly attempts: number
   readonly fifo: boolean
   readonly liteExclusive: boolean
-  readonly backoff: BackoffWish
+  readonly backoff: BackoffUpdate
 }
 
 /** Adds the command with its verbs. */
@@ -111,7 +111,7 @@ async function create(name: string, options: CreateOptions): Promise<void> {
     fifo,
     liteExclusive,
     ...backoff,
-    ...attributeWish(options, null),
+    ...attributeUpdate(options, null),
   }
   await withAdmin(options, (client) => client.call('CreateGroup', request))
   say(options.json === true ? JSON.stringify({ created: name }) : `Consumer group ${name} is ready.`)
@@ -119,7 +119,7 @@ async function create(name: string, options: CreateOptions): Promise<void> {
 
 interface UpdateOptions extends CommonOptions, AttributeOptions {
   readonly attempts?: number
-  readonly backoff?: BackoffWish
+  readonly backoff?: BackoffUpdate
 }
 
 async function update(name: string, options: UpdateOptions): Promise<void> {
@@ -135,7 +135,7 @@ async function update(name: string, options: UpdateOptions): Promise<void> {
         fifo: summary?.fifo ?? false,
         liteExclusive: summary?.liteExclusive ?? false,
         ...backoff,
-        ...attributeWish(options, summary),
+        ...attributeUpdate(options, summary),
       })
     }),
   )

@@ -109,7 +109,7 @@ async function runBroker(options: BrokerOptions): Promise<void> {
   await runServer(log, reloader, async (failed) => {
     const access = new AccessSetup(config, clock, logger)
     const tls = await MemberTls.open(config, clock, logger)
-    const events: Omit<MemberEvents, 'stateTaken'> = {
+    const events: Omit<MemberEvents, 'stateReceived'> = {
       roleChanged: ({ role, term, leader }) => tellParent({ type: 'role', role, term, leaderId: leader }),
       setLogLevel: log.setLevel,
       effectiveConfig: () => reloader.effectiveValues(),

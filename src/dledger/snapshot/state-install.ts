@@ -36,7 +36,7 @@ export async function installState(disk: Disk, kv: Kv, logger: Logger): Promise<
 }
 
 /** Whether `installState` will replace the tables. */
-export async function isStateTaken(disk: Disk): Promise<boolean> {
+export async function isStateReceived(disk: Disk): Promise<boolean> {
   return (await disk.list(LOG_FOLDER)).includes('state.taken')
 }
 

@@ -11,7 +11,7 @@ import type { Disk, Kv, Logger } from '../../base/ports.ts'
 import { CHECKPOINT_PATH, readCheckpointIndex, readCheckpointRows } from './checkpoint-file.ts'
 import { readLogBase } from '../log/log-base.ts'
 import { RecordsGone } from '../repair/records-gone.ts'
-import { installState, isStateTaken } from '../snapshot/state-install.ts'
+import { installState, isStateReceived } from '../snapshot/state-install.ts'
 import { isCorruption } from './tables-damaged.ts'
 
 /** A machine that was loaded from the tables, and whatever else its loader returns. */
@@ -47,7 +47,7 @@ export async function recoverTables<Loaded extends WithMachine>(
   options: TableRecoveryOptions<Loaded>,
 ): Promise<Loaded & { readonly kv: Kv }> {
   const { disk, logger } = options
-  const isTaken = await isStateTaken(disk)
+  const isTaken = await isStateReceived(disk)
   if (isTaken) await options.destroy()
   const knownDamage = isTaken ? undefined : options.knownDamage
   let reason = knownDamage
@@ -55,7 +55,7 @@ export async function recoverTables<Loaded extends WithMachine>(
     const found = await attempt(options, (kv) => installState(disk, kv, logger))
     if (typeof found !== 'string') return found
     // The snapshot's rows are corrupt, and the old log may be partly deleted.
-    if (await isStateTaken(disk)) throw new BrokerError('DATA_DAMAGED', found)
+    if (await isStateReceived(disk)) throw new BrokerError('DATA_DAMAGED', found)
     reason = found
   }
   const base = await readLogBase(disk)

@@ -4,7 +4,7 @@ import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
 import { Deadline } from '../../routing/deadline.ts'
-import { isPassing } from '../../routing/retry.ts'
+import { isRetryable } from '../../routing/retry.ts'
 import type {
   AppendRequest,
   AppendResponse,
@@ -134,7 +134,7 @@ export class RemoteLedgers {
         } catch (error) {
           if (!(error instanceof BrokerError)) throw error
           isUnknown ||= error.outcome === 'unknown' || error === deadline.over
-          const mayRetry = (error.code === 'BUSY' || isPassing(error)) && (isRepeatable || !isUnknown)
+          const mayRetry = (error.code === 'BUSY' || isRetryable(error)) && (isRepeatable || !isUnknown)
           const nowMono = this.#clock.mono()
           lastTryMono = Math.min(lastTryMono, nowMono + retryingMs)
           if (!mayRetry || deadline.over !== undefined || nowMono >= lastTryMono) {

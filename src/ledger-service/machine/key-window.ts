@@ -7,7 +7,7 @@
  */
 import { ledgerIndex, type LedgerIndex, type Millis } from '../../base/brand.ts'
 import { LEDGER_KEYS_MAX, LEDGER_KEYS_MS } from '../../base/limits.ts'
-import type { RowLedger } from '../../broker/machine/rows/rows.ts'
+import type { RowTracker } from '../../broker/machine/rows/rows.ts'
 import { SlotIndex } from '../../broker/machine/dedupe/slot-index.ts'
 import { SLOT_WORDS, SlotRing } from '../../broker/machine/dedupe/slot-ring.ts'
 import { mixWords, SlotWindow } from '../../broker/machine/dedupe/slot-window.ts'
@@ -27,7 +27,7 @@ export interface RememberedAppend {
 export class KeyWindow extends SlotWindow {
   #index = new SlotIndex(1, () => 0)
 
-  constructor(rows: RowLedger, slotsMax: number = LEDGER_KEYS_MAX) {
+  constructor(rows: RowTracker, slotsMax: number = LEDGER_KEYS_MAX) {
     super(new SlotRing(TABLE_LEDGER_KEY, slotsMax, rows), LEDGER_KEYS_MS)
     this.reindex()
   }

@@ -15,7 +15,7 @@ import {
   LEDGER_POINTER_BYTES,
   PAGES_DROPPED_MAX,
 } from '../../base/limits.ts'
-import { Row, type RowLedger } from '../../broker/machine/rows/rows.ts'
+import { Row, type RowTracker } from '../../broker/machine/rows/rows.ts'
 import { ROW_VERSION, startKey } from '../../broker/machine/rows/tables.ts'
 import type { LedgerId, Retention } from './commands.ts'
 import type { MovedPage } from './move-codec.ts'
@@ -28,7 +28,7 @@ const FRONT_MAX = 1024
 
 /** Accounting for the pages of all ledgers. */
 export interface PageBook {
-  readonly rows: RowLedger
+  readonly rows: RowTracker
   /** The number of pages. */
   count: number
   /** The number and total size of the entries in all pages. */

@@ -7,7 +7,7 @@ import type { LogPosition, Millis } from '../../base/brand.ts'
 import { BytesError, Reader, viewOf } from '../../base/bytes.ts'
 import { LEDGER_POINTER_BYTES } from '../../base/limits.ts'
 import type { MachinePart } from '../../base/state-machine.ts'
-import type { RowLedger } from '../../broker/machine/rows/rows.ts'
+import type { RowTracker } from '../../broker/machine/rows/rows.ts'
 import { append, isRepeat } from './append.ts'
 import { applyLedgerCommand } from './catalog.ts'
 import { decodeLedgerCommand, LEDGER_COMMAND_VERSION, LEDGER_KINDS } from './command-codec.ts'
@@ -25,7 +25,7 @@ export class LedgerMachine implements MachinePart, LedgersView {
   #now = 0 as Millis
 
   /** `rows` belongs to the enclosing broker machine. */
-  constructor(rows: RowLedger, keysMax?: number) {
+  constructor(rows: RowTracker, keysMax?: number) {
     this.#state = new LedgerState(rows, keysMax)
   }
 

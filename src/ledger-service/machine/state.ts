@@ -6,7 +6,7 @@
 import type { Millis } from '../../base/brand.ts'
 import { BytesError, Reader, type Writer } from '../../base/bytes.ts'
 import { FIRST_LEVEL } from '../../broker/machine/levels.ts'
-import { Row, type RowLedger } from '../../broker/machine/rows/rows.ts'
+import { Row, type RowTracker } from '../../broker/machine/rows/rows.ts'
 import { ROW_VERSION, startKey } from '../../broker/machine/rows/tables.ts'
 import type { LedgerId } from './commands.ts'
 import { KeyWindow } from './key-window.ts'
@@ -45,7 +45,7 @@ export class LedgerMeta extends Row {
 }
 
 export class LedgerState {
-  readonly rows: RowLedger
+  readonly rows: RowTracker
   readonly meta = new LedgerMeta()
   readonly keys: KeyWindow
   readonly book: PageBook
@@ -59,7 +59,7 @@ export class LedgerState {
   expiryTime = 0 as Millis
 
   /** Tests may lower `keysMax`. It must be the same on all members. */
-  constructor(rows: RowLedger, keysMax?: number) {
+  constructor(rows: RowTracker, keysMax?: number) {
     this.rows = rows
     this.keys = new KeyWindow(rows, keysMax)
     this.book = { rows, count: 0, entries: 0, bytes: 0, filled: [] }

@@ -41,8 +41,8 @@ export async function listMessages(
   const beginMs = durationMs(request.beginTimestamp) ?? 0
   const endMs = durationMs(request.endTimestamp) ?? Number.POSITIVE_INFINITY
   if (request.messageKey !== undefined) {
-    const wish = { topic, key: request.messageKey, beginMs, endMs, messagesMax: skip + count }
-    const found = await queries.byKey(wish, signal)
+    const parameters = { topic, key: request.messageKey, beginMs, endMs, messagesMax: skip + count }
+    const found = await queries.byKey(parameters, signal)
     return whatFits(queries, found, passedBy(request) ?? skip, asMessage)
   }
   const start: BrowseStart = request.scrollId

@@ -115,13 +115,13 @@ export class ApacheAdmin {
       ResetGroupOffset: (_context, request) => answered(() => this.#reset(request)),
       ListConsumerConnection: (_context, { group, topic, liteTopic = '' }) =>
         answered(async () => {
-          const wish = {
+          const parameters = {
             group: checkGroup(group?.name),
             topic: topic?.name ?? '',
             liteTopic,
             brokerGroups: [],
           }
-          return { clientInfo: (await clients.list(wish)).clients.map(clientInfo) }
+          return { clientInfo: (await clients.list(parameters)).clients.map(clientInfo) }
         }),
       GetConsumerRunningInfo: (_context, { group, clientId }) =>
         this.#read(async () => {
@@ -178,8 +178,8 @@ export class ApacheAdmin {
   async #reset({ group, topic, resetTimestamp }: ResetGroupOffsetRequest): Promise<object> {
     const value = durationMs(resetTimestamp)
     if (value === undefined) throw new BrokerError('BAD_REQUEST', 'the reset timestamp is missing')
-    const wish = { group: checkGroup(group?.name), topic: checkTopic(topic?.name), to: 'time', value }
-    await this.#options.brokerAdmin.resetOffsets({ ...wish, brokerGroups: [] })
+    const request = { group: checkGroup(group?.name), topic: checkTopic(topic?.name), to: 'time', value }
+    await this.#options.brokerAdmin.resetOffsets({ ...request, brokerGroups: [] })
     return {}
   }
 

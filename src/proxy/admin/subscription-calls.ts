@@ -51,7 +51,10 @@ export function describeSubscription(
       const members = membersOf(reading, clients)
       return members.map((client) => ({
         clientInfo: clientInfo(client),
-        subscriptionInfo: { ...info(reading, members, view.now), expression: wishOf(client, reading.topic) },
+        subscriptionInfo: {
+          ...info(reading, members, view.now),
+          expression: subscribedFilterOf(client, reading.topic),
+        },
       }))
     }),
   }
@@ -83,9 +86,14 @@ function membersOf({ group, topic }: Reading, clients: readonly ConnectedClient[
   )
 }
 
-function wishOf(client: ConnectedClient | undefined, topic: string): { type: number; expression: string } {
-  const wish = client?.subscriptions.find((one) => one.topic === topic)
-  return wish === undefined ? ALL : { type: wish.expressionType, expression: wish.expression }
+function subscribedFilterOf(
+  client: ConnectedClient | undefined,
+  topic: string,
+): { type: number; expression: string } {
+  const subscription = client?.subscriptions.find((one) => one.topic === topic)
+  return subscription === undefined
+    ? ALL
+    : { type: subscription.expressionType, expression: subscription.expression }
 }
 
 function info(
@@ -93,16 +101,16 @@ function info(
   members: readonly ConnectedClient[],
   nowMs: number,
 ): Draft<SubscriptionInfo> {
-  const wishes = new Set(members.map((client) => JSON.stringify(wishOf(client, topic))))
+  const filters = new Set(members.map((client) => JSON.stringify(subscribedFilterOf(client, topic))))
   const latest = Math.min(...members.map((client) => client.connectedMs))
   const updatedMs = members.length === 0 ? group.createdAt : nowMs - latest
   return {
     group: { name: group.name },
     topic: { name: topic },
-    expression: wishOf(members[0], topic),
+    expression: subscribedFilterOf(members[0], topic),
     online: members.length > 0,
     lastUpdateTimestamp: durationOf(updatedMs),
     messageModel,
-    subscriptionConsistency: wishes.size <= 1,
+    subscriptionConsistency: filters.size <= 1,
   }
 }

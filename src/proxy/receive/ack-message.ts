@@ -17,28 +17,28 @@ const INVALID = invalidHandle('expired')
 /** Returns one status per entry, in order. Throws `Refusal` for an invalid request. */
 export const ackMessage: LeaderPart = async (context, head, request) => {
   const { operations, view } = context
-  const wish = ackRequests.decode(request)
-  const topic = checkTopic(wish.topic?.name)
-  const group = checkGroup(wish.group?.name)
-  if (wish.entries.length === 0) refuse(Code.INTERNAL_SERVER_ERROR, 'no messages to acknowledge')
+  const decoded = ackRequests.decode(request)
+  const topic = checkTopic(decoded.topic?.name)
+  const group = checkGroup(decoded.group?.name)
+  if (decoded.entries.length === 0) refuse(Code.INTERNAL_SERVER_ERROR, 'no messages to acknowledge')
   const groupId = view.group(group)?.id
-  const receipts = wish.entries.map(({ receiptHandle }): Receipt | undefined => {
+  const receipts = decoded.entries.map(({ receiptHandle }): Receipt | undefined => {
     const receipt = readHandle(context, receiptHandle)
     if (receipt === undefined || receipt.groupId !== groupId) return undefined
     return isOfOtherTopic(view, head, receipt, topic) ? undefined : receipt
   })
   const { requestKey, clientId } = head
   const valid = await operations.ack({ requestKey, clientId, receipts })
-  const statuses = wish.entries.map((_, i) => (valid[i] === true ? OK : INVALID))
-  return [ackReply(wish, statuses, commonStatus(statuses))]
+  const statuses = decoded.entries.map((_, i) => (valid[i] === true ? OK : INVALID))
+  return [ackReply(decoded, statuses, commonStatus(statuses))]
 }
 
 /** Refuses a whole request. Every entry repeats the status, because clients check entries before the overall status. */
 export function ackRefusal(request: Uint8Array, status: ClientStatus): Uint8Array {
-  const wish = readable(ackRequests, request)
-  if (wish === undefined) return statusReply(status)
-  const statuses = wish.entries.map(() => status)
-  return ackReply(wish, statuses, status)
+  const decoded = readable(ackRequests, request)
+  if (decoded === undefined) return statusReply(status)
+  const statuses = decoded.entries.map(() => status)
+  return ackReply(decoded, statuses, status)
 }
 
 function ackReply(

@@ -3,7 +3,7 @@ import { BrokerError } from '../../base/errors.ts'
 import type { Readiness } from '../../broker/consume/watchers.ts'
 import { receiveRequests } from '../codecs.ts'
 import type { LeaderPart } from '../leader-context.ts'
-import { wishOf } from './receive-message.ts'
+import { receiveParametersOf } from './receive-message.ts'
 
 /** Indexed by wire value. */
 const READINESS: readonly Readiness[] = ['idle', 'ready', 'held']
@@ -16,7 +16,7 @@ export const awaitMessages: LeaderPart = async ({ watchers, clock }, head, reque
     clientId: head.clientId,
     pollUntilMono: clock.mono() + head.remainingMs,
     signal,
-    ...wishOf(receiveRequests.decode(request)),
+    ...receiveParametersOf(receiveRequests.decode(request)),
   })
   return [Uint8Array.of(READINESS.indexOf(readiness))]
 }

@@ -16,13 +16,13 @@ import { statusReply } from '../status-reply.ts'
 /** Returns the handle to use from now on. Throws `Refusal` INVALID_RECEIPT_HANDLE and others. */
 export const changeInvisible: LeaderPart = async (context, head, request) => {
   const { operations, view } = context
-  const wish = changeRequests.decode(request)
-  const topic = checkTopic(wish.topic?.name)
-  const group = checkGroup(wish.group?.name)
-  const invisibleMs = durationMs(wish.invisibleDuration) ?? 0
+  const decoded = changeRequests.decode(request)
+  const topic = checkTopic(decoded.topic?.name)
+  const group = checkGroup(decoded.group?.name)
+  const invisibleMs = durationMs(decoded.invisibleDuration) ?? 0
   if (invisibleMs < 0) refuse(Code.ILLEGAL_INVISIBLE_TIME, 'the invisibleTime is too small: at least 0 ms')
   if (invisibleMs > INVISIBLE_MS_MAX) refuse(Code.ILLEGAL_INVISIBLE_TIME, tooLarge(invisibleMs))
-  const receipt = readHandle(context, wish.receiptHandle)
+  const receipt = readHandle(context, decoded.receiptHandle)
   if (receipt === undefined) return refuseHandle('unreadable')
   if (receipt.groupId !== view.group(group)?.id) {
     // A deposed leader may not know the group. In that case this throws.
@@ -33,7 +33,7 @@ export const changeInvisible: LeaderPart = async (context, head, request) => {
   }
   if (isOfOtherTopic(view, head, receipt, topic)) refuseHandle('otherTopic')
   const { requestKey, clientId } = head
-  const suspend = wish.suspend === true
+  const suspend = decoded.suspend === true
   const changed = await operations.changeInvisible({ requestKey, clientId, receipt, invisibleMs, suspend })
   if (!changed.valid) {
     refuseHandle('expired')
@@ -43,7 +43,7 @@ export const changeInvisible: LeaderPart = async (context, head, request) => {
 
 /** A refusal echoes the old handle, because three official clients adopt the returned one regardless of the status. */
 export function changeRefusal(request: Uint8Array, status: ClientStatus): Uint8Array {
-  const wish = readable(changeRequests, request)
-  if (wish === undefined) return statusReply(status)
-  return changeResponses.encode({ status, receiptHandle: wish.receiptHandle })
+  const decoded = readable(changeRequests, request)
+  if (decoded === undefined) return statusReply(status)
+  return changeResponses.encode({ status, receiptHandle: decoded.receiptHandle })
 }

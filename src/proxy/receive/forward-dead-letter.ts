@@ -18,10 +18,10 @@ const OK_REPLY = statusReply(OK)
 /** Throws `Refusal` INVALID_RECEIPT_HANDLE and others. */
 export const forwardDead: LeaderPart = async (context, head, request) => {
   const { operations, deadLetters, view } = context
-  const wish = forwardRequests.decode(request)
-  const topic = checkTopic(wish.topic?.name)
-  const group = checkGroup(wish.group?.name)
-  const { receiptHandle, messageId } = wish
+  const decoded = forwardRequests.decode(request)
+  const topic = checkTopic(decoded.topic?.name)
+  const group = checkGroup(decoded.group?.name)
+  const { receiptHandle, messageId } = decoded
   const receipt = receiptHandle === '' ? undefined : readHandle(context, receiptHandle)
   if (receiptHandle !== '' && receipt === undefined) {
     refuseHandle('unreadable')

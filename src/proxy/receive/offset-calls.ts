@@ -27,10 +27,10 @@ const OK_REPLY = statusReply(OK)
 
 /** Commits a group's offset in a queue. */
 export const updateOffset: LeaderPart = async (context, head, request) => {
-  const wish = updateOffsetRequests.decode(request)
-  const group = checkGroup(wish.group?.name)
-  const queue = checkQueue(wish.messageQueue)
-  const offset = checkOffset(wish.offset)
+  const decoded = updateOffsetRequests.decode(request)
+  const group = checkGroup(decoded.group?.name)
+  const queue = checkQueue(decoded.messageQueue)
+  const offset = checkOffset(decoded.offset)
   if (wouldCreateGroup(context.view, head, group)) await requireGroup(context, group)
   await context.offsets.updateOffset({ requestKey: head.requestKey, group, offset, ...queue })
   return [OK_REPLY]
@@ -38,15 +38,15 @@ export const updateOffset: LeaderPart = async (context, head, request) => {
 
 /** Returns the committed offset, or else the group's progress through ReceiveMessage. */
 export const getOffset: LeaderPart = async ({ offsets }, _head, request) => {
-  const wish = getOffsetRequests.decode(request)
-  const offset = await offsets.getOffset(checkGroup(wish.group?.name), checkQueue(wish.messageQueue))
+  const decoded = getOffsetRequests.decode(request)
+  const offset = await offsets.getOffset(checkGroup(decoded.group?.name), checkQueue(decoded.messageQueue))
   return [getOffsetResponses.encode({ status: OK, offset })]
 }
 
 /** Returns a queue's first offset, its end offset, or the offset of the first message stored at or after a time. */
 export const queryOffset: LeaderPart = async ({ offsets }, _head, request) => {
-  const wish = queryOffsetRequests.decode(request)
-  const offset = await offsets.queryOffset(checkQueue(wish.messageQueue), policyOf(wish))
+  const decoded = queryOffsetRequests.decode(request)
+  const offset = await offsets.queryOffset(checkQueue(decoded.messageQueue), policyOf(decoded))
   return [queryOffsetResponses.encode({ status: OK, offset })]
 }
 

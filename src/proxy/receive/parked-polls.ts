@@ -16,13 +16,13 @@ export class ParkedPolls {
   }
 
   /** Tracks a poll's deadline until `leave`. During shutdown, the poll ends immediately. */
-  enter(patience: Deadline): void {
-    if (this.#isOver) patience.abandon()
-    else this.#waiting.set(patience, this.#clock.mono())
+  enter(deadline: Deadline): void {
+    if (this.#isOver) deadline.abandon()
+    else this.#waiting.set(deadline, this.#clock.mono())
   }
 
-  leave(patience: Deadline): void {
-    this.#waiting.delete(patience)
+  leave(deadline: Deadline): void {
+    this.#waiting.delete(deadline)
   }
 
   /** Ends all current and future polls as if they had timed out. Recent ones get `YOUNG_MS` more. */
@@ -33,10 +33,10 @@ export class ParkedPolls {
   }
 
   #endThoseOf(latestMono: number): void {
-    for (const [patience, since] of this.#waiting) {
+    for (const [deadline, since] of this.#waiting) {
       if (since > latestMono) continue
-      this.#waiting.delete(patience)
-      patience.abandon()
+      this.#waiting.delete(deadline)
+      deadline.abandon()
     }
   }
 }

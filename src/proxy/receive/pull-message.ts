@@ -21,16 +21,16 @@ import { statusReply } from '../status-reply.ts'
 const OK_ITEM = statusReply(OK)
 
 /** A validated pull request. */
-export type PullWish = Omit<PullRequest, 'pollUntilMono' | 'signal' | 'memory'>
+export type PullParameters = Omit<PullRequest, 'pollUntilMono' | 'signal' | 'memory'>
 
 /** Waits for the first message until the deadline. */
 export const pullMessage: LeaderPart = async (context, head, request, signal) => {
   const { offsets, clock, storeHost, budget } = context
-  const wish = pullWishOf(pullRequests.decode(request))
-  if (wouldCreateGroup(context.view, head, wish.group)) await requireGroup(context, wish.group)
+  const parameters = pullParametersOf(pullRequests.decode(request))
+  if (wouldCreateGroup(context.view, head, parameters.group)) await requireGroup(context, parameters.group)
   const pollUntilMono = clock.mono() + head.remainingMs
   const memory = budget?.replyMemory(signal)
-  const pulling = offsets.pull({ ...wish, pollUntilMono, signal, memory })
+  const pulling = offsets.pull({ ...parameters, pollUntilMono, signal, memory })
   const pulled = await pulling.finally(() => memory?.release())
   const messages = hasCompressedBody(pulled.messages)
     ? await withPlainBodies(pulled.messages)
@@ -42,7 +42,7 @@ export const pullMessage: LeaderPart = async (context, head, request, signal) =>
 }
 
 /** Throws `Refusal` for an invalid request. */
-export function pullWishOf(request: PullMessageRequest): PullWish {
+export function pullParametersOf(request: PullMessageRequest): PullParameters {
   return {
     group: checkGroup(request.group?.name),
     ...checkQueue(request.messageQueue),

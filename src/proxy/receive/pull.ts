@@ -12,7 +12,7 @@ import { pullRequests } from '../codecs.ts'
 import { durationMs } from '../../rpc/durations.ts'
 import type { ParkedPolls } from './parked-polls.ts'
 import { Deadline } from '../../routing/deadline.ts'
-import { pullWishOf } from './pull-message.ts'
+import { pullParametersOf } from './pull-message.ts'
 import type { RequestKeys } from '../../routing/request-keys.ts'
 import type { Router } from '../../routing/router.ts'
 import { statusOf } from '../status.ts'
@@ -34,30 +34,30 @@ export interface PullOptions {
 export function pullMethod(options: PullOptions): ServerStreamMethod {
   const { access, router, clock, admission, parked } = options
   return async (context, request) => {
-    let patience: Deadline | undefined
+    let deadline: Deadline | undefined
     try {
       const caller = access.identify(context)
       const head = access.confine(headOf(caller, 'pullMessage', options.requestKeys.next()), caller, request)
       const pollMs = pollMsOf(context, clock, request)
-      patience = new Deadline(clock, clock.mono() + pollMs + answerMs(context, clock, pollMs), context.signal)
-      parked.enter(patience)
-      const reserveMs = Math.max(0, patience.remainingMs() - pollMs)
-      const call = { head, request, patience, reserveMs, admission, repeatable: true, abortable: true }
+      deadline = new Deadline(clock, clock.mono() + pollMs + answerMs(context, clock, pollMs), context.signal)
+      parked.enter(deadline)
+      const reserveMs = Math.max(0, deadline.remainingMs() - pollMs)
+      const call = { head, request, deadline, reserveMs, admission, repeatable: true, abortable: true }
       return { items: await router.call(call) }
     } catch (error) {
       return { items: [statusReply(statusOf(error))] }
     } finally {
-      if (patience !== undefined) parked.leave(patience)
-      patience?.close()
+      if (deadline !== undefined) parked.leave(deadline)
+      deadline?.close()
     }
   }
 }
 
 /** Also validates the request, so that an invalid one throws `Refusal` before any wait. */
 function pollMsOf({ deadlineMono }: CallContext, clock: Clock, request: Uint8Array): number {
-  const wish = pullRequests.decode(request)
-  pullWishOf(wish)
-  const asked = Math.max(0, durationMs(wish.longPollingTimeout) ?? 0)
+  const decoded = pullRequests.decode(request)
+  pullParametersOf(decoded)
+  const asked = Math.max(0, durationMs(decoded.longPollingTimeout) ?? 0)
   const left = deadlineMono - clock.mono() - 2 * ANSWER_BEFORE_DEADLINE_MS
   return Math.max(0, Math.min(asked, POLLING_MS_MAX, left))
 }

@@ -25,7 +25,7 @@ const OK_ITEM = statusReply(OK)
 const EMPTY_ITEM = Buffer.from(statusReply(NO_NEW_MESSAGE))
 
 /** A validated receive request. */
-export interface ReceiveWish {
+export interface ReceiveParameters {
   readonly group: string
   readonly topic: string
   readonly filter: MessageFilter
@@ -37,8 +37,8 @@ export interface ReceiveWish {
 /** Releases any messages that were claimed after the caller stopped waiting. */
 export const receiveMessage: LeaderPart = async (context, head, request, signal) => {
   const { operations, clock } = context
-  const wish = wishOf(receiveRequests.decode(request))
-  if (wouldCreateGroup(context.view, head, wish.group)) await requireGroup(context, wish.group)
+  const parameters = receiveParametersOf(receiveRequests.decode(request))
+  if (wouldCreateGroup(context.view, head, parameters.group)) await requireGroup(context, parameters.group)
   const memory = context.budget?.replyMemory(signal)
   let messages: readonly ReceivedMessage[]
   try {
@@ -48,7 +48,7 @@ export const receiveMessage: LeaderPart = async (context, head, request, signal)
       pollUntilMono: clock.mono() + head.remainingMs,
       signal,
       memory,
-      ...wish,
+      ...parameters,
     })
   } finally {
     // The transport charges the reply to the budget in the same turn of the event loop.
@@ -69,7 +69,7 @@ export const receiveMessage: LeaderPart = async (context, head, request, signal)
 }
 
 /** Throws `Refusal` for an invalid request. */
-export function wishOf(request: ReceiveMessageRequest): ReceiveWish {
+export function receiveParametersOf(request: ReceiveMessageRequest): ReceiveParameters {
   const topic = checkTopic(request.messageQueue?.topic?.name)
   const group = checkGroup(request.group?.name)
   return {

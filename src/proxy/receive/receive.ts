@@ -17,12 +17,12 @@ import { refusalReply } from '../leader-calls.ts'
 import type { ParkedPolls } from './parked-polls.ts'
 import { Deadline } from '../../routing/deadline.ts'
 import { pollingMs } from './polling.ts'
-import { emptyItems, isEmpty, wishOf } from './receive-message.ts'
+import { emptyItems, isEmpty, receiveParametersOf } from './receive-message.ts'
 import type { RequestKeys } from '../../routing/request-keys.ts'
 import type { RoutedCall, Router } from '../../routing/router.ts'
 import { statusOf } from '../status.ts'
 import type { ClusterConsumers } from './groups/cluster-consumers.ts'
-import { isPassing } from '../../routing/retry.ts'
+import { isRetryable } from '../../routing/retry.ts'
 
 /** If the leader has not responded this long after the polling time, the client's member responds itself. */
 const BACKSTOP_MS = 30
@@ -53,12 +53,12 @@ export function receiveMethod(options: ReceiveOptions): ServerStreamMethod {
     let head: CallHead | undefined
     try {
       const caller = options.access.identify(context)
-      const wish = receiveRequests.decode(request)
-      head = headOf(caller, 'receiveMessage', requestKeyOf(options, caller, wish))
+      const decoded = receiveRequests.decode(request)
+      head = headOf(caller, 'receiveMessage', requestKeyOf(options, caller, decoded))
       head = options.access.confine(head, caller, request)
-      const pollMs = pollMsOf(options, context, wish, caller.clientVersion)
+      const pollMs = pollMsOf(options, context, decoded, caller.clientVersion)
       const items = await receive(options, context, head, request, pollMs)
-      return reply(options, head, items, wish.autoRenew)
+      return reply(options, head, items, decoded.autoRenew)
     } catch (error) {
       const items = refusalReply('receiveMessage', request, statusOf(error), options.clock.wall())
       return { items }
@@ -81,13 +81,13 @@ function requestKeyOf(
 function pollMsOf(
   { clock }: ReceiveOptions,
   context: CallContext,
-  wish: ReceiveMessageRequest,
+  decoded: ReceiveMessageRequest,
   clientVersion: string,
 ): number {
-  const askedMs = durationMs(wish.longPollingTimeout)
+  const askedMs = durationMs(decoded.longPollingTimeout)
   const remainingMs = context.deadlineMono - clock.mono()
   const polling = pollingMs({ askedMs, remainingMs, clientVersion })
-  wishOf(wish)
+  receiveParametersOf(decoded)
   return polling
 }
 
@@ -103,11 +103,11 @@ async function receive(
   const pollUntilMono = clock.mono() + pollMs
   const cluster = options.cluster?.()
   const backstopMs = cluster === undefined ? BACKSTOP_MS : CLUSTER_BACKSTOP_MS
-  const patience = new Deadline(clock, pollUntilMono + backstopMs, context.signal)
-  options.parked.enter(patience)
+  const deadline = new Deadline(clock, pollUntilMono + backstopMs, context.signal)
+  options.parked.enter(deadline)
   try {
     for (;;) {
-      const items = await attempt(options, head, request, patience, cluster, pollUntilMono)
+      const items = await attempt(options, head, request, deadline, cluster, pollUntilMono)
       if (!isEmpty(items)) return items
       const leftMs = pollUntilMono - clock.mono()
       if (leftMs > 0) await clock.sleep(Math.min(leftMs, AGAIN_MS), context.signal)
@@ -116,12 +116,12 @@ async function receive(
   } catch (error) {
     // An interrupted receive ends with an empty response. One that cannot wait here fails instead,
     // because its client would retry immediately after an empty response.
-    const isInterrupted = isPassing(error) && patience.over !== undefined
+    const isInterrupted = isRetryable(error) && deadline.over !== undefined
     if (isInterrupted || context.signal.aborted) return emptyItems(clock.wall())
     throw error
   } finally {
-    options.parked.leave(patience)
-    patience.close()
+    options.parked.leave(deadline)
+    deadline.close()
   }
 }
 
@@ -129,7 +129,7 @@ function attempt(
   options: ReceiveOptions,
   head: CallHead,
   request: Uint8Array,
-  patience: Deadline,
+  deadline: Deadline,
   cluster: ClusterConsumers | undefined,
   pollUntilMono: number,
 ): Promise<readonly Uint8Array[]> {
@@ -137,20 +137,20 @@ function attempt(
   const call: RoutedCall = {
     head,
     request,
-    patience,
+    deadline,
     reserveMs: cluster === undefined ? BACKSTOP_MS : CLUSTER_BACKSTOP_MS,
     admission,
     repeatable: true,
     abortable: true,
-    unheard: (items) => {
-      if (items !== undefined) giveBack(options, head, items)
-      else giveBackUnseen(options, head, request)
+    onReplyLost: (items) => {
+      if (items !== undefined) releaseClaims(options, head, items)
+      else releaseUnseenClaims(options, head, request)
     },
   }
   if (cluster === undefined) return router.call(call)
-  const wish = receiveRequests.decode(request)
-  cluster.routing.reads(head.clientId, wish.messageQueue?.topic?.name ?? '')
-  return cluster.fanIn.receive(call, wish, pollUntilMono)
+  const decoded = receiveRequests.decode(request)
+  cluster.routing.reads(head.clientId, decoded.messageQueue?.topic?.name ?? '')
+  return cluster.fanIn.receive(call, decoded, pollUntilMono)
 }
 
 /** Messages that were certainly never sent are released. The others stay claimed for their invisible time. */
@@ -166,12 +166,12 @@ function reply(
     onDelivered: () => {
       if (autoRenew) options.handedOver(handlesOf(items))
     },
-    onLost: (itemsWritten) => giveBack(options, head, items.slice(itemsWritten)),
+    onLost: (itemsWritten) => releaseClaims(options, head, items.slice(itemsWritten)),
   }
 }
 
 /** Makes the messages in `items` visible again immediately, because their client never received them. */
-function giveBack(options: ReceiveOptions, head: CallHead, items: readonly Uint8Array[]): void {
+function releaseClaims(options: ReceiveOptions, head: CallHead, items: readonly Uint8Array[]): void {
   const handles = handlesOf(items)
   if (handles.length === 0) return
   const entries = handles.map((receiptHandle) => ({ receiptHandle }))
@@ -183,7 +183,7 @@ function giveBack(options: ReceiveOptions, head: CallHead, items: readonly Uint8
  * Releases the claims of a lost response by request key. A receive with an attempt id is skipped, because its client
  * may retry under the same key and then hold the messages.
  */
-function giveBackUnseen(options: ReceiveOptions, head: CallHead, request: Uint8Array): void {
+function releaseUnseenClaims(options: ReceiveOptions, head: CallHead, request: Uint8Array): void {
   const { attemptId = '', group } = receiveRequests.decode(request)
   if (attemptId !== '') return
   options.release({ ...head, method: 'release' }, ackRequests.encode({ group, entries: [] }))

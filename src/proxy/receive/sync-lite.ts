@@ -29,11 +29,12 @@ const ACTIONS: ReadonlyMap<number, LiteAction> = new Map([
 
 /** Throws ILLEGAL_LITE_TOPIC, LITE_SUBSCRIPTION_QUOTA_EXCEEDED and others. */
 export const syncLite: LeaderPart = async (context, head, request) => {
-  const wish = syncLiteRequests.decode(request)
-  const { liteTopicSet, version = 0, offsetOption } = wish
-  const topic = checkTopic(wish.topic?.name)
-  const group = checkGroup(wish.group?.name)
-  const action = ACTIONS.get(wish.action) ?? refuse(Code.BAD_REQUEST, `there is no action ${wish.action}`)
+  const decoded = syncLiteRequests.decode(request)
+  const { liteTopicSet, version = 0, offsetOption } = decoded
+  const topic = checkTopic(decoded.topic?.name)
+  const group = checkGroup(decoded.group?.name)
+  const action =
+    ACTIONS.get(decoded.action) ?? refuse(Code.BAD_REQUEST, `there is no action ${decoded.action}`)
   const names = [...new Set(liteTopicSet.map(checkLiteTopic))]
   if (wouldCreateGroup(context.view, head, group)) await requireGroup(context, group)
   const { requestKey, clientId } = head

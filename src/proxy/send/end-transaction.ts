@@ -16,15 +16,16 @@ const OK_REPLY = statusReply(OK)
 
 /** Throws `Refusal` and INVALID_TRANSACTION_ID. */
 export const endTransaction: LeaderPart = async ({ operations, brokerName }, _head, request) => {
-  const wish = endTransactionRequests.decode(request)
-  const topic = checkTopic(wish.topic?.name)
-  if (wish.transactionId.trim() === '') refuse(Code.INVALID_TRANSACTION_ID, 'transaction id cannot be blank')
-  const id = parseTransactionId(withoutGroup(wish.transactionId))
+  const decoded = endTransactionRequests.decode(request)
+  const topic = checkTopic(decoded.topic?.name)
+  if (decoded.transactionId.trim() === '')
+    refuse(Code.INVALID_TRANSACTION_ID, 'transaction id cannot be blank')
+  const id = parseTransactionId(withoutGroup(decoded.transactionId))
   if (id === undefined) refuse(Code.INVALID_TRANSACTION_ID, 'invalid transaction id')
-  if ((groupOfHandle(wish.transactionId) ?? brokerName) !== brokerName) {
+  if ((groupOfHandle(decoded.transactionId) ?? brokerName) !== brokerName) {
     refuse(Code.INVALID_TRANSACTION_ID, 'the transaction id names a broker group that is not in the cluster')
   }
-  switch (wish.resolution) {
+  switch (decoded.resolution) {
     case TransactionResolution.COMMIT:
       await operations.endTransaction({ topic, id, resolution: 'commit' })
       return [OK_REPLY]

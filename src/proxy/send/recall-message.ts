@@ -11,12 +11,12 @@ import { OK } from '../status.ts'
 
 /** Returns the message id. Recalling a message again gives the same response. */
 export const recallMessage: LeaderPart = async ({ operations, brokerName }, head, request) => {
-  const wish = recallRequests.decode(request)
-  const topic = checkTopic(wish.topic?.name)
-  if ((groupOfHandle(wish.recallHandle) ?? brokerName) !== brokerName) {
+  const decoded = recallRequests.decode(request)
+  const topic = checkTopic(decoded.topic?.name)
+  if ((groupOfHandle(decoded.recallHandle) ?? brokerName) !== brokerName) {
     refuse(Code.INTERNAL_SERVER_ERROR, 'the recall handle names a broker group that is not in the cluster')
   }
-  const name = parseRecallHandle(brokerName, withoutGroup(wish.recallHandle))
+  const name = parseRecallHandle(brokerName, withoutGroup(decoded.recallHandle))
   if (name === undefined) return refuse(Code.INTERNAL_SERVER_ERROR, 'the recall handle is not readable')
   const { topicId, timer, messageId } = name
   await operations.recall({ requestKey: head.requestKey, topic, topicId, timer })

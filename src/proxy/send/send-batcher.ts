@@ -10,7 +10,7 @@ import { WIRE_BYTES, WireReader } from '../../base/wire.ts'
 import type { Deadline } from '../../routing/deadline.ts'
 import { Refusal } from '../refusal.ts'
 import { SendOrder } from './send-order.ts'
-import { isPassing } from '../../routing/retry.ts'
+import { isRetryable } from '../../routing/retry.ts'
 
 /** Field numbers: `SendMessageRequest.messages`, and the status and entries of the response. */
 const MESSAGES = 1
@@ -47,7 +47,7 @@ export class SendBatcher {
   async run(
     groups: readonly string[],
     request: Uint8Array,
-    patience: Deadline,
+    deadline: Deadline,
     send: (request: Uint8Array) => Promise<Uint8Array>,
     resends = true,
   ): Promise<Uint8Array> {
@@ -58,7 +58,7 @@ export class SendBatcher {
     }
     for (const group of groups) this.#enter(group, own)
     try {
-      return await this.#order.run(groups, patience, async () => {
+      return await this.#order.run(groups, deadline, async () => {
         this.#leave(groups, own)
         if (own.answer !== undefined) return own.answer
         if (own.taken && !resends) {
@@ -123,7 +123,7 @@ async function sendTogether(
   const answer = await send(Buffer.concat(requests)).catch((error: unknown) => {
     const isUndone = error instanceof Refusal || (error instanceof BrokerError && error.outcome === 'none')
     if (isUndone) restore()
-    if (!isUndone || isPassing(error)) throw error
+    if (!isUndone || isRetryable(error)) throw error
   })
   const answers = answer && cutAnswer(answer, requests.map(countOf))
   if (answer !== undefined && answers === undefined && isUnknown(answer)) {

@@ -28,27 +28,27 @@ export class SendOrder {
    * Runs `send` after all earlier sends of its message groups. Throws `BrokerError` with outcome none if the deadline
    * expires before its turn.
    */
-  async run<T>(groups: readonly string[], patience: Deadline, send: () => Promise<T>): Promise<T> {
+  async run<T>(groups: readonly string[], deadline: Deadline, send: () => Promise<T>): Promise<T> {
     const before = groups.map((group) => this.#last.get(group)).filter((last) => last !== undefined)
     let leave = (): void => undefined
     const own = new Promise<void>((resolve) => (leave = resolve))
     const over: Promise<void> = Promise.all([...before, own]).then(() => this.#forget(groups, over))
     for (const group of groups) this.#last.set(group, over)
     try {
-      if (before.length > 0) await this.#turn(before, patience)
+      if (before.length > 0) await this.#turn(before, deadline)
       return await send()
     } finally {
       leave()
     }
   }
 
-  async #turn(before: readonly Promise<void>[], patience: Deadline): Promise<void> {
+  async #turn(before: readonly Promise<void>[], deadline: Deadline): Promise<void> {
     try {
-      await patience.wait(Promise.all(before))
+      await deadline.wait(Promise.all(before))
     } catch (error) {
-      if (error !== patience.over || patience.over === undefined) throw error
+      if (error !== deadline.over || deadline.over === undefined) throw error
       const message = 'sendMessage: timed out behind earlier sends of its message group, nothing was done'
-      throw new BrokerError(patience.over.code, message, { outcome: 'none', cause: error })
+      throw new BrokerError(deadline.over.code, message, { outcome: 'none', cause: error })
     }
   }
 

@@ -48,7 +48,7 @@ async function runtimeValues(
 ): Promise<Record<string, string | number | boolean | undefined>> {
   const { broker, rates, clock } = context
   const { storage, startedMono } = context.facts()
-  const { role, term, commitIndex } = broker.ledger.status
+  const { role, term, commitIndex } = broker.log.status
   const { freeBytes, totalBytes } = broker.diskGuard.space
   const uptimeMs = Math.round(clock.mono() - startedMono)
   const tps = (key: string): string => rates.over('minute', key).tps.toFixed(2)
@@ -56,7 +56,7 @@ async function runtimeValues(
   return {
     brokerVersion: SERVER_VERSION,
     brokerVersionDesc: `dledger-${PROGRAM_VERSION}`,
-    brokerActive: broker.ledger.leading,
+    brokerActive: broker.log.leading,
     bootTimestamp: clock.wall() - uptimeMs,
     runtime: `[ ${Math.floor(uptimeMs / 1_000)} seconds ]`,
     putTps: tps(ALL_PUTS),

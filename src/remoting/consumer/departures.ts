@@ -56,7 +56,7 @@ export class Departures {
   /** Removes the consumers that have had no connection for `UNCONNECTED_MS_MAX`. */
   async sweep(): Promise<void> {
     const { broker, clock } = this.#context
-    const consumers = (broker.ledger.leading ? [...broker.machine.groups()] : []).flatMap(({ name }) =>
+    const consumers = (broker.log.leading ? [...broker.machine.groups()] : []).flatMap(({ name }) =>
       (broker.classic.consumers(name)?.members ?? []).map(({ clientId }) => ({ group: name, clientId })),
     )
     if (consumers.length === 0) return this.#unconnectedSince.clear()

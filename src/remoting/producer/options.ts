@@ -13,7 +13,7 @@ export interface ProducerOptions {
   readonly broker: {
     readonly classic: ClassicOperations
     readonly machine: MachineView
-    readonly ledger: Pick<ReplicatedLog, 'propose'>
+    readonly log: Pick<ReplicatedLog, 'propose'>
     readonly names: Pick<NameResolver, 'topic' | 'confirm'>
     storeTime(): number
   }

@@ -42,11 +42,11 @@ export class TopicCreation {
   }
 
   async #create(name: string, queueCount: number): Promise<TopicView> {
-    const { ledger, machine, names } = this.#options.broker
+    const { log, machine, names } = this.#options.broker
     const cluster = this.#options.groupClients()
     if (cluster !== undefined) return this.#createInCluster(cluster, name, queueCount)
     const command = { type: 'createTopic', name, messageType: TOPIC_TYPE_MIXED, queueCount } as const
-    const { reply } = await ledger.propose(encodeCommand(command))
+    const { reply } = await log.propose(encodeCommand(command))
     // Somebody else may have created it meanwhile, with other settings.
     if (machine.topic(name) === undefined) expectReply(reply, 'topic')
     return names.topic(name)

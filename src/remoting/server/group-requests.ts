@@ -13,7 +13,7 @@ import type { Cluster } from '../../routing/cluster.ts'
 import { Deadline, DeadlineExceeded } from '../../routing/deadline.ts'
 import type { InternalCalls } from '../../routing/internal-calls.ts'
 import { RequestKeys } from '../../routing/request-keys.ts'
-import { isPassing } from '../../routing/retry.ts'
+import { isRetryable } from '../../routing/retry.ts'
 import { Router } from '../../routing/router.ts'
 import type { Members } from '../api.ts'
 import { bodyOf, type Command, commandOf, type Reply, type Request } from '../codec/command.ts'
@@ -224,14 +224,14 @@ export class GroupRequests implements Members {
     ) {
       let dueMono = Number.POSITIVE_INFINITY
       for (const { call } of requests) dueMono = Math.min(dueMono, call.dueMono)
-      const patience = new Deadline(this.#options.clock, dueMono, client)
-      this.#deadlines.add(patience)
-      if (this.#isClosed) patience.abandon()
+      const deadline = new Deadline(this.#options.clock, dueMono, client)
+      this.#deadlines.add(deadline)
+      if (this.#isClosed) deadline.abandon()
       try {
         await this.#router.call({
           head: { method: requestName(requests[0]?.command.code ?? 0), remainingMs: 0 },
           request: { byteLength: 0, requests },
-          patience,
+          deadline,
           reserveMs: RESERVE_MS,
           admission: this.#unlimited,
           repeatable: true,
@@ -239,15 +239,15 @@ export class GroupRequests implements Members {
         })
       } catch (thrown) {
         const error = asBrokerError(thrown)
-        const isTimeout = patience.over instanceof DeadlineExceeded
+        const isTimeout = deadline.over instanceof DeadlineExceeded
         const lastDueMono = this.#options.clock.mono() + RETRY_MS_MIN
         for (const request of requests) {
           request.isUnknown ||= error.outcome === 'unknown'
           if (!isTimeout || request.call.dueMono <= lastDueMono) finish(request, error)
         }
       } finally {
-        this.#deadlines.delete(patience)
-        patience.close()
+        this.#deadlines.delete(deadline)
+        deadline.close()
       }
     }
   }
@@ -310,7 +310,7 @@ function settle(requests: readonly Pending[], results: readonly Result[]): void 
   let retried: BrokerError | undefined
   for (const [i, request] of requests.entries()) {
     const result = results[i] ?? noResult()
-    if (isPassing(result)) {
+    if (isRetryable(result)) {
       request.isUnknown ||= result.outcome === 'unknown'
       if (retried?.outcome !== 'unknown') retried = result
     } else {

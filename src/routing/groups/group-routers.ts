@@ -59,13 +59,13 @@ export class GroupRouters {
   /** Looks up a route after a pause, within a call's deadline. The call is admitted meanwhile: its bytes are held. */
   async lookUpFor(
     topic: string,
-    { admission, patience, request }: RoutedCall<GroupCallHead>,
+    { admission, deadline, request }: RoutedCall<GroupCallHead>,
     pauseMs = 0,
   ): Promise<MergedRoute | undefined> {
     admission.enter(request.byteLength)
     try {
-      if (pauseMs > 0) await this.#clock.sleep(pauseMs, patience.signal)
-      return await patience.wait(this.routes.lookUp(topic, patience.signal))
+      if (pauseMs > 0) await this.#clock.sleep(pauseMs, deadline.signal)
+      return await deadline.wait(this.routes.lookUp(topic, deadline.signal))
     } finally {
       admission.leave(request.byteLength)
     }

@@ -4,7 +4,7 @@
  */
 import { BrokerError } from '../../base/errors.ts'
 import { topicMissing } from '../../broker/catalog/name-resolver.ts'
-import { isMomentary, isPassing } from '../retry.ts'
+import { isTransientRefusal, isRetryable } from '../retry.ts'
 import type { RoutedCall } from '../router.ts'
 import type { GroupCallHead } from './api.ts'
 import type { GroupRouters } from './group-routers.ts'
@@ -33,9 +33,9 @@ export async function routeSend(
       return await sendToAny(groups, target, candidatesOf(target, route, groups.links), call)
     } catch (error) {
       const isFenced = isRefusal(error) && error.code === 'WRONG_BROKER_GROUP'
-      if (!isFenced || call.patience.remainingMs() < pauseMs + ATTEMPT_MS_MIN) throw error
+      if (!isFenced || call.deadline.remainingMs() < pauseMs + ATTEMPT_MS_MIN) throw error
       route = await lookUp(groups, target.topic, call, pauseMs)
-      if (call.patience.remainingMs() < ATTEMPT_MS_MIN) throw error
+      if (call.deadline.remainingMs() < ATTEMPT_MS_MIN) throw error
     }
   }
 }
@@ -46,18 +46,18 @@ async function sendToAny(
   candidates: string[],
   call: Send,
 ): Promise<readonly Uint8Array[]> {
-  const { head, request, patience, admission, reserveMs, repeatable, abortable } = call
+  const { head, request, deadline, admission, reserveMs, repeatable, abortable } = call
   while (candidates.length > 1) {
     const group = takeCandidate(target, candidates)
     // Wait through an election, so that a client's retry is deduplicated. Half the time is kept for another group.
-    const leaveAtMs = patience.remainingMs() / 2
+    const leaveAtMs = deadline.remainingMs() / 2
     const givesUp = (mayHaveWorked: boolean): boolean =>
-      !groups.links.isAvailable(group) || (!mayHaveWorked && patience.remainingMs() <= leaveAtMs)
+      !groups.links.isAvailable(group) || (!mayHaveWorked && deadline.remainingMs() <= leaveAtMs)
     try {
-      const attempt = { head, request, patience, admission, reserveMs, repeatable, abortable, givesUp }
+      const attempt = { head, request, deadline, admission, reserveMs, repeatable, abortable, givesUp }
       return await groups.routerOf(group).call(attempt)
     } catch (error) {
-      if (!isRefusal(error) || patience.over !== undefined) throw error
+      if (!isRefusal(error) || deadline.over !== undefined) throw error
     }
   }
   return groups.routerOf(takeCandidate(target, candidates)).call(call)
@@ -65,7 +65,7 @@ async function sendToAny(
 
 /** Whether nothing was stored, for a reason that concerns the group and not the request. */
 function isRefusal(error: unknown): error is BrokerError {
-  return (isPassing(error) || isMomentary(error)) && error.outcome === 'none'
+  return (isRetryable(error) || isTransientRefusal(error)) && error.outcome === 'none'
 }
 
 async function lookUp(

@@ -22,7 +22,7 @@ async function start(options: SimBrokerOptions = {}): Promise<Scene> {
     admin.run(JSON.parse(JSON.stringify(call)) as AdminCall)
   const admin: AccessAdmin = new AccessAdmin({
     view: sim.broker.machine,
-    log: sim.broker.ledger,
+    log: sim.broker.log,
     atLeader: { call: (call) => forward(call).then(() => forward(call)) },
     caughtUp: () => Promise.resolve(),
     serving: () => Promise.resolve({ serving: [1], unreachable: [] }),
@@ -131,11 +131,11 @@ describe('reads', () => {
   test('messages that share a log entry with a secret are delivered without it', async () => {
     const { sim } = await start()
     await sim.finish(sim.admin.createTopic('t', 1, 1))
-    const { ledger, operations } = sim.broker
+    const { log, operations } = sim.broker
     const { count, messages, bytes } = message('t', 'before')
     const send = encodeSend(sim.broker.machine.topic('t')?.id ?? 0, count, messages, bytes)
     const commands = [send, encodeCommand(commandOf(create('ann')))]
-    const [first, second] = await sim.finish(Promise.all(commands.map((command) => ledger.propose(command))))
+    const [first, second] = await sim.finish(Promise.all(commands.map((command) => log.propose(command))))
     expect(second?.index).toBe(first?.index)
     await sim.finish(operations.send(message('t', 'after')))
     const received = await sim.finish(sim.receive())

@@ -19,7 +19,7 @@ import { verifySnapshot } from '../../../src/admin/backup/snapshot-verify.ts'
 import { snapshotMethods } from '../../../src/admin/grpc/snapshot-service.ts'
 import { callContext } from '../../proxy/support/facade-world.ts'
 import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
-import { bodyText, groupWish, message, SimBroker, SMALL_LOG } from '../../support/sim-broker.ts'
+import { bodyText, groupRequest, message, SimBroker, SMALL_LOG } from '../../support/sim-broker.ts'
 import { SimDisk } from '../../support/sim-disk.ts'
 import { SimGroup, type SimMember } from '../../support/sim-group.ts'
 import { SimKv } from '../../support/sim-kv.ts'
@@ -47,7 +47,7 @@ class BackupFile {
 async function loadedBroker(): Promise<{ readonly sim: SimBroker; readonly staleKv: SimKv }> {
   const sim = await SimBroker.start({ segmentBytes: SEGMENT_BYTES })
   await sim.finish(sim.admin.createTopic('t', 0, 1))
-  await sim.finish(sim.admin.createGroup(groupWish('g', 'earliest', 0, 0)))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 0)))
   await sim.send('t', BODIES.slice(0, 30))
   await sim.run(2_000, 100)
   await sim.kv.sync()
@@ -153,7 +153,7 @@ describe('the backup of a crashed member', () => {
 
 describe('the backup of a running member', () => {
   function savedMember({ broker, log, clock }: SimBroker): SavedMember {
-    return { freeze: () => broker.ledger.states.freeze(), log, identity: IDENTITY, members: () => [], clock }
+    return { freeze: () => broker.log.states.freeze(), log, identity: IDENTITY, members: () => [], clock }
   }
 
   test('restores entries that it cannot commit', async () => {

@@ -13,7 +13,7 @@ import { restoreSnapshot } from '../../../src/admin/backup/snapshot-restore.ts'
 import { saveRunning } from '../../../src/admin/backup/snapshot-online.ts'
 import { saveSnapshot } from '../../../src/admin/backup/snapshot-save.ts'
 import { QuietLogger, settle } from '../../support/manual-clock.ts'
-import { bodyText, groupWish, message, SimBroker, SMALL_LOG } from '../../support/sim-broker.ts'
+import { bodyText, groupRequest, message, SimBroker, SMALL_LOG } from '../../support/sim-broker.ts'
 import { SimDisk } from '../../support/sim-disk.ts'
 import { SimKv } from '../../support/sim-kv.ts'
 
@@ -42,9 +42,9 @@ async function bytesOf(sim: SimBroker): Promise<Uint8Array> {
 /** Saves a member that runs, while it takes more messages. */
 async function saveRunningMember(sim: SimBroker): Promise<typeof online> {
   const parts: Uint8Array[] = []
-  const { machine, ledger } = sim.broker
+  const { machine, log } = sim.broker
   const member = {
-    freeze: () => ledger.states.freeze(),
+    freeze: () => log.states.freeze(),
     log: sim.log,
     identity: { clusterId: 'old', group: 'g' },
     members: () => [nodeId(1)],
@@ -82,16 +82,16 @@ beforeAll(async () => {
   const sim = await SimBroker.start({ segmentBytes: SEGMENT_BYTES, retention: RETENTION })
   await sim.finish(sim.admin.createTopic('t', 0, 2))
   await sim.finish(sim.admin.createTopic('other', 0, 1))
-  await sim.finish(sim.admin.createGroup(groupWish('g', 'earliest', 0, 0)))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 0)))
   const bodies = Array.from({ length: 2_000 }, (_, n) => `m${n}`.padEnd(100, '.'))
   for (let at = 0; at < 1_800; at += 20) await sim.send('t', bodies.slice(at, at + 20))
   await sim.finish(sim.receive({ invisibleMs: 3_600_000 }))
   await sim.run(25_000, 500)
   for (let at = 1_800; at < 2_000; at += 20) await sim.send('t', bodies.slice(at, at + 20))
   await sim.run(1_000)
-  expect(sim.broker.ledger.kept.span.start).toBeGreaterThan(0)
+  expect(sim.broker.log.kept.span.start).toBeGreaterThan(0)
   online = await saveRunningMember(sim)
-  expect(sim.broker.ledger.states.heldFrom).toBeUndefined()
+  expect(sim.broker.log.states.heldFrom).toBeUndefined()
   await sim.broker.close()
   saved = sim
   unread = bodies

@@ -4,7 +4,7 @@ import { type ChangeRequest, commandOf } from '../../../src/admin/access/access-
 import { drainIfRemoved } from '../../../src/admin/growth/removal-watch.ts'
 import { encodeCommand, MESSAGE_TYPE_FIFO, MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/index.ts'
 import { GROUP_REMOVED } from '../../../src/dledger/peers/cluster-channel.ts'
-import { bodyText, groupWish } from '../../support/sim-broker.ts'
+import { bodyText, groupRequest } from '../../support/sim-broker.ts'
 import { NEVER, World } from './world.ts'
 
 const CHANGE = { fenceMs: 200, dryRun: false }
@@ -17,7 +17,7 @@ const create = (world: World, topic: string, type: number, group = 'a') =>
 
 async function changeUser(world: World, groups: string, request: object): Promise<void> {
   const command = encodeCommand(commandOf({ requestId: '', type: '', ...request } as ChangeRequest))
-  for (const name of groups) await world.finish(world.at(name).sim.broker.ledger.propose(command))
+  for (const name of groups) await world.finish(world.at(name).sim.broker.log.propose(command))
 }
 
 /** What must be equal in all groups. */
@@ -219,7 +219,7 @@ test('a consumer group that starts at the latest message misses nothing in a top
   }
   await world.finish(world.at('a').sim.admin.deleteTopic('f'))
   await create(world, 'f', MESSAGE_TYPE_NORMAL)
-  await world.finish(world.at('a').sim.admin.createGroup(groupWish('g', 'latest', 0, 9)))
+  await world.finish(world.at('a').sim.admin.createGroup(groupRequest('g', 'latest', 0, 9)))
   expect(await poll('a')).toEqual([])
   await world.restore(backup)
   await world.join(['a', 'b'])

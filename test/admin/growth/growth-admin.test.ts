@@ -30,7 +30,7 @@ const machine = (world: World, name: string) => world.at(name).sim.broker.machin
 
 async function change(world: World, name: string, request: object): Promise<void> {
   const command = commandOf({ requestId: '', type: '', ...request } as ChangeRequest)
-  await world.finish(world.at(name).sim.broker.ledger.propose(encodeCommand(command)))
+  await world.finish(world.at(name).sim.broker.log.propose(encodeCommand(command)))
 }
 
 /** Joined groups, of which `a` has the topic `t`, the FIFO topic `f` and a consumer group `g` that starts at the end. */

@@ -137,7 +137,7 @@ export class World {
     const own = { name, clusterId, members: [{ id: 1, peer: `${host}:1`, client: `${host}:2` }] }
     const steps = new LeaderSteps({
       view: broker.machine,
-      log: broker.ledger,
+      log: broker.log,
       catalog: sim.admin,
       changes: broker.clusterChanges,
       progress: broker.placementProgress,

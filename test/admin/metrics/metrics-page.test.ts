@@ -8,7 +8,7 @@ import { RequestMeter } from '../../../src/observe/request-meter.ts'
 import { Page } from '../../support/metrics-page.ts'
 import {
   delayed,
-  groupWish,
+  groupRequest,
   half,
   message,
   requestKey,
@@ -129,7 +129,7 @@ test('a replay of the log counts nothing, and restores the gauges', async () => 
 
 test('deliveries, retries and dead letters are counted by group and topic', async () => {
   await start({}, 't')
-  await sim.finish(sim.admin.createGroup(groupWish('g', 'earliest', 0, 2)))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 2)))
   await sim.send('t', ['a'])
   for (let attempt = 1; attempt <= 2; attempt++) {
     expect(await sim.finish(sim.receive({ invisibleMs: 1_000 }))).toHaveLength(1)

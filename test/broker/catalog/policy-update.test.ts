@@ -21,11 +21,11 @@ describe('what a person wishes of a group', () => {
     { ...NOTHING, attemptsMax: 3, backoffInitialMs: 10, backoffMaxMs: 1000, backoffMultiplier: 1.5 },
     { ...NOTHING, attemptsMax: 3, liteExclusive: true },
     { ...NOTHING, attemptsMax: 3, priorityFactor: 0, liteSubscriptionQuota: 10_000 },
-  ])('comes back from the policy that it became', (wish) => {
-    expect(policyUpdateOf(groupPolicy(wish))).toEqual({
+  ])('comes back from the policy that it became', (update) => {
+    expect(policyUpdateOf(groupPolicy(update))).toEqual({
       priorityFactor: 100,
       liteSubscriptionQuota: 2_000,
-      ...wish,
+      ...update,
     })
   })
 

@@ -62,7 +62,7 @@ class World {
   }
 
   async propose(command: Command): Promise<void> {
-    await this.sim.finish(this.sim.broker.ledger.propose(encodeCommand(command)))
+    await this.sim.finish(this.sim.broker.log.propose(encodeCommand(command)))
   }
 
   /** A new term, after `outageMs` without a leader. */
@@ -156,8 +156,8 @@ class World {
   }
 
   async reset(value: number): Promise<void> {
-    const wish = { requestKey: requestKey(), group: 'g', topic: 'orders', to: 'offset', value, queueId: 0 }
-    await this.sim.finish(this.sim.broker.offsetReset.reset(wish))
+    const request = { requestKey: requestKey(), group: 'g', topic: 'orders', to: 'offset', value, queueId: 0 }
+    await this.sim.finish(this.sim.broker.offsetReset.reset(request))
   }
 
   watch(ms: number): Promise<Readiness> {

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import type { ReceivedMessage } from '../../../src/broker/leader-port.ts'
 import { messageIdOf, topicOf } from '../../../src/broker/queue/stored-field.ts'
 import { cutSendRequest } from '../../../src/proxy/send/cut-message.ts'
-import { groupWish, requestKey, SimBroker } from '../../support/sim-broker.ts'
+import { groupRequest, requestKey, SimBroker } from '../../support/sim-broker.ts'
 import { draftMessage, sendBytes, systemOf } from '../../proxy/support/facade-world.ts'
 
 let sim: SimBroker
@@ -138,9 +138,9 @@ describe('a redrive', () => {
     expect(await redrive(2)).toEqual({ moved: 2, reason: '' })
     expect(dead()).toBe(3)
     const until = await sim.finish(sim.broker.deadLetters.planRedrive('g', 1))
-    const wish = { group: 'g', to: '', until }
-    expect(await sim.finish(sim.broker.deadLetters.redrive(wish))).toEqual({ moved: 1, reason: '' })
-    expect(await sim.finish(sim.broker.deadLetters.redrive(wish))).toEqual({ moved: 0, reason: '' })
+    const request = { group: 'g', to: '', until }
+    expect(await sim.finish(sim.broker.deadLetters.redrive(request))).toEqual({ moved: 1, reason: '' })
+    expect(await sim.finish(sim.broker.deadLetters.redrive(request))).toEqual({ moved: 0, reason: '' })
     expect(await receive()).toHaveLength(3)
   })
 
@@ -174,7 +174,7 @@ describe('a redrive', () => {
 })
 
 test('a group without dead letters says so', async () => {
-  await sim.finish(sim.admin.createGroup(groupWish('g', 'default', 0, 0)))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'default', 0, 0)))
   await expect(redrive()).rejects.toMatchObject({ code: 'BAD_REQUEST' })
   await expect(sim.finish(sim.broker.deadLetters.planRedrive('x', 1))).rejects.toMatchObject({
     code: 'GROUP_NOT_FOUND',

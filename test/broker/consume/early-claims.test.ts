@@ -4,13 +4,13 @@ import { MESSAGE_BODY_BYTES_MAX } from '../../../src/base/limits.ts'
 import { parseFilter } from '../../../src/broker/filter/parse-filter.ts'
 import type { ReceivedMessage, ReceiveRequest } from '../../../src/broker/leader-port.ts'
 import { encodeSendToQueue } from '../../../src/broker/machine/codec/command-encode.ts'
-import { bodyText, groupWish, message, requestKey, SimBroker } from '../../support/sim-broker.ts'
+import { bodyText, groupRequest, message, requestKey, SimBroker } from '../../support/sim-broker.ts'
 
 async function started(queues: number): Promise<SimBroker> {
   const sim = await SimBroker.start()
   await sim.finish(sim.admin.createTopic('t', 1, queues))
   for (const group of ['g', 'h']) {
-    await sim.finish(sim.admin.createGroup(groupWish(group, 'earliest', 0, 9)))
+    await sim.finish(sim.admin.createGroup(groupRequest(group, 'earliest', 0, 9)))
     await sim.finish(sim.receive({ group }))
   }
   return sim
@@ -92,7 +92,7 @@ test('a large message of another writer that takes a predicted offset is deliver
   const polls = await waiting(sim, {}, {})
   const large = message('t', 'x'.repeat(MESSAGE_BODY_BYTES_MAX))
   const topicId = sim.broker.machine.topic('t')?.id ?? 0
-  const other = sim.broker.ledger.propose(encodeSendToQueue(topicId, 0, large))
+  const other = sim.broker.log.propose(encodeSendToQueue(topicId, 0, large))
   await sim.send('t', ['a', 'b'])
   await other
   const replies = await sim.finish(Promise.all(polls))

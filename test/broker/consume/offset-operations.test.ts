@@ -3,7 +3,7 @@ import { millis } from '../../../src/base/brand.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import type { PullRequest, PullResult } from '../../../src/broker/consume/offset-operations.ts'
 import { ALL_MESSAGES, parseTagFilter } from '../../../src/broker/filter/tag-filter.ts'
-import { bodyText, groupWish, requestKey, SimBroker } from '../../support/sim-broker.ts'
+import { bodyText, groupRequest, requestKey, SimBroker } from '../../support/sim-broker.ts'
 
 let sim: SimBroker
 
@@ -107,7 +107,7 @@ describe('offsets', () => {
     await update(2)
     await update(1)
     expect(await get()).toBe(1)
-    await sim.finish(sim.admin.createGroup(groupWish('new', 'default', 0, 0)))
+    await sim.finish(sim.admin.createGroup(groupRequest('new', 'default', 0, 0)))
     await expect(get('new')).rejects.toMatchObject({ code: 'OFFSET_NOT_FOUND' })
     await expect(update(3)).rejects.toMatchObject({ code: 'ILLEGAL_OFFSET' })
   })
@@ -135,24 +135,24 @@ describe('offsets', () => {
   test('that were read made no entry of the log', async () => {
     await sim.send('t', ['a'])
     await update(1)
-    const before = sim.broker.ledger.status.lastIndex
+    const before = sim.broker.log.status.lastIndex
     await get()
     await sim.finish(pull({ offset: 0 }))
     await sim.finish(pull({ topic: 'x' }).catch(() => undefined))
-    expect(sim.broker.ledger.status.lastIndex).toBe(before)
+    expect(sim.broker.log.status.lastIndex).toBe(before)
   })
 })
 
 test('a leader that is deposed and does not know it yet denies no queue and no permission', async () => {
   await sim.finish(sim.admin.updateTopic({ name: 't', queueCount: 0, permission: 3 }))
-  const wish = { requestKey: requestKey(), group: 'puller', topic: 't', queueId: 1, offset: 0 }
+  const request = { requestKey: requestKey(), group: 'puller', topic: 't', queueId: 1, offset: 0 }
   const refusals = async () => {
-    const calls = [pull(), pull({ queueId: 1 }), sim.broker.queueReads.updateOffset(wish)]
+    const calls = [pull(), pull({ queueId: 1 }), sim.broker.queueReads.updateOffset(request)]
     return sim.finish(Promise.all(calls.map((call) => call.catch((error: BrokerError) => error.code))))
   }
   expect(await refusals()).toEqual(['FORBIDDEN', 'BAD_REQUEST', 'BAD_REQUEST'])
   // The only member of a group cannot be deposed. This is all that one notices that is.
-  sim.broker.ledger.requests.readIndex = () => Promise.reject(new BrokerError('NOT_LEADER', 'another leads'))
+  sim.broker.log.requests.readIndex = () => Promise.reject(new BrokerError('NOT_LEADER', 'another leads'))
   expect(await refusals()).toEqual(['NOT_LEADER', 'NOT_LEADER', 'NOT_LEADER'])
 })
 

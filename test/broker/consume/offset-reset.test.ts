@@ -1,19 +1,19 @@
 import { beforeEach, expect, test } from 'vitest'
-import type { ResetWish } from '../../../src/broker/consume/offset-reset.ts'
-import { bodyText, groupWish, requestKey, SimBroker } from '../../support/sim-broker.ts'
+import type { OffsetResetRequest } from '../../../src/broker/consume/offset-reset.ts'
+import { bodyText, groupRequest, requestKey, SimBroker } from '../../support/sim-broker.ts'
 
 let sim: SimBroker
 
 beforeEach(async () => {
   sim = await SimBroker.start()
   await sim.finish(sim.admin.createTopic('t', 0, 2))
-  await sim.finish(sim.admin.createGroup(groupWish('g', 'default', 0, 0)))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'default', 0, 0)))
   await sim.send('t', ['a', 'b', 'c', 'd'])
 })
 
-function reset(to: string, value = 0, queueId?: number, changes: Partial<ResetWish> = {}) {
-  const wish = { requestKey: requestKey(), group: 'g', topic: 't', to, value, queueId, ...changes }
-  return sim.finish(sim.broker.offsetReset.reset(wish))
+function reset(to: string, value = 0, queueId?: number, changes: Partial<OffsetResetRequest> = {}) {
+  const request = { requestKey: requestKey(), group: 'g', topic: 't', to, value, queueId, ...changes }
+  return sim.finish(sim.broker.offsetReset.reset(request))
 }
 
 const bodies = async () => (await sim.finish(sim.receive())).map(bodyText).toSorted()

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { Prng } from '../../../src/base/prng.ts'
-import { bodyText, groupWish, SimBroker, typed } from '../../support/sim-broker.ts'
+import { bodyText, groupRequest, SimBroker, typed } from '../../support/sim-broker.ts'
 
 const PRIORITY = 6
 
@@ -68,10 +68,10 @@ test('the highest priority comes first to receivers that ask at the same time, t
 
 test('what a redrive brought back does not wait until nothing of a higher priority comes any more', async () => {
   const sim = await start(3)
-  const wish = { group: 'once', topic: 'p', messagesMax: 1 }
-  await sim.finish(sim.admin.createGroup(groupWish('once', 'earliest', 0, 1)))
+  const request = { group: 'once', topic: 'p', messagesMax: 1 }
+  await sim.finish(sim.admin.createGroup(groupRequest('once', 'earliest', 0, 1)))
   await send(sim, [0])
-  await sim.finish(sim.receive({ ...wish, invisibleMs: 10_000 }))
+  await sim.finish(sim.receive({ ...request, invisibleMs: 10_000 }))
   await sim.run(10_100)
   const until = await sim.finish(sim.broker.deadLetters.planRedrive('once', 10))
   const redriven = await sim.finish(sim.broker.deadLetters.redrive({ group: 'once', to: 'p', until }))
@@ -79,7 +79,7 @@ test('what a redrive brought back does not wait until nothing of a higher priori
   await send(sim, [2, 2, 2])
   const got: string[] = []
   for (let turn = 0; turn < 2; turn++) {
-    got.push(...(await sim.finish(sim.receive(wish))).map(bodyText))
+    got.push(...(await sim.finish(sim.receive(request))).map(bodyText))
   }
   expect(got.toSorted()).toEqual(['0-0', '2-0'])
 })
@@ -87,7 +87,7 @@ test('what a redrive brought back does not wait until nothing of a higher priori
 /** A backlog of six messages in each of three priorities, for a group with this factor. */
 async function backlog(priorityFactor: number): Promise<SimBroker> {
   const sim = await start(3)
-  await sim.finish(sim.admin.updateGroup({ ...groupWish('g', '', 0, 0), priorityFactor }))
+  await sim.finish(sim.admin.updateGroup({ ...groupRequest('g', '', 0, 0), priorityFactor }))
   await send(
     sim,
     Array.from({ length: 18 }, (_, n) => n % 3),

@@ -3,7 +3,7 @@ import { broken } from '../../../src/base/assert.ts'
 import { nodeId } from '../../../src/base/brand.ts'
 import { IN_FLIGHT_PER_GROUP_QUEUE_MAX } from '../../../src/base/limits.ts'
 import type { SendRequest } from '../../../src/broker/leader-port.ts'
-import { bodyText, groupWish, requestKey, SimBroker, typed } from '../../support/sim-broker.ts'
+import { bodyText, groupRequest, requestKey, SimBroker, typed } from '../../support/sim-broker.ts'
 
 const FIFO = 2
 const MINUTE_MS = 60_000
@@ -27,7 +27,7 @@ test('claims that the state refuses again and again do not fill the log', async 
   // The group stays at a level at which the machine refuses what the planner takes for possible.
   const sim = await SimBroker.start({ peerLevels: { peers: () => [nodeId(2)], levelOf: () => 2 } })
   await sim.finish(sim.admin.createTopic('t', FIFO, 1))
-  await sim.finish(sim.admin.createGroup({ ...groupWish('g', 'earliest', 0, 9), fifo: true }))
+  await sim.finish(sim.admin.createGroup({ ...groupRequest('g', 'earliest', 0, 9), fifo: true }))
   const { operations, machine } = sim.broker
   await sim.finish(operations.send(sendOf(['a1', 'a2'], 7n << 32n)))
   expect(await sim.finish(sim.receive({ messagesMax: 1, invisibleMs: MINUTE_MS }))).toHaveLength(1)
@@ -50,7 +50,7 @@ test('claims that the state refuses again and again do not fill the log', async 
 test('a receive that is tried again while its first claim is on the way keeps its messages when the first one is given up', async () => {
   const sim = await SimBroker.start()
   await sim.finish(sim.admin.createTopic('t', 1, 4))
-  await sim.finish(sim.admin.createGroup(groupWish('g', 'earliest', 0, 9)))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 9)))
   await sim.finish(sim.receive())
   await sim.send('t', ['a', 'b', 'c', 'd'])
   const key = requestKey()
@@ -71,7 +71,7 @@ test('a receive that is tried again while its first claim is on the way keeps it
 test('a receiver that was gone before its turn does not wait, and leaves the messages where they are', async () => {
   const sim = await SimBroker.start()
   await sim.finish(sim.admin.createTopic('t', 1, 1))
-  await sim.finish(sim.admin.createGroup(groupWish('g', 'earliest', 0, 9)))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 9)))
   await sim.finish(sim.receive())
   await sim.send('t', ['a'])
   const before = sim.broker.machine.appliedIndex
@@ -84,7 +84,7 @@ test('a receiver that was gone before its turn does not wait, and leaves the mes
 test('what receivers cost that come together grows with the messages that wait, not with both', async () => {
   const sim = await SimBroker.start()
   await sim.finish(sim.admin.createTopic('t', 1, 8))
-  await sim.finish(sim.admin.createGroup(groupWish('g', 'earliest', 0, 9)))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 9)))
   const messages = 3_200
   for (let sent = 0; sent < messages; sent += 400) {
     await sim.send(

@@ -4,7 +4,7 @@ import { MESSAGE_BODY_BYTES_MAX } from '../../../src/base/limits.ts'
 import { Aborter } from '../../../src/base/signal.ts'
 import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
 import { ByteBudget } from '../../../src/rpc/limits/byte-budget.ts'
-import { groupWish, SimBroker, typed } from '../../support/sim-broker.ts'
+import { groupRequest, SimBroker, typed } from '../../support/sim-broker.ts'
 import { LiteWorld } from '../support/lite-world.ts'
 
 const BODIES = ['a', 'b', 'x'.repeat(MESSAGE_BODY_BYTES_MAX), 'c', 'd']
@@ -23,9 +23,9 @@ async function plainTopic(): Promise<SimBroker> {
 
 function pull(sim: SimBroker, offset: number, budget?: ByteBudget) {
   const signal = new Aborter()
-  const wish = { group: 'g', topic: 't', queueId: 0, filter: ALL_MESSAGES, messagesMax: 32, signal }
+  const request = { group: 'g', topic: 't', queueId: 0, filter: ALL_MESSAGES, messagesMax: 32, signal }
   const memory = budget?.replyMemory(signal)
-  return sim.finish(sim.broker.queueReads.pull({ ...wish, offset, pollUntilMono: 0, memory }))
+  return sim.finish(sim.broker.queueReads.pull({ ...request, offset, pollUntilMono: 0, memory }))
 }
 
 test('the largest message is alone at its first delivery and at a retry', async () => {
@@ -42,7 +42,7 @@ test('the largest message is alone at its first delivery and at a retry', async 
 test('the largest message is alone in a FIFO group, across message groups', async () => {
   const sim = await SimBroker.start()
   await sim.finish(sim.admin.createTopic('t', 2, 1))
-  await sim.finish(sim.admin.createGroup({ ...groupWish('g', 'earliest', 0, 5), fifo: true }))
+  await sim.finish(sim.admin.createGroup({ ...groupRequest('g', 'earliest', 0, 5), fifo: true }))
   for (const [at, body] of BODIES.entries()) {
     await sim.finish(
       sim.broker.operations.send(typed('t', body, { messageType: 2, hash: BigInt(at + 1) * 0x1_0000_0001n })),

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { COMMITS_MAX, SMALL_CLAIMS_MIN, SmallClaims } from '../../../src/broker/consume/small-claims.ts'
 import { parseFilter } from '../../../src/broker/filter/parse-filter.ts'
-import { bodyText, groupWish, message, SimBroker } from '../../support/sim-broker.ts'
+import { bodyText, groupRequest, message, SimBroker } from '../../support/sim-broker.ts'
 
 test.each([1, 100, 5_000])(
   '%i queued subscriptions are served in order, within a bounded number of commits',
@@ -34,7 +34,7 @@ test.each([1, 100, 5_000])(
 async function crowded(): Promise<{ readonly sim: SimBroker; readonly topics: readonly string[] }> {
   const sim = await SimBroker.start()
   const topics = Array.from({ length: 2 * SMALL_CLAIMS_MIN }, (_, n) => `t${n}`)
-  await sim.finish(sim.admin.createGroup(groupWish('g', 'earliest', 0, 9)))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 9)))
   await sim.finish(Promise.all(topics.map((topic) => sim.admin.createTopic(topic, 1, 2))))
   await sim.finish(Promise.all(topics.map((topic) => sim.receive({ topic }))))
   await sim.finish(Promise.all(topics.map((topic) => sim.broker.operations.send(message(topic, 'a')))))

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest'
 import type { Readiness } from '../../../src/broker/consume/watchers.ts'
 import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
-import { groupWish, requestKey, SimBroker } from '../../support/sim-broker.ts'
+import { groupRequest, requestKey, SimBroker } from '../../support/sim-broker.ts'
 
 test('watchers claim nothing, are woken one after the other, and recognize an earlier attempt', async () => {
   const sim = await SimBroker.start()
   await sim.finish(sim.admin.createTopic('t', 1, 1))
-  await sim.finish(sim.admin.createGroup(groupWish('g', 'earliest', 0, 3)))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 3)))
   await sim.finish(sim.broker.operations.contact('g', ['t'], 'client'))
   const { watchers } = sim.broker.receivers
   const watch = (waitMs: number, key = requestKey()): Promise<Readiness> =>

@@ -72,7 +72,7 @@ class Run {
     if (kind < 84) return this.#apply({ type: 'release', deliveries: this.#some() })
     if (kind < 86)
       return this.#apply({ type: 'releaseClient', client: clientHash(random.below(3)), groupId: null })
-    if (kind < 92) return this.bury()
+    if (kind < 92) return this.moveToDeadLetters()
     if (kind < 94) return scene.restart()
     if (kind < 95) return void scene.drain()
     if (kind < 96) return this.#grow()
@@ -94,8 +94,8 @@ class Run {
     const { random, scene } = this
     const planner = scene.planner()
     for (let left = random.below(4, 1); left > 0; left--) {
-      const wish = { max: random.below(5, 1), client: random.below(3), rotation: random.below(2) }
-      const command = scene.claimFor(planner, wish)
+      const request = { max: random.below(5, 1), client: random.below(3), rotation: random.below(2) }
+      const command = scene.claimFor(planner, request)
       this.#apply(random.chance(0.1) ? this.#odd(command) : command)
       if (random.chance(0.1)) this.#apply(command)
     }
@@ -119,7 +119,7 @@ class Run {
   }
 
   /** Buries what has no attempts left, with the model or after its end. */
-  bury(apply = (command: Command): void => this.#apply(command)): void {
+  moveToDeadLetters(apply = (command: Command): void => this.#apply(command)): void {
     const { machine } = this.scene
     for (const { queue, offset } of machine.exhausted(machine.now, 5)) {
       const item = { ...this.scene.pointer(queue, offset), offset }
@@ -219,7 +219,7 @@ class Run {
       for (const message of got) this.#inTurn(message)
       if (got.length > 0) scene.ack(got)
       else scene.later(200_000)
-      if (got.length === 0) this.bury((command) => scene.one(command))
+      if (got.length === 0) this.moveToDeadLetters((command) => scene.one(command))
       if (got.length === 0 && this.lag() === 0) return
     }
     throw new Error('it never ends')

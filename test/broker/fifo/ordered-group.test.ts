@@ -4,14 +4,14 @@ import { hash64 } from '../../../src/base/hash64.ts'
 import { utf8 } from '../../../src/base/bytes.ts'
 import type { ReceivedMessage } from '../../../src/broker/leader-port.ts'
 import { MESSAGE_TYPE_FIFO } from '../../../src/broker/machine/index.ts'
-import { bodyText, groupWish, requestKey, SimBroker, typed } from '../../support/sim-broker.ts'
+import { bodyText, groupRequest, requestKey, SimBroker, typed } from '../../support/sim-broker.ts'
 
 let sim: SimBroker
 
 beforeEach(async () => {
   sim = await SimBroker.start()
   await sim.finish(sim.admin.createTopic('t', MESSAGE_TYPE_FIFO, 2))
-  await sim.finish(sim.admin.createGroup({ ...groupWish('g', 'default', 0, 0), fifo: true }))
+  await sim.finish(sim.admin.createGroup({ ...groupRequest('g', 'default', 0, 0), fifo: true }))
   await send('a1', 'b1', 'a2', 'b2', 'a3')
 })
 
@@ -32,8 +32,8 @@ function ack(messages: readonly ReceivedMessage[]): Promise<readonly boolean[]> 
 }
 
 function reset(to: string, queueId?: number) {
-  const wish = { requestKey: requestKey(), group: 'g', topic: 't', to, value: 0, queueId }
-  return sim.finish(sim.broker.offsetReset.reset(wish))
+  const request = { requestKey: requestKey(), group: 'g', topic: 't', to, value: 0, queueId }
+  return sim.finish(sim.broker.offsetReset.reset(request))
 }
 
 /** Takes one message after the other, as long as there are any. */
@@ -49,7 +49,7 @@ async function drain(): Promise<string[]> {
 
 const of = (letter: string, bodies: readonly string[]) => bodies.filter((body) => body.startsWith(letter))
 
-async function bury(messages: readonly ReceivedMessage[]): Promise<void> {
+async function moveToDeadLetters(messages: readonly ReceivedMessage[]): Promise<void> {
   for (const { receipt } of messages) {
     const who = { clientId: 'client', group: 'g', topic: 't', messageId: '' }
     const done = sim.broker.deadLetters.forward({ requestKey: requestKey(), ...who, receipt })
@@ -59,8 +59,8 @@ async function bury(messages: readonly ReceivedMessage[]): Promise<void> {
 
 async function redrive(): Promise<void> {
   const until = await sim.finish(sim.broker.deadLetters.planRedrive('g', 100))
-  const wish = { group: 'g', to: 't', until }
-  expect(await sim.finish(sim.broker.deadLetters.redrive(wish))).toEqual({ moved: 5, reason: '' })
+  const request = { group: 'g', to: 't', until }
+  expect(await sim.finish(sim.broker.deadLetters.redrive(request))).toEqual({ moved: 5, reason: '' })
 }
 
 test('a reset to the beginning gives everything out again in order, and frees what waited behind others', async () => {
@@ -94,7 +94,7 @@ test('one queue alone cannot be reset, since a message group may reach over seve
 })
 
 test('dead letters that come back are given out in order, each once, though the topic has new messages', async () => {
-  await bury(await receive())
+  await moveToDeadLetters(await receive())
   expect(await receive()).toEqual([])
   await redrive()
   await send('a4', 'b3', 'a5', 'c1')
@@ -119,7 +119,7 @@ test('dead letters that come back are given out in order, each once, though the 
 })
 
 test('a message that came back and is held keeps those after it in its message group waiting, and no others', async () => {
-  await bury(await receive())
+  await moveToDeadLetters(await receive())
   await redrive()
   const [held] = await receive(1)
   expect(held && bodyText(held)).toBe('a1')
@@ -129,7 +129,7 @@ test('a message that came back and is held keeps those after it in its message g
 })
 
 test('a reset to the end passes over dead letters that came back too', async () => {
-  await bury(await receive())
+  await moveToDeadLetters(await receive())
   await redrive()
   expect(await receive(1)).toHaveLength(1)
   await reset('latest')
@@ -138,7 +138,7 @@ test('a reset to the end passes over dead letters that came back too', async () 
 })
 
 test('beside what came back, new messages get their turn though a message group always has more', async () => {
-  await bury(await receive())
+  await moveToDeadLetters(await receive())
   await send('c1', 'c2', 'c3', 'c4', 'c5', 'c6', 'c7')
   const held = await receive(1)
   expect(await receive()).toEqual([])

@@ -16,7 +16,7 @@ beforeEach(async () => {
 
 async function begin(started: SimBroker): Promise<void> {
   sim = started
-  forwards = new ForwardAdmin(sim.broker.machine, sim.broker.ledger)
+  forwards = new ForwardAdmin(sim.broker.machine, sim.broker.log)
 }
 
 async function topic(name: string, type = NORMAL, queues = 2): Promise<void> {

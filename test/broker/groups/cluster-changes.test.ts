@@ -13,7 +13,7 @@ let sim: SimBroker
 async function start(messageType: number, options: SimBrokerOptions = {}): Promise<void> {
   sim = await SimBroker.start(options)
   const command = encodeCommand({ type: 'createTopic', name: 't', messageType, queueCount: 1 })
-  await sim.finish(sim.broker.ledger.propose(command))
+  await sim.finish(sim.broker.log.propose(command))
 }
 
 afterEach(() => sim.finish(sim.broker.close()))
@@ -41,7 +41,7 @@ test('listeners hear of changes of the directory, and invalid input never reache
 
 test('a send that passes the check of the leader while a drain is being committed is still refused', async () => {
   await start(1)
-  const { clusterChanges, operations, ledger, machine } = sim.broker
+  const { clusterChanges, operations, log, machine } = sim.broker
   await sim.finish(clusterChanges.setGroup(knownGroup('a'), 'a'))
   const drained = clusterChanges.updateGroup(knownGroup('a'), { state: 'draining' })
   await expect(sim.finish(operations.send(message('t', 'overtaken')))).rejects.toMatchObject(FENCED)
@@ -50,7 +50,7 @@ test('a send that passes the check of the leader while a drain is being committe
   // Once the drain is applied, retries cost no log space.
   const index = machine.appliedIndex
   await expect(operations.send(message('t', 'retried'))).rejects.toMatchObject(FENCED)
-  expect([ledger.leading, machine.appliedIndex]).toEqual([true, index])
+  expect([log.leading, machine.appliedIndex]).toEqual([true, index])
 })
 
 test('a send opens no lite topic that another group owns', async () => {

@@ -47,7 +47,7 @@ test('an unread dead letter is counted apart from messages', () => {
   scene.send('a1')
   scene.receive()
   scene.later(60_000)
-  scene.bury()
+  scene.moveToDeadLetters()
   const largest = [{ topic: '%DLQ%shop', consumerGroup: '', messages: 1 }]
   expect(drainProgress(scene.machine)).toMatchObject({ messages: 0, deadLetters: 1, largest, isEmpty: false })
 })

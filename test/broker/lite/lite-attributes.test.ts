@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
 import { Prng } from '../../../src/base/prng.ts'
-import { groupWish } from '../../support/sim-broker.ts'
+import { groupRequest } from '../../support/sim-broker.ts'
 import { LiteWorld } from '../support/lite-world.ts'
 
 const MANY = Array.from({ length: 2_400 }, (_, n) => `s${n}`)
-const GROUP = groupWish('g', '', 0, 0)
+const GROUP = groupRequest('g', '', 0, 0)
 const OVER = { code: 'LITE_SUBSCRIPTION_QUOTA' }
 
 test('a set beyond the quota makes neither lite topics nor a group', async () => {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { LITE_EMPTY_MS, LITE_IDLE_MS, LITE_LEASE_MS } from '../../../src/base/limits.ts'
 import { Prng } from '../../../src/base/prng.ts'
-import { bodyText, groupWish, requestKey, typed } from '../../support/sim-broker.ts'
+import { bodyText, groupRequest, requestKey, typed } from '../../support/sim-broker.ts'
 import { LiteWorld } from '../support/lite-world.ts'
 
 const STEP_MS = 1_000
@@ -86,7 +86,7 @@ test('a lite topic with a long backlog keeps no other waiting', async () => {
 test('what is not acknowledged comes again in its place, and after the last attempt it is a dead letter', async () => {
   const world = await LiteWorld.start()
   const { sim } = world
-  await sim.finish(sim.admin.createGroup(groupWish('g', 'default', 0, 2)))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'default', 0, 2)))
   await world.sync('one', ['a'])
   await world.send('a', ['a1', 'a2'])
   expect((await world.receive('one')).map(bodyText)).toEqual(['a1', 'a2'])
@@ -109,7 +109,7 @@ test('dead letters that are redriven come only to the clients that subscribe to 
   await world.sync('one', ['a', 'b'])
   await world.send('a', ['a1', 'a2'])
   await world.send('b', ['b1'])
-  await world.bury(await world.receive('one'))
+  await world.moveToDeadLetters(await world.receive('one'))
   await world.sync('one', [], { action: 'leave' })
   await world.sync('two', ['b'])
   await world.sync('three', ['c'])
@@ -133,7 +133,7 @@ test('a redrive wakes the client that waits for the lite topic of a dead letter,
   await world.sync('two', ['b'])
   await world.send('a', ['a1'])
   await world.send('b', ['b1'])
-  await world.bury([...(await world.receive('one')), ...(await world.receive('two'))])
+  await world.moveToDeadLetters([...(await world.receive('one')), ...(await world.receive('two'))])
   const pollUntilMono = sim.clock.mono() + 20_000
   const waiting = [world.receiving('two', { pollUntilMono }), world.receiving('one', { pollUntilMono })]
   await sim.run(100)
@@ -154,7 +154,7 @@ test('dead letters of lite topics that nobody reads keep nobody from what is his
   await world.sync('one', ['a', 'b'])
   await world.send('a', ['a1'])
   await world.send('b', ['b1'])
-  await world.bury(await world.receive('one'))
+  await world.moveToDeadLetters(await world.receive('one'))
   await world.sync('one', [], { action: 'leave' })
   await world.redrive()
   await world.sync('two', ['c'])
@@ -205,7 +205,7 @@ test('dead letters of lite topics that nobody subscribes to again go with the re
   const { machine } = world.sim.broker
   await world.sync('one', ['a'])
   await world.send('a', ['a1'])
-  await world.bury(await world.receive('one'))
+  await world.moveToDeadLetters(await world.receive('one'))
   await world.sync('one', [], { action: 'leave' })
   await world.redrive()
   expect(await world.take('another')).toEqual([])
@@ -224,7 +224,7 @@ test('dead letters of lite topics that nobody subscribes to again go with the re
 test('a message that its client puts off for a while comes again then, and that is no attempt', async () => {
   const world = await LiteWorld.start()
   const { sim } = world
-  await sim.finish(sim.admin.createGroup(groupWish('g', 'default', 0, 2)))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'default', 0, 2)))
   await world.sync('one', ['a'])
   await world.send('a', ['a1'])
   for (let turn = 0; turn < 4; turn++) {
@@ -314,9 +314,9 @@ test('a group is set back in all lite topics of the parent, or in one', async ()
   await world.sync('one', ['a', 'b'])
   await world.send('a', ['a1'])
   const [sent] = await world.send('b', ['b1'])
-  const wish = { group: 'g', topic: 'parent', to: 'earliest', value: 0 }
+  const request = { group: 'g', topic: 'parent', to: 'earliest', value: 0 }
   const reset = (queueId: number | undefined) =>
-    sim.finish(sim.broker.offsetReset.reset({ ...wish, queueId, requestKey: requestKey() }))
+    sim.finish(sim.broker.offsetReset.reset({ ...request, queueId, requestKey: requestKey() }))
   expect((await world.take('one')).sort()).toEqual(['a1', 'b1'])
   await reset(undefined)
   expect((await world.take('one')).sort()).toEqual(['a1', 'b1'])
@@ -369,7 +369,7 @@ test('clients that ask in turns each get both new messages and those that came b
   for (const name of Object.keys(taken)) {
     await world.sync(name, [name])
     await world.send(name, ['old1', 'old2', 'old3', 'old4'])
-    await world.bury(await world.receive(name))
+    await world.moveToDeadLetters(await world.receive(name))
     await world.send(name, ['new1', 'new2', 'new3', 'new4'])
   }
   await world.redrive()

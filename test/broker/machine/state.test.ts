@@ -4,7 +4,7 @@ import { keyText, MachineState, refused } from '../../../src/broker/machine/stat
 test('effects are handed out once', () => {
   const state = new MachineState()
   state.arrived.add(4)
-  state.catalogMoved()
+  state.markCatalogChanged()
   expect(state.takeEffects()).toEqual({
     arrived: new Set([4]),
     catalogChanged: true,

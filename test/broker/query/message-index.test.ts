@@ -37,8 +37,8 @@ afterEach(async () => {
 })
 
 async function open(runWords?: number): Promise<MessageIndex> {
-  const { machine, ledger } = sim.broker
-  const reader = new MessageReader(machine, ledger)
+  const { machine, log } = sim.broker
+  const reader = new MessageReader(machine, log)
   const applied = (): typeof machine.appliedIndex => machine.appliedIndex
   return MessageIndex.open({
     kv,
@@ -187,7 +187,7 @@ describe('the message index', () => {
     const [queue] = queuesOf('other')
     if (queue === undefined) throw new Error('the topic has a queue')
     const queues = [{ queue, minOffset: 280 as QueueOffset }]
-    await sim.finish(sim.broker.ledger.propose(encodeCommand({ type: 'trim', queues })))
+    await sim.finish(sim.broker.log.propose(encodeCommand({ type: 'trim', queues })))
     const left = await index.find(idOf('other'), wordHash('all'))
     expect(left.map(({ offset }) => Number(offset)).sort((a, b) => a - b)).toEqual(
       Array.from({ length: 20 }, (_, i) => 280 + i),

@@ -4,7 +4,7 @@ import { MessageReader } from '../../../src/broker/queue/message-reader.ts'
 import { MessageIndex } from '../../../src/broker/query/message-index.ts'
 import type { Sighting } from '../../../src/broker/query/message-place.ts'
 import { type BrowseQuery, type KeyQuery, Queries } from '../../../src/broker/query/queries.ts'
-import { standsOf, traceLog } from '../../../src/broker/query/trace.ts'
+import { deliveryStatesOf, traceLog } from '../../../src/broker/query/trace.ts'
 import { sqlFilterOf } from '../../../src/broker/filter/sql/sql-filter.ts'
 import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
 import { durationOf } from '../../../src/rpc/durations.ts'
@@ -24,8 +24,8 @@ let running: Promise<void>
 beforeEach(async () => {
   sim = await SimBroker.start()
   await sim.finish(sim.admin.createTopic('orders', 0, 2))
-  const { machine: view, ledger } = sim.broker
-  const reader = new MessageReader(view, ledger)
+  const { machine: view, log } = sim.broker
+  const reader = new MessageReader(view, log)
   const applied = (): typeof view.appliedIndex => view.appliedIndex
   const shared = { view, reader, applied, clock: sim.clock, logger: new QuietLogger() }
   const index = await MessageIndex.open({
@@ -206,7 +206,7 @@ test('messages that came late to several queues stand in the order in which they
 
 describe('a trace', () => {
   const bodies = (position: LogPosition): AsyncIterable<Uint8Array> =>
-    sim.broker.ledger.kept.bodiesFrom(position)
+    sim.broker.log.kept.bodiesFrom(position)
 
   async function traced(queueId: number, offset: number): Promise<readonly string[]> {
     const queue = sim.broker.machine.topic('orders')?.queues[queueId] ?? -1
@@ -217,7 +217,7 @@ describe('a trace', () => {
 
   function stands(queueId: number, offset: number): readonly string[] {
     const queue = sim.broker.machine.topic('orders')?.queues[queueId] ?? -1
-    return standsOf(sim.broker.machine, queue, offset as never).map(
+    return deliveryStatesOf(sim.broker.machine, queue, offset as never).map(
       ({ group, state, attempt }) => `${group} ${state} ${attempt}`,
     )
   }

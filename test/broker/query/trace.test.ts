@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest'
 import type { QueueOffset } from '../../../src/base/brand.ts'
-import { standsNow, standsOf } from '../../../src/broker/query/trace.ts'
+import { currentDeliveryStatesOf, deliveryStatesOf } from '../../../src/broker/query/trace.ts'
 import { INVISIBLE_MS, OrderScene } from '../support/order-scene.ts'
 
 const offset = (n: number): QueueOffset => n as QueueOffset
 
 function states({ machine }: OrderScene, count: number): string[] {
-  return Array.from({ length: count }, (_, at) => standsOf(machine, 1, offset(at))[0]?.state ?? '')
+  return Array.from({ length: count }, (_, at) => deliveryStatesOf(machine, 1, offset(at))[0]?.state ?? '')
 }
 
 describe('a group that reads in order', () => {
@@ -33,7 +33,7 @@ test('a dead letter that was given back to its group waits there', async () => {
   scene.send('a1')
   scene.receive()
   scene.later(INVISIBLE_MS)
-  scene.bury()
+  scene.moveToDeadLetters()
   const [dead = 0] = machine.topic('%DLQ%shop')?.queues ?? []
   const items = [{ ...scene.pointer(dead, offset(0)), topicId: 1 }]
   scene.one({ type: 'redrive', groupId: 1, queue: dead, start: offset(0), items })
@@ -43,8 +43,12 @@ test('a dead letter that was given back to its group waits there', async () => {
   }
   const place = { queue: 1, offset: offset(0) }
   expect(states(scene, 1)).toEqual(['done'])
-  expect(await standsNow(machine, place, find)).toMatchObject([{ group: 'shop', state: 'waiting' }])
+  expect(await currentDeliveryStatesOf(machine, place, find)).toMatchObject([
+    { group: 'shop', state: 'waiting' },
+  ])
   const retryId = machine.retryTopic(1, 1)?.id ?? 0
   scene.ack(scene.receive({ topicId: retryId }))
-  expect(await standsNow(machine, place, find)).toMatchObject([{ group: 'shop', state: 'done' }])
+  expect(await currentDeliveryStatesOf(machine, place, find)).toMatchObject([
+    { group: 'shop', state: 'done' },
+  ])
 })

@@ -14,7 +14,7 @@ beforeEach(async () => {
   sim = await SimBroker.start()
   await sim.finish(sim.admin.createTopic('later', DELAY, 1))
   await sim.finish(sim.admin.createTopic('paid', TRANSACTION, 1))
-  const { machine: view, ledger: log, reader } = sim.broker
+  const { machine: view, log, reader } = sim.broker
   waiting = new WaitingMessages({ view, log, reader, clock: sim.clock })
 })
 
@@ -57,7 +57,7 @@ test('a half message is found by its id until its transaction ends, with the id 
 })
 
 test('a count and a list of delayed messages end at the scan limit and say so', async () => {
-  const { machine: view, ledger: log, reader } = sim.broker
+  const { machine: view, log, reader } = sim.broker
   const limited = new WaitingMessages({ view, log, reader, clock: sim.clock, timersScannedMax: 2 })
   const { signal } = new AbortController()
   const dueMs = sim.broker.now() + 60_000

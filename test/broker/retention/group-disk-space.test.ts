@@ -137,11 +137,11 @@ describe('with less than an eighth of the reserve on the disks of two of three',
 
   test('a member that does not answer counts as one of them, but none alone', async () => {
     await become(12, null)
-    expect(space.isAtEnd).toBe(true)
+    expect(space.isReserveExhausted).toBe(true)
     await become(99, null)
-    expect(space.isAtEnd).toBe(false)
+    expect(space.isReserveExhausted).toBe(false)
     await become(null, null)
-    expect(space.isAtEnd).toBe(false)
+    expect(space.isReserveExhausted).toBe(false)
   })
 
   test('who leads no more refuses nothing', async () => {

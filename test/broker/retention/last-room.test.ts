@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { CONFIG_DEFAULTS } from '../../../src/config/config.ts'
 import { MESSAGE_TYPE_DELAY, MESSAGE_TYPE_TRANSACTION } from '../../../src/broker/machine/index.ts'
-import { delayed, groupWish, half, requestKey, SimBroker } from '../../support/sim-broker.ts'
+import { delayed, groupRequest, half, requestKey, SimBroker } from '../../support/sim-broker.ts'
 
 const SEGMENT_BYTES = 1 << 17
 const RESERVE_BYTES = 1 << 23
@@ -28,7 +28,7 @@ test('a disk with an eighth of its reserve takes what retention needs and nothin
   ] as const) {
     await sim.finish(admin.createTopic(name, type, 1))
   }
-  await sim.finish(admin.createGroup(groupWish('g', 'earliest', 0, 2)))
+  await sim.finish(admin.createGroup(groupRequest('g', 'earliest', 0, 2)))
   // All that retention has to care for before the floor may rise: a transaction that nobody ended and one that is still
   // asked for, delayed messages with and without a topic, a message in flight.
   const start = broker.now()
@@ -65,7 +65,7 @@ test('a disk with an eighth of its reserve takes what retention needs and nothin
   await sim.run(HOUR_MS / 2, 1_000)
   expect(facts()).toEqual(before)
 
-  for (let passed = 0; passed < HOUR_MS && broker.groupSpace.isAtEnd; passed += 10_000) {
+  for (let passed = 0; passed < HOUR_MS && broker.groupSpace.isReserveExhausted; passed += 10_000) {
     await sim.run(10_000, 1_000)
   }
   expect(machine.floor).toBeGreaterThanOrEqual(SEGMENT_BYTES)

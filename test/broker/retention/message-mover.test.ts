@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { millis, queueOffset } from '../../../src/base/brand.ts'
 import { MessageMover } from '../../../src/broker/retention/message-mover.ts'
 import { QueueTrimmer } from '../../../src/broker/retention/queue-trimmer.ts'
-import { groupWish, message, SimBroker } from '../../support/sim-broker.ts'
+import { groupRequest, message, SimBroker } from '../../support/sim-broker.ts'
 
 const MESSAGE_BYTES = message('t', 'a').bytes
 const BODIES = ['a', 'b', 'c', 'd', 'e', 'f']
@@ -14,7 +14,7 @@ async function start(): Promise<SimBroker> {
     ['g', 't'],
     ['h', 'u'],
   ] as const) {
-    await sim.finish(sim.admin.createGroup(groupWish(group, 'earliest', 0, 2)))
+    await sim.finish(sim.admin.createGroup(groupRequest(group, 'earliest', 0, 2)))
     await sim.finish(sim.admin.createTopic(topic, 0, 1))
     await sim.send(topic, BODIES)
     await sim.finish(sim.receive({ group, topic }))
@@ -24,13 +24,13 @@ async function start(): Promise<SimBroker> {
 
 /** Trims queue 1 and 2 to the given minimums and moves with bytes for `room` messages. Returns how many of each moved. */
 async function move(sim: SimBroker, minimums: number[], room: number, count = 100): Promise<number[]> {
-  const { machine, ledger, reader } = sim.broker
-  const trimmer = new QueueTrimmer(machine, ledger, reader, sim.logger)
+  const { machine, log, reader } = sim.broker
+  const trimmer = new QueueTrimmer(machine, log, reader, sim.logger)
   await sim.finish(
     trimmer.trimTo(minimums.map((min, at) => ({ queue: at + 1, minOffset: queueOffset(min) }))),
   )
-  const floor = ledger.kept.span.end
-  const mover = new MessageMover(machine, ledger, reader, floor, [])
+  const floor = log.kept.span.end
+  const mover = new MessageMover(machine, log, reader, floor, [])
   await sim.finish(mover.moveNeeded(millis(0), { bytes: room * MESSAGE_BYTES, count }, trimmer))
   return [1, 2].map((queue) => {
     const positions = BODIES.map(

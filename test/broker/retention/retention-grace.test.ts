@@ -7,7 +7,7 @@ import {
   encodeLedgerCommand,
 } from '../../../src/ledger-service/machine/index.ts'
 import { Sweeper } from '../../../src/ledger-service/sweeper.ts'
-import { groupWish, message, SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
+import { groupRequest, message, SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
 import { LiteWorld } from '../support/lite-world.ts'
 
 const MINUTE_MS = 60_000
@@ -33,7 +33,7 @@ async function send(sim: SimBroker, topic: string, count: number): Promise<void>
 async function start(options = OPTIONS): Promise<SimBroker> {
   const sim = await SimBroker.start(options)
   await sim.finish(sim.admin.createTopic('t', 0, 1))
-  await sim.finish(sim.admin.createGroup(groupWish('g', 'earliest', 0, 2)))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 2)))
   await send(sim, 't', 2.5 * SEGMENT_MESSAGES)
   return sim
 }
@@ -128,18 +128,18 @@ describe('after an outage longer than the retention time', () => {
   test('a ledger keeps its old entries, also when the first entry of the new leader appends to it', async () => {
     const append = (sim: SimBroker) => {
       const body = encodeAppendBody({ expectedLast: null, key: null }, [0, 1], [Buffer.from('x')], 1)
-      return sim.finish(sim.broker.ledger.propose(encodeAppend(1, body)))
+      return sim.finish(sim.broker.log.propose(encodeAppend(1, body)))
     }
     const first = await start()
     const retention = { entriesMax: 10, bytesMax: 1_000, ageMsMax: MINUTE_MS, dropOldest: false }
     const create = encodeLedgerCommand({ type: 'createLedger', name: 'l', retention })
-    await first.finish(first.broker.ledger.propose(create))
+    await first.finish(first.broker.log.propose(create))
     await append(first)
     const sim = await outage(first, 100 * HOUR_MS)
     await append(sim)
     const { ledgers: view, broker, clock, logger } = sim
     const now = () => broker.grace.expiryTime()
-    await new Sweeper({ view, log: broker.ledger, clock, logger, now }).start()
+    await new Sweeper({ view, log: broker.log, clock, logger, now }).start()
     await sim.run(GRACE_MS - 15_000, 5_000)
     expect(view.ledger('l')?.firstIndex).toBe(1)
     await sim.run(30_000, 1_000)

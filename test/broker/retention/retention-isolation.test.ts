@@ -12,7 +12,15 @@ import {
   MESSAGE_TYPE_TRANSACTION,
 } from '../../../src/broker/machine/catalog/topics.ts'
 import { ForwardAdmin } from '../../../src/broker/forward/forward-admin.ts'
-import { bodyText, delayed, groupWish, half, requestKey, SimBroker, typed } from '../../support/sim-broker.ts'
+import {
+  bodyText,
+  delayed,
+  groupRequest,
+  half,
+  requestKey,
+  SimBroker,
+  typed,
+} from '../../support/sim-broker.ts'
 import { LiteWorld } from '../support/lite-world.ts'
 
 const SEGMENT_BYTES = 1 << 17
@@ -48,16 +56,16 @@ async function startWithHog(): Promise<LiteWorld> {
   const world = await LiteWorld.start(OPTIONS)
   const { sim } = world
   for (const topic of ['hogged', 'bulk']) await sim.finish(sim.admin.createTopic(topic, 0, 1))
-  await sim.finish(sim.admin.createGroup(groupWish('hog', 'earliest', 0, 9)))
+  await sim.finish(sim.admin.createGroup(groupRequest('hog', 'earliest', 0, 9)))
   await fill(sim, 'hogged', 3)
-  const wish = { group: 'hog', topic: 'hogged', messagesMax: 1_000, invisibleMs: 12 * HOUR_MS }
-  while ((await sim.finish(sim.receive(wish))).length > 0);
+  const request = { group: 'hog', topic: 'hogged', messagesMax: 1_000, invisibleMs: 12 * HOUR_MS }
+  while ((await sim.finish(sim.receive(request))).length > 0);
   return world
 }
 
 async function create(sim: SimBroker, messageType: number, fifo = false): Promise<void> {
   await sim.finish(sim.admin.createTopic('t', messageType, 1))
-  await sim.finish(sim.admin.createGroup({ ...groupWish('g', 'earliest', 0, 9), fifo }))
+  await sim.finish(sim.admin.createGroup({ ...groupRequest('g', 'earliest', 0, 9), fifo }))
 }
 
 async function ack(sim: SimBroker, messages: readonly ReceivedMessage[]): Promise<void> {
@@ -105,7 +113,7 @@ const NEEDED: Record<string, (sim: SimBroker) => Promise<string | void>> = {
   'forwarded and in flight': async (sim) => {
     await create(sim, MESSAGE_TYPE_NORMAL)
     await sim.finish(sim.admin.createTopic('source', MESSAGE_TYPE_NORMAL, 1))
-    const forwards = new ForwardAdmin(sim.broker.machine, sim.broker.ledger)
+    const forwards = new ForwardAdmin(sim.broker.machine, sim.broker.log)
     await sim.finish(forwards.start({ from: 'source', to: 't', start: 'earliest' }))
     await sim.send('source', BODIES)
     await sim.run(2_000, 100)
@@ -139,7 +147,7 @@ async function restart(sim: SimBroker): Promise<SimBroker> {
 
 /** The start of the segment after the one that is written now. */
 function nextSegment(sim: SimBroker): number {
-  return Math.ceil(sim.broker.ledger.kept.span.end / SEGMENT_BYTES) * SEGMENT_BYTES
+  return Math.ceil(sim.broker.log.kept.span.end / SEGMENT_BYTES) * SEGMENT_BYTES
 }
 
 /** Stops retention and writes a whole retention size. Returns a floor above everything written before. */
@@ -239,7 +247,7 @@ test('without a retention size no dead letter within its retention time is given
   const retention = { ...OPTIONS.retention, hours: 1, bytes: undefined }
   const sim = await SimBroker.start({ ...OPTIONS, retention })
   await sim.finish(sim.admin.createTopic('t', 0, 1))
-  await sim.finish(sim.admin.createGroup(groupWish('g', 'earliest', 0, 1)))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 1)))
   await fill(sim, 't', 3)
   while ((await sim.finish(sim.receive({ messagesMax: 1_000, invisibleMs: HOUR_MS / 2 }))).length > 0);
   await sim.run(1.2 * HOUR_MS, 10_000)

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { nodeId, queueOffset } from '../../../src/base/brand.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { encodeCommand } from '../../../src/broker/machine/index.ts'
-import { groupWish, requestKey, SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
+import { groupRequest, requestKey, SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
 import { retentionStatus } from '../../../src/admin/status/describe-member.ts'
 
 const SEGMENT_BYTES = 1 << 17
@@ -14,7 +14,7 @@ const OPTIONS = { segmentBytes: SEGMENT_BYTES, retention: { hours: 0.1, bytes: u
 async function start(attempts: number, fifo = false, more: SimBrokerOptions = {}): Promise<SimBroker> {
   const sim = await SimBroker.start({ ...OPTIONS, ...more })
   for (const topic of ['t', 'bulk']) await sim.finish(sim.admin.createTopic(topic, 0, 1))
-  await sim.finish(sim.admin.createGroup({ ...groupWish('g', 'earliest', 0, attempts), fifo }))
+  await sim.finish(sim.admin.createGroup({ ...groupRequest('g', 'earliest', 0, attempts), fifo }))
   await sim.send(
     't',
     Array.from({ length: 10 }, (_, i) => String(i)),
@@ -59,7 +59,7 @@ test('parked messages count as undelivered', async () => {
 test('dead letters count for their group unless another group has read them', async () => {
   const sim = await start(1)
   await sim.run(2_000, 100)
-  await sim.finish(sim.admin.createGroup(groupWish('audit', 'earliest', 0, 9)))
+  await sim.finish(sim.admin.createGroup(groupRequest('audit', 'earliest', 0, 9)))
   const read = await sim.finish(sim.receive({ group: 'audit', topic: '%DLQ%g', messagesMax: 1 }))
   const receipts = read.map(({ receipt }) => receipt)
   await sim.finish(sim.broker.operations.ack({ requestKey: requestKey(), clientId: 'client', receipts }))
@@ -70,13 +70,13 @@ test('dead letters count for their group unless another group has read them', as
 
 test('a group that pulls loses what lies after its stored offset, once', async () => {
   const sim = await start(9)
-  await sim.finish(sim.admin.createGroup(groupWish('puller', 'earliest', 0, 9)))
-  const { ledger } = sim.broker
+  await sim.finish(sim.admin.createGroup(groupRequest('puller', 'earliest', 0, 9)))
+  const { log } = sim.broker
   const stored = { request: requestKey(), groupId: 2, queue: 1, offset: queueOffset(4) }
-  await sim.finish(ledger.propose(encodeCommand({ type: 'updateOffset', ...stored })))
+  await sim.finish(log.propose(encodeCommand({ type: 'updateOffset', ...stored })))
   for (const min of [6, 9]) {
     const queues = [{ queue: 1, minOffset: queueOffset(min) }]
-    await sim.finish(ledger.propose(encodeCommand({ type: 'trim', queues })))
+    await sim.finish(log.propose(encodeCommand({ type: 'trim', queues })))
   }
   expect(sim.admin.describeGroup('puller').losses.undelivered).toBe(5)
 })
@@ -85,7 +85,7 @@ test('the total outlives a deleted group, whose own counters are removed', async
   const sim = await start(9)
   await expire(sim)
   await sim.finish(sim.admin.deleteGroup('g'))
-  await sim.finish(sim.broker.ledger.propose(encodeCommand({ type: 'trim', queues: [] })))
+  await sim.finish(sim.broker.log.propose(encodeCommand({ type: 'trim', queues: [] })))
   expect(retentionStatus(sim.broker)).toMatchObject({ losses: { undelivered: 7 }, groups: [] })
   expect(sim.broker.machine.losses().size).toBe(1)
 })

@@ -8,7 +8,7 @@ import {
   encodeAppendBody,
   encodeLedgerCommand,
 } from '../../../src/ledger-service/machine/index.ts'
-import { bodyText, groupWish, half, message, requestKey, SimBroker } from '../../support/sim-broker.ts'
+import { bodyText, groupRequest, half, message, requestKey, SimBroker } from '../../support/sim-broker.ts'
 
 const SEGMENT_BYTES = 1 << 17
 const HOUR_MS = 3_600_000
@@ -20,7 +20,7 @@ const BY_SIZE = { hours: 1_000, bytes: 2 * SEGMENT_BYTES, awayBytes: 0 }
 async function start(retention: typeof BY_TIME | typeof BY_SIZE): Promise<SimBroker> {
   const sim = await SimBroker.start({ segmentBytes: SEGMENT_BYTES, retention })
   await sim.finish(sim.admin.createTopic('t', 0, 1))
-  await sim.finish(sim.admin.createGroup(groupWish('g', 'earliest', 0, 2)))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 2)))
   return sim
 }
 
@@ -61,10 +61,10 @@ test('an old entry of a ledger keeps the log, which the broker tells, while a me
   const sim = await SimBroker.start({ segmentBytes: SEGMENT_BYTES, retention: BY_SIZE, peerLevels })
   await sim.finish(sim.admin.createTopic('t', 0, 1))
   const retention = { entriesMax: 10, bytesMax: 1_000, ageMsMax: 0, dropOldest: false }
-  const { ledger, machine } = sim.broker
+  const { log, machine } = sim.broker
   const entry = encodeAppendBody({ expectedLast: null, key: null }, [0, 3], [Buffer.from('old')], 3)
-  await sim.finish(ledger.propose(encodeLedgerCommand({ type: 'createLedger', name: 'l', retention })))
-  await sim.finish(ledger.propose(encodeAppend(1, entry)))
+  await sim.finish(log.propose(encodeLedgerCommand({ type: 'createLedger', name: 'l', retention })))
+  await sim.finish(log.propose(encodeAppend(1, entry)))
   await send(sim, 5 * SEGMENT_MESSAGES)
   await sim.run(20_000, 1_000)
   expect([machine.floor, sim.broker.retention.isHeldByLedgers]).toEqual([0, true])
@@ -159,7 +159,7 @@ describe('messages in a segment that is older than the retention time', () => {
 
   /** Old messages, of which a group that reads in order holds the first, so that the others wait behind it. */
   async function waiting(sim: SimBroker, count: number) {
-    await sim.finish(sim.admin.createGroup({ ...groupWish('line', 'earliest', 0, 9), fifo: true }))
+    await sim.finish(sim.admin.createGroup({ ...groupRequest('line', 'earliest', 0, 9), fifo: true }))
     const old = await send(sim, count)
     const held = await sim.finish(sim.receive({ ...ordered, messagesMax: 1 }))
     expect(await sim.finish(sim.receive(ordered))).toEqual([])
@@ -250,9 +250,7 @@ test('a floor that rose under a leader that is gone is passed by the next one', 
   const bodies = await send(sim, 2 * SEGMENT_MESSAGES)
   await sim.finish(sim.receive({ messagesMax: 1, invisibleMs: HOUR_MS }))
   const rising = logPosition(SEGMENT_BYTES)
-  await sim.finish(
-    sim.broker.ledger.propose(encodeCommand({ type: 'floor', rising, position: logPosition(0) })),
-  )
+  await sim.finish(sim.broker.log.propose(encodeCommand({ type: 'floor', rising, position: logPosition(0) })))
   await sim.run(20_000, 500)
   const { machine } = sim.broker
   expect(machine.floors).toEqual({ position: rising, rising })
@@ -265,7 +263,7 @@ describe('a log that is larger than the retention size', () => {
     const sim = await start(BY_SIZE)
     await send(sim, 5 * SEGMENT_MESSAGES)
     await sim.run(20_000, 1_000)
-    const { start: _, end } = sim.broker.ledger.kept.span
+    const { start: _, end } = sim.broker.log.kept.span
     expect(end - sim.broker.machine.floor).toBeLessThanOrEqual(BY_SIZE.bytes)
     expect(sim.broker.machine.floor % SEGMENT_BYTES).toBe(0)
     expect(queue(sim).minOffset).toBeGreaterThan(2 * SEGMENT_MESSAGES)
@@ -313,12 +311,12 @@ describe('a log that is larger than the retention size', () => {
       await sim.finish(Promise.all(some.map((one) => sim.broker.operations.send(one))))
     }
     const retention = { entriesMax: 1_000, bytesMax: BY_SIZE.bytes, ageMsMax: 0, dropOldest: false }
-    const { ledger, machine } = sim.broker
-    await sim.finish(ledger.propose(encodeLedgerCommand({ type: 'createLedger', name: 'l', retention })))
+    const { log, machine } = sim.broker
+    await sim.finish(log.propose(encodeLedgerCommand({ type: 'createLedger', name: 'l', retention })))
     const size = BY_SIZE.bytes / 32
     for (let i = 0; i < 16; i++) {
       const body = encodeAppendBody({ expectedLast: null, key: null }, [0, size], [Buffer.alloc(size)], size)
-      await sim.finish(ledger.propose(encodeAppend(1, body)))
+      await sim.finish(log.propose(encodeAppend(1, body)))
     }
     await send(sim, 5 * SEGMENT_MESSAGES)
     await sim.run(20_000, 1_000)
@@ -344,11 +342,11 @@ test('after power cuts while segments go every message that is kept is there, an
     await sim.run(30_000, 500)
     const { machine } = sim.broker
     expect(machine.faults()).toEqual([])
-    expect(sim.broker.ledger.kept.span.start).toBe(machine.floor)
+    expect(sim.broker.log.kept.span.start).toBe(machine.floor)
     expect(machine.floor).toBeGreaterThan(SEGMENT_BYTES)
     const held = [...machine.stranded()]
     expect(held.length).toBeGreaterThan(0)
-    const reader = new MessageReader(machine, sim.broker.ledger)
+    const reader = new MessageReader(machine, sim.broker.log)
     for (const { queue: number, offset } of held) {
       const stored = await sim.finish(reader.read(number, offset))
       expect(Buffer.from(stored ?? []).toString()).toContain(bodies[offset])

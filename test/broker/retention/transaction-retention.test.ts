@@ -14,7 +14,7 @@ import type { Resolution } from '../../../src/broker/machine/transaction/transac
 import { LatePointers } from '../../../src/broker/retention/late-pointers.ts'
 import { MessageMover } from '../../../src/broker/retention/message-mover.ts'
 import { MessageReader } from '../../../src/broker/queue/message-reader.ts'
-import { bodyText, groupWish, half, message, SimBroker } from '../../support/sim-broker.ts'
+import { bodyText, groupRequest, half, message, SimBroker } from '../../support/sim-broker.ts'
 
 const SEGMENT_BYTES = 1 << 17
 const HOUR_MS = 3_600_000
@@ -38,7 +38,7 @@ async function start(checked = false, segmentBytes = SEGMENT_BYTES): Promise<Sim
   const sim = await SimBroker.start({ segmentBytes, retention: RETENTION, ...options })
   await sim.finish(sim.admin.createTopic('t', TRANSACTION, 1))
   await sim.finish(sim.admin.createTopic('fill', 0, 1))
-  await sim.finish(sim.admin.createGroup(groupWish('g', 'earliest', 0, 20)))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 20)))
   return sim
 }
 
@@ -63,8 +63,8 @@ async function end(sim: SimBroker, text: string, resolution: Resolution): Promis
 }
 
 async function received(sim: SimBroker): Promise<string[]> {
-  const wish = { topic: 't', pollUntilMono: sim.clock.mono() + 20, invisibleMs: 12 * HOUR_MS }
-  return (await sim.finish(sim.receive(wish))).map(bodyText)
+  const request = { topic: 't', pollUntilMono: sim.clock.mono() + 20, invisibleMs: 12 * HOUR_MS }
+  return (await sim.finish(sim.receive(request))).map(bodyText)
 }
 
 /** A send of one message that takes much of the log. */
@@ -96,16 +96,16 @@ class CountingReader extends MessageReader {
 test('of a topic of transactions only the beginning is looked at when the floor rises', async () => {
   const sim = await start(false, 1 << 26)
   await end(sim, await open(sim, 'first'), 'commit')
-  const { machine, ledger } = sim.broker
-  const target = logPosition(ledger.kept.span.end)
+  const { machine, log } = sim.broker
+  const target = logPosition(log.kept.span.end)
   for (let bytes = 0; bytes <= TRANSACTION_REACH_BYTES; bytes += LARGE_BYTES) {
     await sim.finish(sim.broker.operations.send(large(String(++sent))))
   }
   for (let i = 0; i < 20; i++) await end(sim, await open(sim, `later ${i}`), 'commit')
   expect(machine.queue(machine.topic('t')?.queues[0] ?? 0)?.nextOffset).toBe(21)
-  const reader = new CountingReader(machine, ledger)
+  const reader = new CountingReader(machine, log)
   await sim.finish(
-    new MessageMover(machine, ledger, reader, target, []).moveUnexpired(new LatePointers(machine, reader)),
+    new MessageMover(machine, log, reader, target, []).moveUnexpired(new LatePointers(machine, reader)),
   )
   expect(reader.looks).toBeLessThan(5)
 })

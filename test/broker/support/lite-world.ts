@@ -86,7 +86,7 @@ export class LiteWorld {
   }
 
   /** Has the group give these messages up. */
-  async bury(messages: readonly ReceivedMessage[]): Promise<void> {
+  async moveToDeadLetters(messages: readonly ReceivedMessage[]): Promise<void> {
     for (const { receipt } of messages) {
       const request = { requestKey: requestKey(), clientId: 'any', group: 'g', topic: 'parent', receipt }
       await this.sim.finish(this.sim.broker.deadLetters.forward({ ...request, messageId: '' }))

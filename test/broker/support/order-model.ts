@@ -49,7 +49,7 @@ export class OrderModel {
         if (entry.client === text(command.client) && entry.visibleAt > this.now) this.#free(entry)
       }
     } else if (command.type === 'deadLetter') {
-      for (const { offset } of command.items) this.#bury(command.queue, offset)
+      for (const { offset } of command.items) this.#moveToDeadLetters(command.queue, offset)
     }
     return { type: 'done' }
   }
@@ -181,7 +181,7 @@ export class OrderModel {
     Object.assign(entry, { visibleAt: this.now, request: '', client: '' })
   }
 
-  #bury(queue: number, offset: number): void {
+  #moveToDeadLetters(queue: number, offset: number): void {
     const found = this.#find(queue, offset)
     if (found === undefined) return
     const [entry, lane] = found

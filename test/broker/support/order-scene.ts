@@ -12,7 +12,7 @@ import { clientHash, requestKey, sendOf, storedMessage } from '../machine/suppor
 export const INVISIBLE_MS = 30_000
 
 /** What a test says of a receive: 32 messages for client 1 unless it says otherwise. */
-export interface ReceiveWish {
+export interface ReceiveParameters {
   readonly max?: number
   readonly client?: number
   readonly rotation?: number
@@ -125,8 +125,8 @@ export class OrderScene extends Harness {
   }
 
   /** The command that a leader would propose for a receiver. */
-  claimFor(planner: OrderPlanner, wish: ReceiveWish = {}): ClaimInOrder {
-    const { max = 32, client = 1, rotation = 0, groupId = 1, topicId = 1 } = wish
+  claimFor(planner: OrderPlanner, request: ReceiveParameters = {}): ClaimInOrder {
+    const { max = 32, client = 1, rotation = 0, groupId = 1, topicId = 1 } = request
     const filter = { mayMatch: () => true, readsMessage: false, matches: () => true }
     const { lanes, cursors, messages } = planner.plan({ filter, messagesMax: max }, rotation)
     return {
@@ -144,8 +144,8 @@ export class OrderScene extends Harness {
   }
 
   /** What one receiver gets now. */
-  receive(wish: ReceiveWish = {}): Got[] {
-    return this.claim(this.claimFor(this.planner(wish.groupId, wish.topicId), wish))
+  receive(request: ReceiveParameters = {}): Got[] {
+    return this.claim(this.claimFor(this.planner(request.groupId, request.topicId), request))
   }
 
   claim(command: ClaimInOrder): Got[] {
@@ -174,7 +174,7 @@ export class OrderScene extends Harness {
   }
 
   /** Buries what has no attempts left, as the leader does. */
-  bury(): void {
+  moveToDeadLetters(): void {
     for (const { groupId, queue, offset } of this.machine.exhausted(this.machine.now, 100)) {
       const items = [{ ...this.pointer(queue, offset), offset }]
       this.one({ type: 'deadLetter', groupId, queue, items })

@@ -8,7 +8,7 @@ import { encodeCommand, parseTransactionId } from '../../../src/broker/machine/i
 import {
   bodyText,
   delayed,
-  groupWish,
+  groupRequest,
   half,
   requestKey,
   SimBroker,
@@ -44,7 +44,7 @@ export class RetentionWorld {
     await world.propose({ type: 'createTopic', name: 't', messageType: topicType, queueCount: 1 })
     await world.propose({ type: 'createTopic', name: 'fill', messageType: 1, queueCount: 1 })
     await world.sim.finish(
-      world.sim.admin.createGroup({ ...groupWish('g', 'earliest', 0, attemptsMax), fifo }),
+      world.sim.admin.createGroup({ ...groupRequest('g', 'earliest', 0, attemptsMax), fifo }),
     )
     return world
   }
@@ -63,8 +63,8 @@ export class RetentionWorld {
   }
 
   async propose(...commands: Command[]): Promise<void> {
-    const { ledger } = this.sim.broker
-    await this.sim.finish(Promise.all(commands.map((command) => ledger.propose(encodeCommand(command)))))
+    const { log } = this.sim.broker
+    await this.sim.finish(Promise.all(commands.map((command) => log.propose(encodeCommand(command)))))
   }
 
   /** Sends as a classic producer, to which a topic's type means nothing. Returns the ids of transactions. */
@@ -94,7 +94,7 @@ export class RetentionWorld {
 
   /** Writes to another topic until the log ends in its segment of this number. */
   async fillTo(segment: number): Promise<void> {
-    while (this.sim.broker.ledger.kept.span.end < segment * SEGMENT_BYTES + 5_000) {
+    while (this.sim.broker.log.kept.span.end < segment * SEGMENT_BYTES + 5_000) {
       await this.sim.send(
         'fill',
         Array.from({ length: 50 }, () => String(++this.#filled).padEnd(100, '.')),

@@ -34,7 +34,7 @@ function now(): Millis {
 
 function lead(): void {
   driver?.stop()
-  const space = { isAtEnd: false }
+  const space = { isReserveExhausted: false }
   const time = { dueTime: now, verify: () => null }
   driver = new TimerDriver({ view: machine, log, space, clock, logger: new QuietLogger(), metrics, time })
   log.onEffects = ({ timersMade }) => driver.made(timersMade)

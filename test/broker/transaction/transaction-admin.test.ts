@@ -13,8 +13,8 @@ beforeEach(async () => {
   sim = await SimBroker.start({ relay, transactions })
   await sim.finish(sim.admin.createTopic('t', 4, 1))
   await sim.finish(sim.admin.createTopic('decided', 4, 1))
-  const { machine, ledger, reader, operations } = sim.broker
-  admin = new TransactionAdmin(machine, ledger, reader, operations)
+  const { machine, log, reader, operations } = sim.broker
+  admin = new TransactionAdmin(machine, log, reader, operations)
 })
 
 async function open(topic: string, body: string): Promise<string> {

@@ -48,8 +48,8 @@ class Case {
 
   async received(topic = 't'): Promise<string[]> {
     const { sim } = this
-    const wish = { topic, pollUntilMono: sim.clock.mono() + 20 }
-    return (await sim.finish(sim.receive(wish))).map(bodyText)
+    const request = { topic, pollUntilMono: sim.clock.mono() + 20 }
+    return (await sim.finish(sim.receive(request))).map(bodyText)
   }
 
   open(id: string) {

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
-import { attributeText, attributeWish } from '../../../src/cli/commands/group-attributes.ts'
+import { attributeText, attributeUpdate } from '../../../src/cli/commands/group-attributes.ts'
 
 const SET = { priorityFactor: 80, liteSubscriptionQuota: 50 }
 
 test('an update keeps the attribute that it does not name', () => {
-  expect(attributeWish({ priorityFactor: 0 }, SET)).toEqual({ ...SET, priorityFactor: 0 })
-  expect(attributeWish({ liteQuota: 7 }, SET)).toEqual({ ...SET, liteSubscriptionQuota: 7 })
+  expect(attributeUpdate({ priorityFactor: 0 }, SET)).toEqual({ ...SET, priorityFactor: 0 })
+  expect(attributeUpdate({ liteQuota: 7 }, SET)).toEqual({ ...SET, liteSubscriptionQuota: 7 })
 })
 
 test('a group is described with the attributes that were set, and with none by an older member', () => {

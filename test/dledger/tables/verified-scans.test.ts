@@ -64,7 +64,7 @@ async function sendTimers(): Promise<void> {
 }
 
 function timerScan(dueMs: Millis = millis(0), id = 0): AsyncGenerator<readonly Row[]> {
-  return sim.broker.ledger.scanRows(timerRowKey({ dueMs, id }), TIMER_ROWS_END)
+  return sim.broker.log.scanRows(timerRowKey({ dueMs, id }), TIMER_ROWS_END)
 }
 
 async function collect(chunks: AsyncIterable<readonly Row[]>, into: Row[] = []): Promise<Row[]> {
@@ -77,7 +77,7 @@ async function expectStopped(read: Promise<unknown>): Promise<void> {
     code: expect.stringMatching(/^(CLOSED|NOT_LEADER)$/),
   })
   expect(failures).toEqual([expect.any(TablesDamaged)])
-  expect(sim.broker.ledger.leading).toBe(false)
+  expect(sim.broker.log.leading).toBe(false)
 }
 
 describe.each(FAULTS)('%s', (_, fault) => {
@@ -95,13 +95,13 @@ describe.each(FAULTS)('%s', (_, fault) => {
 
   test('in a ledger page gives no entry', async () => {
     const retention = { entriesMax: 10_000, bytesMax: 1 << 24, ageMsMax: 0, dropOldest: false }
-    const { ledger } = sim.broker
-    await sim.finish(ledger.propose(encodeLedgerCommand({ type: 'createLedger', name: 'l', retention })))
+    const { log } = sim.broker
+    await sim.finish(log.propose(encodeLedgerCommand({ type: 'createLedger', name: 'l', retention })))
     const places = Array.from({ length: 300 }, (_, n) => [n, 1]).flat()
     const body = encodeAppendBody({ expectedLast: null, key: null }, places, [Buffer.alloc(300)], 300)
-    await sim.finish(ledger.propose(encodeAppend(1, body)))
+    await sim.finish(log.propose(encodeAppend(1, body)))
     await sim.kv.batch(fault(await rowOf(TABLE_LEDGER_PAGE)))
-    await expectStopped(new EntryReader(sim.ledgers, ledger).entries(1, 1, 300, 1 << 20))
+    await expectStopped(new EntryReader(sim.ledgers, log).entries(1, 1, 300, 1 << 20))
   })
 
   test.each([0, 7, -1])('in timer row %i ends a scan before it passes that due time', async (at) => {
@@ -119,7 +119,7 @@ describe.each(FAULTS)('%s', (_, fault) => {
 
   test('in any table fails a backup or a checkpoint, which scan a frozen state', async () => {
     await sim.kv.batch(fault(await rowOf(TABLE_TOPIC)))
-    const state = await sim.finish(sim.broker.ledger.states.freeze())
+    const state = await sim.finish(sim.broker.log.states.freeze())
     await expectStopped(collect(state.rows.scan(ALL_ROWS_START, ALL_ROWS_END)))
   })
 
@@ -164,7 +164,7 @@ test('a timer that ends during a scan is left out and is no damage', async () =>
   const scan = timerScan()
   const first = await scan.next()
   const request = new Uint8Array(16).fill(1)
-  await sim.finish(sim.broker.ledger.propose(encodeCommand({ type: 'recall', request, timer })))
+  await sim.finish(sim.broker.log.propose(encodeCommand({ type: 'recall', request, timer })))
   expect(await collect(scan, first.done === true ? [] : [...first.value])).toHaveLength(14)
   expect(failures).toEqual([])
 })
@@ -175,7 +175,7 @@ test('a row that changes while it is read is read again and is no damage', async
   await sendNumbered(10, 10)
   // The digest settles the page, so its checksum in memory is ahead of the store.
   sim.broker.machine.digests()
-  const row = await sim.finish(sim.broker.ledger.readRow(key))
+  const row = await sim.finish(sim.broker.log.readRow(key))
   expect(row?.byteLength).toBeGreaterThan(before.byteLength)
   expect(failures).toEqual([])
 })

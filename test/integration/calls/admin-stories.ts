@@ -138,8 +138,8 @@ const messages: Story = {
         ])
         expect(bodies(answer.messages)).toEqual(['operator'])
       }
-      const wish = { topic, messageKey: 'by-hand', maxMessageNums: 10 }
-      const queried = await after.ask(`${APACHE_ADMIN}/QueryMessage`, wish)
+      const request = { topic, messageKey: 'by-hand', maxMessageNums: 10 }
+      const queried = await after.ask(`${APACHE_ADMIN}/QueryMessage`, request)
       expect(bodies(queried.messages)).toEqual(['operator'])
       expect(bodies(await pulled(after, topic.name))).toEqual(['before', 'operator'])
       const spans = await after.ask(`${APACHE_ADMIN}/QueryTimeSpan`, {

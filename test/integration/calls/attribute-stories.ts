@@ -41,8 +41,9 @@ const quota: Story = {
     await newGroup(calls, group, { liteSubscriptionQuota: 5 })
     return async (after) => {
       const liteTopicSet = Array.from({ length: 400 }, (_, n) => `d${n}`)
-      const wish = { topic: { name: topic }, group: { name: group }, liteTopicSet }
-      const sync = async () => (await after.askAnyway(`${MESSAGING}/SyncLiteSubscription`, wish)).status.code
+      const request = { topic: { name: topic }, group: { name: group }, liteTopicSet }
+      const sync = async () =>
+        (await after.askAnyway(`${MESSAGING}/SyncLiteSubscription`, request)).status.code
       expect(await sync()).toBe(Code.LITE_SUBSCRIPTION_QUOTA_EXCEEDED)
       const stream = new Stream(after, topic, group, ClientType.LITE_PUSH_CONSUMER)
       const told = async () => (await stream.next('settings')).subscription.liteSubscriptionQuota

@@ -21,8 +21,8 @@ async function sync(
   names: readonly string[],
   more: object = {},
 ): Promise<void> {
-  const wish = { action, topic: { name: TOPIC }, group: { name: GROUP }, liteTopicSet: names, ...more }
-  await calls.ask(`${MESSAGING}/SyncLiteSubscription`, wish)
+  const request = { action, topic: { name: TOPIC }, group: { name: GROUP }, liteTopicSet: names, ...more }
+  await calls.ask(`${MESSAGING}/SyncLiteSubscription`, request)
 }
 
 async function sendTo(calls: Caller, liteTopic: string, body: string): Promise<void> {
@@ -67,14 +67,19 @@ const takingOver: Story = {
   covers: [],
   act: async (calls) => {
     const [topic, group] = ['seats', 'seat-holders']
-    const wish = { action: ADD, topic: { name: topic }, group: { name: group }, liteTopicSet: ['a1', 'a2'] }
+    const request = {
+      action: ADD,
+      topic: { name: topic },
+      group: { name: group },
+      liteTopicSet: ['a1', 'a2'],
+    }
     await newTopic(calls, topic, { messageType: LITE })
     await newGroup(calls, group, { liteExclusive: true })
-    await calls.ask(`${MESSAGING}/SyncLiteSubscription`, wish)
+    await calls.ask(`${MESSAGING}/SyncLiteSubscription`, request)
     const stream = new Stream(calls, topic, group, LITE_PUSH_CONSUMER)
     await stream.next('settings')
     return async (after) => {
-      await after.ask(`${MESSAGING}/SyncLiteSubscription`, { ...wish, liteTopicSet: ['a2'] })
+      await after.ask(`${MESSAGING}/SyncLiteSubscription`, { ...request, liteTopicSet: ['a2'] })
       expect(await stream.next('notifyUnsubscribeLiteCommand')).toMatchObject({ liteTopic: 'a2' })
       const { clients } = await after.ask('dledger.v1.Clients/List', { group })
       expect(clients).toMatchObject([{ clientId: calls.clientId, kind: 'lite push', liteTopics: ['a1'] }])

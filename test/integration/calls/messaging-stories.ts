@@ -66,15 +66,15 @@ const routes: Story = {
     return async (after, { second }) => {
       const [host, port] = second.endpoint.split(':')
       const endpoints = { scheme: 1, addresses: [{ host, port: Number(port) }] }
-      const wish = { topic: { name: 'routed' }, group: { name: 'in-order' }, endpoints }
-      const { messageQueues } = await after.ask(`${MESSAGING}/QueryRoute`, wish)
+      const request = { topic: { name: 'routed' }, group: { name: 'in-order' }, endpoints }
+      const { messageQueues } = await after.ask(`${MESSAGING}/QueryRoute`, request)
       expect(messageQueues.map(({ id }: { id: number }) => id)).toEqual([0, 1, 2, 3, 4])
       expect(messageQueues[0]).toMatchObject({ permission: 2, broker: { endpoints } })
-      const { assignments } = await after.ask(`${MESSAGING}/QueryAssignment`, wish)
+      const { assignments } = await after.ask(`${MESSAGING}/QueryAssignment`, request)
       expect(assignments).toHaveLength(5)
-      const described = await after.ask(`${APACHE_ADMIN}/DescribeTopicStatus`, wish)
+      const described = await after.ask(`${APACHE_ADMIN}/DescribeTopicStatus`, request)
       expect(described.tags).toMatchObject({ 'queue.count': '5', 'reserve.time': '3600000' })
-      const { topicRouteData } = await after.ask(`${APACHE_ADMIN}/GetTopicRoute`, wish)
+      const { topicRouteData } = await after.ask(`${APACHE_ADMIN}/GetTopicRoute`, request)
       expect(JSON.parse(topicRouteData).queueDatas).toMatchObject([{ readQueueNums: 5, perm: 4 }])
     }
   },
@@ -159,10 +159,10 @@ const offsets: Story = {
     await newTopic(calls, topic)
     await newGroup(calls, group)
     for (const body of ['a', 'b', 'c']) await send(calls, topic, { body })
-    const wish = { group: { name: group }, messageQueue: queueOf(topic) }
-    await calls.ask(`${MESSAGING}/UpdateOffset`, { ...wish, offset: 2 })
+    const request = { group: { name: group }, messageQueue: queueOf(topic) }
+    await calls.ask(`${MESSAGING}/UpdateOffset`, { ...request, offset: 2 })
     return async (after) => {
-      const { offset } = await after.ask(`${MESSAGING}/GetOffset`, wish)
+      const { offset } = await after.ask(`${MESSAGING}/GetOffset`, request)
       expect(offset).toBe(2)
       expect(bodies(await pulled(after, topic, offset))).toEqual(['c'])
       const { queues } = await after.ask(`${ADMIN}/DescribeGroup`, { name: group })

@@ -3,7 +3,7 @@ import { ledgerIndex, millis } from '../../../src/base/brand.ts'
 import { BULK_STEP_COST_MAX } from '../../../src/base/limits.ts'
 import { encodeCommand } from '../../../src/broker/machine/codec/command-encode.ts'
 import { BULK_LEVEL, COUNTER_LIMITS_LEVEL } from '../../../src/broker/machine/levels.ts'
-import { RowLedger } from '../../../src/broker/machine/rows/rows.ts'
+import { RowTracker } from '../../../src/broker/machine/rows/rows.ts'
 import { applyLedgerCommand } from '../../../src/ledger-service/machine/catalog.ts'
 import type { Ledger } from '../../../src/ledger-service/machine/ledger.ts'
 import { LedgerState } from '../../../src/ledger-service/machine/state.ts'
@@ -49,7 +49,7 @@ test.each([2 ** 31, 2 ** 32])('indexes and byte counts of a ledger cross %d', (b
 })
 
 test('ledger ids are refused before they wrap', () => {
-  const state = new LedgerState(new RowLedger(), 256)
+  const state = new LedgerState(new RowTracker(), 256)
   state.level = COUNTER_LIMITS_LEVEL
   state.meta.nextId = 2 ** 32 - 2
   const create = (name: string) =>

@@ -1,7 +1,7 @@
 /** Two users that present the same client id are two clients, and a revoked producer sees no transaction. */
 import { expect, test } from 'vitest'
 import { Code, LiteSubscriptionAction } from '../../../src/rpc/generated/apache-enums.ts'
-import { groupWish, half } from '../../support/sim-broker.ts'
+import { groupRequest, half } from '../../support/sim-broker.ts'
 import { AccessWorld, sendRequest } from '../support/access-world.ts'
 
 const group = { name: 'g' }
@@ -104,7 +104,7 @@ test('settings that changed while the member was catching up are pushed once it 
   const client = await at.telemetry('alice', { subscription: { group } })
   const attempts = (): number[] => client.received().map(({ settings }) => settings.backoffPolicy.maxAttempts)
   at.isCurrent = false
-  await at.sim.finish(at.sim.admin.updateGroup(groupWish('g', 'earliest', 0, 5)))
+  await at.sim.finish(at.sim.admin.updateGroup(groupRequest('g', 'earliest', 0, 5)))
   at.proxy.catalogChanged()
   await at.sim.run(3_000, 100)
   expect(attempts()).toEqual([3])

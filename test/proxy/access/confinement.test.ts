@@ -26,7 +26,7 @@ describe.each([
     const [held] = await at.sim.finish(at.sim.receive({ topic: heldTopic, group: heldGroup }))
     const { receipt } = held ?? expect.unreachable()
     const code = await at.code('u', name, { topic, group, ...withHandle(encodeReceiptHandle(receipt)) })
-    return { code, stand: at.sim.broker.machine.standOf(receipt.groupId, receipt.queue, receipt.offset) }
+    return { code, stand: at.sim.broker.machine.stateOf(receipt.groupId, receipt.queue, receipt.offset) }
   }
 
   test('takes a handle of the named topic and group', async () => {

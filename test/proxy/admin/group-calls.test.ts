@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
 import { describeAccumulation } from '../../../src/proxy/admin/group-calls.ts'
-import { groupWish, SimBroker } from '../../support/sim-broker.ts'
+import { groupRequest, SimBroker } from '../../support/sim-broker.ts'
 
 test('what waits behind a message that is not acked belongs to the backlog of its group', async () => {
   const sim = await SimBroker.start()
   await sim.finish(sim.admin.createTopic('t', 0, 1))
-  await sim.finish(sim.admin.createGroup({ ...groupWish('g', 'earliest', 0, 9), fifo: true }))
+  await sim.finish(sim.admin.createGroup({ ...groupRequest('g', 'earliest', 0, 9), fifo: true }))
   await sim.send('t', ['a', 'b', 'c', 'd'])
   expect(await sim.finish(sim.receive({ messagesMax: 1 }))).toHaveLength(1)
   expect(await sim.finish(sim.receive())).toEqual([])

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { describeSubscription, listSubscription } from '../../../src/proxy/admin/subscription-calls.ts'
 import { MESSAGE_TYPE_LITE } from '../../../src/broker/machine/index.ts'
 import type { ConnectedClient } from '../../../src/rpc/generated/clients-types.ts'
-import { groupWish, SimBroker } from '../../support/sim-broker.ts'
+import { groupRequest, SimBroker } from '../../support/sim-broker.ts'
 
 const CLUSTERING = 1
 const LITE_SELECTIVE = 3
@@ -34,7 +34,7 @@ test('a group of lite topics lets its members choose, every other shares its mes
     ['billing', 'orders'],
     ['chat', 'sessions'],
   ] as const) {
-    await sim.finish(sim.admin.createGroup(groupWish(group, 'default', 0, 2)))
+    await sim.finish(sim.admin.createGroup(groupRequest(group, 'default', 0, 2)))
     await sim.finish(sim.broker.operations.contact(group, [topic], 'one'))
   }
   const view = sim.broker.machine

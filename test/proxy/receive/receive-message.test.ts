@@ -1,6 +1,10 @@
 import { describe, expect, test } from 'vitest'
 import { encodeReceiptHandle } from '../../../src/broker/machine/consume/receipt-handle.ts'
-import { receiveMessage, statusItems, wishOf } from '../../../src/proxy/receive/receive-message.ts'
+import {
+  receiveMessage,
+  statusItems,
+  receiveParametersOf,
+} from '../../../src/proxy/receive/receive-message.ts'
 import type { ReceiveMessageRequest } from '../../../src/rpc/generated/apache-service.ts'
 import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import type { Draft } from '../../../src/rpc/draft.ts'
@@ -11,14 +15,14 @@ import { outline, readItems, receiptAt, receiveBytes, receivedAt } from '../supp
 const requests = v2<ReceiveMessageRequest>('ReceiveMessageRequest')
 const HEAD = headFor('receiveMessage', { remainingMs: 10_000 })
 
-function wish(changes: Draft<ReceiveMessageRequest> = {}): ReturnType<typeof wishOf> {
-  return wishOf(requests.decode(receiveBytes(changes)))
+function parameters(changes: Draft<ReceiveMessageRequest> = {}): ReturnType<typeof receiveParametersOf> {
+  return receiveParametersOf(requests.decode(receiveBytes(changes)))
 }
 
 describe('a receive asks', () => {
   test('for its group, topic, filter, number and invisible time', () => {
     const filterExpression = { type: 1, expression: ' a || b ' }
-    expect(wish({ filterExpression })).toMatchObject({
+    expect(parameters({ filterExpression })).toMatchObject({
       group: 'billing',
       topic: 'orders',
       filter: { tags: new Set(['a', 'b']) },
@@ -34,19 +38,19 @@ describe('a receive asks', () => {
     [32, 32],
     [33, 32],
   ])('for %i messages and gets at most %i', (batchSize, messagesMax) => {
-    expect(wish({ batchSize }).messagesMax).toBe(messagesMax)
+    expect(parameters({ batchSize }).messagesMax).toBe(messagesMax)
   })
 
   test('for an invisible time from 10 s to 12 h', () => {
     for (const seconds of [10, 43_200]) {
-      expect(wish({ invisibleDuration: { seconds } }).invisibleMs).toBe(seconds * 1_000)
+      expect(parameters({ invisibleDuration: { seconds } }).invisibleMs).toBe(seconds * 1_000)
     }
   })
 
   test('for 60 s when the leader renews, whatever else it says', () => {
     const asked = { autoRenew: true, invisibleDuration: { seconds: 1, nanos: 0 } }
-    expect(wish(asked)).toMatchObject({ invisibleMs: 60_000, autoRenew: true })
-    expect(wish({ autoRenew: true, invisibleDuration: null }).invisibleMs).toBe(60_000)
+    expect(parameters(asked)).toMatchObject({ invisibleMs: 60_000, autoRenew: true })
+    expect(parameters({ autoRenew: true, invisibleDuration: null }).invisibleMs).toBe(60_000)
   })
 
   test.each<readonly [what: string, code: number, changes: Draft<ReceiveMessageRequest>]>([
@@ -67,12 +71,14 @@ describe('a receive asks', () => {
       { filterExpression: { type: 2, expression: 'a >' } },
     ],
   ])('for nothing with %s', (_, code, changes) => {
-    expect(codeOf(() => wish(changes))).toBe(code)
+    expect(codeOf(() => parameters(changes))).toBe(code)
   })
 
   test('and is told in the words that clients look for when the invisible time cannot be', () => {
-    expect(() => wish({ invisibleDuration: { seconds: 9 } })).toThrow('the invisibleTime is too small')
-    expect(() => wish({ invisibleDuration: { seconds: 43_201 } })).toThrow('the invisibleTime is too large')
+    expect(() => parameters({ invisibleDuration: { seconds: 9 } })).toThrow('the invisibleTime is too small')
+    expect(() => parameters({ invisibleDuration: { seconds: 43_201 } })).toThrow(
+      'the invisibleTime is too large',
+    )
   })
 })
 

@@ -16,7 +16,7 @@ const SIGNAL = new AbortController().signal
 const timer = { id: 9, dueMs: millis(1_900_000_000_000) }
 const HANDLE = encodeRecallHandle('broker-0', { topicId: 3, timer, messageId: Buffer.from('id') })
 
-function wish(recallHandle = HANDLE, name = 'orders'): Buffer {
+function request(recallHandle = HANDLE, name = 'orders'): Buffer {
   return requests.encode({ topic: { name }, recallHandle })
 }
 
@@ -24,7 +24,7 @@ describe('a recall', () => {
   test('asks for the message that the handle names and is answered with its id', async () => {
     const { context, operations } = world()
     const head = headFor('recallMessage')
-    const [reply] = await recallMessage(context, head, wish(), SIGNAL)
+    const [reply] = await recallMessage(context, head, request(), SIGNAL)
     const ok = { code: Code.OK, message: 'OK' }
     expect(responses.decode(reply ?? Buffer.alloc(0))).toEqual({ status: ok, messageId: 'id' })
     expect(operations.recalls).toEqual([{ requestKey: head.requestKey, topic: 'orders', topicId: 3, timer }])
@@ -32,17 +32,17 @@ describe('a recall', () => {
 
   test('with what is no handle is refused as by RocketMQ', async () => {
     const { context, operations } = world()
-    const asked = recallMessage(context, headFor('recallMessage'), wish('nonsense'), SIGNAL)
+    const asked = recallMessage(context, headFor('recallMessage'), request('nonsense'), SIGNAL)
     await expect(asked).rejects.toMatchObject({ code: Code.INTERNAL_SERVER_ERROR })
     expect(operations.recalls).toEqual([])
   })
 
   test('needs a topic and passes on what the leader throws', async () => {
     const { context, operations } = world()
-    const bad = recallMessage(context, headFor('recallMessage'), wish(HANDLE, ''), SIGNAL)
+    const bad = recallMessage(context, headFor('recallMessage'), request(HANDLE, ''), SIGNAL)
     await expect(bad).rejects.toMatchObject({ code: 'ILLEGAL_TOPIC' })
     operations.onRecall = () => Promise.reject(new BrokerError('ILLEGAL_OPERATION', 'too late'))
-    const late = recallMessage(context, headFor('recallMessage'), wish(), SIGNAL)
+    const late = recallMessage(context, headFor('recallMessage'), request(), SIGNAL)
     await expect(late).rejects.toMatchObject({ code: 'ILLEGAL_OPERATION' })
   })
 })

@@ -29,18 +29,18 @@ const settled = () => new Promise((resolve) => setImmediate(resolve))
 
 function setUp() {
   const clock = new ManualClock()
-  return { clock, order: new SendOrder(), patience: () => new Deadline(clock, 100) }
+  return { clock, order: new SendOrder(), deadline: () => new Deadline(clock, 100) }
 }
 
 describe('a send to a message group', () => {
   test('waits for those before it, whether they go well or not, and others do not', async () => {
-    const { order, patience } = setUp()
+    const { order, deadline } = setUp()
     const [first, second, third, other] = [held(), held(), held(), held()]
-    const one = order.run(['a'], patience(), first.send)
+    const one = order.run(['a'], deadline(), first.send)
     const failed = expect(one).rejects.toThrow('fails')
-    const two = order.run(['a'], patience(), second.send)
-    const three = order.run(['a', 'b'], patience(), third.send)
-    const apart = order.run(['b2'], patience(), other.send)
+    const two = order.run(['a'], deadline(), second.send)
+    const three = order.run(['a', 'b'], deadline(), third.send)
+    const apart = order.run(['b2'], deadline(), other.send)
     await settled()
     expect([first, second, third, other].map(({ started }) => started)).toEqual([true, false, false, true])
     first.end('fails')
@@ -56,10 +56,10 @@ describe('a send to a message group', () => {
   })
 
   test('whose time is over before its turn did nothing, and the next still waits for the first', async () => {
-    const { clock, order, patience } = setUp()
+    const { clock, order, deadline } = setUp()
     const [first, second, third] = [held(), held(), held()]
     const one = order.run(['a'], new Deadline(clock, 1000), first.send)
-    const two = order.run(['a'], patience(), second.send)
+    const two = order.run(['a'], deadline(), second.send)
     const late = expect(two).rejects.toMatchObject({ code: 'TIMEOUT', outcome: 'none' })
     const three = order.run(['a'], new Deadline(clock, 1000), third.send)
     clock.advance(100)

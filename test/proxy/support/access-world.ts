@@ -11,7 +11,7 @@ import { signatureHeaders } from '../../../src/rpc/client-security.ts'
 import type { CallContext, Method } from '../../../src/rpc/service.ts'
 import type { Answer } from '../../integration/calls/caller.ts'
 import { QuietLogger } from '../../support/manual-clock.ts'
-import { groupWish, SimBroker } from '../../support/sim-broker.ts'
+import { groupRequest, SimBroker } from '../../support/sim-broker.ts'
 import { callContext, FakeCluster, v2, world } from './facade-world.ts'
 import { FakeStream } from './fake-stream.ts'
 
@@ -62,7 +62,7 @@ export class AccessWorld {
     const self = new AccessWorld(await SimBroker.start())
     for (const topic of ['a', 'b']) await self.topic(topic, 1)
     for (const group of ['g', 'h']) {
-      await self.sim.finish(self.sim.admin.createGroup(groupWish(group, 'earliest', 0, 3)))
+      await self.sim.finish(self.sim.admin.createGroup(groupRequest(group, 'earliest', 0, 3)))
     }
     return self
   }

@@ -31,7 +31,7 @@ beforeEach(async () => {
   } as unknown as BrokerAdminOptions)
   const access: AccessAdmin = new AccessAdmin({
     view: broker.machine,
-    log: broker.ledger,
+    log: broker.log,
     atLeader,
     caughtUp: async () => undefined,
     serving: (index) => admin.serving(index),

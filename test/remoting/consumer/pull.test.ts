@@ -9,7 +9,7 @@ import { encodeFastjson } from '../../../src/remoting/codec/fastjson.ts'
 import { RequestCode } from '../../../src/remoting/codes.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'
 import { recordDefects } from '../../support/defects.ts'
-import { groupWish, message } from '../../support/sim-broker.ts'
+import { groupRequest, message } from '../../support/sim-broker.ts'
 import { ConsumerHarness, FakeConnection } from './harness.ts'
 
 const QUEUE = { consumerGroup: 'g', topic: 't', queueId: 0 }
@@ -144,7 +144,7 @@ test.each([
 test('a group that was created to start at the latest message gets what was stored after that', async () => {
   const group = await withMessages()
   const { sim } = group
-  await sim.finish(sim.admin.createGroup(groupWish('late', 'latest', 0, 3)))
+  await sim.finish(sim.admin.createGroup(groupRequest('late', 'latest', 0, 3)))
   await sim.finish(sim.broker.operations.send(message('t', 'new', '', sim.broker.now() + 1)))
   const reply = await group.ask({ ...GET_OFFSET, fields: { ...QUEUE, consumerGroup: 'late' } })
   expect(reply.fields['offset']).toBe('3')
@@ -160,7 +160,7 @@ test('a broker group that is added later starts a group at the time of its start
   const { sim } = added
   await sim.finish(sim.broker.operations.send(message('t', 'early', '', sim.broker.now())))
   await sim.run(1_000, 100)
-  await sim.finish(sim.admin.createGroup(groupWish('late', 'latest', 0, 3)))
+  await sim.finish(sim.admin.createGroup(groupRequest('late', 'latest', 0, 3)))
   const copies = [copy()].filter((one) => one !== undefined)
   sim.broker.names.peers = { isJoined: true, copiesOf: () => Promise.resolve({ copies, isComplete: true }) }
   const reply = await added.ask({ ...GET_OFFSET, fields: { ...QUEUE, consumerGroup: 'late' } })

@@ -22,11 +22,11 @@ function setUp(holders: readonly string[], answer = async (name: string) => [Buf
   const groups = new GroupRouters(world.group('a'), own, clock)
   const admission = new Admission(2, 1_000)
   const send = async (spread: number): Promise<string> => {
-    const patience = new Deadline(clock, clock.mono() + 2_500)
+    const deadline = new Deadline(clock, clock.mono() + 2_500)
     const how = { admission, reserveMs: 0, repeatable: true, abortable: false }
-    const call = { head: headFor('sendMessage'), request: new Uint8Array(10), patience, ...how }
+    const call = { head: headFor('sendMessage'), request: new Uint8Array(10), deadline, ...how }
     const reply = await routeSend(groups, { topic: 't', orderedKeys: [], spread }, call).finally(() =>
-      patience.close(),
+      deadline.close(),
     )
     return Buffer.concat(reply).toString()
   }

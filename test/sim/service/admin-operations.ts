@@ -102,7 +102,7 @@ export const ADMIN_OPERATIONS: Readonly<Record<string, readonly [weight: number,
   startForward: [
     2,
     ({ broker }, scratch) =>
-      new ForwardAdmin(broker.machine, broker.ledger).start({
+      new ForwardAdmin(broker.machine, broker.log).start({
         from: scratch.anyTopic(),
         to: scratch.anyTopic(),
         start: scratch.prng.pick(['earliest', 'latest']),
@@ -111,7 +111,7 @@ export const ADMIN_OPERATIONS: Readonly<Record<string, readonly [weight: number,
   stopForward: [
     1,
     ({ broker }, scratch) =>
-      new ForwardAdmin(broker.machine, broker.ledger).stop({
+      new ForwardAdmin(broker.machine, broker.log).stop({
         from: scratch.anyTopic(),
         to: scratch.anyTopic(),
       }),
@@ -119,7 +119,7 @@ export const ADMIN_OPERATIONS: Readonly<Record<string, readonly [weight: number,
 
   changeUser: [
     3,
-    async ({ broker }, scratch) => broker.ledger.propose(encodeCommand(commandOf(userChange(scratch)))),
+    async ({ broker }, scratch) => broker.log.propose(encodeCommand(commandOf(userChange(scratch)))),
   ],
   changeBrokerGroup: [1, changeBrokerGroup],
   setPlacement: [

@@ -49,8 +49,7 @@ export class Cluster implements Surroundings {
     this.#prng = new Prng(settings.seed)
     this.members = this.ids.map((id) => new ServiceMember(id, this, this.#prng.split()))
     const members = new Map(this.members.map((member) => [member.id, member]))
-    const serverOf = (id: NodeId): ServiceMember['server'] | undefined =>
-      members.get(id)?.service?.broker.ledger
+    const serverOf = (id: NodeId): ServiceMember['server'] | undefined => members.get(id)?.service?.broker.log
     const users = {
       isUp: (id: NodeId) => serverOf(id) !== undefined,
       deliver: (from: NodeId, to: NodeId, body: Uint8Array) => {
@@ -187,7 +186,7 @@ export class Cluster implements Surroundings {
   #describe(): string {
     const states = this.members.map(({ id, service }) => {
       if (service === null) return `${id} not up`
-      const { role, term, lastIndex, commitIndex } = service.broker.ledger.status
+      const { role, term, lastIndex, commitIndex } = service.broker.log.status
       return `${id} ${role} t${term} ${lastIndex}/${commitIndex}/${service.broker.machine.appliedIndex}`
     })
     return states.join(', ')

@@ -71,7 +71,7 @@ export class LedgerClient {
   async #read({ ledgers, broker }: Service, index: number): Promise<boolean> {
     const ledger = ledgers.ledger(LEDGER)
     if (ledger === undefined) return false
-    const [entry] = await new EntryReader(ledgers, broker.ledger).entries(ledger.id, index, index, 1)
+    const [entry] = await new EntryReader(ledgers, broker.log).entries(ledger.id, index, index, 1)
     const expected = this.#entries.get(index)
     if (entry === undefined || expected === undefined) return false
     assert(utf8Text(entry.body) === expected, 'a ledger entry reads back as it was appended', { index })

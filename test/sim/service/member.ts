@@ -108,9 +108,9 @@ export class ServiceMember {
     return this.service !== null
   }
 
-  get server(): Broker['ledger'] {
+  get server(): Broker['log'] {
     assert(this.service !== null, 'the member runs', { id: this.id })
-    return this.service.broker.ledger
+    return this.service.broker.log
   }
 
   get serve(): Serve | null {
@@ -228,10 +228,10 @@ export class ServiceMember {
       Object.assign(Reflect.get(opened.machine, 'state'), { bulkStepCostMax: SMALL_STEP_COST })
     if (settings.faults.has('lostBytes')) this.#overlookLatePages(opened.machine)
     const broker = this.#openBroker(process, opened, states)
-    const shared = { view: opened.ledgers, log: broker.ledger, clock: process.clock }
+    const shared = { view: opened.ledgers, log: broker.log, clock: process.clock }
     broker.retention.moveLedgersBy(new EntryMover(shared))
     const sweeper = new Sweeper({ ...shared, logger: this.#logger, now: () => broker.grace.expiryTime() })
-    const { checkpoint } = broker.ledger.kept
+    const { checkpoint } = broker.log.kept
     const jobs = [
       ...broker.jobs,
       checkpoint.writeHealth,
@@ -246,11 +246,11 @@ export class ServiceMember {
     process.serve = (first, bytesMax) => opened.log.care.serve(first, bytesMax)
     process.service = {
       broker,
-      admin: new CatalogAdmin(broker.machine, broker.ledger, settings.retention),
+      admin: new CatalogAdmin(broker.machine, broker.log, settings.retention),
       ledgers: opened.ledgers,
       ledgerLeader: new LedgerLeader({
         ...shared,
-        term: () => broker.ledger.role.term,
+        term: () => broker.log.role.term,
         requireSpace: () => broker.groupSpace.requireSpace(),
         room: broker.room,
       }),
@@ -307,7 +307,7 @@ export class ServiceMember {
         leadingChanged: () => this.#world.disturbed(),
         catalogChanged: nothing,
         applied: () => void opened.ledgers.takeChanged(),
-        stateTaken: () => {
+        stateReceived: () => {
           this.#world.tally.add('reached: state taken')
           this.#soon(process, () => this.#reopen(process))
         },

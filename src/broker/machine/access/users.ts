@@ -7,7 +7,7 @@
 import type { User, UserDirectory } from '../../../base/access.ts'
 import { POLICY_ENTRIES_MAX, USERS_MAX } from '../../../base/access-limits.ts'
 import { Reader, type Writer } from '../../../base/bytes.ts'
-import { Row, type RowLedger } from '../rows/rows.ts'
+import { Row, type RowTracker } from '../rows/rows.ts'
 import { ROW_VERSION, startKey, TABLE_USER } from '../rows/tables.ts'
 import { BOOLEANS, readChoice, readEntries, USER_TYPES, writeEntries } from './access-codec.ts'
 
@@ -51,13 +51,13 @@ export function isAdministrator(user: User): boolean {
 
 /** Rule: if there is a user, there is an enabled super user. So the table never becomes empty again. */
 export class Users implements UserTable {
-  readonly #rows: RowLedger
+  readonly #rows: RowTracker
   readonly #byName = new Map<string, UserRow>()
   #version = 0
   #entryCount = 0
   #administratorCount = 0
 
-  constructor(rows: RowLedger) {
+  constructor(rows: RowTracker) {
     this.#rows = rows
   }
 

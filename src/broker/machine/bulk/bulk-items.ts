@@ -223,7 +223,7 @@ export function removeItem(
       if (group === undefined || topic === undefined) return
       if (command.type === 'deleteTopic') forgetDeletedTopic(state, group, topic)
       else forgetTopic(state, group, topic)
-      return state.catalogMoved()
+      return state.markCatalogChanged()
     }
     case 'pullOffset':
       if (group !== undefined) forgetPullOffset(state, group, id)

@@ -132,7 +132,7 @@ function addGroup(
   const group = new Group(state.nextGroupId++, name, start, policy, state.now)
   state.groups.add(group)
   state.rows.touch(group)
-  state.catalogMoved()
+  state.markCatalogChanged()
   return group
 }
 
@@ -175,7 +175,7 @@ export function deleteGroup(state: MachineState, command: DeleteGroup): Reply {
   state.groups.remove(group)
   state.rows.remove(group)
   state.mayDangle = true
-  state.catalogMoved()
+  state.markCatalogChanged()
   return DONE
 }
 
@@ -262,7 +262,7 @@ function startReading(state: MachineState, group: Group, topic: Topic, command: 
     group.consumers.set(queue.queue, consumer)
     state.rows.touch(consumer)
   }
-  state.catalogMoved()
+  state.markCatalogChanged()
 }
 
 function startOffset(policy: StartPolicy, queue: Queue, atTime: QueueOffset | undefined): QueueOffset {

@@ -37,7 +37,7 @@ export function updateTopic(state: MachineState, command: UpdateTopic): Reply {
   topic.retentionMs = retentionMs ?? topic.retentionMs
   topic.liteExpirationMs = liteExpirationMs ?? topic.liteExpirationMs
   state.rows.touch(topic)
-  state.catalogMoved()
+  state.markCatalogChanged()
   return { type: 'topic', topicId: topic.id }
 }
 
@@ -85,7 +85,7 @@ export function updateGroup(state: MachineState, command: UpdateGroup): Reply {
       state.arrived.add(consumer.queue.topicId)
     }
   }
-  state.catalogMoved()
+  state.markCatalogChanged()
   return { type: 'group', groupId: group.id }
 }
 
@@ -107,6 +107,6 @@ export function leaveTopic(state: MachineState, command: LeaveTopic): Reply {
   forgetTopic(state, group, topic)
   state.deletedTopics.take(group.id, topic.name)
   topicLeft(state, group, topic)
-  state.catalogMoved()
+  state.markCatalogChanged()
   return { type: 'done' }
 }

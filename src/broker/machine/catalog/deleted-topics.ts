@@ -7,7 +7,7 @@
 import { BytesError, Reader, type Writer } from '../../../base/bytes.ts'
 import { DELETED_TOPICS_PER_GROUP_MAX } from '../../../base/limits.ts'
 import type { GroupId } from '../commands.ts'
-import { Row, type RowLedger } from '../rows/rows.ts'
+import { Row, type RowTracker } from '../rows/rows.ts'
 import { ROW_VERSION, startKey, TABLE_DELETED_TOPICS } from '../rows/tables.ts'
 
 class DeletedTopicsRow extends Row {
@@ -38,10 +38,10 @@ class DeletedTopicsRow extends Row {
 
 /** The deleted topics of all groups. */
 export class DeletedTopics {
-  readonly #rows: RowLedger
+  readonly #rows: RowTracker
   readonly #byGroup = new Map<GroupId, DeletedTopicsRow>()
 
-  constructor(rows: RowLedger) {
+  constructor(rows: RowTracker) {
     this.#rows = rows
   }
 

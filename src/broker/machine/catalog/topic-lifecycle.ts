@@ -29,7 +29,7 @@ export function addTopic(state: MachineState, name: string, messageType: number,
   state.rows.touch(topic)
   // Every classic group subscribes to its retry topic before that exists, and retries arrive only after a delay.
   if (!isRetryTopic(name)) topicCreated(state, topic)
-  state.catalogMoved()
+  state.markCatalogChanged()
   return topic
 }
 
@@ -58,7 +58,7 @@ export function removeTopic(state: MachineState, topic: Topic): void {
   state.topics.remove(topic)
   state.rows.remove(topic)
   state.mayDangle = true
-  state.catalogMoved()
+  state.markCatalogChanged()
 }
 
 /** Like `forgetTopic`, for a topic that is being deleted. A group that reads it remembers its name. */

@@ -39,7 +39,7 @@ function setGroup(state: MachineState, { group, isOwn }: SetBrokerGroup): Reply 
     return refused('LIMIT_REACHED', `a cluster has at most ${BROKER_GROUPS_MAX} broker groups`)
   }
   brokerGroups.put(group, isOwn)
-  state.catalogMoved()
+  state.markCatalogChanged()
   return DONE
 }
 
@@ -55,7 +55,7 @@ function updateGroup(state: MachineState, command: UpdateBrokerGroup): Reply {
   }
   const group = { ...known, state: command.state ?? known.state, members: command.members ?? known.members }
   brokerGroups.put(group, known === brokerGroups.own)
-  state.catalogMoved()
+  state.markCatalogChanged()
   return DONE
 }
 
@@ -67,7 +67,7 @@ function forgetGroup(state: MachineState, name: string): Reply {
   } else {
     brokerGroups.delete(name)
   }
-  state.catalogMoved()
+  state.markCatalogChanged()
   return DONE
 }
 
@@ -86,6 +86,6 @@ function setPlacement(state: MachineState, { topic: name, expectedEpoch, placeme
     )
   }
   putPlacement(state.rows, topic, placement)
-  state.catalogMoved()
+  state.markCatalogChanged()
   return DONE
 }

@@ -5,7 +5,7 @@
  */
 import { BROKER_GROUPS_MAX, type GroupDirectory, type KnownGroup } from '../../../base/broker-groups.ts'
 import { Reader, type Writer } from '../../../base/bytes.ts'
-import { Row, type RowLedger } from '../rows/rows.ts'
+import { Row, type RowTracker } from '../rows/rows.ts'
 import { ROW_VERSION, startKey, TABLE_BROKER_GROUP } from '../rows/tables.ts'
 import { readGroupRecord, writeGroupRecord } from './cluster-codec.ts'
 
@@ -39,28 +39,28 @@ class GroupRow extends Row {
 
 /** Rule: at most one row is marked `isOwn`. */
 export class Directory implements DirectoryView {
-  readonly #ledger: RowLedger
+  readonly #tracker: RowTracker
   readonly #rows = new Map<string, GroupRow>()
   /** In name order on every member. A change replaces the map, so a reader can keep it across an `await`. */
   groups: ReadonlyMap<string, KnownGroup> = new Map()
   own: KnownGroup | undefined
   version = 0
 
-  constructor(ledger: RowLedger) {
-    this.#ledger = ledger
+  constructor(tracker: RowTracker) {
+    this.#tracker = tracker
   }
 
   /** Adds a group or replaces the one with its name. */
   put(group: KnownGroup, isOwn: boolean): void {
-    this.#ledger.touch(this.#place(group, isOwn))
+    this.#tracker.touch(this.#place(group, isOwn))
   }
 
   delete(name: string): void {
     const row = this.#rows.get(name)
     if (row === undefined) return
     this.#rows.delete(name)
-    this.#ledger.expectKeysAgain()
-    this.#ledger.remove(row)
+    this.#tracker.expectKeysAgain()
+    this.#tracker.remove(row)
     this.#publish()
   }
 
@@ -70,7 +70,7 @@ export class Directory implements DirectoryView {
     const { group, isOwn } = readGroupRecord(reader, keyReader.text16())
     keyReader.end()
     reader.end()
-    this.#ledger.restore(this.#place(group, isOwn), key, value)
+    this.#tracker.restore(this.#place(group, isOwn), key, value)
   }
 
   /** Violated invariants, as sentences. */

@@ -6,7 +6,7 @@
 import type { Placement } from '../../../base/broker-groups.ts'
 import { BytesError, Reader, type Writer } from '../../../base/bytes.ts'
 import type { TopicId } from '../primitives.ts'
-import { Row, type RowLedger } from '../rows/rows.ts'
+import { Row, type RowTracker } from '../rows/rows.ts'
 import { ROW_VERSION, startKey, TABLE_PLACEMENT } from '../rows/tables.ts'
 import { readPlacement, writePlacement } from './cluster-codec.ts'
 
@@ -39,13 +39,13 @@ interface Placed {
   placementRow: PlacementRow | undefined
 }
 
-export function putPlacement(rows: RowLedger, topic: Placed, placement: Placement): void {
+export function putPlacement(rows: RowTracker, topic: Placed, placement: Placement): void {
   topic.placementRow ??= new PlacementRow(topic.id, placement)
   topic.placementRow.placement = placement
   rows.touch(topic.placementRow)
 }
 
-export function removePlacement(rows: RowLedger, topic: Placed): void {
+export function removePlacement(rows: RowTracker, topic: Placed): void {
   if (topic.placementRow === undefined) return
   rows.expectKeysAgain()
   rows.remove(topic.placementRow)
@@ -54,7 +54,7 @@ export function removePlacement(rows: RowLedger, topic: Placed): void {
 
 /** Loads a row. Throws `BytesError`. */
 export function restorePlacement(
-  rows: RowLedger,
+  rows: RowTracker,
   topics: ReadonlyMap<TopicId, Placed>,
   { key, value }: { readonly key: Uint8Array; readonly value: Uint8Array },
 ): void {

@@ -71,7 +71,7 @@ export function joinBatch(state: MachineState, claim: Claim, batch: ClaimBatch):
 }
 
 /** Releases the claim, which becomes visible immediately. */
-export function giveBack(state: MachineState, claim: Claim): void {
+export function releaseClaim(state: MachineState, claim: Claim): void {
   leaveBatch(state, claim)
   claim.autoRenew = false
   moveTo(state, claim, state.ledNow)

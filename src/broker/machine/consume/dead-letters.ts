@@ -32,7 +32,7 @@ export function deadLetter(state: MachineState, command: DeadLetter): Reply {
     // Within a lane, earlier messages must be consumed first.
     if (held.lane !== undefined && held.lane.open[0] !== held) continue
     if (position < state.rising) continue
-    bury(state, group, held, { position, size, tagHash })
+    moveToDeadLetters(state, group, held, { position, size, tagHash })
   }
   return DONE
 }
@@ -55,7 +55,7 @@ export function forwardDead(state: MachineState, command: ForwardDead): Reply {
     valid = held !== undefined || (isOver && isOfNow(consumer, receipt))
     if (held !== undefined) {
       const pointer = consumer.queue.moved.get(receipt.offset)?.pointer() ?? command.pointer
-      if (pointer.position >= state.rising) bury(state, group, held, pointer)
+      if (pointer.position >= state.rising) moveToDeadLetters(state, group, held, pointer)
       else if (!endIfUnreadable(state, held, pointer.position)) {
         return refused('BUSY', 'the message is being moved; try again')
       }
@@ -73,7 +73,12 @@ function endIfUnreadable(state: MachineState, held: Claim, position: number): bo
   return true
 }
 
-function bury(state: MachineState, group: Group, held: Claim, { position, size, tagHash }: Pointer): void {
+function moveToDeadLetters(
+  state: MachineState,
+  group: Group,
+  held: Claim,
+  { position, size, tagHash }: Pointer,
+): void {
   endClaim(state, held)
   const topic = deadLetterTopic(state, group)
   topic.takeQueue().append(state.rows, position, size, tagHash, Math.floor(state.now / 1000))

@@ -21,7 +21,15 @@ import type {
 import type { ClaimRepeat, Expire } from './consume-commands.ts'
 import type { Claim, ClaimBatch, Consumer } from './consumer.ts'
 import { deliveryNumber, resetsOf } from './delivery-number.ts'
-import { ackOutOfOrder, addClaim, endClaim, giveBack, hold, moveTo, openBatch } from './claim-ownership.ts'
+import {
+  ackOutOfOrder,
+  addClaim,
+  endClaim,
+  releaseClaim,
+  hold,
+  moveTo,
+  openBatch,
+} from './claim-ownership.ts'
 import { endSubscription } from '../lite/lite-cursors.ts'
 import { keyText, type MachineState, refused } from '../state.ts'
 
@@ -232,7 +240,7 @@ export function release(state: MachineState, command: Release): Reply {
     if (held === undefined || held.batch === undefined || held.delivery !== delivery.attempt) continue
     if (delivery.deadline !== undefined && delivery.deadline !== held.visibleAt) continue
     if (command.counts !== true) uncount(held)
-    giveBack(state, held)
+    releaseClaim(state, held)
   }
   if (command.counts === true) state.rows.requestDrain()
   return DONE
@@ -252,7 +260,7 @@ export function releaseClient(state: MachineState, command: ReleaseClient): Repl
   for (const batch of client.batches) {
     for (const held of batch.claims) {
       const ofGroup = command.groupId === null || held.consumer.groupId === command.groupId
-      if (ofGroup && held.visibleAt > state.ledNow) giveBack(state, held)
+      if (ofGroup && held.visibleAt > state.ledNow) releaseClaim(state, held)
     }
   }
   return DONE

@@ -11,7 +11,7 @@ import { DEDUPE_IDS_FIRST_MAX, DEDUPE_IDS_MAX, DEDUPE_MS } from '../../../base/l
 import type { TimerName } from '../commands.ts'
 import { exactHashOf, identityHashOf } from './dedupe-block.ts'
 import { DedupeRing } from './dedupe-ring.ts'
-import type { RowLedger } from '../rows/rows.ts'
+import type { RowTracker } from '../rows/rows.ts'
 import { SlotWindow } from './slot-window.ts'
 import { TABLE_DEDUPE } from '../rows/tables.ts'
 
@@ -36,7 +36,7 @@ export class Dedupe extends SlotWindow<DedupeRing> {
   readonly #idsMax: number
 
   /** `idsMax` is the capacity before `widen` is called. */
-  constructor(rows: RowLedger, idsMax: number = DEDUPE_IDS_FIRST_MAX) {
+  constructor(rows: RowTracker, idsMax: number = DEDUPE_IDS_FIRST_MAX) {
     super(new DedupeRing(TABLE_DEDUPE, idsMax, rows), DEDUPE_MS)
     this.#idsMax = idsMax
   }

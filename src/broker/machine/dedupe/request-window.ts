@@ -11,7 +11,7 @@ import type { Millis } from '../../../base/brand.ts'
 import { uint32At } from '../../../base/bytes.ts'
 import { REQUEST_WINDOW_MAX, REQUEST_WINDOW_MS } from '../../../base/limits.ts'
 import { COMMAND_KINDS } from '../codec/command-encode.ts'
-import type { RowLedger } from '../rows/rows.ts'
+import type { RowTracker } from '../rows/rows.ts'
 import { SlotIndex } from './slot-index.ts'
 import { SLOT_WORDS, SlotRing } from './slot-ring.ts'
 import { mixWords, SlotWindow } from './slot-window.ts'
@@ -25,7 +25,7 @@ const KIND_CONTINUED = 0
 export class RequestWindow extends SlotWindow {
   #index = new SlotIndex(1, () => 0)
 
-  constructor(rows: RowLedger, slotsMax: number = REQUEST_WINDOW_MAX) {
+  constructor(rows: RowTracker, slotsMax: number = REQUEST_WINDOW_MAX) {
     super(new SlotRing(TABLE_REQUEST, slotsMax, rows), REQUEST_WINDOW_MS)
     this.reindex()
   }

@@ -7,7 +7,7 @@
  */
 import { assert } from '../../../base/assert.ts'
 import { viewOf, Writer } from '../../../base/bytes.ts'
-import { Row, type RowLedger } from '../rows/rows.ts'
+import { Row, type RowTracker } from '../rows/rows.ts'
 import { ROW_VERSION, startKey } from '../rows/tables.ts'
 
 export const SLOT_WORDS = 10
@@ -53,14 +53,14 @@ export abstract class PagedRing {
   readonly table: number
   /** The limit on retained slots, live or not. */
   slotsMax: number
-  readonly #rows: RowLedger
+  readonly #rows: RowTracker
   /** Rule: tail <= head. The next slot is `head`, the oldest live one `tail`. */
   head = 0
   tail = 0
   readonly #pages = new Map<number, RingPage>()
 
   /** `slotsMax` is a power of two, and at least a page. */
-  constructor(table: number, slotsMax: number, rows: RowLedger) {
+  constructor(table: number, slotsMax: number, rows: RowTracker) {
     this.table = table
     this.slotsMax = slotsMax
     this.#rows = rows
@@ -174,7 +174,7 @@ export function slotCountOf(value: Uint8Array): number | undefined {
 export class SlotRing extends PagedRing {
   readonly words: Uint32Array
 
-  constructor(table: number, slotsMax: number, rows: RowLedger) {
+  constructor(table: number, slotsMax: number, rows: RowTracker) {
     super(table, slotsMax, rows)
     this.words = new Uint32Array(slotsMax * SLOT_WORDS)
   }

@@ -10,7 +10,7 @@ import type { QueueOffset } from '../../../base/brand.ts'
 import type { Writer } from '../../../base/bytes.ts'
 import { PARKED_PAGE_OFFSETS } from '../../../base/limits.ts'
 import type { GroupId, QueueNumber, TopicId } from '../commands.ts'
-import { Row, type RowLedger } from '../rows/rows.ts'
+import { Row, type RowTracker } from '../rows/rows.ts'
 import { ROW_VERSION, startKey, TABLE_PARKED } from '../rows/tables.ts'
 
 /** A message in a topic. */
@@ -118,7 +118,7 @@ export class ParkedList {
    * A new page gets the next number, at least `numberMin`. It must exceed every earlier page number of this lane,
    * because the row of a removed page may still await deletion.
    */
-  push(rows: RowLedger, { queue, offset }: QueuePlace, numberMin: number): void {
+  push(rows: RowTracker, { queue, offset }: QueuePlace, numberMin: number): void {
     let page = this.#pages.at(-1)
     if (page === undefined || page.full || page.queue !== queue) {
       page = new ParkedPage(this.#lane, Math.max((page?.number ?? -1) + 1, numberMin), queue)
@@ -142,7 +142,7 @@ export class ParkedList {
   }
 
   /** Removes the first message. */
-  shift(rows: RowLedger): QueuePlace | undefined {
+  shift(rows: RowTracker): QueuePlace | undefined {
     const page = this.#pages[0]
     if (page === undefined) return undefined
     const place = { queue: page.queue, offset: page.offset(0) }
@@ -167,7 +167,7 @@ export class ParkedList {
   }
 
   /** Removes the given offsets of a queue, all below `end`, and returns how many were present. */
-  drop(rows: RowLedger, queue: QueueNumber, end: QueueOffset, offsets: ReadonlySet<QueueOffset>): number {
+  drop(rows: RowTracker, queue: QueueNumber, end: QueueOffset, offsets: ReadonlySet<QueueOffset>): number {
     const before = this.#count
     // Copy the list, because the loop removes empty pages.
     const pages = [...this.#pagesBefore(queue, end)]
@@ -187,14 +187,14 @@ export class ParkedList {
     }
   }
 
-  clear(rows: RowLedger): void {
+  clear(rows: RowTracker): void {
     for (const page of this.#pages) rows.remove(page)
     this.#pages = []
     this.#count = 0
   }
 
   /** Records that `count` messages were removed from a page, and deletes the page if it is empty. */
-  #taken(rows: RowLedger, page: ParkedPage, count: number): void {
+  #taken(rows: RowTracker, page: ParkedPage, count: number): void {
     this.#count -= count
     if (page.count > 0) {
       rows.touch(page)

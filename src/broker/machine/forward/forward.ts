@@ -36,7 +36,7 @@ export function startForward(state: MachineState, command: StartForward): Reply 
   }
   forwards.all.add(forward)
   rows.touch(forward)
-  state.catalogMoved()
+  state.markCatalogChanged()
   return DONE
 }
 
@@ -96,5 +96,5 @@ function end(state: MachineState, known: TopicForward): void {
   // A forward between the same topics may start before the deletion is written.
   state.rows.expectKeysAgain()
   state.rows.remove(known)
-  state.catalogMoved()
+  state.markCatalogChanged()
 }

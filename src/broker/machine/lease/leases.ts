@@ -5,7 +5,7 @@
  * Command 94 setLeases: u32 ttl ms, list of names. Lease row, under its name: u8 version, u64 expires at.
  */
 import { Reader, type Writer } from '../../../base/bytes.ts'
-import { Row, type RowLedger } from '../rows/rows.ts'
+import { Row, type RowTracker } from '../rows/rows.ts'
 import { ROW_VERSION, startKey, TABLE_LEASE } from '../rows/tables.ts'
 
 /** Extends leases to at least `ttlMs` from now. With 0 it deletes those of them that have expired. */
@@ -19,9 +19,9 @@ export type LeaseView = ReadonlyMap<string, { readonly expiresAt: number }>
 
 export class LeaseTable {
   readonly byName = new Map<string, LeaseRow>()
-  readonly #rows: RowLedger
+  readonly #rows: RowTracker
 
-  constructor(rows: RowLedger) {
+  constructor(rows: RowTracker) {
     this.#rows = rows
   }
 

@@ -27,7 +27,7 @@ import type { Pointer, QueueEntry, QueueNumber, TopicId } from '../commands.ts'
 import type { Moved } from '../retention/moved.ts'
 import { LatePages } from './late-pages.ts'
 import { PageSums } from './page-sums.ts'
-import { Row, type RowLedger } from '../rows/rows.ts'
+import { Row, type RowTracker } from '../rows/rows.ts'
 import {
   PAGE_ORDER_VERSION,
   pageRowKeys,
@@ -158,7 +158,7 @@ export class Queue extends Row implements QueueView {
 
   /** Appends a pointer and returns its offset. `sinceSeconds` is the enqueue time of a late pointer, otherwise 0. */
   append(
-    rows: RowLedger,
+    rows: RowTracker,
     position: number,
     size: number,
     tagHash: number,
@@ -215,13 +215,13 @@ export class Queue extends Row implements QueueView {
   }
 
   /** Deletes the pages before `endPage`, except the newest, which appends need. */
-  dropPages(rows: RowLedger, endPage: number): void {
+  dropPages(rows: RowTracker, endPage: number): void {
     const end = Math.min(endPage, this.page?.number ?? 0)
     this.#drop(rows, end, [...pageRowKeys(this.queue, this.pages.first ?? end, end)])
   }
 
   /** Deletes the queue. Its pages leave the digest immediately, and the tables in later drains (`load-pages.ts`). */
-  remove(rows: RowLedger): void {
+  remove(rows: RowTracker): void {
     const { first, count } = this.pages
     if (first !== undefined) {
       this.#drop(rows, first + count, [])
@@ -230,7 +230,7 @@ export class Queue extends Row implements QueueView {
     rows.remove(this)
   }
 
-  #drop(rows: RowLedger, endPage: number, keys: readonly Uint8Array[]): void {
+  #drop(rows: RowTracker, endPage: number, keys: readonly Uint8Array[]): void {
     const inMemory = [...(this.full?.values() ?? []), ...(this.page === undefined ? [] : [this.page])]
     const dropped = inMemory.filter(({ number }) => number < endPage)
     for (const { number } of dropped) this.full?.delete(number)

@@ -9,7 +9,7 @@
  */
 import { Reader, type Writer } from '../../../base/bytes.ts'
 import { OUTAGE_MS_MIN } from '../../../base/limits.ts'
-import { Row, type RowLedger } from '../rows/rows.ts'
+import { Row, type RowTracker } from '../rows/rows.ts'
 import { ROW_VERSION, startKey, TABLE_GRACE } from '../rows/tables.ts'
 
 /** The leader's latest decision. */
@@ -42,14 +42,14 @@ export class GraceRow extends Row implements Grace {
   endsAt = 0
 
   /** Applies `setGrace`. */
-  set(rows: RowLedger, { reviewedPausedMs, endsAt }: Grace): void {
+  set(rows: RowTracker, { reviewedPausedMs, endsAt }: Grace): void {
     this.reviewedPausedMs = reviewedPausedMs
     this.endsAt = endsAt
     rows.touch(this)
   }
 
   /** Loads the row. Throws `BytesError`. */
-  restore(rows: RowLedger, key: Uint8Array, value: Uint8Array): void {
+  restore(rows: RowTracker, key: Uint8Array, value: Uint8Array): void {
     new Reader(key, 2).end()
     const reader = new Reader(value, 1)
     const [reviewedPausedMs, endsAt] = [reader.uint64(), reader.uint64()]

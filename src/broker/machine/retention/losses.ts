@@ -7,7 +7,7 @@
 import { Reader, type Writer } from '../../../base/bytes.ts'
 import type { GroupId } from '../commands.ts'
 import { RETENTION_LEVEL } from '../levels.ts'
-import { Row, type RowLedger } from '../rows/rows.ts'
+import { Row, type RowTracker } from '../rows/rows.ts'
 import { ROW_VERSION, startKey, TABLE_LOSS } from '../rows/tables.ts'
 
 /** The id under which the total is kept. The total includes deleted groups, so it never decreases. */
@@ -57,7 +57,7 @@ export class LossRow extends Row {
 interface LossState {
   readonly losses: Map<GroupId, LossRow>
   readonly groups: { readonly byId: ReadonlyMap<GroupId, unknown> }
-  readonly rows: RowLedger
+  readonly rows: RowTracker
   readonly level: number
   readonly now: number
 }

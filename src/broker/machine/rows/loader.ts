@@ -32,7 +32,7 @@ import { readEndedEnds, readTransaction } from '../transaction/load-transactions
 import { findRetryTopics } from '../consume/retry-topics.ts'
 import { RowList } from './row-list.ts'
 import { slotCountOf } from '../dedupe/slot-ring.ts'
-import type { RowLedger } from './rows.ts'
+import type { RowTracker } from './rows.ts'
 import { MachineState, type WindowSizes } from '../state.ts'
 import {
   readRowVersion,
@@ -140,7 +140,7 @@ export class StateLoader {
    */
   constructor(
     sizes: WindowSizes = {},
-    makePart: ((rows: RowLedger) => MachinePart) | null = null,
+    makePart: ((rows: RowTracker) => MachinePart) | null = null,
     isDryRun = false,
   ) {
     this.#isDryRun = isDryRun

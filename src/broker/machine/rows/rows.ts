@@ -48,7 +48,7 @@ interface Pending {
 }
 
 /** Owns the list of changed rows and the digest. */
-export class RowLedger {
+export class RowTracker {
   readonly digest = new DigestSum()
   #changed: Row[] = []
   #pending: Pending[] = []

@@ -15,7 +15,7 @@ import { TopicTally } from '../catalog/topic-tally.ts'
 import type { Pointer, Timer, TimerName, TopicId } from '../commands.ts'
 import { laneA, laneB } from '../rows/digest.ts'
 import { DueCounts } from './due-counts.ts'
-import { Row, type RowLedger } from '../rows/rows.ts'
+import { Row, type RowTracker } from '../rows/rows.ts'
 import {
   MACHINE_ROWS_START,
   CHOSEN_QUEUE_VERSION,
@@ -80,7 +80,7 @@ export class Timers {
   readonly dueCounts = new DueCounts()
   /** The number of pending timers by topic. A deleted topic keeps its timers until they are due. */
   readonly topicCounts = new TopicTally()
-  readonly #rows: RowLedger
+  readonly #rows: RowTracker
   readonly #sums = new TimerSums()
   /** Rows that have changed since the last drain, by timer id. */
   readonly #fresh = new Map<number, TimerRow>()
@@ -89,7 +89,7 @@ export class Timers {
   /** The number of timers added, moved or removed since the last drain. */
   #changes = 0
 
-  constructor(rows: RowLedger) {
+  constructor(rows: RowTracker) {
     this.#rows = rows
   }
 

@@ -9,7 +9,7 @@ import type { Millis, QueueOffset } from '../../../base/brand.ts'
 import type { Writer } from '../../../base/bytes.ts'
 import { ENDED_TRANSACTIONS_MAX, ENDED_TRANSACTIONS_MS } from '../../../base/limits.ts'
 import type { TopicId } from '../commands.ts'
-import { Row, type RowLedger } from '../rows/rows.ts'
+import { Row, type RowTracker } from '../rows/rows.ts'
 import { SlotIndex } from '../dedupe/slot-index.ts'
 import { SLOT_WORDS, SlotRing } from '../dedupe/slot-ring.ts'
 import { mixWords, SlotWindow } from '../dedupe/slot-window.ts'
@@ -52,10 +52,10 @@ class RingEnds extends Row {
 /** Records outcomes by transaction number. */
 export class EndedTransactions extends SlotWindow {
   readonly ends: Row
-  readonly #rows: RowLedger
+  readonly #rows: RowTracker
   #index = new SlotIndex(1, () => 0)
 
-  constructor(rows: RowLedger, slotsMax: number = ENDED_TRANSACTIONS_MAX) {
+  constructor(rows: RowTracker, slotsMax: number = ENDED_TRANSACTIONS_MAX) {
     super(new SlotRing(TABLE_ENDED_TRANSACTION, slotsMax, rows), ENDED_TRANSACTIONS_MS)
     this.#rows = rows
     this.ends = new RingEnds(this.ring)

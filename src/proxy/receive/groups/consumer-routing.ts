@@ -8,7 +8,7 @@ import { topicMissing } from '../../../broker/catalog/name-resolver.ts'
 import { Deadline } from '../../../routing/deadline.ts'
 import type { GroupCallHead, TopicRoute } from '../../../routing/groups/api.ts'
 import type { GroupRouters } from '../../../routing/groups/group-routers.ts'
-import { isPassing } from '../../../routing/retry.ts'
+import { isRetryable } from '../../../routing/retry.ts'
 import type { RoutedCall } from '../../../routing/router.ts'
 import type { MessageQueue } from '../../../rpc/generated/apache-definition.ts'
 import { Code, LiteSubscriptionAction } from '../../../rpc/generated/apache-enums.ts'
@@ -84,15 +84,15 @@ export class ConsumerRouting {
 
   /** One of several parallel calls, each of which needs its own deadline. */
   async #leg(group: string, call: Call, request = call.request): Promise<Items | BrokerError> {
-    const dueMono = this.#clock.mono() + call.patience.remainingMs()
-    const patience = new Deadline(this.#clock, dueMono, call.patience.signal)
+    const dueMono = this.#clock.mono() + call.deadline.remainingMs()
+    const deadline = new Deadline(this.#clock, dueMono, call.deadline.signal)
     try {
-      return await this.#at(group, { ...call, request, patience })
+      return await this.#at(group, { ...call, request, deadline })
     } catch (error) {
       if (error instanceof BrokerError) return error
       throw error
     } finally {
-      patience.close()
+      deadline.close()
     }
   }
 
@@ -112,21 +112,21 @@ export class ConsumerRouting {
   }
 
   async #ack(call: Call): Promise<Items> {
-    const wish = codecs.ackRequests.decode(call.request)
-    const parts = this.#byIssuer(wish)
+    const decoded = codecs.ackRequests.decode(call.request)
+    const parts = this.#byIssuer(decoded)
     if (parts.size < 2) {
-      return this.#at(this.#issuer(wish.entries[0]?.receiptHandle ?? ''), call)
+      return this.#at(this.#issuer(decoded.entries[0]?.receiptHandle ?? ''), call)
     }
     const replies = await Promise.all(
       [...parts].map(async ([group, entries]) => {
-        const request = codecs.ackRequests.encode({ ...wish, entries })
+        const request = codecs.ackRequests.encode({ ...decoded, entries })
         const reply = await this.#leg(group, call, request)
         const bytes = reply instanceof BrokerError ? ackRefusal(request, statusOf(reply)) : reply[0]
         return [group, codecs.ackResponses.decode(bytes ?? new Uint8Array(0)).entries.values()] as const
       }),
     )
     const results = new Map(replies)
-    const entries = wish.entries.flatMap(
+    const entries = decoded.entries.flatMap(
       ({ receiptHandle }) => results.get(this.#issuer(receiptHandle))?.next().value ?? [],
     )
     const status = commonStatus(entries.flatMap((entry) => entry.status ?? []))
@@ -135,11 +135,11 @@ export class ConsumerRouting {
 
   /** A release without handles names a request key, which any group may hold. */
   async #report(call: Call): Promise<Items> {
-    const wish = codecs.ackRequests.decode(call.request)
+    const decoded = codecs.ackRequests.decode(call.request)
     const legs =
-      wish.entries.length === 0
+      decoded.entries.length === 0
         ? this.#available(this.#groups.links.directory.groups.keys()).map((group) => this.#leg(group, call))
-        : [...this.#byIssuer(wish)].map(([group, entries]) =>
+        : [...this.#byIssuer(decoded)].map(([group, entries]) =>
             this.#leg(group, call, codecs.ackRequests.encode({ entries })),
           )
     await Promise.all(legs)
@@ -184,8 +184,8 @@ export class ConsumerRouting {
     for (const { topic } of codecs.subscriptions.decode(call.request).subscriptions) {
       const name = topic?.name ?? ''
       this.reads(call.head.clientId, name)
-      const route = await this.#groups.routeOf(name, call.patience.signal).catch((error: unknown) => {
-        if (!isPassing(error)) throw error
+      const route = await this.#groups.routeOf(name, call.deadline.signal).catch((error: unknown) => {
+        if (!isRetryable(error)) throw error
       })
       for (const group of route ? groupsOf(route) : []) shards.add(group)
     }
@@ -194,9 +194,9 @@ export class ConsumerRouting {
   }
 
   /** Sends a heartbeat or termination to the groups of the client's topics, or to all groups if no topic is known. */
-  #toReaders(call: Call, wish: { readonly group?: unknown }): Promise<Items> {
+  #toReaders(call: Call, decoded: { readonly group?: unknown }): Promise<Items> {
     const { clientId, method } = call.head
-    const topics = wish.group === undefined ? [] : [...(this.#topics.get(clientId) ?? [])]
+    const topics = decoded.group === undefined ? [] : [...(this.#topics.get(clientId) ?? [])]
     const shards = topics.flatMap((topic) => this.#groups.routes.cached(topic)?.shards ?? [])
     const { ownGroup, directory } = this.#groups.links
     const isEnd = method === 'notifyTermination'
@@ -208,8 +208,9 @@ export class ConsumerRouting {
         new Set(),
       )
     // The consumer may have received through another member.
-    if (isEnd && wish.group !== undefined) return this.#toAll(call, [...directory.groups.keys()], new Set())
-    if (wish.group === undefined) return this.#at(ownGroup, call)
+    if (isEnd && decoded.group !== undefined)
+      return this.#toAll(call, [...directory.groups.keys()], new Set())
+    if (decoded.group === undefined) return this.#at(ownGroup, call)
     // Any group may be renewing the client's claims. Unlike a heartbeat, `clientSeen` creates no consumer group.
     const seen: Call = { ...call, head: { ...call.head, method: 'clientSeen' } }
     const others = this.#available(directory.groups.keys()).filter((group) => group !== ownGroup)
@@ -224,7 +225,7 @@ export class ConsumerRouting {
     const replies: Items[] = []
     for (const [i, result] of results.entries()) {
       if (!(result instanceof BrokerError)) replies.push(result)
-      else if (required.has(asked[i] ?? '') || !isPassing(result)) throw result
+      else if (required.has(asked[i] ?? '') || !isRetryable(result)) throw result
     }
     const reply = replies.find((items) => !isOk(items)) ?? replies[0]
     if (reply !== undefined) return reply

@@ -11,7 +11,7 @@ import { Admission } from '../../../routing/admission.ts'
 import { Deadline } from '../../../routing/deadline.ts'
 import type { GroupCallHead, TopicRoute } from '../../../routing/groups/api.ts'
 import type { GroupRouters } from '../../../routing/groups/group-routers.ts'
-import { isPassing } from '../../../routing/retry.ts'
+import { isRetryable } from '../../../routing/retry.ts'
 import type { RoutedCall } from '../../../routing/router.ts'
 import { Permission } from '../../../rpc/generated/apache-enums.ts'
 import type { ReceiveMessageRequest } from '../../../rpc/generated/apache-service.ts'
@@ -43,17 +43,17 @@ export class FanIn {
   }
 
   /** Returns the response items. A group's refusal is returned only if no other group has a message in time. */
-  async receive(call: Call, wish: ReceiveMessageRequest, pollUntilMono: number): Promise<Items> {
-    const topic = wish.messageQueue?.topic?.name ?? ''
+  async receive(call: Call, decoded: ReceiveMessageRequest, pollUntilMono: number): Promise<Items> {
+    const topic = decoded.messageQueue?.topic?.name ?? ''
     const route = this.#groups.routes.cached(topic) ?? (await this.#groups.lookUpFor(topic, call))
     if (route === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(topic))
     const shards = readableGroups(route)
-    const named = wish.messageQueue?.broker?.name ?? ''
+    const named = decoded.messageQueue?.broker?.name ?? ''
     // Only push consumers request renewal, and they poll the assignments of all groups concurrently.
-    if (wish.autoRenew && shards.includes(named)) return this.#groups.routerOf(named).call(call)
+    if (decoded.autoRenew && shards.includes(named)) return this.#groups.routerOf(named).call(call)
     call.admission.enter(call.request.byteLength)
     try {
-      return await this.#fromAny(call, `${wish.group?.name}\0${topic}`, topic, shards, pollUntilMono)
+      return await this.#fromAny(call, `${decoded.group?.name}\0${topic}`, topic, shards, pollUntilMono)
     } finally {
       call.admission.leave(call.request.byteLength)
     }
@@ -65,7 +65,7 @@ export class FanIn {
     let refusal: Items | BrokerError | undefined
     let waitMs = CLAIM_WAIT_MS.first
     let ready = await this.#probe(call, key, shards)
-    while (call.patience.over === undefined) {
+    while (call.deadline.over === undefined) {
       const group = ready.shift()
       if (group === undefined) {
         const route = this.#groups.routes.cached(topic)
@@ -81,8 +81,8 @@ export class FanIn {
       if (result instanceof BrokerError) {
         // A claim with an unknown outcome is being released under this key, so the key is not used there again.
         // After a claim that had no effect, as during an election, the group is still watched.
-        if (result.outcome === 'unknown' || !isPassing(result)) excluded.add(group)
-        if (!isPassing(result)) refusal = result
+        if (result.outcome === 'unknown' || !isRetryable(result)) excluded.add(group)
+        if (!isRetryable(result)) refusal = result
       } else if (result.length > 2) return result
       else if (isEmpty(result)) waitMs = Math.min(2 * waitMs, CLAIM_WAIT_MS.max)
       else {
@@ -97,7 +97,7 @@ export class FanIn {
   /** The groups that have work now, in round-robin order. Those holding an earlier attempt's messages come first. */
   async #probe(call: Call, key: string, shards: readonly string[]): Promise<string[]> {
     const live = shards.filter((group) => this.#groups.links.isAvailable(group))
-    const limitMs = Math.min(PROBE_MS_MAX, call.patience.remainingMs() / 2)
+    const limitMs = Math.min(PROBE_MS_MAX, call.deadline.remainingMs() / 2)
     const states = await Promise.all(live.map((group) => this.#ask(call, group, 0, limitMs)))
     const last = this.#turns.get(key) ?? ''
     const ready = live.filter((_, i) => states[i] === 'ready')
@@ -114,7 +114,7 @@ export class FanIn {
     })
     const waitMs = Math.max(0, untilMono - this.#clock.mono())
     const cancelTimer = this.#clock.timer(waitMs, end)
-    const { signal } = call.patience
+    const { signal } = call.deadline
     signal.addEventListener('abort', end, { once: true })
     const ready: string[] = []
     const watchOne = async (group: string): Promise<void> => {
@@ -137,14 +137,14 @@ export class FanIn {
   /** A refusal counts as `ready`, so that the claim reports it. */
   async #ask(call: Call, group: string, waitMs: number, limitMs: number, stop?: Aborter): Promise<Readiness> {
     const head: GroupCallHead = { ...call.head, method: 'awaitMessages' }
-    const watch = { ...call, head, unheard: ignore }
+    const watch = { ...call, head, onReplyLost: ignore }
     const result = await this.#leg(watch, group, waitMs, limitMs, stop)
-    if (result instanceof BrokerError) return isPassing(result) ? 'idle' : 'ready'
+    if (result instanceof BrokerError) return isRetryable(result) ? 'idle' : 'ready'
     return readinessOf(result)
   }
 
   #claim(call: Call, group: string, waitMs: number): Promise<Items | BrokerError> {
-    const leftMs = call.patience.remainingMs()
+    const leftMs = call.deadline.remainingMs()
     return this.#leg(call, group, Math.min(waitMs, leftMs / 2), CLAIM_MS_MAX)
   }
 
@@ -155,15 +155,15 @@ export class FanIn {
     limitMs: number,
     stop?: Aborter,
   ): Promise<Items | BrokerError> {
-    const patience = new Deadline(this.#clock, this.#clock.mono() + limitMs, stop ?? call.patience.signal)
+    const deadline = new Deadline(this.#clock, this.#clock.mono() + limitMs, stop ?? call.deadline.signal)
     try {
-      const leg = { ...call, patience, admission: this.#legs, reserveMs: limitMs - waitMs }
+      const leg = { ...call, deadline, admission: this.#legs, reserveMs: limitMs - waitMs }
       return await this.#groups.routerOf(group).call(leg)
     } catch (error) {
       if (error instanceof BrokerError) return error
       throw error
     } finally {
-      patience.close()
+      deadline.close()
     }
   }
 }

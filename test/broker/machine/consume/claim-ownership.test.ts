@@ -6,7 +6,7 @@ import {
   addClaim,
   endClaim,
   endConsumer,
-  giveBack,
+  releaseClaim,
   hold,
   openBatch,
 } from '../../../../src/broker/machine/consume/claim-ownership.ts'
@@ -37,7 +37,7 @@ test('a batch and a client are forgotten with their last claim', () => {
   const [first, second, third] = claims
   if (first === undefined || second === undefined || third === undefined) throw new Error('three were made')
   endClaim(state, first)
-  giveBack(state, second)
+  releaseClaim(state, second)
   expect([state.batches.size, state.clients.size]).toEqual([1, 1])
   hold(state, third, openBatch(state, requestKey(2), clientHash(2)), false, 60 as Millis)
   expect([...state.batches.values()].flat().map(({ claims: { size } }) => size)).toEqual([1])

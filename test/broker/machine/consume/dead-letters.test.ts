@@ -13,7 +13,7 @@ function usedUp(): Scene {
   return scene
 }
 
-function bury(scene: Scene, offsets: readonly number[]): void {
+function moveToDeadLetters(scene: Scene, offsets: readonly number[]): void {
   const items: DeadLetter['items'] = range(0, 2)
     .filter((offset) => offsets.includes(offset))
     .map((offset) => ({ offset, position: (900 + offset) as never, size: 60 + offset, tagHash: 4 }))
@@ -25,7 +25,7 @@ describe('a message that used up its attempts', () => {
     const scene = usedUp()
     expect(scene.machine.topic('%DLQ%shop')).toBeUndefined()
     scene.machine.takeEffects()
-    bury(scene, [0])
+    moveToDeadLetters(scene, [0])
     const topic = scene.machine.topic('%DLQ%shop')
     expect(topic).toMatchObject({ id: 2, messageType: 1, queues: [2] })
     expect(scene.machine.takeEffects()).toEqual({
@@ -35,7 +35,7 @@ describe('a message that used up its attempts', () => {
       liteTaken: [],
       consumersChanged: [],
     })
-    bury(scene, [1])
+    moveToDeadLetters(scene, [1])
     expect(scene.machine.takeEffects()).toEqual({
       arrived: new Set([2]),
       catalogChanged: false,
@@ -51,14 +51,14 @@ describe('a message that used up its attempts', () => {
 
   test('goes there once', () => {
     const scene = usedUp()
-    bury(scene, [0, 1])
-    bury(scene, [0, 1])
+    moveToDeadLetters(scene, [0, 1])
+    moveToDeadLetters(scene, [0, 1])
     expect(scene.machine.queue(2)?.nextOffset).toBe(2)
   })
 
   test('is read from there from the start by a group that comes later', () => {
     const scene = usedUp()
-    bury(scene, [0, 1])
+    moveToDeadLetters(scene, [0, 1])
     scene.one({ type: 'contact', group: 'undertaker', topicId: 2, timeOffsets: [] })
     expect(scene.claim({ groupId: 2, parts: [{ queue: 2 }] })).toHaveLength(2)
   })
@@ -70,7 +70,7 @@ describe('stays where it is: a message', () => {
     scene.send(1)
     scene.claim()
     scene.later(INVISIBLE_MS)
-    bury(scene, [0])
+    moveToDeadLetters(scene, [0])
     expect(scene.visible()).toEqual([0])
   })
 
@@ -78,7 +78,7 @@ describe('stays where it is: a message', () => {
     const scene = new Scene({ attemptsMax: 1 })
     scene.send(1)
     const receipts = receiptsOf(scene.claim())
-    bury(scene, [0])
+    moveToDeadLetters(scene, [0])
     expect(scene.ack(receipts)).toEqual([true])
   })
 })

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { DedupeRing } from '../../../../src/broker/machine/dedupe/dedupe-ring.ts'
-import { RowLedger } from '../../../../src/broker/machine/rows/rows.ts'
+import { RowTracker } from '../../../../src/broker/machine/rows/rows.ts'
 import { TABLE_DEDUPE } from '../../../../src/broker/machine/rows/tables.ts'
 
 /** How many slots there is memory for. */
@@ -20,7 +20,7 @@ function drop(ring: DedupeRing, count: number): void {
 }
 
 test('memory comes with what is held and goes with it', () => {
-  const ring = new DedupeRing(TABLE_DEDUPE, 1 << 20, new RowLedger())
+  const ring = new DedupeRing(TABLE_DEDUPE, 1 << 20, new RowTracker())
   expect(room(ring)).toBe(0)
   push(ring, 1)
   const least = room(ring)

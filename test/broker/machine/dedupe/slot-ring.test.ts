@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { KvWrite } from '../../../../src/base/ports.ts'
-import { RowLedger } from '../../../../src/broker/machine/rows/rows.ts'
+import { RowTracker } from '../../../../src/broker/machine/rows/rows.ts'
 import { SLOT_WORDS, SLOTS_PER_PAGE, SlotRing } from '../../../../src/broker/machine/dedupe/slot-ring.ts'
 import { TABLE_DEDUPE } from '../../../../src/broker/machine/rows/tables.ts'
 
@@ -22,7 +22,7 @@ function store(table: Map<number, Uint8Array>, writes: readonly KvWrite[]): void
 
 describe('the ring', () => {
   test('keeps as many slots as it may hold', () => {
-    const ring = new SlotRing(TABLE_DEDUPE, 2048, new RowLedger())
+    const ring = new SlotRing(TABLE_DEDUPE, 2048, new RowTracker())
     pushMany(ring, 2048)
     expect(ring.isFull).toBe(true)
     for (let sequence = 0; sequence < 2048; sequence++) {
@@ -31,7 +31,7 @@ describe('the ring', () => {
   })
 
   test('writes each page once and deletes it when its last slot goes', () => {
-    const rows = new RowLedger()
+    const rows = new RowTracker()
     const ring = new SlotRing(TABLE_DEDUPE, 2048, rows)
     const table = new Map<number, Uint8Array>()
     pushMany(ring, SLOTS_PER_PAGE + 1)
@@ -45,13 +45,13 @@ describe('the ring', () => {
   })
 
   test('comes back from its pages exactly', () => {
-    const rows = new RowLedger()
+    const rows = new RowTracker()
     const ring = new SlotRing(TABLE_DEDUPE, 2048, rows)
     const table = new Map<number, Uint8Array>()
     pushMany(ring, 1000)
     for (let i = 0; i < 300; i++) ring.dropTail()
     store(table, rows.take())
-    const back = new SlotRing(TABLE_DEDUPE, 2048, new RowLedger())
+    const back = new SlotRing(TABLE_DEDUPE, 2048, new RowTracker())
     expect(back.restore(ring.head, ring.tail, table)).toEqual([])
     for (let sequence = back.keptFrom; sequence < back.head; sequence++) {
       expect(back.words[back.wordAt(sequence)]).toBe(sequence + 7)
@@ -62,12 +62,12 @@ describe('the ring', () => {
   })
 
   test('reports pages that are missing, damaged or outside', () => {
-    const rows = new RowLedger()
+    const rows = new RowTracker()
     const ring = new SlotRing(TABLE_DEDUPE, 2048, rows)
     const table = new Map<number, Uint8Array>()
     pushMany(ring, 200)
     store(table, rows.take())
-    const fresh = () => new SlotRing(TABLE_DEDUPE, 2048, new RowLedger())
+    const fresh = () => new SlotRing(TABLE_DEDUPE, 2048, new RowTracker())
     expect(fresh().restore(200, 0, new Map())).toHaveLength(2)
     expect(fresh().restore(100, 0, table)).toHaveLength(2)
     expect(fresh().restore(100, 200, table)).toHaveLength(1)

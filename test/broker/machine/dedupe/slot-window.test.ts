@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Millis } from '../../../../src/base/brand.ts'
-import { RowLedger } from '../../../../src/broker/machine/rows/rows.ts'
+import { RowTracker } from '../../../../src/broker/machine/rows/rows.ts'
 import { SlotRing } from '../../../../src/broker/machine/dedupe/slot-ring.ts'
 import { mixWords, SlotWindow } from '../../../../src/broker/machine/dedupe/slot-window.ts'
 import { TABLE_DEDUPE } from '../../../../src/broker/machine/rows/tables.ts'
@@ -9,7 +9,7 @@ class Window extends SlotWindow {
   readonly indexed = new Set<number>()
 
   constructor(slotsMax: number) {
-    super(new SlotRing(TABLE_DEDUPE, slotsMax, new RowLedger()), 1000)
+    super(new SlotRing(TABLE_DEDUPE, slotsMax, new RowTracker()), 1000)
   }
 
   push(now: number): void {

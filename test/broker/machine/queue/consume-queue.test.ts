@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
 import type { QueueOffset } from '../../../../src/base/brand.ts'
 import { pageOf, pointerInPage, Queue } from '../../../../src/broker/machine/queue/consume-queue.ts'
-import { RowLedger } from '../../../../src/broker/machine/rows/rows.ts'
+import { RowTracker } from '../../../../src/broker/machine/rows/rows.ts'
 import { pageRowKey } from '../../../../src/broker/machine/rows/tables.ts'
 
-function filled(count: number): { queue: Queue; rows: RowLedger } {
-  const rows = new RowLedger()
+function filled(count: number): { queue: Queue; rows: RowTracker } {
+  const rows = new RowTracker()
   const queue = new Queue(4, 1, 0)
   for (let i = 0; i < count; i++) expect(queue.append(rows, i * 1000, 60 + i, i)).toBe(i)
   return { queue, rows }

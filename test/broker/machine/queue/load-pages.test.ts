@@ -3,12 +3,12 @@ import type { QueueOffset } from '../../../../src/base/brand.ts'
 import { BytesError } from '../../../../src/base/bytes.ts'
 import { Queue } from '../../../../src/broker/machine/queue/consume-queue.ts'
 import { PageLoader } from '../../../../src/broker/machine/queue/load-pages.ts'
-import { RowLedger } from '../../../../src/broker/machine/rows/rows.ts'
+import { RowTracker } from '../../../../src/broker/machine/rows/rows.ts'
 import { MachineState } from '../../../../src/broker/machine/state.ts'
 
 /** The page rows of a queue with `count` messages, and an empty queue of that length to load them into. */
 function pagesOf(count: number) {
-  const rows = new RowLedger()
+  const rows = new RowTracker()
   const queue = new Queue(1, 1, 0)
   for (let i = 0; i < count; i++) queue.append(rows, i, 60, 0)
   rows.settle()

@@ -187,14 +187,14 @@ test('a dead letter below the rising floor waits until it is moved up, and then 
   scene.later(INVISIBLE_MS)
   scene.one({ type: 'floor', rising: end(scene), position: position(0) })
   const old = scene.pointer(1, offset(0))
-  const bury = (): void => {
+  const moveToDeadLetters = (): void => {
     scene.one({ type: 'deadLetter', groupId: 1, queue: 1, items: [{ ...old, offset: offset(0) }] })
   }
-  bury()
+  moveToDeadLetters()
   expect(scene.machine.topic('%DLQ%shop')).toBeUndefined()
   moveUp(scene, [item(scene, 0)])
   const moved = scene.pointer(1, offset(0))
-  bury()
+  moveToDeadLetters()
   expect(scene.pointer(2, offset(0))).toEqual(moved)
   const seconds = Math.floor(scene.machine.now / 1000)
   expect(scene.machine.entryInMemory(2, offset(0))).toEqual({ ...moved, sinceSeconds: seconds, orderHash: 0 })

@@ -26,7 +26,7 @@ export interface ConsumeModel {
   find(place: Omit<Delivery, 'attempt'>): Held | undefined
   holds(held: Held, delivery: Delivery): boolean
   heldUnder(request: string): Held[]
-  bury(group: ModelGroup, held: Held): void
+  moveToDeadLetters(group: ModelGroup, held: Held): void
   addTopic(name: string, count: number): ModelTopic
   /** What a request answered before, or what `make` answers; a refusal is not remembered. */
   once(request: Uint8Array, kind: string, make: () => unknown): unknown
@@ -68,7 +68,7 @@ function forwardDead(model: ConsumeModel, receipt: Receipt): unknown {
   if (held === undefined || group === undefined || !model.holds(held, receipt)) {
     return { type: 'acked', valid: [valid] }
   }
-  model.bury(group, held)
+  model.moveToDeadLetters(group, held)
   return { type: 'acked', valid: [true] }
 }
 

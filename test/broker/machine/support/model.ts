@@ -315,12 +315,12 @@ export class Model extends ModelCatalog implements ConsumeModel {
     for (const { offset } of items) {
       const held = this.find({ groupId, queue, offset: offset as never })
       if (!held || held.visibleAt > this.now || held.attempt < group.attemptsMax) continue
-      this.bury(group, held)
+      this.moveToDeadLetters(group, held)
     }
     return { type: 'done' }
   }
 
-  bury(group: ModelGroup, held: Held): void {
+  moveToDeadLetters(group: ModelGroup, held: Held): void {
     this.held.splice(this.held.indexOf(held), 1)
     const name = `%DLQ%${group.name}`
     if (!this.topics.has(name)) this.createTopic(name, 1)

@@ -22,7 +22,7 @@ export interface SceneOptions extends WindowSizes {
 }
 
 /** What differs from a claim of everything new by client 1 under a new request. */
-export type ClaimWish = Partial<Omit<Claim, 'type' | 'parts'>> & {
+export type ClaimOverrides = Partial<Omit<Claim, 'type' | 'parts'>> & {
   readonly parts?: readonly Partial<ClaimPart>[]
 }
 
@@ -49,7 +49,7 @@ export class Scene extends Harness {
   }
 
   /** Claims; parts that say nothing take everything new of queue 1. */
-  claim({ parts = [{}], ...wish }: ClaimWish = {}): readonly ClaimedMessage[] {
+  claim({ parts = [{}], ...request }: ClaimOverrides = {}): readonly ClaimedMessage[] {
     const reply = this.one({
       type: 'claim',
       request: requestKey(this.#requests++),
@@ -57,8 +57,8 @@ export class Scene extends Harness {
       groupId: 1,
       invisibleMs: INVISIBLE_MS,
       autoRenew: false,
-      ...wish,
-      parts: parts.map((part) => this.part(part, wish.groupId)),
+      ...request,
+      parts: parts.map((part) => this.part(part, request.groupId)),
     })
     if (reply.type !== 'claimed') throw new Error(`not claimed: ${JSON.stringify(reply)}`)
     return reply.messages

@@ -46,9 +46,9 @@ class Scene {
 
   call(method: LeaderMethod, request: Uint8Array, timeMs: number): RoutedCall {
     const head = headOf(CALLER, method, new Uint8Array(16))
-    const patience = new Deadline(this.clock, this.clock.mono() + timeMs)
+    const deadline = new Deadline(this.clock, this.clock.mono() + timeMs)
     const admission = new Admission(10, 10_000)
-    return { head, request, patience, admission, reserveMs: 0, repeatable: true, abortable: true }
+    return { head, request, deadline, admission, reserveMs: 0, repeatable: true, abortable: true }
   }
 
   async receive(pollMs: number): Promise<Items> {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { GroupLinks, TopicRoutes } from '../../../../src/routing/groups/api.ts'
 import { ConsumerGroupCopies } from '../../../../src/proxy/receive/groups/consumer-group-copies.ts'
-import { bodyText, groupWish, message, SimBroker } from '../../../support/sim-broker.ts'
+import { bodyText, groupRequest, message, SimBroker } from '../../../support/sim-broker.ts'
 
 type Handler = Parameters<GroupLinks['answer']>[1]
 
@@ -35,7 +35,7 @@ async function linked(): Promise<{ a: SimBroker; b: SimBroker; down: Set<string>
 
 test('a later broker group copies the policy and starts where the cluster did, also after a restart', async () => {
   const { a, b } = await linked()
-  await a.finish(a.admin.createGroup(groupWish('g', 'latest', 0, 3)))
+  await a.finish(a.admin.createGroup(groupRequest('g', 'latest', 0, 3)))
   await a.finish(a.broker.operations.contact('g', ['t'], 'client'))
   await a.run(2_000)
   await send(b, 'old')
@@ -55,7 +55,7 @@ test('while the group that knows the start is down, a consumer group starts at i
   down.add('a')
   await send(b, 'old')
   await b.run(1_000)
-  await b.finish(b.admin.createGroup(groupWish('g', 'latest', 0, 3)))
+  await b.finish(b.admin.createGroup(groupRequest('g', 'latest', 0, 3)))
   await b.run(1_000)
   await send(b, 'new')
   expect((await b.finish(b.receive())).map(bodyText)).toEqual(['new'])

@@ -64,7 +64,7 @@ interface Known {
 }
 
 /** A violated invariant throws `InvariantError`. */
-export class Ghost {
+export class InvariantChecker {
   readonly #nodes: ReadonlyMap<NodeId, Watched>
   readonly #leaders = new Map<Term, NodeId>()
   readonly #votes = new Map<string, NodeId>()
