@@ -1,6 +1,6 @@
 /**
  * SendMessage on each value of `transport`: two groups of three members take turns under the same load. The ratio
- * decides which transport is the default (docs/decisions/0012).
+ * decides which transport is the default (docs/decisions/client-protocols.md).
  */
 import { TRANSPORTS } from '../src/config/config.ts'
 import { loopbackPlaces, startMembers } from './cluster.ts'

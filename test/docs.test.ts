@@ -62,9 +62,8 @@ test('the checks report what is missing and nothing else', () => {
     '.ci/gone',
     'src/gone.ts',
   ])
-  const comment =
-    'See docs/architecture.md#glossary, docs/decisions/0001, docs/decisions/9999 and docs/gone.md.'
-  expect(missingCitations(comment)).toEqual(['docs/decisions/9999', 'docs/gone.md'])
+  const comment = 'See docs/architecture.md#glossary, docs/architecture.md#gone and docs/gone.md.'
+  expect(missingCitations(comment)).toEqual(['docs/architecture.md#gone', 'docs/gone.md'])
   expect(anchors('# A `b_c`, [d](e)\n```\n# comment\n```\n## F\n## F')).toEqual(['a-b_c-d', 'f', 'f-1'])
 })
 
@@ -95,12 +94,7 @@ function missingPaths(text: string): string[] {
 }
 
 function missingCitations(text: string): string[] {
-  return (text.match(CITED_PAGE) ?? []).filter((target) => !resolves(target) && !isDecision(target))
-}
-
-/** A design decision can be cited by its number alone, as in `docs/decisions/0001`. */
-function isDecision(target: string): boolean {
-  return pages.some((page) => /^docs\/decisions\/\d{4}/.exec(page)?.[0] === target)
+  return (text.match(CITED_PAGE) ?? []).filter((target) => !resolves(target))
 }
 
 /** `target` is a path from the repository root, with an optional `#anchor`. */

@@ -1,4 +1,4 @@
-/** How a member divides its memory limit among its caches and budgets (docs/decisions/0048). Pure. */
+/** How a member divides its memory limit among its caches and budgets (docs/decisions/overload.md). Pure. */
 import {
   CLIENT_MEMORY_BYTES_DEFAULT,
   CLIENT_MEMORY_BYTES_MIN,

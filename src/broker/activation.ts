@@ -1,6 +1,6 @@
 /**
  * Raises the group to the highest format level that all members support, and refuses commands that need a higher one
- * (docs/decisions/0030-new-formats-are-agreed-on.md).
+ * (docs/decisions/state-machine.md).
  */
 import type { NodeId } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'

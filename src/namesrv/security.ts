@@ -1,6 +1,6 @@
 /**
  * The certificate of a name server, and who may register with it. Reading routes needs no credentials, because a name
- * server knows no users (docs/decisions/0040-peer-tls.md).
+ * server knows no users (docs/decisions/security.md).
  */
 import { X509Certificate } from 'node:crypto'
 import { BrokerError } from '../base/errors.ts'

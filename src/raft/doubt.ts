@@ -1,6 +1,6 @@
 /**
  * The rules for a node in doubt, whose damaged log tail was truncated. It may have lost entries that it acknowledged
- * in terms up to `doubtTerm`, and does not know which (docs/decisions/0014).
+ * in terms up to `doubtTerm`, and does not know which (docs/decisions/corruption.md).
  *
  * - Its votes are flagged, including those for itself. A candidate needs a majority of unflagged votes, or the votes
  *   of all voters (quorum.ts).

@@ -1,7 +1,7 @@
 /**
  * The rules that keep a group available when a durable write takes longer than an election timeout. They change only
  * when a node campaigns, grants a pre-vote or steps down, so safety does not depend on them. With fast disks they have
- * no effect (docs/decisions/0037-slow-disks.md).
+ * no effect (docs/decisions/replication.md).
  */
 import type { NodeId } from '../base/brand.ts'
 import type { Core, Leading } from './core.ts'

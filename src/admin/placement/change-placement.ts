@@ -1,5 +1,5 @@
 /**
- * Changes which broker groups take a topic's ordered messages (docs/decisions/0043-placement.md).
+ * Changes which broker groups take a topic's ordered messages (docs/decisions/broker-groups.md).
  *
  *   epoch e      groups G           stable
  *   epoch e + 1  groups G, next N   keys with different owners in G and N are fenced

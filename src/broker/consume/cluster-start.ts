@@ -1,5 +1,5 @@
 /**
- * Where a consumer group starts in a broker group of a cluster: no later than it started in any other one (decision 0006).
+ * Where a consumer group starts in a broker group of a cluster: no later than it started in any other one (docs/decisions/consuming.md).
  * Groups exchange ages instead of timestamps, so their clocks need not agree.
  *
  * Pure.

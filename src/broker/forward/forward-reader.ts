@@ -25,7 +25,7 @@ interface Reading {
 
 /**
  * Reads from the forward's offsets. Log order preserves FIFO order even if a message group spans several queues because
- * queues were added (decision 0021). Messages that retention deletes meanwhile are skipped.
+ * queues were added (docs/decisions/consuming.md). Messages that retention deletes meanwhile are skipped.
  */
 export async function readForwardBatch(
   view: MachineView,

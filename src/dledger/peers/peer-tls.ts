@@ -1,5 +1,5 @@
 /**
- * Mutual TLS on peer connections (docs/decisions/0040-peer-tls.md). Each side verifies the other's chain and then asks
+ * Mutual TLS on peer connections (docs/decisions/security.md). Each side verifies the other's chain and then asks
  * `certificateFault` whether the certificate is that of a member. Host names are not checked, because members move.
  */
 import { X509Certificate } from 'node:crypto'

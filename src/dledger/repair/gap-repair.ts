@@ -5,7 +5,7 @@
  * - The next local record continues them. Its chain is the checksum of the whole history before it.
  * - The peer knows that they are committed.
  * - The peer's log ends in this member's term or a later one. Up to its end, that log then contains every entry that
- *   was committed with this member's acknowledgement (docs/decisions/0014).
+ *   was committed with this member's acknowledgement (docs/decisions/corruption.md).
  * - No intact record follows locally, and all other members of the newest known configuration have reported their last
  *   terms. The log with the latest term then contains every committed entry of which an intact copy remains. If that
  *   log ends before the gap, the gap held nothing that counts.

@@ -1,6 +1,6 @@
 /**
  * Snapshot transfer, both sending and receiving, for members that cannot catch up from the log (thesis 5.3;
- * docs/decisions/0029). Identifiers call a snapshot a "state": the tables at one entry and the retained log up to it.
+ * docs/decisions/replication.md). Identifiers call a snapshot a "state": the tables at one entry and the retained log up to it.
  */
 import type { LogIndex, LogPosition, NodeId } from '../../base/brand.ts'
 import type { Clock, Disk, Kv, Logger } from '../../base/ports.ts'

@@ -1,4 +1,4 @@
-/** Where a classic consumer group starts in a queue for which it has no offset (decision 0006). */
+/** Where a classic consumer group starts in a queue for which it has no offset (docs/decisions/consuming.md). */
 import type { Broker } from '../../broker/broker.ts'
 import { clusterStart } from '../../broker/consume/cluster-start.ts'
 import type { QueueName } from '../../broker/consume/offset-operations.ts'

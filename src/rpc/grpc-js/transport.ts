@@ -1,5 +1,5 @@
 /**
- * The transport on the server of `@grpc/grpc-js` (docs/decisions/0012). Accepted sockets are injected into the library,
+ * The transport on the server of `@grpc/grpc-js` (docs/decisions/client-protocols.md). Accepted sockets are injected into the library,
  * and an interceptor hands each call of a `Method` to `GrpcJsCall`.
  */
 import type { Http2Server, IncomingHttpHeaders, ServerHttp2Session, ServerHttp2Stream } from 'node:http2'

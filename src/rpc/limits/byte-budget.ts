@@ -1,5 +1,5 @@
 /**
- * The single limit on the bytes that a process holds for client calls, inbound and outbound (docs/decisions/0038).
+ * The single limit on the bytes that a process holds for client calls, inbound and outbound (docs/decisions/overload.md).
  *
  * Bytes that the server is processing are released as it progresses. Bytes that wait for a client (`ClientBytes`) may
  * never be released, so when memory is needed, calls that have waited for STALLED_MS are evicted, oldest first. A

@@ -1,5 +1,5 @@
 /**
- * Limits client connections so that storage and peers never run out of file descriptors (docs/decisions/0038). The
+ * Limits client connections so that storage and peers never run out of file descriptors (docs/decisions/overload.md). The
  * process's own descriptors are measured, since their number grows with its data. A reserve covers those that it can
  * open between two measurements, and clients get the rest.
  */

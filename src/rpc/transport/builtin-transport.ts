@@ -1,4 +1,4 @@
-/** The default transport: gRPC on the HTTP/2 of `src/rpc/http2` (docs/decisions/0012). */
+/** The default transport: gRPC on the HTTP/2 of `src/rpc/http2` (docs/decisions/client-protocols.md). */
 import { Turns } from '../../base/turns.ts'
 import { DeadlineSweep } from './deadline-sweep.ts'
 import { Session, type SessionHost } from './session.ts'

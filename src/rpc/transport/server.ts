@@ -1,6 +1,6 @@
 /**
  * The gRPC server, with one port for plaintext and TLS, distinguished by the first byte. It owns the listener, TLS, the
- * connection limit and shutdown; a `Transport` implements HTTP/2 on each connection (docs/decisions/0012). It does not
+ * connection limit and shutdown; a `Transport` implements HTTP/2 on each connection (docs/decisions/client-protocols.md). It does not
  * decode messages: methods take and return bytes.
  */
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net'

@@ -1,5 +1,5 @@
 /**
- * Sets log time back when the clocks of a majority were set back (docs/decisions/0022-the-majoritys-time.md). Claims
+ * Sets log time back when the clocks of a majority were set back (docs/decisions/time.md). Claims
  * and deduplication windows are not affected, because `ledNow` does not move. Recorded timestamps are unchanged.
  */
 import type { Millis } from '../../../base/brand.ts'
