@@ -1,10 +1,12 @@
-/** docs/operating/storage-faults.md names a test for each answer: they exist. */
+/** The pages on storage faults name a test for each response. Those tests must exist. */
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 
 test('each test that the table of storage faults names is there', () => {
   const root = new URL('../', import.meta.url)
-  const page = readFileSync(new URL('docs/operating/storage-faults.md', root), 'utf8')
+  const page = ['docs/operating/storage-faults.md', 'docs/internals/storage-repair.md']
+    .map((path) => readFileSync(new URL(path, root), 'utf8'))
+    .join('\n')
   const named = [...page.matchAll(/`(test\/[^`]+\.test\.ts)` "([^"]+)"/g)]
   expect(named.length).toBeGreaterThan(30)
   const missing = named.filter(([, file = '', name = '']) => {
