@@ -3,7 +3,7 @@
  * from this member's applied state alone.
  */
 import { randomBytes } from 'node:crypto'
-import type { User, UserDirectory } from '../base/access.ts'
+import type { User, UserDirectory } from '../base/access/access.ts'
 import type { Clock } from '../base/ports.ts'
 import type { Signal } from '../base/signal.ts'
 import type { ForwardedCaller } from '../rpc/service.ts'

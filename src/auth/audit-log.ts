@@ -1,5 +1,5 @@
 /** The audit log: administrative changes and refusals, each with its own rate limit, so neither crowds out the other. */
-import { Counter } from '../base/metrics.ts'
+import { Counter } from '../base/health/metrics.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { AccessRefusal, RefusalReason } from './refusal.ts'
 

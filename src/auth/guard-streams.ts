@@ -1,5 +1,5 @@
 /** The guard around methods that stay open: long polls, response streams and bidirectional streams. */
-import { asBrokerError } from '../base/defects.ts'
+import { asBrokerError } from '../base/health/defects.ts'
 import { GrpcFailure } from '../rpc/service.ts'
 import type { BidiMethod, BidiStream, FlowMethod, ServerStreamMethod } from '../rpc/service.ts'
 import { failureOfRefusal, type MethodGate } from './method-gate.ts'

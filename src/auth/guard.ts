@@ -1,7 +1,7 @@
 /** Puts access control around the methods of a gRPC server. A method without a rule is refused. */
 import { unreachable } from '../base/assert.ts'
 import { BrokerError } from '../base/errors.ts'
-import { hideNames } from '../base/hidden-names.ts'
+import { hideNames } from '../base/access/hidden-names.ts'
 import { type CallContext, GrpcFailure, type Method, type UnaryMethod } from '../rpc/service.ts'
 import { CODE_KEY, OUTCOME_KEY } from '../rpc/status.ts'
 import type { AccessControl } from './access-control.ts'

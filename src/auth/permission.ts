@@ -1,5 +1,5 @@
 /** What a caller must be allowed to do: actions on resources, independent of any protocol. Pure. */
-import type { Action } from '../base/access.ts'
+import type { Action } from '../base/access/access.ts'
 
 /** Something that a call acts on. */
 export interface Resource {

@@ -1,5 +1,5 @@
 /** The decision: whether policy entries grant a permission. Any matching deny wins, and no match denies. Pure. */
-import type { Action, PolicyEntry, ResourceSelector } from '../base/access.ts'
+import type { Action, PolicyEntry, ResourceSelector } from '../base/access/access.ts'
 import type { Permission, Resource } from './permission.ts'
 
 const DEAD_LETTER_PREFIX = '%DLQ%'

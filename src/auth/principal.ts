@@ -1,5 +1,5 @@
 /** An authenticated caller: one version of a user, seen from one source address. */
-import type { PolicyEntry, User } from '../base/access.ts'
+import type { PolicyEntry, User } from '../base/access/access.ts'
 import type { Permission } from './permission.ts'
 import { grants } from './policy.ts'
 import { secretProof } from './secret-proof.ts'

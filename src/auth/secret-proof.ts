@@ -1,6 +1,6 @@
 /** Lets two broker groups check that they hold the same secret for a user, without sending the secret. */
 import { createHmac } from 'node:crypto'
-import type { User } from '../base/access.ts'
+import type { User } from '../base/access/access.ts'
 
 /** Users are immutable and have at most two secrets. */
 const proofs = new WeakMap<User, Map<string, string>>()

@@ -1,6 +1,6 @@
 /** Matches a caller's address against the source addresses of policy entries. */
 import { BlockList, isIP } from 'node:net'
-import type { PolicyEntry } from '../base/access.ts'
+import type { PolicyEntry } from '../base/access/access.ts'
 
 /** Entries are immutable, so each one's list is built once. `null`: a source does not parse. */
 const blockLists = new WeakMap<PolicyEntry, BlockList | null>()

@@ -3,7 +3,7 @@
  * numbers. 64-bit numbers are two halves, because a bigint costs six times as much.
  */
 import { assert } from './assert.ts'
-import { smallBytes } from './small-bytes.ts'
+import { smallBytes } from './memory/small-bytes.ts'
 
 const TWO_32 = 0x1_0000_0000
 const utf8Decoder = new TextDecoder('utf-8', { fatal: false })

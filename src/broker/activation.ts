@@ -4,7 +4,7 @@
  */
 import type { NodeId } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
-import type { JobHealth } from '../base/job-health.ts'
+import type { JobHealth } from '../base/health/job-health.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import { LeaderJob } from './leader-job.ts'
 import { encodeCommand, levelOf, NEWEST_LEVEL } from './machine/index.ts'

@@ -5,7 +5,7 @@
 import type { Millis, NodeId } from '../base/brand.ts'
 import { CONFIG_DEFAULTS, type RetentionConfig, type TransactionConfig } from '../config/config.ts'
 import type { BrokerError } from '../base/errors.ts'
-import type { JobHealth } from '../base/job-health.ts'
+import type { JobHealth } from '../base/health/job-health.ts'
 import type { Clock, Disk, Kv, Logger } from '../base/ports.ts'
 import { clockInTurns, Turns } from '../base/turns.ts'
 import { paddedToBlock } from '../dledger/log/block-padding.ts'

@@ -4,7 +4,7 @@
  */
 import type { LogIndex } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
-import type { JobHealth } from '../base/job-health.ts'
+import type { JobHealth } from '../base/health/job-health.ts'
 import { BULK_STEP_COST_MAX } from '../base/limits.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { Applied } from '../dledger/replication/proposals.ts'

@@ -1,5 +1,5 @@
 /** A periodic job of the leader, run one round at a time. A failed round is recorded and retried. */
-import { JobHealth } from '../base/job-health.ts'
+import { JobHealth } from '../base/health/job-health.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 
 export interface LeaderJobOptions {

@@ -6,7 +6,7 @@ import type { Receipt, TimerName, TopicId } from './machine/commands.ts'
 import type { Resolution } from './machine/transaction/transaction-commands.ts'
 import type { TransactionId } from './machine/transaction/transaction-id.ts'
 import type { MessageFilter } from './filter/message-filter.ts'
-import type { ReplyMemory } from '../base/memory-port.ts'
+import type { ReplyMemory } from '../base/memory/memory-port.ts'
 import type { Signal } from '../base/signal.ts'
 
 export interface SendRequest {

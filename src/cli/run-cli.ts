@@ -5,7 +5,7 @@
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { BrokerError } from '../base/errors.ts'
-import { parseDurationMs } from '../base/human-input.ts'
+import { parseDurationMs } from '../base/text/human-input.ts'
 import { type AccessFailure, accessFailureOf } from '../client/access-failure.ts'
 import { exposedFileWarning } from '../config/credentials-file.ts'
 import { MQADMIN_COMMANDS } from './classic/mqadmin-commands.ts'

@@ -10,7 +10,7 @@ import {
   MESSAGE_PROPERTIES_BYTES_MAX,
   MESSAGE_PROPERTIES_COUNT_MAX,
 } from '../base/limits.ts'
-import { allowedNames, isName, TOPIC_NAME } from '../base/request-rules.ts'
+import { allowedNames, isName, TOPIC_NAME } from '../base/text/request-rules.ts'
 import type { Draft } from '../rpc/draft.ts'
 import { durationOf } from '../rpc/durations.ts'
 import type {

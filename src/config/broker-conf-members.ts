@@ -5,7 +5,7 @@
 import { readdirSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { BrokerError } from '../base/errors.ts'
-import { parseList } from '../base/human-input.ts'
+import { parseList } from '../base/text/human-input.ts'
 import { REMOTING_DEFAULTS, splitEndpoint } from './config.ts'
 import { readConfigText } from './config-text.ts'
 import type { Override } from './environment.ts'

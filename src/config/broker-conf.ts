@@ -1,5 +1,5 @@
 /** Translates the broker.conf of a RocketMQ broker in DLedger mode into the keys of a member. */
-import { distance, nearest } from '../base/suggest.ts'
+import { distance, nearest } from '../base/text/suggest.ts'
 import { BROKER_CONF_MEMBER_KEYS, translateMembers } from './broker-conf-members.ts'
 import { BrokerError } from '../base/errors.ts'
 import { securityPropertyWarnings } from './broker-conf-security.ts'

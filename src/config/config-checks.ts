@@ -1,5 +1,5 @@
 /** Finds mistakes in a member's configuration that its schema cannot rule out. */
-import { mebibytes, memoryFault } from '../base/memory-plan.ts'
+import { mebibytes, memoryFault } from '../base/memory/memory-plan.ts'
 import { accessSync, constants, statSync } from 'node:fs'
 import { messageOf } from '../base/errors.ts'
 import { type AuthConfig, type BrokerConfig, splitEndpoint, type TlsFiles } from './config.ts'

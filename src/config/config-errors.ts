@@ -1,6 +1,6 @@
 /** Turns what the schema found into sentences: which key, what was expected, what is there. */
 import type { z } from 'zod'
-import { nearest } from '../base/suggest.ts'
+import { nearest } from '../base/text/suggest.ts'
 import { valueAt } from './config-keys.ts'
 import { SECRET_TEXT } from './value-types.ts'
 

@@ -1,5 +1,5 @@
 /** Overrides of configuration keys by `DLEDGER_*` environment variables. */
-import { nearest } from '../base/suggest.ts'
+import { nearest } from '../base/text/suggest.ts'
 import { type ConfigKey, configKeys, VARIABLE_PREFIX } from './config-keys.ts'
 import { brokerSchema, namesrvSchema } from './config-schema.ts'
 

@@ -1,6 +1,6 @@
 /** The `remoting` section of a member: its keys, the rules between them, and the defaults that follow from other keys. */
 import { z } from 'zod'
-import { parseDurationMs } from '../base/human-input.ts'
+import { parseDurationMs } from '../base/text/human-input.ts'
 import { DELAY_MS_MAX } from '../base/limits.ts'
 import { joinEndpoint, REMOTING_DEFAULTS as DEFAULTS, type RemotingConfig, splitEndpoint } from './config.ts'
 import { endpoint, flag, integer, listenAddress, milliseconds, section } from './value-types.ts'

@@ -5,7 +5,7 @@
  */
 import { isCollection, parseDocument } from 'yaml'
 import { z } from 'zod'
-import { parseDurationMs, parseList, parseSizeBytes } from '../base/human-input.ts'
+import { parseDurationMs, parseList, parseSizeBytes } from '../base/text/human-input.ts'
 import { splitEndpoint } from './config.ts'
 
 const HOUR_MS = 3_600_000

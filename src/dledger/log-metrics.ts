@@ -1,6 +1,6 @@
 /** Counters and latencies (in milliseconds) of the replicated log, updated once per entry or write. */
 import type { LogIndex } from '../base/brand.ts'
-import { Counter, Histogram } from '../base/metrics.ts'
+import { Counter, Histogram } from '../base/health/metrics.ts'
 import type { Clock } from '../base/ports.ts'
 import type { RoleChange } from '../raft/types.ts'
 import type { LogChange } from './log/log-store.ts'

@@ -9,8 +9,8 @@
  *
  * Requests for a ledger of another broker group are sent one command at a time.
  */
-import { bufferPool } from '../base/buffer-pool.ts'
-import { asBrokerError } from '../base/defects.ts'
+import { bufferPool } from '../base/memory/buffer-pool.ts'
+import { asBrokerError } from '../base/health/defects.ts'
 import { BrokerError } from '../base/errors.ts'
 import { ENTRY_BYTES_TARGET, LEDGER_APPEND_ENTRIES_MAX } from '../base/limits.ts'
 import type { BidiStream } from '../rpc/service.ts'

@@ -10,7 +10,7 @@ import {
   LEDGER_KEY_BYTES_MAX,
   NAME_BYTES_MAX,
 } from '../base/limits.ts'
-import { WIRE_BYTES, WIRE_VARINT, WireError, WireReader } from '../base/wire.ts'
+import { WIRE_BYTES, WIRE_VARINT, WireError, WireReader } from '../base/encoding/wire.ts'
 import { type AppendBody, encodeAppendBody, KEY_HASH_BYTES } from './machine/append-codec.ts'
 
 /** The calls whose request limits `cutAppend` enforces. */

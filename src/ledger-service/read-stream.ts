@@ -1,7 +1,7 @@
 /** Streams a ledger's entries in order from an index or a time, never beyond what this member has applied. */
 import { BrokerError } from '../base/errors.ts'
 import { LEDGER_ENTRY_BYTES_MAX } from '../base/limits.ts'
-import type { ReplyMemory } from '../base/memory-port.ts'
+import type { ReplyMemory } from '../base/memory/memory-port.ts'
 import type { ReadRequest, ReadResponse } from '../rpc/generated/ledger-types.ts'
 import type { MessageCodec } from '../rpc/protos.ts'
 import type { Flow } from '../rpc/service.ts'

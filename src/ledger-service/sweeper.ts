@@ -1,7 +1,7 @@
 /** On the leader, proposes the deletion of expired entries, so that ledgers without appends also expire them. */
 import type { Millis } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
-import { JobHealth } from '../base/job-health.ts'
+import { JobHealth } from '../base/health/job-health.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { LedgerLog } from './ledger-log.ts'
 import { encodeLedgerCommand } from './machine/index.ts'

@@ -2,7 +2,7 @@
  * A connection whose receivers take messages, acknowledge each response in one call, and ask again. Of a delivery it reads
  * only the message id and the receipt handle.
  */
-import { WireError, WireReader } from '../base/wire.ts'
+import { WireError, WireReader } from '../base/encoding/wire.ts'
 import { Code } from '../rpc/generated/apache-enums.ts'
 import {
   END_STREAM,

@@ -1,5 +1,5 @@
 /** Reads the `Status` at the start of a response of apache.rocketmq.v2, without decoding the rest. */
-import { WireError, WireReader } from '../base/wire.ts'
+import { WireError, WireReader } from '../base/encoding/wire.ts'
 import { GRPC_HEAD_BYTES } from './frames.ts'
 
 /** Why a call failed. */

@@ -2,7 +2,7 @@
  * The HTTP listener of a member process. It opens before storage does and stays open while the member recovers or
  * is reopened, so that a liveness probe does not kill a long recovery.
  */
-import { onDefect } from '../base/defects.ts'
+import { onDefect } from '../base/health/defects.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { ConsoleEntry } from '../http/console/entry.ts'
 import type { ConsoleBackend } from '../http/console/options.ts'

@@ -1,4 +1,4 @@
-/** Logs and counts the defects that failed requests (base/defects.ts), for `status` and the metrics. */
+/** Logs and counts the defects that failed requests (base/health/defects.ts), for `status` and the metrics. */
 import type { Clock, Logger } from '../base/ports.ts'
 import type { Family } from './prometheus.ts'
 

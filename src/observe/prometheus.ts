@@ -2,7 +2,7 @@
  * The Prometheus page. Each part of a member reports its metrics as families at scrape time, and `prom-client` formats
  * them. The library is loaded by the first scrape, so the CLI and a member that nobody scrapes do not pay for it.
  */
-import type { Counter, Histogram } from '../base/metrics.ts'
+import type { Counter, Histogram } from '../base/health/metrics.ts'
 import { Slices } from './slices.ts'
 
 export type Labels = Readonly<Record<string, string>>

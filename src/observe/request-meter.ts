@@ -1,5 +1,5 @@
 /** The latency and concurrency of client requests of every protocol. Labels are built only at scrape time. */
-import { Histogram } from '../base/metrics.ts'
+import { Histogram } from '../base/health/metrics.ts'
 import type { Family } from './prometheus.ts'
 
 const LATENCY_BOUNDS_MS = [1, 3, 5, 7, 10, 100, 1000, 2000, 3000]

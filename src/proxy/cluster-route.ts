@@ -4,7 +4,7 @@
  * official clients either never update a route or drop their consumers of a queue that disappears from it.
  */
 import { BrokerError } from '../base/errors.ts'
-import { checkTopic } from '../base/request-rules.ts'
+import { checkTopic } from '../base/text/request-rules.ts'
 import { autoTopicRefusal } from '../broker/catalog/auto-creation.ts'
 import { topicMissing } from '../broker/catalog/name-resolver.ts'
 import { acceptedTypes } from '../broker/machine/index.ts'

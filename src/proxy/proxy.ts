@@ -5,7 +5,7 @@
 import type { AccessControl } from '../auth/access-control.ts'
 import { RECEIVERS_PARKED_MAX, REQUEST_BYTES_WAITING_MAX, REQUESTS_WAITING_MAX } from '../base/limits.ts'
 import { broken } from '../base/assert.ts'
-import { bufferPool } from '../base/buffer-pool.ts'
+import { bufferPool } from '../base/memory/buffer-pool.ts'
 import type { Logger } from '../base/ports.ts'
 import type { CallContext, Method, NotTakenReply, ServerStreamMethod, UnaryMethod } from '../rpc/service.ts'
 import { readsLite } from '../broker/catalog/topic-rules.ts'

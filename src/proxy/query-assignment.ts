@@ -3,7 +3,7 @@
  * All consumers get the same answer, because claims (RocketMQ's pop lock) keep their deliveries apart.
  */
 import { BrokerError } from '../base/errors.ts'
-import { checkGroup, checkTopic } from '../base/request-rules.ts'
+import { checkGroup, checkTopic } from '../base/text/request-rules.ts'
 import { acceptedTypes } from '../broker/machine/index.ts'
 import type { TopicView } from '../broker/machine/view.ts'
 import { topicMissing } from '../broker/catalog/name-resolver.ts'

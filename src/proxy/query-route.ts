@@ -3,7 +3,7 @@
  * member and under every leader, so a client never has to switch endpoints.
  */
 import { BrokerError } from '../base/errors.ts'
-import { checkTopic } from '../base/request-rules.ts'
+import { checkTopic } from '../base/text/request-rules.ts'
 import { autoTopicRefusal, isDraining } from '../broker/catalog/auto-creation.ts'
 import { acceptedTypes } from '../broker/machine/index.ts'
 import type { MachineView, TopicView } from '../broker/machine/view.ts'

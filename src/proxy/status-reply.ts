@@ -3,7 +3,7 @@
  * serves them all. A streaming response consists of items. Pure.
  */
 import type { ClientStatus } from './status.ts'
-import { WireWriter, writeMillis } from '../base/wire-writer.ts'
+import { WireWriter, writeMillis } from '../base/encoding/wire-writer.ts'
 
 /** Encodes a `Status`. */
 export function statusBytes(status: ClientStatus): Uint8Array {

@@ -3,7 +3,7 @@
  * `apache.rocketmq.v2.Code`. Pure.
  */
 import { BytesError } from '../base/bytes.ts'
-import { asBrokerError } from '../base/defects.ts'
+import { asBrokerError } from '../base/health/defects.ts'
 import { type ErrorCode, clientMessageOf } from '../base/errors.ts'
 import { Code } from '../rpc/generated/apache-enums.ts'
 import type { NotTakenReason } from '../rpc/service.ts'

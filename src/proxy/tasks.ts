@@ -1,5 +1,5 @@
 /** Owns the proxy's background work, so that no promise floats. */
-import { asBrokerError } from '../base/defects.ts'
+import { asBrokerError } from '../base/health/defects.ts'
 import type { Logger } from '../base/ports.ts'
 
 /** Holds each promise until it is settled. */

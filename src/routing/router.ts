@@ -2,8 +2,8 @@
  * Routes calls to the leader and retries them across leader changes. A retry carries the same bytes and request key,
  * so that the leader can deduplicate it.
  */
-import { bufferPool } from '../base/buffer-pool.ts'
-import { asBrokerError } from '../base/defects.ts'
+import { bufferPool } from '../base/memory/buffer-pool.ts'
+import { asBrokerError } from '../base/health/defects.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { Clock } from '../base/ports.ts'
 import type { Signal } from '../base/signal.ts'

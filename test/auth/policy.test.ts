@@ -12,8 +12,8 @@ import {
 } from '../../src/auth/permission.ts'
 import { grants } from '../../src/auth/policy.ts'
 import { entriesFor, hostOf } from '../../src/auth/source-address.ts'
-import { ACTIONS } from '../../src/base/access.ts'
-import { parseSelector, selectorText } from '../../src/base/access-text.ts'
+import { ACTIONS } from '../../src/base/access/access.ts'
+import { parseSelector, selectorText } from '../../src/base/access/access-text.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import { entryOf } from './support/world.ts'
 

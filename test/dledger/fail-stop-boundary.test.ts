@@ -1,7 +1,7 @@
 /** A violated invariant in storage stops the member although the request that met it catches the error. */
 import { expect, test } from 'vitest'
 import { broken, InvariantError } from '../../src/base/assert.ts'
-import { asBrokerError } from '../../src/base/defects.ts'
+import { asBrokerError } from '../../src/base/health/defects.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import { FailStopBoundary } from '../../src/dledger/fail-stop-boundary.ts'
 import type { DLedgerServer } from '../../src/dledger/server.ts'

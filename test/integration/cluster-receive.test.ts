@@ -1,7 +1,7 @@
 /** Consumers on one broker group, with messages in two. */
 import { ConsumeResult, PushConsumer } from 'rocketmq-client-nodejs'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { groupOfHandle } from '../../src/base/group-handle.ts'
+import { groupOfHandle } from '../../src/base/cluster/group-handle.ts'
 import { type Delivery, MessagingClient } from '../../src/client/messaging.ts'
 import { groupName, JoinedGroups } from './joined-groups.ts'
 

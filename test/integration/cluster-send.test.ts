@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { Producer } from 'rocketmq-client-nodejs'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { stringify } from 'yaml'
-import { ownerOf } from '../../src/base/placement.ts'
+import { ownerOf } from '../../src/base/cluster/placement.ts'
 import { groupName, JoinedGroups } from './joined-groups.ts'
 
 const SILENT = { info() {}, warn() {}, error() {}, debug() {}, close() {} }

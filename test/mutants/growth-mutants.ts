@@ -60,7 +60,7 @@ export const GROWTH_MUTANTS = [
       "&& group.start.from === 'time'",
     ],
   ]),
-  ...mutantsOf('base/job-health.ts', null, [
+  ...mutantsOf('base/health/job-health.ts', null, [
     ['logs a broken invariant as a warning', '    rethrowInvariant(error)', '    void rethrowInvariant'],
   ]),
 ]

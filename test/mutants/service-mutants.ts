@@ -85,7 +85,7 @@ export const SERVICE_MUTANTS = [
     ],
     ['leaves the mark where it was after recovery', 'await mark.set(index.end)', ''],
   ]),
-  ...mutantsOf('base/buffer-pool.ts', null, [
+  ...mutantsOf('base/memory/buffer-pool.ts', null, [
     ['writes over what somebody holds', 'if (holders === 1) this.#keep(buffer)', 'this.#keep(buffer)'],
   ]),
   ...mutantsOf('dledger/log/log-bytes.ts', null, [

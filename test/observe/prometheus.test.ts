@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Counter, Histogram } from '../../src/base/metrics.ts'
+import { Counter, Histogram } from '../../src/base/health/metrics.ts'
 import { exposition } from '../../src/observe/prometheus.ts'
 
 test('each family has its help, its type and its series with the common labels', async () => {

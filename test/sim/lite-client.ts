@@ -1,7 +1,7 @@
 /** The part of a simulated client that sends to lite topics, and reads those that it subscribes to. */
 import { millis, type Millis } from '../../src/base/brand.ts'
 import { utf8, Writer } from '../../src/base/bytes.ts'
-import { hash64 } from '../../src/base/hash64.ts'
+import { hash64 } from '../../src/base/encoding/hash64.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import { LitePlanner, LiteTurns } from '../../src/broker/lite/lite-planner.ts'
 import { type BrokerMachine, MESSAGE_TYPE_LITE, plainPolicy } from '../../src/broker/machine/index.ts'

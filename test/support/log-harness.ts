@@ -1,6 +1,6 @@
 /** A small log for tests: tiny segments, a model of what is durable, and ways to change both. */
 import { logIndex, term } from '../../src/base/brand.ts'
-import { bufferPool } from '../../src/base/buffer-pool.ts'
+import { bufferPool } from '../../src/base/memory/buffer-pool.ts'
 import { utf8Text } from '../../src/base/bytes.ts'
 import { LogStore, type LogStoreOptions } from '../../src/dledger/log/log-store.ts'
 import type { LogRecord } from '../../src/dledger/log/files/record-codec.ts'

@@ -1,5 +1,5 @@
 /** Bytes in memory that is used again, as they come in from a peer. What nobody holds is overwritten from here on. */
-import { bufferPool } from '../../src/base/buffer-pool.ts'
+import { bufferPool } from '../../src/base/memory/buffer-pool.ts'
 
 bufferPool.overwrites = true
 

@@ -3,9 +3,9 @@
  * has applied them. Reads are linearizable and answered locally. No result contains a secret.
  */
 import { randomUUID } from 'node:crypto'
-import type { PolicyEntry, User } from '../../base/access.ts'
-import { POLICY_ENTRIES_PER_USER_MAX, userNameFault } from '../../base/access-limits.ts'
-import { actionWords, selectorText } from '../../base/access-text.ts'
+import type { PolicyEntry, User } from '../../base/access/access.ts'
+import { POLICY_ENTRIES_PER_USER_MAX, userNameFault } from '../../base/access/access-limits.ts'
+import { actionWords, selectorText } from '../../base/access/access-text.ts'
 import type { LogIndex } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'

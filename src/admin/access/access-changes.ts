@@ -1,7 +1,7 @@
 /** Translates requests to change users and policies into commands of the state machine. */
 import { createHash } from 'node:crypto'
-import type { PolicyEntry } from '../../base/access.ts'
-import { parseActions, parseDecision, parseSelector, parseUserType } from '../../base/access-text.ts'
+import type { PolicyEntry } from '../../base/access/access.ts'
+import { parseActions, parseDecision, parseSelector, parseUserType } from '../../base/access/access-text.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { AccessCommand, SecretChange } from '../../broker/machine/access/access-commands.ts'
 import { REQUEST_KEY_BYTES } from '../../broker/machine/codec/command-encode.ts'

@@ -1,6 +1,6 @@
 /** Parses the source addresses of policy entries. */
 import { isIP, SocketAddress } from 'node:net'
-import { invalid } from '../../base/access-text.ts'
+import { invalid } from '../../base/access/access-text.ts'
 
 const MAPPED_IPV4 = /^::ffff:(\d+\.\d+\.\d+\.\d+)$/
 const MAPPED_PREFIX_BITS = 96

@@ -1,6 +1,6 @@
 /** Consumer groups across broker groups: their settings, lag, offsets and dead letters. */
 import { BrokerError } from '../../base/errors.ts'
-import { selectByName } from '../../base/name-selector.ts'
+import { selectByName } from '../../base/text/name-selector.ts'
 import type {
   CreateGroupRequest,
   DeleteGroupRequest,

@@ -1,5 +1,5 @@
 /** The administration operations of each broker group of the cluster, on behalf of one caller. */
-import type { GroupDirectory } from '../../base/broker-groups.ts'
+import type { GroupDirectory } from '../../base/cluster/broker-groups.ts'
 import type { CallerIdentity, GroupLinks } from '../../routing/groups/api.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import type { AccessCalls } from '../../rpc/generated/access-types.ts'

@@ -1,7 +1,7 @@
 /** Message queries and traces across broker groups. A message, its retries and its dead letters are in one group. */
 import { BrokerError } from '../../base/errors.ts'
 import { QUERY_BYTES_MAX, QUERY_MESSAGES_MAX } from '../../base/limits.ts'
-import { withGroup, withoutGroup } from '../../base/group-handle.ts'
+import { withGroup, withoutGroup } from '../../base/cluster/group-handle.ts'
 import type {
   BrowseMessagesRequest,
   GetMessageRequest,

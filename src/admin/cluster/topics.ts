@@ -1,6 +1,6 @@
 /** Topics across broker groups, apart from their creation. */
 import { BrokerError } from '../../base/errors.ts'
-import { selectByName } from '../../base/name-selector.ts'
+import { selectByName } from '../../base/text/name-selector.ts'
 import type {
   CreateTopicResponse,
   DeleteTopicRequest,

@@ -1,6 +1,6 @@
 /** Open transactions across broker groups. An id names its group; one that names none belongs to the own group. */
 import { BrokerError } from '../../base/errors.ts'
-import { groupOfHandle, withGroup, withoutGroup } from '../../base/group-handle.ts'
+import { groupOfHandle, withGroup, withoutGroup } from '../../base/cluster/group-handle.ts'
 import { LIST_DEFAULT, LIST_MAX } from '../../broker/transaction/transaction-admin.ts'
 import type {
   EndOpenTransactionRequest,

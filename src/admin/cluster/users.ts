@@ -1,5 +1,5 @@
 /** Users and policies across broker groups. Every group gets the same request, and so the same secret and request id. */
-import { POLICY_ENTRIES_PER_USER_MAX } from '../../base/access-limits.ts'
+import { POLICY_ENTRIES_PER_USER_MAX } from '../../base/access/access-limits.ts'
 import type { BrokerError } from '../../base/errors.ts'
 import type {
   AccessCalls,

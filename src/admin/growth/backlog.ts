@@ -1,5 +1,5 @@
 /** What a group still holds for the consumer groups of the whole cluster, and would be lost with it. */
-import { BACKLOGS_LISTED_MAX } from '../../base/broker-groups.ts'
+import { BACKLOGS_LISTED_MAX } from '../../base/cluster/broker-groups.ts'
 import { readersByTopic } from '../../broker/groups/backlog.ts'
 import { drainProgress } from '../../broker/groups/drain-progress.ts'
 import { isDeadLetterTopic } from '../../broker/machine/index.ts'

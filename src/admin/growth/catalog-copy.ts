@@ -1,5 +1,5 @@
 /** Copies users and consumer groups from one group to another. */
-import type { User } from '../../base/access.ts'
+import type { User } from '../../base/access/access.ts'
 import { isAdministrator } from '../../broker/machine/access/users.ts'
 import type { GroupInventory } from '../../rpc/generated/cluster-types.ts'
 import { type ClusterAccess, ownOf } from './survey.ts'

@@ -2,8 +2,8 @@
  * Brings restored and recovered groups up to the state of the cluster. Nothing is copied from them. A group's record of
  * itself is corrected last, so it refuses sends until all else is done and a repeat finds it again.
  */
-import type { Placement } from '../../base/broker-groups.ts'
-import { isSamePlacement } from '../../base/placement.ts'
+import type { Placement } from '../../base/cluster/broker-groups.ts'
+import { isSamePlacement } from '../../base/cluster/placement.ts'
 import type { ClusterChanges, GroupInventory, TopicInventory } from '../../rpc/generated/cluster-types.ts'
 import { mergeReaders } from './backlog.ts'
 import { copyCatalog, namesText, namesToCopy } from './catalog-copy.ts'

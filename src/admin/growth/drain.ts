@@ -1,5 +1,5 @@
 /** Drains a group: moves its ordered keys to the others, stops sends to it, and reports what it still holds. */
-import type { GroupState } from '../../base/broker-groups.ts'
+import type { GroupState } from '../../base/cluster/broker-groups.ts'
 import type { DrainGroupRequest, DrainGroupResponse } from '../../rpc/generated/cluster-types.ts'
 import { changePlacement, type PlacementPort } from '../placement/change-placement.ts'
 import { backlogPhrases } from './backlog.ts'

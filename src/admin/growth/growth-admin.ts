@@ -1,5 +1,5 @@
 /** The operations of `dledger.v1.Cluster`, on any member: joining, synchronizing, extending, draining and removing. */
-import { BROKER_GROUPS_MAX, type KnownGroup } from '../../base/broker-groups.ts'
+import { BROKER_GROUPS_MAX, type KnownGroup } from '../../base/cluster/broker-groups.ts'
 import { utf8, utf8Text } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Signal } from '../../base/signal.ts'

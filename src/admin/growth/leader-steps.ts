@@ -1,8 +1,8 @@
 /** Runs the steps of cluster-wide changes on this member, which must be the leader of its group. */
 import { createHash, randomBytes } from 'node:crypto'
-import type { User } from '../../base/access.ts'
+import type { User } from '../../base/access/access.ts'
 import { queueOffset } from '../../base/brand.ts'
-import type { GroupState, KnownGroup } from '../../base/broker-groups.ts'
+import type { GroupState, KnownGroup } from '../../base/cluster/broker-groups.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { CatalogAdmin, GroupRequest } from '../../broker/catalog/catalog-admin.ts'
 import { expectReply } from '../../broker/catalog/name-resolver.ts'

@@ -1,6 +1,6 @@
 /** The idempotent steps that a cluster-wide change runs on the leader of each group. Requests and results survive JSON. */
-import type { User } from '../../base/access.ts'
-import type { GroupState, KnownGroup, Placement, ShardProgress } from '../../base/broker-groups.ts'
+import type { User } from '../../base/access/access.ts'
+import type { GroupState, KnownGroup, Placement, ShardProgress } from '../../base/cluster/broker-groups.ts'
 import type { GroupRequest } from '../../broker/catalog/catalog-admin.ts'
 import type {
   ForwardInventory,

@@ -1,6 +1,6 @@
 /** What the groups of a cluster hold at the start of a cluster-wide change. */
 import { randomUUID } from 'node:crypto'
-import { type GroupDirectory, isOutdatedRecord, type KnownGroup } from '../../base/broker-groups.ts'
+import { type GroupDirectory, isOutdatedRecord, type KnownGroup } from '../../base/cluster/broker-groups.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_LITE, TOPIC_TYPE_MIXED } from '../../broker/machine/index.ts'
 import type { GroupInventory, GroupRecord, TopicInventory } from '../../rpc/generated/cluster-types.ts'

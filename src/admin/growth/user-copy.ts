@@ -1,7 +1,7 @@
 /** Compares a user between groups, and turns one group's copy into another's. */
 import { createHmac, randomBytes } from 'node:crypto'
-import type { Decision, PolicyEntry, PreviousSecret, User } from '../../base/access.ts'
-import { selectorText } from '../../base/access-text.ts'
+import type { Decision, PolicyEntry, PreviousSecret, User } from '../../base/access/access.ts'
+import { selectorText } from '../../base/access/access-text.ts'
 import type { AccessCommand, SecretChange } from '../../broker/machine/access/access-commands.ts'
 import { REQUEST_KEY_BYTES } from '../../broker/machine/codec/command-encode.ts'
 

@@ -10,7 +10,7 @@ import type { Method } from '../../rpc/service.ts'
 import type { TransactionDetail, TransactionsCalls } from '../../rpc/generated/transactions-types.ts'
 import { typedService } from '../../rpc/typed-service.ts'
 import type { TransactionOperations } from '../transaction-operations.ts'
-import { groupOfHandle } from '../../base/group-handle.ts'
+import { groupOfHandle } from '../../base/cluster/group-handle.ts'
 
 const messages = codecOf<Message>('apache.rocketmq.v2.Message')
 

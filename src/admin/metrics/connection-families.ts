@@ -1,5 +1,5 @@
 /** The producers and consumers that are connected to this member. Clients choose these labels, so each is bounded. */
-import { isSystemGroup } from '../../base/system-names.ts'
+import { isSystemGroup } from '../../base/text/system-names.ts'
 import type { Family, Labels, Sample } from '../../observe/prometheus.ts'
 import type { ConnectedClient } from '../../rpc/generated/clients-types.ts'
 import { GROUP_NAME_LENGTH_MAX } from '../../base/limits.ts'

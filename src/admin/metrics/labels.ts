@@ -1,5 +1,5 @@
 /** The labels that RocketMQ's metrics share. */
-import { isSystemGroup, isSystemTopic } from '../../base/system-names.ts'
+import { isSystemGroup, isSystemTopic } from '../../base/text/system-names.ts'
 import type { Labels } from '../../observe/prometheus.ts'
 
 /** The topic or group of an overflow series. No real name can contain parentheses. */

@@ -2,8 +2,8 @@
  * The traffic counters under RocketMQ's names. While the limit allows, idle topics and subscriptions have counters at 0 on
  * every member: `rate` ignores the first value of a series, so it would miss the first messages under a new leader.
  */
-import type { Histogram } from '../../base/metrics.ts'
-import { isSystemTopic } from '../../base/system-names.ts'
+import type { Histogram } from '../../base/health/metrics.ts'
+import { isSystemTopic } from '../../base/text/system-names.ts'
 import { topicsReadBy } from '../../broker/consume/group-lags.ts'
 import {
   holdsOldMessages,

@@ -1,5 +1,5 @@
 /** Turns a member's counters and histograms into one sample for each interval of the wall clock. */
-import type { Histogram } from '../../base/metrics.ts'
+import type { Histogram } from '../../base/health/metrics.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { Journal } from './journal.ts'
 import { SAMPLE_INTERVAL_MS } from './records.ts'

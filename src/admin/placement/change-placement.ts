@@ -8,9 +8,9 @@
  * Each epoch is created by a compare-and-set on one group, the arbiter of the epoch before it, so it has one value however
  * many coordinators run. The other groups only receive copies. A coordinator keeps no state, so it can stop at any step.
  */
-import type { Placement, ShardProgress, TopicBacklog } from '../../base/broker-groups.ts'
+import type { Placement, ShardProgress, TopicBacklog } from '../../base/cluster/broker-groups.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
-import { isSamePlacement } from '../../base/placement.ts'
+import { isSamePlacement } from '../../base/cluster/placement.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
 

@@ -1,6 +1,6 @@
 /** The limits on what a broker group can hold. One table feeds the warnings of `status`, the metrics and the log. */
-import { POLICY_ENTRIES_MAX, USERS_MAX } from '../../base/access-limits.ts'
-import { BROKER_GROUPS_MAX } from '../../base/broker-groups.ts'
+import { POLICY_ENTRIES_MAX, USERS_MAX } from '../../base/access/access-limits.ts'
+import { BROKER_GROUPS_MAX } from '../../base/cluster/broker-groups.ts'
 import * as limits from '../../base/limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { tokenOffsetsEnd } from '../../broker/classic/message-token.ts'

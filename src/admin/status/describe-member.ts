@@ -1,7 +1,7 @@
 /** A member's own state in one answer, for `dledger-cli status` and tests. */
 import type { NodeId } from '../../base/brand.ts'
 import type { AuthMode, BrokerConfig, PeerTlsMode, TlsMode } from '../../config/config.ts'
-import type { JobHealth } from '../../base/job-health.ts'
+import type { JobHealth } from '../../base/health/job-health.ts'
 import type { Clock, Disk } from '../../base/ports.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { NEWEST_LEVEL } from '../../broker/machine/index.ts'

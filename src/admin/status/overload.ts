@@ -1,5 +1,5 @@
 /** The limits that protect a member from its clients, and how `status` and the metrics report them. */
-import { mebibytes } from '../../base/memory-plan.ts'
+import { mebibytes } from '../../base/memory/memory-plan.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { Family } from '../../observe/prometheus.ts'
 import { ByteBudget } from '../../rpc/limits/byte-budget.ts'

@@ -1,5 +1,5 @@
 /** Removes from a member's status the names of topics and consumer groups that a caller may not list. Pure. */
-import { hideNames, type Visibility } from '../../base/hidden-names.ts'
+import { hideNames, type Visibility } from '../../base/access/hidden-names.ts'
 import type { MemberStatus, TopicPlacementSummary } from '../../rpc/generated/admin-types.ts'
 
 export interface StatusReader extends Visibility {

@@ -1,7 +1,7 @@
 /** The leader's work on users: it stores the first user once, and deletes previous secrets whose grace period has ended. */
 import { randomBytes } from 'node:crypto'
 import { BrokerError } from '../../base/errors.ts'
-import type { JobHealth } from '../../base/job-health.ts'
+import type { JobHealth } from '../../base/health/job-health.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import { LeaderJob } from '../leader-job.ts'

@@ -1,5 +1,5 @@
 /** The users in this member's applied state, with a signal after each batch of entries that changed them. */
-import type { User, UserDirectory, WatchedUserDirectory } from '../../base/access.ts'
+import type { User, UserDirectory, WatchedUserDirectory } from '../../base/access/access.ts'
 
 export class UserWatch implements WatchedUserDirectory {
   readonly #users: UserDirectory

@@ -3,7 +3,7 @@
  * Create on that topic or group, as reported by the member that authenticated it. Only the trace topic is exempt.
  */
 import { BrokerError } from '../../base/errors.ts'
-import { TRACE_TOPIC } from '../../base/system-names.ts'
+import { TRACE_TOPIC } from '../../base/text/system-names.ts'
 import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../machine/catalog/topics.ts'
 import type { MachineView } from '../machine/view.ts'
 import { groupMissing, topicMissing } from './name-resolver.ts'

@@ -1,5 +1,5 @@
 /** Reclaims abandoned automatic consumer groups on the leader: after a day, and sooner the fuller the catalog is. */
-import type { JobHealth } from '../../base/job-health.ts'
+import type { JobHealth } from '../../base/health/job-health.ts'
 import { GROUP_IDLE_TIMES, GROUPS_MAX, TOPICS_MAX } from '../../base/limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { LeaderJob } from '../leader-job.ts'

@@ -6,7 +6,7 @@
  */
 import { BrokerError } from '../../base/errors.ts'
 import { DELIVERY_ATTEMPTS_DEFAULT } from '../../base/limits.ts'
-import { checkMillis } from '../../base/request-rules.ts'
+import { checkMillis } from '../../base/text/request-rules.ts'
 import {
   attributesFault,
   attributesOf,

@@ -1,6 +1,6 @@
 /** `ClassicOperations` on one member, and the leader's job that expires leases and transfers retries. */
 import { BrokerError } from '../../base/errors.ts'
-import type { JobHealth } from '../../base/job-health.ts'
+import type { JobHealth } from '../../base/health/job-health.ts'
 import type { QueueName } from '../consume/offset-operations.ts'
 import { LeaderJob } from '../leader-job.ts'
 import type { RecallRequest } from '../leader-port.ts'

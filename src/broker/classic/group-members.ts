@@ -1,7 +1,7 @@
 /** Members and subscriptions of classic consumer groups. The log holds them, and a lease for each member. */
 import { isDeepStrictEqual } from 'node:util'
 import { BrokerError } from '../../base/errors.ts'
-import { checkClientId, checkInteger, checkText } from '../../base/request-rules.ts'
+import { checkClientId, checkInteger, checkText } from '../../base/text/request-rules.ts'
 import type { LeaseTerms } from '../lease/leases.ts'
 import { RETRY_PREFIX } from '../machine/catalog/topics.ts'
 import { CLASSIC_SUBSCRIPTIONS_MAX } from '../machine/classic/classic-group.ts'

@@ -1,8 +1,8 @@
 /** Queue locks of orderly consumers. The log records the holder and a lease for each lock. */
-import { ownedClientId } from '../../base/client-id.ts'
+import { ownedClientId } from '../../base/access/client-id.ts'
 import { INTEGRITY_LEVEL } from '../machine/levels.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { checkClientId } from '../../base/request-rules.ts'
+import { checkClientId } from '../../base/text/request-rules.ts'
 import type { QueueName } from '../consume/offset-operations.ts'
 import type { LeaseTerms } from '../lease/leases.ts'
 import { CLASSIC_LOCKS_MAX } from '../machine/classic/classic-group.ts'

@@ -3,7 +3,7 @@
  * coming early while it is not (docs/decisions/time.md).
  */
 import { millis, type Millis } from '../../base/brand.ts'
-import type { JobHealth } from '../../base/job-health.ts'
+import type { JobHealth } from '../../base/health/job-health.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { CLOCKS_AGREE_MS } from './agreed-time.ts'
 import type { ClockMonitor } from './clock-monitor.ts'

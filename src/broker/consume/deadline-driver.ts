@@ -4,7 +4,7 @@
  * advances log time at least twice a second, so that a new leader resumes close to where the old one stopped.
  */
 import { millis, type Millis } from '../../base/brand.ts'
-import { JobHealth } from '../../base/job-health.ts'
+import { JobHealth } from '../../base/health/job-health.ts'
 import { RENEW_BELOW_MS, RENEW_MS } from '../../base/limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { ClientLiveness } from './client-liveness.ts'

@@ -21,7 +21,7 @@ export interface Waiting {
   readonly receiver: Receiver
   /**
    * Cleared when the call ends. A former element of a busy `Set` survives until the next full collection
-   * (`base/number-map.ts`), and would retain all messages of its reply through this field.
+   * (`base/memory/number-map.ts`), and would retain all messages of its reply through this field.
    */
   caller: Caller | undefined
   /** The request key. After a claim with it returns no messages, it is replaced by a random one. */

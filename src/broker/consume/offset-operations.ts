@@ -5,7 +5,7 @@
 import { type Millis, queueOffset, type QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { RECEIVE_BYTES_MAX } from '../../base/limits.ts'
-import type { ReplyMemory } from '../../base/memory-port.ts'
+import type { ReplyMemory } from '../../base/memory/memory-port.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
 import type { Arrivals } from './arrivals.ts'

@@ -5,7 +5,7 @@
 import { utf8, utf8Text } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
 import type { MessageFilter } from './message-filter.ts'
-import { WIRE_BYTES, WireError, WireReader } from '../../base/wire.ts'
+import { WIRE_BYTES, WireError, WireReader } from '../../base/encoding/wire.ts'
 import { readStoredHeader } from '../machine/queue/stored-message.ts'
 
 /** Matches every message. */

@@ -2,8 +2,8 @@
 import type { Millis } from '../../base/brand.ts'
 import { utf8 } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { WireError, WireReader } from '../../base/wire.ts'
-import { WireWriter } from '../../base/wire-writer.ts'
+import { WireError, WireReader } from '../../base/encoding/wire.ts'
+import { WireWriter } from '../../base/encoding/wire-writer.ts'
 import { forwardedType, MESSAGE_TYPE_NORMAL } from '../machine/index.ts'
 import {
   readStoredHeader,

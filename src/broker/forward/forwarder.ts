@@ -3,7 +3,7 @@
  * also advances the forward's offsets, so a new leader resumes from the log and no message is copied twice.
  */
 import type { Millis } from '../../base/brand.ts'
-import { JobHealth } from '../../base/job-health.ts'
+import { JobHealth } from '../../base/health/job-health.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
 import { readForwardBatch } from './forward-reader.ts'

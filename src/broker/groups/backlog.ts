@@ -1,5 +1,5 @@
 /** The readers of a topic in this broker group, and the backlog of each. Reads only memory. */
-import { BACKLOGS_LISTED_MAX, type TopicBacklog } from '../../base/broker-groups.ts'
+import { BACKLOGS_LISTED_MAX, type TopicBacklog } from '../../base/cluster/broker-groups.ts'
 import { queueLag, topicsReadBy } from '../consume/group-lags.ts'
 import type { GroupId, QueueNumber, TopicId } from '../machine/commands.ts'
 import type { GroupView, MachineView, TopicView } from '../machine/view.ts'

@@ -2,7 +2,7 @@
  * Changes the directory of broker groups and the placements of topics, on the leader. Every method can be repeated. All
  * throw NOT_LEADER, BAD_REQUEST for input beyond the limits, and NOT_IMPLEMENTED below format level 7.
  */
-import type { GroupMember, GroupState, KnownGroup, Placement } from '../../base/broker-groups.ts'
+import type { GroupMember, GroupState, KnownGroup, Placement } from '../../base/cluster/broker-groups.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import type { ClusterCommand } from '../machine/cluster/cluster-commands.ts'

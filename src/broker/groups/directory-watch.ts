@@ -1,5 +1,9 @@
 /** The broker groups in this member's applied state, with a signal after each batch of entries that changed them. */
-import { isOutdatedRecord, type KnownGroup, type WatchedGroupDirectory } from '../../base/broker-groups.ts'
+import {
+  isOutdatedRecord,
+  type KnownGroup,
+  type WatchedGroupDirectory,
+} from '../../base/cluster/broker-groups.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { DirectoryView } from '../machine/cluster/directory.ts'
 

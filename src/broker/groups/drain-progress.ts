@@ -1,5 +1,5 @@
 /** Counts the data that would be lost if this broker group were removed. */
-import type { TopicBacklog } from '../../base/broker-groups.ts'
+import type { TopicBacklog } from '../../base/cluster/broker-groups.ts'
 import { isDeadLetterTopic, MESSAGE_TYPE_LITE } from '../machine/index.ts'
 import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
 import { endsOf, largest, liteBacklogs, readersByTopic, topicBacklogs } from './backlog.ts'

@@ -5,8 +5,8 @@
  * it is first asked about an epoch, and waits for those. Any ends noted after the fence are safe, so a new leader notes
  * its own.
  */
-import type { Placement, ShardProgress, TopicBacklog } from '../../base/broker-groups.ts'
-import { ownerOf } from '../../base/placement.ts'
+import type { Placement, ShardProgress, TopicBacklog } from '../../base/cluster/broker-groups.ts'
+import { ownerOf } from '../../base/cluster/placement.ts'
 import type { TopicId } from '../machine/commands.ts'
 import { acceptedTypes, MESSAGE_TYPE_FIFO, MESSAGE_TYPE_LITE } from '../machine/index.ts'
 import type { GroupView, MachineView, TopicView } from '../machine/view.ts'

@@ -5,7 +5,7 @@
  *
  * Log traffic: at most one command per lease and `slackMs`, and an `advance` while the log is otherwise idle.
  */
-import type { JobHealth } from '../../base/job-health.ts'
+import type { JobHealth } from '../../base/health/job-health.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import { LeaderJob } from '../leader-job.ts'

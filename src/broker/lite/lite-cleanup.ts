@@ -3,7 +3,7 @@
  * subscribers. `apply` checks again, so anything that was used meanwhile is kept.
  */
 import type { Millis } from '../../base/brand.ts'
-import type { JobHealth } from '../../base/job-health.ts'
+import type { JobHealth } from '../../base/health/job-health.ts'
 import { BULK_STEP_COST_MAX, LITE_CHECK_MS, LITE_LEASE_MS } from '../../base/limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { ClientLiveness } from '../consume/client-liveness.ts'

@@ -3,7 +3,7 @@
  * be changed or kept across an `await`.
  */
 import type { LogIndex, LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
-import type { Placement } from '../../base/broker-groups.ts'
+import type { Placement } from '../../base/cluster/broker-groups.ts'
 import type { BulkItem } from './bulk/bulk-commands.ts'
 import type {
   ClaimedMessage,

@@ -8,8 +8,8 @@
  * Pure.
  */
 import { utf8Text } from '../../base/bytes.ts'
-import { WireReader } from '../../base/wire.ts'
-import type { WireWriter } from '../../base/wire-writer.ts'
+import { WireReader } from '../../base/encoding/wire.ts'
+import type { WireWriter } from '../../base/encoding/wire-writer.ts'
 import { readStoredHeader, type StoredHeader } from '../machine/queue/stored-message.ts'
 
 export const CLASSIC_PART_FIELD = 1000

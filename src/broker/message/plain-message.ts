@@ -1,7 +1,7 @@
 /** A stored classic message with its body decompressed, for readers that do not know RocketMQ's `sysFlag`. */
 import { crc32 } from '../../base/crc32.ts'
-import { WireReader } from '../../base/wire.ts'
-import { WireWriter } from '../../base/wire-writer.ts'
+import { WireReader } from '../../base/encoding/wire.ts'
+import { WireWriter } from '../../base/encoding/wire-writer.ts'
 import { readStoredHeader, TYPED_HEADER_BYTES, writeStoredHeader } from '../machine/queue/stored-message.ts'
 import { CLASSIC_PART_FIELD, classicPartOf, writeClassicPart } from './classic-part.ts'
 import { type Compression, compressionOf, decompressBody, type DecompressionBudget } from './compression.ts'

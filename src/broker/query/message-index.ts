@@ -9,7 +9,7 @@
  */
 import type { LogIndex, QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { JobHealth } from '../../base/job-health.ts'
+import { JobHealth } from '../../base/health/job-health.ts'
 import { INDEX_CANDIDATES_MAX } from '../../base/limits.ts'
 import type { Clock, Kv, Logger } from '../../base/ports.ts'
 import type { QueueNumber, TopicId } from '../machine/commands.ts'

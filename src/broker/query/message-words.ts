@@ -1,7 +1,7 @@
 /** Extracts the index words of a stored message: its id and each word of its keys, as RocketMQ does. Pure. */
 import { utf8, utf8Text } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
-import { WIRE_BYTES, WireError, WireReader } from '../../base/wire.ts'
+import { WIRE_BYTES, WireError, WireReader } from '../../base/encoding/wire.ts'
 import type { TopicId } from '../machine/commands.ts'
 import { readStoredHeader } from '../machine/queue/stored-message.ts'
 

@@ -1,6 +1,6 @@
 /** Reads string fields of stored messages. The front end validated the bytes before they were stored. Pure. */
 import { utf8Text } from '../../base/bytes.ts'
-import { WIRE_BYTES, WireError, WireReader } from '../../base/wire.ts'
+import { WIRE_BYTES, WireError, WireReader } from '../../base/encoding/wire.ts'
 import { readStoredHeader } from '../machine/queue/stored-message.ts'
 
 /** `Message.topic` and `Resource.name`. */

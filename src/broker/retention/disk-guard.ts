@@ -4,7 +4,7 @@
  * up, because a failed write would stop it.
  */
 import { BrokerError } from '../../base/errors.ts'
-import { JobHealth } from '../../base/job-health.ts'
+import { JobHealth } from '../../base/health/job-health.ts'
 import type { Clock, Disk, Logger } from '../../base/ports.ts'
 
 const CHECK_EVERY_MS = 1_000

@@ -1,7 +1,7 @@
 /** The leader's side of the grace period (`machine/grace.ts`): decides its length, and gives the time that expiry uses. */
 import { millis, type Millis } from '../../base/brand.ts'
 import type { RetentionConfig } from '../../config/config.ts'
-import type { JobHealth } from '../../base/job-health.ts'
+import type { JobHealth } from '../../base/health/job-health.ts'
 import { RETENTION_GRACE_HOURS_DEFAULT } from '../../base/limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { LeaderJob } from '../leader-job.ts'

@@ -10,7 +10,7 @@
  */
 import { type LogPosition, millis, type Millis } from '../../base/brand.ts'
 import type { RetentionConfig } from '../../config/config.ts'
-import type { JobHealth } from '../../base/job-health.ts'
+import type { JobHealth } from '../../base/health/job-health.ts'
 import { RETENTION_CHECK_MS, STRANDED_MAX } from '../../base/limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { RetainedLog } from '../../dledger/log/retained-log.ts'

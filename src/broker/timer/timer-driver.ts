@@ -3,7 +3,7 @@
  * table when they run out, and sleeps until the earliest. While timers are pending and the log is idle, it advances log
  * time periodically.
  */
-import { JobHealth } from '../../base/job-health.ts'
+import { JobHealth } from '../../base/health/job-health.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
 import type { LeaderClock } from '../clock/leader-clock.ts'

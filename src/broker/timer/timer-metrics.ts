@@ -1,5 +1,5 @@
 /** The leader's metrics for delayed messages. */
-import { Counter, Histogram } from '../../base/metrics.ts'
+import { Counter, Histogram } from '../../base/health/metrics.ts'
 
 export class TimerMetrics {
   readonly fired = new Counter()

@@ -1,5 +1,5 @@
 /** The counters of one topic and of one subscription, with RocketMQ's histogram buckets. */
-import { Histogram } from '../../base/metrics.ts'
+import { Histogram } from '../../base/health/metrics.ts'
 
 const SIZE_BOUNDS_BYTES = [1024, 4096, 524_288, 1_048_576, 2_097_152, 4_194_304]
 const DELAY_BOUNDS_SECONDS = [60, 600, 3600, 43_200, 86_400, 259_200]

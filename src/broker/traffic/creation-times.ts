@@ -1,5 +1,5 @@
 /** How long the leader takes to create topics and consumer groups. */
-import { Histogram } from '../../base/metrics.ts'
+import { Histogram } from '../../base/health/metrics.ts'
 import type { Clock } from '../../base/ports.ts'
 
 const BOUNDS_MS = [10, 100, 1000, 3000, 5000]

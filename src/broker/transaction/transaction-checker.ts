@@ -6,7 +6,7 @@
  */
 import { millis, type Millis } from '../../base/brand.ts'
 import type { TransactionConfig } from '../../config/config.ts'
-import type { JobHealth } from '../../base/job-health.ts'
+import type { JobHealth } from '../../base/health/job-health.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
 import type { TopicId } from '../machine/commands.ts'

@@ -1,6 +1,6 @@
 /** `bench produce|consume|both`: the options. The load generator is loaded only when one of them runs. */
 import { type Command, InvalidArgumentError } from 'commander'
-import { parseDurationMs } from '../../base/human-input.ts'
+import { parseDurationMs } from '../../base/text/human-input.ts'
 import { BATCH_MESSAGES_MAX, MESSAGE_BODY_BYTES_MAX, QUEUES_PER_TOPIC_MAX } from '../../base/limits.ts'
 import { withCommonOptions } from '../options/cli-options.ts'
 import { sizeBytes } from '../options/size-option.ts'

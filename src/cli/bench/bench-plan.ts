@@ -1,7 +1,7 @@
 /** The defaults and limits of `bench`, and the rules that keep a run away from data that the user has not named. */
 import { randomBytes } from 'node:crypto'
 import { MESSAGE_BODY_BYTES_MAX } from '../../base/limits.ts'
-import { allowedNames, GROUP_NAME, isName, type NameRule, TOPIC_NAME } from '../../base/request-rules.ts'
+import { allowedNames, GROUP_NAME, isName, type NameRule, TOPIC_NAME } from '../../base/text/request-rules.ts'
 import { UsageError } from '../exit-codes.ts'
 import type { CommonOptions } from '../options/cli-options.ts'
 import { binaryText } from '../output/format.ts'

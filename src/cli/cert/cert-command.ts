@@ -1,6 +1,6 @@
 /** `cert`: creates a CA, and issues and renews the certificates of members, name servers and clients. */
 import { type Command, InvalidArgumentError } from 'commander'
-import { parseList } from '../../base/human-input.ts'
+import { parseList } from '../../base/text/human-input.ts'
 import { AUTHORITY_DAYS, CERTIFICATE_DAYS, type CertificateSubject } from '../../rpc/tls/authority.ts'
 import { hostOption, nameOption } from '../init/init-options.ts'
 import { whole } from '../options/whole-option.ts'

@@ -4,8 +4,8 @@ import { parseGroupConfig } from '../../admin/rocketmq/group-config.ts'
 import { parseTopicConfig } from '../../admin/rocketmq/topic-config.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { QUEUES_PER_TOPIC_MAX } from '../../base/limits.ts'
-import { checkGroup, checkNewTopic } from '../../base/request-rules.ts'
-import { isSystemGroup, isSystemTopic } from '../../base/system-names.ts'
+import { checkGroup, checkNewTopic } from '../../base/text/request-rules.ts'
+import { isSystemGroup, isSystemTopic } from '../../base/text/system-names.ts'
 import { groupPolicy, policyUpdateOf } from '../../broker/catalog/policy-update.ts'
 import {
   expirationFault,

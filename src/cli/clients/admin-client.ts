@@ -5,7 +5,7 @@ import { openFailoverClient } from './connections.ts'
 import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
-import { nearest } from '../../base/suggest.ts'
+import { nearest } from '../../base/text/suggest.ts'
 import { cliCommand } from '../program-path.ts'
 import { reportCoverage, scopeOf } from './cluster-scope.ts'
 

@@ -1,6 +1,6 @@
 /** `--broker-groups` for the administration commands, and their report of an answer that lacks some broker groups. */
 import type { Command } from 'commander'
-import { parseList } from '../../base/human-input.ts'
+import { parseList } from '../../base/text/human-input.ts'
 import type { Coverage } from '../../rpc/generated/admin-types.ts'
 import { EXIT, UsageError } from '../exit-codes.ts'
 import type { CommonOptions } from '../options/cli-options.ts'

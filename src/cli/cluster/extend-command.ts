@@ -1,6 +1,6 @@
 /** `topic extend`. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { parseList } from '../../base/human-input.ts'
+import { parseList } from '../../base/text/human-input.ts'
 import { UsageError } from '../exit-codes.ts'
 import { endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { durationMs } from '../options/duration-option.ts'

@@ -4,7 +4,7 @@ import { parseEntry } from '../../admin/access/access-changes.ts'
 import type { Permission } from '../../auth/permission.ts'
 import { grants } from '../../auth/policy.ts'
 import { entriesFor } from '../../auth/source-address.ts'
-import type { PolicyEntry } from '../../base/access.ts'
+import type { PolicyEntry } from '../../base/access/access.ts'
 import type { AclEntry, UserDetail } from '../../rpc/generated/access-types.ts'
 import { UsageError } from '../exit-codes.ts'
 

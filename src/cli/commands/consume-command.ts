@@ -1,7 +1,7 @@
 /** `consume`: receives messages for trying things, and acknowledges what it has shown. */
 import { isUtf8 } from 'node:buffer'
 import type { Command } from 'commander'
-import { groupOfHandle } from '../../base/group-handle.ts'
+import { groupOfHandle } from '../../base/cluster/group-handle.ts'
 import { INVISIBLE_MS_MIN, POLLING_MS_MIN, RECEIVE_MESSAGES_MAX } from '../../base/limits.ts'
 import { type Delivery, MessagingClient } from '../../client/messaging.ts'
 import { AdminClient, withGroupHint, withTopicHint } from '../clients/admin-client.ts'

@@ -1,7 +1,7 @@
 /** `user create|list|describe|update|enable|disable|rotate|retire-secret|delete`. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { SECRET_GRACE_MS_MAX } from '../../base/access-limits.ts'
-import { parseDurationMs } from '../../base/human-input.ts'
+import { SECRET_GRACE_MS_MAX } from '../../base/access/access-limits.ts'
+import { parseDurationMs } from '../../base/text/human-input.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import type { UpdateUserRequest } from '../../rpc/generated/access-types.ts'
 import { callAccess, changeAccess, userName } from '../clients/access-client.ts'

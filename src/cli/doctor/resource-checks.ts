@@ -1,6 +1,6 @@
 /** The checks of a member's data directory, descriptor limit and memory limit. */
 import { MEMORY_LIMIT_BYTES_MIN } from '../../base/limits.ts'
-import { mebibytes, memoryFault, planMemory, sendRateOf } from '../../base/memory-plan.ts'
+import { mebibytes, memoryFault, planMemory, sendRateOf } from '../../base/memory/memory-plan.ts'
 import type { BrokerConfig } from '../../config/config.ts'
 import { bytesText } from '../output/format.ts'
 import { about, type Finding } from './finding.ts'

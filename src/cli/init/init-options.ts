@@ -5,7 +5,7 @@
 import { isIP } from 'node:net'
 import { posix } from 'node:path'
 import { InvalidArgumentError } from 'commander'
-import { parseList } from '../../base/human-input.ts'
+import { parseList } from '../../base/text/human-input.ts'
 import { splitEndpoint } from '../../config/config.ts'
 import { isLoopback } from '../../rpc/bind-address.ts'
 

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { rmSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { SECRET_LENGTH_MAX, secretFault } from '../../base/access-limits.ts'
+import { SECRET_LENGTH_MAX, secretFault } from '../../base/access/access-limits.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { configuredTls } from '../clients/connections.ts'
 import { UsageError } from '../exit-codes.ts'

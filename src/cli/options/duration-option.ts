@@ -1,6 +1,6 @@
 /** Durations as a person writes them: 500ms, 1s, 10m, 72h, 1h30m. */
 import { InvalidArgumentError } from 'commander'
-import { parseDurationMs } from '../../base/human-input.ts'
+import { parseDurationMs } from '../../base/text/human-input.ts'
 
 /** Milliseconds, more than 0. Throws commander's `InvalidArgumentError` with `help`. */
 export function durationMs(text: string, help = 'give a duration such as 500ms, 10s, 2h or 3d.'): number {

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { parseList } from '../../base/human-input.ts'
+import { parseList } from '../../base/text/human-input.ts'
 import { CONFIG_DEFAULTS, splitEndpoint } from '../../config/config.ts'
 import { UsageError } from '../exit-codes.ts'
 

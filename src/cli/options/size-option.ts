@@ -1,6 +1,6 @@
 /** Sizes as a person writes them: 4096, 10GB, 512MiB. */
 import { InvalidArgumentError } from 'commander'
-import { parseSizeBytes } from '../../base/human-input.ts'
+import { parseSizeBytes } from '../../base/text/human-input.ts'
 
 /** A commander parser for a size from 1 to `bytesMax` bytes. `maxText` is that limit for the error. */
 export function sizeBytes(bytesMax: number, maxText: string): (text: string) => number {

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
 import { createPrivateFiles } from '../../store/private-files.ts'
 import { detectMemoryLimit } from '../../store/memory-limit.ts'
-import { planMemory, sendRateOf } from '../../base/memory-plan.ts'
+import { planMemory, sendRateOf } from '../../base/memory/memory-plan.ts'
 import { RealClock } from '../../store/real-clock.ts'
 import { BrokerError } from '../../base/errors.ts'
 import {

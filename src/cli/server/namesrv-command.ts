@@ -1,6 +1,6 @@
 /** `namesrv`: runs one name server until it is told to stop. */
 import type { Command } from 'commander'
-import { onDefect } from '../../base/defects.ts'
+import { onDefect } from '../../base/health/defects.ts'
 import { DefectLog } from '../../observe/defect-log.ts'
 import { RealClock } from '../../store/real-clock.ts'
 import type { NamesrvConfig } from '../../config/config.ts'

@@ -4,7 +4,7 @@
  */
 import { assert } from '../../base/assert.ts'
 import type { LogPosition } from '../../base/brand.ts'
-import { smallCopy } from '../../base/small-bytes.ts'
+import { smallCopy } from '../../base/memory/small-bytes.ts'
 import type { FailStop } from './fail-stop.ts'
 import type { RecordIndex } from './log-index.ts'
 import type { LogReader } from './log-reader.ts'

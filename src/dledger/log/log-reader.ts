@@ -3,7 +3,7 @@
  * returned. Records read for their messages are cached, because consumers of a backlog read sequentially.
  */
 import { assert, broken, InvariantError } from '../../base/assert.ts'
-import { bufferPool } from '../../base/buffer-pool.ts'
+import { bufferPool } from '../../base/memory/buffer-pool.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { DiskFile } from '../../base/ports.ts'
 import { hasCode } from '../../store/has-code.ts'

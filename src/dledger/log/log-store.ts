@@ -7,7 +7,7 @@
  * because the page cache no longer reflects the disk.
  */
 import { assert } from '../../base/assert.ts'
-import { bufferPool } from '../../base/buffer-pool.ts'
+import { bufferPool } from '../../base/memory/buffer-pool.ts'
 import { type LogIndex, logIndex, type LogPosition, logPosition, type Term, term } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { TAIL_CACHE_BYTES_MAX } from '../../base/limits.ts'

@@ -1,6 +1,6 @@
 /** The retention policy's view of this member's log, and the trigger for deleting old segments. */
 import type { LogIndex, LogPosition } from '../../base/brand.ts'
-import type { JobHealth } from '../../base/job-health.ts'
+import type { JobHealth } from '../../base/health/job-health.ts'
 import type { PeerProgress } from '../../raft/types.ts'
 import type { CheckpointKeeper } from '../tables/checkpoint-keeper.ts'
 import { FloorKeeper, type FloorKeeperOptions } from '../tables/floor-keeper.ts'

@@ -5,7 +5,7 @@
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import { REQUESTS_WAITING_MAX } from '../../base/limits.ts'
-import { NumberMap } from '../../base/number-map.ts'
+import { NumberMap } from '../../base/memory/number-map.ts'
 import type { Signal } from '../../base/signal.ts'
 import type { CallOptions } from './api.ts'
 import { callHead, numberHead, readError, readReply } from './call-codec.ts'

@@ -3,10 +3,10 @@
  * cancels a call, and its reply is then dropped.
  */
 import type { NodeId } from '../../base/brand.ts'
-import { asBrokerError } from '../../base/defects.ts'
+import { asBrokerError } from '../../base/health/defects.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { REQUESTS_WAITING_MAX } from '../../base/limits.ts'
-import { NumberMap } from '../../base/number-map.ts'
+import { NumberMap } from '../../base/memory/number-map.ts'
 import { Aborter, type Signal } from '../../base/signal.ts'
 import type { PeerHandlers } from './api.ts'
 import { errorBody, numberHead, readCall, readCancel } from './call-codec.ts'

@@ -20,7 +20,7 @@
 import { Writer } from '../../base/bytes.ts'
 import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
-import { bufferPool } from '../../base/buffer-pool.ts'
+import { bufferPool } from '../../base/memory/buffer-pool.ts'
 import { crc32 } from '../../base/crc32.ts'
 import { PEER_FRAME_BYTES_MAX } from '../../base/limits.ts'
 

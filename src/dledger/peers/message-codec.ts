@@ -21,7 +21,7 @@ import { assert, unreachable } from '../../base/assert.ts'
 import { logIndex, term, type LogIndex, type Term } from '../../base/brand.ts'
 import { BytesError, getUint64, setUint64, viewOf } from '../../base/bytes.ts'
 import { APPEND_ENTRIES_MAX } from '../../base/limits.ts'
-import { smallBytes } from '../../base/small-bytes.ts'
+import { smallBytes } from '../../base/memory/small-bytes.ts'
 import type {
   AppendOut,
   AppendReply,

@@ -1,6 +1,6 @@
 /** Batches the frames of one event-loop turn for one connection. */
 import { crc32 } from '../../base/crc32.ts'
-import { GatherBuffer } from '../../base/gather-buffer.ts'
+import { GatherBuffer } from '../../base/memory/gather-buffer.ts'
 import { FRAME_HEADER_BYTES, writeFrameHeader } from './frame-codec.ts'
 
 const SLAB_BYTES = 64 * 1024

@@ -6,7 +6,7 @@
  */
 import { rethrowInvariant } from '../../base/assert.ts'
 import { type LogIndex, logIndex } from '../../base/brand.ts'
-import { JobHealth } from '../../base/job-health.ts'
+import { JobHealth } from '../../base/health/job-health.ts'
 import { SCRUB_BYTES_PER_SECOND_MAX, SCRUB_CHUNK_BYTES } from '../../base/limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { ScrubFile } from './scrub-file.ts'

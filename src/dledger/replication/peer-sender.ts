@@ -5,7 +5,7 @@
  */
 import { rethrowInvariant } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
-import { bufferPool } from '../../base/buffer-pool.ts'
+import { bufferPool } from '../../base/memory/buffer-pool.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/ports.ts'
 import type { AppendOut, Input, PlainMessage } from '../../raft/types.ts'

@@ -5,7 +5,7 @@
 import type { LogIndex, Term } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { ENTRY_BYTES_TARGET } from '../../base/limits.ts'
-import { NumberMap } from '../../base/number-map.ts'
+import { NumberMap } from '../../base/memory/number-map.ts'
 
 /** One command as bytes; large chunks are passed through and copied once, into the record. */
 export interface EncodedCommand {

@@ -6,7 +6,7 @@
 import { rethrowInvariant } from '../../base/assert.ts'
 import type { LogIndex } from '../../base/brand.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
-import { JobHealth } from '../../base/job-health.ts'
+import { JobHealth } from '../../base/health/job-health.ts'
 import type { Clock, Disk, KvRows, Logger } from '../../base/ports.ts'
 import type { IndexedDigest } from '../../base/row-audit.ts'
 import type { StateMachine } from '../../base/state-machine.ts'

@@ -3,7 +3,7 @@
  * synced first. A checkpoint that covers them is also written first, so that the remaining log can rebuild the tables.
  * No entry is deleted until a state that includes it is known to load.
  */
-import { JobHealth } from '../../base/job-health.ts'
+import { JobHealth } from '../../base/health/job-health.ts'
 import { hasCode } from '../../store/has-code.ts'
 import { type LogIndex, logIndex, type LogPosition, logPosition } from '../../base/brand.ts'
 import type { Clock, Disk, Logger } from '../../base/ports.ts'

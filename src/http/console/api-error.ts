@@ -1,6 +1,6 @@
 /** The errors of the console's API, and their HTTP statuses. */
 import type { ContentfulStatusCode } from 'hono/utils/http-status'
-import { asBrokerError } from '../../base/defects.ts'
+import { asBrokerError } from '../../base/health/defects.ts'
 import { type Outcome } from '../../base/errors.ts'
 import { GrpcCode } from '../../rpc/service.ts'
 import { failureOf } from '../../rpc/status.ts'

@@ -15,7 +15,7 @@
 import { assert } from '../../base/assert.ts'
 import { setUint64, viewOf } from '../../base/bytes.ts'
 import { LEDGER_APPEND_ENTRIES_MAX, LEDGER_ENTRY_BYTES_MAX } from '../../base/limits.ts'
-import { smallBytes } from '../../base/small-bytes.ts'
+import { smallBytes } from '../../base/memory/small-bytes.ts'
 import { COMMAND_HEADER_BYTES, type EncodedCommand } from '../../broker/machine/codec/command-encode.ts'
 import { LEDGER_COMMAND_VERSION, LEDGER_KINDS } from './command-codec.ts'
 import type { LedgerId } from './commands.ts'

@@ -8,7 +8,7 @@ import {
   LEDGER_ENTRIES_MAX,
   LEDGERS_MAX,
 } from '../../base/limits.ts'
-import { allowedNames, isName, LEDGER_NAME } from '../../base/request-rules.ts'
+import { allowedNames, isName, LEDGER_NAME } from '../../base/text/request-rules.ts'
 import { BULK_LEVEL, COUNTER_LIMITS_LEVEL } from '../../broker/machine/levels.ts'
 import {
   type CreateLedger,

@@ -6,7 +6,7 @@
 import { rethrowInvariant } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { mebibytes, planMemory } from '../../base/memory-plan.ts'
+import { mebibytes, planMemory } from '../../base/memory/memory-plan.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { MemoryReport } from '../../routing/internal-calls.ts'
 import { RefusalLog } from '../../rpc/limits/refusal-log.ts'

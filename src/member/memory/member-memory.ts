@@ -1,6 +1,6 @@
 /** The memory limit of one member: wires the plan, the guard and the leader's admission, and reports them. */
 import { nodeId, type NodeId } from '../../base/brand.ts'
-import { memoryFault, type MemoryPlan, planMemory } from '../../base/memory-plan.ts'
+import { memoryFault, type MemoryPlan, planMemory } from '../../base/memory/memory-plan.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { BrokerMachine } from '../../broker/machine/index.ts'
 import type { BrokerConfig } from '../../config/config.ts'

@@ -6,7 +6,7 @@
  * Rule: exhaustion ends when the load does. So it never depends on the level of resident memory, which the allocator
  * may not return, nor on the deduplication window, which shrinks only as entries are applied.
  */
-import type { MemoryPlan } from '../../base/memory-plan.ts'
+import type { MemoryPlan } from '../../base/memory/memory-plan.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { MemorySample, ProcessMemory } from './process-memory.ts'
 

@@ -2,7 +2,7 @@
  * Bounds the deduplication window by bounding the send rate, since the window itself is replicated and must not shrink.
  * It is a token bucket: the burst plus the refill over one window equals the number of ids that fit in memory. Pure.
  */
-import { SEND_BURST_SHARE, sendRateOf } from '../../base/memory-plan.ts'
+import { SEND_BURST_SHARE, sendRateOf } from '../../base/memory/memory-plan.ts'
 
 /** Rule: within any `DEDUPE_MS`, it admits at most `idsMax` messages and one batch. */
 export class SendQuota {

@@ -4,8 +4,8 @@ import { authenticateCall } from '../../auth/grpc-caller.ts'
 import { onGroup, onTopic, type Permission } from '../../auth/permission.ts'
 import { AccessRefusal } from '../../auth/refusal.ts'
 import { hostOf } from '../../auth/source-address.ts'
-import type { GroupDirectory } from '../../base/broker-groups.ts'
-import { ownedClientId } from '../../base/client-id.ts'
+import type { GroupDirectory } from '../../base/cluster/broker-groups.ts'
+import { ownedClientId } from '../../base/access/client-id.ts'
 import type { LeaderMethod } from '../../routing/call-head.ts'
 import type { GroupCallHead } from '../../routing/groups/api.ts'
 import type { Resource } from '../../rpc/generated/apache-definition.ts'
@@ -53,7 +53,7 @@ export class CallerAccess {
   }
 
   /**
-   * Identifies the caller. An authenticated client's id is scoped to its user (base/client-id.ts), which separates
+   * Identifies the caller. An authenticated client's id is scoped to its user (base/access/client-id.ts), which separates
    * claims, lite subscriptions, telemetry sessions and deduplication by user on every member. Throws `Refusal`.
    */
   identify(context: CallContext): Caller {

@@ -11,7 +11,7 @@ import { copiesBy, maxOf, sumOf } from '../../admin/cluster/merge.ts'
 import { getMessage } from '../../admin/cluster/messages.ts'
 import { BrokerError, type ErrorCode } from '../../base/errors.ts'
 import { QUERY_BYTES_MAX, QUERY_MESSAGES_MAX } from '../../base/limits.ts'
-import { checkGroup, checkTopic } from '../../base/request-rules.ts'
+import { checkGroup, checkTopic } from '../../base/text/request-rules.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import { durationMs, durationOf } from '../../rpc/durations.ts'
 import type {

@@ -4,7 +4,7 @@
  *
  * Pure.
  */
-import { isName, TOPIC_NAME } from '../../base/request-rules.ts'
+import { isName, TOPIC_NAME } from '../../base/text/request-rules.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import { refuse } from '../refusal.ts'
 

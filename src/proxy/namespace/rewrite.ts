@@ -5,9 +5,9 @@
  * Pure.
  */
 import { utf8, utf8Text } from '../../base/bytes.ts'
-import { smallBytes } from '../../base/small-bytes.ts'
-import { WIRE_BYTES, WireError, WireReader } from '../../base/wire.ts'
-import { WireWriter } from '../../base/wire-writer.ts'
+import { smallBytes } from '../../base/memory/small-bytes.ts'
+import { WIRE_BYTES, WireError, WireReader } from '../../base/encoding/wire.ts'
+import { WireWriter } from '../../base/encoding/wire-writer.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import { refuse } from '../refusal.ts'
 import { statusBytes } from '../status-reply.ts'

@@ -1,5 +1,5 @@
 /** AckMessage at the leader. Each entry has its own status, and a repeated acknowledgement succeeds. */
-import { checkGroup, checkTopic } from '../../base/request-rules.ts'
+import { checkGroup, checkTopic } from '../../base/text/request-rules.ts'
 import type { Receipt } from '../../broker/machine/commands.ts'
 import { readHandle } from './issued-handle.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'

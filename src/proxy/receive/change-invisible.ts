@@ -1,6 +1,6 @@
 /** ChangeInvisibleDuration at the leader: postpones a redelivery, or makes the message visible immediately. */
 import { INVISIBLE_MS_MAX } from '../../base/limits.ts'
-import { checkGroup, checkTopic } from '../../base/request-rules.ts'
+import { checkGroup, checkTopic } from '../../base/text/request-rules.ts'
 import { issueHandle, readHandle } from './issued-handle.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import { changeRequests, changeResponses, readable } from '../codecs.ts'

@@ -12,8 +12,8 @@ import { CLASSIC_PART_FIELD, RESERVED_PROPERTY_FIELD } from '../../broker/messag
 import { ENCODED_BODY_PROPERTY } from '../../broker/message/compression.ts'
 import { classicCompressionOf } from '../../broker/message/plain-message.ts'
 import { DigestType, Encoding } from '../../rpc/generated/apache-enums.ts'
-import { WIRE_BYTES, WIRE_VARINT, WireReader } from '../../base/wire.ts'
-import { varintBytes, WireWriter, writeMillis } from '../../base/wire-writer.ts'
+import { WIRE_BYTES, WIRE_VARINT, WireReader } from '../../base/encoding/wire.ts'
+import { varintBytes, WireWriter, writeMillis } from '../../base/encoding/wire-writer.ts'
 
 /** One message for one consumer. */
 export interface Delivery {

@@ -2,7 +2,7 @@
  * ForwardMessageToDeadLetterQueue at the leader: a consumer gives up on a message. Clients retry until they get OK, so
  * the call succeeds for a message that is already settled. One client sends no receipt handle.
  */
-import { checkGroup, checkTopic } from '../../base/request-rules.ts'
+import { checkGroup, checkTopic } from '../../base/text/request-rules.ts'
 import { readHandle } from './issued-handle.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import { forwardRequests } from '../codecs.ts'

@@ -4,7 +4,7 @@
  */
 import { wouldCreateGroup } from '../../broker/catalog/auto-creation.ts'
 import { millis } from '../../base/brand.ts'
-import { checkGroup, checkTopic } from '../../base/request-rules.ts'
+import { checkGroup, checkTopic } from '../../base/text/request-rules.ts'
 import type { OffsetPolicy, QueueName } from '../../broker/consume/offset-operations.ts'
 import type { MessageQueue } from '../../rpc/generated/apache-definition.ts'
 import { Code, QueryOffsetPolicy } from '../../rpc/generated/apache-enums.ts'

@@ -4,7 +4,7 @@
  */
 import { wouldCreateGroup } from '../../broker/catalog/auto-creation.ts'
 import { RECEIVE_MESSAGES_MAX } from '../../base/limits.ts'
-import { checkGroup } from '../../base/request-rules.ts'
+import { checkGroup } from '../../base/text/request-rules.ts'
 import type { PulledMessage, PullRequest } from '../../broker/consume/offset-operations.ts'
 import type { PullMessageRequest } from '../../rpc/generated/apache-service.ts'
 import { pullRequests, pullResponses } from '../codecs.ts'

@@ -1,7 +1,7 @@
 /** ReceiveMessage at the leader: validates the request, claims messages and builds the response items. */
 import { wouldCreateGroup } from '../../broker/catalog/auto-creation.ts'
 import { INVISIBLE_MS_MAX, INVISIBLE_MS_MIN, RECEIVE_MESSAGES_MAX, RENEW_MS } from '../../base/limits.ts'
-import { checkGroup, checkTopic } from '../../base/request-rules.ts'
+import { checkGroup, checkTopic } from '../../base/text/request-rules.ts'
 import type { ReceivedMessage } from '../../broker/leader-port.ts'
 import { issueHandle } from './issued-handle.ts'
 import type { MessageFilter } from '../../broker/filter/message-filter.ts'

@@ -5,7 +5,7 @@ import {
   checkLiteTopic,
   checkMillis,
   checkTopic,
-} from '../../base/request-rules.ts'
+} from '../../base/text/request-rules.ts'
 import { wouldCreateGroup } from '../../broker/catalog/auto-creation.ts'
 import type { SyncLiteRequest } from '../../broker/lite/lite-operations.ts'
 import type { LiteAction } from '../../broker/machine/lite/lite-commands.ts'

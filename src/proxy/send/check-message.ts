@@ -18,9 +18,9 @@ import { refuse } from '../refusal.ts'
 import type { MessageScan } from './scan-message.ts'
 import { hasControl, hasPipe, isBlank } from './text-rules.ts'
 import { isReservedKey } from '../../broker/message/reserved-keys.ts'
-import { WireReader } from '../../base/wire.ts'
+import { WireReader } from '../../base/encoding/wire.ts'
 import { utf8Text } from '../../base/bytes.ts'
-import { checkLiteTopic } from '../../base/request-rules.ts'
+import { checkLiteTopic } from '../../base/text/request-rules.ts'
 
 const RECOVERY_MS_MAX = 3600_000
 const MESSAGE_GROUP_BYTES_MAX = 63

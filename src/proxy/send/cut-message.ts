@@ -7,10 +7,10 @@
 import { utf8Text } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { hash64 } from '../../base/hash64.ts'
+import { hash64 } from '../../base/encoding/hash64.ts'
 import { BATCH_BYTES_MAX, BATCH_MESSAGES_MAX, DELAY_MS_DEFAULT } from '../../base/limits.ts'
-import { checkTopic } from '../../base/request-rules.ts'
-import { smallBytes, smallCopy } from '../../base/small-bytes.ts'
+import { checkTopic } from '../../base/text/request-rules.ts'
+import { smallBytes, smallCopy } from '../../base/memory/small-bytes.ts'
 import type { SendRequest } from '../../broker/leader-port.ts'
 import {
   STORED_HEADER_BYTES,
@@ -23,7 +23,7 @@ import { checkMessage } from './check-message.ts'
 import { MessageIdentity } from './message-identity.ts'
 import { refuse } from '../refusal.ts'
 import { MessageScan } from './scan-message.ts'
-import { WIRE_BYTES, WireError, WireReader } from '../../base/wire.ts'
+import { WIRE_BYTES, WireError, WireReader } from '../../base/encoding/wire.ts'
 import { statusOf } from '../status.ts'
 
 /** The messages of one request, ready to be stored atomically. Their raw bytes are views of the request. */

@@ -2,8 +2,8 @@
  * EndTransaction at the leader. Any client that knows the id may end an open transaction at any time. An unspecified
  * resolution leaves the transaction open until its next check.
  */
-import { groupOfHandle, withoutGroup } from '../../base/group-handle.ts'
-import { checkTopic } from '../../base/request-rules.ts'
+import { groupOfHandle, withoutGroup } from '../../base/cluster/group-handle.ts'
+import { checkTopic } from '../../base/text/request-rules.ts'
 import { parseTransactionId } from '../../broker/machine/transaction/transaction-id.ts'
 import { Code, TransactionResolution } from '../../rpc/generated/apache-enums.ts'
 import { endTransactionRequests } from '../codecs.ts'

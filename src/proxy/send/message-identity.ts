@@ -7,7 +7,7 @@
  */
 import { utf8 } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
-import { FNV_START, fnv, mix } from '../../base/hash64.ts'
+import { FNV_START, fnv, mix } from '../../base/encoding/hash64.ts'
 
 /** The hashes for the messages of one client to one topic. */
 export class MessageIdentity {

@@ -1,5 +1,5 @@
 /** Routes each producer call in a cluster to the broker group that it concerns. */
-import { groupOfHandle } from '../../base/group-handle.ts'
+import { groupOfHandle } from '../../base/cluster/group-handle.ts'
 import type { GroupCallHead } from '../../routing/groups/api.ts'
 import type { GroupRouters } from '../../routing/groups/group-routers.ts'
 import { routeSend } from '../../routing/groups/send-routing.ts'

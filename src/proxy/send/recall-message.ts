@@ -1,7 +1,7 @@
 /** RecallMessage at the leader: cancels a delayed message that is not due yet. */
 import { utf8Text } from '../../base/bytes.ts'
-import { groupOfHandle, withoutGroup } from '../../base/group-handle.ts'
-import { checkTopic } from '../../base/request-rules.ts'
+import { groupOfHandle, withoutGroup } from '../../base/cluster/group-handle.ts'
+import { checkTopic } from '../../base/text/request-rules.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import { recallRequests, recallResponses } from '../codecs.ts'
 import type { LeaderPart } from '../leader-context.ts'

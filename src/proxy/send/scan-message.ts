@@ -7,7 +7,7 @@
  */
 import { utf8 } from '../../base/bytes.ts'
 import { TIME_TO_LIVE_PROPERTY } from '../../broker/consume/time-to-live.ts'
-import { isUtf8, WIRE_BYTES, WIRE_VARINT, WireError, WireReader } from '../../base/wire.ts'
+import { isUtf8, WIRE_BYTES, WIRE_VARINT, WireError, WireReader } from '../../base/encoding/wire.ts'
 
 const TEXT = 1
 const NUMBER = 2

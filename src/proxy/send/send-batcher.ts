@@ -6,7 +6,7 @@
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import { BATCH_MESSAGES_MAX, ENTRY_BYTES_TARGET } from '../../base/limits.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { WIRE_BYTES, WireReader } from '../../base/wire.ts'
+import { WIRE_BYTES, WireReader } from '../../base/encoding/wire.ts'
 import type { Deadline } from '../../routing/deadline.ts'
 import { Refusal } from '../refusal.ts'
 import { SendOrder } from './send-order.ts'

@@ -3,7 +3,7 @@
  * send that is retried at a new leader is therefore never overtaken by a later one.
  */
 import { BrokerError } from '../../base/errors.ts'
-import { WIRE_BYTES, WireError, WireReader } from '../../base/wire.ts'
+import { WIRE_BYTES, WireError, WireReader } from '../../base/encoding/wire.ts'
 import type { Deadline } from '../../routing/deadline.ts'
 
 const MESSAGES = 1

@@ -1,5 +1,5 @@
 /** Extracts the fields that determine a SendMessageRequest's broker group, without decoding it. Pure. */
-import { FNV_START, fnv, hash64, mix } from '../../base/hash64.ts'
+import { FNV_START, fnv, hash64, mix } from '../../base/encoding/hash64.ts'
 import type { SendTarget } from '../../routing/groups/send-choice.ts'
 import { Code, MessageType } from '../../rpc/generated/apache-enums.ts'
 import { refuse } from '../refusal.ts'

@@ -2,7 +2,7 @@
  * The leader side of client lifecycle calls: heartbeats, subscriptions from telemetry, liveness reports, delivery
  * reports, the release of undelivered claims, and termination.
  */
-import { checkGroup } from '../../base/request-rules.ts'
+import { checkGroup } from '../../base/text/request-rules.ts'
 import { wouldCreateGroup } from '../../broker/catalog/auto-creation.ts'
 import type { Receipt } from '../../broker/machine/commands.ts'
 import { readHandle } from '../receive/issued-handle.ts'

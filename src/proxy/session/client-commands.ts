@@ -13,7 +13,7 @@ import { telemetryCommands } from '../codecs.ts'
 import { deliveredMessage } from '../receive/deliver-message.ts'
 import { OK } from '../status.ts'
 import { statusBytes } from '../status-reply.ts'
-import { WireWriter } from '../../base/wire-writer.ts'
+import { WireWriter } from '../../base/encoding/wire-writer.ts'
 
 /** The reply timeout, the same as in RocketMQ's proxy. */
 const ANSWER_MS = 5_000

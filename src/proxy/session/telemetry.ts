@@ -2,7 +2,7 @@
  * Telemetry: responds to settings immediately, whatever the state of the cluster, and keeps the stream open to push
  * changed settings later. Nothing else depends on the stream: a client without one is still served.
  */
-import { checkGroup, checkTopic } from '../../base/request-rules.ts'
+import { checkGroup, checkTopic } from '../../base/text/request-rules.ts'
 import type { GroupPolicy } from '../../broker/machine/index.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'

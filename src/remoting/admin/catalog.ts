@@ -7,7 +7,7 @@ import { parseShape } from '../../admin/rocketmq/parse-shape.ts'
 import { parseTopicConfig, topicConfigOf } from '../../admin/rocketmq/topic-config.ts'
 import { onGroup, onSome, onTopic } from '../../auth/permission.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { isSystemTopic } from '../../base/system-names.ts'
+import { isSystemTopic } from '../../base/text/system-names.ts'
 import { policyUpdateOf } from '../../broker/catalog/policy-update.ts'
 import {
   MESSAGE_TYPE_FIFO,

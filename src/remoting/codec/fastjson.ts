@@ -4,7 +4,7 @@
  */
 import { BrokerError } from '../../base/errors.ts'
 import { FILTER_BYTES_MAX } from '../../base/limits.ts'
-import { checkText } from '../../base/request-rules.ts'
+import { checkText } from '../../base/text/request-rules.ts'
 
 /** The deepest nesting that is read. */
 export const JSON_DEPTH_MAX = 32

@@ -10,7 +10,7 @@ import {
   MESSAGE_PROPERTIES_BYTES_MAX,
   NAME_BYTES_MAX,
 } from '../../base/limits.ts'
-import { checkInteger, checkText } from '../../base/request-rules.ts'
+import { checkInteger, checkText } from '../../base/text/request-rules.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
 import { type Command, RemotingError } from './command.ts'
 

@@ -1,7 +1,7 @@
 /** What the handlers of classic consumers work with, and the checks that they share. */
 import { confirmGroup, wouldCreateGroup } from '../../broker/catalog/auto-creation.ts'
 import { onGroup, onTopic, type Permission } from '../../auth/permission.ts'
-import type { ReplyMemory } from '../../base/memory-port.ts'
+import type { ReplyMemory } from '../../base/memory/memory-port.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
 import type { Broker } from '../../broker/broker.ts'

@@ -1,5 +1,5 @@
 /** PULL_MESSAGE and LITE_PULL_MESSAGE. They run on the leader, so no offset comes from a replica that is behind. */
-import { asBrokerError } from '../../base/defects.ts'
+import { asBrokerError } from '../../base/health/defects.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { POLLING_MS_MAX, RECEIVE_BYTES_MAX } from '../../base/limits.ts'
 import type { ClassicPullResult, ClassicSubscription } from '../../broker/classic/classic-operations.ts'

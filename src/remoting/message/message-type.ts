@@ -1,6 +1,6 @@
 /** The type of a classic message. The protocol declares none, so it follows from the properties and the topic. Pure. */
 import { utf8 } from '../../base/bytes.ts'
-import { hash64 } from '../../base/hash64.ts'
+import { hash64 } from '../../base/encoding/hash64.ts'
 import { TRANSACTION_CHECK_AFTER_MS_MAX } from '../../base/limits.ts'
 import {
   MESSAGE_TYPE_DELAY,

@@ -1,6 +1,6 @@
 /** Writes the properties of a record from a stored message, and collects the other facts that the record needs. */
 import { putAscii, utf8 } from '../../base/bytes.ts'
-import { WIRE_VARINT, WireReader } from '../../base/wire.ts'
+import { WIRE_VARINT, WireReader } from '../../base/encoding/wire.ts'
 import type { StoredHeader } from '../../broker/machine/queue/stored-message.ts'
 import {
   CLASSIC_PART_FIELD,

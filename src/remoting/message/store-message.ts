@@ -4,10 +4,10 @@
  */
 import { utf8, utf8Text } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
-import { FNV_START, fnv, mix } from '../../base/hash64.ts'
+import { FNV_START, fnv, mix } from '../../base/encoding/hash64.ts'
 import { MESSAGE_BODY_BYTES_MAX, MESSAGE_ID_BYTES_MAX } from '../../base/limits.ts'
-import { isUtf8, WIRE_BYTES } from '../../base/wire.ts'
-import { varintBytes, WireWriter, writeMillis } from '../../base/wire-writer.ts'
+import { isUtf8, WIRE_BYTES } from '../../base/encoding/wire.ts'
+import { varintBytes, WireWriter, writeMillis } from '../../base/encoding/wire-writer.ts'
 import { TIME_TO_LIVE_PROPERTY } from '../../broker/consume/time-to-live.ts'
 import { tagHash } from '../../broker/filter/tag-filter.ts'
 import type { SendRequest } from '../../broker/leader-port.ts'

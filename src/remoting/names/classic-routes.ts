@@ -2,7 +2,7 @@
  * The routes that classic clients get from a name server: those of stored topics, and those of the topics that a RocketMQ
  * broker registers without being asked, by which clients and tools find brokers. Pure.
  */
-import { TRACE_TOPIC } from '../../base/system-names.ts'
+import { TRACE_TOPIC } from '../../base/text/system-names.ts'
 import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../../broker/machine/catalog/topics.ts'
 import type { GroupRegistrations, RouteTable } from '../../namesrv/route-table.ts'
 import type { ClassicRegistration, TopicEntry } from '../../rpc/generated/namesrv-types.ts'

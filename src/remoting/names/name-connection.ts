@@ -4,7 +4,7 @@
  */
 import type { Socket } from 'node:net'
 import { BytesError } from '../../base/bytes.ts'
-import { asBrokerError } from '../../base/defects.ts'
+import { asBrokerError } from '../../base/health/defects.ts'
 import type { OtherConnection } from '../../rpc/transport/server.ts'
 import { type Command, ONE_WAY_FLAG, type Reply, RESPONSE_FLAG } from '../codec/command.ts'
 import { decodeFrame, encodeFrame, frameBytesAt, PREFIX_BYTES } from '../codec/frame.ts'

@@ -2,7 +2,7 @@
  * What a name server answers to each Remoting request. No request changes it: routes follow only the registrations of
  * members, so the port needs no credentials. Pure.
  */
-import { asBrokerError } from '../../base/defects.ts'
+import { asBrokerError } from '../../base/health/defects.ts'
 import { type Command, type Reply, RemotingError } from '../codec/command.ts'
 import { encodeFastjson } from '../codec/fastjson.ts'
 import { textField } from '../codec/fields.ts'

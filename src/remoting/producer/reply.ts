@@ -8,7 +8,7 @@
  */
 import { onTopic, onSome } from '../../auth/permission.ts'
 import { Reader, utf8Text, Writer } from '../../base/bytes.ts'
-import { ownedClientId, splitClientId } from '../../base/client-id.ts'
+import { ownedClientId, splitClientId } from '../../base/access/client-id.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { MESSAGE_BODY_BYTES_MAX } from '../../base/limits.ts'
 import { timerToken } from '../../broker/classic/message-token.ts'

@@ -2,7 +2,7 @@
 import { onGroup, onTopic, type Permission } from '../../auth/permission.ts'
 import { utf8Text } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { isName, TOPIC_NAME } from '../../base/request-rules.ts'
+import { isName, TOPIC_NAME } from '../../base/text/request-rules.ts'
 import { confirmGroup, wouldCreateGroup } from '../../broker/catalog/auto-creation.ts'
 import type { ClassicSendResult } from '../../broker/classic/classic-operations.ts'
 import { timerToken } from '../../broker/classic/message-token.ts'

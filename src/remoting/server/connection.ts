@@ -5,7 +5,7 @@
 import type { Socket } from 'node:net'
 import type { Principal } from '../../auth/principal.ts'
 import { BytesError } from '../../base/bytes.ts'
-import { asBrokerError } from '../../base/defects.ts'
+import { asBrokerError } from '../../base/health/defects.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { BUDGET_EXHAUSTED, type ByteBudget, ClientBytes } from '../../rpc/limits/byte-budget.ts'

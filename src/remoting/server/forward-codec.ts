@@ -8,7 +8,7 @@
  * Pure.
  */
 import { Reader, Writer } from '../../base/bytes.ts'
-import { asBrokerError } from '../../base/defects.ts'
+import { asBrokerError } from '../../base/health/defects.ts'
 import { BrokerError, type ErrorCode, clientMessageOf } from '../../base/errors.ts'
 import { REQUEST_KEY_BYTES } from '../../routing/call-head.ts'
 import { bodyOf, type Command, type Reply, type Request } from '../codec/command.ts'

@@ -4,7 +4,7 @@
  */
 import type { AccessControl } from '../../auth/access-control.ts'
 import type { NodeId } from '../../base/brand.ts'
-import { asBrokerError } from '../../base/defects.ts'
+import { asBrokerError } from '../../base/health/defects.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'

@@ -4,7 +4,7 @@
  */
 import type { AccessControl } from '../../auth/access-control.ts'
 import { AccessRefusal } from '../../auth/refusal.ts'
-import { asBrokerError } from '../../base/defects.ts'
+import { asBrokerError } from '../../base/health/defects.ts'
 import { BrokerError } from '../../base/errors.ts'
 import {
   CLIENT_MEMORY_BYTES_DEFAULT,

@@ -3,7 +3,7 @@
  * for success or for absence. The rows cite Java 4.9.8 and 5.3, rocketmq-client-go 2.1.2 and rocketmq-client-cpp. Pure.
  */
 import { BytesError } from '../../base/bytes.ts'
-import { asBrokerError } from '../../base/defects.ts'
+import { asBrokerError } from '../../base/health/defects.ts'
 import { BrokerError, clientMessageOf, type ErrorCode } from '../../base/errors.ts'
 import { type Command, RemotingError, type Reply } from '../codec/command.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'

@@ -1,7 +1,7 @@
 /** The classic connections of this member, as administration lists and queries them. */
 import type { ClientSource } from '../../admin/client-admin.ts'
 import { onTopic, type Permission } from '../../auth/permission.ts'
-import { soleOwner } from '../../base/client-id.ts'
+import { soleOwner } from '../../base/access/client-id.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { Code, FilterType } from '../../rpc/generated/apache-enums.ts'
 import type { ConnectedClient, VerifyMessageResponse } from '../../rpc/generated/clients-types.ts'

@@ -1,6 +1,6 @@
 /** Finds classic clients on any member of the broker group, and relays requests to them. */
 import type { NodeId } from '../../base/brand.ts'
-import { ownedClientId, soleOwner } from '../../base/client-id.ts'
+import { ownedClientId, soleOwner } from '../../base/access/client-id.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Command, Handler, Members, Reply, Request } from '../api.ts'
 import { commandOf } from '../codec/command.ts'

@@ -1,5 +1,5 @@
 /** The interfaces through which front ends and administration reach the other broker groups of the cluster. */
-import type { GroupDirectory, Placement } from '../../base/broker-groups.ts'
+import type { GroupDirectory, Placement } from '../../base/cluster/broker-groups.ts'
 import type { Signal } from '../../base/signal.ts'
 import type { CallHead } from '../call-head.ts'
 import type { Cluster } from '../cluster.ts'

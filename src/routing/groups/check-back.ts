@@ -6,7 +6,7 @@
  */
 import { Reader, Writer } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { withGroup } from '../../base/group-handle.ts'
+import { withGroup } from '../../base/cluster/group-handle.ts'
 import type { CheckRelay } from '../../broker/transaction/transaction-checker.ts'
 import type { GroupLinks } from './api.ts'
 

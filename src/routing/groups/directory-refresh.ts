@@ -2,7 +2,7 @@
  * Keeps the recorded groups current. The leader writes each group's own report into the log, so that a restart needs no
  * name server. Any member asks the name servers for the addresses of a group that it cannot reach.
  */
-import type { GroupMember, KnownGroup } from '../../base/broker-groups.ts'
+import type { GroupMember, KnownGroup } from '../../base/cluster/broker-groups.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { ClusterChanges } from '../../broker/groups/cluster-changes.ts'

@@ -12,7 +12,7 @@
  *
  * Pure.
  */
-import type { GroupMember, GroupState } from '../../base/broker-groups.ts'
+import type { GroupMember, GroupState } from '../../base/cluster/broker-groups.ts'
 import { BytesError, Reader, Writer } from '../../base/bytes.ts'
 import { type CallHead, decodeCallHead, encodeCallHead } from '../call-head.ts'
 import type { CallerIdentity } from './api.ts'

@@ -1,6 +1,6 @@
 /** `GroupLinks` over the peer port. It holds a `RemoteGroup` for each other group of the directory. */
 import { nodeId, type NodeId } from '../../base/brand.ts'
-import type { GroupDirectory } from '../../base/broker-groups.ts'
+import type { GroupDirectory } from '../../base/cluster/broker-groups.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { Aborter, type Signal } from '../../base/signal.ts'

@@ -3,7 +3,7 @@
  * leader announces itself. All members are dialed while no leader is known; otherwise only the leader stays connected.
  */
 import { nodeId } from '../../base/brand.ts'
-import type { KnownGroup } from '../../base/broker-groups.ts'
+import type { KnownGroup } from '../../base/cluster/broker-groups.ts'
 import { BytesError } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'

@@ -1,8 +1,8 @@
 /** Chooses the broker group for a send, for every client protocol. Pure. */
-import type { GroupDirectory } from '../../base/broker-groups.ts'
+import type { GroupDirectory } from '../../base/cluster/broker-groups.ts'
 import { broken } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { ownerOf, ownerOfHash } from '../../base/placement.ts'
+import { ownerOf, ownerOfHash } from '../../base/cluster/placement.ts'
 import type { TopicShard } from './api.ts'
 import type { MergedRoute } from './topic-routes-merge.ts'
 

@@ -7,7 +7,7 @@
  *
  * A list of groups has the layout of the request. Pure.
  */
-import type { Placement } from '../../base/broker-groups.ts'
+import type { Placement } from '../../base/cluster/broker-groups.ts'
 import { BytesError, Reader, Writer } from '../../base/bytes.ts'
 
 /** The kind of `GroupLinks.call`. */

@@ -1,6 +1,6 @@
 /** Merges the broker groups' reports on one topic into its route. Pure. */
-import type { Placement } from '../../base/broker-groups.ts'
-import { isSamePlacement } from '../../base/placement.ts'
+import type { Placement } from '../../base/cluster/broker-groups.ts'
+import { isSamePlacement } from '../../base/cluster/placement.ts'
 import type { TopicRoute, TopicShard } from './api.ts'
 import type { TopicPart } from './topic-routes-codec.ts'
 

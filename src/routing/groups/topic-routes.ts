@@ -2,7 +2,7 @@
  * A member's cache of topic routes. A topic enters on its first use, and is refreshed from every broker group until it has
  * been idle for a while. A route is only a hint: the receiving leader refuses what a stale one misdirects.
  */
-import type { Placement } from '../../base/broker-groups.ts'
+import type { Placement } from '../../base/cluster/broker-groups.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'

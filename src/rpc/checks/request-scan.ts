@@ -12,7 +12,7 @@ import {
   WIRE_VARINT,
   WireError,
   WireReader,
-} from '../../base/wire.ts'
+} from '../../base/encoding/wire.ts'
 import type { FieldShape, MessageShape } from '../protos.ts'
 import { DEFAULT_LIMIT, type FieldLimit, fieldsMaxOf, limitOf } from './field-limits.ts'
 

@@ -3,8 +3,8 @@
  * the memory and work that a client can cause. Server push and priorities are not implemented.
  */
 import type { Socket } from 'node:net'
-import { asBrokerError } from '../../base/defects.ts'
-import { NumberMap } from '../../base/number-map.ts'
+import { asBrokerError } from '../../base/health/defects.ts'
+import { NumberMap } from '../../base/memory/number-map.ts'
 import type { ConnectionOptions, ConnectionUser } from './connection-user.ts'
 import { EndedEarly } from './ended-early.ts'
 import { type FrameSink, FrameParser } from './frame-parser.ts'

@@ -1,5 +1,5 @@
 /** Encodes the frames of one connection and buffers them until `take` is called. */
-import { GatherBuffer } from '../../base/gather-buffer.ts'
+import { GatherBuffer } from '../../base/memory/gather-buffer.ts'
 import { Flag, FRAME_BYTES_MAX, FRAME_HEADER_BYTES, FrameType, type Http2Code } from './protocol.ts'
 import { NO_TABLE } from './hpack-encoder.ts'
 

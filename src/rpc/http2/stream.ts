@@ -3,7 +3,7 @@
  * the connection encodes the frames.
  */
 import { assert } from '../../base/assert.ts'
-import { joinLast } from '../../base/kept-chunks.ts'
+import { joinLast } from '../../base/memory/kept-chunks.ts'
 import { Http2Code, WINDOW_BYTES_MAX } from './protocol.ts'
 
 /** Receives the events of a stream. `closed` is called once, last. */

@@ -7,7 +7,7 @@
  */
 import { assert } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
-import type { ReplyMemory } from '../../base/memory-port.ts'
+import type { ReplyMemory } from '../../base/memory/memory-port.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
 import { RefusalLog } from './refusal-log.ts'

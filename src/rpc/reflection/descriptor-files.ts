@@ -8,7 +8,7 @@
  * 1 name, 2 method; MethodDescriptorProto 1 name, 2 input type, 3 output type.
  */
 import { utf8Text } from '../../base/bytes.ts'
-import { WireReader } from '../../base/wire.ts'
+import { WireReader } from '../../base/encoding/wire.ts'
 import { fixUpFile } from './descriptor-fixup.ts'
 
 /** One file and the names of its dependencies. */

@@ -7,7 +7,7 @@
  * 9 oneof index, 10 JSON name, 17 optional; OneofDescriptorProto 1 name; MessageOptions 7 map entry.
  */
 import { utf8, utf8Text, Writer } from '../../base/bytes.ts'
-import { WIRE_BYTES, WIRE_VARINT, WireReader } from '../../base/wire.ts'
+import { WIRE_BYTES, WIRE_VARINT, WireReader } from '../../base/encoding/wire.ts'
 
 /** Returns the corrected file. `needs` are the names of the files that it depends on. */
 export function fixUpFile(bytes: Uint8Array, needs: readonly string[]): Uint8Array {

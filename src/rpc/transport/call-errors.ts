@@ -1,5 +1,5 @@
 /** The errors with which the server itself ends a call. They are the same on every transport. */
-import { asBrokerError } from '../../base/defects.ts'
+import { asBrokerError } from '../../base/health/defects.ts'
 import { BrokerError, type Outcome } from '../../base/errors.ts'
 import { BUDGET_EXHAUSTED } from '../limits/byte-budget.ts'
 import { type CallContext, GrpcFailure } from '../service.ts'

@@ -8,8 +8,8 @@
  * Messages and DATA frames begin and end independently of one another.
  */
 import { broken } from '../../base/assert.ts'
-import { bufferPool } from '../../base/buffer-pool.ts'
-import { joinLast } from '../../base/kept-chunks.ts'
+import { bufferPool } from '../../base/memory/buffer-pool.ts'
+import { joinLast } from '../../base/memory/kept-chunks.ts'
 import { messageTooLarge } from './request-refused.ts'
 import { GrpcCode, GrpcFailure } from '../service.ts'
 

@@ -5,8 +5,8 @@ import { entryText } from '../../../src/admin/access/access-admin.ts'
 import { parseEntry } from '../../../src/admin/access/access-changes.ts'
 import { parseSource } from '../../../src/admin/access/source-address.ts'
 import { entriesFor } from '../../../src/auth/source-address.ts'
-import { entryFault } from '../../../src/base/access-limits.ts'
-import { parseSelector } from '../../../src/base/access-text.ts'
+import { entryFault } from '../../../src/base/access/access-limits.ts'
+import { parseSelector } from '../../../src/base/access/access-text.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 
 test.each([

@@ -19,7 +19,7 @@ import { endTransaction, listTransactions } from '../../../src/admin/cluster/tra
 import { createUser, deletePolicy, listPolicies } from '../../../src/admin/cluster/users.ts'
 import { groupClients } from '../../../src/admin/grpc/group-clients.ts'
 import { BrokerError, type ErrorCode } from '../../../src/base/errors.ts'
-import { withGroup } from '../../../src/base/group-handle.ts'
+import { withGroup } from '../../../src/base/cluster/group-handle.ts'
 import { Aborter } from '../../../src/base/signal.ts'
 import { callsOf, codecOf } from '../../../src/rpc/protos.ts'
 import { knownGroup } from '../../broker/machine/support/cluster.ts'

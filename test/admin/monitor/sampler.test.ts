@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { Journal } from '../../../src/admin/monitor/journal.ts'
 import { quantile, startSampler } from '../../../src/admin/monitor/sampler.ts'
 import { SLICE_QUEUES, TotalLag } from '../../../src/admin/monitor/total-lag.ts'
-import { Histogram } from '../../../src/base/metrics.ts'
+import { Histogram } from '../../../src/base/health/metrics.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 
 /** One consumer group that is 3 messages behind in each queue of one topic. Queue 0 is also pulled. */

@@ -5,7 +5,7 @@ import {
   type PlacementPort,
   syncPlacement,
 } from '../../../src/admin/placement/change-placement.ts'
-import type { Placement } from '../../../src/base/broker-groups.ts'
+import type { Placement } from '../../../src/base/cluster/broker-groups.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { keyOf, place, placement } from '../../broker/machine/support/cluster.ts'
 import { settle } from '../../support/manual-clock.ts'

@@ -1,6 +1,6 @@
 /** Broker groups `a`, `b` and `c` as real state machines, each with the FIFO topic `orders` and one consumer group. */
 import type { PlacementPort } from '../../../src/admin/placement/change-placement.ts'
-import type { Placement } from '../../../src/base/broker-groups.ts'
+import type { Placement } from '../../../src/base/cluster/broker-groups.ts'
 import type { QueueOffset } from '../../../src/base/brand.ts'
 import { viewOf } from '../../../src/base/bytes.ts'
 import { BrokerError } from '../../../src/base/errors.ts'

@@ -1,8 +1,8 @@
 /** A decision point on a directory in memory and a manual clock, and calls to it. */
 import { AccessControl, type AccessSettings } from '../../../src/auth/access-control.ts'
 import { AuditLog } from '../../../src/auth/audit-log.ts'
-import type { PolicyEntry, User, UserDirectory } from '../../../src/base/access.ts'
-import { parseActions, parseSelector } from '../../../src/base/access-text.ts'
+import type { PolicyEntry, User, UserDirectory } from '../../../src/base/access/access.ts'
+import { parseActions, parseSelector } from '../../../src/base/access/access-text.ts'
 import { Aborter } from '../../../src/base/signal.ts'
 import { signatureHeaders } from '../../../src/rpc/client-security.ts'
 import type { CallContext } from '../../../src/rpc/service.ts'

@@ -1,6 +1,6 @@
 /** A group that reads an ordinary topic in order, when it is reset and when dead letters come back to it. */
 import { beforeEach, expect, test } from 'vitest'
-import { hash64 } from '../../../src/base/hash64.ts'
+import { hash64 } from '../../../src/base/encoding/hash64.ts'
 import { utf8 } from '../../../src/base/bytes.ts'
 import type { ReceivedMessage } from '../../../src/broker/leader-port.ts'
 import { MESSAGE_TYPE_FIFO } from '../../../src/broker/machine/index.ts'

@@ -1,7 +1,7 @@
 import { afterEach, expect, test } from 'vitest'
 import { nodeId } from '../../../src/base/brand.ts'
 import { utf8 } from '../../../src/base/bytes.ts'
-import { hash64 } from '../../../src/base/hash64.ts'
+import { hash64 } from '../../../src/base/encoding/hash64.ts'
 import { drainProgress } from '../../../src/broker/groups/drain-progress.ts'
 import { encodeCommand } from '../../../src/broker/machine/index.ts'
 import { message, SimBroker, type SimBrokerOptions, typed } from '../../support/sim-broker.ts'

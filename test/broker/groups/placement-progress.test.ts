@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { TopicBacklog } from '../../../src/base/broker-groups.ts'
+import type { TopicBacklog } from '../../../src/base/cluster/broker-groups.ts'
 import type { QueueOffset } from '../../../src/base/brand.ts'
 import { PlacementProgress } from '../../../src/broker/groups/placement-progress.ts'
 import type { Command } from '../../../src/broker/machine/commands.ts'

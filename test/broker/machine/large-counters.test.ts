@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import type { LogPosition, Millis, QueueOffset } from '../../../src/base/brand.ts'
 import { utf8, Writer } from '../../../src/base/bytes.ts'
-import { hash64 } from '../../../src/base/hash64.ts'
+import { hash64 } from '../../../src/base/encoding/hash64.ts'
 import type { Command, SentMessage } from '../../../src/broker/machine/commands.ts'
 import { COUNTER_LIMITS_LEVEL } from '../../../src/broker/machine/levels.ts'
 import {

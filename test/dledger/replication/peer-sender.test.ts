@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { logIndex, nodeId, term } from '../../../src/base/brand.ts'
-import { bufferPool } from '../../../src/base/buffer-pool.ts'
+import { bufferPool } from '../../../src/base/memory/buffer-pool.ts'
 import { decodeRaft } from '../../../src/dledger/peers/index.ts'
 import type { LogStore } from '../../../src/dledger/log/log-store.ts'
 import { PeerSender } from '../../../src/dledger/replication/peer-sender.ts'

@@ -1,7 +1,13 @@
 /** The variants of a valid gRPC request, generated from its message type: each field with each edge value. */
 import { LIST_ITEMS_MAX } from '../../../src/base/limits.ts'
 import type { Prng } from '../../../src/base/prng.ts'
-import { WIRE_BYTES, WIRE_FIXED32, WIRE_VARINT, WireError, WireReader } from '../../../src/base/wire.ts'
+import {
+  WIRE_BYTES,
+  WIRE_FIXED32,
+  WIRE_VARINT,
+  WireError,
+  WireReader,
+} from '../../../src/base/encoding/wire.ts'
 import { wireTypeOf } from '../../../src/rpc/checks/request-scan.ts'
 import type { FieldShape, MessageShape } from '../../../src/rpc/protos.ts'
 import { EDGE_FLOATS, EDGE_INTEGERS, EDGE_TEXTS, shown } from './edge-values.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { planMemory } from '../../../src/base/memory-plan.ts'
+import { planMemory } from '../../../src/base/memory/memory-plan.ts'
 import type { TopicId } from '../../../src/broker/machine/commands.ts'
 import {
   BrokerMachine,

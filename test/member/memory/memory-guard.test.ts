@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { planMemory } from '../../../src/base/memory-plan.ts'
+import { planMemory } from '../../../src/base/memory/memory-plan.ts'
 import { MemoryGuard, RECHECK_MS, SAMPLE_MS } from '../../../src/member/memory/memory-guard.ts'
 import { PROCESS_MEMORY } from '../../../src/member/memory/process-memory.ts'
 import { ManualClock } from '../../support/manual-clock.ts'

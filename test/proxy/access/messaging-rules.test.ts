@@ -1,7 +1,7 @@
 /** What each method of MessagingService requires, and the form of its refusal. */
 import fc from 'fast-check'
 import { beforeAll, describe, expect, test } from 'vitest'
-import { WireWriter } from '../../../src/base/wire-writer.ts'
+import { WireWriter } from '../../../src/base/encoding/wire-writer.ts'
 import { messagingRules } from '../../../src/proxy/access/messaging-rules.ts'
 import { Refusal } from '../../../src/proxy/refusal.ts'
 import { cutSendRequest, sendTopicOf } from '../../../src/proxy/send/cut-message.ts'

@@ -6,7 +6,7 @@ import { readStoredHeader, STORED_HEADER_BYTES } from '../../../src/broker/machi
 import { cutSendRequest, type CutRequest } from '../../../src/proxy/send/cut-message.ts'
 import { deliverMessage } from '../../../src/proxy/receive/deliver-message.ts'
 import { Refusal } from '../../../src/proxy/refusal.ts'
-import { WireWriter } from '../../../src/base/wire-writer.ts'
+import { WireWriter } from '../../../src/base/encoding/wire-writer.ts'
 import type { Message, SystemProperties } from '../../../src/rpc/generated/apache-definition.ts'
 import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import type { ReceiveMessageResponse } from '../../../src/rpc/generated/apache-service.ts'

@@ -1,9 +1,9 @@
 /** A producer's calls at the proxy of group `a`, in a cluster of three groups whose leaders are fakes. */
 import { describe, expect, test } from 'vitest'
 import { type LogPosition, millis } from '../../../src/base/brand.ts'
-import type { Placement } from '../../../src/base/broker-groups.ts'
+import type { Placement } from '../../../src/base/cluster/broker-groups.ts'
 import { BrokerError, type ErrorCode, type Outcome } from '../../../src/base/errors.ts'
-import { ownerOf } from '../../../src/base/placement.ts'
+import { ownerOf } from '../../../src/base/cluster/placement.ts'
 import { encodeTransactionId } from '../../../src/broker/machine/index.ts'
 import {
   endTransactionRequests,

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { utf8, utf8Text } from '../../../src/base/bytes.ts'
 import { MessageScan } from '../../../src/proxy/send/scan-message.ts'
-import { WireError } from '../../../src/base/wire.ts'
-import { WireWriter, writeMillis } from '../../../src/base/wire-writer.ts'
+import { WireError } from '../../../src/base/encoding/wire.ts'
+import { WireWriter, writeMillis } from '../../../src/base/encoding/wire-writer.ts'
 import type { Message } from '../../../src/rpc/generated/apache-definition.ts'
 import { draftMessage, systemOf, v2 } from '../support/facade-world.ts'
 

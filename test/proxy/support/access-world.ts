@@ -2,7 +2,7 @@
 import { AccessControl } from '../../../src/auth/access-control.ts'
 import { AuditLog } from '../../../src/auth/audit-log.ts'
 import { guard } from '../../../src/auth/guard.ts'
-import type { Action, PolicyEntry, User } from '../../../src/base/access.ts'
+import type { Action, PolicyEntry, User } from '../../../src/base/access/access.ts'
 import { messagingRules } from '../../../src/proxy/access/messaging-rules.ts'
 import { runLeaderCall } from '../../../src/proxy/leader-calls.ts'
 import { Proxy } from '../../../src/proxy/proxy.ts'

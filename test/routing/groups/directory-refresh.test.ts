@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest'
-import type { KnownGroup } from '../../../src/base/broker-groups.ts'
+import type { KnownGroup } from '../../../src/base/cluster/broker-groups.ts'
 import {
   DirectoryRefresh,
   LOOKUP_PERIOD_MS,

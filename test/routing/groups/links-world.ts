@@ -1,6 +1,6 @@
 /** Members of several broker groups with their real links, on a manual clock and a network in memory. */
 import { nodeId } from '../../../src/base/brand.ts'
-import type { GroupState, KnownGroup } from '../../../src/base/broker-groups.ts'
+import type { GroupState, KnownGroup } from '../../../src/base/cluster/broker-groups.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { Aborter, type Signal } from '../../../src/base/signal.ts'
 import type { GroupConnectionEvent } from '../../../src/dledger/peers/index.ts'

@@ -1,5 +1,5 @@
 /** Route caches of several broker groups, connected by links whose groups can be stopped or made to hang. */
-import type { KnownGroup, Placement } from '../../../src/base/broker-groups.ts'
+import type { KnownGroup, Placement } from '../../../src/base/cluster/broker-groups.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import type { GroupLinks } from '../../../src/routing/groups/api.ts'
 import { TopicRouteCache } from '../../../src/routing/groups/topic-routes.ts'

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { LIST_ITEMS_MAX, REQUEST_DEPTH_MAX, REQUEST_FIELDS_MAX } from '../../../src/base/limits.ts'
-import { WIRE_BYTES, WIRE_VARINT } from '../../../src/base/wire.ts'
+import { WIRE_BYTES, WIRE_VARINT } from '../../../src/base/encoding/wire.ts'
 import { violationOf } from '../../../src/rpc/checks/checked-methods.ts'
 import { RequestScan } from '../../../src/rpc/checks/request-scan.ts'
 import { callsOf, codecOf, type MessageShape, serviceNames, shapeOf } from '../../../src/rpc/protos.ts'

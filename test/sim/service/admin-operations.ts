@@ -1,6 +1,6 @@
 /** The explorer's operations of administrators and of ledger clients, each with its weight. */
 import { type ChangeRequest, commandOf } from '../../../src/admin/access/access-changes.ts'
-import type { KnownGroup } from '../../../src/base/broker-groups.ts'
+import type { KnownGroup } from '../../../src/base/cluster/broker-groups.ts'
 import { utf8 } from '../../../src/base/bytes.ts'
 import type { PolicyUpdate } from '../../../src/broker/catalog/policy-update.ts'
 import { ForwardAdmin } from '../../../src/broker/forward/forward-admin.ts'

@@ -5,7 +5,7 @@
 import { assert } from '../../../src/base/assert.ts'
 import type { NodeId } from '../../../src/base/brand.ts'
 import { CONFIG_DEFAULTS } from '../../../src/config/config.ts'
-import type { JobHealth } from '../../../src/base/job-health.ts'
+import type { JobHealth } from '../../../src/base/health/job-health.ts'
 import type { Logger } from '../../../src/base/ports.ts'
 import type { Prng } from '../../../src/base/prng.ts'
 import { CatalogAdmin } from '../../../src/broker/catalog/catalog-admin.ts'

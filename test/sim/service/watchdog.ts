@@ -5,7 +5,7 @@
 import { assert, InvariantError } from '../../../src/base/assert.ts'
 import { viewOf } from '../../../src/base/bytes.ts'
 import { messageOf } from '../../../src/base/errors.ts'
-import type { JobHealth } from '../../../src/base/job-health.ts'
+import type { JobHealth } from '../../../src/base/health/job-health.ts'
 import type { Broker } from '../../../src/broker/broker.ts'
 import { COMMAND_KINDS } from '../../../src/broker/machine/codec/command-encode.ts'
 import { commandEnd, timesOf } from '../../../src/broker/machine/codec/entry-codec.ts'

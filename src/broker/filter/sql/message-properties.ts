@@ -3,7 +3,7 @@
  * RocketMQ names (MessageConst). The body is skipped.
  */
 import { utf8, utf8Text } from '../../../base/bytes.ts'
-import { WIRE_BYTES, WIRE_VARINT, WireError, WireReader } from '../../../base/wire.ts'
+import { WIRE_BYTES, WIRE_VARINT, WireError, WireReader } from '../../../base/encoding/wire.ts'
 import { readStoredHeader } from '../../machine/queue/stored-message.ts'
 import { RESERVED_PROPERTY_FIELD } from '../../message/classic-part.ts'
 

@@ -18,7 +18,7 @@ import {
   RESOURCE_PATTERNS,
   RESOURCE_TYPES,
   type ResourceSelector,
-} from '../../../base/access.ts'
+} from '../../../base/access/access.ts'
 import { assert, unreachable } from '../../../base/assert.ts'
 import { BytesError, type Reader, type Writer } from '../../../base/bytes.ts'
 import type { AccessCommand, SecretChange } from './access-commands.ts'

@@ -1,5 +1,5 @@
 /** The commands that change users and their policy entries. Each names its request, so a repeat changes nothing. */
-import type { Decision, PolicyEntry, ResourceSelector, UserType } from '../../../base/access.ts'
+import type { Decision, PolicyEntry, ResourceSelector, UserType } from '../../../base/access/access.ts'
 import type { RequestKey } from '../primitives.ts'
 
 interface UserCommand {

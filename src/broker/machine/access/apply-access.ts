@@ -1,5 +1,5 @@
 /** Applies the commands for users and policies. A rejected command changes nothing, and no reply contains a secret. */
-import type { PolicyEntry, ResourceSelector, User } from '../../../base/access.ts'
+import type { PolicyEntry, ResourceSelector, User } from '../../../base/access/access.ts'
 import {
   entryFault,
   POLICY_ENTRIES_MAX,
@@ -9,8 +9,8 @@ import {
   selectorFault,
   userNameFault,
   USERS_MAX,
-} from '../../../base/access-limits.ts'
-import { selectorText } from '../../../base/access-text.ts'
+} from '../../../base/access/access-limits.ts'
+import { selectorText } from '../../../base/access/access-text.ts'
 import { unreachable } from '../../../base/assert.ts'
 import type { Refused, Reply } from '../commands.ts'
 import { type MachineState, refused } from '../state.ts'

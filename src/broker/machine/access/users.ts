@@ -4,8 +4,8 @@
  * User row. Key: the name. Value: u8 version, u8 type (0 normal, 1 super), u8 enabled, u64 created at, u64 updated at,
  * secret, previous secret (empty: none), u64 its expiry (0: none), list of entries (`access-codec.ts`).
  */
-import type { User, UserDirectory } from '../../../base/access.ts'
-import { POLICY_ENTRIES_MAX, USERS_MAX } from '../../../base/access-limits.ts'
+import type { User, UserDirectory } from '../../../base/access/access.ts'
+import { POLICY_ENTRIES_MAX, USERS_MAX } from '../../../base/access/access-limits.ts'
 import { Reader, type Writer } from '../../../base/bytes.ts'
 import { Row, type RowTracker } from '../rows/rows.ts'
 import { ROW_VERSION, startKey, TABLE_USER } from '../rows/tables.ts'

@@ -12,7 +12,7 @@ import {
   TOPICS_MAX,
 } from '../../../base/limits.ts'
 import { unreachable } from '../../../base/assert.ts'
-import { GROUP_NAME, isName, TOPIC_NAME } from '../../../base/request-rules.ts'
+import { GROUP_NAME, isName, TOPIC_NAME } from '../../../base/text/request-rules.ts'
 import type {
   Contact,
   CreateGroup,

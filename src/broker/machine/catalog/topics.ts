@@ -6,7 +6,7 @@
  * also u64 lite expiration ms.
  */
 import type { Millis } from '../../../base/brand.ts'
-import type { Placement } from '../../../base/broker-groups.ts'
+import type { Placement } from '../../../base/cluster/broker-groups.ts'
 import type { Writer } from '../../../base/bytes.ts'
 import { LITE_EXPIRATION_MS_MAX, LITE_EXPIRATION_UNIT_MS } from '../../../base/limits.ts'
 import type { PlacementRow } from '../cluster/placements.ts'

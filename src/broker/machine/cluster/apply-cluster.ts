@@ -1,7 +1,7 @@
 /** Applies the commands for broker groups and placements. A rejected command changes nothing. */
 import { unreachable } from '../../../base/assert.ts'
-import { BROKER_GROUPS_MAX } from '../../../base/broker-groups.ts'
-import { isSamePlacement } from '../../../base/placement.ts'
+import { BROKER_GROUPS_MAX } from '../../../base/cluster/broker-groups.ts'
+import { isSamePlacement } from '../../../base/cluster/placement.ts'
 import type { Reply } from '../commands.ts'
 import { type MachineState, refused } from '../state.ts'
 import type { ClusterCommand, SetBrokerGroup, SetPlacement, UpdateBrokerGroup } from './cluster-commands.ts'

@@ -10,7 +10,7 @@
  * placement: u64 epoch, list of group names, list of the group names after a change (empty: no change).
  */
 import { unreachable } from '../../../base/assert.ts'
-import type { GroupMember, Placement } from '../../../base/broker-groups.ts'
+import type { GroupMember, Placement } from '../../../base/cluster/broker-groups.ts'
 import { BytesError, type Reader, type Writer } from '../../../base/bytes.ts'
 import type { ClusterCommand, SetBrokerGroup } from './cluster-commands.ts'
 

@@ -1,5 +1,5 @@
 /** The commands that change what this group records about its cluster. Each can be repeated without further effect. */
-import type { GroupMember, GroupState, KnownGroup, Placement } from '../../../base/broker-groups.ts'
+import type { GroupMember, GroupState, KnownGroup, Placement } from '../../../base/cluster/broker-groups.ts'
 
 /** Adds a broker group or replaces the one with its name. */
 export interface SetBrokerGroup {

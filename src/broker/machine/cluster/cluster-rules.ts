@@ -4,7 +4,7 @@ import {
   BROKER_GROUP_TEXT_LENGTH_MAX,
   BROKER_GROUPS_MAX,
   type GroupMember,
-} from '../../../base/broker-groups.ts'
+} from '../../../base/cluster/broker-groups.ts'
 import { MEMBERS_MAX, TOPIC_NAME_LENGTH_MAX } from '../../../base/limits.ts'
 import type { ClusterCommand, SetPlacement } from './cluster-commands.ts'
 

@@ -3,7 +3,11 @@
  *
  * Key: the name. Value: u8 version, then the fields of `setBrokerGroup` after the name (`cluster-codec.ts`).
  */
-import { BROKER_GROUPS_MAX, type GroupDirectory, type KnownGroup } from '../../../base/broker-groups.ts'
+import {
+  BROKER_GROUPS_MAX,
+  type GroupDirectory,
+  type KnownGroup,
+} from '../../../base/cluster/broker-groups.ts'
 import { Reader, type Writer } from '../../../base/bytes.ts'
 import { Row, type RowTracker } from '../rows/rows.ts'
 import { ROW_VERSION, startKey, TABLE_BROKER_GROUP } from '../rows/tables.ts'

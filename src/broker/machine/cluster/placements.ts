@@ -3,7 +3,7 @@
  *
  * Key: u32 topic id. Value: u8 version, placement (`cluster-codec.ts`).
  */
-import type { Placement } from '../../../base/broker-groups.ts'
+import type { Placement } from '../../../base/cluster/broker-groups.ts'
 import { BytesError, Reader, type Writer } from '../../../base/bytes.ts'
 import type { TopicId } from '../primitives.ts'
 import { Row, type RowTracker } from '../rows/rows.ts'

@@ -3,7 +3,7 @@
  * or whose key is moving. It is checked when a send is applied, so no send can pass the check and follow the fence in
  * the log.
  */
-import { ownerOfHash } from '../../../base/placement.ts'
+import { ownerOfHash } from '../../../base/cluster/placement.ts'
 import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
 import type { Refused } from '../commands.ts'
 import { STORED_HEADER_BYTES, TYPED_HEADER_BYTES, TYPED_VERSION } from '../queue/stored-message.ts'

@@ -1,6 +1,6 @@
 /** base64url without padding, for ids whose length is a multiple of three bytes, so each has exactly one encoding. */
 import { assert } from '../../../base/assert.ts'
-import { smallBytes } from '../../../base/small-bytes.ts'
+import { smallBytes } from '../../../base/memory/small-bytes.ts'
 
 const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
 

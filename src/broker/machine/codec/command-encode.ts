@@ -61,7 +61,7 @@ import {
 } from '../catalog/catalog-codec.ts'
 import type { Millis } from '../../../base/brand.ts'
 import { viewOf, Writer } from '../../../base/bytes.ts'
-import { smallBytes } from '../../../base/small-bytes.ts'
+import { smallBytes } from '../../../base/memory/small-bytes.ts'
 import type {
   Claim,
   ClaimInOrder,

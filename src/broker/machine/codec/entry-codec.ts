@@ -21,7 +21,7 @@
 import { assert } from '../../../base/assert.ts'
 import type { Millis } from '../../../base/brand.ts'
 import { getUint64, setUint64, viewOf } from '../../../base/bytes.ts'
-import { smallBytes } from '../../../base/small-bytes.ts'
+import { smallBytes } from '../../../base/memory/small-bytes.ts'
 import { type MachinePart, UnknownVersionError } from '../../../base/state-machine.ts'
 import { COMMAND_HEADER_BYTES, type EncodedCommand, isKnownKind, isKnownVersion } from './command-encode.ts'
 

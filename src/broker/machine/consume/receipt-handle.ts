@@ -18,7 +18,7 @@
 import type { Millis, QueueOffset } from '../../../base/brand.ts'
 import { putUint32, putUint64, uint32At, uint64At } from '../../../base/bytes.ts'
 import { crc32 } from '../../../base/crc32.ts'
-import { smallBytes } from '../../../base/small-bytes.ts'
+import { smallBytes } from '../../../base/memory/small-bytes.ts'
 import { decodeBase64Url, encodeBase64Url } from '../codec/base64url.ts'
 import type { Receipt } from '../commands.ts'
 

@@ -8,7 +8,7 @@
  */
 import type { Millis } from '../../../base/brand.ts'
 import { utf8, type Writer } from '../../../base/bytes.ts'
-import { hash64 } from '../../../base/hash64.ts'
+import { hash64 } from '../../../base/encoding/hash64.ts'
 import { QUEUES_PER_TOPIC_MAX } from '../../../base/limits.ts'
 import type { ClientHash, GroupId, QueueNumber, TopicId } from '../primitives.ts'
 import type { Queue } from '../queue/consume-queue.ts'

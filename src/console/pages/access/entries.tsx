@@ -1,8 +1,8 @@
 /** Policy entries: their table columns, and the dialogs that set and delete one. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { ACTIONS } from '../../../base/access.ts'
-import { parseActions } from '../../../base/access-text.ts'
+import { ACTIONS } from '../../../base/access/access.ts'
+import { parseActions } from '../../../base/access/access-text.ts'
 import type { AclEntry } from '../../../rpc/generated/access-types.ts'
 import {
   Badge,

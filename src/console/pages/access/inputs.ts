@@ -1,8 +1,8 @@
 /** Turns the text of the forms into request fields. Invalid input throws BAD_REQUEST. */
-import { SECRET_GRACE_MS_MAX } from '../../../base/access-limits.ts'
-import type { Action, Decision } from '../../../base/access.ts'
-import { parseSelector, selectorText } from '../../../base/access-text.ts'
-import { parseDurationMs } from '../../../base/human-input.ts'
+import { SECRET_GRACE_MS_MAX } from '../../../base/access/access-limits.ts'
+import type { Action, Decision } from '../../../base/access/access.ts'
+import { parseSelector, selectorText } from '../../../base/access/access-text.ts'
+import { parseDurationMs } from '../../../base/text/human-input.ts'
 import type { AclEntry } from '../../../rpc/generated/access-types.ts'
 import { ApiError } from '../../kit/index.ts'
 import { t } from './strings.ts'

@@ -1,5 +1,5 @@
 /** Converts between the text of form fields and request values. Invalid text throws an `ApiError` that names the field. */
-import { parseDurationMs } from '../../../base/human-input.ts'
+import { parseDurationMs } from '../../../base/text/human-input.ts'
 import { ApiError } from '../../kit/index.ts'
 import { shared } from './strings.ts'
 

@@ -1,5 +1,5 @@
 /** An LRU cache of old records, keyed by index and limited in bytes. */
-import { bufferPool } from '../../../base/buffer-pool.ts'
+import { bufferPool } from '../../../base/memory/buffer-pool.ts'
 
 export class RecordCache {
   readonly #bytesMax: number

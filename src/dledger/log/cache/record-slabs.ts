@@ -2,7 +2,7 @@
  * A slab allocator for records that are retained in log order and released oldest first. Allocating and
  * garbage-collecting a buffer per record would cost a busy member more than all its other work on records.
  */
-import { bufferPool } from '../../../base/buffer-pool.ts'
+import { bufferPool } from '../../../base/memory/buffer-pool.ts'
 
 export class RecordSlabs {
   readonly #slabBytes: number

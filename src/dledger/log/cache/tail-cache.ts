@@ -7,7 +7,7 @@
  * may still be writing.
  */
 import { assert } from '../../../base/assert.ts'
-import { bufferPool } from '../../../base/buffer-pool.ts'
+import { bufferPool } from '../../../base/memory/buffer-pool.ts'
 import type { LogRecord } from '../files/record-codec.ts'
 import { RecordSlabs } from './record-slabs.ts'
 

@@ -4,7 +4,7 @@
  */
 import { rethrowInvariant } from '../../../base/assert.ts'
 import type { LogIndex } from '../../../base/brand.ts'
-import { JobHealth } from '../../../base/job-health.ts'
+import { JobHealth } from '../../../base/health/job-health.ts'
 import type { Clock, Logger } from '../../../base/ports.ts'
 import type { RecordIndex } from '../log-index.ts'
 import type { LogReader } from '../log-reader.ts'

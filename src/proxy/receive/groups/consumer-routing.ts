@@ -1,9 +1,9 @@
 /** Decides which broker groups of a cluster get a consumer's unary call, and merges their answers. */
 import { BrokerError } from '../../../base/errors.ts'
-import { groupOfHandle } from '../../../base/group-handle.ts'
-import { ownerOf } from '../../../base/placement.ts'
+import { groupOfHandle } from '../../../base/cluster/group-handle.ts'
+import { ownerOf } from '../../../base/cluster/placement.ts'
 import type { Clock } from '../../../base/ports.ts'
-import { checkTopic } from '../../../base/request-rules.ts'
+import { checkTopic } from '../../../base/text/request-rules.ts'
 import { topicMissing } from '../../../broker/catalog/name-resolver.ts'
 import { Deadline } from '../../../routing/deadline.ts'
 import type { GroupCallHead, TopicRoute } from '../../../routing/groups/api.ts'

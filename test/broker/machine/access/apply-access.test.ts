@@ -1,13 +1,13 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import type { PolicyEntry, User } from '../../../../src/base/access.ts'
+import type { PolicyEntry, User } from '../../../../src/base/access/access.ts'
 import {
   POLICY_ENTRIES_MAX,
   POLICY_ENTRIES_PER_USER_MAX,
   SECRET_GRACE_MS_MAX,
   USERS_MAX,
-} from '../../../../src/base/access-limits.ts'
-import { parseSelector, selectorText } from '../../../../src/base/access-text.ts'
+} from '../../../../src/base/access/access-limits.ts'
+import { parseSelector, selectorText } from '../../../../src/base/access/access-text.ts'
 import type { Millis } from '../../../../src/base/brand.ts'
 import type {
   AccessCommand,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { BROKER_GROUPS_MAX, type KnownGroup } from '../../../../src/base/broker-groups.ts'
+import { BROKER_GROUPS_MAX, type KnownGroup } from '../../../../src/base/cluster/broker-groups.ts'
 import type { Command } from '../../../../src/broker/machine/commands.ts'
 import { joinAs, knownGroup, place, placement } from '../support/cluster.ts'
 import { Scene } from '../support/scene.ts'

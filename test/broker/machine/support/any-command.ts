@@ -1,7 +1,7 @@
 /** Random commands of every kind, aimed at what exists in a machine, whether or not a leader would propose them. */
 import type { LogPosition, Millis, QueueOffset } from '../../../../src/base/brand.ts'
 import { utf8 } from '../../../../src/base/bytes.ts'
-import { hash64 } from '../../../../src/base/hash64.ts'
+import { hash64 } from '../../../../src/base/encoding/hash64.ts'
 import type { Prng } from '../../../../src/base/prng.ts'
 import { plainPolicy } from '../../../../src/broker/machine/catalog/group-policy.ts'
 import type { Command, Reply } from '../../../../src/broker/machine/commands.ts'

@@ -1,8 +1,8 @@
 /** Commands that put a machine into a cluster, and ordered keys with a known owner. */
-import type { GroupState, KnownGroup, Placement } from '../../../../src/base/broker-groups.ts'
+import type { GroupState, KnownGroup, Placement } from '../../../../src/base/cluster/broker-groups.ts'
 import { utf8 } from '../../../../src/base/bytes.ts'
-import { hash64 } from '../../../../src/base/hash64.ts'
-import { ownerOf } from '../../../../src/base/placement.ts'
+import { hash64 } from '../../../../src/base/encoding/hash64.ts'
+import { ownerOf } from '../../../../src/base/cluster/placement.ts'
 import type { Command } from '../../../../src/broker/machine/commands.ts'
 import { storedMessage } from './messages.ts'
 

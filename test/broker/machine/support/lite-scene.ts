@@ -1,7 +1,7 @@
 /** A harness with a topic of type LITE and a group that reads its lite topics, and short ways to use them. */
 import { utf8 } from '../../../../src/base/bytes.ts'
 import type { Millis } from '../../../../src/base/brand.ts'
-import { hash64 } from '../../../../src/base/hash64.ts'
+import { hash64 } from '../../../../src/base/encoding/hash64.ts'
 import type { ClaimedMessage, Receipt, Reply } from '../../../../src/broker/machine/commands.ts'
 import { laneKeyOf } from '../../../../src/broker/machine/fifo/lane.ts'
 import type { LiteAction, SyncLite } from '../../../../src/broker/machine/lite/lite-commands.ts'

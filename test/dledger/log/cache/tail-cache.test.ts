@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { bufferPool } from '../../../../src/base/buffer-pool.ts'
+import { bufferPool } from '../../../../src/base/memory/buffer-pool.ts'
 import { logIndex, logPosition, term } from '../../../../src/base/brand.ts'
 import type { LogRecord } from '../../../../src/dledger/log/files/record-codec.ts'
 import { TailCache } from '../../../../src/dledger/log/cache/tail-cache.ts'

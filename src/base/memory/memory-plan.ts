@@ -1,0 +1,103 @@
+/** How a member divides its memory limit among its caches and budgets (docs/decisions/overload.md). Pure. */
+import {
+  CLIENT_MEMORY_BYTES_DEFAULT,
+  CLIENT_MEMORY_BYTES_MIN,
+  DEDUPE_BLOCK_SLOTS_MAX,
+  DEDUPE_IDS_MAX,
+  DEDUPE_MS,
+  IN_FLIGHT_CROWD,
+  MEMORY_LIMIT_BYTES_MIN,
+  READ_CACHE_BYTES_MAX,
+  SPARE_BUFFER_BYTES_MAX,
+  TAIL_CACHE_BYTES_MAX,
+} from '../limits.ts'
+
+const MIB = 1024 * 1024
+/** What V8 does not count: Node itself, the young generation, LevelDB and thread stacks. */
+const NATIVE_BYTES = 112 * MIB
+/** Left for free memory in the allocator, socket buffers and the page cache. */
+const SLACK_SHARE = 1 / 8
+/** The deduplication window gets this share of what exceeds `DEDUPE_BASE_BYTES`. */
+const DEDUPE_SHARE = 2 / 5
+const DEDUPE_BASE_BYTES = 192 * MIB
+/** A slot, its two index entries and its part of a page object. */
+const DEDUPE_SLOT_BYTES = 58
+/** The oldest block stays whole until its last slot expires, and the index of the newest is resident at once. */
+const DEDUPE_PARTIAL_BLOCKS = 1.3
+/** Smaller blocks waste less memory, but a lookup visits more of them. */
+const DEDUPE_BLOCK_SLOTS_LIMITED = 1 << 18
+const FULL_DEDUPE_BYTES =
+  (DEDUPE_IDS_MAX + DEDUPE_PARTIAL_BLOCKS * DEDUPE_BLOCK_SLOTS_MAX) * DEDUPE_SLOT_BYTES
+/** Messages in flight get this share of the working memory, at this size each. */
+const IN_FLIGHT_SHARE = 1 / 4
+const IN_FLIGHT_BYTES = 1024
+
+/** The share of `dedupeIds` that may be sent at once. The rest is spread over the window. */
+export const SEND_BURST_SHARE = 1 / 4
+
+/** No size exceeds its value without a limit. */
+export interface MemoryPlan {
+  /** Infinity without a limit. */
+  readonly limitBytes: number
+  /** The JavaScript heap and all buffers, except those of the deduplication window. Infinity without a limit. */
+  readonly workingBytes: number
+  /** The default of `clients.memoryBytes`. */
+  readonly clientBytes: number
+  readonly tailCacheBytes: number
+  readonly readCacheBytes: number
+  readonly spareBufferBytes: number
+  /** The messages that may be sent within one deduplication window. Infinity if a full window fits. */
+  readonly dedupeIds: number
+  readonly dedupeBlockSlots: number
+  /** The in-flight slots that all consumer groups share. */
+  readonly inFlightMessages: number
+}
+
+/** `limitBytes` is 0, Infinity or `undefined` without a limit. A limit below the minimum gets the sizes of the minimum. */
+export function planMemory(limitBytes: number | undefined): MemoryPlan {
+  const limit = limitBytes === undefined || limitBytes === 0 ? Number.POSITIVE_INFINITY : limitBytes
+  const bytes = Math.max(limit, MEMORY_LIMIT_BYTES_MIN)
+  const dedupeBytes = Math.min(FULL_DEDUPE_BYTES, (bytes - DEDUPE_BASE_BYTES) * DEDUPE_SHARE)
+  const fitsFullWindow = dedupeBytes === FULL_DEDUPE_BYTES
+  const ids = Math.floor(dedupeBytes / DEDUPE_SLOT_BYTES - DEDUPE_PARTIAL_BLOCKS * DEDUPE_BLOCK_SLOTS_LIMITED)
+  const workingBytes = Math.floor(bytes * (1 - SLACK_SHARE) - NATIVE_BYTES - dedupeBytes)
+  const cacheBytes = Math.floor(bytes / 64)
+  return {
+    limitBytes: limit,
+    workingBytes,
+    clientBytes: Math.min(
+      CLIENT_MEMORY_BYTES_DEFAULT,
+      Math.max(CLIENT_MEMORY_BYTES_MIN, Math.floor(bytes / 8)),
+    ),
+    tailCacheBytes: Math.min(TAIL_CACHE_BYTES_MAX, cacheBytes),
+    readCacheBytes: Math.min(READ_CACHE_BYTES_MAX, cacheBytes),
+    spareBufferBytes: Math.min(SPARE_BUFFER_BYTES_MAX, cacheBytes),
+    dedupeIds: ids >= DEDUPE_IDS_MAX ? Number.POSITIVE_INFINITY : ids,
+    dedupeBlockSlots: fitsFullWindow ? DEDUPE_BLOCK_SLOTS_MAX : DEDUPE_BLOCK_SLOTS_LIMITED,
+    inFlightMessages: Math.min(
+      IN_FLIGHT_CROWD,
+      Math.floor((workingBytes * IN_FLIGHT_SHARE) / IN_FLIGHT_BYTES),
+    ),
+  }
+}
+
+/** The messages per second that `dedupeIds` sustain. */
+export function sendRateOf(dedupeIds: number): number {
+  return Math.floor((dedupeIds * (1 - SEND_BURST_SHARE) * 1000) / DEDUPE_MS)
+}
+
+/** Why a member may not survive overload under this limit, in one sentence; `undefined` if it should. */
+export function memoryFault(limitBytes: number | undefined, clientBytes: number): string | undefined {
+  const plan = planMemory(limitBytes)
+  const limit = `the memory limit of ${mebibytes(plan.limitBytes)}`
+  if (plan.limitBytes < MEMORY_LIMIT_BYTES_MIN) {
+    return `${limit} is below the ${mebibytes(MEMORY_LIMIT_BYTES_MIN)} that a member needs, so load can get it killed: raise the limit`
+  }
+  if (clientBytes <= plan.workingBytes / 2) return undefined
+  return `clients.memoryBytes (${mebibytes(clientBytes)}) is too large for ${limit}, so load can get the member killed: remove the key, which then defaults to ${mebibytes(plan.clientBytes)}, or raise the limit`
+}
+
+/** A size for messages, rounded down. */
+export function mebibytes(bytes: number): string {
+  return `${Math.floor(bytes / MIB)} MiB`
+}
