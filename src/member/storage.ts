@@ -70,68 +70,80 @@ export async function openStorage(
   rebuilds: Rebuilds = new Rebuilds(),
 ): Promise<MemberStorage> {
   const lock = await FolderLock.take(config.dataFolder)
-  const warning = await restrictDataDirectory(config.dataFolder)
-  if (warning !== undefined) logger.warn({ warning }, 'the data directory is not private')
-  const disk = new NodeDisk(config.dataFolder)
-  const file = config.members.map((member) => nodeId(member.id)).sort((a, b) => a - b)
-  const clusterId = config.bootstrap ?? config.join
-  const members = config.join === undefined ? file : []
-  const expected = { group: config.group, memberId: nodeId(config.id), members, clusterId }
-  const known = await IdentityStore.load(disk, expected)
-  const create = known === undefined
-  if (!create) link.open(known)
-  if (create && clusterId === undefined) throw emptyFolder(config)
-  const meta = await MetaStore.open(disk, { create, onFailure }, logger)
-  const tablesPath = join(config.dataFolder, 'tables')
-  const repair = link.repair()
-  const { segmentBytes, catchUpBytesPerSecond } = config.log
-  const options = { clock, create, onFailure, segmentBytes, term: meta.hardState.term, repair }
-  const plan = planMemory(config.memory?.limitBytes)
-  const caches = { tailCacheBytesMax: plan.tailCacheBytes, readCacheBytesMax: plan.readCacheBytes }
-  bufferPool.spareBytesMax = plan.spareBufferBytes
-  const stateLogger = logger.child({ part: 'state' })
-  const open = async (): Promise<LoadedMachine & { readonly kv: Kv; readonly log: LogStore }> => {
-    const loaded = await recoverTables({
-      disk,
-      open: () => LevelKv.open(tablesPath, DEFER_OLDER_FILES),
-      destroy: () => LevelKv.destroy(tablesPath),
-      load: loadVerifiedMachine,
-      resume: resumeMachine,
-      hasPeers: () => !create && repair.source.peers.length > 0,
-      knownDamage: rebuilds.pendingDamage,
-      rebuilding: () => rebuilds.tableCount++,
-      logger: stateLogger,
-    })
-    rebuilds.opened(clock.mono())
-    const committedIndex = loaded.machine.appliedIndex
-    try {
-      const log = await LogStore.open(
+  const closers = [() => lock.release()]
+  try {
+    const warning = await restrictDataDirectory(config.dataFolder)
+    if (warning !== undefined) logger.warn({ warning }, 'the data directory is not private')
+    const disk = new NodeDisk(config.dataFolder)
+    const file = config.members.map((member) => nodeId(member.id)).sort((a, b) => a - b)
+    const clusterId = config.bootstrap ?? config.join
+    const members = config.join === undefined ? file : []
+    const expected = { group: config.group, memberId: nodeId(config.id), members, clusterId }
+    const known = await IdentityStore.load(disk, expected)
+    const create = known === undefined
+    if (!create) link.open(known)
+    if (create && clusterId === undefined) throw emptyFolder(config)
+    const meta = await MetaStore.open(disk, { create, onFailure }, logger)
+    closers.push(() => meta.close())
+    const tablesPath = join(config.dataFolder, 'tables')
+    const repair = link.repair()
+    const { segmentBytes, catchUpBytesPerSecond } = config.log
+    const options = { clock, create, onFailure, segmentBytes, term: meta.hardState.term, repair }
+    const plan = planMemory(config.memory?.limitBytes)
+    const caches = { tailCacheBytesMax: plan.tailCacheBytes, readCacheBytesMax: plan.readCacheBytes }
+    bufferPool.spareBytesMax = plan.spareBufferBytes
+    const stateLogger = logger.child({ part: 'state' })
+    const open = async (): Promise<LoadedMachine & { readonly kv: Kv; readonly log: LogStore }> => {
+      const loaded = await recoverTables({
         disk,
-        { ...options, ...caches, committedIndex },
-        logger.child({ part: 'log' }),
-      )
-      return { ...loaded, kv: withPageSummaries(loaded.kv, loaded.machine), log }
-    } catch (error) {
-      await loaded.kv.close()
-      throw error
+        open: () => LevelKv.open(tablesPath, DEFER_OLDER_FILES),
+        destroy: () => LevelKv.destroy(tablesPath),
+        load: loadVerifiedMachine,
+        resume: resumeMachine,
+        hasPeers: () => !create && repair.source.peers.length > 0,
+        knownDamage: rebuilds.pendingDamage,
+        rebuilding: () => rebuilds.tableCount++,
+        logger: stateLogger,
+      })
+      rebuilds.opened(clock.mono())
+      const committedIndex = loaded.machine.appliedIndex
+      try {
+        const log = await LogStore.open(
+          disk,
+          { ...options, ...caches, committedIndex },
+          logger.child({ part: 'log' }),
+        )
+        return { ...loaded, kv: withPageSummaries(loaded.kv, loaded.machine), log }
+      } catch (error) {
+        await loaded.kv.close()
+        throw error
+      }
     }
+    const { kv, machine, ledgers, log } = await openOrFetchState(open, () => ({
+      ...link.states(),
+      disk,
+      clock,
+      examine: examineRows,
+      bytesPerSecond: catchUpBytesPerSecond,
+      log: options,
+      logger: stateLogger,
+      signal: repair.signal,
+    }))
+    closers.push(
+      () => kv.close(),
+      () => log.close(),
+    )
+    const identity = known ?? (await IdentityStore.create(disk, expected, randomUUID()))
+    const { members: founders, foundedAt = 0 } = identity.identity
+    const configurations = log.configurations.filter(({ index }) => index > foundedAt)
+    if (configurations.length === 0) checkFounders(founders, file)
+    if (create) link.open(identity)
+    return { disk, lock, identity, meta, log, configurations, kv, machine, ledgers, rebuilds }
+  } catch (error) {
+    // A failure to close must not hide why the directory was refused.
+    for (const close of closers.toReversed()) await close().catch(() => undefined)
+    throw error
   }
-  const { kv, machine, ledgers, log } = await openOrFetchState(open, () => ({
-    ...link.states(),
-    disk,
-    clock,
-    examine: examineRows,
-    bytesPerSecond: catchUpBytesPerSecond,
-    log: options,
-    logger: stateLogger,
-    signal: repair.signal,
-  }))
-  const identity = known ?? (await IdentityStore.create(disk, expected, randomUUID()))
-  const { members: founders, foundedAt = 0 } = identity.identity
-  const configurations = log.configurations.filter(({ index }) => index > foundedAt)
-  if (configurations.length === 0) checkFounders(founders, file)
-  if (create) link.open(identity)
-  return { disk, lock, identity, meta, log, configurations, kv, machine, ledgers, rebuilds }
 }
 
 /** Refuses a member list that differs from the founders: it belongs to another group, or tries to change this one. */

@@ -228,6 +228,8 @@ test('a directory of format level 9 opens with its leases, its automatic group a
 
 test('a file that names other members than the founders is refused as long as there was no change', async () => {
   await expect(opened([1, 2])).rejects.toThrow('belongs to members 1, not to members 1, 2')
+  // The refusal has released the directory and its tables.
+  await closed(await opened([1]))
 })
 
 test('after a change the members that the file names are of no account', async () => {
