@@ -1,4 +1,4 @@
-import { afterEach, expect, test } from 'vitest'
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { emptyText, reportCoverage } from '../../../src/cli/clients/cluster-scope.ts'
 
 const coverage = { brokerGroups: ['a'], missing: [], warnings: [] }
@@ -18,8 +18,11 @@ test('the markers of optional fields are removed at any depth, but not from user
 })
 
 test('a result that lacks a broker group fails the command and claims no absence', () => {
+  const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+  onTestFinished(() => write.mockRestore())
   expect(emptyText('There is none.')).toBe('There is none.')
   reportCoverage({ coverage: { ...coverage, missing: [{ brokerGroup: 'b', error: 'down' }] } })
+  expect(write.mock.calls.join('')).toContain('broker group b (down)')
   expect(process.exitCode).toBe(1)
   expect(emptyText('There is none.')).toMatch(/groups that answered/)
 })

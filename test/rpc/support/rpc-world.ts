@@ -54,7 +54,11 @@ const own: ClientOptions = {
 
 /** A grpc-js client without types: bytes in, bytes out. */
 export function grpcClient(port: number, credentials = ChannelCredentials.createInsecure()): Client {
-  return new Client(`127.0.0.1:${port}`, credentials, own)
+  // grpc-js would send the IP address as the TLS server name, which RFC 6066 forbids.
+  return new Client(`127.0.0.1:${port}`, credentials, {
+    ...own,
+    'grpc.ssl_target_name_override': 'localhost',
+  })
 }
 
 export const same = (bytes: Buffer): Buffer => bytes

@@ -2,9 +2,10 @@ import { X509Certificate } from 'node:crypto'
 import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { hostname, tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { connect } from 'node:tls'
-import { ChannelCredentials, Client, status } from '@grpc/grpc-js'
+import { connect, createSecureContext } from 'node:tls'
+import { Client, status } from '@grpc/grpc-js'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { channelSecurity } from '../../../src/rpc/client-security.ts'
 import { keptCertificate } from '../../../src/rpc/tls/certificate.ts'
 import type { Method } from '../../../src/rpc/service.ts'
 import { grpcClient, plainSocket, same, serve, unary } from '../support/rpc-world.ts'
@@ -21,7 +22,9 @@ beforeEach(async () => {
 afterEach(() => rm(folder, { recursive: true }))
 
 function call(target: string, caPem: string): Promise<Buffer | undefined> {
-  const client = new Client(target, ChannelCredentials.createSsl(Buffer.from(caPem)), {
+  const { credentials, options } = channelSecurity(target, { context: createSecureContext({ ca: caPem }) })
+  const client = new Client(target, credentials, {
+    ...options,
     'grpc.use_local_subchannel_pool': 1,
   })
   return new Promise<Buffer | undefined>((resolve, reject) => {
