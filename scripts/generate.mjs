@@ -1,13 +1,13 @@
 /**
  * `npm run generate`: writes all generated source, which is the proto types and the SQL filter parser. Generated files
  * are committed and live in directories named `generated`. test/generated.test.ts fails when they are stale.
- * It also rewrites the tables of docs/reference/configuration.md.
+ * It also rewrites the generated parts of docs/reference/configuration.md and docs/reference/cli.md.
  */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import peggy from 'peggy'
-import { writeConfigReference } from './config-reference.mjs'
+import { writeReferencePages } from './reference-pages.mjs'
 import { protoModules } from './proto-types.mjs'
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url))
@@ -34,5 +34,5 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
     mkdirSync(directory)
   }
   for (const [path, text] of files) writeFileSync(path, text)
-  await writeConfigReference()
+  await writeReferencePages()
 }

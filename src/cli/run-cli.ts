@@ -47,8 +47,8 @@ interface Options extends LocateOptions {
   readonly dryRun?: true
 }
 
-/** Runs the command line and ends the process when all output is written. */
-export async function runCli(program: Command): Promise<never> {
+/** Adds the options that `runCli` acts on. Call it after all commands have been added. */
+export function addSharedOptions(program: Command): void {
   addScopeOptions(program)
   for (const command of allCommands(program)) {
     const flags = command.options.map((option) => option.long)
@@ -59,6 +59,10 @@ export async function runCli(program: Command): Promise<never> {
       for (const option of securityOptions()) command.addOption(option)
     }
   }
+}
+
+/** Runs the command line and ends the process when all output is written. */
+export async function runCli(program: Command): Promise<never> {
   let timer: NodeJS.Timeout | undefined
   let mayHaveChanged = false
   let remedy: Remedy | undefined

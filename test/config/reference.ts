@@ -3,6 +3,7 @@ import { BROKER_CONF_DIRECT_KEYS } from '../../src/config/broker-conf.ts'
 import { BROKER_CONF_MEMBER_KEYS } from '../../src/config/broker-conf-members.ts'
 import { type ConfigKey, configKeys } from '../../src/config/config-keys.ts'
 import { brokerSchema, namesrvSchema } from '../../src/config/config-schema.ts'
+import { table, withGenerated } from '../support/generated-tables.ts'
 
 export const REFERENCE_PATH = 'docs/reference/configuration.md'
 
@@ -15,18 +16,11 @@ const UNITS: Readonly<Record<string, Readonly<Record<string, number>>>> = {
 
 /** The page with current tables between its `generated` markers. Throws when a marker is missing. */
 export function withCurrentTables(page: string): string {
-  const tables = {
+  return withGenerated(page, {
     member: keyTable(configKeys(brokerSchema)),
     'name server': keyTable(configKeys(namesrvSchema)),
     'broker.conf': brokerConfTable(),
-  }
-  return Object.entries(tables).reduce((text, [name, rows]) => {
-    const marker = `<!-- generated: ${name} -->`
-    const start = text.indexOf(marker)
-    const end = text.indexOf('<!-- end -->', start)
-    if (start === -1 || end === -1) throw new Error(`${REFERENCE_PATH} lacks ${marker} or its end`)
-    return `${text.slice(0, start)}${marker}\n\n${rows}\n\n${text.slice(end)}`
-  }, page)
+  })
 }
 
 function keyTable(keys: readonly ConfigKey[]): string {
@@ -72,9 +66,4 @@ function defaultText(key: ConfigKey): string {
 function quantity(value: number, type: string): string {
   const unit = Object.entries(UNITS[type] ?? {}).find(([, factor]) => value > 0 && value % factor === 0)
   return unit === undefined ? String(value) : `${value / unit[1]}${unit[0]}`
-}
-
-function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`
-  return [line(head), `|${'---|'.repeat(head.length)}`, ...rows.map(line)].join('\n')
 }
