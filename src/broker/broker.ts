@@ -212,7 +212,7 @@ export class Broker {
       this.#timers.poke()
     }
     this.time = new LeaderClock({ view: machine, log, clocks: this.clocks, clock, logger, stepped })
-    this.unreadable = new UnreadableMessages(machine, logger)
+    this.unreadable = new UnreadableMessages(machine, options.clock, logger)
     const reader = new MessageReader(machine, log, this.unreadable)
     this.reader = reader
     const now = (): Millis => this.now()

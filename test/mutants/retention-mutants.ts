@@ -31,6 +31,20 @@ export const RETENTION_MUTANTS: readonly Mutant[] = [
   ...mutantsOf('broker/queue/message-reader.ts', null, [
     ['skips an unreadable message silently', 'this.#unreadable?.add(queue, offset)', 'void this.#unreadable'],
   ]),
+  ...mutantsOf('broker/retention/retention.ts', null, [
+    [
+      'finds unreadable messages only when the floor rises',
+      'level === this.#searchedLevel',
+      'level >= this.#searchedLevel',
+    ],
+  ]),
+  ...mutantsOf('broker/queue/unreadable-messages.ts', null, [
+    [
+      'degrades a rolling upgrade for an unreadable message',
+      'level >= INTEGRITY_LEVEL',
+      'level >= INTEGRITY_LEVEL - 1',
+    ],
+  ]),
   ...mutantsOf('broker/machine/consume/dead-letters.ts', null, [
     ['keeps a claim on deleted bytes for ever', 'if (endIfUnreadable(state, held, position)) continue', ''],
   ]),

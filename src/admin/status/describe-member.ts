@@ -232,7 +232,7 @@ function problemsOf(facts: MemberFacts): string[] {
       )
     }
   }
-  problems.push(...facts.broker.time.problems)
+  problems.push(...facts.broker.unreadable.problems, ...facts.broker.time.problems)
   const { isOff, offsetMs } = facts.broker.clocks.state
   if (isOff) {
     problems.push(`the clock of this member differs from the majority's by ${offsetMs} ms and is ignored`)

@@ -3,11 +3,14 @@
  * leaves none, but earlier versions did. `MessageReader` reports each one here, and its callers skip it.
  */
 import type { QueueOffset } from '../../base/brand.ts'
-import type { Logger } from '../../base/ports.ts'
+import type { Clock, Logger } from '../../base/ports.ts'
 import type { QueueNumber } from '../machine/commands.ts'
+import { INTEGRITY_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/view.ts'
 
 const WORD_BITS = 32
+/** How long a newly found message degrades the verdict. Nothing can repair it, so that must end by itself. */
+const PROBLEM_MS = 600_000
 
 /** The unreadable offsets of one queue. */
 interface Found {
@@ -18,11 +21,14 @@ interface Found {
 
 export class UnreadableMessages {
   readonly #view: MachineView
+  readonly #clock: Pick<Clock, 'mono'>
   readonly #logger: Logger
   readonly #byQueue = new Map<QueueNumber, Found>()
   #count = 0
+  #foundMono = Number.NEGATIVE_INFINITY
 
-  constructor(view: MachineView, logger: Logger) {
+  constructor(view: MachineView, clock: Pick<Clock, 'mono'>, logger: Logger) {
+    this.#clock = clock
     this.#view = view
     this.#logger = logger
   }
@@ -32,8 +38,23 @@ export class UnreadableMessages {
     return this.#count
   }
 
-  /** For `status`. It names no topic, because the caller may not be allowed to list it. */
+  /** For `status`, after a recent find. */
+  get problems(): string[] {
+    return this.#isProblem ? this.#report : []
+  }
+
+  /** For `status`, at all other times. */
   get warnings(): string[] {
+    return this.#isProblem ? [] : this.#report
+  }
+
+  /** Never below level 9, because a rolling upgrade of a damaged group waits for a healthy verdict at each step. */
+  get #isProblem(): boolean {
+    return this.#view.level >= INTEGRITY_LEVEL && this.#clock.mono() - this.#foundMono < PROBLEM_MS
+  }
+
+  /** It names no topic, because the caller may not be allowed to list it. */
+  get #report(): string[] {
     if (this.#count === 0) return []
     return [
       `unreadable messages found since this member started: ${this.#count}; their bytes were deleted before they expired, so consumers skip them; the member's log names the queues`,
@@ -50,6 +71,7 @@ export class UnreadableMessages {
     if (after === before) return
     found.words.set(word, after)
     this.#count++
+    this.#foundMono = this.#clock.mono()
     if (!Number.isInteger(Math.log2(++found.count))) return
     const { topicId = 0, queueId } = this.#view.queue(queue) ?? {}
     const facts = { topic: this.#view.topicById(topicId)?.name, queueId, offset, inQueue: found.count }

@@ -61,6 +61,8 @@ export class Retention {
   /** This round's target was capped by `#stepEnd`, so another step may follow. */
   #isStep = false
   #givenUp = 0
+  /** The format level at which this leader last searched for unreadable messages; 0 before it has. */
+  #searchedLevel = 0
 
   constructor(options: RetentionOptions) {
     this.#options = options
@@ -69,6 +71,7 @@ export class Retention {
     const round = async (): Promise<void> => {
       const before = options.view.losses()
       try {
+        await this.#findUnreadable()
         // One step at a time, so that at most one segment of data exists both as original and as moved copy.
         while (await this.#round());
       } finally {
@@ -97,6 +100,7 @@ export class Retention {
 
   /** Called when this member becomes the leader. */
   start(): void {
+    this.#searchedLevel = 0
     this.#rounds.start()
   }
 
@@ -113,6 +117,22 @@ export class Retention {
   stop(): void {
     this.#isHeldByLedgers = false
     this.#rounds.stop()
+  }
+
+  /**
+   * Finds the messages whose bytes are already below the floor, even if no consumer asks for them. Only
+   * a leader of an earlier version leaves any, so one search for each leadership and format level is enough.
+   */
+  async #findUnreadable(): Promise<void> {
+    const { view, reader } = this.#options
+    const { level } = view
+    if (level === this.#searchedLevel) return
+    for (const queue of Array.from(view.queues(), (one) => one.queue)) {
+      for await (const offset of this.#late.below(queue, view.floors.position)) {
+        await reader.readablePointer(queue, offset)
+      }
+    }
+    this.#searchedLevel = level
   }
 
   /** True if another round should follow immediately. */

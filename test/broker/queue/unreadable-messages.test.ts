@@ -42,7 +42,11 @@ async function damage(world: RetentionWorld, next: SimBrokerOptions = {}): Promi
 
 function expectReported({ sim }: RetentionWorld, count = 3): void {
   expect(sim.broker.unreadable.count).toBe(count)
-  expect(sim.broker.unreadable.warnings).toEqual([expect.stringContaining(`started: ${count};`)])
+  const { problems, warnings } = sim.broker.unreadable
+  const report = [expect.stringContaining(`started: ${count};`)]
+  expect({ problems, warnings }).toEqual(
+    sim.broker.machine.level < 9 ? { problems: [], warnings: report } : { problems: report, warnings: [] },
+  )
   expect(sim.logger.phrases).toContain(LOST)
 }
 
@@ -93,6 +97,30 @@ test('retention finds them without any consumer', async () => {
   await world.retain()
   expect(world.machine.floor).toBe(2 * SEGMENT_BYTES)
   expectReported(world)
+})
+
+test.each([8, 9])('the leader finds them at level %i although the floor stands still', async (level) => {
+  const world = await start()
+  await damage(world, level === 8 ? AT_LEVEL_8 : {})
+  await world.retain()
+  expect(world.machine.floor).toBe(SEGMENT_BYTES)
+  expectReported(world)
+})
+
+test('they are a problem for ten minutes after the latest new one, and then a warning', async () => {
+  const world = await start()
+  await damage(world)
+  await world.retain()
+  const { unreadable } = world.sim.broker
+  const after = async (minutes: number): Promise<number[]> => {
+    await world.sim.run(minutes * 60_000, 10_000)
+    return [unreadable.problems.length, unreadable.warnings.length]
+  }
+  expect(await after(5)).toEqual([1, 0])
+  unreadable.add(QUEUE, queueOffset(100))
+  expect(await after(9)).toEqual([1, 0])
+  await world.pull('grpc')
+  expect(await after(1)).toEqual([0, 1])
 })
 
 test('a redrive skips unreadable dead letters and counts them', async () => {

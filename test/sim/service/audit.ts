@@ -2,19 +2,23 @@
 import { assert } from '../../../src/base/assert.ts'
 import { queueOffset } from '../../../src/base/brand.ts'
 import { BrokerError, messageOf } from '../../../src/base/errors.ts'
+import { RETENTION_CHECK_MS } from '../../../src/base/limits.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import type { Broker } from '../../../src/broker/broker.ts'
 import { loadMachine } from '../../../src/broker/load-machine.ts'
 import type { QueueNumber } from '../../../src/broker/machine/commands.ts'
 import type { BrokerMachine } from '../../../src/broker/machine/index.ts'
+import { INTEGRITY_LEVEL } from '../../../src/broker/machine/levels.ts'
 import type { Cluster } from './cluster.ts'
 import type { ServiceMember } from './member.ts'
 import { keyOf } from './messages.ts'
-import { statusOf } from './status.ts'
+import { isAboutUnreadable, statusOf } from './status.ts'
 
 const AUDIT_EVERY_MS = 6000
 /** While the run lasts, only so many messages of each queue are read. The pointers of the others are checked. */
 const READS_PER_QUEUE = 1
+/** Under one leader, `status` reports an unreadable offset within this time: the pause between retention rounds, and their work. */
+const REPORT_LIMIT_MS = RETENTION_CHECK_MS + 5000
 
 /** Audits one member after the other, and what `status` says, until the run ends. */
 export async function runAudits(cluster: Cluster): Promise<void> {
@@ -87,12 +91,16 @@ async function unreadableIn(
   reads: number,
 ): Promise<string | undefined> {
   const { topicId = 0, minOffset = 0, nextOffset = 0 } = machine.queue(queue) ?? {}
+  let lastLost: number | undefined
   for (let offset = queueOffset(minOffset); offset < nextOffset; offset = queueOffset(offset + 1)) {
     let reason: string | undefined
     try {
       const found = reader.cachedPointer(queue, offset) ?? (await reader.pointer(queue, offset))
       const pointer = machine.movedPointer(queue, offset) ?? found
-      if (pointer !== undefined && pointer.position < cluster.lostBelow) continue
+      if (pointer !== undefined && pointer.position < cluster.lostBelow) {
+        if (pointer.position < machine.floors.position) lastLost = offset
+        continue
+      }
       if (pointer === undefined || pointer.position < machine.floors.position) reason = 'is below the floor'
       else if (offset - minOffset < reads) keyOf((await reader.read(queue, offset)) ?? missing())
     } catch (error) {
@@ -103,7 +111,30 @@ async function unreadableIn(
     if (reason === undefined || offset < (machine.queue(queue)?.minOffset ?? nextOffset)) continue
     return `offset ${offset} of ${machine.topicById(topicId)?.name}: ${reason}`
   }
+  // The last one stays in the queue longest.
+  if (lastLost !== undefined && machine.level >= INTEGRITY_LEVEL)
+    cluster.spawn(expectReport(cluster, machine, queue, lastLost))
   return undefined
+}
+
+/** `status` comes to report an unreadable offset, unless the offset expires first or the leader is hindered. */
+async function expectReport(
+  cluster: Cluster,
+  machine: BrokerMachine,
+  queue: QueueNumber,
+  offset: number,
+): Promise<void> {
+  const [leader] = cluster.leaders
+  if (leader === undefined) return
+  const { service } = leader
+  await cluster.until('status is not healthy while an offset is unreadable', REPORT_LIMIT_MS, () => {
+    const { verdict, reasons } = statusOf(cluster)
+    const isReported = verdict !== 'healthy' && reasons.some(isAboutUnreadable)
+    if (isReported) cluster.tally.add('reached: unreadable offset degrades status')
+    const isListed = offset >= (machine.queue(queue)?.minOffset ?? Number.POSITIVE_INFINITY)
+    const isHindered = leader.service !== service || !leader.server.leading || leader.syncFloorUs > 0
+    return isReported || !isListed || isHindered
+  })
 }
 
 function missing(): never {
@@ -117,7 +148,7 @@ function checkStatus(cluster: Cluster): void {
   const unwell = cluster.members.filter(
     ({ id, service }) =>
       service === null ||
-      service.jobs.some(({ problem }) => problem !== undefined) ||
+      service.jobs.some((job) => job.problem !== undefined || cluster.watchdog.keepsFailing(job)) ||
       cluster.ids.some((peer) => cluster.links.isCut(id, peer)),
   )
   assert(verdict !== 'healthy' || unwell.length === 0, 'status is not healthy while a member is unwell')

@@ -1,5 +1,6 @@
 /** A few seeds of the service ring as part of every test run. `npm run sim -- --ring service` runs many. */
 import { expect, test } from 'vitest'
+import { asBrokerError } from '../../../src/base/health/defects.ts'
 import { runServiceSeed } from './seed.ts'
 import { drawServiceSettings, SERVICE_FAULTS, type ServiceFault, type ServiceSettings } from './settings.ts'
 import { KIND_NAMES } from './watchdog.ts'
@@ -29,6 +30,12 @@ test('the same seed gives the same trace', async () => {
   expect(verdict.failure).toBeNull()
   expect((await runServiceSeed(settings, 10)).hash).toBe(verdict.hash)
 }, 300_000)
+
+test('a defect that the product contains fails the run', async () => {
+  const running = runServiceSeed(shortened(7, []))
+  asBrokerError(new TypeError('a planted defect'))
+  expect((await running).failure).toContain('a planted defect')
+})
 
 test('the first forty seeds draw every fault, and an outage under a retention by time', () => {
   const all = Array.from({ length: 40 }, (_, at) => drawServiceSettings(at + 1))

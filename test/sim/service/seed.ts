@@ -1,5 +1,6 @@
 /** Runs one seed of the service ring: load and faults, then a drain, then the checks. */
 import { assert } from '../../../src/base/assert.ts'
+import { onDefect } from '../../../src/base/health/defects.ts'
 import { messageOf } from '../../../src/base/errors.ts'
 import type { NodeVerdict } from '../node-seed.ts'
 import { Trace } from '../trace.ts'
@@ -10,7 +11,7 @@ import { Cluster } from './cluster.ts'
 import { restoreAll, runEpisodes } from './episodes.ts'
 import { initialFrames, initialPosition } from './initial-state.ts'
 import { HOUR_MS, LOG_SHAPE, type ServiceSettings } from './settings.ts'
-import { statusOf } from './status.ts'
+import { isAboutUnreadable, statusOf } from './status.ts'
 
 /** No run lasts this long unless the simulator itself hangs. */
 const RUN_LIMIT_MS = 1_800_000
@@ -31,6 +32,7 @@ export async function runServiceSeed(settings: ServiceSettings, keepLines = 0): 
   let failure: string | null = null
   const unhandled = (error: unknown): void => cluster.scheduler.fail(error)
   process.on('unhandledRejection', unhandled)
+  const stopWatchingDefects = onDefect(unhandled)
   try {
     cluster.spawn(run(cluster, progress))
     while (!progress.isDone) {
@@ -43,6 +45,7 @@ export async function runServiceSeed(settings: ServiceSettings, keepLines = 0): 
     failure += `\n  status at that time: ${[verdict, ...reasons].join('; ')}`
   } finally {
     process.off('unhandledRejection', unhandled)
+    stopWatchingDefects()
   }
   const { nowMs, tally, answered } = cluster
   const { committed, terms } = progress
@@ -143,11 +146,14 @@ async function checkIdle(cluster: Cluster): Promise<void> {
   await cluster.sleep(IDLE.ms)
   const entries = newestOf(cluster).index - before
   assert(entries <= IDLE.entriesMax, 'the log of an idle group stops growing', { entries })
-  await cluster.until(
-    'a group without faults is healthy',
-    CONVERGE_LIMIT_MS,
-    () => statusOf(cluster).verdict === 'healthy',
-  )
+  await cluster.until('a group without faults is healthy', CONVERGE_LIMIT_MS, () => {
+    const { verdict, reasons } = statusOf(cluster)
+    // Unreadable messages degrade the verdict for longer than a run lasts. The audits allow them only with `lostBytes`.
+    return (
+      verdict === 'healthy' ||
+      (cluster.lostBelow > 0 && verdict === 'degraded' && reasons.every(isAboutUnreadable))
+    )
+  })
 }
 
 /** Retention has kept working: the files hold no more than the policy and the messages that it must keep account for. */

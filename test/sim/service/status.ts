@@ -23,6 +23,11 @@ export function statusOf(cluster: Cluster): GroupVerdict {
   return judgeGroup({ group: 'simulated', members })
 }
 
+/** Whether a reason of the verdict is a member's report of unreadable messages. */
+export function isAboutUnreadable(reason: string): boolean {
+  return reason.includes('unreadable messages found')
+}
+
 /** The parts of a member that are not simulated have nothing to report. */
 function factsOf({ ids, members, links }: Cluster, id: NodeId, service: Service): MemberFacts {
   const { broker, clock, disk, log, rebuilds, jobs } = service

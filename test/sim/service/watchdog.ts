@@ -4,7 +4,7 @@
  */
 import { assert, InvariantError } from '../../../src/base/assert.ts'
 import { viewOf } from '../../../src/base/bytes.ts'
-import { messageOf } from '../../../src/base/errors.ts'
+import { BrokerError, messageOf } from '../../../src/base/errors.ts'
 import type { JobHealth } from '../../../src/base/health/job-health.ts'
 import type { Broker } from '../../../src/broker/broker.ts'
 import { COMMAND_KINDS } from '../../../src/broker/machine/codec/command-encode.ts'
@@ -26,6 +26,8 @@ export const KIND_NAMES: ReadonlyMap<number, string> = new Map(
 const STEPS_PER_SECOND_MAX = 500_000
 /** A job's failure is put down to a fault or an election that is this close to it. */
 const FAULT_REACH_MS = 3000
+/** A job keeps failing after so many failures in a row that span this time. */
+const FAILING = { count: 3, ms: 10_000 }
 
 export class Watchdog {
   readonly #cluster: Cluster
@@ -33,6 +35,8 @@ export class Watchdog {
   readonly #digests = new Map<number, string>()
   /** The highest index that any member had applied when a machine was loaded. */
   readonly #replayEnds = new WeakMap<BrokerMachine, number>()
+  /** The times of each job's failures since its last success, recorded apart from the job's own health. */
+  readonly #failures = new WeakMap<JobHealth, number[]>()
   #appliedIndex = 0
   #second = 0
   #steps = 0
@@ -53,7 +57,14 @@ export class Watchdog {
     after(clock, 'timer', () => this.#step())
     for (const job of jobs) {
       after(job, 'failed', (_, error) => this.#cluster.spawn(this.#jobFailed(member, job, error)))
+      after(job, 'clear', () => this.#failures.delete(job))
     }
+  }
+
+  /** Whether a job has failed repeatedly, for another reason than that its member stopped leading. */
+  keepsFailing(job: JobHealth): boolean {
+    const times = this.#failures.get(job) ?? []
+    return times.length >= FAILING.count && (times.at(-1) ?? 0) - (times[0] ?? 0) >= FAILING.ms
   }
 
   /** Whether a machine may still be behind the state that its member had before it restarted. */
@@ -96,14 +107,16 @@ export class Watchdog {
   }
 
   /** Every error counts, also one that `JobHealth` takes for an interruption and does not report. */
-  async #jobFailed({ id, directory }: ServiceMember, { name }: JobHealth, error: unknown): Promise<void> {
+  async #jobFailed({ id, directory }: ServiceMember, job: JobHealth, error: unknown): Promise<void> {
     const cluster = this.#cluster
+    if (!(error instanceof BrokerError && error.code === 'NOT_LEADER'))
+      this.#failures.set(job, [...(this.#failures.get(job) ?? []), cluster.nowMs])
     const sinceMs = cluster.nowMs - FAULT_REACH_MS
     if (directory.isCorrupt) return
     await cluster.sleep(FAULT_REACH_MS)
     assert(!cluster.isCalmSince(sinceMs), 'no job fails without a fault', {
       id,
-      name,
+      name: job.name,
       error: messageOf(error),
     })
   }
