@@ -95,13 +95,6 @@ const BUGS: readonly Bug[] = [
     "throw new BrokerError('CLOSED', String(this.#unreadable?.count))",
   ],
   [
-    9,
-    'admin/status/describe-member.ts',
-    'stays healthy while a queue lists an unreadable message',
-    '...facts.broker.unreadable.problems, ',
-    '',
-  ],
-  [
     1,
     'broker/machine/catalog/dangling.ts',
     'keeps the offset that a reset stored in a lite topic when its topic is deleted',

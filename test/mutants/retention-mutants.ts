@@ -38,6 +38,9 @@ export const RETENTION_MUTANTS: readonly Mutant[] = [
       'level >= this.#searchedLevel',
     ],
   ]),
+  ...mutantsOf('admin/status/describe-member.ts', null, [
+    ['stays healthy after finding an unreadable message', '...facts.broker.unreadable.problems, ', ''],
+  ]),
   ...mutantsOf('broker/queue/unreadable-messages.ts', null, [
     [
       'degrades a rolling upgrade for an unreadable message',
