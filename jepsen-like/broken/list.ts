@@ -125,7 +125,7 @@ export const BROKEN: readonly Broken[] = [
     bug: 'delayed messages come half a second early',
     mutants: changes(
       ['broker/timer/timer-window.ts', 'waiting.timer.dueMs > now', 'waiting.timer.dueMs > now + 500'],
-      ['broker/machine/timer/timer-commands.ts', 'timer.dueMs > now || ', ''],
+      ['broker/machine/timer/timer-commands.ts', 'isEarly || ', ''],
     ),
     workload: 'delay',
     nemesis: 'kill-leader',

@@ -46,7 +46,7 @@ export const BROKER_MUTANTS = [
     ['looks at queues one after the other', 'head.position < earliest.head.position', 'head.position < 0'],
   ]),
   ...mutantsOf('broker/machine/timer/timer-commands.ts', 'broker', [
-    ['fires before the time', 'timer.dueMs > now || ', ''],
+    ['fires before the time', 'isEarly || ', ''],
     ['fires again', 'timers.remove(timer)\n    if (topic', 'if (topic'],
     ['recalls what is due', "if (timer.dueMs <= now) return refused('ILLEGAL_OPERATION', TOO_LATE)", ''],
     ['fires from below the rising floor', ' || timer.position < state.rising', ''],

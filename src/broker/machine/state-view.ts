@@ -38,6 +38,7 @@ import { liteKeyOf } from './lite/lite-topics.ts'
 import { neededMessages } from './retention/needed-messages.ts'
 import type { QueuePlace } from './fifo/parked.ts'
 import type { TransactionNumber } from './transaction/transaction-commands.ts'
+import { isPostponedRetry, postponedUntil } from './timer/time-set-back.ts'
 import type {
   ClaimView,
   ConsumerView,
@@ -185,6 +186,14 @@ export class StateView implements MachineView {
 
   timerInMemory(id: number): Timer | undefined {
     return this.state.timers.inMemory(id)
+  }
+
+  isPostponedRetry(timer: Timer): boolean {
+    return isPostponedRetry(this.state, timer)
+  }
+
+  get postponedUntil(): number {
+    return postponedUntil(this.state)
   }
 
   isWaiting(timer: Timer): boolean {

@@ -348,6 +348,10 @@ export interface MachineView {
   timerInMemory(id: number): Timer | undefined
   /** Whether a pending timer has exactly these values. */
   isWaiting(timer: Timer): boolean
+  /** Whether a timer is a classic retry that is due because log time was set back (`time-set-back.ts`). */
+  isPostponedRetry(timer: Timer): boolean
+  /** The latest due time of such a timer; 0 if there can be none. */
+  readonly postponedUntil: number
   /** All topics that are forwarded. */
   forwards(): Iterable<ForwardView>
   /** The index of the entry that started the running bulk operation; `undefined` when none is running. */

@@ -3,6 +3,7 @@
  * table when they run out, and sleeps until the earliest. While timers are pending and the log is idle, it advances log
  * time periodically.
  */
+import { millis } from '../../base/brand.ts'
 import { JobHealth } from '../../base/health/job-health.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
@@ -46,6 +47,8 @@ export class TimerDriver {
   #wakeAt = Number.POSITIVE_INFINITY
   #running = false
   #working = false
+  /** `view.setBackMs` when this leader last finished a search for postponed retries. */
+  #searchedSetBackMs = 0
 
   constructor(options: TimerDriverOptions) {
     this.#options = options
@@ -64,6 +67,7 @@ export class TimerDriver {
   /** Called when this member becomes the leader. */
   start(): void {
     this.#running = true
+    this.#searchedSetBackMs = 0
     this.#window = new TimerWindow()
     this.#wake()
   }
@@ -137,7 +141,22 @@ export class TimerDriver {
       if (!(await this.#fire(due))) return AGAIN_MS
     }
     await this.#advance()
-    return 0
+    return (await this.#firePostponedRetries()) ? 0 : ADVANCE_MS
+  }
+
+  /** Searches the table once after log time was set back. False if some of the retries are still pending. */
+  async #firePostponedRetries(): Promise<boolean> {
+    const { view, log } = this.#options
+    const { setBackMs, postponedUntil } = view
+    if (postponedUntil === 0 || setBackMs === this.#searchedSetBackMs) return true
+    const keyAt = (dueMs: number): Uint8Array => timerRowKey({ id: 0, dueMs: millis(dueMs) })
+    for await (const rows of log.scanRows(keyAt(view.now), keyAt(postponedUntil + 1))) {
+      const timers = rows.flatMap(([key, value]) => readTimer(key, value) ?? [])
+      const retries = timers.filter((timer) => view.isPostponedRetry(timer))
+      while (retries.length > 0) if (!(await this.#fire(retries.splice(0, FIRED_MAX)))) return false
+    }
+    this.#searchedSetBackMs = setBackMs
+    return true
   }
 
   /** False if some of the timers are still pending. */

@@ -13,6 +13,7 @@ import {
   SimBroker,
   type SimBrokerOptions,
 } from '../../support/sim-broker.ts'
+import { storedFor } from '../../support/stored.ts'
 import { LiteWorld } from '../support/lite-world.ts'
 
 const HOUR_MS = 3_600_000
@@ -257,4 +258,21 @@ describe('after all clocks are set forward', () => {
     expect(waiting.at(-1)).toBe(0)
     expect(Math.max(...waiting.slice(1).map((left, at) => (waiting[at] ?? 0) - left))).toBe(512)
   })
+})
+
+test('a classic retry does not wait for log time to regain a step back, but a delayed message does', async () => {
+  await start()
+  setClocks(HOUR_MS)
+  await sim.run(30_000, 500)
+  const { classic, machine } = sim.broker
+  const retry = { group: 'g', stored: storedFor({}), reconsumeTimes: 1, maxReconsumeTimes: 16 }
+  for (const delayMs of [300_000, 2 * HOUR_MS]) {
+    await sim.finish(classic.sendRetry({ ...retry, delayMs, requestKey: requestKey() }))
+  }
+  await sim.finish(sim.broker.operations.send(delayed('t', 'later', sim.broker.now() + 300_000)))
+  setClocks(0)
+  await sim.run(120_000, 500)
+  const stored = (topic: string) => machine.queue(machine.topic(topic)?.queues[0] ?? 0)?.nextOffset
+  expect(machine.setBackMs).toBeGreaterThan(0)
+  expect([stored('%RETRY%g'), stored('t'), machine.timers.count]).toEqual([1, 0, 2])
 })

@@ -150,7 +150,7 @@ export class Clients {
     return { key, atMs, logBytes: removal.logBytes }
   }
 
-  #subscriptionOf({ plan, drains, emptyPolls, sendBacks }: Consumer): Subscription {
+  #subscriptionOf({ plan, drains, emptyPolls }: Consumer): Subscription {
     const { name: group, topic } = plan
     const { faults, upgradeMs } = this.#cluster.settings
     const fromMs = Math.max(
@@ -165,15 +165,11 @@ export class Clients {
     // So do those of a FIFO group that changes its protocol, which returns to its oldest unacknowledged message.
     const expiresWithQueue =
       topic === LITE_TOPIC.name || (plan.protocol === 'switching' && plan.fifo === true)
-    // A classic retry is a timer in log time. If all clocks were ahead when it was set, it is due after the run has ended.
-    const postponed = new Set(
-      sendBacks.filter(({ startMs, endMs }) => this.#wereClocksWrong(startMs, endMs)).map(({ key }) => key),
-    )
     return {
       group,
       topic,
       fromMs,
-      selects: (key) => (plan.filter === undefined || halfOf(key) === 'even') && !postponed.has(key),
+      selects: (key) => plan.filter === undefined || halfOf(key) === 'even',
       drains: reader === undefined ? drains : reader.drains.slice(-1),
       emptyPolls: isFlooded || expiresWithQueue ? [] : emptyPolls,
     }

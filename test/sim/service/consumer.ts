@@ -34,8 +34,6 @@ export class Consumer {
   readonly deliveries: Delivery[] = []
   readonly drains: Period[] = []
   readonly emptyPolls: Period[] = []
-  /** When it sent messages back as a classic consumer. */
-  readonly sendBacks: (Period & { readonly key: string })[] = []
   readonly #options: ConsumerOptions
   #isFinishing = false
   #awayUntilMs = 0
@@ -120,7 +118,7 @@ export class Consumer {
 
   /** Processes and acknowledges deliveries, except those that it fails. Returns whether all were acknowledged. */
   async #process(messages: readonly Received[]): Promise<boolean> {
-    const { cluster, prng, check } = this.#options
+    const { prng, check } = this.#options
     const { name, failChance = 0, deadLettersOf } = this.plan
     const processed = messages.filter(() => this.#isFinishing || !prng.chance(failChance))
     for (const message of processed) {
@@ -129,11 +127,7 @@ export class Consumer {
       this.deliveries.push({ key, group: deadLettersOf ?? name, deadLetter: deadLettersOf !== undefined })
     }
     const failed = messages.filter((message) => !processed.includes(message))
-    const startMs = cluster.nowMs
     const isSettled = await this.#session.settle(processed, failed)
-    if (this.#session instanceof ClassicSession) {
-      this.sendBacks.push(...failed.map(({ key }) => ({ key, startMs, endMs: cluster.nowMs })))
-    }
     if (isSettled && this.#unsettledPollMs !== undefined)
       this.emptyPolls.push(this.#periodSince(this.#unsettledPollMs))
     this.#unsettledPollMs = undefined

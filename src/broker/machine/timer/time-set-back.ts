@@ -3,7 +3,10 @@
  * and deduplication windows are not affected, because `ledNow` does not move. Recorded timestamps are unchanged.
  */
 import type { Millis } from '../../../base/brand.ts'
+import { isRetryTopic } from '../catalog/topics.ts'
 import type { EntryTimes } from '../codec/entry-codec.ts'
+import type { Timer } from '../commands.ts'
+import { INTEGRITY_LEVEL } from '../levels.ts'
 import type { MachineState } from '../state.ts'
 
 /**
@@ -20,6 +23,20 @@ export function setTimeBack(state: MachineState, { stampMs, pausedMs, setBackMs 
   if (state.now >= before) return
   rescheduleTransactions(state, before - state.now)
   limitLeases(state)
+}
+
+/**
+ * A classic retry has a relative delay, but its timer holds an absolute time, which a step back postpones. So a retry from
+ * before the step is due at once if the step is longer than its remaining delay. Its error is then the smaller of the two.
+ */
+export function isPostponedRetry(state: MachineState, timer: Timer): boolean {
+  if (timer.id >= state.peak.nextTimerId || timer.dueMs > postponedUntil(state)) return false
+  return isRetryTopic(state.topics.byId.get(timer.topicId)?.name ?? '')
+}
+
+/** The latest due time of a postponed retry; 0 if there can be none. */
+export function postponedUntil({ level, peak, now }: MachineState): number {
+  return level >= INTEGRITY_LEVEL && now < peak.timeMs ? peak.timeMs + (peak.timeMs - now) : 0
 }
 
 /** Each check keeps its remaining delay. */

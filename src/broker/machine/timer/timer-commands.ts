@@ -3,6 +3,7 @@ import type { LogPosition } from '../../../base/brand.ts'
 import { COMMAND_KINDS } from '../codec/command-encode.ts'
 import type { Fire, MoveTimers, Recall, Reply } from '../commands.ts'
 import { type MachineState, refused } from '../state.ts'
+import { isPostponedRetry } from './time-set-back.ts'
 import { timerListBytes } from './timer-codec.ts'
 
 const DONE: Reply = { type: 'done' }
@@ -19,7 +20,8 @@ export function fire(state: MachineState, command: Fire): Reply {
   for (const timer of command.timers) {
     if (!timers.holds(timer)) continue
     const topic = topics.byId.get(timer.topicId)
-    if (topic !== undefined && (timer.dueMs > now || timer.position < state.rising)) continue
+    const isEarly = timer.dueMs > now && !isPostponedRetry(state, timer)
+    if (topic !== undefined && (isEarly || timer.position < state.rising)) continue
     timers.remove(timer)
     if (topic === undefined) continue
     const { position, size, tagHash } = timer
