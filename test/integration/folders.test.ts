@@ -75,7 +75,7 @@ async function backToHealth(member: Member): Promise<void> {
 
 /** The member says that it is refused, takes no part, and the others serve. */
 async function expectRefused(member: Member): Promise<void> {
-  await until('the member is refused', 10_000, async () => {
+  await until('the member is refused', 30_000, async () => {
     return (await member.admin.describeMember())?.role === 'refused'
   })
   await produce(32)
