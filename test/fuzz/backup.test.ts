@@ -26,7 +26,7 @@ import { SimKv } from '../support/sim-kv.ts'
 const RUNS = Number(process.env['FUZZ_REQUESTS'] ?? 100_000) / 250
 const SEED = Number(process.env['FUZZ_SEED'] ?? 1)
 const SEGMENT_BYTES = 1 << 17
-const OWN_FILE = /^(meta|log\/[\w.-]+)$/
+const OWN_FILE = /^(meta|restore\.json|log\/[\w.-]+)$/
 const REFUSALS = ['DATA_DAMAGED', 'FOLDER_REFUSED', 'CONFIG_INVALID']
 
 let manifest: SnapshotManifest

@@ -59,7 +59,10 @@ test('a member whose place in the log is gone gets the state while sends go on, 
   expect(away.log()).toContain('state of the group installed')
   expect(sent.length).toBeGreaterThan(before)
   await running.healthy()
-  expect(segmentsOf(away)).toEqual(segmentsOf(leader))
+  // If the floor moved during the transfer, the leader deletes its segments only after the transfer's hold has ended.
+  await expect
+    .poll(() => segmentsOf(leader).join() === segmentsOf(away).join(), { timeout: 60_000 })
+    .toBe(true)
 
   await leader.signal('SIGKILL')
   await until('another member leads', 30_000, async () => {

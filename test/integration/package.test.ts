@@ -74,7 +74,7 @@ beforeAll(async () => {
 afterAll(() => {
   rmSync(directory, { recursive: true, force: true })
   fromTarball?.remove()
-})
+}, INSTALL_MS_MAX)
 
 test.each([
   ['a tarball', () => fromTarball],
