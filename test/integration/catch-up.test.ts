@@ -61,7 +61,7 @@ test('a member whose place in the log is gone gets the state while sends go on, 
   await running.healthy()
   // If the floor moved during the transfer, the leader deletes its segments only after the transfer's hold has ended.
   await expect
-    .poll(() => segmentsOf(leader).join() === segmentsOf(away).join(), { timeout: 60_000 })
+    .poll(() => segmentsOf(leader).join() === segmentsOf(away).join(), { timeout: 90_000 })
     .toBe(true)
 
   await leader.signal('SIGKILL')

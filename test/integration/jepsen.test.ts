@@ -62,7 +62,7 @@ test('a run without root says which faults it leaves out, and makes the others',
     /left out, because .*hosts: isolate-leader\nleft out, because .*disks of their own: power-cut-all\n/,
   )
   expect(summary.faults.map(({ name }) => name)).toEqual(['kill-follower'])
-  expect(summary.verdict).not.toBe(false)
+  expect(summary.verdict, text).not.toBe(false)
 })
 
 /** Starts a member in each namespace, as somebody else would, and waits until they are well. */
@@ -91,7 +91,7 @@ possible(
     const { text, summary } = await run(args, spaces.clientPrefix)
     expect(text).toContain('the members were not started from here: kill-leader')
     expect(summary.faults.map(({ name }) => name)).toEqual(['isolate-leader'])
-    expect(summary.verdict).not.toBe(false)
+    expect(summary.verdict, text).not.toBe(false)
     expect(await runScript(nodes, 'status')).toMatch(/^(198\.18\.0\.\d: hears everybody\n){4}.*HEALTHY/s)
   },
   RUN_MS_MAX,
