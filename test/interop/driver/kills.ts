@@ -55,6 +55,8 @@ async function leaderKilled(run: Run, languages: readonly Language[]): Promise<v
   await pause((options.seconds * 1_000) / 3)
   await killAndStart(await cluster.lastLeader())
   await traffic
+  // The verdict asks a member, which may be the one that is still starting.
+  await cluster.group.healthy()
   await each(async (one) => {
     await Promise.all(one.steadies.map((steady) => steady.judge(0)))
   })
@@ -80,6 +82,7 @@ async function nodeKilled(run: Run, language: Language): Promise<void> {
     const killedAt = Date.now()
     await killAndStart(member)
     await traffic
+    await cluster.group.healthy()
     await steady.judge(killedAt)
   } catch (error) {
     fault = (error as Error).message
