@@ -33,7 +33,9 @@ export async function campaign(folder: string, asked: RunOptions): Promise<numbe
   const minutes = (): number => (performance.now() - started) / 60_000
   const scenarios = sampleOf(dealt(new Prng(options.seed), kinds, options.runs), options.sample)
   const secure = secureOf(scenarios, options.secure)
-  const runs = await workOff(scenarios, AT_A_TIME, async (scenario) => {
+  // A sample has time to run alone. Beside another run on two cores, a member can take longer to start than a run allows.
+  const atATime = options.sample < options.runs ? 1 : AT_A_TIME
+  const runs = await workOff(scenarios, atATime, async (scenario) => {
     if (performance.now() - started > LAST_BEGIN_MS) return undefined
     const args = argsOf(scenario, { ...options, secure: secure.has(scenario) })
     const name = `${secure.has(scenario) ? 'secure' : 'seed'}-${scenario.seed}`
