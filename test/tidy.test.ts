@@ -41,10 +41,8 @@ const LAYERS: Layers = {
   raft: ['base'],
   dledger: ['base', 'store', 'rpc', 'raft'],
 
-  // The ledger machine is a part of the replicated state, so it lies below the broker, which loads it.
   'broker/machine': ['base'],
-  'ledger-service/machine': ['base', 'broker/machine'],
-  broker: ['base', 'config', 'dledger', 'broker/machine', 'ledger-service/machine'],
+  broker: ['base', 'config', 'dledger', 'broker/machine'],
   namesrv: ['base', 'config', 'rpc'],
   client: ['base', 'store', 'rpc'],
   load: ['base', 'config', 'rpc'],
@@ -54,7 +52,7 @@ const LAYERS: Layers = {
 
   proxy: ['base', 'config', 'observe', 'rpc', 'auth', ...BROKER, 'routing', 'admin'],
   remoting: [...FOUNDATIONS, 'auth', 'raft', 'dledger', ...BROKER, 'namesrv', 'routing', 'admin'],
-  'ledger-service': ['base', 'rpc', 'auth', 'dledger', ...BROKER, 'ledger-service/machine', 'routing'],
+  'ledger-service': ['base', 'rpc', 'auth', 'dledger', ...BROKER, 'routing'],
   'admin/grpc': ['base', 'rpc', 'auth', ...BROKER, 'admin'],
   http: ['base', 'config', 'observe', 'rpc', 'auth', ...BROKER, 'client', 'admin'],
 
@@ -64,7 +62,6 @@ const LAYERS: Layers = {
     'raft',
     'dledger',
     ...BROKER,
-    'ledger-service/machine',
     'namesrv',
     'routing',
     'admin',
@@ -94,7 +91,7 @@ const PROTOCOL_FREE_RPC = /^rpc\/(?:generated\/(?!apache-)|draft\.ts$|limits\/)/
 const STORED_MESSAGE_DECODER = 'admin/message-details.ts'
 
 /** Folders whose files reach nothing outside, and the one file that may: it checksums with `node:zlib`. */
-const PURE_FOLDERS = ['base', 'raft', 'broker/machine', 'ledger-service/machine']
+const PURE_FOLDERS = ['base', 'raft', 'broker/machine']
 const PURE_FILES = ['config/config.ts']
 const IMPURE_FILES = ['base/crc32.ts']
 

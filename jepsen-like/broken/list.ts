@@ -183,7 +183,7 @@ export const BROKEN: readonly Broken[] = [
     name: 'conditions-ignored',
     bug: 'compare-and-append appends without comparing',
     mutants: changes([
-      'ledger-service/machine/append.ts',
+      'broker/machine/ledger/append.ts',
       'place.expectedLast !== null && place.expectedLast !== last',
       'place.expectedLast !== null && place.expectedLast < -last',
     ]),

@@ -7,7 +7,7 @@ import { BrokerMachine, MACHINE_ROWS_END, MACHINE_ROWS_START, MachineDigester } 
 import type { PageSummary } from './machine/queue/page-summaries.ts'
 import { StateLoader } from './machine/rows/loader.ts'
 import { TablesDamaged } from '../dledger/tables/tables-damaged.ts'
-import { LedgerMachine } from '../ledger-service/machine/index.ts'
+import { LedgerMachine } from './machine/ledger/index.ts'
 
 export interface LoadedMachine {
   readonly machine: BrokerMachine

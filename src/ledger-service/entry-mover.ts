@@ -9,9 +9,9 @@ import type { Clock } from '../base/ports.ts'
 import type { PartMover } from '../broker/retention/retention.ts'
 import { EntryReader } from './entry-reader.ts'
 import type { LedgerLog } from './ledger-log.ts'
-import { encodeMove, type PageToMove } from './machine/move-codec.ts'
-import { pointerAt } from './machine/index.ts'
-import type { LedgerPagePlace, LedgersView } from './machine/view.ts'
+import { encodeMove, type PageToMove } from '../broker/machine/ledger/move-codec.ts'
+import { pointerAt } from '../broker/machine/ledger/index.ts'
+import type { LedgerPagePlace, LedgersView } from '../broker/machine/ledger/view.ts'
 
 const NEVER = new AbortController().signal
 

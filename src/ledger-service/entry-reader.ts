@@ -2,9 +2,9 @@
 import { ledgerIndex, type LedgerIndex, type Millis } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { LedgerLog } from './ledger-log.ts'
-import { pointerAt, pointersIn } from './machine/index.ts'
-import type { LedgerId } from './machine/commands.ts'
-import type { LedgerPageView, LedgersView } from './machine/view.ts'
+import { pointerAt, pointersIn } from '../broker/machine/ledger/index.ts'
+import type { LedgerId } from '../broker/machine/ledger/commands.ts'
+import type { LedgerPageView, LedgersView } from '../broker/machine/ledger/view.ts'
 
 /** An entry with a copy of its bytes. */
 export interface StoredEntry {

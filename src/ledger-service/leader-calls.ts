@@ -5,7 +5,7 @@
  *   1  u8   method: 1 append, 2 command, 3 confirm
  *   2  u32  remaining time in milliseconds
  *   6  u64  the term that the leader must have, 0 for any
- *  14       append: ledger name (u16 length), body (`machine/append-codec.ts`, any ledger id)
+ *  14       append: ledger name (u16 length), body (`broker/machine/ledger/append-codec.ts`, any ledger id)
  *           command: a ledger command with its header, as stored in the log
  *           confirm: nothing
  *
@@ -16,9 +16,9 @@ import type { LogIndex, Millis } from '../base/brand.ts'
 import { BytesError, Reader, Writer } from '../base/bytes.ts'
 import { unreachable } from '../base/assert.ts'
 import { COMMAND_HEADER_BYTES } from '../broker/machine/codec/command-encode.ts'
-import { APPEND_HEADER_BYTES, type AppendBody } from './machine/append-codec.ts'
-import { decodeLedgerCommand, encodeLedgerCommand } from './machine/command-codec.ts'
-import type { LedgerCommand } from './machine/commands.ts'
+import { APPEND_HEADER_BYTES, type AppendBody } from '../broker/machine/ledger/append-codec.ts'
+import { decodeLedgerCommand, encodeLedgerCommand } from '../broker/machine/ledger/command-codec.ts'
+import type { LedgerCommand } from '../broker/machine/ledger/commands.ts'
 
 const VERSION = 1
 const METHODS = { append: 1, command: 2, confirm: 3 } as const

@@ -7,10 +7,10 @@ import type { EncodedCommand } from '../broker/machine/index.ts'
 import type { Applied } from '../dledger/replication/proposals.ts'
 import type { LedgerAnswer, LedgerRequest } from './leader-calls.ts'
 import { confirmLeadership, type LedgerLog } from './ledger-log.ts'
-import { encodeAppend } from './machine/append-codec.ts'
-import { encodeLedgerCommand } from './machine/command-codec.ts'
-import { isLedgerReply, type LedgerCommand, type LedgerReply } from './machine/commands.ts'
-import type { LedgersView } from './machine/view.ts'
+import { encodeAppend } from '../broker/machine/ledger/append-codec.ts'
+import { encodeLedgerCommand } from '../broker/machine/ledger/command-codec.ts'
+import { isLedgerReply, type LedgerCommand, type LedgerReply } from '../broker/machine/ledger/commands.ts'
+import type { LedgersView } from '../broker/machine/ledger/view.ts'
 
 export interface LedgerLeaderOptions {
   readonly view: LedgersView

@@ -7,7 +7,7 @@ import type { MessageCodec } from '../rpc/protos.ts'
 import type { Flow } from '../rpc/service.ts'
 import type { EntryReader } from './entry-reader.ts'
 import { ledgerMissing } from './ledger-leader.ts'
-import type { LedgersView, LedgerView } from './machine/view.ts'
+import type { LedgersView, LedgerView } from '../broker/machine/ledger/view.ts'
 import type { TailWatch } from './tail-watch.ts'
 
 /** The target size of the entries in one response message. A larger entry is sent alone. */

@@ -4,8 +4,8 @@ import { BrokerError } from '../base/errors.ts'
 import { JobHealth } from '../base/health/job-health.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { LedgerLog } from './ledger-log.ts'
-import { encodeLedgerCommand } from './machine/index.ts'
-import type { LedgersView } from './machine/view.ts'
+import { encodeLedgerCommand } from '../broker/machine/ledger/index.ts'
+import type { LedgersView } from '../broker/machine/ledger/view.ts'
 
 const LOOK_EVERY_MS = 1_000
 

@@ -10,7 +10,7 @@ import type { Broker } from '../broker/broker.ts'
 import type { CatalogAdmin } from '../broker/catalog/catalog-admin.ts'
 import { readRestoredStateTime } from '../dledger/membership/restore-record.ts'
 import type { PeerTls } from '../dledger/peers/index.ts'
-import type { LedgersView } from '../ledger-service/machine/view.ts'
+import type { LedgersView } from '../broker/machine/ledger/view.ts'
 import type { Links } from '../routing/groups/links.ts'
 import type { Method } from '../rpc/service.ts'
 

@@ -4,7 +4,7 @@ import { viewOf } from '../../src/base/bytes.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import { LEDGER_APPEND_ENTRIES_MAX, LEDGER_ENTRY_BYTES_MAX } from '../../src/base/limits.ts'
 import { bodyOf, type CutAppend, cutAppend } from '../../src/ledger-service/cut-append.ts'
-import { readAppend } from '../../src/ledger-service/machine/append-codec.ts'
+import { readAppend } from '../../src/broker/machine/ledger/append-codec.ts'
 import type { AppendRequest } from '../../src/rpc/generated/ledger-types.ts'
 import { codecOf } from '../../src/rpc/protos.ts'
 

@@ -3,11 +3,7 @@ import { Prng } from '../../src/base/prng.ts'
 import { BLOCK_BYTES } from '../../src/base/limits.ts'
 import { EntryMover } from '../../src/ledger-service/entry-mover.ts'
 import { EntryReader, type ReadableLog } from '../../src/ledger-service/entry-reader.ts'
-import {
-  encodeAppend,
-  encodeAppendBody,
-  encodeLedgerCommand,
-} from '../../src/ledger-service/machine/index.ts'
+import { encodeAppend, encodeAppendBody, encodeLedgerCommand } from '../../src/broker/machine/ledger/index.ts'
 import { SimBroker } from '../support/sim-broker.ts'
 
 const SEGMENT_BYTES = 1 << 17

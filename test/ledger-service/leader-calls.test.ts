@@ -8,7 +8,7 @@ import {
   encodeLedgerCall,
   type LedgerRequest,
 } from '../../src/ledger-service/leader-calls.ts'
-import { encodeAppendBody } from '../../src/ledger-service/machine/append-codec.ts'
+import { encodeAppendBody } from '../../src/broker/machine/ledger/append-codec.ts'
 
 function travelled(request: LedgerRequest): LedgerRequest {
   const head = { method: request.type, remainingMs: 5, term: 2 ** 40 }

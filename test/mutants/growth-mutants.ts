@@ -17,7 +17,7 @@ export const GROWTH_MUTANTS = [
     ['remembers 32 bits of the offset of a commit', 'Math.floor(ended.offset / TWO_32)', '0'],
     ['remembers 32 bits of a transaction', 'words[at] = Math.floor(transaction / TWO_32)', 'words[at] = 0'],
   ]),
-  ...mutantsOf('ledger-service/machine/key-window.ts', null, [
+  ...mutantsOf('broker/machine/ledger/key-window.ts', null, [
     ['remembers 32 bits of a ledger index', 'Math.floor(append.firstIndex / TWO_32)', '0'],
   ]),
   ...mutantsOf('broker/machine/queue/send.ts', null, [

@@ -2,7 +2,7 @@
 import { mutantsOf } from './mutant.ts'
 
 export const LEDGER_MUTANTS = [
-  ...mutantsOf('ledger-service/machine/ledger.ts', null, [
+  ...mutantsOf('broker/machine/ledger/ledger.ts', null, [
     ['moves entries that were moved meanwhile', ' || page.lowestPosition !== lowestPosition', ''],
     ['moves a part of a page whose rest has left the memory', '(isFull && count !== page.count) || ', ''],
     ['forgets the row of what it moved', 'rows.touch(page)\n    if (isFull)', 'count\n    if (isFull)'],
@@ -12,10 +12,10 @@ export const LEDGER_MUTANTS = [
       'lowest === undefined',
     ],
   ]),
-  ...mutantsOf('ledger-service/machine/page.ts', null, [
+  ...mutantsOf('broker/machine/ledger/page.ts', null, [
     ['loses what came to a page after it was read', 'if (rest !== undefined) this.#addAll(rest)', ''],
   ]),
-  ...mutantsOf('ledger-service/machine/move-codec.ts', null, [
+  ...mutantsOf('broker/machine/ledger/move-codec.ts', null, [
     ['gives a page the bytes of the one before', 'rawBytes += raw.byteLength', ''],
   ]),
 ]

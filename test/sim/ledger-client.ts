@@ -5,9 +5,9 @@
 import { unreachable } from '../../src/base/assert.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import type { EncodedCommand } from '../../src/broker/machine/codec/command-encode.ts'
-import type { LedgerId, LedgerReply, Retention } from '../../src/ledger-service/machine/commands.ts'
-import { encodeLedgerCommand } from '../../src/ledger-service/machine/index.ts'
-import type { LedgerView, LedgersView } from '../../src/ledger-service/machine/view.ts'
+import type { LedgerId, LedgerReply, Retention } from '../../src/broker/machine/ledger/commands.ts'
+import { encodeLedgerCommand } from '../../src/broker/machine/ledger/index.ts'
+import type { LedgerView, LedgersView } from '../../src/broker/machine/ledger/view.ts'
 import { appendOf } from '../support/ledger-append.ts'
 
 const ALL: Retention = { entriesMax: 1 << 20, bytesMax: 1 << 30, ageMsMax: 0, dropOldest: false }

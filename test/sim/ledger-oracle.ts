@@ -1,8 +1,8 @@
 /** Checks the guarantees of ledgers against the committed log, independently of the state machine's code. */
 import { assert, broken } from '../../src/base/assert.ts'
 import { LEDGER_KEYS_MS } from '../../src/base/limits.ts'
-import type { LedgerId, LedgerReply, Retention } from '../../src/ledger-service/machine/commands.ts'
-import type { LedgersView } from '../../src/ledger-service/machine/view.ts'
+import type { LedgerId, LedgerReply, Retention } from '../../src/broker/machine/ledger/commands.ts'
+import type { LedgersView } from '../../src/broker/machine/ledger/view.ts'
 import { type AcknowledgedAppend, type LedgerAppend, type LedgerCall, LEDGERS } from './ledger-client.ts'
 
 /** An append that stored entries. */

@@ -3,7 +3,7 @@ import { hash } from 'node:crypto'
 import { utf8 } from '../../src/base/bytes.ts'
 import { crc32 } from '../../src/base/crc32.ts'
 import type { EncodedCommand } from '../../src/broker/machine/codec/command-encode.ts'
-import { encodeAppend, encodeAppendBody, KEY_HASH_BYTES } from '../../src/ledger-service/machine/index.ts'
+import { encodeAppend, encodeAppendBody, KEY_HASH_BYTES } from '../../src/broker/machine/ledger/index.ts'
 
 export interface AppendOptions {
   readonly key?: string

@@ -10,7 +10,7 @@ import {
 } from '../../../src/broker/machine/codec/command-encode.ts'
 import { FIRST_LEVEL, levelOf, NEWEST_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { TABLE_META } from '../../../src/broker/machine/rows/tables.ts'
-import { LEDGER_KINDS } from '../../../src/ledger-service/machine/command-codec.ts'
+import { LEDGER_KINDS } from '../../../src/broker/machine/ledger/command-codec.ts'
 import { Harness, load } from './support/harness.ts'
 
 /** Kinds and versions that programs of the first level know, as `kind.version`. This list never changes. */

@@ -8,8 +8,8 @@ import {
   encodeAppend,
   encodeAppendBody,
   encodeLedgerCommand,
-} from '../../../src/ledger-service/machine/index.ts'
-import { encodeMove } from '../../../src/ledger-service/machine/move-codec.ts'
+} from '../../../src/broker/machine/ledger/index.ts'
+import { encodeMove } from '../../../src/broker/machine/ledger/move-codec.ts'
 import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
 import { SimDisk } from '../../support/sim-disk.ts'
 

@@ -5,7 +5,7 @@ import {
   encodeAppend,
   encodeAppendBody,
   encodeLedgerCommand,
-} from '../../../src/ledger-service/machine/index.ts'
+} from '../../../src/broker/machine/ledger/index.ts'
 import { Sweeper } from '../../../src/ledger-service/sweeper.ts'
 import { groupRequest, message, SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
 import { LiteWorld } from '../support/lite-world.ts'

@@ -7,7 +7,7 @@ import {
   encodeAppend,
   encodeAppendBody,
   encodeLedgerCommand,
-} from '../../../src/ledger-service/machine/index.ts'
+} from '../../../src/broker/machine/ledger/index.ts'
 import { bodyText, groupRequest, half, message, requestKey, SimBroker } from '../../support/sim-broker.ts'
 
 const SEGMENT_BYTES = 1 << 17

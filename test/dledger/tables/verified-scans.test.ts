@@ -12,8 +12,8 @@ import {
   encodeAppend,
   encodeAppendBody,
   encodeLedgerCommand,
-} from '../../../src/ledger-service/machine/index.ts'
-import { TABLE_LEDGER_PAGE } from '../../../src/ledger-service/machine/tables.ts'
+} from '../../../src/broker/machine/ledger/index.ts'
+import { TABLE_LEDGER_PAGE } from '../../../src/broker/machine/ledger/tables.ts'
 import { allRows, recover, startWithTopic } from '../../support/derived-data.ts'
 import { bodyText, delayed, SimBroker } from '../../support/sim-broker.ts'
 

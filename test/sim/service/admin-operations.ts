@@ -14,8 +14,8 @@ import {
   TOPIC_TYPE_MIXED,
 } from '../../../src/broker/machine/catalog/topics.ts'
 import { encodeCommand } from '../../../src/broker/machine/index.ts'
-import { encodeAppendBody } from '../../../src/ledger-service/machine/append-codec.ts'
-import type { LedgerCommand } from '../../../src/ledger-service/machine/commands.ts'
+import { encodeAppendBody } from '../../../src/broker/machine/ledger/append-codec.ts'
+import type { LedgerCommand } from '../../../src/broker/machine/ledger/commands.ts'
 import type { Service } from './member.ts'
 import type { Operation, Scratch } from './scratch.ts'
 

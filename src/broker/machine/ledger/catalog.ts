@@ -1,15 +1,15 @@
 /** Applies the commands that create, delete, trim and expire ledgers. */
-import { unreachable } from '../../base/assert.ts'
-import type { Millis } from '../../base/brand.ts'
+import { unreachable } from '../../../base/assert.ts'
+import type { Millis } from '../../../base/brand.ts'
 import {
   IDS_END,
   BULK_STEP_COST_MAX,
   LEDGER_BYTES_MAX,
   LEDGER_ENTRIES_MAX,
   LEDGERS_MAX,
-} from '../../base/limits.ts'
-import { allowedNames, isName, LEDGER_NAME } from '../../base/text/request-rules.ts'
-import { BULK_LEVEL, COUNTER_LIMITS_LEVEL } from '../../broker/machine/levels.ts'
+} from '../../../base/limits.ts'
+import { allowedNames, isName, LEDGER_NAME } from '../../../base/text/request-rules.ts'
+import { BULK_LEVEL, COUNTER_LIMITS_LEVEL } from '../levels.ts'
 import {
   type CreateLedger,
   type LedgerCommand,

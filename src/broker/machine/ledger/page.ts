@@ -11,12 +11,12 @@
  *   8  u64  bytes of the ledger's entries before it
  *  16       pointers
  */
-import { assert, broken } from '../../base/assert.ts'
-import { ledgerIndex, type LedgerIndex, type LogPosition, type Millis } from '../../base/brand.ts'
-import { BytesError, getUint64, putUint32, putUint64, viewOf, type Writer } from '../../base/bytes.ts'
-import { LEDGER_PAGE_POINTERS, LEDGER_POINTER_BYTES } from '../../base/limits.ts'
-import { Row } from '../../broker/machine/rows/rows.ts'
-import { ROW_VERSION, startKey } from '../../broker/machine/rows/tables.ts'
+import { assert, broken } from '../../../base/assert.ts'
+import { ledgerIndex, type LedgerIndex, type LogPosition, type Millis } from '../../../base/brand.ts'
+import { BytesError, getUint64, putUint32, putUint64, viewOf, type Writer } from '../../../base/bytes.ts'
+import { LEDGER_PAGE_POINTERS, LEDGER_POINTER_BYTES } from '../../../base/limits.ts'
+import { Row } from '../rows/rows.ts'
+import { ROW_VERSION, startKey } from '../rows/tables.ts'
 import { ledgerPageKey, TABLE_LEDGER_PAGE } from './tables.ts'
 
 const PAGE_HEADER_BYTES = 16

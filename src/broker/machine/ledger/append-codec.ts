@@ -12,11 +12,11 @@
  *  40       for each entry: u32 offset in the raw bytes, u32 size
  *   .       raw bytes
  */
-import { assert } from '../../base/assert.ts'
-import { setUint64, viewOf } from '../../base/bytes.ts'
-import { LEDGER_APPEND_ENTRIES_MAX, LEDGER_ENTRY_BYTES_MAX } from '../../base/limits.ts'
-import { smallBytes } from '../../base/memory/small-bytes.ts'
-import { COMMAND_HEADER_BYTES, type EncodedCommand } from '../../broker/machine/codec/command-encode.ts'
+import { assert } from '../../../base/assert.ts'
+import { setUint64, viewOf } from '../../../base/bytes.ts'
+import { LEDGER_APPEND_ENTRIES_MAX, LEDGER_ENTRY_BYTES_MAX } from '../../../base/limits.ts'
+import { smallBytes } from '../../../base/memory/small-bytes.ts'
+import { COMMAND_HEADER_BYTES, type EncodedCommand } from '../codec/command-encode.ts'
 import { LEDGER_COMMAND_VERSION, LEDGER_KINDS } from './command-codec.ts'
 import type { LedgerId } from './commands.ts'
 

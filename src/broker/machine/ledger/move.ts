@@ -1,6 +1,6 @@
 /** Applies a move: points ledger pages at the copies of their entries that were re-appended above the next floor. */
-import { LEDGER_POINTER_BYTES } from '../../base/limits.ts'
-import { viewOf } from '../../base/bytes.ts'
+import { LEDGER_POINTER_BYTES } from '../../../base/limits.ts'
+import { viewOf } from '../../../base/bytes.ts'
 import type { LedgerReply } from './commands.ts'
 import { decodeMove } from './move-codec.ts'
 import type { LedgerState } from './state.ts'

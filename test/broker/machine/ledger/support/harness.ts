@@ -1,25 +1,25 @@
 /** Drives ledgers inside the broker machine as the apply lane does, and keeps the rows as a table store would. */
 import { expect } from 'vitest'
-import type { LogIndex, LogPosition, Millis } from '../../../../src/base/brand.ts'
-import { setUint64, utf8Text, viewOf } from '../../../../src/base/bytes.ts'
-import { LEDGER_POINTER_BYTES } from '../../../../src/base/limits.ts'
-import type { KvWrite } from '../../../../src/base/ports.ts'
-import type { EncodedCommand } from '../../../../src/broker/machine/codec/command-encode.ts'
-import type { Reply } from '../../../../src/broker/machine/commands.ts'
-import { BrokerMachine, encodeEntry } from '../../../../src/broker/machine/index.ts'
-import type { WindowSizes } from '../../../../src/broker/machine/state.ts'
-import { encodeLedgerCommand } from '../../../../src/ledger-service/machine/command-codec.ts'
+import type { LogIndex, LogPosition, Millis } from '../../../../../src/base/brand.ts'
+import { setUint64, utf8Text, viewOf } from '../../../../../src/base/bytes.ts'
+import { LEDGER_POINTER_BYTES } from '../../../../../src/base/limits.ts'
+import type { KvWrite } from '../../../../../src/base/ports.ts'
+import type { EncodedCommand } from '../../../../../src/broker/machine/codec/command-encode.ts'
+import type { Reply } from '../../../../../src/broker/machine/commands.ts'
+import { BrokerMachine, encodeEntry } from '../../../../../src/broker/machine/index.ts'
+import type { WindowSizes } from '../../../../../src/broker/machine/state.ts'
+import { encodeLedgerCommand } from '../../../../../src/broker/machine/ledger/command-codec.ts'
 import {
   isLedgerReply,
   type LedgerCommand,
   type LedgerReply,
   type Retention,
-} from '../../../../src/ledger-service/machine/commands.ts'
-import { LedgerMachine } from '../../../../src/ledger-service/machine/machine.ts'
-import type { PageToMove } from '../../../../src/ledger-service/machine/move-codec.ts'
-import { pointerAt, pointersIn } from '../../../../src/ledger-service/machine/page.ts'
-import type { LedgerPageView } from '../../../../src/ledger-service/machine/view.ts'
-import { type AppendOptions, appendOf } from '../../../support/ledger-append.ts'
+} from '../../../../../src/broker/machine/ledger/commands.ts'
+import { LedgerMachine } from '../../../../../src/broker/machine/ledger/machine.ts'
+import type { PageToMove } from '../../../../../src/broker/machine/ledger/move-codec.ts'
+import { pointerAt, pointersIn } from '../../../../../src/broker/machine/ledger/page.ts'
+import type { LedgerPageView } from '../../../../../src/broker/machine/ledger/view.ts'
+import { type AppendOptions, appendOf } from '../../../../support/ledger-append.ts'
 
 const SIZES: WindowSizes = { dedupeIdsMax: 1 << 10, requestsMax: 1 << 10 }
 const KEYS_MAX = 256

@@ -1,10 +1,10 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { UnknownVersionError } from '../../../src/base/state-machine.ts'
-import { encodeCommand } from '../../../src/broker/machine/codec/command-encode.ts'
-import { BrokerMachine } from '../../../src/broker/machine/machine.ts'
-import { encodeLedgerCommand } from '../../../src/ledger-service/machine/command-codec.ts'
-import { appendOf } from '../../support/ledger-append.ts'
+import { UnknownVersionError } from '../../../../src/base/state-machine.ts'
+import { encodeCommand } from '../../../../src/broker/machine/codec/command-encode.ts'
+import { BrokerMachine } from '../../../../src/broker/machine/machine.ts'
+import { encodeLedgerCommand } from '../../../../src/broker/machine/ledger/command-codec.ts'
+import { appendOf } from '../../../support/ledger-append.ts'
 import { KEEP_ALL, LedgerHarness, loadAny } from './support/harness.ts'
 
 function numbered(count: number, prefix = 'e'): string[] {

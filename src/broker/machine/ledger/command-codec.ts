@@ -9,12 +9,12 @@
  *  68 expireLedgers  nothing
  *  69 moveEntries    see `move-codec.ts`
  */
-import { unreachable } from '../../base/assert.ts'
-import { BytesError, type Reader, viewOf, Writer } from '../../base/bytes.ts'
-import { COMMAND_HEADER_BYTES, type EncodedCommand } from '../../broker/machine/codec/command-encode.ts'
+import { unreachable } from '../../../base/assert.ts'
+import { BytesError, type Reader, viewOf, Writer } from '../../../base/bytes.ts'
+import { COMMAND_HEADER_BYTES, type EncodedCommand } from '../codec/command-encode.ts'
 import type { LedgerCommand } from './commands.ts'
-import { commandReader } from '../../broker/machine/codec/command-reader.ts'
-import { NEWEST_LEVEL } from '../../broker/machine/levels.ts'
+import { commandReader } from '../codec/command-reader.ts'
+import { NEWEST_LEVEL } from '../levels.ts'
 
 /** The number of each kind of command in the log. Numbers are never reassigned. */
 export const LEDGER_KINDS = {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import type { LogPosition } from '../../../src/base/brand.ts'
-import { encodeCommand } from '../../../src/broker/machine/index.ts'
+import type { LogPosition } from '../../../../src/base/brand.ts'
+import { encodeCommand } from '../../../../src/broker/machine/index.ts'
 import { LedgerHarness } from './support/harness.ts'
 
 function raise(harness: LedgerHarness, position: LogPosition): void {

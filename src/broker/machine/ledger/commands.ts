@@ -1,7 +1,7 @@
 /** The types of ledger commands and of the replies to them. */
-import type { LedgerIndex, Millis } from '../../base/brand.ts'
-import type { ErrorCode } from '../../base/errors.ts'
-import type { PartReply } from '../../base/state-machine.ts'
+import type { LedgerIndex, Millis } from '../../../base/brand.ts'
+import type { ErrorCode } from '../../../base/errors.ts'
+import type { PartReply } from '../../../base/state-machine.ts'
 
 /** A ledger's id within its broker group. It is never reused after a deletion. */
 export type LedgerId = number

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { ledgerIndex, millis } from '../../../src/base/brand.ts'
-import { LEDGER_PAGE_POINTERS } from '../../../src/base/limits.ts'
-import { LedgerPage } from '../../../src/ledger-service/machine/page.ts'
-import { neededBytes } from '../../support/needed-bytes.ts'
+import { ledgerIndex, millis } from '../../../../src/base/brand.ts'
+import { LEDGER_PAGE_POINTERS } from '../../../../src/base/limits.ts'
+import { LedgerPage } from '../../../../src/broker/machine/ledger/page.ts'
+import { neededBytes } from '../../../support/needed-bytes.ts'
 
 test('a page that was handed out to the table keeps less than four bytes of memory for an entry', () => {
   const before = neededBytes()

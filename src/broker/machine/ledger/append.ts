@@ -1,6 +1,6 @@
 /** Applies an append: atomically adds pointers to its entries in the log to the ledger. */
-import { ledgerIndex, type LogPosition, type Millis } from '../../base/brand.ts'
-import { LEDGER_PAGES_MAX } from '../../base/limits.ts'
+import { ledgerIndex, type LogPosition, type Millis } from '../../../base/brand.ts'
+import { LEDGER_PAGES_MAX } from '../../../base/limits.ts'
 import { APPEND_PLACE_BYTES, type AppendPlace, hasKey, readAppend } from './append-codec.ts'
 import { type LedgerId, ledgerRefused, type LedgerReply } from './commands.ts'
 import type { Ledger } from './ledger.ts'

@@ -5,12 +5,12 @@
  * Slot, in 32-bit words: key hash (4, the first XORed with the ledger id), CRC-32 of the entries (1), entry count (1),
  * first index (2), stamp (2).
  */
-import { ledgerIndex, type LedgerIndex, type Millis } from '../../base/brand.ts'
-import { LEDGER_KEYS_MAX, LEDGER_KEYS_MS } from '../../base/limits.ts'
-import type { RowTracker } from '../../broker/machine/rows/rows.ts'
-import { SlotIndex } from '../../broker/machine/dedupe/slot-index.ts'
-import { SLOT_WORDS, SlotRing } from '../../broker/machine/dedupe/slot-ring.ts'
-import { mixWords, SlotWindow } from '../../broker/machine/dedupe/slot-window.ts'
+import { ledgerIndex, type LedgerIndex, type Millis } from '../../../base/brand.ts'
+import { LEDGER_KEYS_MAX, LEDGER_KEYS_MS } from '../../../base/limits.ts'
+import type { RowTracker } from '../rows/rows.ts'
+import { SlotIndex } from '../dedupe/slot-index.ts'
+import { SLOT_WORDS, SlotRing } from '../dedupe/slot-ring.ts'
+import { mixWords, SlotWindow } from '../dedupe/slot-window.ts'
 import type { LedgerId } from './commands.ts'
 import { TABLE_LEDGER_KEY } from './tables.ts'
 

@@ -3,11 +3,11 @@
  *
  * Meta row: u8 version, u8 0, u16 0, u32 next ledger id, u64 head and u64 tail of the ring of keys.
  */
-import type { Millis } from '../../base/brand.ts'
-import { BytesError, Reader, type Writer } from '../../base/bytes.ts'
-import { FIRST_LEVEL } from '../../broker/machine/levels.ts'
-import { Row, type RowTracker } from '../../broker/machine/rows/rows.ts'
-import { ROW_VERSION, startKey } from '../../broker/machine/rows/tables.ts'
+import type { Millis } from '../../../base/brand.ts'
+import { BytesError, Reader, type Writer } from '../../../base/bytes.ts'
+import { FIRST_LEVEL } from '../levels.ts'
+import { Row, type RowTracker } from '../rows/rows.ts'
+import { ROW_VERSION, startKey } from '../rows/tables.ts'
 import type { LedgerId } from './commands.ts'
 import { KeyWindow } from './key-window.ts'
 import type { Ledger, PageBook } from './ledger.ts'

@@ -2,9 +2,9 @@
  * Rebuilds the ledgers from their rows on disk. An invalid row is reported and skipped, but still counts toward the
  * digest unchanged, so that any corrupted byte is detected.
  */
-import { ledgerIndex, type Millis } from '../../base/brand.ts'
-import { BytesError, Reader } from '../../base/bytes.ts'
-import { readRowVersion } from '../../broker/machine/rows/tables.ts'
+import { ledgerIndex, type Millis } from '../../../base/brand.ts'
+import { BytesError, Reader } from '../../../base/bytes.ts'
+import { readRowVersion } from '../rows/tables.ts'
 import type { LedgerId } from './commands.ts'
 import { Ledger } from './ledger.ts'
 import { LedgerPage } from './page.ts'

@@ -9,9 +9,9 @@
  *
  * Leading entries that the ledger has already deleted have a pointer but no bytes.
  */
-import { BytesError, getUint64, Reader, setUint64, viewOf, Writer } from '../../base/bytes.ts'
-import { LEDGER_PAGE_POINTERS, LEDGER_POINTER_BYTES } from '../../base/limits.ts'
-import { COMMAND_HEADER_BYTES, type EncodedCommand } from '../../broker/machine/codec/command-encode.ts'
+import { BytesError, getUint64, Reader, setUint64, viewOf, Writer } from '../../../base/bytes.ts'
+import { LEDGER_PAGE_POINTERS, LEDGER_POINTER_BYTES } from '../../../base/limits.ts'
+import { COMMAND_HEADER_BYTES, type EncodedCommand } from '../codec/command-encode.ts'
 import { LEDGER_COMMAND_VERSION, LEDGER_KINDS } from './command-codec.ts'
 import type { LedgerId } from './commands.ts'
 

@@ -2,7 +2,7 @@
  * The service's read-only, synchronous view of the ledger machine. The objects belong to the machine and must not be
  * changed or kept across an `await`.
  */
-import type { LedgerIndex, LogPosition, Millis } from '../../base/brand.ts'
+import type { LedgerIndex, LogPosition, Millis } from '../../../base/brand.ts'
 import type { LedgerId, Retention } from './commands.ts'
 
 export interface LedgerView {

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { LogPosition } from '../../../src/base/brand.ts'
-import { encodeCommand } from '../../../src/broker/machine/index.ts'
-import { encodeMove, type PageToMove } from '../../../src/ledger-service/machine/move-codec.ts'
+import type { LogPosition } from '../../../../src/base/brand.ts'
+import { encodeCommand } from '../../../../src/broker/machine/index.ts'
+import { encodeMove, type PageToMove } from '../../../../src/broker/machine/ledger/move-codec.ts'
 import { LedgerHarness } from './support/harness.ts'
 
 function numbered(count: number, prefix = 'e'): string[] {

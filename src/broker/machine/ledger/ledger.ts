@@ -5,18 +5,18 @@
  * u64 age max in ms (0: none), u64 created at, u64 first index, u64 next index, u64 bytes of all entries ever
  * appended, name.
  */
-import { assert } from '../../base/assert.ts'
-import { ledgerIndex, type LogPosition, type Millis } from '../../base/brand.ts'
-import type { Writer } from '../../base/bytes.ts'
+import { assert } from '../../../base/assert.ts'
+import { ledgerIndex, type LogPosition, type Millis } from '../../../base/brand.ts'
+import type { Writer } from '../../../base/bytes.ts'
 import {
   LEDGER_PAGE_BYTES,
   LEDGER_PAGE_POINTERS,
   LEDGER_PAGES_PER_BYTES_MAX,
   LEDGER_POINTER_BYTES,
   PAGES_DROPPED_MAX,
-} from '../../base/limits.ts'
-import { Row, type RowTracker } from '../../broker/machine/rows/rows.ts'
-import { ROW_VERSION, startKey } from '../../broker/machine/rows/tables.ts'
+} from '../../../base/limits.ts'
+import { Row, type RowTracker } from '../rows/rows.ts'
+import { ROW_VERSION, startKey } from '../rows/tables.ts'
 import type { LedgerId, Retention } from './commands.ts'
 import type { MovedPage } from './move-codec.ts'
 import { LedgerPage } from './page.ts'

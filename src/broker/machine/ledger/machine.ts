@@ -2,12 +2,12 @@
  * The state machine that applies ledger commands. It is a `MachinePart` of the broker machine, and shares its log,
  * rows, digest, log time and applied index.
  */
-import { assert } from '../../base/assert.ts'
-import type { LogPosition, Millis } from '../../base/brand.ts'
-import { BytesError, Reader, viewOf } from '../../base/bytes.ts'
-import { LEDGER_POINTER_BYTES } from '../../base/limits.ts'
-import type { MachinePart } from '../../base/state-machine.ts'
-import type { RowTracker } from '../../broker/machine/rows/rows.ts'
+import { assert } from '../../../base/assert.ts'
+import type { LogPosition, Millis } from '../../../base/brand.ts'
+import { BytesError, Reader, viewOf } from '../../../base/bytes.ts'
+import { LEDGER_POINTER_BYTES } from '../../../base/limits.ts'
+import type { MachinePart } from '../../../base/state-machine.ts'
+import type { RowTracker } from '../rows/rows.ts'
 import { append, isRepeat } from './append.ts'
 import { applyLedgerCommand } from './catalog.ts'
 import { decodeLedgerCommand, LEDGER_COMMAND_VERSION, LEDGER_KINDS } from './command-codec.ts'

@@ -8,8 +8,8 @@
  *    66 ledger page   u32 ledger id, u64 first index        up to 256 pointers
  *    67 ledger key    u64 page number                       128 remembered idempotency keys
  */
-import { Writer } from '../../base/bytes.ts'
-import { startKey } from '../../broker/machine/rows/tables.ts'
+import { Writer } from '../../../base/bytes.ts'
+import { startKey } from '../rows/tables.ts'
 
 export const TABLE_LEDGER_META = 64
 export const TABLE_LEDGER = 65
