@@ -13,6 +13,9 @@
  *
  * member: client id, address, language, u32 version, consume type, start position, u8 broadcasting.
  * subscription: topic, expression type, expression, u64 version.
+ *
+ * The targets of `requeue` are `%RETRY%group`, `%DLQ%group` and `%RETRY%group+topic`. Its message has a stored header of
+ * version 2 and type NORMAL, whose value is the reconsume count. `setLocks` with an empty client id unlocks.
  */
 import { unreachable } from '../../../base/assert.ts'
 import type { LogPosition, Millis, QueueOffset } from '../../../base/brand.ts'

@@ -7,7 +7,8 @@
  *  74 setPlacement       topic name, u8 has expected epoch, u64 expected epoch, placement
  *
  * member: u32 id, peer address, client address.
- * placement: u64 epoch, list of group names, list of the group names after a change (empty: no change).
+ * placement: u64 epoch, list of group names, list of the group names after a change (empty: no change). Both
+ * lists are sorted. An expected epoch of 0 means that the topic has no placement.
  */
 import { unreachable } from '../../../base/assert.ts'
 import type { GroupMember, Placement } from '../../../base/cluster/broker-groups.ts'

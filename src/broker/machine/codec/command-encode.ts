@@ -45,7 +45,10 @@
  *  90 reclaimGroups    u64 idle ms, list of u32 group ids
  *  94 setLeases        u32 ttl ms, u32 count, a name each
  *
- * delivery: u32 group id, u32 queue, u64 offset, u32 attempt. receipt: a delivery, u64 deadline.
+ * delivery: u32 group id, u32 queue, u64 offset, u32 attempt (`delivery-number.ts`). receipt: a delivery, u64 deadline.
+ * A receipt in `release` counts only if its deadline still matches the claim's. Message types and permissions have the
+ * numbers in `topics.ts`. Version 3 of `createGroup` and version 2 of `updateGroup` have the layout of their
+ * predecessors, and allow exclusive lite topics.
  */
 import { assert, unreachable } from '../../../base/assert.ts'
 import { ACCESS_KINDS, isAccessCommand, writeAccess } from '../access/access-codec.ts'

@@ -3,7 +3,8 @@
  *
  * Slot: u32 identity A, identity B, body length, body CRC, topic id, queue id, offset (2 words), stamp (2). For a
  * delayed message the three words of queue id and offset hold instead: the bits 10, the upper 16 bits of the due time
- * and the upper 14 of the timer id; the lower 32 bits of the due time; the lower 32 bits of the timer id.
+ * and the upper 14 of the timer id; the lower 32 bits of the due time; the lower 32 bits of the timer id. For a half
+ * message the queue id is 2^32 - 1 and the offset is the transaction, so a repeated send returns the same transaction id.
  */
 import { assert } from '../../../base/assert.ts'
 import type { Millis, QueueOffset } from '../../../base/brand.ts'

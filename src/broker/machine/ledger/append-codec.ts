@@ -11,6 +11,8 @@
  *  36  u32  entry count
  *  40       for each entry: u32 offset in the raw bytes, u32 size
  *   .       raw bytes
+ *
+ * The hash of a key is the first half of its SHA-256.
  */
 import { assert } from '../../../base/assert.ts'
 import { setUint64, viewOf } from '../../../base/bytes.ts'
