@@ -23,6 +23,8 @@ import { filesBelow, has, textOf } from './support/tree.ts'
 
 const FOUNDATIONS = ['base', 'config', 'store', 'observe', 'rpc']
 const BROKER = ['broker', 'broker/machine']
+/** What every front end with an entry point may import. */
+const CORE = ['base', 'rpc', 'auth', ...BROKER, 'routing', 'admin', 'core']
 
 /** Each decodes one protocol and calls the layers below. None imports another. */
 const FRONT_ENDS = ['proxy', 'remoting', 'ledger-service', 'admin/grpc', 'http']
@@ -49,11 +51,12 @@ const LAYERS: Layers = {
 
   routing: ['base', 'config', 'observe', 'raft', 'dledger', ...BROKER],
   admin: [...FOUNDATIONS, 'raft', 'dledger', ...BROKER, 'client', 'routing'],
+  core: ['base', 'config', 'observe', 'rpc', 'dledger', ...BROKER, 'auth', 'routing', 'admin'],
 
-  proxy: ['base', 'config', 'observe', 'rpc', 'auth', ...BROKER, 'routing', 'admin'],
-  remoting: [...FOUNDATIONS, 'auth', 'raft', 'dledger', ...BROKER, 'namesrv', 'routing', 'admin'],
-  'ledger-service': ['base', 'rpc', 'auth', 'dledger', ...BROKER, 'routing'],
-  'admin/grpc': ['base', 'rpc', 'auth', ...BROKER, 'admin'],
+  proxy: [...CORE, 'config', 'observe'],
+  remoting: [...CORE, ...FOUNDATIONS, 'raft', 'dledger', 'namesrv'],
+  'ledger-service': [...CORE, 'dledger'],
+  'admin/grpc': [...CORE, 'config', 'dledger'],
   http: ['base', 'config', 'observe', 'rpc', 'auth', ...BROKER, 'client', 'admin'],
 
   member: [
@@ -65,6 +68,7 @@ const LAYERS: Layers = {
     'namesrv',
     'routing',
     'admin',
+    'core',
     ...FRONT_ENDS,
   ],
   cli: [
@@ -104,11 +108,18 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
   ['member/', 'test/integration starts whole members'],
   ...[
     'admin/grpc/cluster-wide.ts',
+    'admin/grpc/growth.ts',
+    'admin/grpc/monitor.ts',
+    'admin/member-queries.ts',
+    'core/cluster-wide.ts',
+    'core/members-handlers.ts',
+    'proxy/front-end.ts',
+    'remoting/features.ts',
+    'remoting/front-end.ts',
     'proxy/admin/cluster-calls.ts',
     'admin/status/member-metrics.ts',
     'admin/status/registration.ts',
     'dledger/membership/init-directory.ts',
-    'ledger-service/cluster/cluster-ledgers.ts',
     'routing/peer-link.ts',
   ].map((path) => [path, 'test/integration starts whole members'] as const),
 ]

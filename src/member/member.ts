@@ -17,7 +17,7 @@ import { NameServerClients, Registrar } from '../namesrv/client.ts'
 import type { Monitoring } from './monitoring.ts'
 import { unreadyReason } from '../routing/readiness.ts'
 import { RequestMeter } from '../observe/request-meter.ts'
-import { metered } from '../proxy/metered-methods.ts'
+import { metered } from '../core/metered-methods.ts'
 import type { LeaderContext } from '../proxy/leader-context.ts'
 import { runLeaderCall } from '../proxy/leader-calls.ts'
 import { SharedNames } from '../proxy/namespace/shared-names.ts'
@@ -35,11 +35,11 @@ import { ConnectionMonitor } from '../dledger/peers/connection-monitor.ts'
 import { NameServerFailures } from '../admin/status/name-server-failures.ts'
 import { describeMember, type MemberFacts } from '../admin/status/describe-member.ts'
 import { FoundingGuard } from '../dledger/membership/founding-guard.ts'
-import { type MemberGrowth, openGrowth } from './growth.ts'
+import { type MemberGrowth, openGrowth } from '../admin/grpc/growth.ts'
 import { GroupCluster } from '../routing/group-cluster.ts'
 import type { InternalHandlers } from '../routing/internal-calls.ts'
-import { leaderContextOf } from './leader-context.ts'
-import { ledgerMethods, type MemberLedgers, openLedgers } from './ledgers.ts'
+import { leaderContextOf } from '../proxy/front-end.ts'
+import { ledgerMethods, type MemberLedgers, openLedgers } from '../ledger-service/front-end.ts'
 import { MemberChanges } from '../admin/member-changes.ts'
 import { MetricsPage } from '../admin/metrics/metrics-page.ts'
 import { CountLimits } from '../admin/status/count-limits.ts'
@@ -49,13 +49,13 @@ import type { MemberTls } from './own-certificate.ts'
 import { addressOf, PeerLink } from '../routing/peer-link.ts'
 import type { Rebuilds } from '../dledger/tables/rebuilds.ts'
 import { registration } from '../admin/status/registration.ts'
-import { MemberRemoting } from './remoting.ts'
+import { MemberRemoting } from '../remoting/front-end.ts'
 import { MemberMemory } from './memory/member-memory.ts'
 import { PROCESS_MEMORY } from './memory/process-memory.ts'
 import { sentCount } from '../broker/machine/index.ts'
-import { MemberMonitor } from './monitor.ts'
+import { MemberMonitor } from '../admin/grpc/monitor.ts'
 import type { Journal } from '../admin/monitor/journal.ts'
-import { MemberQueries } from './queries.ts'
+import { MemberQueries } from '../admin/member-queries.ts'
 import { drainClassicClients } from '../remoting/failover/planned-stop.ts'
 import { drainClients } from '../routing/drain.ts'
 import { snapshotMethods } from '../admin/grpc/snapshot-service.ts'
@@ -72,9 +72,12 @@ import { LiteTakeovers } from '../proxy/receive/groups/lite-takeovers.ts'
 import { localClients } from '../proxy/session/local-clients.ts'
 import { ClusterCheckRelay } from '../routing/groups/check-back.ts'
 import { ProducerRelay } from '../routing/producer-relay.ts'
-import { clusterOf, clusterWide } from '../admin/grpc/cluster-wide.ts'
+import { administrationOperations } from '../admin/grpc/cluster-wide.ts'
+import { transferLeadership } from '../admin/cluster/leadership.ts'
+import { clusterOf, clusterOperations, clusterWide } from '../core/cluster-wide.ts'
+import type { MembersCalls } from '../rpc/generated/members-types.ts'
 import { clusterWideApache } from '../proxy/admin/cluster-calls.ts'
-import { answerLookUps } from '../admin/grpc/member-look-ups.ts'
+import { answerLookUps } from '../core/member-look-ups.ts'
 
 /** How long a stopping leader waits for its pending entries to be answered before it transfers leadership. */
 const HAND_OVER_MS = 1_000
@@ -497,12 +500,19 @@ class Member implements RunningMember {
               ...transactionsMethods(this.#admin.transactions),
               ...accessMethods(this.#admin.access),
               ...queryMethods(queries.admin),
+              ...membersMethods(this.#admin.members),
             ],
+            administrationOperations(),
             scope,
           ),
-          ...clusterWide(membersMethods(this.#admin.members), scope),
           ...this.#growth.methods,
-          ...clusterWide(this.#ledgerMethods, scope),
+          ...clusterWide(
+            this.#ledgerMethods,
+            clusterOperations<Pick<MembersCalls, 'Transfer'>>('dledger.v1.Ledger', {
+              Transfer: transferLeadership,
+            }),
+            scope,
+          ),
           ...this.#monitor.methods,
           ...clusterWideApache(this.#apacheAdmin(queries).methods(), (context) => clusterOf(scope, context)),
           ...snapshotMethods(

@@ -1,42 +1,11 @@
 /** `dledger.v1.Members`: the gRPC binding of membership administration. */
-import { nodeId } from '../../base/brand.ts'
-import { BrokerError } from '../../base/errors.ts'
+import { membersHandlers } from '../../core/members-handlers.ts'
 import type { MembersCalls } from '../../rpc/generated/members-types.ts'
 import type { Method } from '../../rpc/service.ts'
-import { type TypedHandlers, typedService } from '../../rpc/typed-service.ts'
+import { typedService } from '../../rpc/typed-service.ts'
 import type { MemberAdmin } from '../member-admin.ts'
 
 /** The methods for the client port. */
 export function membersMethods(members: MemberAdmin): readonly Method[] {
   return typedService<MembersCalls>('dledger.v1.Members', membersHandlers(members))
-}
-
-/** The handlers, which `dledger.v1.Ledger` offers too. */
-export function membersHandlers(members: MemberAdmin): TypedHandlers<MembersCalls> {
-  return {
-    List: async () => members.list(),
-    Add: async (_context, { id, peerEndpoint, clientEndpoint, listens }) => {
-      await members.add({ id: nodeId(id), peer: peerEndpoint, client: clientEndpoint, listens, replaces: 0 })
-      return {}
-    },
-    Replace: async (_context, { oldId, id, peerEndpoint, clientEndpoint }) => {
-      if (oldId === 0) throw new BrokerError('BAD_REQUEST', 'specify the member to replace')
-      const replaces = nodeId(oldId)
-      const addresses = { id: nodeId(id), peer: peerEndpoint, client: clientEndpoint }
-      await members.add({ ...addresses, listens: false, replaces })
-      return {}
-    },
-    Update: async (_context, { id, peerEndpoint, clientEndpoint }) => {
-      await members.update({ id: nodeId(id), peer: peerEndpoint, client: clientEndpoint })
-      return {}
-    },
-    Remove: async (_context, { id }) => {
-      await members.remove(id)
-      return {}
-    },
-    Transfer: async (_context, { to }) => {
-      await members.transfer(to)
-      return {}
-    },
-  }
 }

@@ -10,7 +10,7 @@ import { Queries } from '../broker/query/queries.ts'
 import { WaitingMessages } from '../broker/query/waiting-messages.ts'
 import { LevelKv } from '../store/level-kv.ts'
 import { DEFER_OLDER_FILES } from '../store/table-verifier.ts'
-import { QueryAdmin } from '../admin/query-admin.ts'
+import { QueryAdmin } from './query-admin.ts'
 import type { Rebuilds } from '../dledger/tables/rebuilds.ts'
 
 /** Relative to the data directory. */

@@ -1,18 +1,18 @@
 /** Encodes the calls of `GroupClient` as client-port methods and sends them over the links between groups. */
-import { broken } from '../../base/assert.ts'
-import { BrokerError } from '../../base/errors.ts'
-import { Aborter, type Signal } from '../../base/signal.ts'
-import { callsOf } from '../../rpc/protos.ts'
-import { GrpcFailure } from '../../rpc/service.ts'
-import { brokerErrorOf } from '../../rpc/status.ts'
-import type { CallTypes } from '../../rpc/typed-service.ts'
+import { broken } from '../base/assert.ts'
+import { BrokerError } from '../base/errors.ts'
+import { Aborter, type Signal } from '../base/signal.ts'
+import { callsOf } from '../rpc/protos.ts'
+import { GrpcFailure } from '../rpc/service.ts'
+import { brokerErrorOf } from '../rpc/status.ts'
+import type { CallTypes } from '../rpc/typed-service.ts'
 import type {
   AdminLinks,
   CallerIdentity,
   GroupClient,
   GroupClients,
   ServiceCaller,
-} from '../cluster/group-client.ts'
+} from '../admin/cluster/group-client.ts'
 import { lookUpMethod } from './member-look-ups.ts'
 
 /** A change can wait 10 s for a leader and 3 s for the other members. */

@@ -2,10 +2,10 @@
  * The look-ups with which a member plans a cluster-wide change. They run outside access control, because the permission
  * to create or reset something does not include the permission to describe it.
  */
-import { BrokerError } from '../../base/errors.ts'
-import { codecOf } from '../../rpc/protos.ts'
-import type { BrokerAdmin } from '../broker-admin.ts'
-import type { AdminLinks } from '../cluster/group-client.ts'
+import { BrokerError } from '../base/errors.ts'
+import { codecOf } from '../rpc/protos.ts'
+import type { BrokerAdmin } from '../admin/broker-admin.ts'
+import type { AdminLinks } from '../admin/cluster/group-client.ts'
 
 /** The kinds of `GroupLinks.call`. The request and the response are those of the method. */
 const LOOK_UPS = [

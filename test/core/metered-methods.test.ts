@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { exposition } from '../../src/observe/prometheus.ts'
 import { RequestMeter } from '../../src/observe/request-meter.ts'
-import { metered } from '../../src/proxy/metered-methods.ts'
+import { metered } from '../../src/core/metered-methods.ts'
 import { deliveryTimestampItem, statusReply } from '../../src/proxy/status-reply.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { type CallContext, GrpcCode, GrpcFailure, type Method } from '../../src/rpc/service.ts'

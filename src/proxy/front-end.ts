@@ -2,9 +2,9 @@
 import { assert } from '../base/assert.ts'
 import type { BrokerConfig } from '../config/config.ts'
 import type { Broker } from '../broker/broker.ts'
-import type { LeaderContext } from '../proxy/leader-context.ts'
+import type { LeaderContext } from './leader-context.ts'
 import type { ByteBudget } from '../rpc/limits/byte-budget.ts'
-import { accessPoint } from '../proxy/access-point.ts'
+import { accessPoint } from './access-point.ts'
 import { addressOf } from '../routing/peer-link.ts'
 
 export interface LeaderContextOptions {

@@ -1,25 +1,23 @@
 /** Wires a member's ledger service, its leader side, and the forwarding of calls to the leader. */
 import type { AccessControl } from '../auth/access-control.ts'
-import { authenticateCall } from '../auth/grpc-caller.ts'
-import { AccessRefusal } from '../auth/refusal.ts'
-import { hostOf } from '../auth/source-address.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { Broker } from '../broker/broker.ts'
-import { ClusterLedgers } from '../ledger-service/cluster/cluster-ledgers.ts'
-import { EntryMover } from '../ledger-service/entry-mover.ts'
-import { LedgerLeader } from '../ledger-service/ledger-leader.ts'
+import { ClusterLedgers } from './cluster/cluster-ledgers.ts'
+import { EntryMover } from './entry-mover.ts'
+import { LedgerLeader } from './ledger-leader.ts'
 import type { LedgersView } from '../broker/machine/ledger/view.ts'
-import { LedgerService } from '../ledger-service/service.ts'
-import { Sweeper } from '../ledger-service/sweeper.ts'
+import { LedgerService } from './service.ts'
+import { Sweeper } from './sweeper.ts'
 import type { ByteBudget } from '../rpc/limits/byte-budget.ts'
-import type { CallContext, Method } from '../rpc/service.ts'
-import type { CallerIdentity, GroupLinks } from '../routing/groups/api.ts'
+import type { Method } from '../rpc/service.ts'
+import type { GroupLinks } from '../routing/groups/api.ts'
 import type { GroupCluster } from '../routing/group-cluster.ts'
 import type { MemberAdmin } from '../admin/member-admin.ts'
 import type { InternalCalls } from '../routing/internal-calls.ts'
-import { ledgerCluster } from '../ledger-service/forwarding.ts'
-import { membersHandlers } from '../admin/grpc/members-service.ts'
-import type { GroupMemory } from './memory/group-memory.ts'
+import { ledgerCluster } from './forwarding.ts'
+import { membersHandlers } from '../core/members-handlers.ts'
+import type { BrokerError } from '../base/errors.ts'
+import { identityOf } from '../core/cluster-wide.ts'
 
 export interface MemberLedgersOptions {
   readonly view: LedgersView
@@ -28,7 +26,7 @@ export interface MemberLedgersOptions {
   readonly calls: InternalCalls
   readonly members: MemberAdmin
   readonly budget: ByteBudget
-  readonly memory: Pick<GroupMemory, 'admit'>
+  readonly memory: { admit(messages: number): BrokerError | null }
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -82,10 +80,4 @@ export function ledgerMethods(
     identityOf: (context) => identityOf(options.access, context),
     isForwarded: (context) => context.forwarded !== undefined,
   }).methods()
-}
-
-/** Maps invalid credentials to the empty user, because a call without an identity has a member's privileges. */
-function identityOf(access: AccessControl, context: CallContext): CallerIdentity {
-  const caller = authenticateCall(access, context)
-  return caller instanceof AccessRefusal ? { user: '', address: hostOf(context.peer) } : caller.identity
 }
