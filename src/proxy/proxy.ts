@@ -28,7 +28,8 @@ import { ParkedPolls } from './receive/parked-polls.ts'
 import { Deadline, dueMonoOf } from '../routing/deadline.ts'
 import { pullMethod } from './receive/pull.ts'
 import type { ConsumerGroupPeers } from '../broker/consume/cluster-start.ts'
-import { ClusterConsumers } from './receive/groups/cluster-consumers.ts'
+import { ClusterConsumers } from '../routing/groups/cluster-consumers.ts'
+import { routeConsumerCall } from './receive/consumer-routing.ts'
 import { assignmentHere, clusterAssignment } from './query-assignment.ts'
 import { routeHere } from './query-route.ts'
 import { receiveMethod } from './receive/receive.ts'
@@ -370,7 +371,7 @@ export class Proxy {
     const cluster = this.#consumers
     if (joined === undefined || cluster === undefined) return this.#router.call(call)
     if (call.head.method === 'queryAssignment') return clusterAssignment(cluster, this.#options.context, call)
-    return cluster.routing.route(call) ?? routeProducerCall(joined, call)
+    return routeConsumerCall(cluster, call) ?? routeProducerCall(joined, call)
   }
 
   #heard({ clientId }: Caller): void {

@@ -7,7 +7,7 @@ import { checkGroup, checkTopic } from '../base/text/request-rules.ts'
 import { acceptedTypes } from '../broker/machine/index.ts'
 import type { TopicView } from '../broker/machine/view.ts'
 import { topicMissing } from '../broker/catalog/name-resolver.ts'
-import { requireReadable } from '../broker/catalog/topic-rules.ts'
+import { isReadable, requireReadable } from '../broker/catalog/topic-rules.ts'
 import { Permission } from '../rpc/generated/apache-enums.ts'
 import type { QueryAssignmentRequest } from '../rpc/generated/apache-service.ts'
 import { assignmentRequests, assignmentResponses } from './codecs.ts'
@@ -15,7 +15,7 @@ import type { LeaderContext, LeaderPart } from './leader-context.ts'
 import { brokerOf, confirmedTopic } from './query-route.ts'
 import type { GroupCallHead } from '../routing/groups/api.ts'
 import type { RoutedCall } from '../routing/router.ts'
-import type { ClusterConsumers } from './receive/groups/cluster-consumers.ts'
+import type { ClusterConsumers } from '../routing/groups/cluster-consumers.ts'
 import { OK } from './status.ts'
 
 /** The queue id that represents all queues. */
@@ -45,11 +45,9 @@ export async function clusterAssignment(
 ): Promise<readonly Uint8Array[]> {
   const decoded = assignmentRequests.decode(call.request)
   const [topic, group] = [checkedTopic(decoded), decoded.group?.name ?? '']
-  const shards = (await cluster.routing.routeOf(call, topic)).shards.filter(
-    ({ permission }) => permission === Permission.READ || permission === Permission.READ_WRITE,
-  )
+  const shards = (await cluster.routeOf(call, topic)).shards.filter(isReadable)
   if (shards.length === 0) throw new BrokerError('FORBIDDEN', `topic ${topic} is closed for receiving`)
-  cluster.routing.reads(call.head.clientId, topic)
+  cluster.reads(call.head.clientId, topic)
   const policy = context.view.group(group)?.policy ?? (await cluster.policyOf(group))
   const assignments = shards.flatMap((shard) => {
     const ids = policy?.fifo ? Array.from({ length: shard.queueCount }, (_, id) => id) : [ALL_QUEUES]

@@ -14,7 +14,7 @@ import {
 import type { MachineView, TopicView } from '../machine/view.ts'
 
 /** Whether a topic is open for receiving. */
-export function isReadable(topic: TopicView): boolean {
+export function isReadable(topic: Pick<TopicView, 'permission'>): boolean {
   return isOpenFor(topic, PERMISSION_READ)
 }
 
@@ -33,7 +33,7 @@ export function requireWritable(topic: TopicView): void {
   if (!isWritable(topic)) throw closed(topic, 'sending')
 }
 
-function isOpenFor({ permission }: TopicView, wanted: number): boolean {
+function isOpenFor({ permission }: Pick<TopicView, 'permission'>, wanted: number): boolean {
   return permission === wanted || permission === PERMISSION_READ_WRITE
 }
 

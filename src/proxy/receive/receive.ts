@@ -21,7 +21,8 @@ import { emptyItems, isEmpty, receiveParametersOf } from './receive-message.ts'
 import type { RequestKeys } from '../../routing/request-keys.ts'
 import type { RoutedCall, Router } from '../../routing/router.ts'
 import { statusOf } from '../status.ts'
-import type { ClusterConsumers } from './groups/cluster-consumers.ts'
+import type { ClusterConsumers } from '../../routing/groups/cluster-consumers.ts'
+import { clusterReceive } from './cluster-receive.ts'
 import { isRetryable } from '../../routing/retry.ts'
 
 /** If the leader has not responded this long after the polling time, the client's member responds itself. */
@@ -108,7 +109,7 @@ async function receive(
   try {
     for (;;) {
       const items = await attempt(options, head, request, deadline, cluster, pollUntilMono)
-      if (!isEmpty(items)) return items
+      if (items !== undefined && !isEmpty(items)) return items
       const leftMs = pollUntilMono - clock.mono()
       if (leftMs > 0) await clock.sleep(Math.min(leftMs, AGAIN_MS), context.signal)
       if (clock.mono() >= pollUntilMono) return emptyItems(clock.wall())
@@ -132,7 +133,7 @@ function attempt(
   deadline: Deadline,
   cluster: ClusterConsumers | undefined,
   pollUntilMono: number,
-): Promise<readonly Uint8Array[]> {
+): Promise<readonly Uint8Array[] | undefined> {
   const { router, admission } = options
   const call: RoutedCall = {
     head,
@@ -147,10 +148,7 @@ function attempt(
       else releaseUnseenClaims(options, head, request)
     },
   }
-  if (cluster === undefined) return router.call(call)
-  const decoded = receiveRequests.decode(request)
-  cluster.routing.reads(head.clientId, decoded.messageQueue?.topic?.name ?? '')
-  return cluster.fanIn.receive(call, decoded, pollUntilMono)
+  return cluster === undefined ? router.call(call) : clusterReceive(cluster, call, pollUntilMono)
 }
 
 /** Messages that were certainly never sent are released. The others stay claimed for their invisible time. */

@@ -1,17 +1,19 @@
 /** The fan-in and the routing of heartbeats, over scripted broker groups and a manual clock. */
 import { expect, test } from 'vitest'
-import { BrokerError } from '../../../../src/base/errors.ts'
-import { headOf } from '../../../../src/proxy/caller.ts'
-import { heartbeatRequests, receiveRequests } from '../../../../src/proxy/codecs.ts'
-import { ClusterConsumers } from '../../../../src/proxy/receive/groups/cluster-consumers.ts'
-import { emptyItems } from '../../../../src/proxy/receive/receive-message.ts'
-import { Admission } from '../../../../src/routing/admission.ts'
-import type { LeaderMethod } from '../../../../src/routing/call-head.ts'
-import { Deadline } from '../../../../src/routing/deadline.ts'
-import type { GroupRouters } from '../../../../src/routing/groups/group-routers.ts'
-import type { RoutedCall } from '../../../../src/routing/router.ts'
-import { Permission } from '../../../../src/rpc/generated/apache-enums.ts'
-import { ManualClock, settle } from '../../../support/manual-clock.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
+import { headOf } from '../../../src/proxy/caller.ts'
+import { heartbeatRequests, receiveRequests } from '../../../src/proxy/codecs.ts'
+import { clusterReceive } from '../../../src/proxy/receive/cluster-receive.ts'
+import { routeConsumerCall } from '../../../src/proxy/receive/consumer-routing.ts'
+import { ClusterConsumers } from '../../../src/routing/groups/cluster-consumers.ts'
+import { emptyItems } from '../../../src/proxy/receive/receive-message.ts'
+import { Admission } from '../../../src/routing/admission.ts'
+import type { LeaderMethod } from '../../../src/routing/call-head.ts'
+import { Deadline } from '../../../src/routing/deadline.ts'
+import type { GroupRouters } from '../../../src/routing/groups/group-routers.ts'
+import type { RoutedCall } from '../../../src/routing/router.ts'
+import { Permission } from '../../../src/rpc/generated/apache-enums.ts'
+import { ManualClock, settle } from '../../support/manual-clock.ts'
 
 type Items = readonly Uint8Array[]
 
@@ -51,13 +53,9 @@ class Scene {
     return { head, request, deadline, admission, reserveMs: 0, repeatable: true, abortable: true }
   }
 
-  async receive(pollMs: number): Promise<Items> {
+  async receive(pollMs: number): Promise<Items | undefined> {
     const call = this.call('receiveMessage', RECEIVE, pollMs + 350)
-    const items = this.consumers.fanIn.receive(
-      call,
-      receiveRequests.decode(RECEIVE),
-      this.clock.mono() + pollMs,
-    )
+    const items = clusterReceive(this.consumers, call, this.clock.mono() + pollMs)
     await settle()
     this.clock.advance(pollMs)
     return items
@@ -89,9 +87,9 @@ test.each([
 test('a heartbeat reaches every group that may renew claims, also on a member that the client is new to', async () => {
   const scene = new Scene(() => [new Uint8Array(0)])
   const heartbeat = heartbeatRequests.encode({ group: { name: 'g' } })
-  await scene.consumers.routing.route(scene.call('heartbeat', heartbeat, 1_000))
+  await routeConsumerCall(scene.consumers, scene.call('heartbeat', heartbeat, 1_000))
   expect(scene.calls.splice(0).sort()).toEqual(['a heartbeat', 'b clientSeen'])
-  scene.consumers.routing.reads(CALLER.clientId, 't')
-  await scene.consumers.routing.route(scene.call('heartbeat', heartbeat, 1_000))
+  scene.consumers.reads(CALLER.clientId, 't')
+  await routeConsumerCall(scene.consumers, scene.call('heartbeat', heartbeat, 1_000))
   expect(scene.calls.sort()).toEqual(['a heartbeat', 'b heartbeat'])
 })
