@@ -1,8 +1,8 @@
-/** docs/internals/raft-pitfalls.md names a test for each pitfall: all sixty are there, and so is each test. */
+/** test/pitfalls.md names a test for each pitfall: all sixty are there, and so is each test. */
 import { expect, test } from 'vitest'
 import { has, textOf } from './support/tree.ts'
 
-const ROWS = textOf('docs/internals/raft-pitfalls.md')
+const ROWS = textOf('test/pitfalls.md')
   .split('\n')
   .flatMap((line) => {
     const [, number = '', , tests = ''] = line.split('|').map((cell) => cell.trim())

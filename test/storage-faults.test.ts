@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 
 test('each test that the table of storage faults names is there', () => {
   const root = new URL('../', import.meta.url)
-  const page = ['docs/operating/storage-faults.md', 'docs/internals/storage-repair.md']
+  const page = ['docs/operating/storage-faults.md', 'test/storage-repair.md']
     .map((path) => readFileSync(new URL(path, root), 'utf8'))
     .join('\n')
   const named = [...page.matchAll(/`(test\/[^`]+\.test\.ts)` "([^"]+)"/g)]

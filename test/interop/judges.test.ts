@@ -47,6 +47,6 @@ test('a case that a library cannot do is left out with the library and the reaso
 })
 
 test('the documents hold the tables of the data', () => {
-  const text = textOf('docs/internals/interop-tests.md')
+  const text = textOf('test/interop/README.md')
   for (const table of tables().split('\n\n')) expect(text).toContain(table)
 })

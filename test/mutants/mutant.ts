@@ -8,7 +8,7 @@ import type { Kind } from '../sim/campaign.ts'
 export interface Mutant extends SourceEdit {
   /** What the broken program does. */
   readonly bug: string
-  /** The pitfall of docs/internals/raft-pitfalls.md that the bug is an example of. */
+  /** The pitfall of test/pitfalls.md that the bug is an example of. */
   readonly pitfall: number | null
   /** The machine with which the simulator runs the file; `null` for a file that it does not run. */
   readonly simulated: Kind | null

@@ -56,7 +56,7 @@ export class Results {
   }
 }
 
-/** The tables of docs/internals/interop-tests.md. */
+/** The tables of test/interop/README.md. */
 export function tables(): string {
   const table = (cases: readonly Case[]): string[] => {
     return ['| Case | Checks |', '|---|---|', ...cases.map((one) => `| \`${one.name}\` | ${one.about} |`), '']

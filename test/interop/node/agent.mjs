@@ -1,5 +1,5 @@
 /**
- * The official Node client on a string: does what requests on standard input say (docs/internals/interop-tests.md) and tells on
+ * The official Node client on a string: does what requests on standard input say (test/interop/README.md) and tells on
  * standard output what came of it. Uses nothing but the published library.
  */
 import { createInterface } from 'node:readline'

@@ -1,4 +1,4 @@
-"""The official Python client on a string: does what requests on standard input say (docs/internals/interop-tests.md) and tells
+"""The official Python client on a string: does what requests on standard input say (test/interop/README.md) and tells
 on standard output what came of it. Uses nothing but the published library."""
 
 import itertools

@@ -1,4 +1,4 @@
-// The agent for rocketmq-client-go/v2. It speaks the line protocol of docs/internals/interop-tests.md.
+// The agent for rocketmq-client-go/v2. It speaks the line protocol of test/interop/README.md.
 package main
 
 import (

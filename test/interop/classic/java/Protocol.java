@@ -14,7 +14,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 
-/** The line protocol between the driver and an agent (docs/internals/interop-tests.md). */
+/** The line protocol between the driver and an agent (test/interop/README.md). */
 final class Protocol {
   static final class Outgoing {
     String body, tag;

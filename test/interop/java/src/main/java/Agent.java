@@ -33,7 +33,7 @@ import org.apache.rocketmq.client.apis.producer.Transaction;
 import org.apache.rocketmq.client.apis.producer.TransactionResolution;
 
 /**
- * The official Java client on a string: does what requests on standard input say (docs/internals/interop-tests.md) and tells on
+ * The official Java client on a string: does what requests on standard input say (test/interop/README.md) and tells on
  * standard output what came of it. Uses nothing but the published library.
  */
 public final class Agent {
