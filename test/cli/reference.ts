@@ -28,27 +28,18 @@ function commonOptions(program: Command): Set<string> {
   return new Set(all.filter((text) => all.filter((other) => other === text).length >= COMMON_COMMANDS_MIN))
 }
 
+/** Options are only named, because `--help` describes them. */
 function commandTable(program: Command, common: ReadonlySet<string>): string {
+  const flags = (command: Command): string =>
+    command.options
+      .filter((option) => !option.hidden && !common.has(optionText(option)))
+      .map(({ long, mandatory }) => (mandatory ? `**\`${long}\`**` : `\`${long}\``))
+      .join(' ')
   const rows = leaves(program).map((command) => {
     const usage = [...pathOf(command), command.usage().replace('[options]', '').trim()].join(' ').trim()
-    return [`\`${usage}\``, [prose(command.description()), ...details(command, common)].join('<br>')]
+    return [`\`${usage}\``, [prose(command.description()), flags(command)].filter(Boolean).join('<br>')]
   })
-  return table(['Command', 'Purpose, arguments and options'], rows)
-}
-
-/** The arguments and options of a command. Options that an earlier subcommand has too are only named. */
-function details(command: Command, common: ReadonlySet<string>): string[] {
-  const siblings = command.parent?.parent ? command.parent.commands : [command]
-  const described = new Set(siblings.slice(0, siblings.indexOf(command)).flatMap(optionTexts))
-  const options = command.options.filter((option) => !option.hidden && !common.has(optionText(option)))
-  const repeated = options.filter((option) => described.has(optionText(option)))
-  return [
-    ...command.registeredArguments
-      .filter((argument) => argument.description !== '')
-      .map((argument) => `\`${argument.name()}\`: ${prose(help.argumentDescription(argument))}`),
-    ...options.filter((option) => !repeated.includes(option)).map(optionText),
-    ...(repeated.length === 0 ? [] : [`${repeated.map(({ long }) => `\`${long}\``).join(', ')}: as above`]),
-  ]
+  return table(['Command', 'Purpose and options'], rows)
 }
 
 function leaves(program: Command): Command[] {

@@ -16,25 +16,32 @@ const UNITS: Readonly<Record<string, Readonly<Record<string, number>>>> = {
 
 /** The page with current tables between its `generated` markers. Throws when a marker is missing. */
 export function withCurrentTables(page: string): string {
+  const memberKeys = configKeys(brokerSchema)
   return withGenerated(page, {
-    member: keyTable(configKeys(brokerSchema)),
-    'name server': keyTable(configKeys(namesrvSchema)),
+    member: keyTable(memberKeys),
+    'name server': namesrvKeys(memberKeys),
     'broker.conf': brokerConfTable(),
   })
 }
 
 function keyTable(keys: readonly ConfigKey[]): string {
   return table(
-    ['Key', 'Type', 'Default', 'Environment variable', 'Meaning', 'Reloadable'],
-    keys.map((key) => [
-      `\`${key.name}\``,
-      typeText(key),
-      defaultText(key),
-      `\`${key.variable}\``,
-      key.description,
-      key.reloadable ? 'yes' : 'no',
-    ]),
+    ['Key', 'Type', 'Default', 'Meaning'],
+    keys.map((key) => [nameText(key), typeText(key), defaultText(key), key.description]),
   )
+}
+
+/** Keys that mean the same for a member are only named. */
+function namesrvKeys(memberKeys: readonly ConfigKey[]): string {
+  const isShared = ({ name, description }: ConfigKey): boolean =>
+    memberKeys.some((key) => key.name === name && key.description === description)
+  const keys = configKeys(namesrvSchema)
+  const shared = keys.filter(isShared).map(nameText).join(', ')
+  return `${keyTable(keys.filter((key) => !isShared(key)))}\n\nThese keys mean the same as for a member: ${shared}.`
+}
+
+function nameText({ name, reloadable }: ConfigKey): string {
+  return `\`${name}\`${reloadable ? ' ●' : ''}`
 }
 
 function brokerConfTable(): string {
