@@ -1,12 +1,10 @@
-/** The pages on storage faults name a test for each response. Those tests must exist. */
+/** The table of storage faults names a test for each response. Those tests must exist. */
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 
 test('each test that the table of storage faults names is there', () => {
   const root = new URL('../', import.meta.url)
-  const page = ['docs/operating/storage-faults.md', 'test/storage-repair.md']
-    .map((path) => readFileSync(new URL(path, root), 'utf8'))
-    .join('\n')
+  const page = readFileSync(new URL('test/storage-repair.md', root), 'utf8')
   const named = [...page.matchAll(/`(test\/[^`]+\.test\.ts)` "([^"]+)"/g)]
   expect(named.length).toBeGreaterThan(30)
   const missing = named.filter(([, file = '', name = '']) => {

@@ -1,4 +1,4 @@
-# Prometheus alert rules. docs/operating/monitoring.md lists them, and shows how to make the runbook links absolute.
+# Prometheus alert rules. docs/operating/monitoring.md shows how to make the runbook links absolute.
 groups:
   - name: dledger-availability
     rules:

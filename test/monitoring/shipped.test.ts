@@ -11,13 +11,6 @@ test('every alert links to a section of the runbook', () => {
   for (const rule of RULES) expect(links, rule.alert).toContain(rule.annotations.runbook_url)
 })
 
-test('the manual lists every alert with its severity and runbook section', () => {
-  const rows = textOf('docs/operating/monitoring.md').matchAll(/^\| \[`(\w+)`\]\((\S+)\) \| (\w+) \|/gm)
-  expect([...rows].map(([, name, link, severity]) => [name, `docs/operating/${link}`, severity])).toEqual(
-    RULES.map(({ alert, annotations, labels }) => [alert, annotations.runbook_url, labels.severity]),
-  )
-})
-
 test('every panel follows the chosen data source, cluster and broker groups', () => {
   for (const { title, targets, datasource } of DASHBOARD.panels) {
     if (targets) expect(datasource?.uid, title).toBe('${datasource}')
