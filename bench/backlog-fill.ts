@@ -71,7 +71,7 @@ export async function fillBacklog(dataFolder: string, topicName: string, message
     await index.append(words, ends(), machine.appliedIndex)
     words.clear()
     machine.takeEffects()
-    log.indexer.look(machine.appliedIndex)
+    log.indexer.onApplied(machine.appliedIndex)
   }
   await log.indexer.drained()
   await log.close()

@@ -79,7 +79,7 @@ export const BROKEN: readonly Broken[] = [
   {
     name: 'stale-reads',
     bug: 'a leader answers reads without asking whether it still leads',
-    mutants: changes(['raft/read-index.ts', 'if (answered < asking.round) return', '']),
+    mutants: changes(['raft/read-index.ts', 'if (answered < confirming.round) return', '']),
     workload: 'offsets',
     nemesis: 'leader-oversleeps,leader-oversleeps,leader-oversleeps',
     shows: /stale answers|not linearizable/,

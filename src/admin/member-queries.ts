@@ -51,7 +51,7 @@ export class MemberQueries {
       reader,
       readIndex: options.readIndex,
       waitApplied: (applied, signal) => log.waitApplied(applied, signal),
-      bodiesFrom: (position) => log.kept.bodiesFrom(position),
+      bodiesFrom: (position) => log.retained.bodiesFrom(position),
     })
     this.#running = index.run(this.#stop.signal)
   }

@@ -8,7 +8,7 @@ import { QUERIES_MAX, QUERY_BYTES_MAX, QUERY_MESSAGES_MAX } from '../base/limits
 import type { MachineView } from '../broker/machine/view.ts'
 import type { MessageFilter } from '../broker/filter/message-filter.ts'
 import type { MessageReader } from '../broker/queue/message-reader.ts'
-import type { MessagePlace } from '../broker/query/message-place.ts'
+import type { MessageLocation } from '../broker/query/message-location.ts'
 import { positionByTime } from '../broker/query/position-by-time.ts'
 import type { BrowseStart, FoundMessage, Queries } from '../broker/query/queries.ts'
 import { holdsOldMessages } from '../broker/machine/catalog/topics.ts'
@@ -136,10 +136,10 @@ export class QueryAdmin {
     const { view, bodiesFrom } = this.#options
     const found = await this.#traced(request, signal)
     const { messageId } = storedMessage(found, false)
-    const find = async (retryTopic: string): Promise<readonly MessagePlace[]> =>
+    const find = async (retryTopic: string): Promise<readonly MessageLocation[]> =>
       messageId ? this.#options.queries.byId(messageId, retryTopic, signal) : []
     const stands = await currentDeliveryStatesOf(view, found, find)
-    const returned: MessagePlace[] = []
+    const returned: MessageLocation[] = []
     for (const retryTopic of retryTopicsOf(view, stands)) returned.push(...(await find(retryTopic)))
     const others = returned.filter(({ queue, offset }) => queue !== found.queue || offset !== found.offset)
     const position = await this.#positionOf(found)

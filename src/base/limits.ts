@@ -67,13 +67,13 @@ export const SQL_DEPTH_MAX = 64
 export const SQL_OPERANDS_MAX = 512
 export const SQL_IN_TEXTS_MAX = 1_024
 /** Compiled SQL filters that a member caches. */
-export const SQL_FILTERS_KEPT_MAX = 256
+export const SQL_FILTERS_CACHED_MAX = 256
 
 // Queries
 /** Messages that one query examines, as hash matches or in a sequential scan. */
 export const INDEX_CANDIDATES_MAX = 10_000
 /** Pending delayed and half messages that one query by id scans, and their bytes. */
-export const WAITING_LOOKED_AT_MAX = 100_000
+export const WAITING_SCANNED_MAX = 100_000
 export const WAITING_BYTES_MAX = 256 * MIB
 /** As RocketMQ's maxNum of a query by key. */
 export const QUERY_MESSAGES_MAX = 64
@@ -160,8 +160,8 @@ export const QUEUES_PER_TOPIC_MAX = 64
 export const QUEUES_PER_TOPIC_DEFAULT = 8
 export const IN_FLIGHT_PER_GROUP_QUEUE_MAX = 20_000
 /** The in-flight slots that all groups share, and a group's per-queue limit when they run out (`group-limits.ts`). */
-export const IN_FLIGHT_CROWD = 1 << 19
-export const IN_FLIGHT_PER_GROUP_QUEUE_CROWDED_MAX = 256
+export const IN_FLIGHT_SHARED = 1 << 19
+export const IN_FLIGHT_PER_GROUP_QUEUE_CONTENDED_MAX = 256
 /** The highest attempt limit that a group can set. */
 export const ATTEMPTS_MAX = 10_000
 export const DELIVERY_ATTEMPTS_DEFAULT = 17
@@ -235,7 +235,7 @@ export const LITE_SUBSCRIPTION_SLACK = 300
 /** The highest quota that a group can set. Each client's whole set is written to the log twice a minute. */
 export const LITE_SUBSCRIPTION_QUOTA_MAX = 10_000
 /** The total number of consumer group positions in lite topics, and of client subscriptions to them. */
-export const LITE_PLACES_MAX = 1 << 18
+export const LITE_POSITIONS_MAX = 1 << 18
 export const LITE_SUBSCRIBED_MAX = 1 << 20
 /** A client's lite subscription expires after this much log time without a resync or any other call. */
 export const LITE_LEASE_MS = 90_000
@@ -248,7 +248,7 @@ export const LITE_EMPTY_MS = 600_000
  * days at most). The shorter time applies while lite topics or positions exceed half of their limit.
  */
 export const LITE_IDLE_MS = 30 * 86_400_000
-export const LITE_IDLE_CROWDED_MS = 86_400_000
+export const LITE_IDLE_NEAR_LIMIT_MS = 86_400_000
 /** A topic can override that time, in minutes (RocketMQ: lite.topic.expiration). */
 export const LITE_EXPIRATION_UNIT_MS = 60_000
 export const LITE_EXPIRATION_MS_MAX = 43_200 * LITE_EXPIRATION_UNIT_MS

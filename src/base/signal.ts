@@ -18,7 +18,7 @@ export interface Signal {
 export class Aborter implements Signal {
   #aborted = false
   #reason: unknown
-  #listeners: readonly (() => void)[] = NOBODY
+  #listeners: readonly (() => void)[] = NO_LISTENERS
 
   get aborted(): boolean {
     return this.#aborted
@@ -45,8 +45,8 @@ export class Aborter implements Signal {
       // An earlier listener may have removed this one.
       if (this.#listeners.includes(listener)) listener()
     }
-    this.#listeners = NOBODY
+    this.#listeners = NO_LISTENERS
   }
 }
 
-const NOBODY: readonly (() => void)[] = []
+const NO_LISTENERS: readonly (() => void)[] = []

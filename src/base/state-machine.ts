@@ -86,7 +86,7 @@ export interface MachinePart {
   /** The lowest log position whose bytes the part still needs; `undefined` when it needs none. */
   neededFrom(): LogPosition | undefined
   /** The approximate number of log bytes that the part needs, at any position. */
-  readonly keptBytes: number
+  readonly retainedBytes: number
   /** A sentence for each violated invariant. */
   faults(): readonly string[]
 }

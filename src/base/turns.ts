@@ -16,7 +16,7 @@ export class Turns {
   /** When this turn's work began; `undefined` before that. */
   #begunMono: number | undefined
   readonly #waiting: (() => void)[] = []
-  #isGoingOn = false
+  #isRunning = false
 
   /**
    * `schedule` runs a callback at the end of this turn or, if called from such a callback, at the end of the next turn.
@@ -41,8 +41,8 @@ export class Turns {
   /** Runs `work` in one of the next turns, in the order of the calls. */
   later(work: () => void): void {
     this.#waiting.push(work)
-    if (this.#isGoingOn) return
-    this.#isGoingOn = true
+    if (this.#isRunning) return
+    this.#isRunning = true
     this.#schedule(this.#goOn)
   }
 
@@ -59,8 +59,8 @@ export class Turns {
   /** Schedules the next turn. */
   readonly #goOn = (): void => {
     this.#begunMono = undefined
-    this.#isGoingOn = this.#waiting.length > 0
-    if (!this.#isGoingOn) return
+    this.#isRunning = this.#waiting.length > 0
+    if (!this.#isRunning) return
     for (let n = Math.min(this.#waiting.length, WORKS_MAX); n > 0; n--) this.#schedule(this.#workOne)
     this.#schedule(this.#goOn)
   }

@@ -11,7 +11,7 @@ import { encodeCommand, levelOf, NEWEST_LEVEL } from './machine/index.ts'
 import type { MachineView } from './machine/view.ts'
 import type { ReplicatedLog } from './replicated-log.ts'
 
-const LOOK_EVERY_MS = 1_000
+const CHECK_INTERVAL_MS = 1_000
 
 /** The format levels that the other members support. */
 export interface PeerLevels {
@@ -39,8 +39,8 @@ export class Activation {
     const phrase = 'format level not raised'
     this.#rounds = new LeaderJob({
       name: 'activation',
-      everyMs: LOOK_EVERY_MS,
-      round: () => this.#look(),
+      everyMs: CHECK_INTERVAL_MS,
+      round: () => this.#check(),
       phrase,
       clock,
       logger,
@@ -79,7 +79,7 @@ export class Activation {
     return `the group uses formats of level ${view.level} and could use ${NEWEST_LEVEL}: run the newer version of the program on member ${older.join(', ')} too`
   }
 
-  async #look(): Promise<void> {
+  async #check(): Promise<void> {
     const { view, log, levels, logger } = this.#options
     if (view.level >= NEWEST_LEVEL) return
     const known = levels.peers().map((peer) => levels.levelOf(peer) ?? 0)

@@ -155,7 +155,7 @@ export class Broker {
   readonly #driver: DeadlineDriver
   readonly #timers: TimerDriver
   readonly #checker: TransactionChecker
-  readonly #liteCare: LiteCleanup
+  readonly #liteCleanup: LiteCleanup
   readonly #forwarder: Forwarder
   readonly #bulk: BulkDriver
   readonly #reclaimer: GroupReclaimer
@@ -270,7 +270,7 @@ export class Broker {
       config: options.retention,
       view: machine,
       log,
-      kept: log.kept,
+      retained: log.retained,
       reader,
       clock,
       logger,
@@ -288,7 +288,7 @@ export class Broker {
       logger,
       now,
     })
-    this.#liteCare = new LiteCleanup({
+    this.#liteCleanup = new LiteCleanup({
       view: machine,
       log,
       liveness: this.#liveness,
@@ -381,7 +381,7 @@ export class Broker {
       this.#timers,
       this.#driver,
       this.#checker,
-      this.#liteCare,
+      this.#liteCleanup,
       this.#forwarder,
       this.#bulk,
       this.#reclaimer,
@@ -390,7 +390,7 @@ export class Broker {
       this.leases,
       this.classic,
       this.diskGuard,
-      this.log.kept,
+      this.log.retained,
     ].map(({ health }) => health)
   }
 
@@ -423,7 +423,7 @@ export class Broker {
     this.clocks.stop()
     this.time.stop()
     this.#checker.stop()
-    this.#liteCare.stop()
+    this.#liteCleanup.stop()
     this.#forwarder.stop()
     this.#bulk.stop()
     this.#reclaimer.stop()
@@ -450,7 +450,7 @@ export class Broker {
       this.retention.start()
       this.grace.start()
       this.#checker.start()
-      this.#liteCare.start()
+      this.#liteCleanup.start()
       this.#forwarder.start()
       this.#bulk.start()
       this.#reclaimer.start()
@@ -467,7 +467,7 @@ export class Broker {
       this.retention.stop()
       this.grace.stop()
       this.#checker.stop()
-      this.#liteCare.stop()
+      this.#liteCleanup.stop()
       this.#forwarder.stop()
       this.#bulk.stop()
       this.#reclaimer.stop()
@@ -496,9 +496,9 @@ export class Broker {
       this.receivers.arrived(effects.arrived)
       this.arrivals.arrived(effects.arrived)
     }
-    this.#timers.made(effects.timersMade)
-    this.#forwarder.look(effects.arrived, effects.catalogChanged)
-    this.#driver.look()
+    this.#timers.made(effects.timersAdded)
+    this.#forwarder.onApplied(effects.arrived, effects.catalogChanged)
+    this.#driver.onApplied()
     this.#userMaintenance.applied()
   }
 }

@@ -15,7 +15,7 @@ import { BULK_LEVEL } from './machine/levels.ts'
 import type { MachineView } from './machine/view.ts'
 import type { ReplicatedLog } from './replicated-log.ts'
 
-const LOOK_EVERY_MS = 1_000
+const CHECK_INTERVAL_MS = 1_000
 
 export interface BulkLog {
   readonly view: Pick<MachineView, 'bulkOperation' | 'bulkItems'>
@@ -82,7 +82,7 @@ export class BulkDriver {
     const phrase = 'a deletion or offset reset could not be completed'
     this.#rounds = new LeaderJob({
       name: 'bulk_operations',
-      everyMs: LOOK_EVERY_MS,
+      everyMs: CHECK_INTERVAL_MS,
       round,
       phrase,
       clock,

@@ -7,7 +7,7 @@ import { InvariantError } from '../base/assert.ts'
 import type { LogBytes } from './log/log-bytes.ts'
 
 /** The reads of message bytes that requests may make. */
-export type LogReads = Pick<LogBytes, 'cached' | 'glance' | 'read' | 'skim'>
+export type LogReads = Pick<LogBytes, 'cached' | 'cachedNoCopy' | 'read' | 'readNoCopy'>
 
 export class FailStopBoundary {
   readonly #stop: (error: InvariantError) => void
@@ -34,9 +34,9 @@ export class FailStopBoundary {
   reads(bytes: LogReads): LogReads {
     return {
       cached: this.guard((position, size) => bytes.cached(position, size)),
-      glance: this.guard((position, size) => bytes.glance(position, size)),
+      cachedNoCopy: this.guard((position, size) => bytes.cachedNoCopy(position, size)),
       read: this.guard((position, size) => bytes.read(position, size)),
-      skim: this.guard((position, size) => bytes.skim(position, size)),
+      readNoCopy: this.guard((position, size) => bytes.readNoCopy(position, size)),
     }
   }
 

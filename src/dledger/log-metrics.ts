@@ -22,7 +22,7 @@ const NO_COMMANDS: CommandQueue = { waitingCount: 0, waitingBytes: 0, appendedBy
 /** An in-flight entry of this leader. */
 interface Timed {
   readonly index: LogIndex
-  readonly madeMono: number
+  readonly createdMono: number
   committedMono: number
 }
 
@@ -37,7 +37,7 @@ export class LogMetrics {
   readonly quorumMs = new Histogram(LATENCY_BOUNDS_MS)
   /** From an entry's commit until it is applied locally. */
   readonly applyMs = new Histogram(LATENCY_BOUNDS_MS)
-  readonly entriesMade = new Counter()
+  readonly entriesCreated = new Counter()
   readonly bytesWritten = new Counter()
   readonly electionsBegun = new Counter()
   readonly electionsWon = new Counter()
@@ -56,14 +56,14 @@ export class LogMetrics {
   }
 
   made(index: LogIndex, mono: number): void {
-    this.entriesMade.add()
-    if (this.#timed.length < TIMED_MAX) this.#timed.push({ index, madeMono: mono, committedMono: mono })
+    this.entriesCreated.add()
+    if (this.#timed.length < TIMED_MAX) this.#timed.push({ index, createdMono: mono, committedMono: mono })
   }
 
   committedTo(index: LogIndex, mono: number): void {
     for (let next = this.#timed[this.#committed]; next !== undefined && next.index <= index; ) {
       next.committedMono = mono
-      this.quorumMs.observe(mono - next.madeMono)
+      this.quorumMs.observe(mono - next.createdMono)
       next = this.#timed[++this.#committed]
     }
   }
@@ -74,7 +74,7 @@ export class LogMetrics {
       const entry = this.#timed[done] as Timed
       if (entry.index > index) break
       this.applyMs.observe(mono - entry.committedMono)
-      this.appendMs.observe(mono - entry.madeMono)
+      this.appendMs.observe(mono - entry.createdMono)
     }
     if (done === 0) return
     this.#timed.splice(0, done)

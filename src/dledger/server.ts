@@ -48,7 +48,7 @@ export class DLedgerServer<Reply> {
   readonly #writeLane: WriteLane
   readonly #applyLane: ApplyLane<Reply>
   /** Retention of this member's log. */
-  readonly kept: RetainedLog
+  readonly retained: RetainedLog
   /** Sends and receives snapshots. */
   readonly states: StateTransfer
   readonly #tables: TableStore
@@ -112,7 +112,7 @@ export class DLedgerServer<Reply> {
         failed: (error) => this.#fail(error),
       },
     )
-    this.kept = new RetainedLog({
+    this.retained = new RetainedLog({
       ...options,
       disk: options.states.disk,
       examine: options.states.examine,
@@ -126,7 +126,7 @@ export class DLedgerServer<Reply> {
       ...options,
       ...options.states,
       tables: this.#tables,
-      settled: () => this.kept.drained(),
+      settled: () => this.retained.drained(),
       message: (from, message) => this.#input({ type: 'message', from, message }),
       report: (peer, index, ok) => this.#input({ type: 'snapshotReported', peer, index, ok }),
     })
@@ -136,7 +136,7 @@ export class DLedgerServer<Reply> {
 
   /** Starts the ticks and the retention work. */
   start(): void {
-    this.kept.look()
+    this.retained.onApplied()
     this.#tick()
   }
 
@@ -147,7 +147,7 @@ export class DLedgerServer<Reply> {
     if (!this.#stopped) this.#halt()
     await this.states.close(new BrokerError('CLOSED', 'the member is stopping'))
     await this.#writeLane.drained()
-    await this.kept.drained()
+    await this.retained.drained()
     await this.#tables.close()
     await this.#log.close()
     await this.#options.meta.close()
@@ -240,7 +240,7 @@ export class DLedgerServer<Reply> {
     this.#stopped = true
     this.#pace.stop()
     this.#applyLane.stop()
-    this.kept.checkpoint.stop()
+    this.retained.checkpoint.stop()
     this.#leaveAll()
   }
 
@@ -255,7 +255,7 @@ export class DLedgerServer<Reply> {
   #tick(): void {
     this.#cancelTick = this.#options.clock.timer(this.#options.tickMs, () => {
       this.#input({ type: 'tick', isBehind: this.#applyLane.isBehind })
-      this.kept.tick()
+      this.retained.tick()
       this.#tick()
     })
   }
@@ -378,7 +378,7 @@ export class DLedgerServer<Reply> {
     const applied = this.#options.machine.appliedIndex
     this.metrics.appliedTo(applied, this.#options.clock.mono())
     this.#tables.markDirty(this.#options.machine.isDrainDue)
-    this.kept.look()
+    this.retained.onApplied()
     if (this.#serveFrom !== null && !this.#leading && applied >= this.#serveFrom) this.#setLeading(true)
     this.#appliedWaiters.advanced(applied)
     this.#options.events.applied()

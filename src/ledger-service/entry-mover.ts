@@ -11,7 +11,7 @@ import { EntryReader } from './entry-reader.ts'
 import type { LedgerLog } from './ledger-log.ts'
 import { encodeMove, type PageToMove } from '../broker/machine/ledger/move-codec.ts'
 import { pointerAt } from '../broker/machine/ledger/index.ts'
-import type { LedgerPagePlace, LedgersView } from '../broker/machine/ledger/view.ts'
+import type { LedgerPageLocation, LedgersView } from '../broker/machine/ledger/view.ts'
 
 const NEVER = new AbortController().signal
 
@@ -46,7 +46,7 @@ export class EntryMover implements PartMover {
   }
 
   /** Reads a page and its retained entries; `undefined` if none of them is below `target` any more. */
-  async #read({ ledgerId, firstIndex }: LedgerPagePlace, target: number): Promise<PageToMove | undefined> {
+  async #read({ ledgerId, firstIndex }: LedgerPageLocation, target: number): Promise<PageToMove | undefined> {
     const { view, log } = this.#options
     const heldFrom = (): number => Math.max(view.ledgerById(ledgerId)?.firstIndex ?? 0, firstIndex)
     const page = view.pageAt(ledgerId, heldFrom())

@@ -89,7 +89,7 @@ export function openRaft({ id, raft: times }: BrokerConfig, storage: MemberStora
     emptyPeerEntriesMax: EMPTY_PEER_ENTRIES_MAX,
     recovered: {
       hardState: meta.hardState,
-      doubtTerm: log.care.doubtTerm,
+      doubtTerm: log.integrity.doubtTerm,
       base: log.base,
       lastIndex: log.lastIndex,
       termRuns: log.termRuns,

@@ -208,7 +208,7 @@ class Member implements RunningMember {
     this.#overload = new Overload(config.clients.memoryBytes, clock, logger.child({ part: 'overload' }))
     this.#overload.budget.isScarce =
       planMemory(config.memory?.limitBytes).clientBytes < CLIENT_MEMORY_BYTES_DEFAULT
-    link.onCrowded = () => this.#overload.peerRefusals.add()
+    link.onPendingOverflow = () => this.#overload.peerRefusals.add()
     const { calls } = link
     this.#memory = new MemberMemory({
       config,
@@ -432,7 +432,11 @@ class Member implements RunningMember {
     this.#countLimits.start()
     this.#sampling = this.#monitor.run(this.#stop.signal)
     this.#registering = this.#registrar.run(this.#stop.signal)
-    const away = { cluster: this.#cluster, clock: this.#clock, sendAway: () => this.#rpc?.sendAway() }
+    const away = {
+      cluster: this.#cluster,
+      clock: this.#clock,
+      startDraining: () => this.#rpc?.startDraining(),
+    }
     this.#draining = drainClients(away, this.#stop.signal)
     if (this.#config.log.scrubPeriodMs > 0) this.#scrubbing = this.#scrub.run(this.#stop.signal)
   }
@@ -647,7 +651,7 @@ class Member implements RunningMember {
       clock: () => this.#clock.wall(),
       space: () => this.#broker.diskGuard.measuredSpace(),
       memory: async () => this.#memory.report(),
-      fetchLog: (first, bytesMax) => this.#storage.log.care.serve(first, bytesMax),
+      fetchLog: (first, bytesMax) => this.#storage.log.integrity.serve(first, bytesMax),
       stateCall: (from, request) => this.#broker.log.states.answer(from, request),
       check: async (topic, id, stored) => this.#proxy.commands.check(topic, id, stored),
       ledgerCall: (request) => answerLedgerCall(this.#ledgers.leaderPart, budget, request),
@@ -727,8 +731,8 @@ class Member implements RunningMember {
       indexBehind: () => this.#queries?.index.behind ?? 0,
       jobs: [
         ...this.#broker.jobs,
-        this.#broker.log.kept.checkpoint.writeHealth,
-        this.#broker.log.kept.checkpoint.scrubHealth,
+        this.#broker.log.retained.checkpoint.writeHealth,
+        this.#broker.log.retained.checkpoint.scrubHealth,
         this.#scrub.health,
         this.#storage.log.indexer.health,
         this.#ledgers.sweeper.health,

@@ -7,7 +7,7 @@ import type { Clock, Logger } from '../base/ports.ts'
 import type { BrokerConfig, TlsMode } from '../config/config.ts'
 import type { Family } from '../observe/prometheus.ts'
 import { addressOf } from '../routing/peer-link.ts'
-import { keptCertificate } from '../rpc/tls/certificate.ts'
+import { loadOrCreateCertificate } from '../rpc/tls/certificate.ts'
 import { CertificateHolder, type CertificateOrigin } from '../rpc/tls/certificate-holder.ts'
 import type { ServerTls } from '../rpc/transport/port-gate.ts'
 import { MemberPeerTls } from './peer-tls.ts'
@@ -119,6 +119,6 @@ export function originOf({ tls = {}, peerTls, dataFolder, members, id }: BrokerC
   return {
     paths: { cert: join(directory, 'server.crt'), key: join(directory, 'server.key'), ca },
     use: 'client port',
-    generate: (nowMs) => keptCertificate(directory, hosts, nowMs),
+    generate: (nowMs) => loadOrCreateCertificate(directory, hosts, nowMs),
   }
 }

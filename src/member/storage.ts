@@ -173,7 +173,7 @@ export function openScrub(
   logger: Logger,
 ): Scrub {
   return new Scrub({
-    log: storage.log.care,
+    log: storage.log.integrity,
     file: new ScrubFile(storage.disk),
     periodMs: Math.min(log.scrubPeriodMs, (retention.hours * HOUR_MS) / READS_MIN),
     clock,

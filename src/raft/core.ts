@@ -52,7 +52,7 @@ export interface Reads {
   /** Reads that wait for the next round. */
   waiting: number[]
   /** The round in progress, and the commit index at its start. */
-  asking: { readonly ids: readonly number[]; readonly round: number; readonly index: LogIndex } | null
+  confirming: { readonly ids: readonly number[]; readonly round: number; readonly index: LogIndex } | null
 }
 
 /** Leader-only state. */
@@ -104,7 +104,7 @@ export class Core {
   /** The state machine has an apply backlog, so this node could not serve yet. */
   isBehind = false
   /** The node does not campaign before this tick. */
-  standsBackUntil = 0
+  campaignBlockedUntil = 0
   /** Ticks since startup. */
   ticks = 0
   /** Ticks since the leader was heard, a vote was granted or an election began. */
@@ -168,9 +168,9 @@ export class Core {
    * Whether this node may campaign. A removed voter may until it knows that its removal is committed, because the
    * others may need its log to commit it (thesis 4.2.2, figure 4.6).
    */
-  get mayStand(): boolean {
+  get mayCampaign(): boolean {
     const { latest, current, previous } = this.membership
-    if (this.isStopping || this.ticks < this.standsBackUntil || current.voters.length === 0) return false
+    if (this.isStopping || this.ticks < this.campaignBlockedUntil || current.voters.length === 0) return false
     if (this.isVoter) return true
     return latest.index > this.#commitIndex && previous !== null && isVoterOf(previous, this.id)
   }
@@ -249,9 +249,9 @@ export class Core {
    * Shortens the election timeout to two ticks, in which the other nodes also detect the failure, plus random jitter
    * against split votes. Never lengthens it.
    */
-  hastenElection(): void {
-    const hastened = this.electionElapsed + 2 + this.#prng.below(2 * this.options.heartbeatTicks)
-    this.electionTicks = Math.min(this.electionTicks, hastened)
+  shortenElectionTimeout(): void {
+    const shortened = this.electionElapsed + 2 + this.#prng.below(2 * this.options.heartbeatTicks)
+    this.electionTicks = Math.min(this.electionTicks, shortened)
   }
 
   /** Appends the next entry of the leader. */
@@ -322,7 +322,7 @@ export class Core {
   /** Reports the outcome of the requests that are pending when the leader steps down. */
   #endLeading(leading: Leading): void {
     const { change, transfer, reads } = leading
-    this.out.refuseReads([...(reads.asking?.ids ?? []), ...reads.waiting])
+    this.out.refuseReads([...(reads.confirming?.ids ?? []), ...reads.waiting])
     if (change !== null) this.out.changeEnded({ type: 'unknown' })
     if (transfer !== null && !transfer.isOwn) this.out.transferEnded({ type: 'left', to: transfer.to })
   }

@@ -21,7 +21,7 @@ export function tickElection(core: Core): void {
   const alone = core.role === 'follower' && isOnlyVoter(core)
   if (!alone && core.electionElapsed < core.electionTicks) return
   if (core.isDiskStalled(core.options.electionTicksMin)) return
-  if (core.mayStand && !core.isBehind) startPreVote(core)
+  if (core.mayCampaign && !core.isBehind) startPreVote(core)
   else if (core.leader !== 0) core.becomeFollower(core.term, 0, 'no leader was heard')
 }
 
@@ -43,7 +43,7 @@ export function isInContact(core: Core): boolean {
 export function onGone(core: Core, peer: NodeId): void {
   if (core.role !== 'follower' || core.leader !== peer) return
   core.becomeFollower(core.term, 0, 'the process of the leader is gone')
-  core.hastenElection()
+  core.shortenElectionTimeout()
 }
 
 /** Replies whether this node would vote for the sender. Changes no state (thesis 9.6). */
@@ -86,7 +86,7 @@ export function onVoteReply(core: Core, from: NodeId, message: VoteReply): void 
   if (core.votes === null || message.term !== core.term) return
   if (core.role === 'candidate') return countVote(core, from, message)
   core.votes.count(from, message.granted, message.inDoubt === true)
-  if (core.votes.tally !== 'won' || !core.mayStand) return
+  if (core.votes.tally !== 'won' || !core.mayCampaign) return
   core.role = 'candidate'
   becomeLeader(core)
 }

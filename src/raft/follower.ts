@@ -122,8 +122,8 @@ function takeEntries(core: Core, entries: readonly Entry[]): void {
  */
 function refuseAppend(core: Core, to: NodeId, message: AppendIn): void {
   const { log } = core
-  const meet = log.lastAtMost(message.prevIndex, message.prevTerm)
-  const hintIndex = meet < core.commitIndex ? core.commitIndex : meet
+  const probableMatch = log.lastAtMost(message.prevIndex, message.prevTerm)
+  const hintIndex = probableMatch < core.commitIndex ? core.commitIndex : probableMatch
   core.out.sendWhenDurable(
     to,
     {

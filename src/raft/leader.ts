@@ -10,12 +10,12 @@ import { NOOP } from './noop.ts'
 import { Progress } from './progress.ts'
 import { quorumReached } from './quorum.ts'
 import { Rounds } from './rounds.ts'
-import { meetingPoint } from './replication.ts'
+import { probableMatchIndex } from './replication.ts'
 import { isLeaderDiskTooSlow } from './slow-disks.ts'
 import type { AppendReply, Payload } from './types.ts'
 
 /** A leader that stepped down because of corruption does not campaign for this many maximum election timeouts. */
-const STAND_BACK_TIMEOUTS = 4
+const CAMPAIGN_BLOCK_TIMEOUTS = 4
 
 /** Takes office and appends a no-op, whose commit also commits the entries of earlier terms (thesis 6.4). */
 export function becomeLeader(core: Core): void {
@@ -53,7 +53,7 @@ export function tickLeader(core: Core, leading: Leading): void {
     leading.caughtUpIndex = leading.recentIndex
     leading.recentIndex = core.log.lastIndex
   }
-  if (!hearsMajority(core, leading)) {
+  if (!isQuorumActive(core, leading)) {
     core.becomeFollower(core.term, 0, 'no majority was heard for an election timeout')
   } else if (isLeaderDiskTooSlow(core, leading)) {
     core.becomeFollower(core.term, 0, 'the disk stood still for an election timeout')
@@ -67,7 +67,7 @@ export function tickLeader(core: Core, leading: Leading): void {
  */
 export function onDamaged(core: Core, term: Term, last: LogIndex): void {
   if (core.leading === null || term !== core.term || last <= core.commitIndex) return
-  core.standsBackUntil = core.ticks + STAND_BACK_TIMEOUTS * core.options.electionTicksMax
+  core.campaignBlockedUntil = core.ticks + CAMPAIGN_BLOCK_TIMEOUTS * core.options.electionTicksMax
   core.becomeFollower(core.term, 0, 'entries that are not committed cannot be read')
 }
 
@@ -83,7 +83,7 @@ export function onAppendReply(core: Core, from: NodeId, message: AppendReply): v
     progress.ackLatency.acknowledged(message.index, leading.rounds.ticks)
   } else if (message.index === 0) return
   else if (progress.showsLoss(message.index, message.round)) beginAnew(core, leading, from, message)
-  else progress.rejected(message.index, meetingPoint(log, message))
+  else progress.rejected(message.index, probableMatchIndex(log, message))
 }
 
 /**
@@ -92,11 +92,11 @@ export function onAppendReply(core: Core, from: NodeId, message: AppendReply): v
  */
 function beginAnew(core: Core, leading: Leading, id: NodeId, refusal: AppendReply): void {
   const { inflightCountMax, inflightBytesMax } = core.options
-  const meetIndex = meetingPoint(core.log, refusal)
-  const progress = new Progress(id, logIndex(meetIndex + 1), inflightCountMax, inflightBytesMax)
+  const matchHint = probableMatchIndex(core.log, refusal)
+  const progress = new Progress(id, logIndex(matchHint + 1), inflightCountMax, inflightBytesMax)
   progress.heard(refusal.round, leading.rounds.ticks)
   leading.progress.set(id, progress)
-  core.out.peerLost({ peer: id, after: meetIndex })
+  core.out.peerLost({ peer: id, after: matchHint })
 }
 
 /**
@@ -144,7 +144,7 @@ export function isCaughtUp(core: Core, leading: Leading, id: NodeId): boolean {
 }
 
 /** Check-quorum: a peer counts if it has replied to a round that is younger than an election timeout. */
-function hearsMajority(core: Core, leading: Leading): boolean {
+function isQuorumActive(core: Core, leading: Leading): boolean {
   const heard = quorumReached(core.membership.current, (voter) =>
     voter === core.id ? leading.rounds.current : (leading.progress.get(voter)?.heardRound ?? 0),
   )
@@ -164,7 +164,7 @@ function freshLeading(core: Core): Leading {
     transfer: null,
     preferAtTick: core.ticks + core.options.electionTicksMax,
     rounds: new Rounds(core.options.electionTicksMin),
-    reads: { waiting: [], asking: null },
+    reads: { waiting: [], confirming: null },
     heartbeatElapsed: 0,
     heartbeatDue: false,
     caughtUpIndex: lastIndex,

@@ -25,7 +25,7 @@ export interface RecoveredLog {
 }
 
 /** The number of entries whose sizes are kept, far more than one step appends. Older sizes come from storage. */
-const SIZES_KEPT = 1 << 16
+const SIZES_RETAINED = 1 << 16
 
 /** The base of an uncompacted log. */
 const LOG_START: EntryMark = { index: logIndex(0), term: term(0) }
@@ -93,7 +93,8 @@ export class Log {
     assert(entry.index === this.#lastIndex + 1, 'entries follow without a gap', { index: entry.index })
     this.#runs.extend(entry.index, entry.term)
     this.#sizes.push(entry.payload.size)
-    if (entry.index - this.#sizes.start >= 2 * SIZES_KEPT) this.#sizes.forgetTo(entry.index - SIZES_KEPT)
+    if (entry.index - this.#sizes.start >= 2 * SIZES_RETAINED)
+      this.#sizes.forgetTo(entry.index - SIZES_RETAINED)
     this.#lastIndex = entry.index
   }
 

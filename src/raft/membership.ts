@@ -112,6 +112,6 @@ export class Membership {
 /** Valid means: no duplicates in a set, no incoming voter is a learner, and if joint, there are incoming voters. */
 export function isWhole({ voters, votersOutgoing, learners }: Configuration): boolean {
   const isPlain = [voters, votersOutgoing, learners].every((ids) => new Set(ids).size === ids.length)
-  const isApart = voters.every((id) => !learners.includes(id))
-  return isPlain && isApart && (voters.length > 0 || votersOutgoing.length === 0)
+  const isDisjoint = voters.every((id) => !learners.includes(id))
+  return isPlain && isDisjoint && (voters.length > 0 || votersOutgoing.length === 0)
 }

@@ -69,7 +69,7 @@ export class Progress {
   }
 
   /** Records that an append or a heartbeat carried this commit index. */
-  toldCommit(index: LogIndex): void {
+  sentCommit(index: LogIndex): void {
     assert(index >= this.#commitSent, 'a leader tells of more and more', { index, sent: this.#commitSent })
     this.#commitSent = index
   }
@@ -126,14 +126,14 @@ export class Progress {
   }
 
   /**
-   * The peer rejected the append after `index`; the logs may match at `meetIndex`. Ignores a stale reply and returns
+   * The peer rejected the append after `index`; the logs may match at `matchHint`. Ignores a stale reply and returns
    * false for it.
    */
-  rejected(index: LogIndex, meetIndex: LogIndex): boolean {
+  rejected(index: LogIndex, matchHint: LogIndex): boolean {
     if (index <= this.#matchIndex || this.#state === 'snapshot') return false
     if (this.#state === 'probe' && index !== this.#nextIndex - 1) return false
-    assert(meetIndex < index, 'a refusal leads back', { index, meetIndex })
-    this.#toProbe(logIndex(Math.max(meetIndex, this.#matchIndex) + 1))
+    assert(matchHint < index, 'a refusal leads back', { index, matchHint })
+    this.#toProbe(logIndex(Math.max(matchHint, this.#matchIndex) + 1))
     return true
   }
 

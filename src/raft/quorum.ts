@@ -68,9 +68,9 @@ export class Ballot {
    * each committed entry as long as any copy survives.
    */
   #tallyOf(voters: readonly NodeId[]): Tally {
-    const said = (vote: Vote): number => voters.filter((voter) => this.#votes.get(voter) === vote).length
+    const count = (vote: Vote): number => voters.filter((voter) => this.#votes.get(voter) === vote).length
     const needed = majorityOf(voters.length)
-    const [granted, inDoubt, refused] = [said('yes'), said('yes, in doubt'), said('no')]
+    const [granted, inDoubt, refused] = [count('yes'), count('yes, in doubt'), count('no')]
     if (granted >= needed || granted + inDoubt === voters.length) return 'won'
     const grantedAtMost = voters.length - refused - inDoubt
     return refused > 0 && grantedAtMost < needed ? 'lost' : 'open'

@@ -19,9 +19,9 @@ export function onReadIndex(core: Core, ids: readonly number[]): void {
 export function advanceReads(core: Core, leading: Leading): void {
   allowAnswered(core, leading)
   const { reads, rounds } = leading
-  if (reads.asking !== null || reads.waiting.length === 0) return
+  if (reads.confirming !== null || reads.waiting.length === 0) return
   if (core.log.termAt(core.commitIndex) !== core.term) return
-  reads.asking = { ids: reads.waiting, round: rounds.begin(), index: core.commitIndex }
+  reads.confirming = { ids: reads.waiting, round: rounds.begin(), index: core.commitIndex }
   reads.waiting = []
   leading.heartbeatDue = true
   // A sole voter needs no replies.
@@ -29,12 +29,12 @@ export function advanceReads(core: Core, leading: Leading): void {
 }
 
 function allowAnswered(core: Core, { reads, rounds, progress }: Leading): void {
-  const { asking } = reads
-  if (asking === null) return
+  const { confirming } = reads
+  if (confirming === null) return
   const answered = quorumReached(core.membership.current, (voter) =>
     voter === core.id ? rounds.current : (progress.get(voter)?.heardRound ?? 0),
   )
-  if (answered < asking.round) return
-  core.out.allowReads(asking.ids, asking.index)
-  reads.asking = null
+  if (answered < confirming.round) return
+  core.out.allowReads(confirming.ids, confirming.index)
+  reads.confirming = null
 }

@@ -49,11 +49,11 @@ export class ReadyBuilder {
   #reads: ReadIndex[] = []
   #readsRefused: number[] = []
   #losses: PeerLoss[] = []
-  #toldConfiguration: ConfigurationAt
+  #reportedConfiguration: ConfigurationAt
 
   /** `configuration` is in effect at startup and is not reported. */
   constructor(configuration: ConfigurationAt) {
-    this.#toldConfiguration = configuration
+    this.#reportedConfiguration = configuration
   }
 
   get hasWrite(): boolean {
@@ -151,7 +151,7 @@ export class ReadyBuilder {
       commitIndex: end.commitIndex,
       roleChange: this.#roleChange,
       refused: this.#refused,
-      configuration: end.configuration === this.#toldConfiguration ? null : end.configuration,
+      configuration: end.configuration === this.#reportedConfiguration ? null : end.configuration,
       changes: this.#changes,
       transfers: this.#transfers,
       reads: this.#reads,
@@ -171,7 +171,7 @@ export class ReadyBuilder {
     this.#reads = []
     this.#readsRefused = []
     this.#losses = []
-    this.#toldConfiguration = end.configuration
+    this.#reportedConfiguration = end.configuration
     assert(!this.hasWrite, 'a new step begins empty')
     return ready
   }

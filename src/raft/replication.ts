@@ -19,7 +19,7 @@ export function replicate(core: Core, leading: Leading, isProposalDue: boolean):
     offerSnapshot(core, progress)
     if (leading.heartbeatDue && progress.inflightCount > 0) sendBeat(core, leading, progress)
     sendEntries(core, leading, progress)
-    if (leading.heartbeatDue || (!isProposalDue && isCommitNews(core, progress))) {
+    if (leading.heartbeatDue || (!isProposalDue && isCommitUnsent(core, progress))) {
       sendAppend(core, leading, progress, logIndex(progress.nextIndex - 1))
     }
   }
@@ -30,7 +30,7 @@ export function replicate(core: Core, leading: Leading, isProposalDue: boolean):
  * The last index at which a rejecting peer's log can match this one. It is before the rejected index, not after the
  * hint, and not in a term above the hint's, because the peer has no such entry up to the hint.
  */
-export function meetingPoint(log: Log, refusal: AppendReply): LogIndex {
+export function probableMatchIndex(log: Log, refusal: AppendReply): LogIndex {
   const before = logIndex(refusal.index - 1)
   return log.lastAtMost(refusal.hintIndex < before ? refusal.hintIndex : before, refusal.hintTerm)
 }
@@ -39,7 +39,7 @@ export function meetingPoint(log: Log, refusal: AppendReply): LogIndex {
  * Whether the peer has the whole log but does not know that it is committed. Reporting this promptly allows followers
  * to apply and serve recent writes. Under load it is false, and the next append carries the commit index.
  */
-function isCommitNews(core: Core, progress: Progress): boolean {
+function isCommitUnsent(core: Core, progress: Progress): boolean {
   const { lastIndex } = core.log
   const allDone = core.commitIndex === lastIndex && progress.matchIndex === lastIndex
   return allDone && progress.commitSent < core.commitIndex
@@ -66,7 +66,7 @@ function sendBeat(core: Core, leading: Leading, progress: Progress): void {
 /** Sends the entries `nextIndex..last`; an empty range is a heartbeat. */
 function sendAppend(core: Core, leading: Leading, progress: Progress, last: LogIndex): void {
   const prevIndex = logIndex(progress.nextIndex - 1)
-  progress.toldCommit(core.commitIndex)
+  progress.sentCommit(core.commitIndex)
   core.out.send(progress.peer, append(core, leading, { prevIndex, last, mayOvertake: false }))
 }
 

@@ -15,12 +15,12 @@ export interface DrainOptions {
   readonly cluster: Pick<Cluster, 'leaderPlace' | 'leaderChange'>
   readonly clock: Clock
   /** Asks all currently connected clients to reconnect elsewhere. */
-  readonly sendAway: () => void
+  readonly startDraining: () => void
 }
 
 /** Runs until the signal aborts. */
 export async function drainClients(options: DrainOptions, signal: AbortSignal): Promise<void> {
-  const { cluster, clock, sendAway } = options
+  const { cluster, clock, startDraining } = options
   let pauseMs = FIRST_MS
   let isRefused = false
   while (!signal.aborted) {
@@ -38,7 +38,7 @@ export async function drainClients(options: DrainOptions, signal: AbortSignal): 
     }
     if (place === 'never' && !isRefused) {
       isRefused = true
-      sendAway()
+      startDraining()
     }
     const isOver = await clock.sleep(pauseMs, waiting).then(
       () => true,
@@ -46,7 +46,7 @@ export async function drainClients(options: DrainOptions, signal: AbortSignal): 
     )
     changed.abort()
     if (!isOver) continue
-    sendAway()
+    startDraining()
     pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)
   }
 }

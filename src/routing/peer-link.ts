@@ -70,7 +70,7 @@ type Serve = (first: LogIndex, bytesMax: number) => Promise<FetchedLog>
 
 export class PeerLink {
   /** Called when the peer port closes a connection because too many have not completed the greeting. */
-  onCrowded: () => void = () => undefined
+  onPendingOverflow: () => void = () => undefined
   readonly #config: BrokerConfig
   readonly #clock: Clock
   readonly #logger: Logger
@@ -116,8 +116,8 @@ export class PeerLink {
     const members = new KnownMembers(founders, withNewer(this.#file, known ?? []))
     const own = { folderId, startCount, processId: randomUUID(), level: NEWEST_LEVEL }
     const judge = new PeerAdmission(identity, own, members, () => this.#user?.groupLevel() ?? 0)
-    const onCrowded = (): void => this.onCrowded()
-    const parts = { identity, own, onCrowded, tls: this.#tls }
+    const onPendingOverflow = (): void => this.onPendingOverflow()
+    const parts = { identity, own, onPendingOverflow, tls: this.#tls }
     const answer: PeerHandlers['onCall'] = (from, kind, body, signal) => {
       if (kind === MEMBERS_CALL) return this.#told(from, body)
       const isGroupCall = kind === LinkCall.toLeader || kind === LinkCall.toMember
@@ -224,7 +224,7 @@ export class PeerLink {
   async #tell(peer: NodeId): Promise<void> {
     const { members, calls } = this.#parts
     try {
-      await calls.sendMembership(peer, members.told)
+      await calls.sendMembership(peer, members.advertised)
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error
       this.#logger.debug({ peer, error: error.message }, 'could not send the member list to a peer')
@@ -239,7 +239,7 @@ export class PeerLink {
       if (!(error instanceof BytesError)) throw error
       return Promise.reject(new BrokerError('BAD_REQUEST', error.message, { cause: error }))
     }
-    if (this.#parts.members.hear(told)) {
+    if (this.#parts.members.learn(told)) {
       this.#logger.info({ peer: from, index: told.index }, 'members learned from a peer')
       this.#follow()
     }
@@ -261,7 +261,7 @@ export class PeerLink {
         const fallback = written === peer ? undefined : splitEndpoint(written)
         return address === undefined ? [] : [{ id, ...address, fallback }]
       }),
-      (id) => members.standingOf(id) === 'newcomer',
+      (id) => members.statusOf(id) === 'newcomer',
     )
   }
 
@@ -341,13 +341,13 @@ export class PeerLink {
 interface TransportParts {
   readonly identity: IdentityStore
   readonly own: PeerIdentity
-  readonly onCrowded: () => void
+  readonly onPendingOverflow: () => void
   readonly tls: () => PeerTls | undefined
 }
 
 function openTransport(
   config: BrokerConfig,
-  { identity, own, onCrowded, tls }: TransportParts,
+  { identity, own, onPendingOverflow, tls }: TransportParts,
   clock: Clock,
   logger: Logger,
   handlers: PeerHandlers,
@@ -370,7 +370,7 @@ function openTransport(
       redialMs: { min: 50, max: 1_000 },
       connectTimeoutMs: electionMs,
       silenceMs: electionMs,
-      onCrowded,
+      onPendingOverflow,
       tls,
     },
     handlers,

@@ -38,11 +38,11 @@ export function healthMethods(options: HealthOptions): readonly Method[] {
       path: `${PREFIX}/Watch`,
       async handle(_context, bytes, flow: Flow) {
         const { service } = requests.decode(bytes)
-        let told: number | undefined
+        let reported: number | undefined
         while (!flow.over.aborted) {
           const status = statusOf(service)
-          if (status !== told) await flow.send(responses.encode({ status }))
-          told = status
+          if (status !== reported) await flow.send(responses.encode({ status }))
+          reported = status
           await options.changed(flow.over).catch(() => undefined)
         }
       },

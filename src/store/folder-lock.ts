@@ -71,7 +71,7 @@ async function takeNextNumber(folder: string): Promise<number> {
   for (let i = 0; i < ATTEMPTS_MAX; i++) {
     const highest = await highestLock(folder)
     const owner = await ownerOf(lockPath(folder, highest))
-    if (owner !== undefined && (await lives(owner))) throw await inUse(folder)
+    if (owner !== undefined && (await isAlive(owner))) throw await inUse(folder)
     for (const name of DATABASES) if (await isOpenElsewhere(join(folder, name))) throw await inUse(folder)
     if (await makeNext(folder, highest + 1, text)) return highest + 1
   }
@@ -136,12 +136,12 @@ async function highestLock(folder: string): Promise<number> {
 /** Names the owner if this process can see it. */
 async function inUse(folder: string): Promise<BrokerError> {
   const owner = await ownerOf(lockPath(folder, await highestLock(folder)))
-  const isVisible = owner !== undefined && (await lives(owner))
+  const isVisible = owner !== undefined && (await isAlive(owner))
   const who = isVisible ? `the process ${owner.pid}` : 'another process, which may run in another container'
   return new BrokerError('FOLDER_REFUSED', `The data folder ${folder} is in use by ${who}.`)
 }
 
-async function lives(owner: Owner): Promise<boolean> {
+async function isAlive(owner: Owner): Promise<boolean> {
   const now = await describeProcess(owner.pid)
   if (now.boot !== owner.boot) return false
   if (now.started !== '' || owner.started !== '') return now.started === owner.started

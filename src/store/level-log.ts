@@ -30,7 +30,7 @@ const SEQUENCE_BYTES = 6
 const COUNT_AT = 8
 
 /** The intact prefix of a log: its leading batches with consecutive sequence numbers. */
-interface Sound {
+interface IntactPrefix {
   /** The position after the last of these batches. */
   readonly end: number
   /** The sequence number of the next batch; 0 if no batch precedes it. */
@@ -45,12 +45,12 @@ export async function cutAtGap(folder: string): Promise<void> {
   let next: number | undefined
   for (const [n, name] of names.entries()) {
     const path = join(folder, name)
-    const sound = soundPart(await readFile(path), next)
-    if (sound.isCut) {
+    const intact = intactPrefix(await readFile(path), next)
+    if (intact.isCut) {
       for (const later of names.slice(n + 1).reverse()) await rm(join(folder, later))
-      return truncate(path, sound.end)
+      return truncate(path, intact.end)
     }
-    next = sound.next
+    next = intact.next
   }
 }
 
@@ -95,7 +95,7 @@ async function logsIn(folder: string): Promise<string[]> {
 }
 
 /** `next` is the sequence number that the first batch must have. By default any is accepted. */
-function soundPart(log: Buffer, next = -1): Sound {
+function intactPrefix(log: Buffer, next = -1): IntactPrefix {
   let [at, end, sequence] = [0, 0, next]
   let head: Buffer | undefined
   for (;;) {
@@ -104,21 +104,21 @@ function soundPart(log: Buffer, next = -1): Sound {
       at += room + HEAD_BYTES
       continue
     }
-    const sound = { end, next: Math.max(0, sequence) }
-    if (at + HEAD_BYTES > log.byteLength) return { ...sound, isCut: false }
+    const intact = { end, next: Math.max(0, sequence) }
+    if (at + HEAD_BYTES > log.byteLength) return { ...intact, isCut: false }
     const [length, type] = [log.readUInt16LE(at + 4), log[at + 6] ?? 0]
     const content = log.subarray(at + HEAD_BYTES, at + HEAD_BYTES + length)
-    if (length <= room && content.byteLength < length) return { ...sound, isCut: false }
+    if (length <= room && content.byteLength < length) return { ...intact, isCut: false }
     const begins = type === WHOLE || type === FIRST
     const fits = length <= room && type >= WHOLE && type <= LAST && begins === (head === undefined)
     if (!fits || log.readUInt32LE(at) !== maskedCrc(log.subarray(at + 6, at + HEAD_BYTES + length))) {
-      return { ...sound, isCut: true }
+      return { ...intact, isCut: true }
     }
     head = Buffer.concat([head ?? Buffer.alloc(0), content.subarray(0, BATCH_HEAD_BYTES)])
     at += HEAD_BYTES + length
     if (type !== WHOLE && type !== LAST) continue
     const own = head.readUIntLE(0, SEQUENCE_BYTES)
-    if (sequence >= 0 && own !== sequence) return { ...sound, isCut: true }
+    if (sequence >= 0 && own !== sequence) return { ...intact, isCut: true }
     sequence = own + head.readUInt32LE(COUNT_AT)
     head = undefined
     end = at

@@ -120,9 +120,9 @@ describe('a member that is added', () => {
   test('changes nothing when it is asked for again, and is refused when it is another one', async () => {
     await joined()
     await ask((changes) => changes.add(newMember(4)))
-    const { index } = (await group.leader()).known.told
+    const { index } = (await group.leader()).known.advertised
     await ask((changes) => changes.add(newMember(4)))
-    expect((await group.leader()).known.told.index).toBe(index)
+    expect((await group.leader()).known.advertised.index).toBe(index)
     const other = ask((changes) => changes.add(newMember(4, { peer: 'elsewhere:1' })))
     await expect(other).rejects.toMatchObject({ code: 'ILLEGAL_OPERATION' })
   })
@@ -171,7 +171,7 @@ describe('a member that is removed', () => {
     const gone = group.members.find((member) => member !== leader) as SimMember
     await ask((changes) => changes.remove(gone.id))
     expect(Object.keys(rolesAt(leader))).not.toContain(String(gone.id))
-    expect(leader.known.standingOf(gone.id)).toBe('removed')
+    expect(leader.known.statusOf(gone.id)).toBe('removed')
     await ask((changes) => changes.remove(gone.id))
     await expect(ask((changes) => changes.add(newMember(gone.id)))).rejects.toThrow('cannot be reused')
     await expect(ask((changes) => changes.remove(nodeId(9)))).rejects.toThrow('does not belong')
@@ -266,9 +266,11 @@ describe('the addresses of a member', () => {
     const { id } = await follower()
     await update(id, `moved${id}:1`, 'old:2')
     await update(id, '', 'new:2')
-    const { index } = (await group.leader()).known.told
+    const { index } = (await group.leader()).known.advertised
     await update(id, `moved${id}:1`, 'new:2')
-    await group.until('all know it', () => group.members.every(({ known }) => known.told.index === index))
+    await group.until('all know it', () =>
+      group.members.every(({ known }) => known.advertised.index === index),
+    )
     for (const { known } of group.members) {
       const expected = { peer: `moved${id}:1`, client: 'new:2', role: 'voter', folderId: `folder-${id}` }
       expect(known.inLog.find((member) => member.id === id)).toMatchObject(expected)
@@ -288,7 +290,7 @@ describe('the addresses of a member', () => {
     for (const address of ['0.0.0.0:1', '[::]:1', 'host:0']) {
       await expect(update(id, '', address)).rejects.toThrow('bind address')
     }
-    expect((await group.leader()).known.told.index).toBe(0)
+    expect((await group.leader()).known.advertised.index).toBe(0)
   })
 
   test("may not take another member's client address", async () => {

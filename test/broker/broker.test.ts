@@ -289,7 +289,7 @@ test('nothing is kept of receivers that are gone', async () => {
   const pollUntilMono = sim.clock.mono()
   expect(await sim.finish(sim.receive({ group: 'g2', filter, pollUntilMono }))).toEqual([])
   await sim.run(50)
-  expect(sim.broker.receivers.rooms).toBe(0)
+  expect(sim.broker.receivers.waitLists).toBe(0)
 })
 
 test('the trace topic can be created, so that it can exist in several broker groups', async () => {

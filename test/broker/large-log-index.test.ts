@@ -44,7 +44,7 @@ test.each([2 ** 31, 2 ** 32])(
     }
     await sim.finish(sim.admin.deleteGroup('g'))
     await sim.run(21_000, 100)
-    const { start, end } = sim.broker.log.kept.span
+    const { start, end } = sim.broker.log.retained.span
     expect(start).toBeGreaterThan(boundary)
     expect(end - start).toBeLessThanOrEqual(3 * SEGMENT_BYTES)
     await sim.finish(sim.broker.close())

@@ -9,7 +9,7 @@ import { command, SimGroup } from '../support/sim-group.ts'
 
 const VIOLATIONS: Record<string, (server: DLedgerServer<string>) => unknown> = {
   'a read beyond the log': (server) => server.bytes.read(2 ** 40, 1),
-  'a skim beyond the log': (server) => server.bytes.skim(2 ** 40, 1),
+  'a skim beyond the log': (server) => server.bytes.readNoCopy(2 ** 40, 1),
   'a proposal': (server) =>
     server.propose({
       chunks: [],

@@ -21,7 +21,7 @@ test('an entry is timed from making to commit, from commit to apply, and as a wh
   expect(metrics.quorumMs.sum).toBe(30 + 30)
   expect(metrics.applyMs.sum).toBe(5 + 20)
   expect(metrics.appendMs.sum).toBe(35 + 50)
-  expect(metrics.entriesMade.value).toBe(2)
+  expect(metrics.entriesCreated.value).toBe(2)
 })
 
 test('entries of a leader that lost its place are not timed to their end', () => {

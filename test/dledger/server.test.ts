@@ -175,7 +175,7 @@ test.each([1, 2, 3, 4, 5])(
     await settled(group, [group.propose(await group.leader(), 'after')])
     await group.converge()
     for (const member of group.members) expect(member.machine.texts).toEqual(['before', 'after'])
-    expect(old.log?.care.damage).toEqual({ found: 1, repaired: 0, open: 0 })
+    expect(old.log?.integrity.damage).toEqual({ found: 1, repaired: 0, open: 0 })
   },
 )
 

@@ -5,7 +5,7 @@ import { connect as connectTcp } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
 import { DrainingConsumer, until } from '../../jepsen-like/workloads/official-client.ts'
 import { CLIENT_MEMORY_BYTES_MIN, LEDGER_ENTRY_BYTES_MAX } from '../../src/base/limits.ts'
-import { STRANGERS_MAX } from '../../src/dledger/peers/listener.ts'
+import { PENDING_SOCKETS_MAX } from '../../src/dledger/peers/listener.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { framed } from '../../src/rpc/transport/framing.ts'
 import { codecOf } from '../../src/rpc/protos.ts'
@@ -41,7 +41,7 @@ test('a member with more idle connections than descriptors keeps storing, and st
   expect((await client.send('orders', [{ body: 'before' }])).status?.code).toBe(Code.OK)
 
   for (let n = 0; n < 600; n++) await once(session(member.endpoint), 'connect')
-  for (let n = 0; n <= STRANGERS_MAX; n++) {
+  for (let n = 0; n <= PENDING_SOCKETS_MAX; n++) {
     const stranger = connectTcp(member.peerPort, '127.0.0.1').on('error', () => undefined)
     closers.push(() => stranger.destroy())
   }

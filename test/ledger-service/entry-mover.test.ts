@@ -65,11 +65,11 @@ test('a log with old entries of a ledger stays within the retention size, and th
   for (let round = 0; round < 4; round++) {
     await send(sim, 3)
     await sim.run(30_000, 500)
-    const { end } = sim.broker.log.kept.span
+    const { end } = sim.broker.log.retained.span
     expect(end - sim.broker.machine.floor).toBeLessThanOrEqual(BY_SIZE.bytes)
   }
   expect(sim.broker.retention.isHeldByLedgers).toBe(false)
-  expect(sim.broker.log.kept.span.start).toBe(sim.broker.machine.floor)
+  expect(sim.broker.log.retained.span.start).toBe(sim.broker.machine.floor)
   expect(await texts(sim)).toEqual(numbered(1_800))
   expect(sim.broker.machine.faults()).toEqual([])
 })
@@ -78,7 +78,7 @@ test('the log ends with a block after each large append, and the zeros for that 
   const sim = await start(BY_TIME)
   for (const from of [0, 400]) {
     await append(sim, numbered(400, from))
-    expect(sim.broker.log.kept.span.end % BLOCK_BYTES).toBe(0)
+    expect(sim.broker.log.retained.span.end % BLOCK_BYTES).toBe(0)
   }
   expect(await texts(sim)).toEqual(numbered(800))
 })
@@ -88,10 +88,10 @@ test('an idle group writes its ledgers again once in a retention time, not in ea
   await append(sim, numbered(100))
   await send(sim, 3)
   await sim.run(1.1 * HOUR_MS, 20_000)
-  const { end } = sim.broker.log.kept.span
+  const { end } = sim.broker.log.retained.span
   expect(sim.broker.machine.floor).toBeGreaterThanOrEqual(SEGMENT_BYTES)
   await sim.run(0.8 * HOUR_MS, 20_000)
-  expect(sim.broker.log.kept.span.end - end).toBeLessThan(5_000)
+  expect(sim.broker.log.retained.span.end - end).toBeLessThan(5_000)
   expect(await texts(sim)).toEqual(numbered(100))
 })
 
@@ -109,9 +109,9 @@ test('a reader whose entries are moved up and deleted under it finds them at the
         if (reads++ === 150) {
           await send(sim, 4)
           await sim.run(20_000, 500)
-          expect(log.kept.span.start).toBeGreaterThan(position)
+          expect(log.retained.span.start).toBeGreaterThan(position)
         }
-        if (position < log.kept.span.start) throw sim.log.start.gone(`position ${position}`)
+        if (position < log.retained.span.start) throw sim.log.start.gone(`position ${position}`)
         return log.bytes.read(position, size)
       },
     },
@@ -157,7 +157,7 @@ test('a move that is not committed leaves the cached pages of the ledger unchang
   const { log } = sim.broker
   log.propose = () => Promise.reject(new Error('leadership was lost'))
   const mover = new EntryMover({ view: sim.ledgers, log, clock: sim.clock })
-  await expect(sim.finish(mover.moveAbove(log.kept.span.end))).rejects.toThrow('leadership was lost')
+  await expect(sim.finish(mover.moveAbove(log.retained.span.end))).rejects.toThrow('leadership was lost')
   const [first] = await sim.finish(new EntryReader(sim.ledgers, log).entries(1, 1, 1, 1))
   expect(first && Buffer.from(first.body).toString()).toBe(numbered(1)[0])
 })

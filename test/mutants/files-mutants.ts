@@ -41,7 +41,7 @@ export const FILES_MUTANTS = [
     ['writes the mark to one slot for ever', 'this.#slot = otherSlot(this.#slot)', ''],
     ['sets the mark in one slot only', 'for (let i = 0; i < 2; i++)', 'for (let i = 0; i < 1; i++)'],
     ['goes on when the mark cannot be written', "this.#failStop.fail('writing the synced mark', error)", ''],
-    ['never writes the mark by itself', 'if (this.#underWay === undefined) this.#arm()', ''],
+    ['never writes the mark by itself', 'if (this.#inProgress === undefined) this.#arm()', ''],
   ]),
   ...mutantsOf('dledger/log/files/record-codec.ts', null, [
     ['skips the checksum of a body', 'crc32(body) === header.bodyCrc ?', 'crc32(body) >= 0 ?'],

@@ -14,7 +14,7 @@ export const LITE_MUTANTS = [
   ]),
   ...mutantsOf('broker/machine/lite/lite-idle.ts', null, [
     ['ends a lite topic that holds messages', ' && source.minOffset === source.nextOffset', ''],
-    ['ends a lite topic with a place as soon as others', 'places.size === 0', 'places.size >= 0'],
+    ['ends a lite topic with a place as soon as others', 'positions.size === 0', 'positions.size >= 0'],
   ]),
   ...mutantsOf('broker/machine/consume/claim-ownership.ts', null, [
     ['wakes nobody for the rest of a lite topic', ' || isNextInLite(ended.consumer, lane)', ''],

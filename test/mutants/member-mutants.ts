@@ -25,7 +25,7 @@ export const MEMBER_MUTANTS = [
     ['lets in who was removed', "return isSure ? 'removed' : 'stranger'", "return 'newcomer'"],
     [
       'removes for good on the word of a peer',
-      'this.#isCommitted && this.#heard === null',
+      'this.#isCommitted && this.#learned === null',
       'this.#isCommitted',
     ],
   ]),

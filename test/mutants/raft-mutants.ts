@@ -4,7 +4,7 @@ import { mutantsOf } from './mutant.ts'
 export const RAFT_MUTANTS = [
   ...mutantsOf('raft/leader.ts', 'log', [
     ['gives up over damage of what is committed', ' || last <= core.commitIndex', ''],
-    ['stands again at once with a damaged log', 'STAND_BACK_TIMEOUTS = 4', 'STAND_BACK_TIMEOUTS = 0'],
+    ['stands again at once with a damaged log', 'CAMPAIGN_BLOCK_TIMEOUTS = 4', 'CAMPAIGN_BLOCK_TIMEOUTS = 0'],
     ['commits an older term by counting', '&& core.log.termAt(logIndex(index)) === core.term', '', 26],
     [
       'counts itself before its disk',
@@ -19,7 +19,7 @@ export const RAFT_MUTANTS = [
       'progress === undefined',
       28,
     ],
-    ['leads on when nobody answers', 'if (!hearsMajority(core, leading))', 'if (false)', 14],
+    ['leads on when nobody answers', 'if (!isQuorumActive(core, leading))', 'if (false)', 14],
     ['leads on while its disk stands still', 'isLeaderDiskTooSlow(core, leading)', 'false', 15],
     ['takes an answer about entries that are not there', '|| message.index > log.lastIndex', ''],
   ]),
@@ -59,8 +59,8 @@ export const RAFT_MUTANTS = [
     ],
     [
       'leads its leader back one entry at a time',
-      'const hintIndex = meet < core.commitIndex ? core.commitIndex : meet',
-      'const hintIndex = logIndex(Math.max(meet, message.prevIndex - 1, 0))',
+      'const hintIndex = probableMatch < core.commitIndex ? core.commitIndex : probableMatch',
+      'const hintIndex = logIndex(Math.max(probableMatch, message.prevIndex - 1, 0))',
       34,
     ],
   ]),
@@ -185,7 +185,7 @@ export const RAFT_MUTANTS = [
   ...mutantsOf('raft/progress.ts', 'log', [
     [
       'does not lead back a peer that refuses',
-      'this.#toProbe(logIndex(Math.max(meetIndex, this.#matchIndex) + 1))',
+      'this.#toProbe(logIndex(Math.max(matchHint, this.#matchIndex) + 1))',
       '',
     ],
     [
@@ -263,7 +263,7 @@ export const RAFT_MUTANTS = [
     ['takes no proposals any more after a hand-over that failed', 'leading.transfer = null', '', 50],
   ]),
   ...mutantsOf('raft/read-index.ts', 'log', [
-    ['lets reads go without asking', 'if (answered < asking.round) return', '', 52],
+    ['lets reads go without asking', 'if (answered < confirming.round) return', '', 52],
     [
       'reads before its term has committed',
       'if (core.log.termAt(core.commitIndex) !== core.term) return',

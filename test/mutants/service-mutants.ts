@@ -52,13 +52,13 @@ export const SERVICE_MUTANTS = [
   ...mutantsOf('dledger/repair/record-repair.ts', null, [
     [
       'repairs with another record',
-      "check.type === 'ok' && check.header.headerCrc === place.headerCrc",
+      "check.type === 'ok' && check.header.headerCrc === location.headerCrc",
       "check.type !== 'torn'",
     ],
-    ['repairs what may be cut meanwhile', 'if (!this.#isRecord(record, place)) return false', ''],
+    ['repairs what may be cut meanwhile', 'if (!this.#isRecord(record, location)) return false', ''],
     [
       'does not read again what it repaired',
-      'return (await this.#damageOf(place)) === undefined',
+      'return (await this.#damageOf(location)) === undefined',
       'return true',
     ],
   ]),
@@ -103,8 +103,8 @@ export const SERVICE_MUTANTS = [
     ],
     [
       'keeps a record that was cut while it was read',
-      'if (this.#cutCount === cutsBefore) this.#cache.put(place.index, record)',
-      'this.#cache.put(place.index, record)',
+      'if (this.#cutCount === cutsBefore) this.#cache.put(location.index, record)',
+      'this.#cache.put(location.index, record)',
     ],
   ]),
   ...mutantsOf('dledger/log/cache/tail-cache.ts', 'node', [

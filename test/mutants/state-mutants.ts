@@ -19,7 +19,7 @@ export const STATE_MUTANTS: readonly Mutant[] = [
   ...mutantsOf('dledger/tables/floor-keeper.ts', null, [
     [
       'deletes the log below a state that does not load',
-      'this.checkpoint.provenIndex >= firstKept - 1 ? floor : undefined',
+      'this.checkpoint.provenIndex >= firstRetained - 1 ? floor : undefined',
       'floor',
     ],
   ]),

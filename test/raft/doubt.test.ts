@@ -83,7 +83,7 @@ describe('the word of a node in doubt', () => {
     [1, ['doubt'], 'won'],
   ] as const)('of %i voters, %j is %s', (voters, votes, tally) => {
     const ballot = new Ballot(members(nodes(voters)))
-    votes.forEach((said, at) => ballot.count(nodeId(at + 1), said !== 'no', said === 'doubt'))
+    votes.forEach((count, at) => ballot.count(nodeId(at + 1), count !== 'no', count === 'doubt'))
     expect(ballot.tally).toBe(tally)
   })
 

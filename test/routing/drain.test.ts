@@ -22,7 +22,7 @@ function memberOf() {
         signal.addEventListener('abort', () => reject(signal.reason as Error), { once: true })
       }),
   }
-  const running = drainClients({ cluster, clock, sendAway: () => times.push(clock.mono()) }, stop.signal)
+  const running = drainClients({ cluster, clock, startDraining: () => times.push(clock.mono()) }, stop.signal)
   const becomes = async (next: LeaderPlace): Promise<void> => {
     place = next
     wake()

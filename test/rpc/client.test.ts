@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { MessagingServiceCalls, ReceiveMessageResponse } from '../../src/rpc/generated/apache-service.ts'
-import { keptCertificate } from '../../src/rpc/tls/certificate.ts'
+import { loadOrCreateCertificate } from '../../src/rpc/tls/certificate.ts'
 import { openClient, type ServiceClient } from '../../src/rpc/client.ts'
 import { codecOf } from '../../src/rpc/protos.ts'
 import type { Method } from '../../src/rpc/service.ts'
@@ -105,7 +105,7 @@ test('a call that the service does not offer is NOT_IMPLEMENTED and has not happ
 })
 
 test('a client with the path of the authority speaks TLS', async () => {
-  const certificate = await keptCertificate(folder, [], Date.now())
+  const certificate = await loadOrCreateCertificate(folder, [], Date.now())
   const heartbeat = unaryMethod('Heartbeat', () => Promise.resolve(Buffer.alloc(0)))
   await using server = await serve([heartbeat], { certificate, plaintext: false })
   const address = `localhost:${server.port}`

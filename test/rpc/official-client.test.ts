@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
-import { keptCertificate } from '../../src/rpc/tls/certificate.ts'
+import { loadOrCreateCertificate } from '../../src/rpc/tls/certificate.ts'
 import { serve } from './support/rpc-world.ts'
 import { toyBroker } from './support/toy-broker.ts'
 
@@ -18,7 +18,7 @@ test.each([
   ['ssl', '127.0.0.1'],
 ])('the official client works: %s, %s', async (security, host) => {
   const folder = await mkdtemp(join(tmpdir(), 'official-'))
-  const certificate = await keptCertificate(folder, [], Date.now())
+  const certificate = await loadOrCreateCertificate(folder, [], Date.now())
   const broker = toyBroker(host)
   await using server = await serve(broker.methods, { certificate, plaintext: security === 'plain' })
   // A fresh environment: gRPC has variables of its own that would overrule this one.

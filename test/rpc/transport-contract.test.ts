@@ -17,7 +17,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { InvariantError } from '../../src/base/assert.ts'
 import { TRANSPORTS } from '../../src/config/config.ts'
 import { GrpcCode, GrpcFailure, type Method, type UnaryMethod } from '../../src/rpc/service.ts'
-import { keptCertificate } from '../../src/rpc/tls/certificate.ts'
+import { loadOrCreateCertificate } from '../../src/rpc/tls/certificate.ts'
 import { framed } from '../../src/rpc/transport/framing.ts'
 import { loadTransport } from '../../src/rpc/transport/load-transport.ts'
 import type { RpcServer, RpcServerOptions } from '../../src/rpc/transport/server.ts'
@@ -115,7 +115,7 @@ describe.each(TRANSPORTS)('transport %s', (name) => {
   test('plaintext and TLS share a port, and messages of any allowed size pass', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'contract-'))
     onTestFinished(() => rm(folder, { recursive: true }))
-    const certificate = await keptCertificate(folder, [], Date.now())
+    const certificate = await loadOrCreateCertificate(folder, [], Date.now())
     const server = await start([echo], { certificate })
     for (const credentials of [undefined, ChannelCredentials.createSsl(await readFile(certificate.caPath))]) {
       const client = grpcClient(server.port, credentials)
@@ -373,7 +373,7 @@ describe.each(TRANSPORTS)('transport %s', (name) => {
     const first = open(session)
     first.stream.end(framed(hello))
     await first.result()
-    server.sendAway()
+    server.startDraining()
     await once(session, 'goaway')
     await until(() => server.connections === 0)
     expect((await call(server, framed(hello))).code).toBe(status.OK)
@@ -388,7 +388,7 @@ describe.each(TRANSPORTS)('transport %s', (name) => {
     const server = await start([poll], { pingEveryMs: 250 })
     const result = call(server, framed(hello))
     await entered.promise
-    server.sendAway()
+    server.startDraining()
     expect((await result).code).toBe(status.OK)
   })
 

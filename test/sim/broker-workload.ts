@@ -57,7 +57,7 @@ export class BrokerWorkload implements Workload<Reply, BrokerMachine> {
     const client = this.#clients[number]
     assert(client !== undefined, 'the client exists', { number })
     const time = this.#times.at(asked)
-    this.#timers.push(...asked.machine.takeEffects().timersMade)
+    this.#timers.push(...asked.machine.takeEffects().timersAdded)
     this.#alert.queues = asked.machine.topic(ALERT_TOPIC)?.queues ?? this.#alert.queues
     this.#order.learn(asked.machine.topic(ORDER_TOPIC)?.queues ?? [])
     const sent = this.#order.entryOf.bind(this.#order)

@@ -122,7 +122,7 @@ export class NodeMember implements Watched {
 
   /** Whether it may have lost acknowledged entries. */
   get inDoubt(): boolean {
-    return this.#life?.log?.care.doubtTerm != null
+    return this.#life?.log?.integrity.doubtTerm != null
   }
 
   /** Starts a process. Startup takes time, and may fail or be interrupted. */
@@ -235,7 +235,7 @@ export class NodeMember implements Watched {
     const log = this.#life?.log
     assert(log != null, 'the member runs', { id: this.id })
     let next: LogIndex | undefined = logIndex(1)
-    while (next !== undefined) next = (await log.care.check(next, 100_000))?.next
+    while (next !== undefined) next = (await log.integrity.check(next, 100_000))?.next
   }
 
   durableHardState(): HardState {
@@ -308,7 +308,7 @@ export class NodeMember implements Watched {
       this.#appliedAt.set(place.index, place.position - RECORD_HEADER_BYTES)
       return apply(place, body)
     }
-    life.serve = (first, bytesMax) => log.care.serve(first, bytesMax)
+    life.serve = (first, bytesMax) => log.integrity.serve(first, bytesMax)
     this.#serve(life, log, meta, machine)
   }
 
@@ -345,7 +345,7 @@ export class NodeMember implements Watched {
       seed: this.#prng.uint32(),
       recovered: {
         hardState: meta.hardState,
-        doubtTerm: log.care.doubtTerm,
+        doubtTerm: log.integrity.doubtTerm,
         base: log.base,
         lastIndex: log.lastIndex,
         termRuns: log.termRuns,

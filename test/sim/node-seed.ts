@@ -148,7 +148,7 @@ function judge(world: NodeWorld): void {
   assert(first !== undefined, 'a member is up')
   const digest = first.machine.digests().applied.digest
   // Segments that readers hold are deleted slightly later.
-  const from = Math.max(...ups(world).map((member) => member.server.kept.span.start))
+  const from = Math.max(...ups(world).map((member) => member.server.retained.span.start))
   const segments = segmentsOf(first, from)
   for (const other of others) {
     assert(other.machine.digests().applied.digest === digest, 'state machines are equal', { id: other.id })

@@ -146,7 +146,7 @@ function strike(world: NodeWorld, prng: Prng, fault: NodeFault, end: number): vo
 function raiseFloor(members: readonly NodeMember[]): boolean {
   const leader = members.find((member) => member.leads)
   if (leader === undefined) return false
-  const { appliedEnd, span } = leader.server.kept
+  const { appliedEnd, span } = leader.server.retained
   const floor = appliedEnd - (appliedEnd % span.segmentBytes)
   if (floor <= leader.machine.floor) return false
   const data = encodeAppend({ client: FLOOR_CLIENT, number: floor }, 0)

@@ -44,8 +44,8 @@ export async function expectRepaired(
   inDoubt = false,
 ): Promise<void> {
   const log = await openRepairing(damaged, sourceOf(undefined, serve))
-  expect(log.care.damage.repaired, where).toBeGreaterThan(0)
-  expect(log.care.doubtTerm !== null, where).toBe(inDoubt)
+  expect(log.integrity.damage.repaired, where).toBeGreaterThan(0)
+  expect(log.integrity.doubtTerm !== null, where).toBe(inDoubt)
   damaged.crash(new Prng(1))
   expect(segmentsOf(damaged), where).toEqual(segmentsOf(original))
 }

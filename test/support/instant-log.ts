@@ -12,7 +12,7 @@ import { SimKv } from './sim-kv.ts'
 
 export class InstantLog implements ReplicatedLog {
   leading = true
-  readonly bytes = { cached: nothing, glance: nothing, read: refuse, skim: refuse }
+  readonly bytes = { cached: nothing, cachedNoCopy: nothing, read: refuse, readNoCopy: refuse }
   readonly requests = { readIndex: () => Promise.reject(new BrokerError('BUSY', 'nobody reads so here')) }
   /** Hears what came of each entry. */
   onEffects: (effects: Effects) => void = () => undefined

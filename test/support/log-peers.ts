@@ -23,8 +23,8 @@ export function sourceOf(...peers: readonly (Serve | undefined)[]): LogSource {
 
 /** What a whole log answers that knows everything to be committed, or only what is said. */
 export function serveOf(log: LogStore, committed: () => LogIndex = () => log.lastIndex): Serve {
-  log.care.knowCommitted(committed)
-  return (first, bytesMax) => log.care.serve(first, bytesMax)
+  log.integrity.knowCommitted(committed)
+  return (first, bytesMax) => log.integrity.serve(first, bytesMax)
 }
 
 /** Repair from these peers, for ever unless `signal` ends it. */

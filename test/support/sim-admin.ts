@@ -90,7 +90,7 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
     reader,
     readIndex: () => administration.broker.readIndex(),
     waitApplied: (applied, signal) => broker.log.waitApplied(applied, signal),
-    bodiesFrom: (position) => broker.log.kept.bodiesFrom(position),
+    bodiesFrom: (position) => broker.log.retained.bodiesFrom(position),
   })
   const service = new ApacheAdmin({
     broker,

@@ -176,7 +176,7 @@ export class SimGroup {
     member.founded = true
     member.machine = machine
     member.log = log
-    member.serve = (first, bytesMax) => log.care.serve(first, bytesMax)
+    member.serve = (first, bytesMax) => log.integrity.serve(first, bytesMax)
     member.failure = null
     const raft = new Raft({
       id: member.id,
@@ -191,7 +191,7 @@ export class SimGroup {
       appendBytesMax: 1 << 18,
       recovered: {
         hardState: meta.hardState,
-        doubtTerm: log.care.doubtTerm,
+        doubtTerm: log.integrity.doubtTerm,
         base: log.base,
         lastIndex: log.lastIndex,
         termRuns: log.termRuns,

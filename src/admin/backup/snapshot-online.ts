@@ -91,7 +91,7 @@ function manifestOf(
 ): SnapshotManifest {
   const { base } = head
   const lastIndex = head.index >= wanted ? head.index : log.lastIndex
-  const tail = { lastIndex, lastTerm: log.termOf(lastIndex), inDoubt: log.care.doubtTerm !== null }
+  const tail = { lastIndex, lastTerm: log.termOf(lastIndex), inDoubt: log.integrity.doubtTerm !== null }
   return {
     ...tailFields(head.index, tail),
     clusterId: identity.clusterId,

@@ -130,7 +130,7 @@ export class LagAges {
     const entry = reader.cachedEntry(queue, offset)
     if (entry === undefined) return undefined
     if (entry.sinceSeconds > 0) return this.#broker.now() - entry.sinceSeconds * 1000
-    return this.#ageOf(reader.glance({ ...entry, size: STORED_HEADER_BYTES }))
+    return this.#ageOf(reader.cachedNoCopy({ ...entry, size: STORED_HEADER_BYTES }))
   }
 
   /** `undefined` if retention has removed the message. */

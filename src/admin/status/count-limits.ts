@@ -49,7 +49,7 @@ const COUNT_LIMITS: Readonly<Record<keyof Counts, CountLimit>> = {
   litePositions: [
     'lite_positions',
     'positions in lite topics',
-    limits.LITE_PLACES_MAX,
+    limits.LITE_POSITIONS_MAX,
     'delete unused consumer groups',
   ],
   liteSubscriptions: [

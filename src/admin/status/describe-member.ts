@@ -151,7 +151,7 @@ export function describeMember(
 }
 
 function logCondition({ storage, broker, scrub }: MemberFacts): LogCondition {
-  const { found, repaired, open } = storage.log.care.damage
+  const { found, repaired, open } = storage.log.integrity.damage
   return {
     inDoubt: broker.log.status.doubtTerm !== null,
     damagedRecords: found,
@@ -185,7 +185,7 @@ export function peerStates(facts: MemberFacts): PeerStatus[] {
 
 function problemsOf(facts: MemberFacts): string[] {
   const problems: string[] = []
-  const { failure, loadFailure } = facts.broker.log.kept.checkpoint
+  const { failure, loadFailure } = facts.broker.log.retained.checkpoint
   if (loadFailure !== null) {
     problems.push(
       `the state of this member does not load (${loadFailure}), so it keeps its log and its disk fills: report this defect, and do not delete its log`,
@@ -199,7 +199,7 @@ function problemsOf(facts: MemberFacts): string[] {
   const { refusal } = facts.broker.log
   problems.push(...(refusal === null ? facts.foundingProblems : [refusal]))
   const { rejoinReason } = facts.broker.brokerGroups
-  const { open } = facts.storage.log.care.damage
+  const { open } = facts.storage.log.integrity.damage
   if (open > 0)
     problems.push(`${open} records of the log are damaged and no other member could supply them yet`)
   if (facts.broker.log.status.doubtTerm !== null) {

@@ -91,7 +91,7 @@ function logFamilies({ broker }: MemberFacts): readonly Family[] {
     ),
     timed('quorum_ack', 'Time from creating an entry until it is durable on a majority.', metrics.quorumMs),
     timed('apply', 'Time from committing an entry until it is applied.', metrics.applyMs),
-    counter('entries_total', 'Entries that this member proposed as leader.', metrics.entriesMade.value),
+    counter('entries_total', 'Entries that this member proposed as leader.', metrics.entriesCreated.value),
     counter('written_bytes_total', 'Bytes written to the log.', metrics.bytesWritten.value),
     counter('leader_changes_total', 'How often this member saw a new leader.', metrics.leaderChanges.value),
     {
@@ -131,7 +131,7 @@ function queueGauges({ broker, storage }: MemberFacts): readonly Family[] {
 }
 
 function conditionFamilies({ storage, broker, scrub }: MemberFacts): readonly Family[] {
-  const { found, repaired, open } = storage.log.care.damage
+  const { found, repaired, open } = storage.log.integrity.damage
   const inDoubt = broker.log.status.doubtTerm === null ? 0 : 1
   return [
     gauge('in_doubt', 'Whether this member may lack what it acknowledged: its vote counts less.', inDoubt),
@@ -143,7 +143,7 @@ function conditionFamilies({ storage, broker, scrub }: MemberFacts): readonly Fa
     gauge(
       'checkpoint_index',
       'The entry of the checkpoint of the tables, 0 without one.',
-      broker.log.kept.checkpoint.index,
+      broker.log.retained.checkpoint.index,
     ),
     counter('scrub_passes_total', 'Completed background scrubs of the log.', scrub.passes),
     gauge('scrubbed_bytes', 'Progress of the current log scrub.', scrub.bytes),

@@ -5,7 +5,7 @@ import {
   DEDUPE_BLOCK_SLOTS_MAX,
   DEDUPE_IDS_MAX,
   DEDUPE_MS,
-  IN_FLIGHT_CROWD,
+  IN_FLIGHT_SHARED,
   MEMORY_LIMIT_BYTES_MIN,
   READ_CACHE_BYTES_MAX,
   SPARE_BUFFER_BYTES_MAX,
@@ -75,7 +75,7 @@ export function planMemory(limitBytes: number | undefined): MemoryPlan {
     dedupeIds: ids >= DEDUPE_IDS_MAX ? Number.POSITIVE_INFINITY : ids,
     dedupeBlockSlots: fitsFullWindow ? DEDUPE_BLOCK_SLOTS_MAX : DEDUPE_BLOCK_SLOTS_LIMITED,
     inFlightMessages: Math.min(
-      IN_FLIGHT_CROWD,
+      IN_FLIGHT_SHARED,
       Math.floor((workingBytes * IN_FLIGHT_SHARE) / IN_FLIGHT_BYTES),
     ),
   }

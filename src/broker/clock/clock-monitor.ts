@@ -10,7 +10,7 @@ import { agreedReading, CLOCKS_AGREE_MS } from './agreed-time.ts'
 const ASK_EVERY_MS = 5_000
 /** An older reading is ignored. */
 const READING_MS_MAX = 30_000
-const LOOK_EVERY_MS = 50
+const CHECK_INTERVAL_MS = 50
 /** A slower response is too imprecise. */
 const ROUND_TRIP_MS_MAX = 1_000
 /** For this long, a more precise reading takes precedence over a newer one. */
@@ -51,7 +51,7 @@ export class ClockMonitor {
   #cancelTimer: () => void = () => undefined
   /** The cached result: the majority's time minus the monotonic clock. */
   #base: number | undefined
-  #lookedAt = Number.NEGATIVE_INFINITY
+  #checkedAt = Number.NEGATIVE_INFINITY
   #running = false
   #wasOff = false
 
@@ -75,20 +75,20 @@ export class ClockMonitor {
   /** Polls all members once. Resolves when each has answered or failed. */
   async measure(): Promise<void> {
     await Promise.all(this.#clocks.peers().map((peer) => this.#ask(peer)))
-    this.#lookedAt = Number.NEGATIVE_INFINITY
+    this.#checkedAt = Number.NEGATIVE_INFINITY
   }
 
-  /** The majority's current time; `undefined` while no majority agrees. Recomputed every `LOOK_EVERY_MS`. */
+  /** The majority's current time; `undefined` while no majority agrees. Recomputed every `CHECK_INTERVAL_MS`. */
   now(): number | undefined {
     const mono = this.#clock.mono()
-    if (mono - this.#lookedAt >= LOOK_EVERY_MS) {
-      this.#lookedAt = mono
-      this.#base = this.#look(mono)
+    if (mono - this.#checkedAt >= CHECK_INTERVAL_MS) {
+      this.#checkedAt = mono
+      this.#base = this.#measure(mono)
     }
     return this.#base === undefined ? undefined : this.#base + mono
   }
 
-  #look(mono: number): number | undefined {
+  #measure(mono: number): number | undefined {
     const peers = this.#clocks.peers()
     const bases: number[] = [this.#clock.wall() - mono]
     for (const peer of peers) {

@@ -11,7 +11,7 @@ import { millis, type Millis } from '../../base/brand.ts'
 import { CLOCKS_AGREE_MS } from './agreed-time.ts'
 
 /** How far log time may run faster or slower than the monotonic clock. */
-const STEERING = 0.1
+const SLEW_RATE_MAX = 0.1
 /** While the log cannot record pauses, a step expires claims, so a leader steps only when it is this far behind. */
 const UNRECORDED_STEP_MS_MIN = 60_000
 
@@ -77,7 +77,9 @@ export class LogClock {
       behind > 0 && (this.#isFresh || behind > (countsPauses ? CLOCKS_AGREE_MS : UNRECORDED_STEP_MS_MIN))
     if (catchesUp) this.#steps++
     if (catchesUp && countsPauses) this.#paused += behind
-    this.#now += catchesUp ? behind : Math.max(-STEERING * elapsed, Math.min(STEERING * elapsed, behind))
+    this.#now += catchesUp
+      ? behind
+      : Math.max(-SLEW_RATE_MAX * elapsed, Math.min(SLEW_RATE_MAX * elapsed, behind))
     this.#isFresh = false
     return millis(this.#now)
   }

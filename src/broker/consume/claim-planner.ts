@@ -40,9 +40,9 @@ interface Tentative {
   inFlight: number
   /** The pointer at the cursor is not in memory, so later plans skip the lookup. */
   unread: boolean
-  /** The messages that are visible again, at most `againAsked`. */
+  /** The messages that are visible again, at most `redeliveriesMax`. */
   again: readonly ClaimView[]
-  againAsked: number
+  redeliveriesMax: number
   /** How many of them were examined. Each is examined once per round. */
   againSeen: number
 }
@@ -156,9 +156,9 @@ export class ClaimPlanner {
   /** The first unexamined redelivery. The lookup size doubles each time, which amortizes its cost. */
   #nextAgain(draft: Draft, queue: QueueNumber, tentative: Tentative): ClaimView | undefined {
     const seen = tentative.againSeen
-    if (seen === tentative.againAsked) {
-      tentative.againAsked += Math.max(seen, draft.room)
-      tentative.again = this.#view.visibleClaims(this.#group.id, queue, this.#now, tentative.againAsked)
+    if (seen === tentative.redeliveriesMax) {
+      tentative.redeliveriesMax += Math.max(seen, draft.room)
+      tentative.again = this.#view.visibleClaims(this.#group.id, queue, this.#now, tentative.redeliveriesMax)
     }
     return tentative.again[seen]
   }
@@ -194,7 +194,7 @@ export class ClaimPlanner {
     let tentative = this.#tentative.get(queue)
     if (tentative === undefined) {
       const { cursor, inFlight } = consumer
-      tentative = { cursor, inFlight, unread: false, again: [], againAsked: 0, againSeen: 0 }
+      tentative = { cursor, inFlight, unread: false, again: [], redeliveriesMax: 0, againSeen: 0 }
       this.#tentative.set(queue, tentative)
     }
     return tentative

@@ -13,7 +13,7 @@ import { readBarrier, type ReplicatedLog } from '../replicated-log.ts'
 import { messageIdOf, topicOf } from '../queue/stored-field.ts'
 
 /** How many of a client's claims, and of the newest dead letters, are searched for a message id. */
-const LOOKED_THROUGH_MAX = 2_048
+const SEARCHED_MAX = 2_048
 const RECENT_DEAD_MAX = 256
 /** Dead letters of one command. */
 const REDRIVEN_PER_COMMAND = 64
@@ -173,7 +173,7 @@ export class DeadLetters {
     if (topicId === undefined) return undefined
     // Redriven messages are claimed in the group's retry topic, which the client does not know.
     const retryId = view.retryTopic(group.id, topicId)?.id ?? topicId
-    for (const receipt of view.heldBy(clientHash(clientId), group.id, LOOKED_THROUGH_MAX)) {
+    for (const receipt of view.heldBy(clientHash(clientId), group.id, SEARCHED_MAX)) {
       const heldIn = view.queue(receipt.queue)?.topicId
       if (heldIn !== topicId && heldIn !== retryId) continue
       const stored = await reader.read(receipt.queue, receipt.offset)

@@ -73,7 +73,7 @@ export class DeadlineDriver {
   }
 
   /** Called after entries were applied, which may have added an earlier deadline. */
-  look(): void {
+  onApplied(): void {
     if (!this.#running) return
     const { clock, view, now } = this.#options
     // A released last attempt leaves no deadline.

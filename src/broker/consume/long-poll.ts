@@ -1,10 +1,10 @@
-/** Waiting receivers, in one `Room` per group and topic. A room exists while it has receivers or pending claims. */
+/** Waiting receivers, in one `WaitList` per group and topic. One exists while it has receivers or pending claims. */
 import type { ReceivedMessage, ReceiveRequest } from '../leader-port.ts'
 import { LiteLongPolls } from '../lite/lite-long-poll.ts'
 import type { GroupId, QueueNumber, TopicId } from '../machine/commands.ts'
 import type { Receiver } from './receive-round.ts'
 
-/** Closed rooms whose rotation is remembered. */
+/** Closed wait lists whose rotation is remembered. */
 const ROTATIONS_MAX = 10_000
 
 export const NOTHING_FETCHED: ReadonlyMap<number, Uint8Array> = new Map()
@@ -32,7 +32,7 @@ export interface Waiting {
 }
 
 /** The receivers of one group and topic. */
-export interface Room {
+export interface WaitList {
   readonly groupId: GroupId
   readonly topicId: TopicId
   readonly waiting: Set<Waiting>
@@ -50,55 +50,55 @@ export interface Room {
 }
 
 export class LongPolls {
-  readonly #rooms = new Map<string, Room>()
-  /** The rooms by topic, because an arrival concerns few of them. */
-  readonly #byTopic = new Map<TopicId, Set<Room>>()
-  /** The rotations of closed rooms, so that a reopened room resumes at the same queue. */
+  readonly #waitLists = new Map<string, WaitList>()
+  /** The wait lists by topic, because an arrival concerns few of them. */
+  readonly #byTopic = new Map<TopicId, Set<WaitList>>()
+  /** The rotations of closed wait lists, so that a reopened wait list resumes at the same queue. */
   readonly #rotations = new Map<string, number>()
 
   get size(): number {
-    return this.#rooms.size
+    return this.#waitLists.size
   }
 
-  all(): Iterable<Room> {
-    return this.#rooms.values()
+  all(): Iterable<WaitList> {
+    return this.#waitLists.values()
   }
 
-  of(topicId: TopicId): Iterable<Room> {
+  of(topicId: TopicId): Iterable<WaitList> {
     return this.#byTopic.get(topicId) ?? []
   }
 
-  open(groupId: GroupId, topicId: TopicId, isLite = false): Room {
+  open(groupId: GroupId, topicId: TopicId, isLite = false): WaitList {
     const key = keyOf({ groupId, topicId })
-    let room = this.#rooms.get(key)
-    if (room === undefined) {
+    let waitList = this.#waitLists.get(key)
+    if (waitList === undefined) {
       const rotation = this.#rotations.get(key) ?? 0
       const [waiting, busy] = [new Set<Waiting>(), new Set<QueueNumber>()]
       const lite = isLite ? new LiteLongPolls<Waiting>() : undefined
       const idle = { loading: false, emptyRounds: 0, paused: false, fetched: NOTHING_FETCHED }
-      room = { groupId, topicId, waiting, lite, busy, rotation, ...idle }
-      this.#rooms.set(key, room)
+      waitList = { groupId, topicId, waiting, lite, busy, rotation, ...idle }
+      this.#waitLists.set(key, waitList)
       const others = this.#byTopic.get(topicId)
-      if (others === undefined) this.#byTopic.set(topicId, new Set([room]))
-      else others.add(room)
+      if (others === undefined) this.#byTopic.set(topicId, new Set([waitList]))
+      else others.add(waitList)
     }
-    return room
+    return waitList
   }
 
-  /** Removes an unused room. Call it whenever a receiver leaves or a round of claims ends. */
-  closeIfEmpty(room: Room): void {
-    if (room.waiting.size > 0 || room.busy.size > 0) return
-    const key = keyOf(room)
-    if (this.#rooms.get(key) !== room) return
-    this.#rooms.delete(key)
-    const others = this.#byTopic.get(room.topicId)
-    others?.delete(room)
-    if (others?.size === 0) this.#byTopic.delete(room.topicId)
+  /** Removes an unused wait list. Call it whenever a receiver leaves or a round of claims ends. */
+  closeIfEmpty(waitList: WaitList): void {
+    if (waitList.waiting.size > 0 || waitList.busy.size > 0) return
+    const key = keyOf(waitList)
+    if (this.#waitLists.get(key) !== waitList) return
+    this.#waitLists.delete(key)
+    const others = this.#byTopic.get(waitList.topicId)
+    others?.delete(waitList)
+    if (others?.size === 0) this.#byTopic.delete(waitList.topicId)
     if (this.#rotations.size >= ROTATIONS_MAX) this.#rotations.clear()
-    this.#rotations.set(key, room.rotation)
+    this.#rotations.set(key, waitList.rotation)
   }
 }
 
-function keyOf({ groupId, topicId }: Pick<Room, 'groupId' | 'topicId'>): string {
+function keyOf({ groupId, topicId }: Pick<WaitList, 'groupId' | 'topicId'>): string {
   return `${groupId}:${topicId}`
 }

@@ -40,7 +40,7 @@ import { isDeadLetterTopic, isRetryTopic } from '../machine/catalog/topics.ts'
 import type { MachineView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
-import { type Caller, LongPolls, NOTHING_FETCHED, type Room, type Waiting } from './long-poll.ts'
+import { type Caller, LongPolls, NOTHING_FETCHED, type WaitList, type Waiting } from './long-poll.ts'
 import { type ClaimHead, receiverOf, type RoundPlan, roundPlanner } from './receive-round.ts'
 import { isExpired } from './time-to-live.ts'
 import { isReadable } from '../catalog/topic-rules.ts'
@@ -49,7 +49,7 @@ import type { Traffic } from '../traffic/traffic.ts'
 import { Watchers, type WatchersOptions } from './watchers.ts'
 
 /**
- * A room pauses for this long after two empty rounds of claims. One empty round means that the state changed after
+ * A wait list pauses for this long after two empty rounds of claims. One empty round means that the state changed after
  * planning; a second suggests that the same state would yield the same plan forever.
  */
 const EMPTY_CLAIMS_PAUSE_MS = 100
@@ -81,8 +81,8 @@ export class Receivers {
   /** The sends that `claimEarly` claims for. */
   readonly pendingSends = new PendingSends()
   readonly #options: ReceiversOptions
-  readonly #smallClaims = new SmallClaims<Room>()
-  readonly #rooms = new LongPolls()
+  readonly #smallClaims = new SmallClaims<WaitList>()
+  readonly #waitLists = new LongPolls()
   readonly #liteTurns = new LiteTurns()
   #parked = 0
   #expired = 0
@@ -93,8 +93,8 @@ export class Receivers {
   }
 
   /** The number of pairs of group and topic with waiting receivers or claims in progress. */
-  get rooms(): number {
-    return this.#rooms.size
+  get waitLists(): number {
+    return this.#waitLists.size
   }
 
   /** The number of waiting calls. */
@@ -109,8 +109,10 @@ export class Receivers {
 
   /** The clients with a receive in progress for the group. */
   clientsOf(groupId: GroupId): string[] {
-    const rooms = [...this.#rooms.all()].filter((room) => room.groupId === groupId)
-    const clients = rooms.flatMap((room) => Array.from(room.waiting, ({ request }) => request.clientId))
+    const waitLists = [...this.#waitLists.all()].filter((waitList) => waitList.groupId === groupId)
+    const clients = waitLists.flatMap((waitList) =>
+      Array.from(waitList.waiting, ({ request }) => request.clientId),
+    )
     return [...new Set([...clients, ...this.watchers.clientsOf(groupId)])]
   }
 
@@ -122,7 +124,7 @@ export class Receivers {
   ): Promise<readonly ReceivedMessage[]> {
     if (this.#parked >= RECEIVERS_PARKED_MAX) throw new BrokerError('BUSY', 'too many receivers are waiting')
     const isLite = this.#options.view.topicById(topicId)?.messageType === MESSAGE_TYPE_LITE
-    const room = this.#rooms.open(groupId, topicId, isLite)
+    const waitList = this.#waitLists.open(groupId, topicId, isLite)
     return new Promise((resolve, reject) => {
       const waiting: Waiting = {
         request,
@@ -133,27 +135,27 @@ export class Receivers {
         cancelTimer: () => undefined,
       }
       const giveUp = (): void => {
-        if (!waiting.claiming) this.#end(room, waiting, [])
+        if (!waiting.claiming) this.#end(waitList, waiting, [])
       }
       const left = Math.max(0, request.pollUntilMono - this.#options.clock.mono())
       waiting.cancelTimer = this.#options.clock.timer(left, () => {
         // A poll must not end empty while its messages only wait for their turn.
-        if (!waiting.claiming && this.#smallClaims.cancel(room)) this.#pump(room, true)
+        if (!waiting.claiming && this.#smallClaims.cancel(waitList)) this.#pump(waitList, true)
         giveUp()
       })
       request.signal.addEventListener('abort', giveUp, { once: true })
-      room.waiting.add(waiting)
-      room.lite?.add(waiting)
+      waitList.waiting.add(waiting)
+      waitList.lite?.add(waiting)
       this.#parked++
       const held = this.#options.view.claimsOfRequest(request.requestKey)
-      if (held.length > 0) void this.#repeat(room, waiting)
+      if (held.length > 0) void this.#repeat(waitList, waiting)
       else if (request.signal.aborted) giveUp()
-      else this.#pump(room)
+      else this.#pump(waitList)
     })
   }
 
   /** A retried receive gets the same messages again, and their invisible time restarts. */
-  async #repeat(room: Room, waiting: Waiting): Promise<void> {
+  async #repeat(waitList: WaitList, waiting: Waiting): Promise<void> {
     const { requestKey: request, invisibleMs } = waiting.request
     waiting.claiming = true
     try {
@@ -162,19 +164,19 @@ export class Receivers {
       )
       waiting.claiming = false
       const { messages } = expectReply(reply, 'claimed')
-      if (messages.length > 0) void this.#hand(room, waiting, messages, [])
-      else this.#pump(room)
+      if (messages.length > 0) void this.#hand(waitList, waiting, messages, [])
+      else this.#pump(waitList)
     } catch (error) {
       waiting.claiming = false
-      this.#fail(room, waiting, error)
+      this.#fail(waitList, waiting, error)
     }
   }
 
   /** Messages arrived in these topics, or may have become visible in them. */
   arrived(topicIds: ReadonlySet<TopicId>): void {
     for (const id of topicIds) {
-      for (const room of this.#rooms.of(id)) this.#pump(room)
-      if (isRetryTopic(this.#options.view.topicById(id)?.name ?? '')) this.#cameBack(id)
+      for (const waitList of this.#waitLists.of(id)) this.#pump(waitList)
+      if (isRetryTopic(this.#options.view.topicById(id)?.name ?? '')) this.#onRetryArrived(id)
     }
     this.watchers.arrived(topicIds)
   }
@@ -182,23 +184,23 @@ export class Receivers {
   /** The next entry is about to be built: idle receivers claim the messages of the sends before and in it. */
   claimEarly(): void {
     for (const [topicId, pending] of this.pendingSends.topics) {
-      for (const room of this.#rooms.of(topicId)) {
+      for (const waitList of this.#waitLists.of(topicId)) {
         if (!this.#smallClaims.isOpen) return
-        const plans = this.#planEarly(room, pending)
-        if (plans.length > 0) void this.#claim(room, plans, true)
+        const plans = this.#planEarly(waitList, pending)
+        if (plans.length > 0) void this.#claim(waitList, plans, true)
       }
     }
   }
 
-  #planEarly(room: Room, pending: PendingMessages): Planned[] {
+  #planEarly(waitList: WaitList, pending: PendingMessages): Planned[] {
     const { view } = this.#options
-    const { groupId, busy } = room
-    const topic = view.topicById(room.topicId)
-    if (room.paused || room.loading || pending.bytes > RECEIVE_BYTES_MAX) return []
-    if (topic === undefined || !isReadable(topic) || !this.#isUnordered(room)) return []
+    const { groupId, busy } = waitList
+    const topic = view.topicById(waitList.topicId)
+    if (waitList.paused || waitList.loading || pending.bytes > RECEIVE_BYTES_MAX) return []
+    if (topic === undefined || !isReadable(topic) || !this.#isUnordered(waitList)) return []
     const planner = new EarlyClaimPlanner({ view, groupId, topic, pendingCount: pending.count, busy })
     const plans: Planned[] = []
-    for (const waiting of room.waiting) {
+    for (const waiting of waitList.waiting) {
       if (waiting.claiming) continue
       if (waiting.receiver.filter !== ALL_MESSAGES) break
       const parts = planner.plan(waiting.receiver.messagesMax)
@@ -210,32 +212,32 @@ export class Receivers {
     return plans
   }
 
-  #isUnordered(room: Room): boolean {
-    return room.lite === undefined && this.#options.view.groupById(room.groupId)?.fifo === false
+  #isUnordered(waitList: WaitList): boolean {
+    return waitList.lite === undefined && this.#options.view.groupById(waitList.groupId)?.fifo === false
   }
 
   /** Messages may have become visible in a retry topic. */
-  #cameBack(retryId: TopicId): void {
-    for (const room of this.#rooms.all()) {
-      if (this.#options.view.retryTopic(room.groupId, room.topicId)?.id !== retryId) continue
-      room.lite?.cameBack()
-      this.#pump(room)
+  #onRetryArrived(retryId: TopicId): void {
+    for (const waitList of this.#waitLists.all()) {
+      if (this.#options.view.retryTopic(waitList.groupId, waitList.topicId)?.id !== retryId) continue
+      waitList.lite?.onRetryArrived()
+      this.#pump(waitList)
     }
   }
 
   /** The client's lite subscription changed, so it may now be eligible for redriven messages. */
   subscribed(groupId: GroupId, topicId: TopicId, client: ClientHash): void {
-    for (const room of this.#rooms.of(topicId)) {
-      if (room.groupId !== groupId) continue
-      room.lite?.subscribed(client)
-      this.#pump(room)
+    for (const waitList of this.#waitLists.of(topicId)) {
+      if (waitList.groupId !== groupId) continue
+      waitList.lite?.subscribed(client)
+      this.#pump(waitList)
     }
     this.watchers.subscribed(groupId, topicId, client)
   }
 
-  /** Plans for every room, after a deadline has passed. */
+  /** Plans for every wait list, after a deadline has passed. */
   pumpAll(): void {
-    for (const room of this.#rooms.all()) this.#pump(room)
+    for (const waitList of this.#waitLists.all()) this.#pump(waitList)
     this.watchers.checkAll()
   }
 
@@ -243,81 +245,81 @@ export class Receivers {
   leadershipLost(): void {
     this.watchers.leadershipLost()
     const error = new BrokerError('NOT_LEADER', 'this member does not lead')
-    for (const room of this.#rooms.all()) {
-      for (const waiting of room.waiting) {
-        if (!waiting.claiming) this.#fail(room, waiting, error)
+    for (const waitList of this.#waitLists.all()) {
+      for (const waiting of waitList.waiting) {
+        if (!waiting.claiming) this.#fail(waitList, waiting, error)
       }
     }
   }
 
   /**
-   * Plans and proposes claims for the room's receivers that have none in progress. Does nothing during a disk read for
-   * the room: each plan would miss the same data, and the read plans again when it ends. With `isItsTurn`, a small
-   * claim is not deferred.
+   * Plans and proposes claims for the wait list's receivers that have none in progress. Does nothing during a disk
+   * read for the list: each plan would miss the same data, and the read plans again when it ends. With `isItsTurn`, a
+   * small claim is not deferred.
    */
-  #pump(room: Room, isItsTurn = false): void {
+  #pump(waitList: WaitList, isItsTurn = false): void {
     const { view, log, reader } = this.#options
-    if (room.waiting.size === 0 || room.paused || room.loading || !log.leading) return
-    if (this.#smallClaims.isDeferred(room)) return
-    const group = view.groupById(room.groupId)
-    const topic = view.topicById(room.topicId)
+    if (waitList.waiting.size === 0 || waitList.paused || waitList.loading || !log.leading) return
+    if (this.#smallClaims.isDeferred(waitList)) return
+    const group = view.groupById(waitList.groupId)
+    const topic = view.topicById(waitList.topicId)
     if (group === undefined || topic === undefined) {
       const code = group === undefined ? 'GROUP_NOT_FOUND' : 'TOPIC_NOT_FOUND'
-      this.#failRoom(room, new BrokerError(code, 'it was deleted while the receiver waited'))
+      this.#failWaitList(waitList, new BrokerError(code, 'it was deleted while the receiver waited'))
       return
     }
     if (!isReadable(topic)) {
       const text = `topic ${topic.name} was closed for receiving while the receiver waited`
-      this.#failRoom(room, new BrokerError('FORBIDDEN', text))
+      this.#failWaitList(waitList, new BrokerError('FORBIDDEN', text))
       return
     }
-    const { busy, fetched } = room
-    const stored: MessageLookup = (pointer) => fetched.get(pointer.position) ?? reader.glance(pointer)
+    const { busy, fetched } = waitList
+    const stored: MessageLookup = (pointer) => fetched.get(pointer.position) ?? reader.cachedNoCopy(pointer)
     const [now, liteTurns] = [this.#options.now(), this.#liteTurns]
     const round = { view, group, topic, now, busy, reader, stored, liteTurns }
     const planFor = roundPlanner(round)
     const plans: Planned[] = []
     const missing = new Map<string, Missing>()
-    for (const waiting of room.lite?.due(round, room.waiting) ?? room.waiting) {
+    for (const waiting of waitList.lite?.due(round, waitList.waiting) ?? waitList.waiting) {
       if (waiting.claiming) continue
       let plan: Planned['plan']
       try {
-        plan = planFor(waiting.receiver, room.rotation)
+        plan = planFor(waiting.receiver, waitList.rotation)
       } catch (error) {
         // Planning runs the receiver's filter, often right after `apply`, where an error would stop the member.
-        this.#fail(room, waiting, error)
+        this.#fail(waitList, waiting, error)
         continue
       }
-      if (plan.missing.length + plan.queues.length > 0) room.lite?.lookAgain(waiting)
+      if (plan.missing.length + plan.queues.length > 0) waitList.lite?.recheck(waiting)
       for (const one of plan.missing) missing.set(`${one.queue}:${one.offset}`, one)
       if (plan.queues.length > 0) {
         plans.push({ waiting, plan })
-        room.rotation++
-      } else if (plan.missing.length === 0 && room.lite === undefined) break
+        waitList.rotation++
+      } else if (plan.missing.length === 0 && waitList.lite === undefined) break
     }
-    if (missing.size > 0) void this.#load(room, [...missing.values()])
+    if (missing.size > 0) void this.#load(waitList, [...missing.values()])
     if (plans.length === 0) return
-    const isSmall = missing.size === 0 && isSmallRound(plans) && this.#isUnordered(room)
+    const isSmall = missing.size === 0 && isSmallRound(plans) && this.#isUnordered(waitList)
     if (isSmall && !isItsTurn && !this.#smallClaims.isOpen) {
-      room.rotation--
-      this.#smallClaims.defer(room)
-    } else void this.#claim(room, plans, isSmall)
+      waitList.rotation--
+      this.#smallClaims.defer(waitList)
+    } else void this.#claim(waitList, plans, isSmall)
   }
 
   /** Reads the data that the plans were missing, then plans again. */
-  async #load(room: Room, missing: readonly Missing[]): Promise<void> {
-    room.loading = true
+  async #load(waitList: WaitList, missing: readonly Missing[]): Promise<void> {
+    waitList.loading = true
     const fetched = new Map<number, Uint8Array>()
     try {
       await Promise.all(missing.map((one) => this.#fetch(one, fetched)))
     } catch (error) {
-      for (const waiting of room.waiting) if (!waiting.claiming) this.#fail(room, waiting, error)
+      for (const waiting of waitList.waiting) if (!waiting.claiming) this.#fail(waitList, waiting, error)
     }
-    room.loading = false
-    room.fetched = fetched
+    waitList.loading = false
+    waitList.fetched = fetched
     // Deferring now would discard what was read, and the next turn would read it again.
-    this.#pump(room, true)
-    room.fetched = NOTHING_FETCHED
+    this.#pump(waitList, true)
+    waitList.fetched = NOTHING_FETCHED
   }
 
   /** Rule: the next plan does not miss the same data again. */
@@ -329,30 +331,30 @@ export class Receivers {
   }
 
   /** Proposes the claims of one round; the queues are busy until all of them were applied. */
-  async #claim(room: Room, plans: readonly Planned[], isSmall: boolean): Promise<void> {
+  async #claim(waitList: WaitList, plans: readonly Planned[], isSmall: boolean): Promise<void> {
     if (isSmall) this.#smallClaims.started()
     const queues = new Set(plans.flatMap(({ plan }) => plan.queues))
-    for (const queue of queues) room.busy.add(queue)
-    const changed = await Promise.all(plans.map((planned) => this.#claimOne(room, planned)))
-    for (const queue of queues) room.busy.delete(queue)
-    this.#rooms.closeIfEmpty(room)
-    room.emptyRounds = changed.includes(true) ? 0 : room.emptyRounds + 1
-    if (room.emptyRounds > 1) this.#pause(room)
+    for (const queue of queues) waitList.busy.add(queue)
+    const changed = await Promise.all(plans.map((planned) => this.#claimOne(waitList, planned)))
+    for (const queue of queues) waitList.busy.delete(queue)
+    this.#waitLists.closeIfEmpty(waitList)
+    waitList.emptyRounds = changed.includes(true) ? 0 : waitList.emptyRounds + 1
+    if (waitList.emptyRounds > 1) this.#pause(waitList)
     if (isSmall) this.#smallClaims.ended((next) => this.#pump(next, true))
-    this.#pump(room)
+    this.#pump(waitList)
   }
 
-  #pause(room: Room): void {
-    if (room.paused) return
-    room.paused = true
+  #pause(waitList: WaitList): void {
+    if (waitList.paused) return
+    waitList.paused = true
     this.#options.clock.timer(EMPTY_CLAIMS_PAUSE_MS, () => {
-      room.paused = false
-      this.#pump(room)
+      waitList.paused = false
+      this.#pump(waitList)
     })
   }
 
   /** False if the plan chose messages and none was claimed. */
-  async #claimOne(room: Room, { waiting, plan, early }: Planned): Promise<boolean> {
+  async #claimOne(waitList: WaitList, { waiting, plan, early }: Planned): Promise<boolean> {
     const { request } = waiting
     const hasMessages = plan.chosen.length > 0 || early !== undefined
     waiting.claiming = true
@@ -372,28 +374,28 @@ export class Receivers {
       const claimed = reply.type === 'claimed' ? reply.messages : []
       waiting.claiming = false
       if (claimed.length === 0 && hasMessages) waiting.key = randomBytes(16)
-      if (isOfEarlierTry(claimed, plan.chosen, early)) void this.#repeat(room, waiting)
-      else if (claimed.length > 0 && early !== undefined) this.#handEarly(room, waiting, claimed)
-      else if (claimed.length > 0) void this.#hand(room, waiting, claimed, plan.chosen)
-      else if (this.#isOver(waiting)) this.#end(room, waiting, [])
+      if (isOfEarlierTry(claimed, plan.chosen, early)) void this.#repeat(waitList, waiting)
+      else if (claimed.length > 0 && early !== undefined) this.#handEarly(waitList, waiting, claimed)
+      else if (claimed.length > 0) void this.#hand(waitList, waiting, claimed, plan.chosen)
+      else if (this.#isOver(waiting)) this.#end(waitList, waiting, [])
       return claimed.length > 0 || plan.chosen.length === 0
     } catch (error) {
       waiting.claiming = false
-      this.#fail(room, waiting, error)
+      this.#fail(waitList, waiting, error)
       return true
     }
   }
 
   /** The sizes of an early claim are known only now. Messages that do not fit the reply are released. */
-  #handEarly(room: Room, waiting: Waiting, claimed: readonly ClaimedMessage[]): void {
+  #handEarly(waitList: WaitList, waiting: Waiting, claimed: readonly ClaimedMessage[]): void {
     const draft = new Draft(claimed.length)
     for (const { queue, offset } of claimed) {
       const pointer = this.#options.reader.cachedPointer(queue, offset)
       if (pointer === undefined || !draft.choose(queue, offset, pointer)) break
     }
     const count = draft.chosen.length
-    this.release(claimed.slice(count).map((message) => ({ groupId: room.groupId, ...message })))
-    void this.#hand(room, waiting, claimed.slice(0, count), draft.chosen)
+    this.release(claimed.slice(count).map((message) => ({ groupId: waitList.groupId, ...message })))
+    void this.#hand(waitList, waiting, claimed.slice(0, count), draft.chosen)
   }
 
   #isOver(waiting: Waiting): boolean {
@@ -402,7 +404,7 @@ export class Receivers {
 
   /** Reads the claimed messages and replies. Releases them if they can no longer reach the client. */
   async #hand(
-    room: Room,
+    waitList: WaitList,
     waiting: Waiting,
     claimed: readonly ClaimedMessage[],
     chosen: readonly Chosen[],
@@ -419,14 +421,14 @@ export class Receivers {
       const { view } = this.#options
       const now = this.#options.now()
       for (const message of claimed) {
-        const received = await readClaimed(this.#options, room, message, pointerOf(chosen, message))
+        const received = await readClaimed(this.#options, waitList, message, pointerOf(chosen, message))
         if (received === undefined) {
-          unreadable.push({ groupId: room.groupId, ...message })
+          unreadable.push({ groupId: waitList.groupId, ...message })
           continue
         }
         const matches = waiting.request.filter.matches(received.stored)
         // The time to live does not apply to dead letters or to redriven messages, which are in another topic.
-        const wasDead = received.deadLetter || view.queue(message.queue)?.topicId !== room.topicId
+        const wasDead = received.deadLetter || view.queue(message.queue)?.topicId !== waitList.topicId
         if (matches && !wasDead && isExpired(received.stored, now)) expired.push(received)
         else (matches ? messages : passedOver).push(received)
       }
@@ -435,14 +437,14 @@ export class Receivers {
       if (unreadable.length > 0) this.#drop(unreadable)
       if (waiting.request.signal.aborted) throw new BrokerError('CANCELLED', 'the receiver is gone')
       waiting.claiming = false
-      this.#options.traffic.received(room.groupId, room.topicId, messages)
+      this.#options.traffic.received(waitList.groupId, waitList.topicId, messages)
       if (messages.length === 0) memory?.release()
-      if (messages.length > 0 || this.#isOver(waiting)) this.#end(room, waiting, messages)
-      else this.#pump(room)
+      if (messages.length > 0 || this.#isOver(waiting)) this.#end(waitList, waiting, messages)
+      else this.#pump(waitList)
     } catch (error) {
       waiting.claiming = false
-      this.release(claimed.map((message) => ({ groupId: room.groupId, ...message })))
-      this.#fail(room, waiting, error)
+      this.release(claimed.map((message) => ({ groupId: waitList.groupId, ...message })))
+      this.#fail(waitList, waiting, error)
     }
   }
 
@@ -485,27 +487,27 @@ export class Receivers {
     this.#options.log.propose(command).catch(rethrowInvariant)
   }
 
-  #end(room: Room, waiting: Waiting, messages: readonly ReceivedMessage[]): void {
-    this.#leave(room, waiting)?.resolve(messages)
+  #end(waitList: WaitList, waiting: Waiting, messages: readonly ReceivedMessage[]): void {
+    this.#leave(waitList, waiting)?.resolve(messages)
   }
 
-  #fail(room: Room, waiting: Waiting, error: unknown): void {
-    this.#leave(room, waiting)?.reject(error)
+  #fail(waitList: WaitList, waiting: Waiting, error: unknown): void {
+    this.#leave(waitList, waiting)?.reject(error)
   }
 
-  #failRoom(room: Room, error: BrokerError): void {
-    for (const waiting of room.waiting) if (!waiting.claiming) this.#fail(room, waiting, error)
+  #failWaitList(waitList: WaitList, error: BrokerError): void {
+    for (const waiting of waitList.waiting) if (!waiting.claiming) this.#fail(waitList, waiting, error)
   }
 
-  #leave(room: Room, waiting: Waiting): Caller | undefined {
+  #leave(waitList: WaitList, waiting: Waiting): Caller | undefined {
     const { caller } = waiting
     if (caller === undefined) return undefined
     waiting.caller = undefined
     waiting.cancelTimer()
-    room.waiting.delete(waiting)
-    room.lite?.remove(waiting)
+    waitList.waiting.delete(waiting)
+    waitList.lite?.remove(waiting)
     this.#parked--
-    this.#rooms.closeIfEmpty(room)
+    this.#waitLists.closeIfEmpty(waitList)
     return caller
   }
 }

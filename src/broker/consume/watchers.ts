@@ -127,7 +127,7 @@ export class Watchers {
       if (!isRetryTopic(view.topicById(id)?.name ?? '')) continue
       for (const list of this.#all()) {
         if (view.retryTopic(list.groupId, list.topicId)?.id !== id) continue
-        list.lite?.cameBack()
+        list.lite?.onRetryArrived()
         this.#check(list)
       }
     }
@@ -158,7 +158,7 @@ export class Watchers {
       for (const watcher of list.watchers) watcher.end('ready')
       return
     }
-    const stored: MessageLookup = (pointer) => reader.glance(pointer)
+    const stored: MessageLookup = (pointer) => reader.cachedNoCopy(pointer)
     // These plans are discarded, so they must not use up the turns of lite topics.
     const liteTurns = new LiteTurns()
     const round = { view, group, topic, now: this.#options.now(), busy: NO_QUEUES, reader, stored, liteTurns }

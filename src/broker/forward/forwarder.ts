@@ -59,7 +59,7 @@ export class Forwarder {
   }
 
   /** Messages arrived in these topics, or topics or forwards changed. */
-  look(arrived: ReadonlySet<TopicId>, catalogChanged: boolean): void {
+  onApplied(arrived: ReadonlySet<TopicId>, catalogChanged: boolean): void {
     if (!this.#running) return
     for (const { from } of this.#options.view.forwards()) {
       if (catalogChanged || arrived.has(from)) return this.#wake()

@@ -35,7 +35,7 @@ export interface LeasesOptions {
 
 const ROUND_EVERY_MS = 1_000
 /** An expired lease is kept this long, so that its feature sees the expiry. */
-const EXPIRED_KEPT_MS = 60_000
+const EXPIRED_RETENTION_MS = 60_000
 const NAMES_PER_COMMAND_MAX = 1_024
 /** A new leader counts the time since the last entry as an outage, so a term loses at most this much of a lease's age. */
 const UNSTAMPED_MS_MAX = 5_000
@@ -100,7 +100,7 @@ export class Leases {
     if (!log.leading) return
     const now = ledNow()
     for (const [name, expiresAt] of this.#granted) {
-      if (now - expiresAt > EXPIRED_KEPT_MS) this.#granted.delete(name)
+      if (now - expiresAt > EXPIRED_RETENTION_MS) this.#granted.delete(name)
     }
     const unrecorded = [...this.#unrecorded].slice(0, NAMES_PER_COMMAND_MAX)
     this.#unrecorded.clear()
@@ -108,7 +108,7 @@ export class Leases {
     await Promise.all(unrecorded.map(([name, terms]) => this.renew([name], terms)))
     const obsolete: string[] = []
     for (const [name, { expiresAt }] of view.leases) {
-      if (now - expiresAt > EXPIRED_KEPT_MS && obsolete.push(name) >= NAMES_PER_COMMAND_MAX) break
+      if (now - expiresAt > EXPIRED_RETENTION_MS && obsolete.push(name) >= NAMES_PER_COMMAND_MAX) break
     }
     if (obsolete.length > 0) await this.#propose({ type: 'setLeases', ttlMs: 0, names: obsolete })
     const termMs = clock.mono() - this.#leadingSinceMono

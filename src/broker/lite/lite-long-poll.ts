@@ -7,7 +7,7 @@ import type { ClientHash, QueueNumber } from '../machine/commands.ts'
 import { laneKeyOf } from '../machine/index.ts'
 import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
 
-export interface LiteRoom {
+export interface LiteWaitList {
   readonly view: MachineView
   readonly group: GroupView
   /** The parent, of type LITE. */
@@ -41,7 +41,7 @@ export class LiteLongPolls<T extends { readonly receiver: { readonly client: Cli
   }
 
   /** Marks a receiver for another check, because its plan found messages or needs a disk read. */
-  lookAgain(waiting: T): void {
+  recheck(waiting: T): void {
     this.#unsure.add(waiting)
   }
 
@@ -51,7 +51,7 @@ export class LiteLongPolls<T extends { readonly receiver: { readonly client: Cli
   }
 
   /** Messages were redriven to the group, or redriven messages became available. */
-  cameBack(): void {
+  onRetryArrived(): void {
     this.#hasChanged = true
   }
 
@@ -60,9 +60,9 @@ export class LiteLongPolls<T extends { readonly receiver: { readonly client: Cli
    * redriven message. A redriven message can wait long for a subscriber, so a receiver that found nothing is skipped
    * until something changes.
    */
-  due(room: LiteRoom, all: ReadonlySet<T>): ReadonlySet<T> {
-    const { view, group, topic, busy } = room
-    const returned = returnedTo(room)
+  due(waitList: LiteWaitList, all: ReadonlySet<T>): ReadonlySet<T> {
+    const { view, group, topic, busy } = waitList
+    const returned = returnedTo(waitList)
     const found = new Set<T>(returned === 'nothing' ? [] : this.#unsure)
     this.#unsure.clear()
     if (returned === 'moving' || (returned === 'parked' && this.#hasChanged)) {
@@ -71,7 +71,7 @@ export class LiteLongPolls<T extends { readonly receiver: { readonly client: Cli
     }
     for (const queue of view.liteWork(group.id, topic.id)) {
       const lite = view.liteTopicOf(queue)
-      if (lite === undefined || busy.has(queue) || !isOpen(room, queue)) continue
+      if (lite === undefined || busy.has(queue) || !isOpen(waitList, queue)) continue
       for (const { groupId, client } of lite.readers) {
         if (groupId !== group.id) continue
         for (const waiting of this.#byClient.get(keyOf(client)) ?? []) found.add(waiting)
@@ -85,7 +85,7 @@ export class LiteLongPolls<T extends { readonly receiver: { readonly client: Cli
  * The state of the group's redriven messages. `moving`: some are new or in flight. `parked`: all wait for a client that
  * subscribes to their lite topic.
  */
-function returnedTo({ view, group, topic }: LiteRoom): 'nothing' | 'parked' | 'moving' {
+function returnedTo({ view, group, topic }: LiteWaitList): 'nothing' | 'parked' | 'moving' {
   let returned: 'nothing' | 'parked' = 'nothing'
   for (const queue of view.retryTopic(group.id, topic.id)?.queues ?? []) {
     const consumer = view.consumer(group.id, queue)
@@ -98,7 +98,7 @@ function returnedTo({ view, group, topic }: LiteRoom): 'nothing' | 'parked' | 'm
 }
 
 /** Whether no receiver holds a message of the lite topic. */
-function isOpen({ view, group, topic, now }: LiteRoom, queue: QueueNumber): boolean {
+function isOpen({ view, group, topic, now }: LiteWaitList, queue: QueueNumber): boolean {
   return view.lane(group.id, topic.id, laneKeyOf(0, queue))?.isReady(now) ?? true
 }
 

@@ -4,7 +4,7 @@ import { pageOf, type Queue } from './queue/consume-queue.ts'
 import type { Claim, ClaimBatch, Consumer } from './consume/consumer.ts'
 import { danglingFaults } from './catalog/dangling.ts'
 import type { Group } from './catalog/groups.ts'
-import { bookFaults } from './fifo/lane-invariants.ts'
+import { laneSetFaults } from './fifo/lane-invariants.ts'
 import { liteFaults } from './lite/lite-invariants.ts'
 import { keyText, type MachineState } from './state.ts'
 import type { Topic } from './catalog/topics.ts'
@@ -15,7 +15,8 @@ export function stateFaults(state: MachineState): string[] {
   rule(faults, state.floor <= state.rising, 'the floor is not above the rising one')
   faults.push(...danglingFaults(state))
   let parked = 0
-  for (const group of state.groups.byId.values()) for (const book of group.books()) parked += book.parked
+  for (const group of state.groups.byId.values())
+    for (const laneSet of group.laneSets()) parked += laneSet.parked
   rule(faults, parked === state.parked, 'what is parked is counted')
   const consumers = [...state.groups.byId.values()].flatMap((group) => [...group.consumers.values()])
   const inFlight = consumers.reduce((sum, consumer) => sum + consumer.inFlight.size, 0)
@@ -79,8 +80,8 @@ function queueFaults(queue: Queue, faults: string[]): void {
   rule(faults, minOffset <= nextOffset, 'a queue does not end before it begins')
   const end = page === undefined ? 0 : page.number * QUEUE_PAGE_POINTERS + page.count
   rule(faults, end === nextOffset, 'the newest page reaches the end of its queue')
-  const keptFrom = queue.firstPage ?? 0
-  rule(faults, keptFrom <= pageOf(minOffset), 'the pages of a queue reach back to its minimum')
+  const retainedFrom = queue.firstPage ?? 0
+  rule(faults, retainedFrom <= pageOf(minOffset), 'the pages of a queue reach back to its minimum')
 }
 
 function movedFaults(state: MachineState, queue: Queue, faults: string[]): void {
@@ -113,7 +114,7 @@ function groupFaults(state: MachineState, group: Group, faults: string[]): void 
     const end = state.topics.queues.get(number)?.nextOffset ?? offset
     rule(faults, offset <= end, 'a stored offset is not past the end')
   }
-  for (const book of group.books()) faults.push(...bookFaults(state, group, book))
+  for (const laneSet of group.laneSets()) faults.push(...laneSetFaults(state, group, laneSet))
 }
 
 function classicFaults({ classic, consumers, pullOffsets, fifo }: Group, faults: string[]): void {
@@ -142,7 +143,7 @@ function consumerFaults(state: MachineState, consumer: Consumer, faults: string[
   rule(faults, inFlight.size <= IN_FLIGHT_PER_GROUP_QUEUE_MAX, 'what is in flight is limited')
   let before = -1
   for (const [offset, claim] of inFlight) {
-    rule(faults, offset > before || consumer.book !== undefined, 'messages in flight stand in order')
+    rule(faults, offset > before || consumer.laneSet !== undefined, 'messages in flight stand in order')
     before = offset
     const hasPointer = queue.moved.has(offset) || pageOf(offset) >= (queue.firstPage ?? 0)
     rule(faults, hasPointer, 'a message in flight has a pointer')
@@ -154,7 +155,7 @@ function claimFaults(state: MachineState, claim: Claim, faults: string[]): void 
   const { consumer, batch } = claim
   rule(faults, consumer.inFlight.get(claim.offset) === claim && !claim.gone, 'a claim is in flight')
   rule(faults, claim.offset < consumer.cursor, 'messages in flight are before the cursor')
-  const inRange = claim.attempt <= ATTEMPTS_MAX || consumer.book !== undefined
+  const inRange = claim.attempt <= ATTEMPTS_MAX || consumer.laneSet !== undefined
   rule(faults, claim.attempt >= 0 && inRange, 'attempts are in range')
   rule(faults, claim.attempt > 0 || batch === undefined, 'a held claim has an attempt')
   rule(faults, batch === undefined || batch.claims.has(claim), 'a batch knows its claims')
@@ -162,7 +163,7 @@ function claimFaults(state: MachineState, claim: Claim, faults: string[]): void 
   rule(faults, listed, 'a batch that holds claims is listed')
   rule(faults, batch !== undefined || claim.visibleAt <= state.ledNow, 'what nobody holds is visible')
   rule(faults, claim.firstClaimedAt <= state.ledNow, 'a delivery began before now')
-  rule(faults, (claim.lane === undefined) === (consumer.book === undefined), 'fifo groups have lanes')
+  rule(faults, (claim.lane === undefined) === (consumer.laneSet === undefined), 'fifo groups have lanes')
   const list = claim.exhausted ? state.exhausted : consumer.waiting
   const isListed = claim.lane === undefined || (claim.exhausted && claim.lane.open[0] === claim)
   if (isListed) rule(faults, list.has(claim), 'a claim is listed by its time')

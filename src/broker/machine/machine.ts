@@ -99,7 +99,7 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
     this.pageSummaries = new PageSummaries(state.topics.queues)
     if (part !== null) {
       state.neededByPart = () => part.neededFrom()
-      state.keptByPart = () => part.keptBytes
+      state.retainedByPart = () => part.retainedBytes
     }
     this.#savedIndex = state.appliedIndex
   }
@@ -150,7 +150,7 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
   }
 
   /** The sizes that follow this member's memory limit. Neither affects the replicated state. */
-  get memory(): { inFlightCrowd: number; readonly dedupe: Pick<Dedupe, 'ring'> } {
+  get memory(): { inFlightShared: number; readonly dedupe: Pick<Dedupe, 'ring'> } {
     return this.state
   }
 

@@ -89,7 +89,7 @@ export class StateView implements MachineView {
 
   parkedRoom(groupId: GroupId): number {
     let own = 0
-    for (const book of this.state.groups.byId.get(groupId)?.books() ?? []) own += book.parked
+    for (const laneSet of this.state.groups.byId.get(groupId)?.laneSets() ?? []) own += laneSet.parked
     return groupRoom({ capacity: PARKED_MAX, total: this.state.parked, own })
   }
 
@@ -106,7 +106,7 @@ export class StateView implements MachineView {
       forwards: state.forwards.all.size,
       liteTopics: lite.byQueue.size,
       liteTopicsOfParent: lite.mostOfOneParent,
-      litePositions: lite.places,
+      litePositions: lite.positions,
       liteSubscriptions: lite.subscribed,
       users: users.count,
       policyEntries: users.entryCount,
@@ -164,8 +164,8 @@ export class StateView implements MachineView {
     return this.state.neededByPart()
   }
 
-  get keptByPart(): number {
-    return this.state.keptByPart()
+  get retainedByPart(): number {
+    return this.state.retainedByPart()
   }
 
   get movedBytes(): number {
@@ -300,12 +300,12 @@ export class StateView implements MachineView {
   }
 
   lane(groupId: GroupId, topicId: TopicId, key: number): LaneView | undefined {
-    const lane = this.state.groups.byId.get(groupId)?.book(topicId)?.lanes.get(key)
+    const lane = this.state.groups.byId.get(groupId)?.laneSet(topicId)?.lanes.get(key)
     return lane && this.#laneView(lane)
   }
 
   readyLanes(groupId: GroupId, topicId: TopicId, now: Millis, max: number): readonly LaneView[] {
-    const ready = this.state.groups.byId.get(groupId)?.book(topicId)?.ready
+    const ready = this.state.groups.byId.get(groupId)?.laneSet(topicId)?.ready
     if (ready === undefined) return []
     const lanes = ready.popUntil(this.#led(now), max)
     for (const lane of lanes) ready.push(lane)
@@ -313,8 +313,8 @@ export class StateView implements MachineView {
   }
 
   orderLoad(groupId: GroupId, topicId: TopicId): OrderLoad {
-    const book = this.state.groups.byId.get(groupId)?.book(topicId)
-    return { lanes: book?.lanes.size ?? 0, parked: book?.parked ?? 0, parkedInAll: this.state.parked }
+    const laneSet = this.state.groups.byId.get(groupId)?.laneSet(topicId)
+    return { lanes: laneSet?.lanes.size ?? 0, parked: laneSet?.parked ?? 0, parkedInAll: this.state.parked }
   }
 
   liteTopic(topicId: TopicId, name: string): LiteTopicView | undefined {
@@ -348,7 +348,7 @@ export class StateView implements MachineView {
   }
 
   liteWork(groupId: GroupId, topicId: TopicId): ReadonlySet<QueueNumber> {
-    return this.state.groups.byId.get(groupId)?.book(topicId)?.work ?? NO_QUEUES
+    return this.state.groups.byId.get(groupId)?.laneSet(topicId)?.work ?? NO_QUEUES
   }
 
   heldBy(client: ClientHash, ofGroup: GroupId | null, max: number): readonly Receipt[] {
@@ -540,6 +540,6 @@ function messageState(state: MachineState, groupId: GroupId, place: QueuePlace):
   if (claim?.acked === true) return 'done'
   if (claim !== undefined) return claim.visibleAt > state.ledNow ? 'inFlight' : 'visible'
   if (place.offset >= consumer.cursor) return 'waiting'
-  for (const { parked } of consumer.book?.lanes.values() ?? []) if (parked.has(place)) return 'waiting'
+  for (const { parked } of consumer.laneSet?.lanes.values() ?? []) if (parked.has(place)) return 'waiting'
   return 'done'
 }

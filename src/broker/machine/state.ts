@@ -3,7 +3,7 @@
  * holds a reference to it.
  */
 import type { LogIndex, LogPosition, Millis } from '../../base/brand.ts'
-import { BULK_STEP_COST_MAX, IN_FLIGHT_CROWD, PARKED_PER_GROUP_TOPIC_MAX } from '../../base/limits.ts'
+import { BULK_STEP_COST_MAX, IN_FLIGHT_SHARED, PARKED_PER_GROUP_TOPIC_MAX } from '../../base/limits.ts'
 import { Users } from './access/users.ts'
 import type { BulkOperation } from './bulk/bulk-row.ts'
 import { Directory } from './cluster/directory.ts'
@@ -75,12 +75,12 @@ export class MachineState {
   readonly parkedMax: number
   readonly bulkStepCostMax: number
   /** Only planning depends on it, so members may differ. */
-  inFlightCrowd: number
+  inFlightShared: number
 
   /** The lowest position that another machine in the same log still needs; `undefined` if none. */
   neededByPart: () => LogPosition | undefined = () => undefined
   /** How many bytes that machine needs. */
-  keptByPart: () => number = () => 0
+  retainedByPart: () => number = () => 0
 
   /** The current entry has deleted a queue or a group, or raised the level (`dangling.ts`). */
   mayDangle = false
@@ -117,12 +117,12 @@ export class MachineState {
     this.ended = new EndedTransactions(this.rows, sizes.endedTransactionsMax)
     this.parkedMax = sizes.parkedMax ?? PARKED_PER_GROUP_TOPIC_MAX
     this.bulkStepCostMax = sizes.bulkStepCostMax ?? BULK_STEP_COST_MAX
-    this.inFlightCrowd = sizes.inFlightCrowd ?? IN_FLIGHT_CROWD
+    this.inFlightShared = sizes.inFlightShared ?? IN_FLIGHT_SHARED
   }
 
   /** See `MachineView.inFlightMax`. `own` is the group's number of in-flight messages. */
   inFlightMax(own: number): number {
-    return inFlightMaxOf({ capacity: this.inFlightCrowd, total: this.inFlight, own })
+    return inFlightMaxOf({ capacity: this.inFlightShared, total: this.inFlight, own })
   }
 
   /** The time against which ages are measured: log time, or 0 during a grace period. */
@@ -175,7 +175,7 @@ export class MachineState {
     const effects: Effects = {
       arrived: this.#arrived,
       catalogChanged: this.#catalogChanged,
-      timersMade: this.timers.takeMade(),
+      timersAdded: this.timers.takeAdded(),
       liteTaken: this.liteTaken,
       consumersChanged: this.consumersChanged,
     }
@@ -193,7 +193,7 @@ export interface WindowSizes {
   readonly requestsMax?: number
   readonly endedTransactionsMax?: number
   readonly parkedMax?: number
-  readonly inFlightCrowd?: number
+  readonly inFlightShared?: number
   readonly bulkStepCostMax?: number
 }
 

@@ -247,7 +247,7 @@ export interface MachineView {
   /** The lowest log position that another machine in this log needs. The floor never passes it. */
   readonly neededByPart: LogPosition | undefined
   /** The approximate number of bytes that this other machine needs, anywhere in the log. */
-  readonly keptByPart: number
+  readonly retainedByPart: number
   /** Bytes of all messages that were moved up. */
   readonly movedBytes: number
   /** The number of pending delayed messages, and their bytes in the log. */
@@ -385,7 +385,7 @@ export interface Effects {
   /** Topics or groups were created, changed or deleted. */
   readonly catalogChanged: boolean
   /** Timers that were added, or whose messages were moved up. */
-  readonly timersMade: readonly Timer[]
+  readonly timersAdded: readonly Timer[]
   readonly liteTaken: readonly LiteTaken[]
   /** Groups whose classic members or subscriptions changed. */
   readonly consumersChanged: readonly string[]

@@ -13,7 +13,7 @@
 import { queueOffset } from '../../base/brand.ts'
 import { Reader, viewOf, Writer } from '../../base/bytes.ts'
 import type { QueueNumber } from '../machine/commands.ts'
-import type { MessagePlace } from './message-place.ts'
+import type { MessageLocation } from './message-location.ts'
 
 const WORDS = 1
 const PROGRESS = 2
@@ -67,16 +67,16 @@ export class WordsWriter {
 }
 
 /** The locations of the words with this hash; `undefined` for a row of an unknown version. */
-export function placesIn(value: Uint8Array, hash: number): MessagePlace[] | undefined {
+export function placesIn(value: Uint8Array, hash: number): MessageLocation[] | undefined {
   if (value[0] !== VERSION) return undefined
   const view = viewOf(value)
-  const places: MessagePlace[] = []
+  const locations: MessageLocation[] = []
   for (let at = 1; at + WORD_BYTES <= value.byteLength; at += WORD_BYTES) {
     if (view.getUint32(at) !== hash) continue
     const offset = view.getUint16(at + 8) * TWO_32 + view.getUint32(at + 10)
-    places.push({ queue: view.getUint32(at + 4), offset: queueOffset(offset) })
+    locations.push({ queue: view.getUint32(at + 4), offset: queueOffset(offset) })
   }
-  return places
+  return locations
 }
 
 export function progressKey(queue: QueueNumber): Uint8Array {

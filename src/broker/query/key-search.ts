@@ -9,7 +9,7 @@ import type { QueueNumber } from '../machine/commands.ts'
 import type { MachineView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
-import type { MessagePlace, Sighting } from './message-place.ts'
+import type { MessageLocation, MessageMatch } from './message-location.ts'
 import { hasKey } from './message-words.ts'
 
 /** The tolerated disorder of times in a queue: a late pointer records its arrival only in whole seconds. */
@@ -20,7 +20,9 @@ const TOO_NEW_MAX = 32
 export interface KeySearchOptions {
   readonly view: MachineView
   readonly reader: MessageReader
-  readonly read: (place: MessagePlace) => Promise<(Sighting & { readonly stored: Uint8Array }) | undefined>
+  readonly read: (
+    location: MessageLocation,
+  ) => Promise<(MessageMatch & { readonly stored: Uint8Array }) | undefined>
   readonly key: string
   /** The range of store times, both ends included. */
   readonly beginMs: number
@@ -42,7 +44,7 @@ export class KeySearch {
   readonly #options: KeySearchOptions
   readonly #queues = new Map<QueueNumber, Searched>()
   // Rule: the newest first, at most messagesMax.
-  readonly #newest: Sighting[] = []
+  readonly #newest: MessageMatch[] = []
 
   constructor(options: KeySearchOptions) {
     this.#options = options
@@ -53,19 +55,19 @@ export class KeySearch {
    * complete. Throws BUSY if the signal aborts first.
    */
   async among(
-    runs: AsyncIterable<readonly MessagePlace[]>,
+    runs: AsyncIterable<readonly MessageLocation[]>,
     signal: AbortSignal,
-  ): Promise<readonly Sighting[]> {
+  ): Promise<readonly MessageMatch[]> {
     // Queues are indexed in rotation, so newer messages of other queues may follow after the result is full.
     let beyondEnough = 0
-    for await (const places of runs) {
-      for (const place of places) {
+    for await (const locations of runs) {
+      for (const location of locations) {
         if (signal.aborted)
           throw new BrokerError(
             'BUSY',
             'too many messages have this key to search them in time; browse by time',
           )
-        await this.#look(place)
+        await this.#examine(location)
         if (this.#newest.length === this.#options.messagesMax) beyondEnough++
         if (beyondEnough >= INDEX_CANDIDATES_MAX) return this.#newest
       }
@@ -73,17 +75,17 @@ export class KeySearch {
     return this.#newest
   }
 
-  async #look(place: MessagePlace): Promise<void> {
+  async #examine(location: MessageLocation): Promise<void> {
     const { view, reader, read, key, beginMs, endMs, messagesMax } = this.#options
-    const searched = this.#searched(place.queue)
-    if (place.offset >= searched.end) return
-    searched.end = place.offset
-    if (place.offset >= searched.firstTooNew && !(await this.#cameLate(place))) return
-    const found = await read(place)
-    const queue = view.queue(place.queue)
+    const searched = this.#searched(location.queue)
+    if (location.offset >= searched.end) return
+    searched.end = location.offset
+    if (location.offset >= searched.firstTooNew && !(await this.#cameLate(location))) return
+    const found = await read(location)
+    const queue = view.queue(location.queue)
     if (found === undefined || queue === undefined) return
-    const { stored, ...sighting } = found
-    if (found.storedAtMs >= beginMs && found.storedAtMs <= endMs && hasKey(stored, key)) this.#keep(sighting)
+    const { stored, ...match } = found
+    if (found.storedAtMs >= beginMs && found.storedAtMs <= endMs && hasKey(stored, key)) this.#keep(match)
     const oldestWantedMs = this.#newest[messagesMax - 1]?.storedAtMs ?? beginMs
     if (found.arrivedAtMs + DISORDER_MS < oldestWantedMs) searched.end = 0
     if (found.storedAtMs > endMs && ++searched.tooNewCount === TOO_NEW_MAX) {
@@ -92,15 +94,15 @@ export class KeySearch {
   }
 
   /** A message with a late pointer may have been stored at any time before it entered its queue. */
-  async #cameLate({ queue, offset }: MessagePlace): Promise<boolean> {
+  async #cameLate({ queue, offset }: MessageLocation): Promise<boolean> {
     const { reader } = this.#options
     const entry = reader.cachedEntry(queue, offset) ?? (await reader.entry(queue, offset))
     return entry !== undefined && entry.sinceSeconds > 0
   }
 
-  #keep(sighting: Sighting): void {
-    const at = this.#newest.findLastIndex(({ storedAtMs }) => storedAtMs >= sighting.storedAtMs) + 1
-    this.#newest.splice(at, 0, sighting)
+  #keep(match: MessageMatch): void {
+    const at = this.#newest.findLastIndex(({ storedAtMs }) => storedAtMs >= match.storedAtMs) + 1
+    this.#newest.splice(at, 0, match)
     this.#newest.splice(this.#options.messagesMax)
   }
 

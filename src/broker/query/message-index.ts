@@ -17,21 +17,21 @@ import type { MachineView, QueueView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import { placesIn, type QueueEnds } from './index-rows.ts'
 import { IndexDamaged, IndexStore, known } from './index-store.ts'
-import type { MessagePlace } from './message-place.ts'
+import type { MessageLocation } from './message-location.ts'
 import { messageWords, topicHash } from './message-words.ts'
 import { WordRun } from './word-run.ts'
 
 /** The sleep when there is nothing to index. */
 const IDLE_MS = 200
 /** The minimum sleep between passes unless a query is waiting, because each pass has a fixed cost. */
-const APART_MS = 20
+const PASS_INTERVAL_MS = 20
 /** Unless a query is waiting, indexing works for one slice and then sleeps `REST_FACTOR` times as long. */
 const SLICE_MS = 1
 const REST_FACTOR = 9
 /** A lookup yields to the event loop after this many candidates. */
-const SLICE_PLACES = 2_048
+const SLICE_LOCATIONS = 2_048
 /** How often a waiting query checks the progress. */
-const LOOK_MS = 5
+const POLL_INTERVAL_MS = 5
 /** Messages that are indexed per queue and pass. */
 const BLOCK_MESSAGES_MAX = 32
 const BLOCK_BYTES_MAX = 1024 * 1024
@@ -112,7 +112,7 @@ export class MessageIndex {
       if (this.#damage !== undefined) await this.#rebuild(this.#damage)
       const did = this.#damage === undefined && (await this.#pass(signal))
       if (this.health.failuresTotal === failuresTotal) this.health.clear()
-      await this.#rest(did ? this.#restAfter(APART_MS) : IDLE_MS, signal)
+      await this.#rest(did ? this.#restAfter(PASS_INTERVAL_MS) : IDLE_MS, signal)
     }
     if (this.#damage === undefined) await this.#tried('runs', () => this.#store())
   }
@@ -168,7 +168,7 @@ export class MessageIndex {
     this.#waiting++
     this.#wake()
     try {
-      while (this.#damage !== undefined || !queues.every(isDone)) await clock.sleep(LOOK_MS, signal)
+      while (this.#damage !== undefined || !queues.every(isDone)) await clock.sleep(POLL_INTERVAL_MS, signal)
     } catch (error) {
       if (!signal.aborted) throw error
       throw new BrokerError('BUSY', `the index is ${this.behind} messages behind; try again`, {
@@ -180,32 +180,32 @@ export class MessageIndex {
   }
 
   /** Candidates for an id (`topic` is `null`) or a key, by hash: about the newest `INDEX_CANDIDATES_MAX`. */
-  async find(topic: TopicId | null, wordHash: number): Promise<MessagePlace[]> {
-    const places = new Map<string, MessagePlace>()
+  async find(topic: TopicId | null, wordHash: number): Promise<MessageLocation[]> {
+    const locations = new Map<string, MessageLocation>()
     for await (const found of this.runsWith(topic, wordHash)) {
-      for (const place of found) places.set(`${place.queue}:${place.offset}`, place)
-      if (places.size >= INDEX_CANDIDATES_MAX) break
+      for (const location of found) locations.set(`${location.queue}:${location.offset}`, location)
+      if (locations.size >= INDEX_CANDIDATES_MAX) break
     }
-    return [...places.values()]
+    return [...locations.values()]
   }
 
   /**
    * As `find`, but yields all candidates, run by run, in descending offset order per queue. If the buffered run is
    * stored meanwhile, its candidates appear twice.
    */
-  async *runsWith(topic: TopicId | null, wordHash: number): AsyncGenerator<readonly MessagePlace[]> {
+  async *runsWith(topic: TopicId | null, wordHash: number): AsyncGenerator<readonly MessageLocation[]> {
     const { clock } = this.#options
     const rows = this.#rows
     const hash = topic === null ? wordHash : topicHash(topic, wordHash)
     let inSlice = 0
     try {
       if (this.#damage !== undefined) throw this.#damage
-      yield this.#words.find(hash).filter((place) => this.#isThere(place))
+      yield this.#words.find(hash).filter((location) => this.#isThere(location))
       for await (const value of rows.words(hash)) {
-        const places = known(placesIn(value, hash))
-        if (places.length > 0) yield places.filter((place) => this.#isThere(place))
-        inSlice += places.length
-        if (inSlice < SLICE_PLACES) continue
+        const locations = known(placesIn(value, hash))
+        if (locations.length > 0) yield locations.filter((location) => this.#isThere(location))
+        inSlice += locations.length
+        if (inSlice < SLICE_LOCATIONS) continue
         inSlice = 0
         await new Promise<void>((resolve) => clock.timer(0, resolve))
       }
@@ -219,7 +219,7 @@ export class MessageIndex {
     }
   }
 
-  #isThere({ queue, offset }: MessagePlace): boolean {
+  #isThere({ queue, offset }: MessageLocation): boolean {
     const live = this.#options.view.queue(queue)
     return live !== undefined && offset >= live.minOffset
   }
@@ -269,9 +269,9 @@ export class MessageIndex {
     for (let bytes = 0, at = first; at < last && bytes < BLOCK_BYTES_MAX; at++) {
       const offset = at as QueueOffset
       const pointer = pointerOf(number, offset)
-      let stored = pointer && reader.glance(pointer)
+      let stored = pointer && reader.cachedNoCopy(pointer)
       if (stored === undefined) {
-        stored = await reader.skim(number, offset, pointer)
+        stored = await reader.readNoCopy(number, offset, pointer)
         pointerOf = reader.cachedPointers()
       }
       const words = stored === undefined ? [] : messageWords(stored, topicId)

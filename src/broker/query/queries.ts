@@ -15,7 +15,7 @@ import { offsetByTime } from '../queue/offset-by-time.ts'
 import { allQueuesOf, queueOf } from '../catalog/topic-queues.ts'
 import { KeySearch } from './key-search.ts'
 import type { MessageIndex } from './message-index.ts'
-import type { MessagePlace, Sighting } from './message-place.ts'
+import type { MessageLocation, MessageMatch } from './message-location.ts'
 import { hasId, wordHash } from './message-words.ts'
 
 export interface QueriesOptions {
@@ -25,7 +25,7 @@ export interface QueriesOptions {
 }
 
 /** A message with its location. */
-export interface FoundMessage extends Sighting {
+export interface FoundMessage extends MessageMatch {
   /** Header and raw bytes. */
   readonly stored: Uint8Array
 }
@@ -85,39 +85,45 @@ export class Queries {
   }
 
   /** Messages with this id, in all topics unless one is named: a dead letter has the id of its message. */
-  async byId(id: string, topic: string | null, signal: AbortSignal): Promise<readonly Sighting[]> {
+  async byId(id: string, topic: string | null, signal: AbortSignal): Promise<readonly MessageMatch[]> {
     const { view, index } = this.#options
     const topics = topic === null ? [...view.topics()] : [this.#topic(topic)]
     await index.caughtUp(
       topics.flatMap((one) => [...allQueuesOf(view, one)]),
       signal,
     )
-    const places = await index.find(null, wordHash(id))
-    const inTopic = places.filter(
+    const locations = await index.find(null, wordHash(id))
+    const inTopic = locations.filter(
       ({ queue }) => topic === null || view.queue(queue)?.topicId === topics[0]?.id,
     )
-    const meant: Sighting[] = []
-    for await (const { stored, ...sighting } of this.messages(inTopic)) {
-      if (hasId(stored, id)) meant.push(sighting)
+    const meant: MessageMatch[] = []
+    for await (const { stored, ...match } of this.messages(inTopic)) {
+      if (hasId(stored, id)) meant.push(match)
       if (meant.length >= QUERY_MESSAGES_MAX) break
     }
     return meant
   }
 
   /** Messages of a topic with this key, the newest first. Throws TOPIC_NOT_FOUND and BUSY. */
-  async byKey(query: KeyQuery, signal: AbortSignal): Promise<readonly Sighting[]> {
+  async byKey(query: KeyQuery, signal: AbortSignal): Promise<readonly MessageMatch[]> {
     const { view, reader, index } = this.#options
     const topic = this.#topic(query.topic)
     await index.caughtUp([...allQueuesOf(view, topic)], signal)
     const messagesMax = countOf(query.messagesMax)
-    const search = new KeySearch({ ...query, messagesMax, view, reader, read: (place) => this.#read(place) })
+    const search = new KeySearch({
+      ...query,
+      messagesMax,
+      view,
+      reader,
+      read: (location) => this.#read(location),
+    })
     return search.among(index.runsWith(topic.id, wordHash(query.key)), signal)
   }
 
   /** Reads one message at a time, so that the caller controls memory use. Skips deleted messages. */
-  async *messages(places: readonly MessagePlace[]): AsyncGenerator<FoundMessage> {
-    for (const place of places) {
-      const found = await this.#read(place)
+  async *messages(locations: readonly MessageLocation[]): AsyncGenerator<FoundMessage> {
+    for (const location of locations) {
+      const found = await this.#read(location)
       if (found !== undefined) yield found
     }
   }
@@ -212,18 +218,18 @@ export class Queries {
     return topic
   }
 
-  async #read(place: MessagePlace): Promise<FoundMessage | undefined> {
+  async #read(location: MessageLocation): Promise<FoundMessage | undefined> {
     const { view, reader } = this.#options
-    const queue = view.queue(place.queue)
+    const queue = view.queue(location.queue)
     const topic = queue === undefined ? undefined : view.topicById(queue.topicId)
-    if (queue === undefined || topic === undefined || place.offset < queue.minOffset) return undefined
-    const stored = await reader.read(place.queue, place.offset)
+    if (queue === undefined || topic === undefined || location.offset < queue.minOffset) return undefined
+    const stored = await reader.read(location.queue, location.offset)
     const header = stored && readStoredHeader(stored)
     if (stored === undefined || header === undefined) return undefined
     const { storedAtMs } = header
-    const sinceMs = 1_000 * ((await reader.entry(place.queue, place.offset))?.sinceSeconds ?? 0)
+    const sinceMs = 1_000 * ((await reader.entry(location.queue, location.offset))?.sinceSeconds ?? 0)
     const arrivedAtMs = Math.max(storedAtMs, sinceMs)
-    return { ...place, topic: topic.name, queueId: queue.queueId, stored, storedAtMs, arrivedAtMs }
+    return { ...location, topic: topic.name, queueId: queue.queueId, stored, storedAtMs, arrivedAtMs }
   }
 }
 
@@ -243,7 +249,7 @@ function placeOf({ queue, offset }: Lane): QueuePlace {
 /** A queue that the earlier response did not list had no more messages. */
 function startOf(start: Exclude<BrowseStart, { from: 'time' }>, queueId: number): number {
   if (start.from === 'offset') return start.offset
-  return start.places.find((place) => place.queueId === queueId)?.offset ?? Number.MAX_SAFE_INTEGER
+  return start.places.find((location) => location.queueId === queueId)?.offset ?? Number.MAX_SAFE_INTEGER
 }
 
 function countOf(messagesMax: number): number {

@@ -18,7 +18,7 @@ import { COMMAND_HEADER_BYTES, COMMAND_KINDS } from '../machine/codec/command-en
 import { commandEnd, type EntryTimes, timesOf } from '../machine/codec/entry-codec.ts'
 import { DEAD_LETTER_PREFIX } from '../machine/catalog/topics.ts'
 import type { GroupView, MachineView, MessageState } from '../machine/view.ts'
-import type { MessagePlace } from './message-place.ts'
+import type { MessageLocation } from './message-location.ts'
 
 /** The events in the history of a message. */
 export type TraceEventType =
@@ -74,13 +74,13 @@ export function deliveryStatesOf(
   offset: QueueOffset,
 ): DeliveryState[] {
   const topicId = view.queue(queue)?.topicId
-  const stands: DeliveryState[] = []
+  const states: DeliveryState[] = []
   for (const group of view.groups()) {
     const state = topicId === undefined ? undefined : stateOf(view, group, topicId, { queue, offset })
     if (state === undefined) continue
     const claim = state === 'done' ? undefined : view.claimAt(group.id, queue, offset)
     const name = `${DEAD_LETTER_PREFIX}${group.name}`
-    stands.push({
+    states.push({
       group: group.name,
       groupId: group.id,
       state,
@@ -89,7 +89,7 @@ export function deliveryStatesOf(
       deadLetterTopic: view.topic(name) === undefined ? null : name,
     })
   }
-  return stands
+  return states
 }
 
 /** Classic and pull consumers claim nothing, so their state follows from the offset that they stored. */
@@ -97,7 +97,7 @@ function stateOf(
   view: MachineView,
   group: GroupView,
   topicId: TopicId,
-  { queue, offset }: MessagePlace,
+  { queue, offset }: MessageLocation,
 ): DeliveryState['state'] | undefined {
   const claimed = group.topics.includes(topicId) ? view.stateOf(group.id, queue, offset) : undefined
   const stored = view.pullOffset(group.id, queue)
@@ -111,50 +111,50 @@ function stateOf(
  */
 export async function currentDeliveryStatesOf(
   view: MachineView,
-  { queue, offset }: MessagePlace,
-  find: (retryTopic: string) => Promise<readonly MessagePlace[]>,
+  { queue, offset }: MessageLocation,
+  find: (retryTopic: string) => Promise<readonly MessageLocation[]>,
 ): Promise<DeliveryState[]> {
-  const stands: DeliveryState[] = []
-  for (const stand of deliveryStatesOf(view, queue, offset)) {
-    const { groupId, state } = stand
+  const states: DeliveryState[] = []
+  for (const delivery of deliveryStatesOf(view, queue, offset)) {
+    const { groupId, state } = delivery
     const retry = state === 'done' ? view.retryTopic(groupId, view.queue(queue)?.topicId ?? 0) : undefined
     const returned = retry === undefined ? [] : await find(retry.name)
-    const again = returned.flatMap((place) => deliveryStatesOf(view, place.queue, place.offset))
-    stands.push(again.find((one) => one.groupId === groupId && one.state !== 'done') ?? stand)
+    const again = returned.flatMap((location) => deliveryStatesOf(view, location.queue, location.offset))
+    states.push(again.find((one) => one.groupId === groupId && one.state !== 'done') ?? delivery)
   }
-  return stands
+  return states
 }
 
 /** The retry topics that may hold a redriven copy: a redrive can use any topic that the group reads. */
-export function retryTopicsOf(view: MachineView, stands: readonly DeliveryState[]): string[] {
-  return stands.flatMap(({ groupId }) =>
+export function retryTopicsOf(view: MachineView, states: readonly DeliveryState[]): string[] {
+  return states.flatMap(({ groupId }) =>
     (view.groupById(groupId)?.topics ?? []).flatMap((id) => view.retryTopic(groupId, id)?.name ?? []),
   )
 }
 
 /**
- * Scans the log from `position` to its end or to a limit. `places` holds the location of the message, followed by those
+ * Scans the log from `position` to its end or to a limit. `locations` holds the location of the message, followed by those
  * of its redriven copies.
  */
 export async function traceLog(
   bodies: (position: LogPosition) => AsyncIterable<Uint8Array>,
   position: LogPosition,
-  places: readonly MessagePlace[],
+  locations: readonly MessageLocation[],
   signal: AbortSignal,
 ): Promise<LogTrace> {
   const events: TraceEvent[] = []
-  const tracers = places.map((place, at) => new Tracer(place, at > 0, events))
+  const tracers = locations.map((location, at) => new Tracer(location, at > 0, events))
   let bytesRead = 0
   for await (const body of bodies(position)) {
     const isOver = bytesRead >= TRACE_BYTES_MAX || events.length >= TRACE_EVENTS_MAX
     if (isOver || signal.aborted) return { events, bytesRead, complete: false }
     bytesRead += body.byteLength
-    tell(tracers, body)
+    feed(tracers, body)
   }
   return { events, bytesRead, complete: true }
 }
 
-function tell(tracers: readonly Tracer[], body: Uint8Array): void {
+function feed(tracers: readonly Tracer[], body: Uint8Array): void {
   const view = viewOf(body)
   const times = timesOf(body)
   if (times === undefined) return
@@ -164,14 +164,14 @@ function tell(tracers: readonly Tracer[], body: Uint8Array): void {
     const at: number = end
     end = commandEnd(view, at)
     if (end === undefined) return
-    if (!TELLING_KINDS.has(view.getUint8(at))) continue
+    if (!TRACED_KINDS.has(view.getUint8(at))) continue
     const command = decoded(body.subarray(at, end))
     if (command !== undefined) for (const tracer of tracers) tracer.command(command)
   }
 }
 
 /** Commands that can affect a message in a queue. */
-const TELLING = [
+const TRACED = [
   'claim',
   'claimInOrder',
   'ack',
@@ -185,8 +185,8 @@ const TELLING = [
   'claimRepeat',
   'expire',
 ] as const
-type Telling = Extract<Command, { readonly type: (typeof TELLING)[number] }>
-const TELLING_KINDS: ReadonlySet<number> = new Set(TELLING.map((type) => COMMAND_KINDS[type]))
+type TracedCommand = Extract<Command, { readonly type: (typeof TRACED)[number] }>
+const TRACED_KINDS: ReadonlySet<number> = new Set(TRACED.map((type) => COMMAND_KINDS[type]))
 
 /** A delivery, as reconstructed from the log. */
 interface Held {
@@ -202,7 +202,7 @@ type Claiming = Pick<Claim, 'groupId' | 'request' | 'client' | 'invisibleMs'>
 /** Follows one location of a message through the log, and appends to the events shared by all its locations. */
 class Tracer {
   readonly #events: TraceEvent[]
-  readonly #cameBack: boolean
+  readonly #isRedriven: boolean
   readonly #queue: QueueNumber
   readonly #offset: QueueOffset
   readonly #held = new Map<GroupId, Held>()
@@ -213,9 +213,9 @@ class Tracer {
   #pausedMs = 0
   #setBackMs = 0
 
-  constructor({ queue, offset }: MessagePlace, cameBack: boolean, events: TraceEvent[]) {
+  constructor({ queue, offset }: MessageLocation, isRedriven: boolean, events: TraceEvent[]) {
     this.#events = events
-    this.#cameBack = cameBack
+    this.#isRedriven = isRedriven
     this.#queue = queue
     this.#offset = offset
   }
@@ -231,7 +231,7 @@ class Tracer {
     this.#setBackMs = setBackMs
   }
 
-  command(command: Telling): void {
+  command(command: TracedCommand): void {
     switch (command.type) {
       case 'claim': {
         const part = command.parts.find(({ queue }) => queue === this.#queue)
@@ -332,11 +332,11 @@ class Tracer {
   /** A reset to an earlier offset makes the message new to the group; a reset to a later one skips it. */
   #reset(groupId: GroupId): void {
     // A retry topic may have been reset long before the message entered it.
-    const isKnown = !this.#cameBack || this.#held.has(groupId) || this.#acked.has(groupId)
+    const isKnown = !this.#isRedriven || this.#held.has(groupId) || this.#acked.has(groupId)
     // One command may reset several locations of the message.
     const last = this.#events.at(-1)
-    const isTold = last?.type === 'reset' && last.groupId === groupId && last.atMs === this.#nowMs
-    if (isKnown && !isTold) this.#event('reset', groupId, 0)
+    const isReported = last?.type === 'reset' && last.groupId === groupId && last.atMs === this.#nowMs
+    if (isKnown && !isReported) this.#event('reset', groupId, 0)
     this.#held.delete(groupId)
     this.#acked.delete(groupId)
   }
@@ -372,18 +372,18 @@ class Tracer {
   }
 }
 
-function decoded(bytes: Uint8Array): Telling | undefined {
+function decoded(bytes: Uint8Array): TracedCommand | undefined {
   try {
     const command = decodeCommand(bytes[0] ?? 0, bytes[1] ?? 0, bytes.subarray(COMMAND_HEADER_BYTES))
-    return isTelling(command) ? command : undefined
+    return isTraced(command) ? command : undefined
   } catch (error) {
     if (error instanceof BytesError || error instanceof UnknownVersionError) return undefined
     throw error
   }
 }
 
-function isTelling(command: Command): command is Telling {
-  return TELLING.some((type) => type === command.type)
+function isTraced(command: Command): command is TracedCommand {
+  return TRACED.some((type) => type === command.type)
 }
 
 function hex(bytes: Uint8Array): string {

@@ -4,7 +4,7 @@
  */
 import type { Millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { QUERY_BYTES_MAX, WAITING_BYTES_MAX, WAITING_LOOKED_AT_MAX } from '../../base/limits.ts'
+import { QUERY_BYTES_MAX, WAITING_BYTES_MAX, WAITING_SCANNED_MAX } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'
 import { topicMissing } from '../catalog/name-resolver.ts'
 import type { Pointer, Timer, TopicId } from '../machine/commands.ts'
@@ -62,7 +62,7 @@ export interface WaitingMessagesOptions {
   readonly log: Pick<ReplicatedLog, 'scanRows'>
   readonly reader: MessageReader
   readonly clock: Clock
-  /** The timers that one count or list examines. The default is `WAITING_LOOKED_AT_MAX`. */
+  /** The timers that one count or list examines. The default is `WAITING_SCANNED_MAX`. */
   readonly timersScannedMax?: number
 }
 
@@ -86,7 +86,7 @@ export class WaitingMessages {
     let looked = 0
     let bytes = 0
     for await (const one of this.#candidates()) {
-      const isOver = signal.aborted || looked >= WAITING_LOOKED_AT_MAX || bytes >= WAITING_BYTES_MAX
+      const isOver = signal.aborted || looked >= WAITING_SCANNED_MAX || bytes >= WAITING_BYTES_MAX
       if (isOver) return { found: undefined, unseen }
       unseen--
       if (topicId !== undefined && one.topicId !== topicId) continue
@@ -104,7 +104,7 @@ export class WaitingMessages {
 
   /** Counts the pending delayed messages by topic, without reading them. `truncated`: later ones were not counted. */
   async countDelayed(signal: AbortSignal): Promise<{ topics: DelayedCount[]; truncated: boolean }> {
-    const { view, timersScannedMax = WAITING_LOOKED_AT_MAX } = this.#options
+    const { view, timersScannedMax = WAITING_SCANNED_MAX } = this.#options
     const counts = new Map<TopicId, { messages: number; bytes: number; nextDueMs: number }>()
     let scanned = 0
     let truncated = false
@@ -130,7 +130,7 @@ export class WaitingMessages {
     messagesMax: number,
     signal: AbortSignal,
   ): Promise<DelayedPage> {
-    const { view, reader, timersScannedMax = WAITING_LOOKED_AT_MAX } = this.#options
+    const { view, reader, timersScannedMax = WAITING_SCANNED_MAX } = this.#options
     const topicId = view.topic(topic)?.id
     if (topicId === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(topic))
     const messages: DelayedPage['messages'][number][] = []

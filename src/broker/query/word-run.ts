@@ -6,7 +6,7 @@ import { queueOffset } from '../../base/brand.ts'
 import type { KvWrite } from '../../base/ports.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 import { encodeRun, rowOf, runKey, WORD_ROWS, wordsKey, WordsWriter } from './index-rows.ts'
-import type { MessagePlace } from './message-place.ts'
+import type { MessageLocation } from './message-location.ts'
 
 export class WordRun {
   readonly #hashes: Uint32Array
@@ -39,13 +39,13 @@ export class WordRun {
   }
 
   /** The locations of the words with this hash, the newest first. */
-  find(hash: number): MessagePlace[] {
-    const places: MessagePlace[] = []
+  find(hash: number): MessageLocation[] {
+    const locations: MessageLocation[] = []
     for (let i = this.#size - 1; i >= 0; i--) {
       if (this.#hashes[i] !== hash) continue
-      places.push({ queue: this.#queues[i] ?? 0, offset: queueOffset(this.#offsets[i] ?? 0) })
+      locations.push({ queue: this.#queues[i] ?? 0, offset: queueOffset(this.#offsets[i] ?? 0) })
     }
-    return places
+    return locations
   }
 
   /** The writes that store the words as this run: the run row, then every words row, including empty ones. */

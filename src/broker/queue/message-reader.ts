@@ -79,8 +79,8 @@ export class MessageReader {
   }
 
   /** The stored message, if the log has it in memory. Use it immediately and do not keep it. */
-  glance(pointer: Pointer): Uint8Array | undefined {
-    return this.#log.bytes.glance(pointer.position, pointer.size)
+  cachedNoCopy(pointer: Pointer): Uint8Array | undefined {
+    return this.#log.bytes.cachedNoCopy(pointer.position, pointer.size)
   }
 
   /** A copy of the stored message, from memory or from the disk. */
@@ -98,9 +98,10 @@ export class MessageReader {
   }
 
   /** A cheaper `read` whose bytes are valid only until the caller yields to the event loop. */
-  skim(queue: QueueNumber, offset: QueueOffset, known?: Pointer): Promise<Uint8Array | undefined> {
-    const skim = ({ position, size }: Pointer): Promise<Uint8Array> => this.#log.bytes.skim(position, size)
-    return this.#readBy(skim, queue, offset, known)
+  readNoCopy(queue: QueueNumber, offset: QueueOffset, known?: Pointer): Promise<Uint8Array | undefined> {
+    const readNoCopy = ({ position, size }: Pointer): Promise<Uint8Array> =>
+      this.#log.bytes.readNoCopy(position, size)
+    return this.#readBy(readNoCopy, queue, offset, known)
   }
 
   async #readBy(

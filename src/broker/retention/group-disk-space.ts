@@ -16,7 +16,7 @@ const ASK_EVERY_MS = 1_000
 /** A member with less than this share of its reserve free is spared. */
 const SPARED_SHARE = 1 / 4
 /** Unless a majority has this share of its reserve free, the log accepts only commands that free space. */
-const KEPT_SHARE = 1 / 8
+const CRITICAL_SHARE = 1 / 8
 const MIB = 1024 * 1024
 
 /** The disk of a member's data directory. */
@@ -42,7 +42,7 @@ export interface GroupDiskSpaceOptions {
   readonly clock: Clock
 }
 
-const UNTOLD: DiskSpace = { freeBytes: Number.POSITIVE_INFINITY, reserveBytes: 0 }
+const UNREPORTED: DiskSpace = { freeBytes: Number.POSITIVE_INFINITY, reserveBytes: 0 }
 
 export class GroupDiskSpace {
   readonly #options: GroupDiskSpaceOptions
@@ -51,7 +51,7 @@ export class GroupDiskSpace {
   #isReserveExhausted = false
   #spared: ReadonlySet<NodeId> = new Set()
   /** Incremented at each leadership change, so that the result of a stale round is discarded. */
-  #life = 0
+  #epoch = 0
   #cancelTimer: () => void = () => undefined
 
   constructor(options: GroupDiskSpaceOptions) {
@@ -91,28 +91,28 @@ export class GroupDiskSpace {
 
   /** Called when this member becomes the leader. Polls the other members now and every second. */
   start(): void {
-    void this.#round(++this.#life)
+    void this.#round(++this.#epoch)
   }
 
   stop(): void {
-    this.#life++
+    this.#epoch++
     this.#cancelTimer()
     this.#refusal = null
     this.#isReserveExhausted = false
     this.#spared = new Set()
   }
 
-  async #round(life: number): Promise<void> {
+  async #round(epoch: number): Promise<void> {
     const { spaces, ownId, own, clock } = this.#options
     const known = new Map<NodeId, DiskSpace>([[ownId, own.space]])
     const ask = async (peer: NodeId): Promise<void> => {
-      const space = await spaces.ask(peer).catch(untold)
+      const space = await spaces.ask(peer).catch(unreported)
       if (space !== undefined) known.set(peer, space)
     }
     await Promise.all(spaces.peers().map(ask))
-    if (life !== this.#life) return
+    if (epoch !== this.#epoch) return
     this.#judge(known)
-    this.#cancelTimer = clock.timer(ASK_EVERY_MS, () => void this.#round(life))
+    this.#cancelTimer = clock.timer(ASK_EVERY_MS, () => void this.#round(epoch))
   }
 
   /** A member that did not answer does not count toward a majority. */
@@ -126,7 +126,7 @@ export class GroupDiskSpace {
     const lowVoters = (share: number): NodeId[] => without(share).filter((id) => voters.includes(id))
     const low = lowVoters(1)
     this.#refusal = low.length === 0 || suffice(1) ? null : noRoom(low, known)
-    this.#isReserveExhausted = lowVoters(KEPT_SHARE).length > 0 && !suffice(KEPT_SHARE)
+    this.#isReserveExhausted = lowVoters(CRITICAL_SHARE).length > 0 && !suffice(CRITICAL_SHARE)
     // A silent member stays spared, or after a restart it would get a backlog that it has no space for.
     const silent = spaces.peers().filter((id) => this.#spared.has(id) && !known.has(id))
     const spared = suffice(SPARED_SHARE) ? [...without(SPARED_SHARE), ...silent] : []
@@ -134,9 +134,9 @@ export class GroupDiskSpace {
   }
 }
 
-function untold(error: unknown): DiskSpace | undefined {
+function unreported(error: unknown): DiskSpace | undefined {
   rethrowInvariant(error)
-  return error instanceof BrokerError && error.code === 'NOT_IMPLEMENTED' ? UNTOLD : undefined
+  return error instanceof BrokerError && error.code === 'NOT_IMPLEMENTED' ? UNREPORTED : undefined
 }
 
 function hasShare(space: DiskSpace | undefined, share: number): boolean {
@@ -145,7 +145,7 @@ function hasShare(space: DiskSpace | undefined, share: number): boolean {
 
 function noRoom(low: readonly NodeId[], known: ReadonlyMap<NodeId, DiskSpace>): string {
   const disks = low.map((id) => {
-    const { freeBytes, reserveBytes } = known.get(id) ?? UNTOLD
+    const { freeBytes, reserveBytes } = known.get(id) ?? UNREPORTED
     return `the disk of member ${id} has ${Math.floor(freeBytes / MIB)} MiB left and keeps ${Math.floor(reserveBytes / MIB)} MiB`
   })
   return `no majority of the members has room: ${disks.join(', ')}`

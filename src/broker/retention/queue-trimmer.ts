@@ -162,8 +162,8 @@ export class QueueTrimmer {
         const queue = this.#view.queue(number)
         if (queue === undefined) continue
         const { topicId, queueId, minOffset, nextOffset, firstPage } = queue
-        const picture = { queue: number, topicId, queueId, minOffset, nextOffset, firstPage }
-        found.push([topic, { ...picture, minOffset: queueOffset(minOffset) }])
+        const snapshot = { queue: number, topicId, queueId, minOffset, nextOffset, firstPage }
+        found.push([topic, { ...snapshot, minOffset: queueOffset(minOffset) }])
       }
     }
     return found

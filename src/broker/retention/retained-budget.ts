@@ -48,15 +48,15 @@ export class RetainedBudget {
   }
 
   #require(count: number, bytes: number): void {
-    const { timers, movedBytes, transactionCounts, keptByPart } = this.#view
+    const { timers, movedBytes, transactionCounts, retainedByPart } = this.#view
     if (timers.count + this.#timers + count > TIMERS_MAX) {
       throw new BrokerError('LIMIT_REACHED', `at most ${TIMERS_MAX} delayed messages can wait`)
     }
     const bytesMax = this.#bytesMax()
     // Only the guaranteed move budget, an eighth of the retention size, counts: a stuck group must not block all senders.
     const reservedBytes = Math.min(movedBytes, bytesMax / 4)
-    const kept = timers.bytes + transactionCounts.bytes + reservedBytes + keptByPart
-    if (kept + this.#bytes + bytes <= bytesMax) return
+    const retained = timers.bytes + transactionCounts.bytes + reservedBytes + retainedByPart
+    if (retained + this.#bytes + bytes <= bytesMax) return
     const text = `delayed messages, open transactions, ledger entries and other retained data would take more than half of the retention size, ${bytesMax} bytes`
     throw new BrokerError('LIMIT_REACHED', text)
   }

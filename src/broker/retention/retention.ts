@@ -36,7 +36,7 @@ export interface RetentionOptions {
   readonly config: RetentionConfig
   readonly view: MachineView
   readonly log: ReplicatedLog
-  readonly kept: RetainedLog
+  readonly retained: RetainedLog
   readonly reader: MessageReader
   readonly clock: Clock
   readonly logger: Logger
@@ -149,21 +149,21 @@ export class Retention {
     if (isMoving) {
       const mark = {
         position: target,
-        stampMs: await earliestStamp(this.#options.kept.bodiesFrom(target), view),
+        stampMs: await earliestStamp(this.#options.retained.bodiesFrom(target), view),
       }
       const budget = { bytes: this.#budgetBytes, count: STRANDED_MAX }
       // Timers move first, because none can fire from below a rising floor.
       await new TimerMover(view, log, reader).move(target)
       await log.propose(encodeCommand({ type: 'floor', rising: target, position: floor }))
       const mover = new MessageMover(view, log, reader, target, await trimmer.trim(mark, since))
-      this.#sayLeft(since)
+      this.#logLeft(since)
       await mover.moveUnexpired(this.#late)
       await mover.moveNeeded(since, budget, trimmer)
       await transactions.moveAll(target)
       const missed = view.missedInAll
       const left = await this.#countLeftBelow(target, since)
       await proposeUntilFinished(log, { type: 'floor', rising: target, position: target })
-      this.#sayGivenUp(left)
+      this.#logDropped(left)
       const messages = view.missedInAll - missed
       if (messages > 0)
         logger.warn({ messages }, 'retention deleted messages that were blocked by earlier ones')
@@ -206,7 +206,7 @@ export class Retention {
     return count
   }
 
-  #sayGivenUp(messages: number): void {
+  #logDropped(messages: number): void {
     if (messages === 0) return
     const { view, logger } = this.#options
     this.#givenUp += messages
@@ -215,7 +215,7 @@ export class Retention {
   }
 
   /** Logs abandoned messages. Their groups received them once, so they do not count as missed. */
-  #sayLeft(since: Millis): void {
+  #logLeft(since: Millis): void {
     const { view, logger } = this.#options
     const messages = [...view.stranded()].length - [...view.stranded(since)].length
     if (messages > 0)
@@ -238,7 +238,7 @@ export class Retention {
    * and at least an eighth of that size. Without a size it is half of the log, and never less than is in use.
    */
   get #budgetBytes(): number {
-    const { config, kept, view } = this.#options
+    const { config, retained: kept, view } = this.#options
     const { bytes } = config
     if (bytes === undefined)
       return Math.max(view.movedBytes, Math.floor((kept.span.end - kept.span.start) / 2))
@@ -248,7 +248,7 @@ export class Retention {
   /** Pending delayed messages, open transactions and ledgers: admission limits them (`retained-budget.ts`), retention never. */
   get #pinnedBytes(): number {
     const { view } = this.#options
-    return view.timers.bytes + view.transactionCounts.bytes + view.keptByPart
+    return view.timers.bytes + view.transactionCounts.bytes + view.retainedByPart
   }
 
   /**
@@ -256,7 +256,7 @@ export class Retention {
    * lagging members. A member that lags further gets a state transfer (dledger/state).
    */
   async #target(floor: LogPosition): Promise<LogPosition> {
-    const { config, kept } = this.#options
+    const { config, retained: kept } = this.#options
     const { start, segmentBytes } = kept.span
     const target = await this.#ownTarget(floor)
     const least = Math.max(floor, start)
@@ -273,16 +273,16 @@ export class Retention {
    * covers about one segment.
    */
   get #stepEnd(): number {
-    const { kept, view } = this.#options
+    const { retained: kept, view } = this.#options
     const { segmentBytes } = kept.span
-    const { neededByPart: needed, keptByPart } = view
-    if (needed === undefined || keptByPart <= segmentBytes) return Number.POSITIVE_INFINITY
+    const { neededByPart: needed, retainedByPart } = view
+    if (needed === undefined || retainedByPart <= segmentBytes) return Number.POSITIVE_INFINITY
     return needed - (needed % segmentBytes) + segmentBytes
   }
 
   /** As `#target`, ignoring lagging members and the step limit. */
   async #ownTarget(floor: LogPosition): Promise<number> {
-    const { config, kept, expiryTime, view } = this.#options
+    const { config, retained: kept, expiryTime, view } = this.#options
     const { start, end, segmentBytes } = kept.span
     const canMove = this.#ledgers !== null && view.level >= PART_MOVES_LEVEL
     const needed = canMove ? end : (view.neededByPart ?? end)
@@ -313,7 +313,7 @@ export class Retention {
 
   /** The log time of the first timestamped entry at or after a position. All earlier entries are at least as old. */
   async #stampFrom(position: number): Promise<Millis | undefined> {
-    for await (const body of this.#options.kept.bodiesFrom(position as LogPosition)) {
+    for await (const body of this.#options.retained.bodiesFrom(position as LogPosition)) {
       const stamp = timesOf(body)?.stampMs
       if (stamp !== undefined) return stamp
     }

@@ -42,7 +42,7 @@ export class TimerDriver {
   readonly #options: TimerDriverOptions
   #window = new TimerWindow()
   /** Timers that were created during a table scan; `null` outside a scan. */
-  #madeMeanwhile: Timer[] | null = null
+  #addedMeanwhile: Timer[] | null = null
   #cancelTimer: (() => void) | null = null
   #wakeAt = Number.POSITIVE_INFINITY
   #running = false
@@ -89,7 +89,7 @@ export class TimerDriver {
     if (!this.#running || timers.length === 0) return
     for (const timer of timers) {
       this.#window.add(timer)
-      this.#madeMeanwhile?.push(timer)
+      this.#addedMeanwhile?.push(timer)
     }
     const { nextDue } = this.#window
     if (nextDue === undefined || this.#working) return
@@ -185,7 +185,7 @@ export class TimerDriver {
   async #load(): Promise<void> {
     const window = this.#window
     const meanwhile: Timer[] = []
-    this.#madeMeanwhile = meanwhile
+    this.#addedMeanwhile = meanwhile
     const found: Timer[] = []
     let isAll = true
     for await (const rows of this.#options.log.scanRows(timerRowKey(window.end), TIMER_ROWS_END)) {
@@ -198,7 +198,7 @@ export class TimerDriver {
     }
     window.extend(found, isAll)
     for (const timer of meanwhile) window.add(timer)
-    this.#madeMeanwhile = null
+    this.#addedMeanwhile = null
   }
 
   async #advance(): Promise<void> {

@@ -17,7 +17,7 @@ import type { MachineView, TransactionView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 
-const LOOK_EVERY_MS = 500
+const CHECK_INTERVAL_MS = 500
 /** Checks per topic and round, and concurrent checks. */
 const CHECKS_PER_ROUND_MAX = 256
 const CHECKS_AT_ONCE_MAX = 16
@@ -75,7 +75,7 @@ export class TransactionChecker {
     const phrase = 'transactions could not be checked'
     this.#rounds = new LeaderJob({
       name: 'transaction_checks',
-      everyMs: LOOK_EVERY_MS,
+      everyMs: CHECK_INTERVAL_MS,
       round,
       phrase,
       clock,

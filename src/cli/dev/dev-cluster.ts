@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { CONFIG_DEFAULTS, type ChildMessage } from '../../config/config.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { keptCertificate } from '../../rpc/tls/certificate.ts'
+import { loadOrCreateCertificate } from '../../rpc/tls/certificate.ts'
 import type { Credentials } from '../../rpc/client-security.ts'
 import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
 import { RealClock } from '../../store/real-clock.ts'
@@ -59,7 +59,7 @@ export class DevCluster {
 
   /** Starts all processes and says what runs. Rejects with `BrokerError` when one of them cannot start. */
   async start(): Promise<void> {
-    const tls = await keptCertificate(join(this.#folder.path, TLS_FOLDER), [], Date.now())
+    const tls = await loadOrCreateCertificate(join(this.#folder.path, TLS_FOLDER), [], Date.now())
     const note = this.#folder.load()
     const { founded = false, hasUsers = false } = note ?? {}
     const { groups = 1 } = this.#shape

@@ -43,7 +43,7 @@ export class EntryBodies implements EntrySource {
     const position = (this.#log.positionOf(index) + RECORD_HEADER_BYTES) as LogPosition
     const size = this.#log.sizeOf(index) - RECORD_HEADER_BYTES
     const isPlain = size === 0 || this.#log.isConfiguration(index)
-    const body = isPlain ? NOTHING : this.#log.bytes.glance(position, size)
+    const body = isPlain ? NOTHING : this.#log.bytes.cachedNoCopy(position, size)
     return body === undefined ? undefined : { position, body }
   }
 

@@ -134,7 +134,7 @@ export function decodeLogBase(bytes: Uint8Array): LogBase | undefined {
   if (view.getUint32(CRC_AT) !== crc32(bytes.subarray(0, CRC_AT))) return undefined
   const version = view.getUint32(4)
   if (view.getUint32(0) !== LOG_BASE_MAGIC || version < 1 || version > VERSION) return undefined
-  if ([8, 16, 24, 36].some((place) => view.getUint32(place) > HIGH_HALF_MAX)) return undefined
+  if ([8, 16, 24, 36].some((location) => view.getUint32(location) > HIGH_HALF_MAX)) return undefined
   const configuration = configurationOf(view, bytes.subarray(HEAD_BYTES))
   if (configuration === undefined) return undefined
   return {

@@ -35,20 +35,20 @@ export class LogBytes {
   }
 
   /** As `read`, but without the copy: the bytes are valid only until the caller yields. */
-  async skim(position: number, size: number): Promise<Uint8Array> {
+  async readNoCopy(position: number, size: number): Promise<Uint8Array> {
     this.#options.failStop.check()
-    return this.glance(position, size) ?? this.#load(position, size)
+    return this.cachedNoCopy(position, size) ?? this.#load(position, size)
   }
 
   /** As `read`, when the record is in memory. */
   cached(position: number, size: number): Uint8Array | undefined {
-    const bytes = this.glance(position, size)
+    const bytes = this.cachedNoCopy(position, size)
     return bytes && smallCopy(bytes)
   }
 
-  /** As `skim`, when the record is in memory. */
-  glance(position: number, size: number): Uint8Array | undefined {
-    return this.#options.cache.bytesAt(position, size) ?? this.#readLately(position, size)
+  /** As `readNoCopy`, when the record is in memory. */
+  cachedNoCopy(position: number, size: number): Uint8Array | undefined {
+    return this.#options.cache.bytesAt(position, size) ?? this.#recentlyRead(position, size)
   }
 
   async #load(position: number, size: number): Promise<Uint8Array> {
@@ -58,15 +58,15 @@ export class LogBytes {
     assert(first !== undefined, 'what is read is in the log', { position, end: records.end })
     const page = records.residentPage(first) ?? (await reader.pageOf(first))
     if (position < records.base.position) throw logStart.gone(`position ${position}`)
-    const place = records.placeIn(page, page.indexAt(position))
-    const [start, end] = [place.position, place.position + place.size]
+    const location = records.locationIn(page, page.indexAt(position))
+    const [start, end] = [location.position, location.position + location.size]
     assert(position + size <= end, 'what is read is inside one record', { position, size, end })
     assert(end <= safeEnd(), 'what is not cached is on the disk', { end })
-    const record = await reader.record(place)
+    const record = await reader.record(location)
     return record.subarray(position - start, position - start + size)
   }
 
-  #readLately(position: number, size: number): Uint8Array | undefined {
+  #recentlyRead(position: number, size: number): Uint8Array | undefined {
     const { index: records, reader } = this.#options
     const index = records.indexAt(position as LogPosition)
     const record = index === undefined ? undefined : reader.cached(index)

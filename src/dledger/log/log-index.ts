@@ -32,7 +32,7 @@ export const INDEX_LIMITS: IndexLimits = {
 }
 
 /** A record's location and its expected header values. */
-export interface RecordPlace {
+export interface RecordLocation {
   readonly index: number
   readonly position: number
   readonly size: number
@@ -246,7 +246,7 @@ export class RecordIndex {
   }
 
   /** `page` holds the record. */
-  placeIn(page: IndexPage, index: number): RecordPlace {
+  locationIn(page: IndexPage, index: number): RecordLocation {
     const position = page.positionOf(index)
     return {
       index,
@@ -259,7 +259,7 @@ export class RecordIndex {
   }
 
   /** Whether the log still has this record. Index and term identify it (thesis 3.5, Log Matching). */
-  holds({ index, term }: Pick<RecordPlace, 'index' | 'term'>): boolean {
+  holds({ index, term }: Pick<RecordLocation, 'index' | 'term'>): boolean {
     return index > this.#base.index && index <= this.#lastIndex && this.termOf(index) === term
   }
 

@@ -9,7 +9,7 @@ import type { DiskFile } from '../../base/ports.ts'
 import { hasCode } from '../../store/has-code.ts'
 import { readFully } from '../../store/read-fully.ts'
 import type { IndexPage } from './index-page.ts'
-import type { RecordIndex, RecordPlace } from './log-index.ts'
+import type { RecordIndex, RecordLocation } from './log-index.ts'
 import { type HeaderSource, PageLoader } from './page-loader.ts'
 import { READ_CACHE_BYTES_MAX } from '../../base/limits.ts'
 import { RecordCache } from './cache/record-cache.ts'
@@ -30,11 +30,11 @@ interface Reading {
 }
 
 /** Repairs the corrupt ones among these records. Resolves with false if it cannot. */
-export type Mend = (places: readonly RecordPlace[]) => Promise<boolean>
+export type RepairRecords = (locations: readonly RecordLocation[]) => Promise<boolean>
 
 /** Consecutive records, at least one. */
 export interface Located {
-  readonly places: readonly RecordPlace[]
+  readonly locations: readonly RecordLocation[]
   /** The index after the last one. */
   readonly end: number
   readonly bytes: number
@@ -49,9 +49,9 @@ export class LogReader {
   readonly #index: RecordIndex
   readonly #segmentBytes: number
   readonly #cache: RecordCache
-  readonly #underWay = new Map<number, Reading>()
+  readonly #inProgress = new Map<number, Reading>()
   #cutCount = 0
-  #mend: Mend | undefined
+  #repair: RepairRecords | undefined
   readonly #pagesAsIs: PageLoader
   #pages: PageLoader
 
@@ -73,12 +73,12 @@ export class LogReader {
   noteCut(index: number): void {
     this.#cutCount++
     this.#cache.cut(index)
-    this.#underWay.clear()
+    this.#inProgress.clear()
   }
 
   /** Enables repair. */
-  repairWith(mend: Mend, headers: HeaderSource): void {
-    this.#mend = mend
+  repairWith(repair: RepairRecords, headers: HeaderSource): void {
+    this.#repair = repair
     this.#pages = new PageLoader(this.#files, this.#index, headers)
   }
 
@@ -92,34 +92,35 @@ export class LogReader {
    * be loaded; the log may have changed by the time the caller continues, which `checkHeld` detects.
    */
   locate(first: number, last: number, bytesMax: number): Located | Promise<Located> {
-    return this.#locate(this.#pages, { places: [], end: first, bytes: 0 }, last, bytesMax)
+    return this.#locate(this.#pages, { locations: [], end: first, bytes: 0 }, last, bytesMax)
   }
 
   /** As `locate`, but without repair from peers. */
   locateAsIs(first: number, last: number, bytesMax: number): Located | Promise<Located> {
-    return this.#locate(this.#pagesAsIs, { places: [], end: first, bytes: 0 }, last, bytesMax)
+    return this.#locate(this.#pagesAsIs, { locations: [], end: first, bytes: 0 }, last, bytesMax)
   }
 
   /** Throws CANCELLED when the log no longer has all of these consecutive records. */
-  checkHeld(places: readonly RecordPlace[], cause?: unknown): void {
-    const ends = [places[0], places.at(-1)]
-    if (ends.some((place) => place !== undefined && !this.#index.holds(place))) throw cutMeanwhile(cause)
+  checkHeld(locations: readonly RecordLocation[], cause?: unknown): void {
+    const ends = [locations[0], locations.at(-1)]
+    if (ends.some((location) => location !== undefined && !this.#index.holds(location)))
+      throw cutMeanwhile(cause)
   }
 
   /** Fills `into` with consecutive records, all of them on the disk. */
-  async readInto(places: readonly RecordPlace[], into: Uint8Array): Promise<void> {
+  async readInto(locations: readonly RecordLocation[], into: Uint8Array): Promise<void> {
     try {
-      await this.readAsIs(places, into)
+      await this.readAsIs(locations, into)
     } catch (error) {
-      if (!isDamage(error) || this.#mend === undefined) throw error
-      if (!(await this.#mend(places))) throw error
-      this.checkHeld(places, error)
-      await this.readAsIs(places, into)
+      if (!isDamage(error) || this.#repair === undefined) throw error
+      if (!(await this.#repair(locations))) throw error
+      this.checkHeld(locations, error)
+      await this.readAsIs(locations, into)
     }
   }
 
   /** As `readInto`, but without repair. */
-  async readAsIs(known: readonly RecordPlace[], into: Uint8Array): Promise<void> {
+  async readAsIs(known: readonly RecordLocation[], into: Uint8Array): Promise<void> {
     this.checkHeld(known)
     const cutsBefore = this.#cutCount
     const runs = this.#runsOf(known)
@@ -140,10 +141,10 @@ export class LogReader {
   }
 
   /** Reads one whole record from disk. The bytes are read-only, and valid only until the caller yields. */
-  async record(place: RecordPlace): Promise<Uint8Array> {
-    const cached = this.cached(place.index)
+  async record(location: RecordLocation): Promise<Uint8Array> {
+    const cached = this.cached(location.index)
     if (cached !== undefined) return cached
-    const reading = this.#underWay.get(place.index) ?? this.#begin(place)
+    const reading = this.#inProgress.get(location.index) ?? this.#begin(location)
     await reading.done
     return reading.record
   }
@@ -153,28 +154,28 @@ export class LogReader {
     return this.#cache.get(index)
   }
 
-  #begin(place: RecordPlace): Reading {
-    const { index } = place
-    const record = bufferPool.take(place.size)
-    const reading = { record, done: this.#load(place, record) }
-    this.#underWay.set(index, reading)
+  #begin(location: RecordLocation): Reading {
+    const { index } = location
+    const record = bufferPool.take(location.size)
+    const reading = { record, done: this.#load(location, record) }
+    this.#inProgress.set(index, reading)
     const forget = (): void => {
-      if (this.#underWay.get(index) === reading) this.#underWay.delete(index)
+      if (this.#inProgress.get(index) === reading) this.#inProgress.delete(index)
     }
     reading.done.then(forget, forget)
     return reading
   }
 
-  async #load(place: RecordPlace, record: Uint8Array): Promise<void> {
+  async #load(location: RecordLocation, record: Uint8Array): Promise<void> {
     const cutsBefore = this.#cutCount
-    await this.readInto([place], record)
-    if (this.#cutCount === cutsBefore) this.#cache.put(place.index, record)
+    await this.readInto([location], record)
+    if (this.#cutCount === cutsBefore) this.#cache.put(location.index, record)
   }
 
   /** Extends `found` page by page. `loaded` is the page of its next record, if that was just loaded. */
   #locate(
     pages: PageLoader,
-    found: { readonly places: RecordPlace[]; end: number; bytes: number },
+    found: { readonly locations: RecordLocation[]; end: number; bytes: number },
     last: number,
     bytesMax: number,
     loaded?: IndexPage,
@@ -182,7 +183,7 @@ export class LogReader {
     const index = this.#index
     assert(found.end <= last && last <= index.lastIndex, 'records that are read exist', { last })
     for (let page = loaded; found.end <= last; found.end++) {
-      const isFirst = found.places.length === 0
+      const isFirst = found.locations.length === 0
       if (!isFirst && found.bytes >= bytesMax) break
       if (page === undefined || found.end > page.lastIndex) page = index.residentPage(found.end)
       if (page === undefined) {
@@ -192,19 +193,19 @@ export class LogReader {
           return this.#locate(pages, found, last, bytesMax, next)
         })
       }
-      const place = index.placeIn(page, found.end)
-      if (!isFirst && found.bytes + place.size > bytesMax) break
-      found.places.push(place)
-      found.bytes += place.size
+      const location = index.locationIn(page, found.end)
+      if (!isFirst && found.bytes + location.size > bytesMax) break
+      found.locations.push(location)
+      found.bytes += location.size
     }
     return found
   }
 
-  #runsOf(places: readonly RecordPlace[]): Run[] {
+  #runsOf(locations: readonly RecordLocation[]): Run[] {
     const runs: Run[] = []
-    let start = places[0]?.position ?? broken('a read has a record')
+    let start = locations[0]?.position ?? broken('a read has a record')
     let end = start
-    for (const { position, size } of places) {
+    for (const { position, size } of locations) {
       if (position !== end || (position % this.#segmentBytes === 0 && position !== start)) {
         runs.push(this.#runAt(start, end))
         start = position
@@ -231,7 +232,7 @@ export class LogReader {
     throw new BrokerError('DATA_DAMAGED', message)
   }
 
-  #check(known: readonly RecordPlace[], bytes: Uint8Array): void {
+  #check(known: readonly RecordLocation[], bytes: Uint8Array): void {
     let at = 0
     for (const wanted of known) {
       const check = checkRecord(bytes, at, { ...wanted, termMin: wanted.term })

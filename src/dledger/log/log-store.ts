@@ -70,7 +70,7 @@ export class LogStore {
   /** Writes index files, for the next startup. */
   readonly indexer: SegmentIndexer
   /** Doubt, damage and repair. */
-  readonly care: LogIntegrity
+  readonly integrity: LogIntegrity
   #writing: Promise<void> | undefined
 
   private constructor(opened: OpenedLog, options: LogStoreOptions, logger: Logger) {
@@ -88,7 +88,7 @@ export class LogStore {
     const durableIndex = (): number => this.#durableIndex()
     const { clock } = options
     this.indexer = new SegmentIndexer({ files, index, reader: this.#reader, durableIndex, clock, logger })
-    this.care = new LogIntegrity({ ...opened, reader: this.#reader, durableIndex }, options, logger)
+    this.integrity = new LogIntegrity({ ...opened, reader: this.#reader, durableIndex }, options, logger)
   }
 
   /**
@@ -299,13 +299,13 @@ export class LogStore {
     this.#failStop.check()
     if (first <= this.#index.base.index) throw this.start.gone(`index ${first}`)
     const locating = this.#reader.locate(first, last, bytesMax)
-    const { places, end, bytes: size } = locating instanceof Promise ? await locating : locating
-    this.#reader.checkHeld(places)
+    const { locations, end, bytes: size } = locating instanceof Promise ? await locating : locating
+    this.#reader.checkHeld(locations)
     const bytes = Buffer.allocUnsafe(size)
     const cachedFirst = Math.max(first, Math.min(this.#cache.firstIndex ?? end, end))
     const split = this.#copyCached(cachedFirst, end, bytes)
     if (cachedFirst === first) return bytes
-    const uncached = places.slice(0, cachedFirst - first)
+    const uncached = locations.slice(0, cachedFirst - first)
     const onDisk = this.#index.endAtLeast(cachedFirst - 1)
     assert(onDisk <= this.#safeEnd(), 'what is not cached is on the disk', { onDisk })
     await this.#reader.readInto(uncached, bytes.subarray(0, split))

@@ -16,7 +16,7 @@ import type { RecordIndex } from './log-index.ts'
 const WINDOW_BYTES = 64 * 1024
 
 /** The expected values of a record header. */
-export interface WantedHeader {
+export interface ExpectedHeader {
   readonly index: number
   readonly position: number
   readonly chain: number
@@ -24,13 +24,13 @@ export interface WantedHeader {
 }
 
 /** Fetches from the peers a header that is damaged here; `undefined` when none of them supplies it. */
-export type HeaderSource = (wanted: WantedHeader) => Promise<RecordHeader | undefined>
+export type HeaderSource = (wanted: ExpectedHeader) => Promise<RecordHeader | undefined>
 
 export class PageLoader {
   readonly #files: SegmentFiles
   readonly #index: RecordIndex
   readonly #source: HeaderSource | undefined
-  readonly #underWay = new Map<number, Promise<IndexPage>>()
+  readonly #inProgress = new Map<number, Promise<IndexPage>>()
 
   constructor(files: SegmentFiles, index: RecordIndex, source?: HeaderSource) {
     this.#files = files
@@ -47,10 +47,10 @@ export class PageLoader {
     const resident = this.#index.residentPage(index)
     if (resident !== undefined) return resident
     const summary = this.#index.summaryOf(index)
-    let loading = this.#underWay.get(summary.firstIndex)
+    let loading = this.#inProgress.get(summary.firstIndex)
     if (loading === undefined) {
-      loading = this.#load(summary).finally(() => this.#underWay.delete(summary.firstIndex))
-      this.#underWay.set(summary.firstIndex, loading)
+      loading = this.#load(summary).finally(() => this.#inProgress.delete(summary.firstIndex))
+      this.#inProgress.set(summary.firstIndex, loading)
     }
     return loading
   }
@@ -112,10 +112,10 @@ export class PageLoader {
 }
 
 /** The header at `at`, if it is intact and the wanted one. */
-export function wantedHeaderAt(
+export function expectedHeaderAt(
   bytes: Uint8Array,
   at: number,
-  wanted: WantedHeader,
+  wanted: ExpectedHeader,
 ): RecordHeader | undefined {
   const parsed = parseHeader(bytes, at)
   if (parsed.type !== 'ok') return undefined
@@ -148,8 +148,8 @@ class HeaderWindow {
       new Uint8Array(0)
   }
 
-  headerAt(offset: number, wanted: WantedHeader): RecordHeader | undefined {
-    return wantedHeaderAt(this.#bytes, offset - this.#offset, wanted)
+  headerAt(offset: number, wanted: ExpectedHeader): RecordHeader | undefined {
+    return expectedHeaderAt(this.#bytes, offset - this.#offset, wanted)
   }
 }
 

@@ -71,15 +71,15 @@ export class RetainedLog {
   }
 
   /** Call it after applying entries: segments may have become deletable, or ready for an index file. */
-  look(): void {
-    this.#floor.look()
-    this.#log.indexer.look(this.#options.machine.appliedIndex)
+  onApplied(): void {
+    this.#floor.onApplied()
+    this.#log.indexer.onApplied(this.#options.machine.appliedIndex)
   }
 
   /** Retries postponed work periodically. */
   tick(): void {
     this.#floor.tick()
-    this.#log.indexer.look(this.#options.machine.appliedIndex)
+    this.#log.indexer.onApplied(this.#options.machine.appliedIndex)
   }
 
   /** Resolves when no work is in progress. */

@@ -162,7 +162,7 @@ export class IdentityStore {
    * different directory, whose votes and entries may be lost, and a restored copy: an earlier start count, or the same
    * count from another process. Throws STORAGE_FAILED.
    */
-  async meetPeer(peer: NodeId, start: PeerStart): Promise<PeerVerdict> {
+  async verifyPeer(peer: NodeId, start: PeerStart): Promise<PeerVerdict> {
     const known = this.#identity.peers[String(peer)]
     if (known !== undefined && known.folderId !== start.folderId) {
       const reason = `member ${peer} comes with data folder ${start.folderId} instead of ${known.folderId}, so its votes and entries may be lost`

@@ -28,7 +28,7 @@ export interface KnownMember extends MemberDetails {
  * outdated; it may only greet and report its configuration. `removed`: permanently removed. `stranger`: not a member,
  * as far as is known.
  */
-export type Standing = 'member' | 'newcomer' | 'removed' | 'stranger'
+export type MembershipStatus = 'member' | 'newcomer' | 'removed' | 'stranger'
 
 /** The membership according to the log. */
 export interface LoggedMembers {
@@ -37,12 +37,12 @@ export interface LoggedMembers {
   readonly committed: Configuration
 }
 
-const NOBODY: GroupDetails = { highestId: nodeId(0), members: [] }
+const NO_MEMBERS: GroupDetails = { highestId: nodeId(0), members: [] }
 
 export class KnownMembers {
   readonly #file: readonly MemberAddresses[]
   #logged: LoggedMembers
-  #heard: ConfigurationAt | null = null
+  #learned: ConfigurationAt | null = null
 
   /**
    * `founders` come from the directory's identity, and are empty on a member that joined. `file` has the addresses from
@@ -57,14 +57,14 @@ export class KnownMembers {
   /** Adopts a changed membership from the log. */
   follow(logged: LoggedMembers): void {
     this.#logged = logged
-    if (this.#heard !== null && !isNews(this.#heard, logged.latest)) this.#heard = null
+    if (this.#learned !== null && !isNewer(this.#learned, logged.latest)) this.#learned = null
   }
 
   /** Records the newest configuration of a peer. Returns whether it was adopted. */
-  hear(at: ConfigurationAt): boolean {
-    if (!isNews(at, this.#logged.latest) || at.configuration.voters.length === 0) return false
-    if (this.#heard !== null && at.index < this.#heard.index) return false
-    this.#heard = at
+  learn(at: ConfigurationAt): boolean {
+    if (!isNewer(at, this.#logged.latest) || at.configuration.voters.length === 0) return false
+    if (this.#learned !== null && at.index < this.#learned.index) return false
+    this.#learned = at
     return true
   }
 
@@ -73,16 +73,16 @@ export class KnownMembers {
    * committed. Returns true if one was discarded.
    */
   appliedTo(index: LogIndex): boolean {
-    if (this.#heard === null || index < this.#heard.index) return false
+    if (this.#learned === null || index < this.#learned.index) return false
     // A joining member whose log has no configuration yet has only the reported one.
     if (this.#logged.latest.configuration.voters.length === 0) return false
-    this.#heard = null
+    this.#learned = null
     return true
   }
 
   /** This member is the leader, so no configuration is newer than its own. */
   lead(): void {
-    this.#heard = null
+    this.#learned = null
   }
 
   /** The members of the latest configuration in the local log, by id. */
@@ -117,10 +117,10 @@ export class KnownMembers {
     return this.#file.map((member) => ({ ...plain(member), role: 'learner' }))
   }
 
-  standingOf(id: NodeId): Standing {
+  statusOf(id: NodeId): MembershipStatus {
     if (this.reach.some((member) => member.id === id)) return 'member'
     if (id > this.highestId) return 'newcomer'
-    const isSure = this.#logged.latest.index > 0 && this.#isCommitted && this.#heard === null
+    const isSure = this.#logged.latest.index > 0 && this.#isCommitted && this.#learned === null
     return isSure ? 'removed' : 'stranger'
   }
 
@@ -133,7 +133,7 @@ export class KnownMembers {
   }
 
   /** The newest configuration with all known member details, for reporting to peers and as the basis of changes. */
-  get told(): ConfigurationAt {
+  get advertised(): ConfigurationAt {
     const { index, configuration } = this.#newest
     const details = encodeDetails({ highestId: this.highestId, members: this.members })
     return { index, configuration: { ...configuration, details } }
@@ -147,7 +147,7 @@ export class KnownMembers {
   }
 
   get #newest(): ConfigurationAt {
-    return this.#heard ?? this.#logged.latest
+    return this.#learned ?? this.#logged.latest
   }
 
   get #isCommitted(): boolean {
@@ -156,7 +156,7 @@ export class KnownMembers {
 
   #sources(): readonly Configuration[] {
     const { latest, committed } = this.#logged
-    return [...(this.#heard === null ? [] : [this.#heard.configuration]), latest.configuration, committed]
+    return [...(this.#learned === null ? [] : [this.#learned.configuration]), latest.configuration, committed]
   }
 
   #membersOf(configuration: Configuration): readonly KnownMember[] {
@@ -175,18 +175,18 @@ export class KnownMembers {
   }
 
   #detailsOf({ details }: Configuration): GroupDetails {
-    if (details === undefined) return NOBODY
+    if (details === undefined) return NO_MEMBERS
     try {
       return decodeDetails(details)
     } catch (error) {
       assert(error instanceof BytesError, 'details are read or refused')
-      return NOBODY
+      return NO_MEMBERS
     }
   }
 }
 
 /** Whether a peer's configuration is newer than the local one. Any is newer than one without voters. */
-function isNews(at: ConfigurationAt, own: ConfigurationAt): boolean {
+function isNewer(at: ConfigurationAt, own: ConfigurationAt): boolean {
   return at.index > own.index || own.configuration.voters.length === 0
 }
 

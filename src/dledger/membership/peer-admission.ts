@@ -19,7 +19,7 @@ export class PeerAdmission {
   readonly #members: KnownMembers
   readonly #remembered = new Map<NodeId, RememberedPeer>()
   /** The directories of all admitted peers, including those not recorded durably. */
-  readonly #met = new Map<NodeId, string>()
+  readonly #admitted = new Map<NodeId, string>()
   /** The highest format level that each peer supported at its last greeting. */
   readonly #levels = new Map<NodeId, number>()
   /** The level that the group uses; 0 while this member does not know. */
@@ -38,13 +38,13 @@ export class PeerAdmission {
     this.#members = members
     for (const [id, start] of Object.entries(identity.identity.peers)) {
       this.#remembered.set(Number(id) as NodeId, start)
-      this.#met.set(Number(id) as NodeId, start.folderId)
+      this.#admitted.set(Number(id) as NodeId, start.folderId)
     }
   }
 
   /** The data directory id of a previously admitted member. */
   folderOf(id: NodeId): string | undefined {
-    return this.#met.get(id)
+    return this.#admitted.get(id)
   }
 
   /** The highest format level that a member's binary supports; `undefined` before its first accepted greeting. */
@@ -61,18 +61,18 @@ export class PeerAdmission {
 
   async #judge(greeting: PeerGreeting): Promise<Verdict> {
     const id = greeting.fromId
-    const standing = this.#members.standingOf(id)
-    const fault = this.#faultOf(greeting, standing) ?? this.#levelFault(greeting)
+    const status = this.#members.statusOf(id)
+    const fault = this.#faultOf(greeting, status) ?? this.#levelFault(greeting)
     if (fault !== null) return fault
     const before = this.#remembered.get(id)
     const { verdict, remember } = admit(before, greeting, this.#own)
     if (!verdict.accepted) return verdict
     this.#levels.set(id, greeting.level)
-    this.#met.set(id, greeting.folderId)
+    this.#admitted.set(id, greeting.folderId)
     // A newcomer may still change its directory until it becomes a member.
-    if (standing === 'newcomer' || remember === undefined || remember === before) return verdict
-    const met = await this.#identity.meetPeer(id, remember)
-    if (met.type === 'refused') return { accepted: false, reason: met.reason, folderRefused: true }
+    if (status === 'newcomer' || remember === undefined || remember === before) return verdict
+    const admitted = await this.#identity.verifyPeer(id, remember)
+    if (admitted.type === 'refused') return { accepted: false, reason: admitted.reason, folderRefused: true }
     this.#remembered.set(id, remember)
     return verdict
   }
@@ -86,11 +86,11 @@ export class PeerAdmission {
   }
 
   /** Checks the greeting against the group's configuration, before the local record of the peer is consulted. */
-  #faultOf({ fromId: id, folderId }: PeerGreeting, standing: string): Verdict | null {
-    if (standing === 'stranger') {
+  #faultOf({ fromId: id, folderId }: PeerGreeting, status: string): Verdict | null {
+    if (status === 'stranger') {
       return { accepted: false, reason: `Member ${id} does not belong to this group`, folderRefused: false }
     }
-    if (standing === 'removed') {
+    if (status === 'removed') {
       const reason = `Member ${id} was removed from this group. Stop it permanently; its machine may come back as a new member under a new id with an empty data folder`
       return { accepted: false, reason, folderRefused: true }
     }

@@ -158,7 +158,7 @@ export interface PeerTransportOptions {
   /** A connection that receives nothing for this long is destroyed and redialled. About one election timeout. */
   readonly silenceMs: number
   /** Called when a connection that has not greeted is closed because there are too many of them. */
-  readonly onCrowded?: () => void
+  readonly onPendingOverflow?: () => void
   /** The current TLS settings; `undefined` for plaintext only. Call `PeerTransport.tlsChanged` when they change. */
   readonly tls?: () => PeerTls | undefined
 }

@@ -87,7 +87,7 @@ export class CallClient {
     const waiting = this.#waiting.get(number)
     if (waiting === undefined) return
     if (lingerMs === 0) return this.#giveUp(number, cancelled('unknown'))
-    this.#tellCancelled(number)
+    this.#sendCancel(number)
     waiting.cancelTimer()
     waiting.cancelTimer = this.#clock.timer(lingerMs, () => {
       this.#take(number)?.reject(cancelled('unknown'))
@@ -97,11 +97,11 @@ export class CallClient {
   #giveUp(number: number, error: BrokerError): void {
     const waiting = this.#take(number)
     if (waiting === undefined) return
-    this.#tellCancelled(number)
+    this.#sendCancel(number)
     waiting.reject(error)
   }
 
-  #tellCancelled(number: number): void {
+  #sendCancel(number: number): void {
     this.#connection.send(FrameKind.callCancel, [numberHead(number)], 1)
   }
 

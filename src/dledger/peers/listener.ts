@@ -26,7 +26,7 @@ import { CERTIFICATE_REFUSED, clientFault, detectTls, TlsAcceptor } from './peer
 /** The time for an incoming socket to greet, or to close after a refusal. */
 export const GREETING_MS = 3000
 /** The maximum number of sockets that have not been accepted yet. */
-export const STRANGERS_MAX = 64
+export const PENDING_SOCKETS_MAX = 64
 
 export interface ListenerOwner {
   isMember(id: NodeId): boolean
@@ -37,7 +37,7 @@ export interface ListenerOwner {
 }
 
 /** A socket that has not been accepted yet. */
-interface Stranger {
+interface PendingSocket {
   readonly socket: Socket
   readonly serial: number
   /** `null` before the first byte and during the TLS handshake. */
@@ -53,7 +53,7 @@ export class Listener {
   readonly #owner: ListenerOwner
   readonly #server: Server
   /** Oldest first. */
-  readonly #strangers = new Set<Stranger>()
+  readonly #pendingSockets = new Set<PendingSocket>()
   readonly #tlsRefusals: RefusalLog
   #acceptor: TlsAcceptor | undefined
   #serial = 0
@@ -88,40 +88,40 @@ export class Listener {
 
   /** Stops listening and closes the unaccepted sockets. Resolves once all incoming connections have closed. */
   async close(): Promise<void> {
-    this.dropStrangers('the transport is closing')
+    this.dropPendingSockets('the transport is closing')
     await new Promise<void>((resolve) => void this.#server.close(() => resolve()))
   }
 
   /** Closes every socket that has not been accepted yet. */
-  dropStrangers(reason: string): void {
-    for (const stranger of this.#strangers) this.#drop(stranger, reason)
+  dropPendingSockets(reason: string): void {
+    for (const pendingSocket of this.#pendingSockets) this.#drop(pendingSocket, reason)
   }
 
-  #drop(stranger: Stranger, reason: string): void {
-    this.#strangers.delete(stranger)
-    stranger.connection?.end('local', reason)
-    stranger.socket.destroy()
+  #drop(pendingSocket: PendingSocket, reason: string): void {
+    this.#pendingSockets.delete(pendingSocket)
+    pendingSocket.connection?.end('local', reason)
+    pendingSocket.socket.destroy()
   }
 
   #cameIn(socket: Socket): void {
-    const oldest = this.#strangers.values().next().value
-    if (oldest !== undefined && this.#strangers.size >= STRANGERS_MAX) {
+    const oldest = this.#pendingSockets.values().next().value
+    if (oldest !== undefined && this.#pendingSockets.size >= PENDING_SOCKETS_MAX) {
       this.#drop(oldest, 'too many connections are awaiting a handshake')
-      this.#options.onCrowded?.()
+      this.#options.onPendingOverflow?.()
     }
-    const stranger: Stranger = { socket, serial: ++this.#serial, connection: null }
-    this.#strangers.add(stranger)
+    const pendingSocket: PendingSocket = { socket, serial: ++this.#serial, connection: null }
+    this.#pendingSockets.add(pendingSocket)
     const cancelTimer = this.#options.clock.timer(GREETING_MS, () => {
-      if (this.#strangers.has(stranger)) this.#drop(stranger, 'the handshake timed out')
+      if (this.#pendingSockets.has(pendingSocket)) this.#drop(pendingSocket, 'the handshake timed out')
     })
     socket.on('error', () => socket.destroy())
     socket.once('close', () => {
       cancelTimer()
-      this.#strangers.delete(stranger)
+      this.#pendingSockets.delete(pendingSocket)
     })
     detectTls(socket, (isTls) => {
-      if (isTls) this.#secure(stranger)
-      else this.#awaitGreeting(stranger, socket, () => this.#plaintextRefusal())
+      if (isTls) this.#secure(pendingSocket)
+      else this.#awaitGreeting(pendingSocket, socket, () => this.#plaintextRefusal())
     })
   }
 
@@ -130,19 +130,19 @@ export class Listener {
     return 'This member requires TLS on its peer port: set peerTls.mode to "prefer" or "required" on the member that dials it'
   }
 
-  #secure(stranger: Stranger): void {
+  #secure(pendingSocket: PendingSocket): void {
     const tls = this.#options.tls?.()
     if (tls === undefined) {
       const reason = 'the client speaks TLS, but peerTls.mode is "off"'
-      this.#tlsRefusals.add({ from: stranger.socket.remoteAddress, reason })
-      this.#drop(stranger, reason)
+      this.#tlsRefusals.add({ from: pendingSocket.socket.remoteAddress, reason })
+      this.#drop(pendingSocket, reason)
       return
     }
     if (this.#acceptor?.tls !== tls) {
       this.#acceptor = new TlsAcceptor(tls, (from, reason) => this.#tlsRefusals.add({ from, reason }))
     }
-    this.#acceptor.accept(stranger.socket, (socket) =>
-      this.#awaitGreeting(stranger, socket, (group) => {
+    this.#acceptor.accept(pendingSocket.socket, (socket) =>
+      this.#awaitGreeting(pendingSocket, socket, (group) => {
         const fault = clientFault(socket, tls, group)
         return fault === undefined ? undefined : CERTIFICATE_REFUSED + fault
       }),
@@ -151,7 +151,7 @@ export class Listener {
 
   /** `refusalAs` returns why the TLS settings reject the client as a member of a group (default: this one). */
   #awaitGreeting(
-    stranger: Stranger,
+    pendingSocket: PendingSocket,
     socket: Socket,
     refusalAs: (group?: string) => string | undefined,
   ): void {
@@ -166,16 +166,16 @@ export class Listener {
         if (refusal !== undefined) {
           this.#tlsRefusals.add({ from, reason: refusal })
           answerAnonymously(connection, refusal)
-        } else if (isOfOtherGroup) this.#greetedByOtherGroup(stranger, connection, hello)
-        else this.#greeted(stranger, connection, hello)
+        } else if (isOfOtherGroup) this.#greetedByOtherGroup(pendingSocket, connection, hello)
+        else this.#greeted(pendingSocket, connection, hello)
       },
       ended: (ending, reason) => {
         if (ownRefusal !== undefined) this.#tlsRefusals.add({ from, reason: ownRefusal })
-        this.#strangers.delete(stranger)
+        this.#pendingSockets.delete(pendingSocket)
         this.#options.logger.debug({ from, ending, reason }, 'stranger went')
       },
     })
-    stranger.connection = connection
+    pendingSocket.connection = connection
   }
 
   #readHello(connection: Connection, kind: number, body: Uint8Array, link: number): Hello {
@@ -189,16 +189,16 @@ export class Listener {
     return hello
   }
 
-  #greetedByOtherGroup(stranger: Stranger, connection: Connection, hello: Hello): void {
+  #greetedByOtherGroup(pendingSocket: PendingSocket, connection: Connection, hello: Hello): void {
     const refusal = this.#owner.cluster.refusalOf(hello)
     answerAnonymously(connection, refusal)
     if (refusal !== undefined) return
     connection.bindIn(linkHash(hello.clusterId, hello.group, hello.fromId, hello.toId))
-    this.#strangers.delete(stranger)
+    this.#pendingSockets.delete(pendingSocket)
     this.#owner.cluster.accepted(connection, hello)
   }
 
-  #greeted(stranger: Stranger, connection: Connection, hello: Hello): void {
+  #greeted(pendingSocket: PendingSocket, connection: Connection, hello: Hello): void {
     const { clusterId, group, ownId } = this.#options
     if (hello.group === group && supersedes(clusterId, hello.clusterId)) {
       const reason = supersededReason(clusterId, hello.clusterId)
@@ -215,13 +215,13 @@ export class Listener {
       frame: () => {
         throw new FrameError('a frame arrived before the handshake completed')
       },
-      ended: () => void this.#strangers.delete(stranger),
+      ended: () => void this.#pendingSockets.delete(pendingSocket),
     })
-    void this.#judge(stranger, connection, hello, greeting)
+    void this.#judge(pendingSocket, connection, hello, greeting)
   }
 
   async #judge(
-    stranger: Stranger,
+    pendingSocket: PendingSocket,
     connection: Connection,
     hello: Hello,
     greeting: PeerGreeting,
@@ -234,8 +234,8 @@ export class Listener {
     }
     this.#answer(connection, verdict)
     connection.bindIn(linkHash(hello.clusterId, hello.group, hello.fromId, hello.toId))
-    this.#strangers.delete(stranger)
-    this.#owner.accepted(connection, greeting, stranger.serial)
+    this.#pendingSockets.delete(pendingSocket)
+    this.#owner.accepted(connection, greeting, pendingSocket.serial)
   }
 
   #refuse(connection: Connection, hello: Hello, verdict: Verdict & { readonly accepted: false }): void {

@@ -38,7 +38,7 @@ const VOTE = 3
 const VOTE_REPLY = 4
 const APPEND = 5
 const APPEND_REPLY = 6
-const VOTE_WANTED = 7
+const VOTE_REQUEST = 7
 const TIMEOUT_NOW = 8
 
 const ASK_BYTES = 25
@@ -80,7 +80,7 @@ export function encodeMessage(message: PlainMessage): Uint8Array {
     case 'preVoteReply':
       return answer(PRE_VOTE_REPLY, message)
     case 'vote':
-      return ask(message.transfer ? VOTE_WANTED : VOTE, message)
+      return ask(message.transfer ? VOTE_REQUEST : VOTE, message)
     case 'voteReply':
       return answer(VOTE_REPLY, message)
     case 'appendReply': {
@@ -156,7 +156,7 @@ function decoded(bytes: Uint8Array): WireMessage {
       return { type: 'preVoteReply', ...decodeAnswer(bytes) }
     case VOTE:
       return { type: 'vote', ...decodeAsk(bytes), transfer: false }
-    case VOTE_WANTED:
+    case VOTE_REQUEST:
       return { type: 'vote', ...decodeAsk(bytes), transfer: true }
     case TIMEOUT_NOW:
       return { type: 'timeoutNow', term: term(getUint64(ofLength(bytes, TIMEOUT_NOW_BYTES), 1)) }
@@ -182,10 +182,10 @@ function decodeAsk(bytes: Uint8Array): Omit<PreVote, 'type'> {
 
 function decodeAnswer(bytes: Uint8Array): Omit<VoteReply, 'type'> {
   const view = ofLength(bytes, ANSWER_BYTES)
-  const said = view.getUint8(9)
-  if (said > 2) throw new MessageError('unknown reply type in a Raft message')
-  const head = { term: term(getUint64(view, 1)), granted: said > 0 }
-  return said === 2 ? { ...head, inDoubt: true } : head
+  const code = view.getUint8(9)
+  if (code > 2) throw new MessageError('unknown reply type in a Raft message')
+  const head = { term: term(getUint64(view, 1)), granted: code > 0 }
+  return code === 2 ? { ...head, inDoubt: true } : head
 }
 
 function decodeAppend(bytes: Uint8Array): AppendBytes {

@@ -9,7 +9,7 @@ import type { Dialer } from './dialer.ts'
 import { probePeer } from './probe.ts'
 
 /** Failed trials are this many of the longest redial pauses apart. */
-const PAUSES_PER_TRIAL = 5
+const PAUSES_PER_ATTEMPT = 5
 
 export class TlsUpgrade {
   readonly #options: PeerTransportOptions
@@ -45,7 +45,7 @@ export class TlsUpgrade {
 
   #tried(peer: NodeId, dialers: readonly Dialer[], fault: string | undefined): void {
     const { clock, logger, redialMs } = this.#options
-    this.#dueMono.set(peer, clock.mono() + PAUSES_PER_TRIAL * redialMs.max)
+    this.#dueMono.set(peer, clock.mono() + PAUSES_PER_ATTEMPT * redialMs.max)
     if (this.#options.tls?.()?.mode !== 'prefer') return
     for (const dialer of dialers) {
       if (dialer.up?.isTls !== false) continue

@@ -75,9 +75,9 @@ export class PeerTransport {
 
   /**
    * Replaces the member list and dials new members and changed addresses. Closes all connections with non-members,
-   * except incoming ones for which `isWelcome` is true.
+   * except incoming ones for which `isAllowed` is true.
    */
-  setMembers(members: readonly PeerAddress[], isWelcome: (id: NodeId) => boolean = () => false): void {
+  setMembers(members: readonly PeerAddress[], isAllowed: (id: NodeId) => boolean = () => false): void {
     const peers = members.filter((member) => member.id !== this.#options.ownId)
     for (const channel of PEER_CHANNELS) {
       const dialers = this.#dialers[channel]
@@ -89,7 +89,7 @@ export class PeerTransport {
       }
       for (const peer of peers) if (!dialers.has(peer.id)) this.#dial(peer, channel)
       for (const [id, { connection }] of this.#inbound[channel]) {
-        if (!dialers.has(id) && !isWelcome(id)) connection.end('local', 'it is no longer a member')
+        if (!dialers.has(id) && !isAllowed(id)) connection.end('local', 'it is no longer a member')
       }
     }
   }
@@ -140,7 +140,7 @@ export class PeerTransport {
     const reason = 'the TLS settings changed'
     const mustClose = ({ isTls }: Connection): boolean =>
       isTls ? next === undefined || isDistrusted : next?.mode === 'required'
-    this.#listener.dropStrangers(reason)
+    this.#listener.dropPendingSockets(reason)
     for (const { connection } of this.#allInbound())
       if (mustClose(connection)) connection.end('local', reason)
     for (const connection of this.cluster.inbound) if (mustClose(connection)) connection.end('local', reason)
@@ -237,21 +237,21 @@ export class PeerTransport {
   }
 
   #allInbound(): Inbound[] {
-    return Object.values(this.#inbound).flatMap((places) => [...places.values()])
+    return Object.values(this.#inbound).flatMap((locations) => [...locations.values()])
   }
 
   /** A newer connection replaces an older one, never the reverse. */
   #accepted(connection: Connection, greeting: PeerGreeting, serial: number): void {
     const { fromId: peer, channel } = greeting
-    const places = this.#inbound[channel]
-    const older = places.get(peer)
+    const locations = this.#inbound[channel]
+    const older = locations.get(peer)
     if (this.#closed || (older !== undefined && older.serial > serial)) {
       connection.handTo(NOBODY)
       connection.end('local', 'a newer connection replaced it')
       return
     }
     older?.connection.end('replaced', 'the peer opened a newer connection')
-    places.set(peer, { connection, serial })
+    locations.set(peer, { connection, serial })
     const carriesRaft = channel === 'raft' || channel === 'beat'
     const user = carriesRaft ? this.#raftUser(peer, channel) : this.#callUser(peer, channel, connection)
     connection.handTo(user)

@@ -31,9 +31,9 @@ import { type LogShape, type SegmentFiles, segmentStart } from '../log/files/seg
 import { intactSuffix } from './intact-suffix.ts'
 
 const PAUSE_MS = 200
-const FEW_BYTES = 64 * 1024
+const SMALL_FETCH_BYTES = 64 * 1024
 /** The interval between warnings that the member is waiting. */
-const SAY_EVERY_MS = 10_000
+const WARN_INTERVAL_MS = 10_000
 /** Data counts as lost only after being unreadable for this long, because a fault such as a bad cable may pass. */
 const UNREADABLE_MS = 60_000
 
@@ -60,7 +60,7 @@ export interface GapRepairOptions {
 export class GapRepair {
   readonly #options: GapRepairOptions
   /** The fetch size. It is small if intact records closely followed the last repair. */
-  #bytesMax = FEW_BYTES
+  #bytesMax = SMALL_FETCH_BYTES
   #lastFilled = 0
 
   constructor(options: GapRepairOptions) {
@@ -80,10 +80,10 @@ export class GapRepair {
     const { source, clock, logger, signal, index } = this.#options
     const first = (index.lastIndex + 1) as LogIndex
     const begunAt = clock.mono()
-    let saidAt = begunAt
+    let warnedAt = begunAt
     for (;;) {
       let isGone = false
-      const told: { readonly peer: NodeId; readonly fetched: FetchedLog }[] = []
+      const replies: { readonly peer: NodeId; readonly fetched: FetchedLog }[] = []
       for (const peer of source.peers) {
         signal.throwIfAborted()
         const fetched = await this.#fetch(peer, first)
@@ -91,18 +91,18 @@ export class GapRepair {
         if (fetched?.records.byteLength === 0 && fetched.commitIndex >= first) isGone = true
         const filled = fetched === undefined ? undefined : await this.#take(peer, first, fetched)
         if (filled !== undefined) return filled
-        if (fetched !== undefined && fetched.lastTerm > 0) told.push({ peer, fetched })
+        if (fetched !== undefined && fetched.lastTerm > 0) replies.push({ peer, fetched })
       }
       // A peer may have reported a newer membership meanwhile.
       const { peers } = source
       if (peers.length === 0) throw noOthers(index.lastIndex)
-      const counting = told.filter(({ peer }) => peers.includes(peer))
+      const counting = replies.filter(({ peer }) => peers.includes(peer))
       if (!isGone && counting.length === peers.length && (await this.#isEnd(begunAt))) {
         const filled = await this.#takeOfAll(first, counting)
         if (filled !== undefined) return filled
       }
-      if (clock.mono() - saidAt >= SAY_EVERY_MS) {
-        saidAt = clock.mono()
+      if (clock.mono() - warnedAt >= WARN_INTERVAL_MS) {
+        warnedAt = clock.mono()
         if (isGone) {
           logger.warn({ index: first }, 'the others have removed the damaged record')
           throw new RecordsGone(first)
@@ -133,10 +133,12 @@ export class GapRepair {
   /** All peers have reported their last terms, so the log with the latest one is authoritative. */
   async #takeOfAll(
     first: LogIndex,
-    told: readonly { readonly peer: NodeId; readonly fetched: FetchedLog }[],
+    replies: readonly { readonly peer: NodeId; readonly fetched: FetchedLog }[],
   ): Promise<Filled | undefined> {
-    const newest = Math.max(...told.map(({ fetched }) => fetched.lastTerm))
-    const holder = told.find(({ fetched }) => fetched.lastTerm === newest && fetched.records.byteLength > 0)
+    const newest = Math.max(...replies.map(({ fetched }) => fetched.lastTerm))
+    const holder = replies.find(
+      ({ fetched }) => fetched.lastTerm === newest && fetched.records.byteLength > 0,
+    )
     if (holder !== undefined) return this.#take(holder.peer, first, holder.fetched, true)
     return first > this.#options.committedIndex ? 'otherHistory' : undefined
   }
@@ -166,7 +168,7 @@ export class GapRepair {
     }
     const joining = await this.#joining(accepted.records)
     const records = joining ?? (isRight ? accepted.records : this.#backed(accepted.records, fetched))
-    this.#bytesMax = joining === undefined ? REPAIR_BYTES_MAX : FEW_BYTES
+    this.#bytesMax = joining === undefined ? REPAIR_BYTES_MAX : SMALL_FETCH_BYTES
     if (joining === undefined && records.length === 0) return undefined
     if (joining === undefined) await this.#options.raiseDoubt()
     // If the next record starts a new segment, the current segment must end with the last intact record.
@@ -181,7 +183,7 @@ export class GapRepair {
   async #joining(records: readonly LogRecord[]): Promise<readonly LogRecord[] | undefined> {
     for (const [at, record] of records.entries()) {
       if (await this.#isHere(record)) return records.slice(0, at)
-      if (await this.#goesOn(record)) return records.slice(0, at + 1)
+      if (await this.#hasSuccessor(record)) return records.slice(0, at + 1)
     }
     return undefined
   }
@@ -201,7 +203,7 @@ export class GapRepair {
   }
 
   /** Does the disk hold a record that continues this one? */
-  async #goesOn(record: LogRecord): Promise<boolean> {
+  async #hasSuccessor(record: LogRecord): Promise<boolean> {
     const { segmentBytes } = this.#options.shape
     const end = record.position + record.size
     const next = segmentStart(end, segmentBytes) + segmentBytes
@@ -221,7 +223,7 @@ export class GapRepair {
     for (let at = 0; at < records.length; ) {
       const start = records[at]?.position ?? 0
       const run = runFrom(records, at, this.#options.shape)
-      await files.mend(Buffer.concat(run.map((record) => record.bytes)), start)
+      await files.overwrite(Buffer.concat(run.map((record) => record.bytes)), start)
       at += run.length
     }
   }

@@ -19,44 +19,44 @@ const MAGIC = Buffer.alloc(4)
 MAGIC.writeUInt32BE(RECORD_MAGIC)
 
 /** `unreadable`: no intact record was found, but some bytes are currently unreadable. */
-export type Rest = 'nothing' | 'unreadable' | 'sound'
+export type SuffixState = 'nothing' | 'unreadable' | 'intact'
 
 /** Searches after the last record of `index` for records that are stored at the position in their header. */
 export async function intactSuffix(
   files: SegmentFiles,
   { segmentBytes }: LogShape,
   index: RecordIndex,
-): Promise<Rest> {
-  let rest: Rest = 'nothing'
+): Promise<SuffixState> {
+  let rest: SuffixState = 'nothing'
   const { end } = index
   const first = segmentStart(end, segmentBytes)
   for (let start = first; start / segmentBytes < files.count; start += segmentBytes) {
     const file = files.at(start)
     const found = file && (await restIn(file, start, Math.max(0, end - start), index))
-    if (found === 'sound') return found
+    if (found === 'intact') return found
     if (found === 'unreadable') rest = found
   }
   return rest
 }
 
 /** Searches one segment, starting at offset `from`. */
-async function restIn(file: DiskFile, start: number, from: number, index: RecordIndex): Promise<Rest> {
+async function restIn(file: DiskFile, start: number, from: number, index: RecordIndex): Promise<SuffixState> {
   const termMin = index.termOf(index.lastIndex)
-  let rest: Rest = 'nothing'
+  let rest: SuffixState = 'nothing'
   const size = await file.size()
   const chunk = Buffer.alloc(Math.min(CHUNK_BYTES, Math.max(0, size - from)))
   // Chunks overlap, so that a header is whole in one of them.
   for (let at = from; at + RECORD_HEADER_BYTES <= size; at += CHUNK_BYTES - RECORD_HEADER_BYTES) {
     const bytes = chunk.subarray(0, size - at)
     if (!(await readAround(file, bytes, at))) rest = 'unreadable'
-    for (let place = bytes.indexOf(MAGIC); place >= 0; place = bytes.indexOf(MAGIC, place + 1)) {
-      const parsed = parseHeader(bytes, place)
+    for (let location = bytes.indexOf(MAGIC); location >= 0; location = bytes.indexOf(MAGIC, location + 1)) {
+      const parsed = parseHeader(bytes, location)
       if (parsed.type !== 'ok') continue
       const { header } = parsed
-      if (header.position !== start + at + place || header.index <= index.lastIndex) continue
-      const record = new Uint8Array(Math.min(header.length, size - at - place))
-      if (!(await readAround(file, record, at + place))) rest = 'unreadable'
-      else if (checkParsed(record, 0, header, { ...header, termMin }).type === 'ok') return 'sound'
+      if (header.position !== start + at + location || header.index <= index.lastIndex) continue
+      const record = new Uint8Array(Math.min(header.length, size - at - location))
+      if (!(await readAround(file, record, at + location))) rest = 'unreadable'
+      else if (checkParsed(record, 0, header, { ...header, termMin }).type === 'ok') return 'intact'
     }
   }
   return rest

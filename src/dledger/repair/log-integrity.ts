@@ -18,7 +18,7 @@ import type { CheckedRecords } from './scrub.ts'
 import type { LogShape, SegmentFiles } from '../log/files/segment.ts'
 
 /** The parts of an open log. */
-export interface CaredLog {
+export interface CheckedLog {
   readonly files: SegmentFiles
   readonly index: RecordIndex
   readonly reader: LogReader
@@ -31,30 +31,30 @@ export interface CaredLog {
 }
 
 /** The source for a member without peers, whose corruption is detected but not repaired. */
-const NOBODY: LogSource = {
+const NO_PEERS: LogSource = {
   peers: [],
   fetch: () => Promise.reject(new BrokerError('NO_LEADER', 'this member has no peers')),
 }
 
 export class LogIntegrity {
-  readonly #log: CaredLog
+  readonly #log: CheckedLog
   readonly #repair: RecordRepair
   #committedIndex: () => LogIndex
 
-  constructor(log: CaredLog, options: LogStoreOptions, logger: Logger) {
+  constructor(log: CheckedLog, options: LogStoreOptions, logger: Logger) {
     const known = options.committedIndex ?? logIndex(0)
     this.#log = log
     this.#committedIndex = () => known
     this.#repair = new RecordRepair({
       ...log,
-      source: options.repair?.source ?? NOBODY,
+      source: options.repair?.source ?? NO_PEERS,
       segmentBytes: log.shape.segmentBytes,
       clock: options.clock,
       logger,
       signal: options.repair?.signal ?? new AbortController().signal,
     })
     log.reader.repairWith(
-      (places) => this.#repair.mend(places),
+      (locations) => this.#repair.repair(locations),
       (wanted) => this.#repair.fetchHeader(wanted),
     )
   }
@@ -112,11 +112,11 @@ export class LogIntegrity {
     try {
       const located = await reader.locate(first, Math.min(last, end - 1), bytesMax)
       ;({ end, bytes } = located)
-      await reader.readInto(located.places, Buffer.allocUnsafe(bytes))
-      return { next: logIndex(end), bytes, sound: true }
+      await reader.readInto(located.locations, Buffer.allocUnsafe(bytes))
+      return { next: logIndex(end), bytes, intact: true }
     } catch (error) {
       if (!isDamage(error)) throw error
-      return { next: logIndex(end), bytes, sound: false }
+      return { next: logIndex(end), bytes, intact: false }
     }
   }
 

@@ -11,8 +11,8 @@ import { BytesError } from '../../base/bytes.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { FailStop } from '../log/fail-stop.ts'
-import type { RecordIndex, RecordPlace } from '../log/log-index.ts'
-import { type WantedHeader, wantedHeaderAt } from '../log/page-loader.ts'
+import type { RecordIndex, RecordLocation } from '../log/log-index.ts'
+import { type ExpectedHeader, expectedHeaderAt } from '../log/page-loader.ts'
 import { isDamage, type LogReader } from '../log/log-reader.ts'
 import type { LogSource } from './repair-codec.ts'
 import { checkRecord, type RecordHeader } from '../log/files/record-codec.ts'
@@ -38,7 +38,7 @@ export interface RecordRepairOptions {
 
 export class RecordRepair {
   readonly #options: RecordRepairOptions
-  readonly #underWay = new Map<number, Promise<boolean>>()
+  readonly #inProgress = new Map<number, Promise<boolean>>()
   /** Records that could not be repaired when they were last read, each with its term. */
   readonly #open = new Map<number, number>()
   #found = 0
@@ -63,23 +63,23 @@ export class RecordRepair {
   }
 
   /** Repairs the corrupt ones among these records. Returns whether all are now intact. */
-  async mend(places: readonly RecordPlace[]): Promise<boolean> {
-    let isSound = true
-    for (const place of places) {
+  async repair(locations: readonly RecordLocation[]): Promise<boolean> {
+    let isIntact = true
+    for (const location of locations) {
       // After one record has failed, the peers are asked only once for each of the others.
-      isSound = (await this.#mendOne(place, isSound ? ROUNDS_MAX : 1)) && isSound
+      isIntact = (await this.#repairOne(location, isIntact ? ROUNDS_MAX : 1)) && isIntact
     }
-    return isSound
+    return isIntact
   }
 
   /**
    * A header that is damaged here, for an index page that is rebuilt from its segment. Nothing is written: once the
    * page is verified, the record is repaired like any other.
    */
-  async fetchHeader(wanted: WantedHeader): Promise<RecordHeader | undefined> {
+  async fetchHeader(wanted: ExpectedHeader): Promise<RecordHeader | undefined> {
     let header: RecordHeader | undefined
     const asked = await this.#askPeers(wanted, ROUNDS_MAX, (record) => {
-      header = wantedHeaderAt(record, 0, wanted)
+      header = expectedHeaderAt(record, 0, wanted)
       return Promise.resolve(header !== undefined)
     })
     if (asked.peer === undefined && !this.#isGone(wanted)) {
@@ -89,33 +89,35 @@ export class RecordRepair {
   }
 
   /** Many readers may find the same record damaged: it is repaired once. */
-  #mendOne(place: RecordPlace, rounds: number): Promise<boolean> {
-    const { index } = place
-    const known = this.#underWay.get(index)
+  #repairOne(location: RecordLocation, rounds: number): Promise<boolean> {
+    const { index } = location
+    const known = this.#inProgress.get(index)
     if (known !== undefined) return known
-    const work = this.#work(place, rounds).finally(() => this.#underWay.delete(index))
-    this.#underWay.set(index, work)
+    const work = this.#work(location, rounds).finally(() => this.#inProgress.delete(index))
+    this.#inProgress.set(index, work)
     return work
   }
 
   /** Whether the record was deleted by retention or truncated, so that it needs no repair. */
-  #isGone(record: Pick<RecordPlace, 'index' | 'term'>): boolean {
+  #isGone(record: Pick<RecordLocation, 'index' | 'term'>): boolean {
     return !this.#options.index.holds(record) || record.index > this.#options.durableIndex()
   }
 
-  async #work(place: RecordPlace, rounds: number): Promise<boolean> {
-    const { index } = place
-    if (this.#isGone(place)) return false
-    const damage = await this.#damageOf(place)
+  async #work(location: RecordLocation, rounds: number): Promise<boolean> {
+    const { index } = location
+    if (this.#isGone(location)) return false
+    const damage = await this.#damageOf(location)
     if (damage === undefined) {
       this.#open.delete(index)
       return true
     }
-    if (this.#isGone(place)) return false
-    const isNew = this.#noteDamage(place, damage)
-    const { peer, isGoneThere } = await this.#askPeers(place, rounds, (record) => this.#write(record, place))
+    if (this.#isGone(location)) return false
+    const isNew = this.#noteDamage(location, damage)
+    const { peer, isGoneThere } = await this.#askPeers(location, rounds, (record) =>
+      this.#write(record, location),
+    )
     if (peer === undefined) {
-      await this.#giveUp(place, isNew, isGoneThere)
+      await this.#giveUp(location, isNew, isGoneThere)
       return false
     }
     this.#repaired++
@@ -125,7 +127,7 @@ export class RecordRepair {
   }
 
   /** Counts and logs damage unless it is known. Returns whether it is new. */
-  #noteDamage({ index, term, position }: WantedHeader, reason: string): boolean {
+  #noteDamage({ index, term, position }: ExpectedHeader, reason: string): boolean {
     if (this.#open.get(index) === term) return false
     const offset = position % this.#options.segmentBytes
     this.#found++
@@ -137,7 +139,7 @@ export class RecordRepair {
   }
 
   async #giveUp(
-    { index, term, position }: WantedHeader,
+    { index, term, position }: ExpectedHeader,
     isNew: boolean,
     isGoneThere: boolean,
   ): Promise<void> {
@@ -149,7 +151,7 @@ export class RecordRepair {
 
   /** Asks the peers in turn for a record until `take` accepts one. `peer` is the one that supplied it. */
   async #askPeers(
-    wanted: WantedHeader,
+    wanted: ExpectedHeader,
     rounds: number,
     take: (record: Uint8Array) => Promise<boolean>,
   ): Promise<{ readonly peer: NodeId | undefined; readonly isGoneThere: boolean }> {
@@ -186,10 +188,10 @@ export class RecordRepair {
   }
 
   /** The fault of a record on disk; `undefined` if it is intact. */
-  async #damageOf(place: RecordPlace): Promise<string | undefined> {
-    if (this.#isGone(place)) return undefined
+  async #damageOf(location: RecordLocation): Promise<string | undefined> {
+    if (this.#isGone(location)) return undefined
     try {
-      await this.#options.reader.readAsIs([place], Buffer.allocUnsafe(place.size))
+      await this.#options.reader.readAsIs([location], Buffer.allocUnsafe(location.size))
       return undefined
     } catch (error) {
       if (!isDamage(error)) throw error
@@ -211,22 +213,22 @@ export class RecordRepair {
     return undefined
   }
 
-  #isRecord(bytes: Uint8Array, place: RecordPlace): boolean {
-    if (this.#isGone(place) || bytes.byteLength !== place.size) return false
-    const check = checkRecord(bytes, 0, { ...place, termMin: place.term })
-    return check.type === 'ok' && check.header.headerCrc === place.headerCrc
+  #isRecord(bytes: Uint8Array, location: RecordLocation): boolean {
+    if (this.#isGone(location) || bytes.byteLength !== location.size) return false
+    const check = checkRecord(bytes, 0, { ...location, termMin: location.term })
+    return check.type === 'ok' && check.header.headerCrc === location.headerCrc
   }
 
   /** Returns false if the record does not match, was truncated, or is still unreadable after the write. */
-  async #write(record: Uint8Array, place: RecordPlace): Promise<boolean> {
+  async #write(record: Uint8Array, location: RecordLocation): Promise<boolean> {
     const { files, failStop } = this.#options
     failStop.check()
-    if (!this.#isRecord(record, place)) return false
+    if (!this.#isRecord(record, location)) return false
     try {
-      await files.mend(record, place.position)
+      await files.overwrite(record, location.position)
     } catch (error) {
       throw failStop.fail('a repair', error)
     }
-    return (await this.#damageOf(place)) === undefined
+    return (await this.#damageOf(location)) === undefined
   }
 }

@@ -4,7 +4,7 @@
  */
 import { logIndex, type LogIndex } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
-import type { RecordIndex, RecordPlace } from '../log/log-index.ts'
+import type { RecordIndex, RecordLocation } from '../log/log-index.ts'
 import { isDamage, type Located, type LogReader } from '../log/log-reader.ts'
 import type { FetchedLog } from './repair-codec.ts'
 
@@ -28,14 +28,14 @@ export async function serveLog(log: ServedLog, first: LogIndex, bytesMax: number
   if (first <= log.index.base.index || first > durableIndex) {
     return { commitIndex, lastTerm, records: new Uint8Array(0) }
   }
-  const { places, bytes } = await locate(log, first, durableIndex, bytesMax)
+  const { locations, bytes } = await locate(log, first, durableIndex, bytesMax)
   const records = Buffer.allocUnsafe(bytes)
   try {
-    await log.reader.readAsIs(places, records)
+    await log.reader.readAsIs(locations, records)
     return { commitIndex, lastTerm, records }
   } catch (error) {
-    if (!isDamage(error) || places.length === 1) throw damagedHere(error)
-    return { commitIndex, lastTerm, records: await soundPrefix(log, places) }
+    if (!isDamage(error) || locations.length === 1) throw damagedHere(error)
+    return { commitIndex, lastTerm, records: await intactPrefix(log, locations) }
   }
 }
 
@@ -52,15 +52,15 @@ async function locate(log: ServedLog, first: number, last: number, bytesMax: num
 }
 
 /** Reads records one by one, up to the first corrupt one. */
-async function soundPrefix(log: ServedLog, places: readonly RecordPlace[]): Promise<Uint8Array> {
+async function intactPrefix(log: ServedLog, locations: readonly RecordLocation[]): Promise<Uint8Array> {
   const records: Uint8Array[] = []
-  for (const place of places) {
-    if (place.index <= log.index.base.index || place.index > log.durableIndex()) {
+  for (const location of locations) {
+    if (location.index <= log.index.base.index || location.index > log.durableIndex()) {
       throw new BrokerError('CANCELLED', 'the record was removed while those before it were read')
     }
-    const record = Buffer.allocUnsafe(place.size)
+    const record = Buffer.allocUnsafe(location.size)
     try {
-      await log.reader.readAsIs([place], record)
+      await log.reader.readAsIs([location], record)
     } catch (error) {
       if (!isDamage(error) || records.length === 0) throw damagedHere(error)
       break

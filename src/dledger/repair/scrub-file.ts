@@ -14,7 +14,7 @@ export const SCRUB_PATH = `${LOG_FOLDER}/scrub`
 export const SCRUB_MAGIC = 0x444c5343
 
 /** The progress of a pass. */
-export interface ScrubPlace {
+export interface ScrubProgress {
   /** The next index to read. */
   readonly next: LogIndex
   /** How long the member has run since the pass began. */
@@ -29,7 +29,7 @@ export class ScrubFile {
   }
 
   /** `undefined` if the file is missing or corrupt. */
-  async read(): Promise<ScrubPlace | undefined> {
+  async read(): Promise<ScrubProgress | undefined> {
     if (!(await this.#disk.list(LOG_FOLDER)).includes('scrub')) return undefined
     const file = await this.#disk.open(SCRUB_PATH, { create: false })
     try {
@@ -42,7 +42,7 @@ export class ScrubFile {
   }
 
   /** Resolves when it is durable. */
-  async write({ next, elapsedMs }: ScrubPlace): Promise<void> {
+  async write({ next, elapsedMs }: ScrubProgress): Promise<void> {
     const file = await this.#disk.open(SCRUB_PATH, { create: true })
     try {
       await writeSlot(file, SCRUB_MAGIC, 0, { sequence: 1, first: next, second: Math.round(elapsedMs) })

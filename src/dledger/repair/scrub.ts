@@ -20,7 +20,7 @@ const SAVE_EVERY_MS = 60_000
 export interface ScrubbedLog {
   /**
    * Verifies the records from `first`, or from the start of the log, that fit `bytesMax`, at least one. Returns `null`
-   * if no committed, durable record is there. `sound` is false if some could not be repaired.
+   * if no committed, durable record is there. `intact` is false if some could not be repaired.
    */
   check(first: LogIndex, bytesMax: number): Promise<CheckedRecords | null>
   /** The size of the retained log. */
@@ -32,7 +32,7 @@ export interface ScrubbedLog {
 export interface CheckedRecords {
   readonly next: LogIndex
   readonly bytes: number
-  readonly sound: boolean
+  readonly intact: boolean
 }
 
 export interface ScrubState {
@@ -55,7 +55,7 @@ export class Scrub {
   readonly #options: ScrubOptions
   #passes = 0
   /** The reads of this pass that found unrepairable records. */
-  #unsound = 0
+  #corrupt = 0
   #next: LogIndex = logIndex(1)
   /** The start of the pass, not counting downtime. */
   #startedAt: number
@@ -97,10 +97,10 @@ export class Scrub {
   }
 
   async #resume(): Promise<void> {
-    const place = await this.#options.file.read()
-    if (place === undefined) return
-    this.#next = place.next
-    this.#startedAt -= place.elapsedMs
+    const location = await this.#options.file.read()
+    if (location === undefined) return
+    this.#next = location.next
+    this.#startedAt -= location.elapsedMs
   }
 
   async #save(): Promise<void> {
@@ -121,7 +121,7 @@ export class Scrub {
         return
       }
       this.#next = checked.next
-      if (!checked.sound) this.#unsound++
+      if (!checked.intact) this.#corrupt++
       await clock.sleep((checked.bytes / SCRUB_BYTES_PER_SECOND_MAX) * 1_000, signal)
     }
   }
@@ -130,8 +130,8 @@ export class Scrub {
     const { clock, log, logger } = this.#options
     this.#passes++
     const ms = Math.round(clock.mono() - this.#startedAt)
-    logger.info({ pass: this.#passes, bytes: log.bytes, ms, unsound: this.#unsound }, 'log scrubbed')
-    this.#unsound = 0
+    logger.info({ pass: this.#passes, bytes: log.bytes, ms, unsound: this.#corrupt }, 'log scrubbed')
+    this.#corrupt = 0
     this.#next = logIndex(1)
     this.#startedAt = clock.mono()
   }

@@ -12,8 +12,8 @@ import type { CatchUpThrottle } from './catch-up-throttle.ts'
  * The minimum delay before a small entry, per command of the previous entry. A few synchronous clients are thus barely
  * delayed, while many concurrent ones are batched.
  */
-const APART_MS_PER_COMMAND = 0.5
-const APART_MS_MAX = 2
+const INTERVAL_MS_PER_COMMAND = 0.5
+const INTERVAL_MS_MAX = 2
 /** A batch of this size is not delayed for further commands. */
 const ENOUGH_BYTES = ENTRY_BYTES_TARGET / 4
 /** Under a rate limit, one burst is at most this many milliseconds' worth of bytes. */
@@ -24,20 +24,20 @@ const BACKLOG_MS = 1_000
 export class BatchPacer {
   readonly #clock: Clock
   readonly #wake: () => void
-  readonly #brake: Pick<CatchUpThrottle, 'limitAt'>
+  readonly #throttle: Pick<CatchUpThrottle, 'limitAt'>
   /** The rate limit, in bytes per millisecond. */
   #limit = Number.POSITIVE_INFINITY
   /** The rate limit allows no further entry before this time. */
   #freeAt = Number.NEGATIVE_INFINITY
   #lastMono = Number.NEGATIVE_INFINITY
-  #apart = 0
+  #intervalMs = 0
   #cancelTimer: (() => void) | null = null
 
   /** `wake` is called when a delay has expired. */
-  constructor(clock: Clock, wake: () => void, brake: Pick<CatchUpThrottle, 'limitAt'>) {
+  constructor(clock: Clock, wake: () => void, throttle: Pick<CatchUpThrottle, 'limitAt'>) {
     this.#clock = clock
     this.#wake = wake
-    this.#brake = brake
+    this.#throttle = throttle
   }
 
   /** Whether a command of `bytes` may be queued after `before` pending bytes. */
@@ -51,11 +51,11 @@ export class BatchPacer {
    */
   room(waitingBytes: number): number {
     const now = this.#clock.mono()
-    const apart = waitingBytes >= ENOUGH_BYTES ? 0 : this.#lastMono + this.#apart - now
-    const left = Math.max(apart, this.#freeAt - now)
+    const intervalMs = waitingBytes >= ENOUGH_BYTES ? 0 : this.#lastMono + this.#intervalMs - now
+    const left = Math.max(intervalMs, this.#freeAt - now)
     if (left <= 0) {
       this.#lastMono = now
-      this.#limit = this.#brake.limitAt(now)
+      this.#limit = this.#throttle.limitAt(now)
       return Math.max(1, Math.min(WRITE_BYTES_MAX / 2, this.#limit * PORTION_MS))
     }
     this.#cancelTimer ??= this.#clock.timer(left, () => {
@@ -67,7 +67,7 @@ export class BatchPacer {
 
   /** Records the log bytes and the commands that were just appended. */
   took(bytes: number, commands: number): void {
-    this.#apart = commands > 1 ? Math.min(APART_MS_MAX, APART_MS_PER_COMMAND * commands) : 0
+    this.#intervalMs = commands > 1 ? Math.min(INTERVAL_MS_MAX, INTERVAL_MS_PER_COMMAND * commands) : 0
     this.#freeAt = this.#lastMono + bytes / this.#limit
   }
 

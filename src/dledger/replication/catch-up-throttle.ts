@@ -10,9 +10,9 @@ import type { PeerProgress } from '../../raft/types.ts'
 import type { DLedgerOptions } from '../server-options.ts'
 
 const MIB = 1024 * 1024
-const LOOK_EVERY_MS = 1_000
+const CHECK_INTERVAL_MS = 1_000
 /** The measurements are discarded after this long without a sample. */
-const FORGET_MS = 3 * LOOK_EVERY_MS
+const FORGET_MS = 3 * CHECK_INTERVAL_MS
 /** A member counts as lagging once its gap exceeds `FAR_BYTES`, and until it falls to `NEAR_BYTES`. */
 const FAR_BYTES = 256 * MIB
 const NEAR_BYTES = 32 * MIB
@@ -43,7 +43,7 @@ export class CatchUpThrottle {
   readonly #options: CatchUpThrottleOptions
   /** The gap of each lagging member at the last sample, in bytes. */
   #gaps = new Map<NodeId, number>()
-  #lookedAt = Number.NEGATIVE_INFINITY
+  #checkedAt = Number.NEGATIVE_INFINITY
   #end = 0
   #limit = Number.POSITIVE_INFINITY
   #receivesState = false
@@ -69,11 +69,11 @@ export class CatchUpThrottle {
 
   /** The limit in bytes per millisecond; infinite unless a member lags. Call it before appending. */
   limitAt(now: number): number {
-    const elapsed = now - this.#lookedAt
-    if (elapsed >= LOOK_EVERY_MS) {
+    const elapsed = now - this.#checkedAt
+    if (elapsed >= CHECK_INTERVAL_MS) {
       const before = this.#allowed
-      this.#look(now, elapsed)
-      this.#tell(before)
+      this.#adjust(now, elapsed)
+      this.#logChange(before)
     }
     return this.#allowed
   }
@@ -83,7 +83,7 @@ export class CatchUpThrottle {
   }
 
   /** Logs the start and end of throttling, so that an operator can see why the group is slow. */
-  #tell(before: number): void {
+  #logChange(before: number): void {
     if (Number.isFinite(before) === Number.isFinite(this.#allowed)) return
     const { logger } = this.#options
     const peers = [...this.#gaps.keys()]
@@ -91,7 +91,7 @@ export class CatchUpThrottle {
     else logger.warn({ peers }, 'appends are slowed for members that are far behind')
   }
 
-  #look(now: number, elapsed: number): void {
+  #adjust(now: number, elapsed: number): void {
     const end = this.#options.end()
     if (elapsed >= FORGET_MS) {
       this.#gaps = new Map()
@@ -99,7 +99,7 @@ export class CatchUpThrottle {
     }
     const before = this.#gaps
     const written = (end - this.#end) / elapsed
-    this.#lookedAt = now
+    this.#checkedAt = now
     this.#end = end
     this.#gaps = new Map()
     this.#receivesState = false

@@ -33,7 +33,7 @@ export class CommitObserver {
     this.#failed = failed
     this.slow = new LatencyMonitor(options.clock, options.logger)
     this.#isInDoubt = options.raft.isInDoubt
-    options.log.care.knowCommitted(() => options.raft.head().commitIndex)
+    options.log.integrity.knowCommitted(() => options.raft.head().commitIndex)
     const { commitIndex, configuration } = options.raft.head()
     this.#isChanging = configuration.index > commitIndex
   }
@@ -48,7 +48,7 @@ export class CommitObserver {
     if (!this.#isInDoubt || this.#options.raft.isInDoubt) return
     this.#isInDoubt = false
     this.#options.logger.info({}, 'doubt about the log ended')
-    this.#options.log.care.endDoubt().catch(this.#failed)
+    this.#options.log.integrity.endDoubt().catch(this.#failed)
   }
 
   #membersChanged(isNew: boolean, commitIndex: LogIndex): void {

@@ -6,16 +6,16 @@ import type { RaftStatus } from '../../raft/types.ts'
 /** A write and its fdatasync are slow enough for clients to notice after this long. */
 const SLOW_WRITE_MS = 500
 /** The disk has recovered after this long without a slow write. */
-const CALM_MS = 10_000
-const LOOK_EVERY_MS = 1_000
+const RECOVERY_MS = 10_000
+const CHECK_INTERVAL_MS = 1_000
 /** A peer is slow if it lacks entries that the log had this many samples ago. */
-const LOOKS_BEHIND = 3
+const SAMPLES_BEHIND = 3
 
 export class LatencyMonitor {
   readonly #clock: Clock
   readonly #logger: Logger
   #slowWriteAt: number | null = null
-  #lookedAt = Number.NEGATIVE_INFINITY
+  #checkedAt = Number.NEGATIVE_INFINITY
   /** The last index at the recent samples of this term, oldest first. */
   #ends: LogIndex[] = []
   #term = 0
@@ -32,7 +32,7 @@ export class LatencyMonitor {
     if (ms >= SLOW_WRITE_MS) {
       if (this.#slowWriteAt === null) this.#logger.warn({ ms: Math.round(ms) }, 'disk is slow')
       this.#slowWriteAt = now
-    } else if (this.#slowWriteAt !== null && now - this.#slowWriteAt >= CALM_MS) {
+    } else if (this.#slowWriteAt !== null && now - this.#slowWriteAt >= RECOVERY_MS) {
       this.#slowWriteAt = null
       this.#logger.info({}, 'disk is not slow any more')
     }
@@ -41,13 +41,13 @@ export class LatencyMonitor {
   /** Samples the peers at most once a second. */
   tick(status: () => RaftStatus): void {
     const now = this.#clock.mono()
-    if (now - this.#lookedAt < LOOK_EVERY_MS) return
-    this.#lookedAt = now
+    if (now - this.#checkedAt < CHECK_INTERVAL_MS) return
+    this.#checkedAt = now
     const { role, term, lastIndex, peers } = status()
     if (role !== 'leader' || term !== this.#term) this.#ends = []
     this.#term = term
     const [before] = this.#ends
-    const isFull = role === 'leader' && this.#ends.length === LOOKS_BEHIND
+    const isFull = role === 'leader' && this.#ends.length === SAMPLES_BEHIND
     const slow = peers.filter(({ matchIndex }) => isFull && before !== undefined && matchIndex < before)
     for (const { peer, matchIndex } of slow) {
       if (!this.#slowPeers.has(peer))
@@ -58,6 +58,6 @@ export class LatencyMonitor {
       if (!names.has(peer) && isFull) this.#logger.info({ peer }, 'peer is not slow any more')
     }
     this.#slowPeers = names
-    this.#ends = [...this.#ends, lastIndex].slice(-LOOKS_BEHIND)
+    this.#ends = [...this.#ends, lastIndex].slice(-SAMPLES_BEHIND)
   }
 }

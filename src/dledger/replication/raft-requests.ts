@@ -14,9 +14,9 @@ export class RaftRequests {
   readonly #input: (input: Input) => void
   readonly #readers = new Map<number, Reader>()
   #lastRead = 0
-  #leaver: ((outcome: TransferOutcome) => void) | null = null
+  #resolveTransfer: ((outcome: TransferOutcome) => void) | null = null
   /** Resolves the membership change in progress. */
-  #changer: ((outcome: ChangeOutcome) => void) | null = null
+  #resolveChange: ((outcome: ChangeOutcome) => void) | null = null
   #isHandingOver = false
   #isOver = false
 
@@ -65,11 +65,11 @@ export class RaftRequests {
    */
   changeMembers(target: Target): Promise<ChangeOutcome> {
     if (this.#isOver) return Promise.resolve(NOT_LEADING)
-    if (this.#changer !== null) {
+    if (this.#resolveChange !== null) {
       return Promise.resolve({ type: 'refused', reason: 'another change is under way' })
     }
     return new Promise((resolve) => {
-      this.#changer = resolve
+      this.#resolveChange = resolve
       this.#input({ type: 'changeMembers', ...target })
     })
   }
@@ -94,21 +94,21 @@ export class RaftRequests {
   #transfer(to: NodeId | 0): Promise<TransferOutcome> {
     if (this.#isOver) return Promise.resolve(NOT_LEADING)
     return new Promise((resolve) => {
-      this.#leaver = resolve
+      this.#resolveTransfer = resolve
       this.#input({ type: 'transfer', to })
     })
   }
 
   #endTransfer(outcome: TransferOutcome): void {
-    const leaver = this.#leaver
-    this.#leaver = null
-    leaver?.(outcome)
+    const resolveTransfer = this.#resolveTransfer
+    this.#resolveTransfer = null
+    resolveTransfer?.(outcome)
   }
 
   #endChange(outcome: ChangeOutcome): void {
-    const changer = this.#changer
-    this.#changer = null
-    changer?.(outcome)
+    const resolveChange = this.#resolveChange
+    this.#resolveChange = null
+    resolveChange?.(outcome)
   }
 
   #take(id: number): Reader | undefined {

@@ -74,6 +74,6 @@ function reasonOf(
   return check.type === 'bad' ? check.reason : 'it is incomplete'
 }
 
-function refused(place: number, reason: string): Acceptance {
-  return { type: 'refused', reason: `record ${place} of the run is refused: ${reason}` }
+function refused(location: number, reason: string): Acceptance {
+  return { type: 'refused', reason: `record ${location} of the run is refused: ${reason}` }
 }

@@ -53,7 +53,7 @@ export class StateFreezer {
     this.#held.add(early)
     try {
       await settled()
-      const { told, rows } = await tables.freeze(() => {
+      const { captured, rows } = await tables.freeze(() => {
         const { index, digest } = machine.digests().applied
         return { index, digest, configuration: configurationAt(index) }
       })
@@ -64,7 +64,7 @@ export class StateFreezer {
         await rows.close()
       }
       try {
-        return { head: await this.#headOf(told), rows, release }
+        return { head: await this.#headOf(captured), rows, release }
       } catch (error) {
         await release()
         throw error
@@ -74,17 +74,17 @@ export class StateFreezer {
     }
   }
 
-  async #headOf(told: Pick<StateHead, 'index' | 'digest' | 'configuration'>): Promise<StateHead> {
+  async #headOf(captured: Pick<StateHead, 'index' | 'digest' | 'configuration'>): Promise<StateHead> {
     const { log } = this.#options
-    const { index } = told
+    const { index } = captured
     const base = log.start.base
     if (index === base.index)
-      return { ...told, term: base.term, chain: base.chain, end: base.position, ...this.#shape, base }
+      return { ...captured, term: base.term, chain: base.chain, end: base.position, ...this.#shape, base }
     const parsed = parseHeader(await log.readRecords(logIndex(index), logIndex(index), 0))
     if (parsed.type !== 'ok') return broken('a record that was read is sound', { index })
     const { headerCrc: chain, position, length } = parsed.header
     const end = logPosition(position + length)
-    return { ...told, term: log.termOf(index), chain, end, ...this.#shape, base }
+    return { ...captured, term: log.termOf(index), chain, end, ...this.#shape, base }
   }
 
   get #shape(): { readonly segmentBytes: number } {

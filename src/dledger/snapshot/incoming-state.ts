@@ -149,7 +149,7 @@ export class IncomingState {
       throw damaged(`its rows give ${digest} at ${index}, not ${head.digest} at ${head.index}`)
     }
     await this.#rows.sync()
-    log.indexer.look(log.lastIndex)
+    log.indexer.onApplied(log.lastIndex)
     this.#log = null
     await log.close()
     await this.#side.syncFolder(LOG_FOLDER)

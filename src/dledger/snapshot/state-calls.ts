@@ -24,7 +24,7 @@ export interface StateOffer {
 }
 
 /** Requests the rows of a snapshot after a key. */
-export interface RowsAsked {
+export interface RowsRequest {
   readonly type: 'rows'
   readonly index: LogIndex
   readonly bytesMax: number
@@ -32,12 +32,12 @@ export interface RowsAsked {
 }
 
 /** A member that cannot read its log requests a snapshot at this index or later. */
-export interface StateWanted {
+export interface StateRequest {
   readonly type: 'wanted'
   readonly needed: LogIndex
 }
 
-export type StateCall = StateOffer | RowsAsked | StateWanted
+export type StateCall = StateOffer | RowsRequest | StateRequest
 
 export type OfferAnswer =
   /** The receiver has everything up to this entry. */

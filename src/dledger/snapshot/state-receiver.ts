@@ -154,20 +154,20 @@ export class StateReceiver {
   async #fetchLog(incoming: IncomingState, head: StateHead): Promise<void> {
     if (incoming.isSealed) return
     const { log } = incoming
-    let coming = log.lastIndex < head.index ? this.#fetch(log.lastIndex) : null
-    while (coming !== null) {
-      const { records, commitIndex } = await unlessAborted(coming, this.#options.signal)
+    let prefetch = log.lastIndex < head.index ? this.#fetch(log.lastIndex) : null
+    while (prefetch !== null) {
+      const { records, commitIndex } = await unlessAborted(prefetch, this.#options.signal)
       const accepted = log.acceptRecords(records, log.termOf(log.lastIndex))
       if (accepted.type === 'refused') throw notWhole(accepted.reason)
       const last = Math.min(head.index, commitIndex)
       const wanted = accepted.records.filter((record) => record.index <= last)
       if (wanted.length === 0) throw new BrokerError('CANCELLED', `what follows ${log.lastIndex} is gone`)
       log.adopt(wanted, null)
-      coming = log.lastIndex < head.index ? this.#fetch(log.lastIndex) : null
+      prefetch = log.lastIndex < head.index ? this.#fetch(log.lastIndex) : null
       // The next iteration awaits it, but may never run.
-      coming?.catch(rethrowInvariant)
+      prefetch?.catch(rethrowInvariant)
       await log.write([{ cut: null, records: wanted }])
-      log.indexer.look(log.lastIndex)
+      log.indexer.onApplied(log.lastIndex)
       this.#progress = progressOf(head, log.end)
       await this.#paced(records.byteLength)
     }

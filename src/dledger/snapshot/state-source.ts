@@ -4,7 +4,7 @@ import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { FrozenState } from './frozen-state.ts'
 import { readPage } from './row-pages.ts'
-import type { RowsAsked } from './state-calls.ts'
+import type { RowsRequest } from './state-calls.ts'
 import type { StateHead } from './state-head.ts'
 
 /** A snapshot is released after this long without a request. */
@@ -39,7 +39,7 @@ export class StateSource {
   }
 
   /** A page of rows. Rejects with CANCELLED if the snapshot has been released. */
-  async rows({ index, after, bytesMax }: RowsAsked): Promise<Uint8Array> {
+  async rows({ index, after, bytesMax }: RowsRequest): Promise<Uint8Array> {
     const held = this.#held
     if (held === null || held.head.index !== index) {
       throw new BrokerError('CANCELLED', `The snapshot at entry ${index} is no longer available.`)
@@ -76,11 +76,11 @@ export class StateSource {
     const { clock } = this.#options
     this.#askedAt = clock.mono()
     if (this.#cancelTimer !== null || this.#closed) return
-    const look = (): void => {
+    const checkIdle = (): void => {
       this.#cancelTimer = null
       if (clock.mono() - this.#askedAt >= IDLE_MS) void this.#letGo()
-      else this.#cancelTimer = clock.timer(IDLE_MS / 4, look)
+      else this.#cancelTimer = clock.timer(IDLE_MS / 4, checkIdle)
     }
-    this.#cancelTimer = clock.timer(IDLE_MS / 4, look)
+    this.#cancelTimer = clock.timer(IDLE_MS / 4, checkIdle)
   }
 }

@@ -159,7 +159,7 @@ export class CheckpointKeeper {
 
   async #write(): Promise<void> {
     const { disk, tables, machine, logger } = this.#options
-    const { told: state, rows } = await tables.freeze(() => machine.digests().applied)
+    const { captured: state, rows } = await tables.freeze(() => machine.digests().applied)
     const { index } = state
     const all = (): KvRows => rows.scan(ALL_ROWS_START, ALL_ROWS_END)
     try {

@@ -47,7 +47,7 @@ export class FloorKeeper {
   }
 
   /** Call it after applying entries, which may have moved the floor. */
-  look(): void {
+  onApplied(): void {
     const { machine, log, heldFrom } = this.#options
     if (this.checkpoint.isStopped) return
     const floor = logPosition(Math.min(machine.floor, heldFrom() ?? machine.floor))
@@ -56,7 +56,7 @@ export class FloorKeeper {
     this.#working = this.#drop(floor).finally(() => {
       this.#working = undefined
       // The floor may have moved meanwhile, and an idle group applies no further entry to trigger this.
-      this.look()
+      this.onApplied()
     })
   }
 
@@ -66,7 +66,7 @@ export class FloorKeeper {
       this.#retryMono = undefined
       this.#tried = 0
     }
-    this.look()
+    this.onApplied()
     this.checkpoint.tick()
   }
 
@@ -107,11 +107,11 @@ export class FloorKeeper {
    */
   async #checkpointed(floor: LogPosition): Promise<LogPosition | undefined> {
     const { start } = this.#options.log
-    const firstKept = start.firstOfSegment(floor)
-    await this.checkpoint.cover(logIndex(firstKept - 1))
-    if (this.checkpoint.index >= firstKept - 1) return floor
+    const firstRetained = start.firstOfSegment(floor)
+    await this.checkpoint.cover(logIndex(firstRetained - 1))
+    if (this.checkpoint.index >= firstRetained - 1) return floor
     const covered = start.endOf(logIndex(this.checkpoint.index))
     if (start.canDropBelow(covered)) return covered
-    return this.checkpoint.provenIndex >= firstKept - 1 ? floor : undefined
+    return this.checkpoint.provenIndex >= firstRetained - 1 ? floor : undefined
   }
 }

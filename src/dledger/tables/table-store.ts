@@ -111,19 +111,24 @@ export class TableStore {
   }
 
   /**
-   * A point-in-time view of the rows. `told` is the result of `tell`, called at that same moment. Rejects if the tables
+   * A point-in-time view of the rows. `captured` is the result of `capture`, called at that same moment. Rejects if the tables
    * could not be written.
    *
    * A full scan is verified against the digest when it ends. A caller that reads ranges must verify them itself.
    */
-  async freeze<Told>(tell: () => Told): Promise<{ readonly told: Told; readonly rows: KvSnapshot }> {
-    const frozen = await this.#snapshot(() => ({ told: tell(), digest: this.#machine?.digests().applied }))
-    const { told, digest } = frozen.told
+  async freeze<Captured>(
+    capture: () => Captured,
+  ): Promise<{ readonly captured: Captured; readonly rows: KvSnapshot }> {
+    const frozen = await this.#snapshot(() => ({
+      captured: capture(),
+      digest: this.#machine?.digests().applied,
+    }))
+    const { captured, digest } = frozen.captured
     const rows: KvSnapshot = {
       scan: (start, end) => this.#guarded(this.#scanFrozen(frozen.rows, start, end, digest)),
       close: () => frozen.rows.close(),
     }
-    return { told, rows }
+    return { captured, rows }
   }
 
   #scanFrozen(rows: KvSnapshot, start: Uint8Array, end: Uint8Array, digest?: IndexedDigest): KvRows {
@@ -135,21 +140,21 @@ export class TableStore {
   }
 
   /** `taken` is called with the snapshot, before the next batch can begin. */
-  async #snapshot<Told>(
-    tell: () => Told,
+  async #snapshot<Captured>(
+    capture: () => Captured,
     taken?: () => void,
-  ): Promise<{ readonly told: Told; readonly rows: KvSnapshot }> {
+  ): Promise<{ readonly captured: Captured; readonly rows: KvSnapshot }> {
     while (this.#writing !== null) await this.#writing
     this.#throwIfFailed()
     const changed = this.#take()
-    const told = tell()
+    const captured = capture()
     let rows: KvSnapshot | undefined
     await this.#begin(changed, () => {
       rows = this.#kv.snapshot()
       taken?.()
     })
     if (rows === undefined) this.#throwIfFailed()
-    return { told, rows: rows ?? broken('what was written can be read') }
+    return { captured, rows: rows ?? broken('what was written can be read') }
   }
 
   #take(): KvWrite[] {
@@ -232,8 +237,8 @@ export class TableStore {
   /** A row from the batch in flight or from the read cache. `null`: it is being deleted. */
   cached(key: Uint8Array): Uint8Array | null | undefined {
     const text = keyText(key)
-    const onItsWay = this.#overlay.get(text)
-    return onItsWay === undefined ? this.#cache.get(text) : onItsWay
+    const unflushed = this.#overlay.get(text)
+    return unflushed === undefined ? this.#cache.get(text) : unflushed
   }
 
   /** A row, from memory or from the disk; `null` when there is none. Rejects with CLOSED when it is damaged. */
@@ -296,7 +301,7 @@ export class TableStore {
 
   async *#scanVerified(audit: RowAudit, start: Uint8Array, end: Uint8Array): TableRows {
     const scan: OpenScan = { position: '', end: keyText(end), changed: new Set() }
-    const { told: census, rows: snapshot } = await this.#snapshot(
+    const { captured: census, rows: snapshot } = await this.#snapshot(
       () => audit.census(start),
       () => this.#scans.add(scan),
     )

@@ -49,8 +49,8 @@ export class MemberMemory {
       own: () => this.report(),
       dedupeIds: () => machine.dedupeWindow().ids,
       setInFlightCapacity: (messages) => {
-        const rises = messages > memory.inFlightCrowd
-        memory.inFlightCrowd = messages
+        const rises = messages > memory.inFlightShared
+        memory.inFlightShared = messages
         if (rises) options.capacityRose()
       },
     })

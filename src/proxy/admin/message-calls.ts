@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { BrokerError } from '../../base/errors.ts'
 import { QUERY_BYTES_MAX, QUERY_MESSAGES_MAX } from '../../base/limits.ts'
 import { isDeadLetterTopic } from '../../broker/machine/catalog/topics.ts'
-import type { MessagePlace } from '../../broker/query/message-place.ts'
+import type { MessageLocation } from '../../broker/query/message-location.ts'
 import type { BrowseStart, FoundMessage, Queries, QueuePlace } from '../../broker/query/queries.ts'
 import { deliveredMessage } from '../receive/deliver-message.ts'
 import { filterOf } from '../receive/filter-expression.ts'
@@ -62,7 +62,7 @@ export async function listMessages(
 /** The messages from `start` that fit in a response, at least one. The scroll id is the index of the next one. */
 async function whatFits(
   queries: Queries,
-  places: readonly MessagePlace[],
+  places: readonly MessageLocation[],
   start: number,
   asMessage: (found: FoundMessage) => Message,
 ): Promise<Draft<ListMessageResponse>> {

@@ -105,7 +105,7 @@ export class GrpcJsCall implements CallContext, Evictable {
     return this.#aborter
   }
 
-  get owesAnswer(): boolean {
+  get isReplyPending(): boolean {
     const { type } = this.#method
     return (type === 'unary' || type === 'serverStream') && this.#hasRun && !this.#ended
   }

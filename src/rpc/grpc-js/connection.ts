@@ -23,7 +23,7 @@ const LIBRARY_CALL_BYTES_MAX = 64 * 1024
 /** A call as its connection sees it. */
 export interface OpenCall {
   /** A handler is preparing the one reply of the call. */
-  readonly owesAnswer: boolean
+  readonly isReplyPending: boolean
   /** Ends the call if it would not end by itself. */
   drain(): void
   /** Ends the call if it has waited for its client since the last check. */
@@ -95,7 +95,7 @@ export class GrpcJsConnection implements TransportConnection {
     }
     stream.prependListener('data', count)
     this.add(stream, {
-      owesAnswer: false,
+      isReplyPending: false,
       drain: () => end(failureOf(draining())),
       checkStalled: () => undefined,
     })
@@ -118,7 +118,7 @@ export class GrpcJsConnection implements TransportConnection {
     }
     for (const call of this.#calls) call.checkStalled()
     // Node sends no PING after GOAWAY, so a client that waits for an answer is then allowed to be silent.
-    const mayBeSilent = this.#session.closed && [...this.#calls].some((call) => call.owesAnswer)
+    const mayBeSilent = this.#session.closed && [...this.#calls].some((call) => call.isReplyPending)
     this.#bytesRead = mayBeSilent ? -1 : this.#socket.bytesRead
     if (!this.#session.destroyed) this.#session.ping(() => undefined)
   }

@@ -288,7 +288,7 @@ export class Connection implements FrameSink, StreamHost {
     if (!this.#settingsChanges.take()) tooBusy('settings change too often')
     const before = this.#clientSettings
     this.#clientSettings = settingsAfter(before, payload)
-    if (this.#clientSettings.speaksOfTable) this.#outbox.frames.tableChanged()
+    if (this.#clientSettings.setsTableSize) this.#outbox.frames.tableChanged()
     // The acknowledgement must precede any frame that only the new settings allow.
     this.#outbox.frames.settingsAck()
     const change = this.#clientSettings.windowBytes - before.windowBytes

@@ -71,16 +71,16 @@ export class HpackDecoder {
       return this.#indexed(first - 0x80)
     }
     if ((first & 0x80) !== 0) return this.#indexed(this.#integer(7))
-    const kept = (first & 0x40) !== 0
-    const known = kept ? undefined : this.#literals[position]
+    const isIndexed = (first & 0x40) !== 0
+    const known = isIndexed ? undefined : this.#literals[position]
     if (known !== undefined && this.#skips(known)) return known.field
     const start = this.#at
-    const nameIndex = this.#integer(kept ? 6 : 4)
+    const nameIndex = this.#integer(isIndexed ? 6 : 4)
     const field =
       nameIndex === 0
         ? headerField(this.#text(), this.#text())
         : withValue(this.#indexed(nameIndex), this.#text())
-    if (kept) this.#insert(field)
+    if (isIndexed) this.#insert(field)
     else if (nameIndex <= STATIC_TABLE.length) this.#remember(position, start, field)
     return field
   }

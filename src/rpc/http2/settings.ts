@@ -15,10 +15,10 @@ export interface ClientSettings {
   /** The window of a new stream, in bytes. */
   readonly windowBytes: number
   /** Whether the last SETTINGS frame set the header table size. */
-  readonly speaksOfTable: boolean
+  readonly setsTableSize: boolean
 }
 
-export const CLIENT_SETTINGS: ClientSettings = { windowBytes: WINDOW_BYTES_DEFAULT, speaksOfTable: false }
+export const CLIENT_SETTINGS: ClientSettings = { windowBytes: WINDOW_BYTES_DEFAULT, setsTableSize: false }
 
 /** Applies a SETTINGS frame. Throws `ConnectionError` for invalid values. */
 export function settingsAfter(before: ClientSettings, payload: Buffer): ClientSettings {
@@ -26,12 +26,12 @@ export function settingsAfter(before: ClientSettings, payload: Buffer): ClientSe
     throw new ConnectionError(Http2Code.frameSizeError, 'settings have six bytes each')
   }
   let { windowBytes } = before
-  let speaksOfTable = false
+  let setsTableSize = false
   for (let at = 0; at < payload.byteLength; at += ENTRY_BYTES) {
     const value = payload.readUInt32BE(at + 2)
     switch (payload.readUInt16BE(at)) {
       case Setting.headerTableSize:
-        speaksOfTable = true
+        setsTableSize = true
         break
       case Setting.enablePush:
         if (value > 1) throw new ConnectionError(Http2Code.protocolError, 'pushing is on or off')
@@ -50,5 +50,5 @@ export function settingsAfter(before: ClientSettings, payload: Buffer): ClientSe
       // Unknown settings, and those for features that the server does not use, are ignored.
     }
   }
-  return { windowBytes, speaksOfTable }
+  return { windowBytes, setsTableSize }
 }

@@ -3,7 +3,7 @@
  * the connection encodes the frames.
  */
 import { assert } from '../../base/assert.ts'
-import { joinLast } from '../../base/memory/kept-chunks.ts'
+import { joinLast } from '../../base/memory/coalesce-chunks.ts'
 import { Http2Code, WINDOW_BYTES_MAX } from './protocol.ts'
 
 /** Receives the events of a stream. `closed` is called once, last. */
@@ -36,7 +36,7 @@ export interface StreamHost {
   forget(stream: Stream, heldBytes: number): void
 }
 
-const nobody: StreamUser = {
+const NO_USER: StreamUser = {
   data: () => undefined,
   inputEnded: () => undefined,
   drained: () => undefined,
@@ -46,7 +46,7 @@ const nobody: StreamUser = {
 export class Stream {
   readonly id: number
   readonly #host: StreamHost
-  user: StreamUser = nobody
+  user: StreamUser = NO_USER
   /** May be negative after the client has reduced the initial window size. */
   sendWindow: number
   /** The bytes that the client may still send. */

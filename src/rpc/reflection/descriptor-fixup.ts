@@ -13,21 +13,21 @@ import { WIRE_BYTES, WIRE_VARINT, WireReader } from '../../base/encoding/wire.ts
 export function fixUpFile(bytes: Uint8Array, needs: readonly string[]): Uint8Array {
   const into = new Writer(bytes.byteLength * 2)
   for (const { field, value, raw } of parts(bytes)) {
-    if (field === 4) into.raw(bytesField(4, mendMessage(value)))
+    if (field === 4) into.raw(bytesField(4, fixMessage(value)))
     else into.raw(raw)
   }
   for (const name of needs) into.raw(bytesField(3, utf8(name)))
   return into.done()
 }
 
-function mendMessage(bytes: Uint8Array, name?: string): Uint8Array {
+function fixMessage(bytes: Uint8Array, name?: string): Uint8Array {
   const oneofs = oneofsOf(bytes)
   const entries = entryNames(bytes)
   const into = new Writer(bytes.byteLength * 2)
   for (const { field, value, raw } of parts(bytes)) {
     if (field === 1 && name !== undefined) into.raw(bytesField(1, utf8(name)))
-    else if (field === 2) into.raw(bytesField(2, mendField(value, oneofs, entries)))
-    else if (field === 3) into.raw(bytesField(3, mendMessage(value, entries.get(textIn(value, 1)))))
+    else if (field === 2) into.raw(bytesField(2, fixField(value, oneofs, entries)))
+    else if (field === 3) into.raw(bytesField(3, fixMessage(value, entries.get(textIn(value, 1)))))
     else if (field !== 8) into.raw(raw)
   }
   for (const { raw } of oneofs.toSorted((one, other) => one.place - other.place)) into.raw(raw)
@@ -74,7 +74,7 @@ function isMapEntry(bytes: Uint8Array): boolean {
   return false
 }
 
-function mendField(
+function fixField(
   bytes: Uint8Array,
   oneofs: readonly Oneof[],
   entries: ReadonlyMap<string, string>,

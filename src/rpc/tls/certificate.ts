@@ -35,7 +35,7 @@ export interface ServerCertificate {
  * The certificate kept in `folder`. It is replaced when it is missing or damaged, does not name exactly `names` and the
  * local names, or is due for renewal. `nowMs` is the wall clock.
  */
-export async function keptCertificate(
+export async function loadOrCreateCertificate(
   folder: string,
   names: readonly string[],
   nowMs: number,
@@ -43,29 +43,30 @@ export async function keptCertificate(
   const hosts = [
     ...new Set([...LOOPBACK_HOSTS, hostname(), ...names].flatMap((host) => altNameOf(host)?.value ?? [])),
   ]
-  const authority = await keptAuthority(folder, nowMs)
-  const kept = await pairIn(folder, 'server')
+  const authority = await loadOrCreateAuthority(folder, nowMs)
+  const existing = await pairIn(folder, 'server')
   const caPath = join(folder, 'ca.crt')
-  if (kept !== undefined && serves(kept.cert, authority.cert, hosts, nowMs)) return { ...kept, caPath }
+  if (existing !== undefined && serves(existing.cert, authority.cert, hosts, nowMs))
+    return { ...existing, caPath }
   const made = await issueCertificate(authority, { type: 'server', hosts }, nowMs)
   await writeCertificatePair(folder, 'server', made)
   return { ...made, caPath }
 }
 
-async function keptAuthority(folder: string, nowMs: number): Promise<CertificatePair> {
-  const kept = await pairIn(folder, 'ca')
-  if (kept === undefined) {
+async function loadOrCreateAuthority(folder: string, nowMs: number): Promise<CertificatePair> {
+  const existing = await pairIn(folder, 'ca')
+  if (existing === undefined) {
     const made = await createAuthority(hostname(), nowMs)
     await writeCertificatePair(folder, 'ca', made)
     return made
   }
-  const current = new X509Certificate(kept.cert)
+  const current = new X509Certificate(existing.cert)
   const lasts =
     validityFault(current, nowMs) === undefined && notAfterMs(current) > nowMs + CERTIFICATE_DAYS * DAY_MS
-  if (lasts && current.raw.includes(SUBJECT_KEY_ID)) return kept
-  const cert = await renewAuthority(kept, nowMs)
+  if (lasts && current.raw.includes(SUBJECT_KEY_ID)) return existing
+  const cert = await renewAuthority(existing, nowMs)
   await replacePemFile(join(folder, 'ca.crt'), cert, 0o644)
-  return { key: kept.key, cert }
+  return { key: existing.key, cert }
 }
 
 /** Whether a stored server certificate was issued by this CA, names exactly `hosts`, and is not due for renewal. */

@@ -128,7 +128,8 @@ export class BidiCall extends Call implements BidiStream {
 
   protected half(): void {
     this.#stop()
-    if (!this.#reader.atBorder) throw new GrpcFailure(GrpcCode.INTERNAL, 'the stream ended inside a message')
+    if (!this.#reader.atBoundary)
+      throw new GrpcFailure(GrpcCode.INTERNAL, 'the stream ended inside a message')
   }
 
   /** Updates the budget. Returns false if the call has ended, whether by eviction or for another reason. */

@@ -18,7 +18,7 @@ import {
 } from '../limits/byte-budget.ts'
 import { deadlinePassed, evicted, failureOfThrown, stalled } from './call-errors.ts'
 import { inflate } from './compression.ts'
-import { apart, framed, HEAD_BYTES, type Inflater, MessageReader, onlyMessage } from './framing.ts'
+import { detached, framed, HEAD_BYTES, type Inflater, MessageReader, onlyMessage } from './framing.ts'
 import {
   failureTrailers,
   OK_TRAILERS,
@@ -323,13 +323,13 @@ export abstract class SingleRequestCall extends Call {
 
   protected half(): void {
     const request = this.#request
-    if (request === undefined || this.#reader?.atBorder === false) {
+    if (request === undefined || this.#reader?.atBoundary === false) {
       throw new GrpcFailure(GrpcCode.INTERNAL, 'the request ended inside its message')
     }
     this.#dropRequest()
     if (this.ended) return
     // A copy costs 1% of a send, so requests may retain their read buffers while few handlers are running.
-    const own = this.host.handling < VIEWS_MAX ? request : apart(request)
+    const own = this.host.handling < VIEWS_MAX ? request : detached(request)
     this.host.handling += 1
     this.#hasRun = true
     if (this.isStream && own.length > STREAM_REQUEST_BYTES_MAX) {

@@ -7,7 +7,7 @@ import type { Clock } from '../../base/ports.ts'
 const SWEEP_MS = 25
 
 /** A connection with calls that have no deadline timer yet. */
-export interface Swept {
+export interface SweptConnection {
   /** Starts the timers of calls that arrived by `arrivedMonoMax`, and adds itself again if there are younger ones. */
   watchDeadlines(arrivedMonoMax: number): void
 }
@@ -15,7 +15,7 @@ export interface Swept {
 /** One for each server. It runs only while calls arrive. */
 export class DeadlineSweep {
   readonly #clock: Clock
-  #due: Swept[] = []
+  #due: SweptConnection[] = []
   #cancel: (() => void) | undefined
 
   constructor(clock: Clock) {
@@ -23,7 +23,7 @@ export class DeadlineSweep {
   }
 
   /** Includes a connection in the next sweep. */
-  add(connection: Swept): void {
+  add(connection: SweptConnection): void {
     this.#due.push(connection)
     this.#cancel ??= this.#clock.timer(SWEEP_MS, () => this.#sweep())
   }

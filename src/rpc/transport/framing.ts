@@ -9,7 +9,7 @@
  */
 import { broken } from '../../base/assert.ts'
 import { bufferPool } from '../../base/memory/buffer-pool.ts'
-import { joinLast } from '../../base/memory/kept-chunks.ts'
+import { joinLast } from '../../base/memory/coalesce-chunks.ts'
 import { messageTooLarge } from './request-refused.ts'
 import { GrpcCode, GrpcFailure } from '../service.ts'
 
@@ -18,7 +18,7 @@ export const HEAD_BYTES = 5
 /** Items up to this size are copied together, larger ones are written as they are. */
 const COPY_BYTES_MAX = 32 * 1024
 /** A message may retain a buffer of at most this multiple of its size. */
-const KEPT_SHARE = 4
+const RETAINED_RATIO_MAX = 4
 /** Small items are gathered into chunks of about this size. */
 const CHUNK_BYTES = 64 * 1024
 
@@ -33,8 +33,8 @@ export function onlyMessage(chunk: Buffer): Buffer | undefined {
  * Copies the message if it is a small part of its read buffer. Use it for a message that may wait, because a view
  * retains the whole buffer, up to 64 KiB.
  */
-export function apart(message: Buffer): Buffer {
-  return message.length * KEPT_SHARE < message.buffer.byteLength ? Buffer.from(message) : message
+export function detached(message: Buffer): Buffer {
+  return message.length * RETAINED_RATIO_MAX < message.buffer.byteLength ? Buffer.from(message) : message
 }
 
 /** One message with its prefix, copied into one buffer. */
@@ -145,7 +145,7 @@ export class MessageReader {
   }
 
   /** Whether the reader is at a message boundary, where the stream may end. */
-  get atBorder(): boolean {
+  get atBoundary(): boolean {
     return !this.#inMessage && this.#held === 0
   }
 

@@ -8,7 +8,7 @@ import { assert } from '../../base/assert.ts'
 import { HARDENED_TLS_OPTIONS } from '../tls/tls-options.ts'
 
 /** The protocol of a connection. */
-export type Speech = 'tls' | 'http2' | 'http1' | 'unknown'
+export type DetectedProtocol = 'tls' | 'http2' | 'http1' | 'unknown'
 
 /** A key and its certificate chain, PEM. */
 export interface KeyAndCertificate {
@@ -30,18 +30,18 @@ const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n')
 const TLS_HANDSHAKE = 0x16
 /** `P` alone may be POST. The fourth byte decides. */
 const DECIDING_BYTES = 4
-const HTTP1_WORDS = 'This port speaks gRPC over HTTP/2.\n'
+const HTTP1_METHODS = 'This port speaks gRPC over HTTP/2.\n'
 const HTTP1_ANSWER = [
   'HTTP/1.1 505 HTTP Version Not Supported',
   'connection: close',
   'content-type: text/plain',
-  `content-length: ${HTTP1_WORDS.length}`,
+  `content-length: ${HTTP1_METHODS.length}`,
   '',
-  HTTP1_WORDS,
+  HTTP1_METHODS,
 ].join('\r\n')
 
 /** The protocol that the first bytes indicate; `undefined` if more bytes are needed. */
-export function speechOf(bytes: Buffer): Speech | undefined {
+export function detectProtocol(bytes: Buffer): DetectedProtocol | undefined {
   const first = bytes[0]
   if (first === undefined) return undefined
   if (first === TLS_HANDSHAKE) return 'tls'
@@ -53,17 +53,17 @@ export function speechOf(bytes: Buffer): Speech | undefined {
 }
 
 /** Calls `decided` once with the socket's protocol. If the socket ends first, its 'close' handler must clean up. */
-export function listenFirst(socket: Socket, decided: (speech: Speech) => void): void {
+export function listenFirst(socket: Socket, decided: (protocol: DetectedProtocol) => void): void {
   let seen: Buffer = Buffer.alloc(0)
   const readable = (): void => {
     const chunk = socket.read() as Buffer | null
     if (chunk === null) return
     seen = seen.byteLength === 0 ? chunk : Buffer.concat([seen, chunk])
-    const speech = speechOf(seen)
-    if (speech === undefined) return
+    const protocol = detectProtocol(seen)
+    if (protocol === undefined) return
     socket.removeListener('readable', readable)
     socket.unshift(seen)
-    decided(speech)
+    decided(protocol)
   }
   socket.on('readable', readable)
 }

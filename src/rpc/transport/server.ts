@@ -20,7 +20,7 @@ import {
   listenFirst,
   refuseHttp1,
   type ServerTls,
-  type Speech,
+  type DetectedProtocol,
   TlsGate,
 } from './port-gate.ts'
 import { builtinTransport } from './builtin-transport.ts'
@@ -100,7 +100,7 @@ export interface RpcServer extends AsyncDisposable {
    * Sends GOAWAY to all connected clients and ends bidirectional streams with OK. Calls in progress continue, and new
    * connections are still accepted.
    */
-  sendAway(): void
+  startDraining(): void
   /**
    * Stops accepting connections, sends GOAWAY, ends bidirectional streams with OK, waits up to `graceMs` for calls in
    * progress, and destroys the remaining connections. Resolves when every connection is closed.
@@ -214,7 +214,7 @@ class PortServer implements RpcServer {
     this.#pingLater()
   }
 
-  sendAway(): void {
+  startDraining(): void {
     for (const session of this.#sessions) session.drain()
   }
 
@@ -227,7 +227,7 @@ class PortServer implements RpcServer {
     }
     const closed = Promise.all([...this.#sockets].map((socket) => whenClosed(socket)))
     for (const socket of this.#silent) socket.destroy()
-    this.sendAway()
+    this.startDraining()
     for (const other of this.#others) other.drain()
     const cut = (): void => {
       for (const other of this.#others) other.close()
@@ -269,9 +269,9 @@ class PortServer implements RpcServer {
       if (this.#accepted.get(ends) === accepted) this.#accepted.delete(ends)
       spoke()
     })
-    listenFirst(socket, (speech) => {
+    listenFirst(socket, (protocol) => {
       spoke()
-      this.#route(socket, speech)
+      this.#route(socket, protocol)
     })
   }
 
@@ -291,11 +291,11 @@ class PortServer implements RpcServer {
     return { paths: this.#options.statusPaths ?? new Set(), onOtherCall: () => this.#limit.redirect(host) }
   }
 
-  #route(socket: Socket, speech: Speech): void {
-    if (speech === 'tls' && this.#tls !== undefined) this.#tls.take(socket)
-    else if (speech === 'http2') this.#serve(socket)
-    else if (speech === 'http1') refuseHttp1(socket)
-    else if (speech === 'unknown') this.#serveOther(socket)
+  #route(socket: Socket, protocol: DetectedProtocol): void {
+    if (protocol === 'tls' && this.#tls !== undefined) this.#tls.take(socket)
+    else if (protocol === 'http2') this.#serve(socket)
+    else if (protocol === 'http1') refuseHttp1(socket)
+    else if (protocol === 'unknown') this.#serveOther(socket)
     else socket.destroy()
   }
 

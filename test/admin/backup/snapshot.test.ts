@@ -89,7 +89,7 @@ beforeAll(async () => {
   await sim.run(25_000, 500)
   for (let at = 1_800; at < 2_000; at += 20) await sim.send('t', bodies.slice(at, at + 20))
   await sim.run(1_000)
-  expect(sim.broker.log.kept.span.start).toBeGreaterThan(0)
+  expect(sim.broker.log.retained.span.start).toBeGreaterThan(0)
   online = await saveRunningMember(sim)
   expect(sim.broker.log.states.heldFrom).toBeUndefined()
   await sim.broker.close()

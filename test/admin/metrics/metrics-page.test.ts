@@ -206,7 +206,7 @@ test('a scrape reads a bounded number of ages from disk, and none again while no
   await start({}, ...topics)
   await subscribe('g', ...topics)
   await sim.finish(Promise.all(topics.map((topic) => sim.broker.operations.send(message(topic, 'a')))))
-  vi.spyOn(sim.log.bytes, 'glance').mockReturnValue(undefined)
+  vi.spyOn(sim.log.bytes, 'cachedNoCopy').mockReturnValue(undefined)
   const reads = vi.spyOn(sim.broker.reader, 'read')
   for (const count of [DISK_LOOKUPS_MAX, topics.length, topics.length]) {
     const page = await scrape()
@@ -220,7 +220,7 @@ test('a hung disk read does not hang the page, and is not started again', async 
   await start({}, 't')
   await subscribe('g', 't')
   await sim.send('t', ['a'])
-  vi.spyOn(sim.log.bytes, 'glance').mockReturnValue(undefined)
+  vi.spyOn(sim.log.bytes, 'cachedNoCopy').mockReturnValue(undefined)
   const reads = vi.spyOn(sim.log.bytes, 'read').mockReturnValue(new Promise(() => undefined))
   for (let scrapes = 0; scrapes < 2; scrapes++) {
     const page = await sim.finish(scrape())

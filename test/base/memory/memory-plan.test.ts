@@ -10,7 +10,7 @@ const DEFAULTS = {
   spareBufferBytes: limits.SPARE_BUFFER_BYTES_MAX,
   dedupeIds: Number.POSITIVE_INFINITY,
   dedupeBlockSlots: limits.DEDUPE_BLOCK_SLOTS_MAX,
-  inFlightMessages: limits.IN_FLIGHT_CROWD,
+  inFlightMessages: limits.IN_FLIGHT_SHARED,
 }
 
 test.each([undefined, 0, Number.POSITIVE_INFINITY, 3072 * MIB])('a limit of %s changes no size', (limit) => {

@@ -15,9 +15,9 @@ class DoubtfulLog implements ReplicatedLog {
   readonly requests = { readIndex: () => this.readIndex() }
   readonly bytes = {
     cached: () => undefined,
-    glance: () => undefined,
+    cachedNoCopy: () => undefined,
     read: () => Promise.resolve(new Uint8Array()),
-    skim: () => Promise.resolve(new Uint8Array()),
+    readNoCopy: () => Promise.resolve(new Uint8Array()),
   }
 
   waitApplied(index: LogIndex): Promise<void> {

@@ -1,6 +1,6 @@
 /** Groups that acknowledge nothing fill the memory of the members only so far, and keep no other group from its messages. */
 import { expect, test } from 'vitest'
-import { IN_FLIGHT_PER_GROUP_QUEUE_CROWDED_MAX as FEW } from '../../../src/base/limits.ts'
+import { IN_FLIGHT_PER_GROUP_QUEUE_CONTENDED_MAX as FEW } from '../../../src/base/limits.ts'
 import { ClaimPlanner } from '../../../src/broker/consume/claim-planner.ts'
 import { plainPolicy } from '../../../src/broker/machine/catalog/group-policy.ts'
 import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
@@ -10,7 +10,7 @@ const CROWD = 1_000
 
 /** Group 2 holds its whole part, half of the capacity; group 1 reads in order and group 3 in any, and both have got nothing yet. */
 function crowded(): OrderScene {
-  const scene = new OrderScene({ inFlightCrowd: 2 * CROWD })
+  const scene = new OrderScene({ inFlightShared: 2 * CROWD })
   for (const [name, fifo] of [
     ['failing', true],
     ['free', false],

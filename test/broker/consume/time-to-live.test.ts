@@ -49,7 +49,7 @@ test('a message is given out within its time to live and not after it, and that 
   const queue = sim.broker.machine.topic('orders')?.queues[0] ?? 0
   const group = sim.broker.machine.group('g')?.id ?? 0
   expect(sim.broker.machine.consumer(group, queue)).toMatchObject({ inFlight: 2, committed: 1 })
-  const bodies = (position: LogPosition) => sim.broker.log.kept.bodiesFrom(position)
+  const bodies = (position: LogPosition) => sim.broker.log.retained.bodiesFrom(position)
   const start = 0 as LogPosition
   const trace = await traceLog(
     bodies,

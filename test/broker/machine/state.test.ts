@@ -8,14 +8,14 @@ test('effects are handed out once', () => {
   expect(state.takeEffects()).toEqual({
     arrived: new Set([4]),
     catalogChanged: true,
-    timersMade: [],
+    timersAdded: [],
     liteTaken: [],
     consumersChanged: [],
   })
   expect(state.takeEffects()).toEqual({
     arrived: new Set(),
     catalogChanged: false,
-    timersMade: [],
+    timersAdded: [],
     liteTaken: [],
     consumersChanged: [],
   })

@@ -8,7 +8,7 @@ test('behind the position of a time stand all entries from that time on, and no 
   const sim = await SimBroker.start()
   await sim.finish(sim.admin.createTopic('t', 0, 1))
   for (let n = 0; n < 20; n++) await sim.send('t', ['x'.repeat(5 * n)])
-  const bodies = (position: LogPosition) => sim.broker.log.kept.bodiesFrom(position)
+  const bodies = (position: LogPosition) => sim.broker.log.retained.bodiesFrom(position)
   const stampsFrom = async (position: LogPosition): Promise<number[]> => {
     const stamps: (number | undefined)[] = []
     for await (const body of bodies(position)) stamps.push(timesOf(body)?.stampMs)

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { LogPosition } from '../../../src/base/brand.ts'
 import { MessageReader } from '../../../src/broker/queue/message-reader.ts'
 import { MessageIndex } from '../../../src/broker/query/message-index.ts'
-import type { Sighting } from '../../../src/broker/query/message-place.ts'
+import type { MessageMatch } from '../../../src/broker/query/message-location.ts'
 import { type BrowseQuery, type KeyQuery, Queries } from '../../../src/broker/query/queries.ts'
 import { deliveryStatesOf, traceLog } from '../../../src/broker/query/trace.ts'
 import { sqlFilterOf } from '../../../src/broker/filter/sql/sql-filter.ts'
@@ -56,7 +56,7 @@ async function send(count: number): Promise<void> {
   }
 }
 
-function numbersOf(found: readonly Sighting[]): number[] {
+function numbersOf(found: readonly MessageMatch[]): number[] {
   return found.map(({ storedAtMs }) => storedAtMs - STORED_MS)
 }
 
@@ -206,7 +206,7 @@ test('messages that came late to several queues stand in the order in which they
 
 describe('a trace', () => {
   const bodies = (position: LogPosition): AsyncIterable<Uint8Array> =>
-    sim.broker.log.kept.bodiesFrom(position)
+    sim.broker.log.retained.bodiesFrom(position)
 
   async function traced(queueId: number, offset: number): Promise<readonly string[]> {
     const queue = sim.broker.machine.topic('orders')?.queues[queueId] ?? -1

@@ -37,7 +37,7 @@ async function damage(world: RetentionWorld, next: SimBrokerOptions = {}): Promi
   await world.propose({ type: 'floor', rising: position, position })
   await world.restart(next)
   await world.sim.run(3_000, 500)
-  expect(world.sim.broker.log.kept.span.start).toBe(position)
+  expect(world.sim.broker.log.retained.span.start).toBe(position)
 }
 
 function expectReported({ sim }: RetentionWorld, count = 3): void {

@@ -35,7 +35,7 @@ function sizeOf({ machine }: RetentionWorld, topic: string): number {
 
 async function expireAll(world: RetentionWorld): Promise<void> {
   await world.sim.run(2_000, 500)
-  const { end } = world.sim.broker.log.kept.span
+  const { end } = world.sim.broker.log.retained.span
   await world.fillTo(Math.ceil(end / SEGMENT_BYTES) + 2)
   await world.restart({ retention })
   await world.retain()

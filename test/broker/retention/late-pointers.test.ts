@@ -111,7 +111,7 @@ test('a step reads only the pages with a message to move, also in a MIXED topic'
   for (let page = 0; page < pages; page++) {
     await world.send(numbered(`${page}-`, QUEUE_PAGE_POINTERS).map((body) => message('t', body)))
   }
-  const { end } = world.sim.broker.log.kept.span
+  const { end } = world.sim.broker.log.retained.span
   await world.restart({ retention: { ...retention, bytes: end - SEGMENT_BYTES / 2 } })
   const { reader } = world.sim.broker
   let looks = 0
@@ -127,7 +127,7 @@ test('a step reads only the pages with a message to move, also in a MIXED topic'
     const [floor, before] = [world.machine.floor, looks]
     await world.retain()
     expect(world.machine.floor).toBe(floor + SEGMENT_BYTES)
-    await world.fillTo((world.sim.broker.log.kept.span.end + SEGMENT_BYTES - 5_000) / SEGMENT_BYTES)
+    await world.fillTo((world.sim.broker.log.retained.span.end + SEGMENT_BYTES - 5_000) / SEGMENT_BYTES)
     return looks - before
   }
   // The page is read for the move, once more to find that nothing is left in it, and then no more.

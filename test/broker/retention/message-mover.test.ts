@@ -29,7 +29,7 @@ async function move(sim: SimBroker, minimums: number[], room: number, count = 10
   await sim.finish(
     trimmer.trimTo(minimums.map((min, at) => ({ queue: at + 1, minOffset: queueOffset(min) }))),
   )
-  const floor = log.kept.span.end
+  const floor = log.retained.span.end
   const mover = new MessageMover(machine, log, reader, floor, [])
   await sim.finish(mover.moveNeeded(millis(0), { bytes: room * MESSAGE_BYTES, count }, trimmer))
   return [1, 2].map((queue) => {

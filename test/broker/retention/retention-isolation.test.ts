@@ -147,7 +147,7 @@ async function restart(sim: SimBroker): Promise<SimBroker> {
 
 /** The start of the segment after the one that is written now. */
 function nextSegment(sim: SimBroker): number {
-  return Math.ceil(sim.broker.log.kept.span.end / SEGMENT_BYTES) * SEGMENT_BYTES
+  return Math.ceil(sim.broker.log.retained.span.end / SEGMENT_BYTES) * SEGMENT_BYTES
 }
 
 /** Stops retention and writes a whole retention size. Returns a floor above everything written before. */

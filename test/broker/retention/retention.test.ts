@@ -263,7 +263,7 @@ describe('a log that is larger than the retention size', () => {
     const sim = await start(BY_SIZE)
     await send(sim, 5 * SEGMENT_MESSAGES)
     await sim.run(20_000, 1_000)
-    const { start: _, end } = sim.broker.log.kept.span
+    const { start: _, end } = sim.broker.log.retained.span
     expect(end - sim.broker.machine.floor).toBeLessThanOrEqual(BY_SIZE.bytes)
     expect(sim.broker.machine.floor % SEGMENT_BYTES).toBe(0)
     expect(queue(sim).minOffset).toBeGreaterThan(2 * SEGMENT_MESSAGES)
@@ -320,7 +320,7 @@ describe('a log that is larger than the retention size', () => {
     }
     await send(sim, 5 * SEGMENT_MESSAGES)
     await sim.run(20_000, 1_000)
-    expect(machine.keptByPart).toBeGreaterThanOrEqual(BY_SIZE.bytes / 2)
+    expect(machine.retainedByPart).toBeGreaterThanOrEqual(BY_SIZE.bytes / 2)
     expect(machine.movedBytes).toBeLessThanOrEqual(BY_SIZE.bytes / 8)
     expect(machine.movedBytes).toBeGreaterThan(BY_SIZE.bytes / 10)
   })
@@ -342,7 +342,7 @@ test('after power cuts while segments go every message that is kept is there, an
     await sim.run(30_000, 500)
     const { machine } = sim.broker
     expect(machine.faults()).toEqual([])
-    expect(sim.broker.log.kept.span.start).toBe(machine.floor)
+    expect(sim.broker.log.retained.span.start).toBe(machine.floor)
     expect(machine.floor).toBeGreaterThan(SEGMENT_BYTES)
     const held = [...machine.stranded()]
     expect(held.length).toBeGreaterThan(0)

@@ -97,7 +97,7 @@ test('of a topic of transactions only the beginning is looked at when the floor 
   const sim = await start(false, 1 << 26)
   await end(sim, await open(sim, 'first'), 'commit')
   const { machine, log } = sim.broker
-  const target = logPosition(log.kept.span.end)
+  const target = logPosition(log.retained.span.end)
   for (let bytes = 0; bytes <= TRANSACTION_REACH_BYTES; bytes += LARGE_BYTES) {
     await sim.finish(sim.broker.operations.send(large(String(++sent))))
   }

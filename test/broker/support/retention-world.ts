@@ -94,7 +94,7 @@ export class RetentionWorld {
 
   /** Writes to another topic until the log ends in its segment of this number. */
   async fillTo(segment: number): Promise<void> {
-    while (this.sim.broker.log.kept.span.end < segment * SEGMENT_BYTES + 5_000) {
+    while (this.sim.broker.log.retained.span.end < segment * SEGMENT_BYTES + 5_000) {
       await this.sim.send(
         'fill',
         Array.from({ length: 50 }, () => String(++this.#filled).padEnd(100, '.')),

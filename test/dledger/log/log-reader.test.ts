@@ -33,10 +33,10 @@ describe('bytes of a message', () => {
   test('stay as they are for who asked to keep them, though another only skims the same record', async () => {
     const { log } = await cold()
     const position = logPosition(964 + 64)
-    const [, kept] = await Promise.all([log.bytes.skim(position, 2), log.bytes.read(position, 2)])
+    const [, kept] = await Promise.all([log.bytes.readNoCopy(position, 2), log.bytes.read(position, 2)])
     // The record goes, and the next one is read to its memory if that is free.
     log.adopt([], logIndex(2))
-    await log.bytes.skim(logPosition(64), 2)
+    await log.bytes.readNoCopy(logPosition(64), 2)
     expect(Buffer.from(kept).toString()).toBe('r1')
   })
 

@@ -112,17 +112,17 @@ test('what stands below the start is refused, not an end of the process', async 
   await expect(log.readBody(logIndex(4))).rejects.toMatchObject(gone)
   await expect(log.bytes.read(logPosition(70), 10)).rejects.toMatchObject(gone)
   expect(log.cachedRecords(logIndex(4), logIndex(5))).toBeUndefined()
-  expect((await log.care.serve(logIndex(4), 1)).records).toHaveLength(0)
+  expect((await log.integrity.serve(logIndex(4), 1)).records).toHaveLength(0)
 })
 
 test('the scrub begins where the log begins', async () => {
-  log.care.knowCommitted(() => log.lastIndex)
+  log.integrity.knowCommitted(() => log.lastIndex)
   await log.start.dropBelow(logPosition(2 * SEGMENT))
-  expect(log.care.bytes).toBe(log.end - 2 * SEGMENT)
-  expect(await log.care.check(logIndex(1), 1)).toEqual({
+  expect(log.integrity.bytes).toBe(log.end - 2 * SEGMENT)
+  expect(await log.integrity.check(logIndex(1), 1)).toEqual({
     next: 10,
     bytes: log.sizeOf(logIndex(9)),
-    sound: true,
+    intact: true,
   })
 })
 

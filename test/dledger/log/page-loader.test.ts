@@ -18,7 +18,7 @@ const RECORD_BYTES = 100
 const BODIES = Array.from({ length: 110 }, (_, n) => bodyOf(`r${n}`, RECORD_BYTES - RECORD_HEADER_BYTES))
 
 async function apply(log: LogStore): Promise<void> {
-  log.indexer.look(log.lastIndex)
+  log.indexer.onApplied(log.lastIndex)
   await log.indexer.drained()
 }
 
@@ -66,7 +66,7 @@ describe('the memory of the index', () => {
   test('keeps the pages of entries that may still be cut', async () => {
     const log = await openLog(new SimDisk(), { create: true, ...TIGHT })
     await append(log, 1, BODIES)
-    log.indexer.look(logIndex(8))
+    log.indexer.onApplied(logIndex(8))
     await log.write([{ cut: log.adopt([], logIndex(9)), records: [] }])
     await append(log, 2, [bodyOf('next')])
     expect((await contentOf(log)).slice(6)).toEqual(['1:36:r6', '1:36:r7', '2:4:next'])
@@ -150,15 +150,15 @@ describe('damaged headers in a page that no index file holds', () => {
     const { disk, log, intact } = await damaged(stranger, peer)
     expect(await contentOf(log)).toEqual(await contentOf(peer))
     expect(disk.bytesOf(path)).toEqual(intact)
-    expect(log.care.damage).toEqual({ found: 2, repaired: 2, open: 0 })
+    expect(log.integrity.damage).toEqual({ found: 2, repaired: 2, open: 0 })
   })
 
   test('are reported without a peer, and the scrub and other members get the other pages', async () => {
     const { log } = await damaged()
     await expect(log.readBody(logIndex(86))).rejects.toMatchObject({ code: 'DATA_DAMAGED' })
-    expect(log.care.damage).toEqual({ found: 1, repaired: 0, open: 1 })
-    expect(await log.care.check(logIndex(85), SEGMENT)).toMatchObject({ next: 89, sound: false })
-    expect((await log.care.serve(logIndex(81), SEGMENT)).records.byteLength).toBe(4 * RECORD_BYTES)
+    expect(log.integrity.damage).toEqual({ found: 1, repaired: 0, open: 1 })
+    expect(await log.integrity.check(logIndex(85), SEGMENT)).toMatchObject({ next: 89, intact: false })
+    expect((await log.integrity.serve(logIndex(81), SEGMENT)).records.byteLength).toBe(4 * RECORD_BYTES)
   })
 })
 

@@ -20,13 +20,13 @@ describe('a torn tail', () => {
     const disk = await torn()
     const log = await openLog(disk, { term: term(5) })
     expect(log.lastIndex).toBe(1)
-    expect(log.care.doubtTerm).toBe(5)
+    expect(log.integrity.doubtTerm).toBe(5)
     disk.crash(new Prng(2))
     const again = await openLog(disk, { term: term(6) })
-    expect(again.care.doubtTerm).toBe(5)
-    await again.care.endDoubt()
+    expect(again.integrity.doubtTerm).toBe(5)
+    await again.integrity.endDoubt()
     disk.crash(new Prng(2))
-    expect((await openLog(disk, { term: term(6) })).care.doubtTerm).toBeNull()
+    expect((await openLog(disk, { term: term(6) })).integrity.doubtTerm).toBeNull()
   })
 
   test('is never cut before the doubt is durable, wherever the power goes', async () => {
@@ -43,7 +43,7 @@ describe('a torn tail', () => {
         disk.hook = undefined
         disk.crash(new Prng(seed))
         const log = await openLog(disk, { term: term(5) })
-        expect(log.care.doubtTerm, `operation ${crashAt}`).toBe(5)
+        expect(log.integrity.doubtTerm, `operation ${crashAt}`).toBe(5)
       }
     }
   })
@@ -52,7 +52,7 @@ describe('a torn tail', () => {
     const disk = await torn()
     await openLog(disk, { term: term(5) })
     disk.edit('log/doubt', (bytes) => bytes.fill(9))
-    expect((await openLog(disk, { term: term(8) })).care.doubtTerm).toBe(8)
+    expect((await openLog(disk, { term: term(8) })).integrity.doubtTerm).toBe(8)
   })
 
   test('that ends inside a record leaves no doubt: what was acknowledged is as long as the file says', async () => {
@@ -67,7 +67,7 @@ describe('a torn tail', () => {
       const copy = disk.copy()
       copy.edit(path, (bytes) => bytes.slice(0, size))
       const again = await openLog(copy, { term: term(5) })
-      expect([again.lastIndex, again.care.doubtTerm], `${size} bytes`).toEqual([1, null])
+      expect([again.lastIndex, again.integrity.doubtTerm], `${size} bytes`).toEqual([1, null])
     }
   })
 
@@ -76,6 +76,6 @@ describe('a torn tail', () => {
     const log = await openLog(disk, { create: true })
     await append(log, 4, [bodyOf('kept', 300)])
     disk.kill()
-    expect((await openLog(disk, { term: term(5) })).care.doubtTerm).toBeNull()
+    expect((await openLog(disk, { term: term(5) })).integrity.doubtTerm).toBeNull()
   })
 })

@@ -59,7 +59,7 @@ describe('configurations in the log', () => {
   })
 
   test('are there after a restart that takes full segments from their index files', async () => {
-    log.indexer.look(log.lastIndex)
+    log.indexer.onApplied(log.lastIndex)
     await log.indexer.drained()
     const read: string[] = []
     await log.close()

@@ -67,7 +67,7 @@ describe('an identity', () => {
           for (let i = 0; i < 3; i++) {
             const store = await IdentityStore.load(disk, EXPECTED)
             counted = store?.identity.startCount ?? 0
-            await store?.meetPeer(nodeId(1), { folderId: 'peer', startCount: i + 1, processId: 'p' })
+            await store?.verifyPeer(nodeId(1), { folderId: 'peer', startCount: i + 1, processId: 'p' })
             met = i + 1
           }
         } catch (error) {
@@ -130,7 +130,7 @@ describe('a peer', () => {
   test('is remembered durably before it is accepted', async () => {
     const disk = await made()
     const store = await IdentityStore.load(disk, EXPECTED)
-    expect(await store?.meetPeer(nodeId(1), { folderId: 'f', startCount: 4, processId: 'p' })).toEqual({
+    expect(await store?.verifyPeer(nodeId(1), { folderId: 'f', startCount: 4, processId: 'p' })).toEqual({
       type: 'ok',
     })
     disk.crash(new Prng(5))
@@ -140,14 +140,14 @@ describe('a peer', () => {
 
   test('with another folder or an earlier start of its folder is refused', async () => {
     const store = await IdentityStore.load(await made(), EXPECTED)
-    await store?.meetPeer(nodeId(1), { folderId: 'f', startCount: 4, processId: 'p' })
-    const other = await store?.meetPeer(nodeId(1), { folderId: 'g', startCount: 1, processId: 'p' })
+    await store?.verifyPeer(nodeId(1), { folderId: 'f', startCount: 4, processId: 'p' })
+    const other = await store?.verifyPeer(nodeId(1), { folderId: 'g', startCount: 1, processId: 'p' })
     expect(other).toMatchObject({ type: 'refused', reason: expect.stringMatching(/folder g instead of f/) })
-    const older = await store?.meetPeer(nodeId(1), { folderId: 'f', startCount: 3, processId: 'p' })
+    const older = await store?.verifyPeer(nodeId(1), { folderId: 'f', startCount: 3, processId: 'p' })
     expect(older).toMatchObject({ type: 'refused', reason: expect.stringMatching(/old copy/) })
-    const copy = await store?.meetPeer(nodeId(1), { folderId: 'f', startCount: 4, processId: 'other' })
+    const copy = await store?.verifyPeer(nodeId(1), { folderId: 'f', startCount: 4, processId: 'other' })
     expect(copy).toMatchObject({ type: 'refused', reason: expect.stringMatching(/old copy/) })
-    expect(await store?.meetPeer(nodeId(1), { folderId: 'f', startCount: 5, processId: 'p' })).toEqual({
+    expect(await store?.verifyPeer(nodeId(1), { folderId: 'f', startCount: 5, processId: 'p' })).toEqual({
       type: 'ok',
     })
   })
@@ -156,8 +156,8 @@ describe('a peer', () => {
     const disk = await made()
     const store = await IdentityStore.load(disk, EXPECTED)
     await Promise.all([
-      store?.meetPeer(nodeId(1), { folderId: 'f', startCount: 1, processId: 'p' }),
-      store?.meetPeer(nodeId(3), { folderId: 'g', startCount: 1, processId: 'p' }),
+      store?.verifyPeer(nodeId(1), { folderId: 'f', startCount: 1, processId: 'p' }),
+      store?.verifyPeer(nodeId(3), { folderId: 'g', startCount: 1, processId: 'p' }),
     ])
     disk.crash(new Prng(6))
     const again = await IdentityStore.load(disk, EXPECTED)
@@ -171,8 +171,8 @@ describe('a peer', () => {
       if (kind === 'sync') throw new SimDiskError('EIO')
     }
     const start = { folderId: 'f', startCount: 1, processId: 'p' }
-    await expect(store?.meetPeer(nodeId(1), start)).rejects.toMatchObject({ code: 'STORAGE_FAILED' })
+    await expect(store?.verifyPeer(nodeId(1), start)).rejects.toMatchObject({ code: 'STORAGE_FAILED' })
     disk.hook = undefined
-    await expect(store?.meetPeer(nodeId(1), start)).rejects.toMatchObject({ code: 'STORAGE_FAILED' })
+    await expect(store?.verifyPeer(nodeId(1), start)).rejects.toMatchObject({ code: 'STORAGE_FAILED' })
   })
 })

@@ -9,11 +9,11 @@ import {
   type Hello,
   type HelloReply,
 } from '../../../src/dledger/peers/greeting-codec.ts'
-import { GREETING_MS, STRANGERS_MAX } from '../../../src/dledger/peers/listener.ts'
+import { GREETING_MS, PENDING_SOCKETS_MAX } from '../../../src/dledger/peers/listener.ts'
 import { A, B, identityOf, type Member, Net, realClock, until } from './harness.ts'
 
 /** Somebody who speaks bytes to a member: what it heard, and whether the member ended the connection. */
-class Stranger {
+class PendingSocket {
   readonly socket: Socket
   replies: HelloReply[] = []
   closed = false
@@ -61,7 +61,7 @@ const raftFrame = frameOf(FrameKind.raft, link, new Uint8Array([1]))
 /** After whatever happened, members still come in. */
 async function stillListens(member: Member): Promise<void> {
   const before = member.raft.length
-  const good = new Stranger(member).say(helloFrame())
+  const good = new PendingSocket(member).say(helloFrame())
   await until(() => good.replies.length === 1, 'a good greeting is answered')
   expect(good.replies[0]).toMatchObject({ accepted: true, folderId: 'folder-2', startCount: 1 })
   good.say(raftFrame)
@@ -83,9 +83,9 @@ describe('who comes in', () => {
   ])('%s is cut off, and the listener lives on', async (_what, bytes) => {
     await using net = await Net.of(A, B)
     const b = await net.start(B, { silenceMs: 60_000 })
-    const stranger = new Stranger(b).say(bytes)
-    await until(() => stranger.closed, 'it is cut off')
-    expect(stranger.replies).toEqual([])
+    const pendingSocket = new PendingSocket(b).say(bytes)
+    await until(() => pendingSocket.closed, 'it is cut off')
+    expect(pendingSocket.replies).toEqual([])
     expect(b.greetings).toEqual([])
     await stillListens(b)
   })
@@ -101,11 +101,11 @@ describe('who comes in', () => {
     async (_what, change, sentence) => {
       await using net = await Net.of(A, B)
       const b = await net.start(B)
-      const stranger = new Stranger(b).say(helloFrame(change)).say(raftFrame)
-      await until(() => stranger.closed, 'it is cut off')
-      expect(stranger.replies).toHaveLength(1)
-      expect(stranger.replies[0]).toMatchObject({ accepted: false, folderRefused: false })
-      expect(stranger.replies[0]?.reason).toMatch(sentence)
+      const pendingSocket = new PendingSocket(b).say(helloFrame(change)).say(raftFrame)
+      await until(() => pendingSocket.closed, 'it is cut off')
+      expect(pendingSocket.replies).toHaveLength(1)
+      expect(pendingSocket.replies[0]).toMatchObject({ accepted: false, folderRefused: false })
+      expect(pendingSocket.replies[0]?.reason).toMatch(sentence)
       expect(b.raft).toEqual([])
       expect(b.greetings).toEqual([])
       await stillListens(b)
@@ -117,10 +117,10 @@ describe('who comes in', () => {
     const b = await net.start(B)
     let verdict: () => void = () => undefined
     b.judge = () => new Promise((resolve) => (verdict = () => resolve({ accepted: true })))
-    const stranger = new Stranger(b).say(helloFrame())
+    const pendingSocket = new PendingSocket(b).say(helloFrame())
     await until(() => b.greetings.length === 1, 'it is judged')
-    stranger.say(raftFrame)
-    await until(() => stranger.closed, 'it is cut off')
+    pendingSocket.say(raftFrame)
+    await until(() => pendingSocket.closed, 'it is cut off')
     verdict()
     b.judge = () => ({ accepted: true })
     await stillListens(b)
@@ -136,10 +136,10 @@ describe('who comes in', () => {
       frameOf(FrameKind.raft, linkHash('test', 'g', B, A), new Uint8Array(6)),
     ]
     for (const frame of wrong) {
-      const stranger = new Stranger(b).say(helloFrame())
-      await until(() => stranger.replies.length === 1, 'it is greeted')
-      stranger.say(frame)
-      await until(() => stranger.closed, 'it is cut off')
+      const pendingSocket = new PendingSocket(b).say(helloFrame())
+      await until(() => pendingSocket.replies.length === 1, 'it is greeted')
+      pendingSocket.say(frame)
+      await until(() => pendingSocket.closed, 'it is cut off')
     }
     await until(() => b.events.filter((event) => event.type === 'down').length === 3, 'all ends are told')
     expect(b.events.flatMap((event) => (event.type === 'down' ? [event.ending] : []))).toEqual([
@@ -153,12 +153,12 @@ describe('who comes in', () => {
   test('a newer connection of the same member and channel takes the place of the older one', async () => {
     await using net = await Net.of(A, B)
     const b = await net.start(B)
-    const first = new Stranger(b).say(helloFrame())
+    const first = new PendingSocket(b).say(helloFrame())
     await until(() => first.replies.length === 1, 'the first is in')
-    const other = new Stranger(b).say(helloFrame({ channel: 'call' }))
+    const other = new PendingSocket(b).say(helloFrame({ channel: 'call' }))
     await until(() => other.replies.length === 1, 'another channel is in')
     expect(first.closed).toBe(false)
-    const second = new Stranger(b).say(helloFrame())
+    const second = new PendingSocket(b).say(helloFrame())
     await until(() => second.replies.length === 1 && first.closed, 'the second is in, the first is out')
     expect(b.events).toContainEqual(expect.objectContaining({ type: 'down', ending: 'replaced' }))
     second.say(raftFrame)
@@ -171,9 +171,9 @@ describe('who comes in', () => {
     const b = await net.start(B)
     const verdicts: (() => void)[] = []
     b.judge = () => new Promise((resolve) => verdicts.push(() => resolve({ accepted: true })))
-    const older = new Stranger(b).say(helloFrame())
+    const older = new PendingSocket(b).say(helloFrame())
     await until(() => verdicts.length === 1, 'the older is judged')
-    const newer = new Stranger(b).say(helloFrame())
+    const newer = new PendingSocket(b).say(helloFrame())
     await until(() => verdicts.length === 2, 'the newer is judged')
     verdicts[1]?.()
     await until(() => newer.replies.length === 1, 'the newer is in')
@@ -188,9 +188,9 @@ describe('who comes in', () => {
     const b = await net.start(B)
     let verdict: () => void = () => undefined
     b.judge = () => new Promise((resolve) => (verdict = () => resolve({ accepted: true })))
-    const stranger = new Stranger(b).say(helloFrame())
+    const pendingSocket = new PendingSocket(b).say(helloFrame())
     await until(() => b.greetings.length === 1, 'it is judged')
-    stranger.socket.resetAndDestroy()
+    pendingSocket.socket.resetAndDestroy()
     await new Promise((resolve) => setTimeout(resolve, 20))
     verdict()
     b.judge = () => ({ accepted: true })
@@ -209,8 +209,8 @@ describe('who comes in', () => {
     }
     await using net = await Net.of(A, B)
     const b = await net.start(B, { clock })
-    const mute = new Stranger(b)
-    const half = new Stranger(b).say(helloFrame().subarray(0, 30))
+    const mute = new PendingSocket(b)
+    const half = new PendingSocket(b).say(helloFrame().subarray(0, 30))
     const timers = (): typeof waiting => waiting.filter(({ ms }) => ms === GREETING_MS)
     await until(() => timers().length === 2, 'both came in')
     expect([mute.closed, half.closed]).toEqual([false, false])
@@ -225,15 +225,15 @@ describe('who comes in', () => {
       timer: (ms, run) => (ms === GREETING_MS ? () => undefined : realClock.timer(ms, run)),
     }
     const b = await net.start(B, { clock: patient })
-    const mute: Stranger[] = []
-    for (let i = 0; i < STRANGERS_MAX + 10; i++) {
-      const stranger = new Stranger(b)
-      mute.push(stranger)
-      await until(() => stranger.socket.readyState === 'open', 'it is connected')
+    const mute: PendingSocket[] = []
+    for (let i = 0; i < PENDING_SOCKETS_MAX + 10; i++) {
+      const pendingSocket = new PendingSocket(b)
+      mute.push(pendingSocket)
+      await until(() => pendingSocket.socket.readyState === 'open', 'it is connected')
     }
-    await until(() => mute.filter((stranger) => stranger.closed).length === 10, 'ten are cut off')
-    expect(mute.slice(0, 10).every((stranger) => stranger.closed)).toBe(true)
+    await until(() => mute.filter((pendingSocket) => pendingSocket.closed).length === 10, 'ten are cut off')
+    expect(mute.slice(0, 10).every((pendingSocket) => pendingSocket.closed)).toBe(true)
     await stillListens(b)
-    for (const stranger of mute) stranger.socket.destroy()
+    for (const pendingSocket of mute) pendingSocket.socket.destroy()
   })
 })

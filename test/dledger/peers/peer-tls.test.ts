@@ -5,7 +5,7 @@ import { connect as connectTls } from 'node:tls'
 import { beforeAll, expect, test } from 'vitest'
 import type { NodeId } from '../../../src/base/brand.ts'
 import type { PeerTransportOptions } from '../../../src/dledger/peers/api.ts'
-import { STRANGERS_MAX } from '../../../src/dledger/peers/listener.ts'
+import { PENDING_SOCKETS_MAX } from '../../../src/dledger/peers/listener.ts'
 import type { PeerCredentials, PeerTls } from '../../../src/dledger/peers/peer-tls.ts'
 import { memberCertificateFault } from '../../../src/rpc/tls/member-certificate.ts'
 import { createPki, memberOf } from '../../support/test-pki.ts'
@@ -181,8 +181,8 @@ test('a removed name closes the connections that it may have admitted', async ()
 test('unfinished handshakes count as strangers, and cannot keep a member out', async () => {
   await using net = await Net.of(A, B)
   let crowded = 0
-  const a = await start(net, A, 'required', 'member', { onCrowded: () => crowded++ })
-  const sockets: Socket[] = Array.from({ length: STRANGERS_MAX + 8 }, () =>
+  const a = await start(net, A, 'required', 'member', { onPendingOverflow: () => crowded++ })
+  const sockets: Socket[] = Array.from({ length: PENDING_SOCKETS_MAX + 8 }, () =>
     connect(a.transport.port, '127.0.0.1'),
   )
   for (const socket of sockets)

@@ -30,7 +30,7 @@ describe('a log starts when the disk cannot read', () => {
     const log = await openLog(disk, { create: true })
     for (let i = 0; i < 14; i++) await append(log, 1, [bodyOf(`r${i}`, 900)])
     await log.start.dropBelow(logPosition(SEGMENT))
-    log.indexer.look(log.lastIndex)
+    log.indexer.onApplied(log.lastIndex)
     await log.indexer.drained()
     await log.close()
   })

@@ -97,15 +97,15 @@ test.each([1, 2])(
     const peer = await fill('peer')
     const made = await fill('member')
     await made.close()
-    const sound = hashOf('member')
+    const intact = hashOf('member')
     flipBits('member', peer, seed)
-    expect(hashOf('member')).not.toBe(sound)
+    expect(hashOf('member')).not.toBe(intact)
     const log = await reopen('member', peer)
-    expect(hashOf('member')).toBe(sound)
+    expect(hashOf('member')).toBe(intact)
     expect(log.lastIndex).toBe(RECORDS)
     // Neighbours that are damaged too are repaired with one answer of a peer.
-    expect(log.care.damage.repaired).toBeGreaterThan(FLIPS / 2)
-    expect(log.care.doubtTerm).toBeNull()
+    expect(log.integrity.damage.repaired).toBeGreaterThan(FLIPS / 2)
+    expect(log.integrity.doubtTerm).toBeNull()
     await log.close()
     await peer.close()
   },
@@ -115,18 +115,18 @@ test.each([1, 2])(
 test('in 500 records of a running member are all found and repaired by one reading of its log', async () => {
   const peer = await fill('peer')
   await (await fill('member')).close()
-  const sound = hashOf('member')
+  const intact = hashOf('member')
   const log = await reopen('member', peer)
-  log.care.knowCommitted(() => log.lastIndex)
+  log.integrity.knowCommitted(() => log.lastIndex)
   flipBits('member', peer, 3)
   for (let next = logIndex(1); ; ) {
-    const checked = await log.care.check(next, 1 << 18)
+    const checked = await log.integrity.check(next, 1 << 18)
     if (checked === null) break
-    expect(checked.sound).toBe(true)
+    expect(checked.intact).toBe(true)
     next = checked.next
   }
-  expect(log.care.damage).toEqual({ found: FLIPS, repaired: FLIPS, open: 0 })
-  expect(hashOf('member')).toBe(sound)
+  expect(log.integrity.damage).toEqual({ found: FLIPS, repaired: FLIPS, open: 0 })
+  expect(hashOf('member')).toBe(intact)
   await log.close()
   await peer.close()
 }, 60_000)

@@ -69,7 +69,7 @@ describe('what a peer says', () => {
     for (const path of paths(disk).slice(1)) copy.lose(path)
     const uncommitted = serveOf(whole, () => logIndex(0))
     const log = await openRepairing(copy, sourceOf(uncommitted), { term: term(2) })
-    expect(log.care.doubtTerm).toBe(2)
+    expect(log.integrity.doubtTerm).toBe(2)
     expect(segmentsOf(copy)).toEqual(segmentsOf(disk))
   })
 
@@ -82,7 +82,7 @@ describe('what a peer says', () => {
     for (let i = 0; i < 4; i++) await append(older, 1, [bodyOf(`m${i}`, 900), bodyOf('', 0)])
     const uncommitted = [older, whole].map((log) => serveOf(log, () => logIndex(0)))
     const log = await openRepairing(copy, sourceOf(...uncommitted), { term: term(3) })
-    expect(log.care.doubtTerm).toBe(3)
+    expect(log.integrity.doubtTerm).toBe(3)
     expect(segmentsOf(copy)).toEqual(segmentsOf(disk))
   })
 
@@ -94,7 +94,7 @@ describe('what a peer says', () => {
     for (let i = 0; i < 4; i++) await append(peer, 1, [bodyOf(`m${i}`, 900), bodyOf('', 0)])
     const uncommitted = serveOf(peer, () => logIndex(0))
     const log = await openRepairing(copy, sourceOf(uncommitted, uncommitted), { term: term(3) })
-    expect(log.care.doubtTerm).toBe(3)
+    expect(log.integrity.doubtTerm).toBe(3)
     expect(log.lastIndex).toBeGreaterThan(peer.lastIndex)
     expect(log.lastIndex).toBeLessThan(22)
   })
@@ -161,7 +161,7 @@ describe('what a peer says', () => {
     const uncommitted = serveOf(whole, () => logIndex(0))
     const log = await openRepairing(copy, sourceOf(uncommitted, uncommitted), { term: term(3) })
     expect(log.lastIndex).toBe(whole.lastIndex)
-    expect(log.care.doubtTerm).toBe(3)
+    expect(log.integrity.doubtTerm).toBe(3)
   })
 
   test('lets a last record be cut that cannot be read, but only after a minute: its disk may come back', async () => {
@@ -189,7 +189,7 @@ describe('what a peer says', () => {
     expect(segmentsOf(copy)).toEqual(segmentsOf(disk))
     await pass(10_000)
     expect(log?.lastIndex).toBe(21)
-    expect(log?.care.doubtTerm).toBe(3)
+    expect(log?.integrity.doubtTerm).toBe(3)
   })
 
   test('lets nothing be cut where a sound record follows: it may be the last copy', async () => {
@@ -217,7 +217,7 @@ describe('what a peer says', () => {
       copy.hook = undefined
       copy.crash(new Prng(crashAt))
       const log = await openRepairing(copy, sourceOf(serveOf(whole)), { term: term(2) })
-      expect(log.care.doubtTerm, `operation ${crashAt}`).toBe(2)
+      expect(log.integrity.doubtTerm, `operation ${crashAt}`).toBe(2)
     }
   })
 
@@ -277,7 +277,7 @@ describe('what a peer says', () => {
     flip(copy, paths(disk)[0] ?? '', 80, 1)
     expect(await waits(copy, liar)).toBe(true)
     const log = await openRepairing(copy, sourceOf(liar, serveOf(whole)))
-    expect(log.care.damage.repaired).toBe(1)
+    expect(log.integrity.damage.repaired).toBe(1)
     expect(segmentsOf(copy)).toEqual(segmentsOf(disk))
   })
 
@@ -292,11 +292,11 @@ describe('what a peer says', () => {
     flip(copy, third, 1200, 1)
     const log = await openRepairing(copy, sourceOf(serveOf(peer)), { term: term(2) })
     expect(log.lastIndex).toBeGreaterThan(8)
-    expect(log.care.doubtTerm).toBe(2)
+    expect(log.integrity.doubtTerm).toBe(2)
     copy.crash(new Prng(3))
     const again = await openLog(copy)
     expect(again.lastIndex).toBe(log.lastIndex)
-    expect(again.care.doubtTerm).toBe(2)
+    expect(again.integrity.doubtTerm).toBe(2)
   })
 
   test.each([
@@ -313,7 +313,7 @@ describe('what a peer says', () => {
       shorten(copy, paths(disk).at(-1) ?? '')
       const log = await openRepairing(copy, sourceOf(serveOf(whole)), { committedIndex: whole.lastIndex })
       expect(await contentOf(log)).toEqual(content)
-      expect(log.care.doubtTerm).not.toBeNull()
+      expect(log.integrity.doubtTerm).not.toBeNull()
     },
   )
 })

@@ -148,7 +148,7 @@ test('two members that are damaged at different places repair each other', async
         },
       },
     }).then((log) => {
-      served[at] = (first, bytesMax) => log.care.serve(first, bytesMax)
+      served[at] = (first, bytesMax) => log.integrity.serve(first, bytesMax)
       return log
     }),
   )

@@ -28,7 +28,7 @@ test('whole records that a disk lost above the synced mark are found by the lead
   follower.disk.edit(MARK, () => mark)
   await follower.kv.batch([{ key: new Uint8Array([1]), value: null }])
   await group.startMember(follower)
-  expect(follower.log).toMatchObject({ lastIndex: last - 1, care: { doubtTerm: null } })
+  expect(follower.log).toMatchObject({ lastIndex: last - 1, integrity: { doubtTerm: null } })
 
   await group.converge()
   expect(follower.machine.texts).toEqual(['first', 'lost'])

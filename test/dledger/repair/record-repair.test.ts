@@ -21,7 +21,7 @@ async function pair(): Promise<{ disk: SimDisk; log: LogStore; peer: LogStore; c
   const peer = await openLog(disk.copy())
   const clock = new ManualClock()
   const log = await openRepairing(disk, sourceOf(serveOf(peer)), { clock })
-  log.care.knowCommitted(() => log.lastIndex)
+  log.integrity.knowCommitted(() => log.lastIndex)
   return { disk, log, peer, clock }
 }
 
@@ -36,14 +36,14 @@ test.each([5, 36, 50, 63, 64, 500, 864 + 30])(
   'a consumer’s read of a record with a flipped bit at %i is answered from a repaired copy',
   async (offset) => {
     const { disk, log } = await pair()
-    const sound = segmentsOf(disk)
+    const intact = segmentsOf(disk)
     flip(disk, offset)
     const index = logIndex(offset < 864 ? 1 : 2)
     const position = log.positionOf(index) + RECORD_HEADER_BYTES
     const bytes = await log.bytes.read(position as typeof log.end, 800)
     expect(utf8Text(bytes)).toBe(`m${index - 1}`.padEnd(800, '.'))
-    expect(segmentsOf(disk)).toEqual(sound)
-    expect(log.care.damage).toEqual({ found: 1, repaired: 1, open: 0 })
+    expect(segmentsOf(disk)).toEqual(intact)
+    expect(log.integrity.damage).toEqual({ found: 1, repaired: 1, open: 0 })
   },
 )
 
@@ -52,14 +52,14 @@ test('an append for a peer that is behind is read from repaired records', async 
   for (const at of [100, 1000, 1900]) flip(disk, at)
   const all = await log.readRecords(logIndex(1), logIndex(8), 1 << 20)
   expect(Buffer.from(all)).toEqual(Buffer.from(await peer.readRecords(logIndex(1), logIndex(8), 1 << 20)))
-  expect(log.care.damage).toEqual({ found: 3, repaired: 3, open: 0 })
+  expect(log.integrity.damage).toEqual({ found: 3, repaired: 3, open: 0 })
 })
 
 test('many readers of one damaged record have it repaired once', async () => {
   const { disk, log } = await pair()
   flip(disk, 100)
   await Promise.all(Array.from({ length: 20 }, () => log.readBody(logIndex(1))))
-  expect(log.care.damage).toEqual({ found: 1, repaired: 1, open: 0 })
+  expect(log.integrity.damage).toEqual({ found: 1, repaired: 1, open: 0 })
 })
 
 test('a sector that cannot be read is written anew', async () => {
@@ -75,15 +75,15 @@ test('a sector that cannot be read is written anew', async () => {
 
 test('a record that is whole but another one is not written: the next peer is asked', async () => {
   const { disk, log, peer } = await pair()
-  const sound = segmentsOf(disk)
+  const intact = segmentsOf(disk)
   await log.close()
   const other: Serve = async (_, bytesMax) => serveOf(peer)(logIndex(2), bytesMax)
   const again = await openRepairing(disk, sourceOf(other, serveOf(peer)))
-  again.care.knowCommitted(() => again.lastIndex)
+  again.integrity.knowCommitted(() => again.lastIndex)
   flip(disk, 100)
   const body = again.readBody(logIndex(1))
   await settle()
-  expect(segmentsOf(disk)).toEqual(sound)
+  expect(segmentsOf(disk)).toEqual(intact)
   expect(utf8Text(await body)).toBe('m0'.padEnd(800, '.'))
 })
 
@@ -102,7 +102,7 @@ test('a repair that the disk does not give back is made again', async () => {
     clock.advance(100)
   }
   expect(utf8Text(await body)).toBe('m0'.padEnd(800, '.'))
-  expect(log.care.damage).toEqual({ found: 1, repaired: 1, open: 0 })
+  expect(log.integrity.damage).toEqual({ found: 1, repaired: 1, open: 0 })
 })
 
 test('a record that no peer can give stays an error, and the next read tries again', async () => {
@@ -111,7 +111,7 @@ test('a record that no peer can give stays an error, and the next read tries aga
   let answers: Serve = () => Promise.reject(new BrokerError('NO_LEADER', 'not connected'))
   const source = sourceOf((first, bytesMax) => answers(first, bytesMax))
   const again = await openRepairing(disk, source, { clock })
-  again.care.knowCommitted(() => again.lastIndex)
+  again.integrity.knowCommitted(() => again.lastIndex)
   flip(disk, 100)
   const failed = again.readBody(logIndex(1)).then(
     () => undefined,
@@ -124,12 +124,12 @@ test('a record that no peer can give stays an error, and the next read tries aga
   expect(await failed).toMatchObject({ code: 'DATA_DAMAGED' })
   answers = serveOf(peer)
   expect(utf8Text(await again.readBody(logIndex(1)))).toBe('m0'.padEnd(800, '.'))
-  expect(again.care.damage).toEqual({ found: 1, repaired: 1, open: 0 })
+  expect(again.integrity.damage).toEqual({ found: 1, repaired: 1, open: 0 })
 })
 
 test('what is not committed is repaired too: a leader could never commit what it cannot read', async () => {
   const { disk, log } = await pair()
-  log.care.knowCommitted(() => logIndex(1))
+  log.integrity.knowCommitted(() => logIndex(1))
   flip(disk, 1000)
   expect(utf8Text(await log.readBody(logIndex(2)))).toBe('m1'.padEnd(800, '.'))
 })
@@ -137,7 +137,7 @@ test('what is not committed is repaired too: a leader could never commit what it
 test('a record that is cut at any moment of its repair is not written into the log that follows', async () => {
   for (let turns = 0; turns < 120; turns++) {
     const { disk, log, clock } = await pair()
-    log.care.knowCommitted(() => logIndex(1))
+    log.integrity.knowCommitted(() => logIndex(1))
     flip(disk, 1000)
     // The repair opens the file for itself: there it is slow.
     const open = disk.open.bind(disk)
@@ -168,7 +168,7 @@ test('a repair that the disk does not take stops the log for good', async () => 
 test('a peer that asks when the log was closed is told so', async () => {
   const { log } = await pair()
   await log.close()
-  await expect(log.care.serve(logIndex(1), 1)).rejects.toMatchObject({ code: 'CLOSED' })
+  await expect(log.integrity.serve(logIndex(1), 1)).rejects.toMatchObject({ code: 'CLOSED' })
 })
 
 test('a peer that asks when a recovery has failed is told so', async () => {
@@ -189,16 +189,19 @@ test('a peer that asks when a recovery has failed is told so', async () => {
 test('a peer is told only what is durable, sound and whole, and never waits for a repair here', async () => {
   const { disk, log } = await pair()
   flip(disk, 1000)
-  const { records, commitIndex } = await log.care.serve(logIndex(1), 1 << 20)
+  const { records, commitIndex } = await log.integrity.serve(logIndex(1), 1 << 20)
   expect(commitIndex).toBe(12)
   expect(records.byteLength).toBe(864)
-  await expect(log.care.serve(logIndex(2), 1)).rejects.toMatchObject({ code: 'DATA_DAMAGED' })
-  expect((await log.care.serve(logIndex(3), 1)).records.byteLength).toBe(864)
-  expect((await log.care.serve(logIndex(13), 1)).records.byteLength).toBe(0)
+  await expect(log.integrity.serve(logIndex(2), 1)).rejects.toMatchObject({ code: 'DATA_DAMAGED' })
+  expect((await log.integrity.serve(logIndex(3), 1)).records.byteLength).toBe(864)
+  expect((await log.integrity.serve(logIndex(13), 1)).records.byteLength).toBe(0)
   // In memory and not on the disk yet.
   prepare(log, 1, [bodyOf('m12', 800)])
-  log.care.knowCommitted(() => log.lastIndex)
-  expect(await log.care.serve(logIndex(13), 1)).toMatchObject({ commitIndex: 12, records: { byteLength: 0 } })
-  expect(log.care.damage.found).toBe(0)
+  log.integrity.knowCommitted(() => log.lastIndex)
+  expect(await log.integrity.serve(logIndex(13), 1)).toMatchObject({
+    commitIndex: 12,
+    records: { byteLength: 0 },
+  })
+  expect(log.integrity.damage.found).toBe(0)
   expect(await contentOf(log)).toHaveLength(13)
 })

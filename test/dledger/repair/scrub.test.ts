@@ -40,7 +40,7 @@ class CountedLog implements ScrubbedLog {
     if (first > this.records) return null
     const count = Math.min(Math.max(1, Math.floor(bytesMax / RECORD_BYTES)), this.records - first + 1)
     for (let at = 0; at < count; at++) this.read.push({ at: this.#clock.mono(), index: first + at })
-    return { next: logIndex(first + count), bytes: count * RECORD_BYTES, sound: true }
+    return { next: logIndex(first + count), bytes: count * RECORD_BYTES, intact: true }
   }
 }
 
@@ -186,29 +186,29 @@ test('a log that is written steadily loses no record unread, however fast its fl
   expect(unread.filter((index) => index > 200)).toEqual([])
 })
 
-async function damagedPair(): Promise<{ disk: SimDisk; sound: unknown; log: LogStore }> {
+async function damagedPair(): Promise<{ disk: SimDisk; intact: unknown; log: LogStore }> {
   const disk = new SimDisk()
   const made = await openLog(disk, { create: true })
   for (let i = 0; i < 12; i++) await append(made, 1, [bodyOf(`m${i}`, 800)])
   await made.close()
   const peer = await openLog(disk.copy())
   const log = await openRepairing(disk, sourceOf(serveOf(peer)))
-  log.care.knowCommitted(() => log.lastIndex)
-  const sound = segmentsOf(disk)
+  log.integrity.knowCommitted(() => log.lastIndex)
+  const intact = segmentsOf(disk)
   for (const [path] of segmentsOf(disk)) {
     disk.edit(path, (bytes) => {
       for (let at = 70; at < bytes.byteLength; at += 864) bytes[at] = (bytes[at] ?? 0) ^ 1
       return bytes
     })
   }
-  return { disk, sound, log }
+  return { disk, intact, log }
 }
 
 async function scrubOnce(log: LogStore): Promise<QuietLogger> {
   const clock = new ManualClock()
   const logger = new QuietLogger()
   const scrub = new Scrub({
-    log: log.care,
+    log: log.integrity,
     file: new ScrubFile(new SimDisk()),
     periodMs: 1_000,
     clock,
@@ -228,10 +228,10 @@ async function scrubOnce(log: LogStore): Promise<QuietLogger> {
 }
 
 test('finds and repairs what rots while nobody reads it', async () => {
-  const { disk, sound, log } = await damagedPair()
+  const { disk, intact, log } = await damagedPair()
   await scrubOnce(log)
-  expect(log.care.damage).toEqual({ found: 12, repaired: 12, open: 0 })
-  expect(segmentsOf(disk)).toEqual(sound)
+  expect(log.integrity.damage).toEqual({ found: 12, repaired: 12, open: 0 })
+  expect(segmentsOf(disk)).toEqual(intact)
 })
 
 test('a member without others finds damage, tells it, and goes on behind it', async () => {
@@ -239,10 +239,10 @@ test('a member without others finds damage, tells it, and goes on behind it', as
   const whole = new SimDisk()
   const made = await openLog(whole, { create: true })
   for (let i = 0; i < 12; i++) await append(made, 1, [bodyOf(`m${i}`, 800)])
-  made.care.knowCommitted(() => made.lastIndex)
+  made.integrity.knowCommitted(() => made.lastIndex)
   for (const [path] of segmentsOf(whole)) whole.edit(path, () => disk.bytesOf(path))
   await scrubOnce(made)
-  expect(made.care.damage).toEqual({ found: 12, repaired: 0, open: 12 })
+  expect(made.integrity.damage).toEqual({ found: 12, repaired: 0, open: 12 })
 })
 
 function failingScrub(clock: ManualClock, error: Error): Scrub {

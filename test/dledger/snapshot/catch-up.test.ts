@@ -39,7 +39,7 @@ async function withOneBehind(
   group.isolate(behind, true)
   await fill(group, 60)
   await raise(group, 3 * SEGMENT)
-  expect(leader.server?.kept.span.start).toBe(3 * SEGMENT)
+  expect(leader.server?.retained.span.start).toBe(3 * SEGMENT)
   return { group, leader, behind }
 }
 
@@ -134,12 +134,12 @@ describe('a member that lacks what is gone', () => {
     await group.until('something came in', () => sideFiles(behind).some((path) => path.includes('.segment')))
     await fill(group, 60)
     await raise(group, 6 * SEGMENT)
-    expect(leader.server?.kept.span.start).toBe(3 * SEGMENT)
+    expect(leader.server?.retained.span.start).toBe(3 * SEGMENT)
     await group.run(20_000)
     expect(behind.statesTaken).toBeGreaterThan(0)
     await group.run(90_000)
     await fill(group, 1)
-    await group.until('it goes then', () => leader.server?.kept.span.start === 6 * SEGMENT)
+    await group.until('it goes then', () => leader.server?.retained.span.start === 6 * SEGMENT)
     await expectEqual(group)
   })
 })

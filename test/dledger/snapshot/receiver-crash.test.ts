@@ -42,7 +42,7 @@ async function expectInstalled({ disk, kv }: Folder): Promise<void> {
   const log = await openLog(disk, { committedIndex: head.index })
   expect(log.base).toEqual(from.log.base)
   expect(log.lastIndex).toBe(head.index)
-  expect(log.care.doubtTerm).toBeNull()
+  expect(log.integrity.doubtTerm).toBeNull()
   await log.close()
   const left = disk.paths().filter((path) => path.includes('incoming') || path.includes('state'))
   expect(left).toEqual([])

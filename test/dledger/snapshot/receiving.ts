@@ -78,7 +78,7 @@ export async function giver(count = 60): Promise<Giver> {
   const frozen = await freezer.freeze(() => Promise.resolve())
   const source = new StateSource({ freeze: () => Promise.resolve(frozen), clock })
   await source.atLeast(logIndex(1))
-  log.care.knowCommitted(() => log.lastIndex)
+  log.integrity.knowCommitted(() => log.lastIndex)
   const offer: StateOffer = { type: 'offer', term: term(2), needed: log.base.index, head: frozen.head }
   return { disk, log, kv, frozen, source, offer }
 }
@@ -130,7 +130,7 @@ export class ReceiverLife {
         peers: [LEADER],
         fetch: (_peer, first) => {
           this.fetched.push(`entry ${first}`)
-          return from.log.care.serve(first, 600)
+          return from.log.integrity.serve(first, 600)
         },
       },
       ...changes,

@@ -89,7 +89,7 @@ describe('a receiver', () => {
         fetch: (_peer, first) => {
           if (++calls % 3 === 0) return Promise.reject(new BrokerError('TIMEOUT', 'no answer'))
           life.fetched.push(`entry ${first}`)
-          return from.log.care.serve(first, 600)
+          return from.log.integrity.serve(first, 600)
         },
       },
     })
@@ -106,7 +106,7 @@ describe('a receiver', () => {
       source: {
         peers: [LEADER, dead, behind, whole],
         fetch: async (peer, first) => {
-          const fetched = await from.log.care.serve(first, 600)
+          const fetched = await from.log.integrity.serve(first, 600)
           const isBad = fetched.records.byteLength > 0 && first > 40 && first < 50
           if (peer === LEADER && isBad) throw new BrokerError('DATA_DAMAGED', 'the record is damaged')
           if (peer === dead || (peer === whole && isAway)) throw new BrokerError('TIMEOUT', 'no answer')
@@ -141,7 +141,7 @@ describe('a receiver', () => {
       source: {
         peers: [LEADER],
         fetch: async (_peer, first) => {
-          const fetched = await from.log.care.serve(first, 600)
+          const fetched = await from.log.integrity.serve(first, 600)
           const records = fetched.records.slice()
           if (++runs === 3) records[100] = (records[100] ?? 0) ^ 1
           return { ...fetched, records }

@@ -24,7 +24,7 @@ async function started(
   const { signal } = new AbortController()
   const source = {
     peers: [PEER],
-    fetch: (_peer: unknown, first: number) => from.log.care.serve(logIndex(first), 600),
+    fetch: (_peer: unknown, first: number) => from.log.integrity.serve(logIndex(first), 600),
   }
   const repair = repairFrom(source, signal)
   const options = { clock, create: false, term: term(2), repair }
@@ -69,7 +69,7 @@ test('a damaged record that the others have removed costs the member its log, no
   flip(folder.disk, damaged + 70)
   const log = await started(folder, from)
   expect(log.lastIndex).toBe(from.log.lastIndex)
-  expect(log.care.doubtTerm).toBe(2)
+  expect(log.integrity.doubtTerm).toBe(2)
   expect((await examineKv(folder.kv)).index).toBe(from.frozen.head.index)
   expect(segmentsOf(folder.disk)).toEqual(segmentsOf(from.disk))
 })
@@ -86,5 +86,5 @@ test('what the damaged log holds behind the state stays, as far as it is sound',
   const log = await started(folder, from)
   expect(log.lastIndex).toBe(90)
   expect(Buffer.from(await log.readBody(logIndex(90))).toString()).toContain('m90.')
-  expect(log.care.doubtTerm).toBe(2)
+  expect(log.integrity.doubtTerm).toBe(2)
 })

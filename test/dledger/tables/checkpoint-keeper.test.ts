@@ -71,7 +71,7 @@ test.each<[string, (disk: SimDisk) => unknown]>([
 
 test('without room for a checkpoint retention goes on, the lack is reported, and it is written later', async () => {
   const sim = await startWithTopic(SMALL_RETENTION)
-  const { checkpoint } = sim.broker.log.kept
+  const { checkpoint } = sim.broker.log.retained
   sim.disk.hook = ({ kind, path }) => {
     if (kind === 'write' && path.includes('checkpoint')) throw new SimDiskError('ENOSPC')
   }
@@ -111,7 +111,7 @@ test.each([true, false])(
   async (hasRoom) => {
     let isBroken = false
     const sim = await startWithTopic({ ...SMALL_RETENTION, examine: faultyLoader(() => isBroken) })
-    const { checkpoint } = sim.broker.log.kept
+    const { checkpoint } = sim.broker.log.retained
     await fill(sim, 5)
     const { index } = checkpoint
     isBroken = true

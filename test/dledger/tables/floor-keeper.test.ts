@@ -91,13 +91,13 @@ test('what every member holds ends where the slowest one ends, also while it is 
   const [slow] = group.members.filter((member) => member !== leader)
   if (slow === undefined) throw new Error('there are others')
   group.isolate(slow, true)
-  const end = slow.server?.kept.span.end
+  const end = slow.server?.retained.span.end
   await fill(group, 10)
-  expect(leader.server?.kept.sharedEnd).toBe(end)
+  expect(leader.server?.retained.sharedEnd).toBe(end)
   group.isolate(slow, false)
   await group.converge()
   await group.run(500)
-  expect(leader.server?.kept.sharedEnd).toBe(leader.server?.kept.span.end)
+  expect(leader.server?.retained.sharedEnd).toBe(leader.server?.retained.span.end)
 })
 
 test('a removal that a crash interrupted is finished at the next start', async () => {

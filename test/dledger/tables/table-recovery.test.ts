@@ -54,7 +54,7 @@ describe('after retention', () => {
     sim.kv.settle()
     source = sim
     appliedIndex = sim.broker.machine.appliedIndex
-    checkpointIndex = sim.broker.log.kept.checkpoint.index
+    checkpointIndex = sim.broker.log.retained.checkpoint.index
   })
 
   test('intact tables are used as they are', async () => {

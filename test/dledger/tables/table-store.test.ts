@@ -261,7 +261,7 @@ test('rows that are frozen are those of one moment, whatever is written while th
   for await (const rows of frozen.rows.scan(new Uint8Array([0]), new Uint8Array([255]))) {
     for (const [, value] of rows) values.push(value[0] ?? 0)
   }
-  expect([frozen.told, values]).toEqual(['as of 2', [2, 2, 2]])
+  expect([frozen.captured, values]).toEqual(['as of 2', [2, 2, 2]])
   expect(await valuesIn(kv)).toEqual([3, 3, 3])
   await frozen.rows.close()
   kv.hook = (call) => {

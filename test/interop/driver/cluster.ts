@@ -7,7 +7,7 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { stringify } from 'yaml'
-import { keptCertificate } from '../../../src/rpc/tls/certificate.ts'
+import { loadOrCreateCertificate } from '../../../src/rpc/tls/certificate.ts'
 import { type Group, type Member, freePort } from '../../integration/group.ts'
 import { groupName, JoinedGroups } from '../../integration/joined-groups.ts'
 import { GROUP_NAME, noHosts, withHosts } from './hosts.ts'
@@ -54,7 +54,7 @@ export class Cluster {
   /** With `enforces`, every call needs credentials. With a `layout`, there are two groups. */
   static async start(enforces: boolean, layout: Layout | undefined): Promise<Cluster> {
     const folder = mkdtempSync(join(tmpdir(), 'dledger-interop-'))
-    const { caPath } = await keptCertificate(folder, [GROUP_NAME, ...HOSTS], Date.now())
+    const { caPath } = await loadOrCreateCertificate(folder, [GROUP_NAME, ...HOSTS], Date.now())
     const port = await portOnAll()
     const user = enforces ? newCredentials('operator') : undefined
     const firstUserFile = join(folder, 'first-user.yaml')

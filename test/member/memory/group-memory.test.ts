@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { nodeId } from '../../../src/base/brand.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
-import { IN_FLIGHT_CROWD } from '../../../src/base/limits.ts'
+import { IN_FLIGHT_SHARED } from '../../../src/base/limits.ts'
 import { planMemory } from '../../../src/base/memory/memory-plan.ts'
 import { ASK_EVERY_MS, GroupMemory, IN_FLIGHT_EXHAUSTED } from '../../../src/member/memory/group-memory.ts'
 import type { MemoryReport } from '../../../src/routing/internal-calls.ts'
@@ -37,7 +37,7 @@ async function leading(own: MemoryReport, peer: MemoryReport | BrokerError) {
 test('without a limit, and beside an older version, everything is admitted', async () => {
   const { memory, world } = await leading(UNLIMITED, new BrokerError('NOT_IMPLEMENTED', 'older'))
   expect([memory.admit(1e9), memory.admit(1e9)]).toEqual([null, null])
-  expect(world.capacity).toBe(IN_FLIGHT_CROWD)
+  expect(world.capacity).toBe(IN_FLIGHT_SHARED)
 })
 
 test("a follower's limit bounds sends and messages in flight, but not ledger appends", async () => {
@@ -64,7 +64,7 @@ test('a silent follower keeps its limit but not its exhaustion, and a removed on
   expect(memory.admit(1)).toBeNull()
   expect(world.capacity).toBe(PLAN.inFlightMessages)
   await nextRound({ peers: [] })
-  expect(world.capacity).toBe(IN_FLIGHT_CROWD)
+  expect(world.capacity).toBe(IN_FLIGHT_SHARED)
   expect(memory.messagesPerSecondMax).toBe(Number.POSITIVE_INFINITY)
 })
 

@@ -71,7 +71,7 @@ test('a limited leader sizes its machine, and reports its limit and refusals', (
     logger: new QuietLogger(),
   })
   memory.group.start()
-  expect(machine.memory.inFlightCrowd).toBe(plan.inFlightMessages)
+  expect(machine.memory.inFlightShared).toBe(plan.inFlightMessages)
   expect(machine.memory.dedupe.ring.blockSlotsMax).toBe(plan.dedupeBlockSlots)
   expect(memory.problems()).toEqual([])
   memory.group.admit(plan.dedupeIds)

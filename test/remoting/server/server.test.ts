@@ -15,7 +15,7 @@ import { HandlerTable } from '../../../src/remoting/server/handler-table.ts'
 import { RemotingServer } from '../../../src/remoting/server/server.ts'
 import { BUDGET_EXHAUSTED } from '../../../src/rpc/limits/byte-budget.ts'
 import { sleepOn } from '../../../src/store/sleep.ts'
-import { keptCertificate } from '../../../src/rpc/tls/certificate.ts'
+import { loadOrCreateCertificate } from '../../../src/rpc/tls/certificate.ts'
 import { startRpcServer } from '../../../src/rpc/transport/server.ts'
 import { RealClock } from '../../../src/store/real-clock.ts'
 import { recordDefects } from '../../support/defects.ts'
@@ -310,7 +310,7 @@ test('log counts a refusal and serves the request', async () => {
 test('TLS shares the port, and requiring it ends plaintext', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'remoting-tls-'))
   onTestFinished(() => rm(directory, { recursive: true }))
-  await keptCertificate(directory, ['127.0.0.1'], clock.wall())
+  await loadOrCreateCertificate(directory, ['127.0.0.1'], clock.wall())
   const [key, cert, ca] = await Promise.all([
     readFile(join(directory, 'server.key')),
     readFile(join(directory, 'server.crt')),

@@ -10,14 +10,14 @@ function after(...entries: (readonly [setting: number, value: number])[]): Clien
 test('what is not named stays, and of several values the last one counts', () => {
   expect(after()).toEqual(CLIENT_SETTINGS)
   const window = after([Setting.initialWindowSize, 1], [Setting.initialWindowSize, 2])
-  expect(window).toEqual({ windowBytes: 2, speaksOfTable: false })
+  expect(window).toEqual({ windowBytes: 2, setsTableSize: false })
   expect(settingsAfter(window, Buffer.alloc(0)).windowBytes).toBe(2)
 })
 
 test('speaking of the table is told of this frame only', () => {
   const spoke = after([Setting.headerTableSize, 0])
-  expect(spoke.speaksOfTable).toBe(true)
-  expect(settingsAfter(spoke, Buffer.alloc(0)).speaksOfTable).toBe(false)
+  expect(spoke.setsTableSize).toBe(true)
+  expect(settingsAfter(spoke, Buffer.alloc(0)).setsTableSize).toBe(false)
 })
 
 test('settings that are unknown or about what a server never does are passed over', () => {

@@ -6,7 +6,7 @@ import { connect, createSecureContext } from 'node:tls'
 import { Client, status } from '@grpc/grpc-js'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { channelSecurity } from '../../../src/rpc/client-security.ts'
-import { keptCertificate } from '../../../src/rpc/tls/certificate.ts'
+import { loadOrCreateCertificate } from '../../../src/rpc/tls/certificate.ts'
 import type { Method } from '../../../src/rpc/service.ts'
 import { grpcClient, plainSocket, same, serve, unary } from '../support/rpc-world.ts'
 import { TlsDirectory } from './tls-directory.ts'
@@ -43,12 +43,12 @@ function call(target: string, caPem: string): Promise<Buffer | undefined> {
 }
 
 test('clients that trust the authority reach the server by each local name, others do not', async () => {
-  const certificate = await keptCertificate(folder, [], Date.now())
+  const certificate = await loadOrCreateCertificate(folder, [], Date.now())
   const ca = await readFile(certificate.caPath, 'utf8')
   await using server = await serve([echo], { certificate })
   expect(String(await call(`localhost:${server.port}`, ca))).toBe('hello')
   expect(String(await call(`127.0.0.1:${server.port}`, ca))).toBe('hello')
-  const other = await keptCertificate(join(folder, 'other'), [], Date.now())
+  const other = await loadOrCreateCertificate(join(folder, 'other'), [], Date.now())
   const otherCa = await readFile(other.caPath, 'utf8')
   await expect(call(`localhost:${server.port}`, otherCa)).rejects.toMatchObject({ code: status.UNAVAILABLE })
   const plain = grpcClient(server.port)
@@ -57,8 +57,8 @@ test('clients that trust the authority reach the server by each local name, othe
 })
 
 test('a server takes a new certificate without a restart', async () => {
-  const first = await keptCertificate(join(folder, 'first'), [], Date.now())
-  const second = await keptCertificate(join(folder, 'second'), [], Date.now())
+  const first = await loadOrCreateCertificate(join(folder, 'first'), [], Date.now())
+  const second = await loadOrCreateCertificate(join(folder, 'second'), [], Date.now())
   const ca = await readFile(second.caPath, 'utf8')
   await using server = await serve([echo], { certificate: first })
   await expect(call(`localhost:${server.port}`, ca)).rejects.toMatchObject({ code: status.UNAVAILABLE })
@@ -68,8 +68,10 @@ test('a server takes a new certificate without a restart', async () => {
 
 test('the same certificate serves again at the next start', async () => {
   const now = Date.now()
-  const first = await keptCertificate(folder, ['broker.example', '10.1.2.3'], now)
-  expect(await keptCertificate(folder, ['broker.example', '10.1.2.3'], now + 300 * DAY_MS)).toEqual(first)
+  const first = await loadOrCreateCertificate(folder, ['broker.example', '10.1.2.3'], now)
+  expect(await loadOrCreateCertificate(folder, ['broker.example', '10.1.2.3'], now + 300 * DAY_MS)).toEqual(
+    first,
+  )
   const names = new X509Certificate(first.cert).subjectAltName
   for (const name of [
     'DNS:localhost',
@@ -84,7 +86,7 @@ test('the same certificate serves again at the next start', async () => {
 })
 
 test('only the owner reads the keys', async () => {
-  await keptCertificate(folder, [], Date.now())
+  await loadOrCreateCertificate(folder, [], Date.now())
   for (const name of ['ca.key', 'server.key'])
     expect((await stat(join(folder, name))).mode & 0o777).toBe(0o600)
 })
@@ -94,9 +96,9 @@ test.each([
   ['little time left', [], 368],
 ])('%s make a new server certificate of the same authority', async (_name, names, days) => {
   const now = Date.now()
-  const first = await keptCertificate(folder, [], now)
+  const first = await loadOrCreateCertificate(folder, [], now)
   const ca = await readFile(first.caPath, 'utf8')
-  const next = await keptCertificate(folder, names, now + days * DAY_MS)
+  const next = await loadOrCreateCertificate(folder, names, now + days * DAY_MS)
   expect(next.cert).not.toBe(first.cert)
   expect(await readFile(next.caPath, 'utf8')).toBe(ca)
 })
@@ -112,7 +114,7 @@ test('a CA without key identifiers gets them, and clients that trust its old cer
   )
   directory.openssl('x509 -req -in ca.csr -key ca.key -days 3000 -extfile extensions -out ca.crt')
   const old = directory.read('ca.crt')
-  const certificate = await keptCertificate(directory.path, [], Date.now())
+  const certificate = await loadOrCreateCertificate(directory.path, [], Date.now())
   expect(directory.verifies(certificate.cert, old, 'sslserver')).toBe(false)
   expect(directory.verifies(certificate.cert, directory.read('ca.crt'), 'sslserver')).toBe(true)
   await using server = await serve([echo], { certificate })
@@ -120,19 +122,19 @@ test('a CA without key identifiers gets them, and clients that trust its old cer
 })
 
 test('a key that does not fit its certificate is replaced', async () => {
-  const first = await keptCertificate(folder, [], Date.now())
+  const first = await loadOrCreateCertificate(folder, [], Date.now())
   await writeFile(join(folder, 'server.key'), await readFile(join(folder, 'ca.key')))
-  expect((await keptCertificate(folder, [], Date.now())).cert).not.toBe(first.cert)
+  expect((await loadOrCreateCertificate(folder, [], Date.now())).cert).not.toBe(first.cert)
 })
 
 test('a damaged file is made anew', async () => {
-  const first = await keptCertificate(folder, [], Date.now())
+  const first = await loadOrCreateCertificate(folder, [], Date.now())
   await writeFile(join(folder, 'server.crt'), 'nothing of use')
-  expect((await keptCertificate(folder, [], Date.now())).cert).not.toBe(first.cert)
+  expect((await loadOrCreateCertificate(folder, [], Date.now())).cert).not.toBe(first.cert)
 })
 
 test('TLS that stops half-way or does not speak HTTP/2 is closed, and the server serves on', async () => {
-  const certificate = await keptCertificate(folder, [], Date.now())
+  const certificate = await loadOrCreateCertificate(folder, [], Date.now())
   const ca = await readFile(certificate.caPath, 'utf8')
   await using server = await serve([echo], { certificate, prefaceMsMax: 200 })
   const half = await plainSocket(server.port)

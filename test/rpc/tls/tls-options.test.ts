@@ -2,13 +2,13 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { afterAll, expect, test } from 'vitest'
-import { keptCertificate } from '../../../src/rpc/tls/certificate.ts'
+import { loadOrCreateCertificate } from '../../../src/rpc/tls/certificate.ts'
 import { serve } from '../support/rpc-world.ts'
 import { TlsDirectory } from './tls-directory.ts'
 
 const directory = new TlsDirectory()
 afterAll(() => directory[Symbol.dispose]())
-const certificate = await keptCertificate(directory.path, [], Date.now())
+const certificate = await loadOrCreateCertificate(directory.path, [], Date.now())
 
 /** The output of the client. After the handshake it is given `command`, or else the end of its input. */
 async function handshake(options: string, command?: string): Promise<string> {

@@ -28,7 +28,7 @@ test('messages come out as they went in, however their bytes are cut', () => {
       const read = cut(bytes, cuts).flatMap((chunk) => reader.push(chunk))
       expect(read.length).toBe(messages.length)
       expect(Buffer.concat(read).equals(Buffer.concat(messages))).toBe(true)
-      expect(reader.atBorder).toBe(true)
+      expect(reader.atBoundary).toBe(true)
       expect(reader.held).toBe(0)
     }),
     { numRuns: 200 },
@@ -39,9 +39,9 @@ test('a reader holds the bytes of an incomplete message only', () => {
   const reader = new MessageReader(LIMIT)
   const frame = framed(Buffer.from('message'))
   expect(reader.push(Buffer.concat([frame, frame.subarray(0, 3)]))).toEqual([Buffer.from('message')])
-  expect([reader.held, reader.atBorder]).toEqual([3, false])
+  expect([reader.held, reader.atBoundary]).toEqual([3, false])
   expect(reader.push(frame.subarray(3, 5))).toEqual([])
-  expect([reader.held, reader.atBorder]).toEqual([0, false])
+  expect([reader.held, reader.atBoundary]).toEqual([0, false])
   expect(reader.push(frame.subarray(5))).toEqual([Buffer.from('message')])
 })
 

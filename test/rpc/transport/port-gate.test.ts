@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { status } from '@grpc/grpc-js'
 import { describe, expect, test } from 'vitest'
-import { speechOf } from '../../../src/rpc/transport/port-gate.ts'
+import { detectProtocol } from '../../../src/rpc/transport/port-gate.ts'
 import type { Method } from '../../../src/rpc/service.ts'
 import { grpcClient, plainSocket, serve, unary, until } from '../support/rpc-world.ts'
 
@@ -25,8 +25,8 @@ describe('the first bytes', () => {
     ['PRX', 'http1'],
     ['PRI / HTTP', 'http1'],
     ['SSH-2.0', 'unknown'],
-  ])('%j speak %s', (bytes, speech) => {
-    expect(speechOf(Buffer.from(bytes, 'latin1'))).toBe(speech)
+  ])('%j speak %s', (bytes, protocol) => {
+    expect(detectProtocol(Buffer.from(bytes, 'latin1'))).toBe(protocol)
   })
 })
 

@@ -63,7 +63,7 @@ test('clients that are sent away get the answers they wait for, and are taken ag
   const client = grpcClient(server.port)
   const under = unary(client, '/t.T/Slow', Buffer.from('under way'))
   await started.promise
-  server.sendAway()
+  server.startDraining()
   // A call that crosses the word to go elsewhere is answered too, later ones go over another connection.
   while (server.connections < 2) {
     expect(String(await unary(client, echo.path, Buffer.from('anew')))).toBe('anew')

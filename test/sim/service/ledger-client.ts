@@ -39,9 +39,9 @@ export class LedgerClient {
 
   /** Checks that a member that has applied everything holds every acknowledged entry that the ledger must keep. */
   async verify(service: Service): Promise<void> {
-    const firstKept = this.#lastIndex + this.#unknownCount - LEDGER_ENTRIES_KEPT + 1
+    const firstRetained = this.#lastIndex + this.#unknownCount - LEDGER_ENTRIES_KEPT + 1
     for (const index of this.#entries.keys()) {
-      if (index < firstKept) continue
+      if (index < firstRetained) continue
       assert(await this.#read(service, index), 'an acknowledged ledger entry is kept', { index })
     }
   }

@@ -231,7 +231,7 @@ export class ServiceMember {
     const shared = { view: opened.ledgers, log: broker.log, clock: process.clock }
     broker.retention.moveLedgersBy(new EntryMover(shared))
     const sweeper = new Sweeper({ ...shared, logger: this.#logger, now: () => broker.grace.expiryTime() })
-    const { checkpoint } = broker.log.kept
+    const { checkpoint } = broker.log.retained
     const jobs = [
       ...broker.jobs,
       checkpoint.writeHealth,
@@ -243,7 +243,7 @@ export class ServiceMember {
     await broker.start()
     await sweeper.start()
     if (this.#process !== process) return
-    process.serve = (first, bytesMax) => opened.log.care.serve(first, bytesMax)
+    process.serve = (first, bytesMax) => opened.log.integrity.serve(first, bytesMax)
     process.service = {
       broker,
       admin: new CatalogAdmin(broker.machine, broker.log, settings.retention),
@@ -334,7 +334,7 @@ export class ServiceMember {
       appendBytesMax: 1 << 17,
       recovered: {
         hardState: meta.hardState,
-        doubtTerm: log.care.doubtTerm,
+        doubtTerm: log.integrity.doubtTerm,
         base: log.base,
         lastIndex: log.lastIndex,
         termRuns: log.termRuns,

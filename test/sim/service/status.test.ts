@@ -16,7 +16,7 @@ const CAUSES: [reason: string, cause: Cause][] = [
   [
     'the state of this member does not load',
     ({ broker }) =>
-      void Object.defineProperty(broker.log.kept.checkpoint, 'loadFailure', { value: 'a wrong digest' }),
+      void Object.defineProperty(broker.log.retained.checkpoint, 'loadFailure', { value: 'a wrong digest' }),
   ],
   [
     'background job "retention" failed',

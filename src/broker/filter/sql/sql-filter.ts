@@ -1,5 +1,5 @@
 /** Filters by an SQL92 expression over a message's properties (RocketMQ: FilterType SQL). */
-import { SQL_FILTERS_KEPT_MAX } from '../../../base/limits.ts'
+import { SQL_FILTERS_CACHED_MAX } from '../../../base/limits.ts'
 import type { MessageFilter } from '../message-filter.ts'
 import { compileSql, type SqlProgram } from './evaluate.ts'
 import { MessageProperties } from './message-properties.ts'
@@ -29,14 +29,14 @@ export class SqlFilter implements MessageFilter {
 }
 
 /** An LRU cache of filters by expression, least recently used first. */
-const kept = new Map<string, SqlFilter>()
+const cache = new Map<string, SqlFilter>()
 
 /** The filter of an expression: the same object for the same text while it is cached. Throws `SqlFault`. */
 export function sqlFilterOf(expression: string): SqlFilter {
-  const filter = kept.get(expression) ?? new SqlFilter(expression)
-  kept.delete(expression)
-  kept.set(expression, filter)
-  const [oldest] = kept.keys()
-  if (kept.size > SQL_FILTERS_KEPT_MAX && oldest !== undefined) kept.delete(oldest)
+  const filter = cache.get(expression) ?? new SqlFilter(expression)
+  cache.delete(expression)
+  cache.set(expression, filter)
+  const [oldest] = cache.keys()
+  if (cache.size > SQL_FILTERS_CACHED_MAX && oldest !== undefined) cache.delete(oldest)
   return filter
 }

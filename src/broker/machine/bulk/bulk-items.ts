@@ -17,7 +17,7 @@ import type { Group } from '../catalog/groups.ts'
 import { endClaim } from '../consume/claim-ownership.ts'
 import { laneKeyOf } from '../fifo/lane.ts'
 import { noteWork, unpark } from '../fifo/lane-updates.ts'
-import { endLitePlace, endLiteTopic, endSubscription, liteTopicsOfGroup } from '../lite/lite-cursors.ts'
+import { endLitePosition, endLiteTopic, endSubscription, liteTopicsOfGroup } from '../lite/lite-cursors.ts'
 import { isLiteQueueId } from '../lite/lite-topics.ts'
 import { forgetDeletedTopic, forgetTopic, removeTopic } from '../catalog/topic-lifecycle.ts'
 import { forgetMoved } from '../retention/move-up.ts'
@@ -148,7 +148,7 @@ function* consumptionItems(state: MachineState, group: Group, topic: Topic): Ite
   for (const { client, queues } of state.lite.subscriptions.get(group.id)?.values() ?? []) {
     yield item('liteSubscription', group.id, uint32At(client, 0), uint32At(client, 4), 1 + queues.size)
   }
-  for (const { queue, places } of liteTopicsOfGroup(state, group, topic)) {
+  for (const { queue, positions: places } of liteTopicsOfGroup(state, group, topic)) {
     const consumer = places.get(group.id)
     if (consumer !== undefined) yield* deliveryItems(state, [consumer])
     yield item('litePlace', group.id, queue)
@@ -157,13 +157,13 @@ function* consumptionItems(state: MachineState, group: Group, topic: Topic): Ite
 
 /** Parked messages and claims. */
 function* deliveryItems(state: MachineState, consumers: readonly Consumer[]): Items {
-  const booksSeen = new Set<Consumer['book']>()
-  for (const { book, queue, groupId, parked } of consumers) {
-    if (book === undefined || parked === 0 || booksSeen.has(book)) continue
+  const laneSetsSeen = new Set<Consumer['laneSet']>()
+  for (const { laneSet, queue, groupId, parked } of consumers) {
+    if (laneSet === undefined || parked === 0 || laneSetsSeen.has(laneSet)) continue
     // The queues of a topic share their lanes, but a lite topic has one lane of its own.
     const isLite = isLiteQueueId(queue.queueId)
-    if (!isLite) booksSeen.add(book)
-    for (const lane of isLite ? [book.lanes.get(laneKeyOf(0, queue.queue))] : book.lanes.values()) {
+    if (!isLite) laneSetsSeen.add(laneSet)
+    for (const lane of isLite ? [laneSet.lanes.get(laneKeyOf(0, queue.queue))] : laneSet.lanes.values()) {
       for (let left = lane?.parked.count ?? 0; left > 0; left -= PARKED_PER_ITEM_MAX) {
         const cost = costOfVisits(Math.min(left, PARKED_PER_ITEM_MAX))
         yield item('parked', groupId, queue.topicId, lane?.key, cost)
@@ -215,7 +215,7 @@ export function removeItem(
     }
     case 'litePlace': {
       const lite = state.lite.byQueue.get(id)
-      if (group !== undefined && lite !== undefined) endLitePlace(state, group, lite)
+      if (group !== undefined && lite !== undefined) endLitePosition(state, group, lite)
       return
     }
     case 'subscription': {
@@ -253,9 +253,9 @@ export function removeItem(
 }
 
 function removeParked(state: MachineState, group: Group, topicId: number, laneKey: number): void {
-  const book = group.book(topicId)
-  const lane = book?.lanes.get(laneKey)
-  if (book === undefined || lane === undefined) return
+  const laneSet = group.laneSet(topicId)
+  const lane = laneSet?.lanes.get(laneKey)
+  if (laneSet === undefined || lane === undefined) return
   const removed = new Map<Consumer, QueueOffset[]>()
   for (const { queue, offset } of lane.parked.first(PARKED_PER_ITEM_MAX)) {
     const consumer = group.consumers.get(queue)
@@ -265,7 +265,7 @@ function removeParked(state: MachineState, group: Group, topicId: number, laneKe
     if (offsets === undefined) removed.set(consumer, [offset])
     else offsets.push(offset)
   }
-  book.relist(lane)
+  laneSet.relist(lane)
   for (const [consumer, offsets] of removed) {
     noteWork(consumer)
     forgetMoved(state, consumer.queue, offsets)

@@ -31,7 +31,7 @@ import { backoffFault, type GroupPolicy, isSamePolicy, plainPolicy } from './gro
 import { Group } from './groups.ts'
 import { endConsumer } from '../consume/claim-ownership.ts'
 import { COUNTER_LIMITS_LEVEL, LITE_RETURN_LEVEL, INTEGRITY_LEVEL } from '../levels.ts'
-import { endLitePlaces } from '../lite/lite-cursors.ts'
+import { endLitePositions } from '../lite/lite-cursors.ts'
 import { addTopic, removeTopic } from './topic-lifecycle.ts'
 import { forgetPullOffset } from '../consume/pull-offset-commands.ts'
 import { endRetryTopics, endRetryTopicsOf } from '../consume/retry-topics.ts'
@@ -164,7 +164,7 @@ export function deleteGroup(state: MachineState, command: DeleteGroup): Reply {
   if (group === undefined) return refused('GROUP_NOT_FOUND', `group ${command.name} does not exist`)
   for (const id of group.topics) {
     const topic = state.topics.byId.get(id)
-    if (topic?.messageType === MESSAGE_TYPE_LITE) endLitePlaces(state, group, topic)
+    if (topic?.messageType === MESSAGE_TYPE_LITE) endLitePositions(state, group, topic)
   }
   for (const consumer of group.consumers.values()) endConsumer(state, consumer)
   for (const queue of group.pullOffsets.keys()) forgetPullOffset(state, group, queue)

@@ -13,7 +13,7 @@ import type { GroupId, QueueNumber, StartPolicy, TopicId } from '../commands.ts'
 import type { Claim, Consumer } from '../consume/consumer.ts'
 import { hasAttributes } from './group-attributes.ts'
 import { type GroupPolicy, isPlainPolicy, writeOrder } from './group-policy.ts'
-import { OrderBook } from '../fifo/lane.ts'
+import { LaneSet } from '../fifo/lane.ts'
 import type { PullOffset } from '../consume/pull-offset.ts'
 import { Row } from '../rows/rows.ts'
 import {
@@ -45,7 +45,7 @@ export class Group extends Row implements GroupView {
   readonly pullOffsets = new Map<QueueNumber, PullOffset>()
   classic: ClassicGroup | undefined = undefined
   automatic: AutomaticGroup | undefined = undefined
-  readonly #books = new Map<TopicId, OrderBook<Claim>>()
+  readonly #laneSets = new Map<TopicId, LaneSet<Claim>>()
 
   constructor(id: GroupId, name: string, start: StartPolicy, policy: GroupPolicy, createdAt: Millis) {
     super()
@@ -65,19 +65,19 @@ export class Group extends Row implements GroupView {
   }
 
   /** The group's ordering state for a topic; `undefined` unless the group is FIFO. */
-  book(topicId: TopicId): OrderBook<Claim> | undefined {
+  laneSet(topicId: TopicId): LaneSet<Claim> | undefined {
     if (!this.fifo) return undefined
-    let book = this.#books.get(topicId)
-    if (book === undefined) {
-      book = new OrderBook(this.id, topicId)
-      this.#books.set(topicId, book)
+    let laneSet = this.#laneSets.get(topicId)
+    if (laneSet === undefined) {
+      laneSet = new LaneSet(this.id, topicId)
+      this.#laneSets.set(topicId, laneSet)
     }
-    return book
+    return laneSet
   }
 
-  /** Every ordering state that `book` has created, including empty ones. */
-  books(): Iterable<OrderBook<Claim>> {
-    return this.#books.values()
+  /** Every ordering state that `laneSet` has created, including empty ones. */
+  laneSets(): Iterable<LaneSet<Claim>> {
+    return this.#laneSets.values()
   }
 
   override sizeHint(): number {

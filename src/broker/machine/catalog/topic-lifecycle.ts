@@ -7,7 +7,7 @@ import { endForwardsOf } from '../forward/forward.ts'
 import type { Group } from './groups.ts'
 import { endConsumer } from '../consume/claim-ownership.ts'
 import { RECREATED_TOPICS_LEVEL } from '../levels.ts'
-import { endLitePlaces, endLiteTopic } from '../lite/lite-cursors.ts'
+import { endLitePositions, endLiteTopic } from '../lite/lite-cursors.ts'
 import { forgetAllMoved } from '../retention/move-up.ts'
 import { forgetPullOffset } from '../consume/pull-offset-commands.ts'
 import type { MachineState } from '../state.ts'
@@ -75,7 +75,7 @@ export function forgetTopic(state: MachineState, group: Group, topic: Topic): vo
   group.topics = group.topics.filter((id) => id !== topic.id)
   group.startTimes.delete(topic.id)
   state.rows.touch(group)
-  if (topic.messageType === MESSAGE_TYPE_LITE) endLitePlaces(state, group, topic)
+  if (topic.messageType === MESSAGE_TYPE_LITE) endLitePositions(state, group, topic)
   for (const queue of topic.queues) {
     const consumer = group.consumers.get(queue)
     if (consumer === undefined) continue

@@ -8,7 +8,7 @@ import { LANES_PER_GROUP_TOPIC_MAX } from '../../../base/limits.ts'
 import { ClaimHeap } from './claim-heap.ts'
 import { Claim, type ClaimBatch, type ClientClaims, type Consumer } from './consumer.ts'
 import type { Lane } from '../fifo/lane.ts'
-import { endBook, endLane, listInLane, noteWork } from '../fifo/lane-updates.ts'
+import { endLaneSet, endLane, listInLane, noteWork } from '../fifo/lane-updates.ts'
 import { isLiteQueueId } from '../lite/lite-topics.ts'
 import { forgetMoved } from '../retention/move-up.ts'
 import { keyText, type MachineState } from '../state.ts'
@@ -118,8 +118,8 @@ function dropClaim(state: MachineState, claim: Claim): void {
 
 /** Removes a consumed message and the acked messages that directly follow it, so that the lane can proceed. */
 function leaveLane(state: MachineState, ended: Claim, lane: Lane<Claim>): void {
-  const { book, queue } = ended.consumer
-  if (book === undefined || lane.gone) return
+  const { laneSet, queue } = ended.consumer
+  if (laneSet === undefined || lane.gone) return
   lane.open.splice(lane.open.indexOf(ended), 1)
   for (let first = lane.open[0]; first?.acked === true; first = lane.open[0]) {
     lane.open.shift()
@@ -127,8 +127,8 @@ function leaveLane(state: MachineState, ended: Claim, lane: Lane<Claim>): void {
   }
   const first = lane.open[0]
   if (first === undefined) lane.freeSince = state.ledNow
-  const wasFull = book.lanes.size >= LANES_PER_GROUP_TOPIC_MAX
-  if (first === undefined) book.relist(lane)
+  const wasFull = laneSet.lanes.size >= LANES_PER_GROUP_TOPIC_MAX
+  if (first === undefined) laneSet.relist(lane)
   else listClaim(state, first)
   if (wasFull || lane.isReady(state.ledNow) || isNextInLite(ended.consumer, lane))
     state.arrived.add(queue.topicId)
@@ -152,7 +152,7 @@ export function ackOutOfOrder(state: MachineState, claim: Claim): void {
 export function endConsumer(state: MachineState, consumer: Consumer): void {
   const parent = state.topics.byId.get(consumer.queue.topicId)
   if (parent?.messageType === MESSAGE_TYPE_LITE) endLane(state, consumer)
-  else if (consumer.book !== undefined) endBook(state, consumer.book)
+  else if (consumer.laneSet !== undefined) endLaneSet(state, consumer.laneSet)
   const { queue, inFlight, stranded } = consumer
   const offsets = [...inFlight.keys(), ...stranded]
   for (const claim of inFlight.values()) {

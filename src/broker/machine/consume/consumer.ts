@@ -13,7 +13,7 @@ import { CLIENT_HASH_BYTES, REQUEST_KEY_BYTES } from '../codec/command-encode.ts
 import type { GroupId, TopicId } from '../commands.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import { deliveryNumber } from './delivery-number.ts'
-import { type Lane, type Opened, type OrderBook } from '../fifo/lane.ts'
+import { type Lane, type Opened, type LaneSet } from '../fifo/lane.ts'
 import { Row } from '../rows/rows.ts'
 import {
   CLAIM_LANE_VERSION,
@@ -42,16 +42,16 @@ export interface ConsumerGroup {
   /** Messages in flight in all queues. */
   inFlight: number
   /** The ordering state for a topic; `undefined` unless the group is FIFO. */
-  book(topicId: TopicId): OrderBook<Claim> | undefined
+  laneSet(topicId: TopicId): LaneSet<Claim> | undefined
 }
 
 /** The counters that survive an offset reset. */
-export interface PlaceHistory {
+export interface PositionHistory {
   readonly resets: number
   readonly missed: number
 }
 
-const NEW_PLACE: PlaceHistory = { resets: 0, missed: 0 }
+const NEW_POSITION: PositionHistory = { resets: 0, missed: 0 }
 
 /** A group's position in one queue. */
 export class Consumer extends Row {
@@ -66,7 +66,7 @@ export class Consumer extends Row {
    */
   readonly inFlight = new Map<QueueOffset, Claim>()
   /** The ordering state for this queue's topic; `undefined` unless the group is FIFO. */
-  readonly book: OrderBook<Claim> | undefined
+  readonly laneSet: LaneSet<Claim> | undefined
   /** Messages of this queue that are parked in lanes. */
   parked = 0
   /** The parked messages that are below the queue's minimum offset (`stranded.ts`). */
@@ -82,14 +82,19 @@ export class Consumer extends Row {
   /** Rule: nothing before it is in flight. */
   #committed: QueueOffset
 
-  constructor(group: ConsumerGroup, queue: Queue, cursor: QueueOffset, history: PlaceHistory = NEW_PLACE) {
+  constructor(
+    group: ConsumerGroup,
+    queue: Queue,
+    cursor: QueueOffset,
+    history: PositionHistory = NEW_POSITION,
+  ) {
     super()
     this.groupId = group.id
     this.group = group
     this.queue = queue
     this.cursor = cursor
     this.#committed = cursor
-    this.book = group.book(queue.topicId)
+    this.laneSet = group.laneSet(queue.topicId)
     this.resets = history.resets
     this.missed = history.missed
   }
@@ -99,7 +104,7 @@ export class Consumer extends Row {
    * message. (Reading the first key of a map costs one step per earlier deletion on every call.)
    */
   committed(): QueueOffset {
-    if (this.book !== undefined) return this.#committedInOrder(this.book)
+    if (this.laneSet !== undefined) return this.#committedInOrder(this.laneSet)
     if (this.inFlight.size === 0) this.#committed = this.cursor
     while (this.#committed < this.cursor && !this.inFlight.has(this.#committed)) {
       this.#committed = (this.#committed + 1) as QueueOffset
@@ -108,10 +113,10 @@ export class Consumer extends Row {
   }
 
   /** Scans all lanes, so it suits operator queries but not every turn. */
-  #committedInOrder(book: OrderBook<Claim>): QueueOffset {
+  #committedInOrder(laneSet: LaneSet<Claim>): QueueOffset {
     let first = this.cursor
     for (const offset of this.inFlight.keys()) if (offset < first) first = offset
-    for (const lane of book.lanes.values()) {
+    for (const lane of laneSet.lanes.values()) {
       const parked = lane.parked.firstOf(this.queue.queue)
       if (parked !== undefined && parked < first) first = parked
     }
@@ -131,9 +136,9 @@ export class Consumer extends Row {
   }
 
   view(): ConsumerView {
-    const { cursor, inFlight, parked, book } = this
-    if (book === undefined) return { cursor, inFlight: inFlight.size, parked, committed: this.committed() }
-    const committed = (): QueueOffset => this.#committedInOrder(book)
+    const { cursor, inFlight, parked, laneSet } = this
+    if (laneSet === undefined) return { cursor, inFlight: inFlight.size, parked, committed: this.committed() }
+    const committed = (): QueueOffset => this.#committedInOrder(laneSet)
     return {
       cursor,
       inFlight: inFlight.size,

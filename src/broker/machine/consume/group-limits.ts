@@ -3,7 +3,10 @@
  * free (the dynamic threshold of shared-buffer switches), so one group takes at most half and leaves the rest to the
  * others. Planners enforce these limits; `apply` does not.
  */
-import { IN_FLIGHT_PER_GROUP_QUEUE_CROWDED_MAX, IN_FLIGHT_PER_GROUP_QUEUE_MAX } from '../../../base/limits.ts'
+import {
+  IN_FLIGHT_PER_GROUP_QUEUE_CONTENDED_MAX,
+  IN_FLIGHT_PER_GROUP_QUEUE_MAX,
+} from '../../../base/limits.ts'
 
 /** Counts of messages. */
 export interface Usage {
@@ -24,5 +27,5 @@ export function groupRoom({ capacity, total, own }: Usage): number {
  */
 export function inFlightMaxOf(usage: Usage): number {
   if (groupRoom(usage) > 0) return IN_FLIGHT_PER_GROUP_QUEUE_MAX
-  return 2 * usage.own < usage.capacity ? IN_FLIGHT_PER_GROUP_QUEUE_CROWDED_MAX : 0
+  return 2 * usage.own < usage.capacity ? IN_FLIGHT_PER_GROUP_QUEUE_CONTENDED_MAX : 0
 }

@@ -10,7 +10,7 @@ import type { Queue } from '../queue/consume-queue.ts'
 import { Consumer } from './consumer.ts'
 import type { Group } from '../catalog/groups.ts'
 import { endConsumer } from './claim-ownership.ts'
-import { listLitePlace } from '../lite/lite-cursors.ts'
+import { listLitePosition } from '../lite/lite-cursors.ts'
 import { isLiteQueueId } from '../lite/lite-topics.ts'
 import { storePullOffset } from './pull-offset-commands.ts'
 import { type MachineState, refused } from '../state.ts'
@@ -87,7 +87,7 @@ export function resetPlace(
     const consumer = new Consumer(group, queue, offset, { resets: before.resets + 1, missed: before.missed })
     group.consumers.set(queue.queue, consumer)
     state.rows.touch(consumer)
-    listLitePlace(state, consumer)
+    listLitePosition(state, consumer)
     state.arrived.add(queue.topicId)
   }
   const { isClassic = false, hasClusteringMembers = false } = group.classic ?? {}

@@ -64,13 +64,13 @@ export class Dedupe extends SlotWindow<DedupeRing> {
     const hash = exactHashOf(a, b, length, crc, topicId)
     for (let at = blocks.length - 1; at >= 0; at--) {
       const slot = blocks[at]?.find(a, b, length, crc, topicId, hash) ?? -1
-      if (slot >= 0) return this.#isKept(slot, now) ? slot : -1
+      if (slot >= 0) return this.#isRetained(slot, now) ? slot : -1
     }
     return -1
   }
 
   /** A slot that was evicted, because the window was full or it expired, is still in its block. */
-  #isKept(slot: number, now: Millis): boolean {
+  #isRetained(slot: number, now: Millis): boolean {
     return slot >= this.ring.tail && this.isLive(slot, now)
   }
 
@@ -151,7 +151,7 @@ export class Dedupe extends SlotWindow<DedupeRing> {
 
   #index(sequence: number, a: number, b: number, topicId: number, now: Millis): void {
     const before = this.#newestOf(a, b, topicId)
-    if (before >= 0 && this.#isKept(before, now)) this.conflicts++
+    if (before >= 0 && this.#isRetained(before, now)) this.conflicts++
     this.addToIndex(sequence)
   }
 
@@ -161,7 +161,7 @@ export class Dedupe extends SlotWindow<DedupeRing> {
     const { blocks } = ring
     const follow = blocks.every((block, at) => block.start === (blocks[at - 1]?.end ?? block.start))
     const isWhole =
-      ring.keptFrom >= (blocks[0]?.start ?? 0) && ring.head <= (blocks.at(-1)?.end ?? ring.keptFrom)
+      ring.retainedFrom >= (blocks[0]?.start ?? 0) && ring.head <= (blocks.at(-1)?.end ?? ring.retainedFrom)
     if (!follow || !isWhole) return ['blocks hold all messages that are kept']
     for (let sequence = ring.tail; sequence < ring.head; sequence++) {
       if (!ring.blockOf(sequence).has(sequence)) return ['the index knows every remembered message']

@@ -76,13 +76,13 @@ export abstract class PagedRing {
   protected abstract reserve(start: number, end: number): void
 
   /** The first retained slot: the start of the page that holds the oldest live one. */
-  get keptFrom(): number {
+  get retainedFrom(): number {
     return this.tail - (this.tail % SLOTS_PER_PAGE)
   }
 
   /** If true, the owner must evict a page before the next `push`. */
   get isFull(): boolean {
-    return this.head - this.keptFrom === this.slotsMax
+    return this.head - this.retainedFrom === this.slotsMax
   }
 
   /** Adds a slot at the head and returns its sequence number. Its words are not cleared. */
@@ -113,15 +113,15 @@ export abstract class PagedRing {
 
   /** Returns the problems of a stored ring. `slotCounts` maps each page number found to its `slotCountOf`. */
   check(head: number, tail: number, slotCounts: ReadonlyMap<number, number | undefined>): string[] {
-    const keptFrom = tail - (tail % SLOTS_PER_PAGE)
-    if (tail > head || head - keptFrom > this.slotsMax) return [WRONG_ENDS]
+    const retainedFrom = tail - (tail % SLOTS_PER_PAGE)
+    if (tail > head || head - retainedFrom > this.slotsMax) return [WRONG_ENDS]
     const problems: string[] = []
-    for (let start = keptFrom; start < head; start += SLOTS_PER_PAGE) {
+    for (let start = retainedFrom; start < head; start += SLOTS_PER_PAGE) {
       const count = Math.min(SLOTS_PER_PAGE, head - start)
       if (slotCounts.get(start / SLOTS_PER_PAGE) !== count) problems.push('a ring page is damaged')
     }
     const starts = Array.from(slotCounts.keys(), (page) => page * SLOTS_PER_PAGE)
-    if (starts.some((start) => start < keptFrom || start >= head))
+    if (starts.some((start) => start < retainedFrom || start >= head))
       problems.push('a ring page is outside of its ring')
     return problems
   }
@@ -136,8 +136,8 @@ export abstract class PagedRing {
     if (problems.includes(WRONG_ENDS)) return problems
     this.head = head
     this.tail = tail
-    this.reserve(this.keptFrom, head)
-    for (let number = this.keptFrom / SLOTS_PER_PAGE; number * SLOTS_PER_PAGE < head; number++) {
+    this.reserve(this.retainedFrom, head)
+    for (let number = this.retainedFrom / SLOTS_PER_PAGE; number * SLOTS_PER_PAGE < head; number++) {
       const value = pages.get(number)
       if (value !== undefined) this.#restorePage(number, value)
     }

@@ -3,20 +3,20 @@ import { LANES_PER_GROUP_TOPIC_MAX, PARKED_PER_GROUP_TOPIC_MAX } from '../../../
 import { pageOf } from '../queue/consume-queue.ts'
 import type { Claim } from '../consume/consumer.ts'
 import type { Group } from '../catalog/groups.ts'
-import type { Lane, OrderBook } from './lane.ts'
+import type { Lane, LaneSet } from './lane.ts'
 import type { MachineState } from '../state.ts'
 
 /** Returns the violated invariants of a FIFO group's lanes in a topic, as sentences. */
-export function bookFaults(state: MachineState, group: Group, book: OrderBook<Claim>): string[] {
+export function laneSetFaults(state: MachineState, group: Group, laneSet: LaneSet<Claim>): string[] {
   const faults: string[] = []
   const rule = (holds: boolean, sentence: string): void => {
     if (!holds) faults.push(sentence)
   }
-  const consumers = [...group.consumers.values()].filter((consumer) => consumer.book === book)
-  const places = [...book.lanes.values()].flatMap((lane) => lane.parked.places())
-  rule(places.length === book.parked, 'what is parked in an order is counted')
-  rule(book.parked <= PARKED_PER_GROUP_TOPIC_MAX, 'what is parked is limited')
-  rule(book.lanes.size <= LANES_PER_GROUP_TOPIC_MAX + book.parked, 'lanes are limited')
+  const consumers = [...group.consumers.values()].filter((consumer) => consumer.laneSet === laneSet)
+  const places = [...laneSet.lanes.values()].flatMap((lane) => lane.parked.places())
+  rule(places.length === laneSet.parked, 'what is parked in an order is counted')
+  rule(laneSet.parked <= PARKED_PER_GROUP_TOPIC_MAX, 'what is parked is limited')
+  rule(laneSet.lanes.size <= LANES_PER_GROUP_TOPIC_MAX + laneSet.parked, 'lanes are limited')
   for (const consumer of consumers) {
     const { queue, cursor, stranded } = consumer
     const parked = places.filter((place) => place.queue === queue.queue)
@@ -33,23 +33,23 @@ export function bookFaults(state: MachineState, group: Group, book: OrderBook<Cl
     }
     for (const claim of consumer.inFlight.values()) {
       rule(claim.lane?.open.includes(claim) === true, 'a lane knows what is open in it')
-      rule(claim.lane !== undefined && book.lanes.get(claim.lane.key) === claim.lane, 'a lane is listed')
+      rule(claim.lane !== undefined && laneSet.lanes.get(claim.lane.key) === claim.lane, 'a lane is listed')
     }
   }
-  for (const lane of book.lanes.values()) laneFaults(state, book, lane, rule)
+  for (const lane of laneSet.lanes.values()) laneFaults(state, laneSet, lane, rule)
   return faults
 }
 
 function laneFaults(
   state: MachineState,
-  book: OrderBook<Claim>,
+  laneSet: LaneSet<Claim>,
   lane: Lane<Claim>,
   rule: (holds: boolean, sentence: string) => void,
 ): void {
   const { open, parked } = lane
   rule(lane.size > 0 && !lane.gone, 'a lane holds something')
   rule(open[0]?.acked !== true, 'what is acked at the start of a lane is consumed')
-  rule(lane.stuck || book.ready.has(lane), 'a lane is listed by its time')
+  rule(lane.stuck || laneSet.ready.has(lane), 'a lane is listed by its time')
   for (const [at, claim] of open.entries()) {
     rule(claim.lane === lane && !claim.gone, 'what is open is in flight')
     rule(claim.place > (open[at - 1]?.place ?? -1), 'open messages stand in order')

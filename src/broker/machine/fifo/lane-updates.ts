@@ -1,7 +1,7 @@
 /** Lane updates that do not change claims: parking, unparking and scheduling. */
 import type { QueueOffset } from '../../../base/brand.ts'
 import type { Claim, Consumer } from '../consume/consumer.ts'
-import { type Lane, laneKeyOf, type OrderBook } from './lane.ts'
+import { type Lane, laneKeyOf, type LaneSet } from './lane.ts'
 import { COUNTER_LIMITS_LEVEL } from '../levels.ts'
 import { isLiteQueueId } from '../lite/lite-topics.ts'
 import type { QueuePlace } from './parked.ts'
@@ -34,42 +34,42 @@ export function unpark(state: MachineState, consumer: Consumer, lane: Lane<Claim
 /** Relists a lane after one of its claims was added, rescheduled or loaded. */
 export function listInLane(state: MachineState, claim: Claim, lane: Lane<Claim>): void {
   if (lane.open[0] === claim && claim.exhausted) state.exhausted.push(claim)
-  claim.consumer.book?.relist(lane)
+  claim.consumer.laneSet?.relist(lane)
 }
 
-/** Updates whether a lite topic has work for the group's clients (`OrderBook.work`). Ignores other queues. */
-export function noteWork({ book, queue, cursor, inFlight, parked, readers }: Consumer): void {
-  if (book === undefined || !isLiteQueueId(queue.queueId)) return
+/** Updates whether a lite topic has work for the group's clients (`LaneSet.work`). Ignores other queues. */
+export function noteWork({ laneSet, queue, cursor, inFlight, parked, readers }: Consumer): void {
+  if (laneSet === undefined || !isLiteQueueId(queue.queueId)) return
   const holdsSomething = cursor < queue.nextOffset || inFlight.size > 0 || parked > 0
-  if (holdsSomething && readers > 0) book.work.add(queue.queue)
-  else book.work.delete(queue.queue)
+  if (holdsSomething && readers > 0) laneSet.work.add(queue.queue)
+  else laneSet.work.delete(queue.queue)
 }
 
 /** Deletes the lane of a lite topic. The caller removes its claims. */
 export function endLane(state: MachineState, consumer: Consumer): void {
-  const { book, queue } = consumer
-  const lane = book?.lanes.get(laneKeyOf(0, queue.queue))
-  if (book === undefined || lane === undefined) return
+  const { laneSet, queue } = consumer
+  const lane = laneSet?.lanes.get(laneKeyOf(0, queue.queue))
+  if (laneSet === undefined || lane === undefined) return
   countParked(state, consumer, -lane.parked.count)
   lane.parked.clear(state.rows)
   lane.gone = true
-  book.lanes.delete(lane.key)
+  laneSet.lanes.delete(lane.key)
 }
 
 /** Deletes all lanes of a group in a topic. The caller removes their claims. */
-export function endBook(state: MachineState, book: OrderBook<Claim>): void {
-  for (const lane of book.lanes.values()) {
+export function endLaneSet(state: MachineState, laneSet: LaneSet<Claim>): void {
+  for (const lane of laneSet.lanes.values()) {
     lane.parked.clear(state.rows)
     lane.gone = true
   }
-  state.parked -= book.parked
-  book.parked = 0
-  book.lanes.clear()
+  state.parked -= laneSet.parked
+  laneSet.parked = 0
+  laneSet.lanes.clear()
 }
 
 /** Adjusts the counts of parked messages. */
 export function countParked(state: MachineState, consumer: Consumer, change: number): void {
   consumer.parked += change
   state.parked += change
-  if (consumer.book !== undefined) consumer.book.parked += change
+  if (consumer.laneSet !== undefined) consumer.laneSet.parked += change
 }

@@ -46,9 +46,9 @@ export class Lane<T extends Opened> implements LanePlace {
   turn = 0
   gone = false
 
-  constructor(book: OrderBook<T>, key: number) {
-    this.groupId = book.groupId
-    this.topicId = book.topicId
+  constructor(laneSet: LaneSet<T>, key: number) {
+    this.groupId = laneSet.groupId
+    this.topicId = laneSet.topicId
     this.key = key
     this.parked = new ParkedList(this)
   }
@@ -69,7 +69,7 @@ export class Lane<T extends Opened> implements LanePlace {
 }
 
 /** The lanes of one FIFO group in one topic. */
-export class OrderBook<T extends Opened> {
+export class LaneSet<T extends Opened> {
   readonly groupId: GroupId
   readonly topicId: TopicId
   readonly lanes = new Map<number, Lane<T>>()

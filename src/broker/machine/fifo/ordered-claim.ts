@@ -10,7 +10,7 @@ import type { ClaimedMessage, ClaimInOrder, NextMessage, Reply } from '../comman
 import type { Claim, ClaimBatch, Consumer } from '../consume/consumer.ts'
 import type { Group } from '../catalog/groups.ts'
 import { addClaim, hold, openBatch } from '../consume/claim-ownership.ts'
-import { type Lane, laneKeyOf, type OrderBook } from './lane.ts'
+import { type Lane, laneKeyOf, type LaneSet } from './lane.ts'
 import { noteWork, park, unpark } from './lane-updates.ts'
 import { ORDER_LEVEL } from '../levels.ts'
 import type { QueuePlace } from './parked.ts'
@@ -21,7 +21,7 @@ import { type MachineState, refused } from '../state.ts'
 interface Turn {
   readonly state: MachineState
   readonly group: Group
-  readonly book: OrderBook<Claim>
+  readonly laneSet: LaneSet<Claim>
   readonly command: ClaimInOrder
   readonly messages: ClaimedMessage[]
   batch: ClaimBatch | undefined
@@ -31,17 +31,17 @@ interface Turn {
 export function claimInOrder(state: MachineState, command: ClaimInOrder): Reply {
   const group = state.groups.byId.get(command.groupId)
   if (group === undefined) return refused('GROUP_NOT_FOUND', `group ${command.groupId} does not exist`)
-  const book = group.topics.includes(command.topicId) ? group.book(command.topicId) : undefined
-  if (book === undefined) return refused('BAD_REQUEST', 'the group does not read this topic in order')
+  const laneSet = group.topics.includes(command.topicId) ? group.laneSet(command.topicId) : undefined
+  if (laneSet === undefined) return refused('BAD_REQUEST', 'the group does not read this topic in order')
   if (command.invisibleMs < 1 || command.invisibleMs > INVISIBLE_MS_MAX) {
     return refused('BAD_REQUEST', `an invisible time is 1 to ${INVISIBLE_MS_MAX} ms`)
   }
   if (state.requests.find(command.request, COMMAND_KINDS.claim, state.ledNow) >= 0) {
     return { type: 'claimed', messages: heldUnder(state, command.request) }
   }
-  const turn: Turn = { state, group, book, command, messages: [], batch: undefined }
+  const turn: Turn = { state, group, laneSet, command, messages: [], batch: undefined }
   for (const { key, messages } of command.lanes) {
-    const lane = book.lanes.get(key)
+    const lane = laneSet.lanes.get(key)
     if (lane !== undefined && laneHolds(turn, lane, messages)) takeFromLane(turn, lane, messages.length)
   }
   if (mayPark(turn) && cursorsHold(turn)) takeNew(turn)
@@ -64,9 +64,9 @@ function laneHolds(turn: Turn, lane: Lane<Claim>, messages: readonly QueuePlace[
 
 /** Whether the parked messages fit the in-flight limit of their queues. Below `ORDER_LEVEL`, all `count` must fit. */
 function haveRoom({ state, group }: Turn, parked: readonly QueuePlace[], count: number): boolean {
-  const coming = new Map<number, number>()
-  for (const { queue } of parked) coming.set(queue, (coming.get(queue) ?? 0) + 1)
-  return [...coming].every(([queue, more]) => {
+  const incoming = new Map<number, number>()
+  for (const { queue } of parked) incoming.set(queue, (incoming.get(queue) ?? 0) + 1)
+  return [...incoming].every(([queue, more]) => {
     const inFlight = group.consumers.get(queue)?.inFlight.size ?? 0
     return inFlight + (state.level < ORDER_LEVEL ? count : more) <= IN_FLIGHT_PER_GROUP_QUEUE_MAX
   })
@@ -91,13 +91,13 @@ function takeFromLane(turn: Turn, lane: Lane<Claim>, count: number): void {
     open.attempt++
     open.suspended = false
     open.firstClaimedAt = turn.state.ledNow
-    give(turn, open)
+    deliver(turn, open)
   }
   for (let left = count - again.length; left > 0; left--) {
     const consumer = turn.group.consumers.get(lane.parked.first(1)[0]?.queue ?? 0)
     if (consumer === undefined) return
     const place = unpark(turn.state, consumer, lane)
-    if (place !== undefined) give(turn, openNew(turn, consumer, lane, place))
+    if (place !== undefined) deliver(turn, openNew(turn, consumer, lane, place))
   }
 }
 
@@ -105,11 +105,11 @@ function takeFromLane(turn: Turn, lane: Lane<Claim>, count: number): void {
  * Whether the messages that the leader wants to park fit the limits. A message that it wants to deliver but that is no
  * longer next is parked even beyond the limit, because ordering has priority. Below `ORDER_LEVEL` both must fit.
  */
-function mayPark({ state, book, command: { messages } }: Turn): boolean {
+function mayPark({ state, laneSet, command: { messages } }: Turn): boolean {
   const isOld = state.level < ORDER_LEVEL
   let count = 0
   for (const { handedOut } of messages) if (isOld || !handedOut) count++
-  return count === 0 || (book.parked + count <= state.parkedMax && state.parked + count <= PARKED_MAX)
+  return count === 0 || (laneSet.parked + count <= state.parkedMax && state.parked + count <= PARKED_MAX)
 }
 
 /** Whether the cursors are still where the leader saw them and the new messages are within their ranges. */
@@ -132,7 +132,7 @@ function cursorsHold({ group, command }: Turn): boolean {
 
 /** Advances the cursors and delivers or parks the messages that they pass, in send order. */
 function takeNew(turn: Turn): void {
-  const { state, group, book, command } = turn
+  const { state, group, laneSet, command } = turn
   for (const { queue, end } of command.cursors) {
     const consumer = group.consumers.get(queue)
     if (consumer === undefined || consumer.cursor === end) continue
@@ -143,13 +143,13 @@ function takeNew(turn: Turn): void {
   for (const message of command.messages) {
     const consumer = group.consumers.get(message.queue)
     if (consumer === undefined) continue
-    const lane = book.lane(laneKeyOf(message.orderHash, message.queue))
+    const lane = laneSet.lane(laneKeyOf(message.orderHash, message.queue))
     if (isItsTurn(turn, consumer, lane, message)) {
-      give(turn, openNew(turn, consumer, lane, message))
+      deliver(turn, openNew(turn, consumer, lane, message))
     } else {
       park(state, consumer, lane, message.offset)
       noteWork(consumer)
-      book.relist(lane)
+      laneSet.relist(lane)
       if (lane.isReady(state.ledNow)) state.arrived.add(command.topicId)
     }
   }
@@ -171,7 +171,7 @@ function openNew(turn: Turn, consumer: Consumer, lane: Lane<Claim>, { offset }: 
   return added
 }
 
-function give(turn: Turn, open: Claim): void {
+function deliver(turn: Turn, open: Claim): void {
   const { state, command } = turn
   turn.batch ??= openBatch(state, command.request, command.client)
   hold(state, open, turn.batch, command.autoRenew, (state.ledNow + command.invisibleMs) as Millis)

@@ -10,9 +10,9 @@ import { forgetMoved } from '../retention/move-up.ts'
 import type { MachineState } from '../state.ts'
 
 /** Records the parked messages that were stranded when the queue's minimum rose from `before`. */
-export function strand({ book, queue, parked, stranded }: Consumer, before: QueueOffset): void {
-  if (book === undefined || parked === 0) return
-  for (const lane of book.lanes.values()) {
+export function strand({ laneSet, queue, parked, stranded }: Consumer, before: QueueOffset): void {
+  if (laneSet === undefined || parked === 0) return
+  for (const lane of laneSet.lanes.values()) {
     for (const offset of lane.parked.between(queue.queue, before, queue.minOffset)) stranded.add(offset)
   }
 }
@@ -23,13 +23,13 @@ export function dropStranded(
   consumer: Consumer,
   offsets: ReadonlySet<QueueOffset>,
 ): void {
-  const { book, queue, stranded } = consumer
-  if (book === undefined || offsets.size === 0) return
-  for (const lane of book.lanes.values()) {
+  const { laneSet, queue, stranded } = consumer
+  if (laneSet === undefined || offsets.size === 0) return
+  for (const lane of laneSet.lanes.values()) {
     const dropped = lane.parked.drop(state.rows, queue.queue, queue.minOffset, offsets)
     if (dropped === 0) continue
     countParked(state, consumer, -dropped)
-    book.relist(lane)
+    laneSet.relist(lane)
   }
   const ended = [...offsets]
   for (const offset of ended) stranded.delete(offset)

@@ -78,8 +78,8 @@ export class Forwards {
 
 /** A message's type in the target topic. Delayed and transactional messages are due or committed, so become NORMAL. */
 export function forwardedType(messageType: number, to: TopicView): number {
-  const isKept = messageType === MESSAGE_TYPE_FIFO || messageType === MESSAGE_TYPE_PRIORITY
-  return isKept && acceptedTypes(to.messageType).includes(messageType) ? messageType : MESSAGE_TYPE_NORMAL
+  const isRetained = messageType === MESSAGE_TYPE_FIFO || messageType === MESSAGE_TYPE_PRIORITY
+  return isRetained && acceptedTypes(to.messageType).includes(messageType) ? messageType : MESSAGE_TYPE_NORMAL
 }
 
 /** Why one topic cannot be forwarded to the other; `undefined` if it can. */
@@ -98,6 +98,6 @@ export function forwardFault(from: TopicView, to: TopicView): string | undefined
 
 /** The type that a target topic must accept to preserve a message's order or priority. */
 function forwardedAs(messageType: number): number {
-  const isKept = messageType === MESSAGE_TYPE_FIFO || messageType === MESSAGE_TYPE_PRIORITY
-  return isKept ? messageType : MESSAGE_TYPE_NORMAL
+  const isRetained = messageType === MESSAGE_TYPE_FIFO || messageType === MESSAGE_TYPE_PRIORITY
+  return isRetained ? messageType : MESSAGE_TYPE_NORMAL
 }

@@ -55,7 +55,7 @@ function refusalOf(state: LedgerState, ledger: Ledger, place: AppendPlace): Ledg
   if (!dropOldest && ledger.bytes + place.bytes > bytesMax) {
     return ledgerRefused('LIMIT_REACHED', `ledger "${ledger.name}" is full: it holds ${bytesMax} bytes`)
   }
-  if (state.book.count + ledger.pagesFor(place.count, place.bytes) > LEDGER_PAGES_MAX) {
+  if (state.accounting.count + ledger.pagesFor(place.count, place.bytes) > LEDGER_PAGES_MAX) {
     return ledgerRefused('LIMIT_REACHED', 'the ledgers of this group hold as many entries as they may')
   }
   return undefined

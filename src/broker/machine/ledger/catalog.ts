@@ -47,9 +47,9 @@ export function applyLedgerCommand(state: LedgerState, command: LedgerCommand, n
 
 /** Stops after a bounded number of pages; the sweeper proposes the command again while any ledger is due. */
 function expireLedgers(state: LedgerState): LedgerReply {
-  const pagesBefore = state.book.count
+  const pagesBefore = state.accounting.count
   for (const ledger of [...state.byId.values()].sort((one, other) => one.id - other.id)) {
-    if (state.level >= BULK_LEVEL && pagesBefore - state.book.count >= BULK_STEP_COST_MAX) break
+    if (state.level >= BULK_LEVEL && pagesBefore - state.accounting.count >= BULK_STEP_COST_MAX) break
     if (!ledger.isOver(state.expiryTime)) continue
     ledger.expire(state.expiryTime)
     state.changed.add(ledger.id)
@@ -79,7 +79,7 @@ function createLedger(state: LedgerState, command: CreateLedger, now: Millis): L
   if (state.level >= COUNTER_LIMITS_LEVEL && state.meta.nextId >= IDS_END) {
     return ledgerRefused('LIMIT_REACHED', 'all ledger ids of this broker group are used up')
   }
-  const ledger = new Ledger(state.meta.nextId++, name, retention, now, state.book)
+  const ledger = new Ledger(state.meta.nextId++, name, retention, now, state.accounting)
   state.add(ledger)
   state.rows.touch(state.meta)
   state.rows.touch(ledger)

@@ -27,7 +27,7 @@ import type { LedgerView } from './view.ts'
 const FRONT_MAX = 1024
 
 /** Accounting for the pages of all ledgers. */
-export interface PageBook {
+export interface PageAccounting {
   readonly rows: RowTracker
   /** The number of pages. */
   count: number
@@ -48,7 +48,7 @@ export class Ledger extends Row implements LedgerView {
   nextIndex = ledgerIndex(1)
   /** The total size of all entries ever appended. */
   bytesEnd = 0
-  readonly #book: PageBook
+  readonly #accounting: PageAccounting
   /**
    * Elements before `#front` are dropped. Rule: pages have no gaps, and the last one ends at `nextIndex`. A command
    * drops a bounded number of pages, so pages without retained entries may remain at the front.
@@ -58,13 +58,19 @@ export class Ledger extends Row implements LedgerView {
   /** The cached lowest log position of any entry; `undefined` when it must be recomputed. */
   #lowest: LogPosition | undefined
 
-  constructor(id: LedgerId, name: string, retention: Retention, createdAt: Millis, book: PageBook) {
+  constructor(
+    id: LedgerId,
+    name: string,
+    retention: Retention,
+    createdAt: Millis,
+    accounting: PageAccounting,
+  ) {
     super()
     this.id = id
     this.name = name
     this.retention = retention
     this.createdAt = createdAt
-    this.#book = book
+    this.#accounting = accounting
   }
 
   get entries(): number {
@@ -123,16 +129,16 @@ export class Ledger extends Row implements LedgerView {
     if (page === undefined || this.#isFull(page)) {
       page = new LedgerPage(this.id, this.nextIndex, this.bytesEnd)
       this.#pages.push(page)
-      this.#book.count++
+      this.#accounting.count++
     }
     assert(page.endIndex === this.nextIndex, 'pages of a ledger have no holes')
     page.add(position, size, stampMs)
-    this.#book.entries++
-    this.#book.bytes += size
+    this.#accounting.entries++
+    this.#accounting.bytes += size
     this.bytesEnd += size
     this.nextIndex = ledgerIndex(this.nextIndex + 1)
-    this.#book.rows.touch(page)
-    if (this.#isFull(page)) this.#book.filled.push(page)
+    this.#accounting.rows.touch(page)
+    if (this.#isFull(page)) this.#accounting.filled.push(page)
   }
 
   /**
@@ -148,8 +154,8 @@ export class Ledger extends Row implements LedgerView {
     if ((isFull && count !== page.count) || page.bytesOfFirst(count) !== bytes) return
     page.relocate(pointers)
     this.#lowest = undefined
-    this.#book.rows.touch(page)
-    if (isFull) this.#book.filled.push(page)
+    this.#accounting.rows.touch(page)
+    if (isFull) this.#accounting.filled.push(page)
   }
 
   #isFull(page: LedgerPage): boolean {
@@ -207,16 +213,16 @@ export class Ledger extends Row implements LedgerView {
     if (first > this.firstIndex) {
       assert(first <= this.nextIndex, 'a ledger begins at or before its end')
       this.firstIndex = ledgerIndex(first)
-      this.#book.rows.touch(this)
+      this.#accounting.rows.touch(this)
     }
     for (let dropped = 0; dropped < PAGES_DROPPED_MAX; dropped++) {
       const page = this.#firstPage
       if (page === undefined || page.endIndex > this.firstIndex) break
       if (page.lowestPosition === this.#lowest) this.#lowest = undefined
-      this.#book.rows.remove(page)
-      this.#book.count--
-      this.#book.entries -= page.count
-      this.#book.bytes -= page.bytes
+      this.#accounting.rows.remove(page)
+      this.#accounting.count--
+      this.#accounting.entries -= page.count
+      this.#accounting.bytes -= page.bytes
       this.#front++
     }
     const few = this.#front < FRONT_MAX && this.#front < this.#pages.length
@@ -229,7 +235,7 @@ export class Ledger extends Row implements LedgerView {
   remove(): boolean {
     this.moveFirst(this.nextIndex)
     if (this.pageCount > 0) return false
-    this.#book.rows.remove(this)
+    this.#accounting.rows.remove(this)
     return true
   }
 
@@ -242,9 +248,9 @@ export class Ledger extends Row implements LedgerView {
       end = page.endIndex
       bytes = page.bytesEnd
       this.#pages.push(page)
-      this.#book.count++
-      this.#book.entries += page.count
-      this.#book.bytes += page.bytes
+      this.#accounting.count++
+      this.#accounting.entries += page.count
+      this.#accounting.bytes += page.bytes
       if (page !== pages.at(-1) || this.#isFull(page)) page.release()
     }
     const first = pages[0]

@@ -62,7 +62,7 @@ export class LedgerLoader {
     reader.end()
     if (firstIndex > nextIndex || bytesMax === 0) throw new BytesError('a ledger ends before it begins')
     const retention = { entriesMax, bytesMax, ageMsMax, dropOldest }
-    const ledger = new Ledger(id, name, retention, createdAt, this.#state.book)
+    const ledger = new Ledger(id, name, retention, createdAt, this.#state.accounting)
     ledger.firstIndex = ledgerIndex(firstIndex)
     ledger.nextIndex = ledgerIndex(nextIndex)
     ledger.bytesEnd = bytesEnd

@@ -16,7 +16,7 @@ import { LedgerLoader } from './loader.ts'
 import { moveEntries } from './move.ts'
 import { LedgerState } from './state.ts'
 import { TABLE_LEDGER_KEY, TABLE_LEDGER_META, TABLE_LEDGER_PAGE } from './tables.ts'
-import type { LedgerCounts, LedgerPagePlace, LedgerPageView, LedgersView, LedgerView } from './view.ts'
+import type { LedgerCounts, LedgerPageLocation, LedgerPageView, LedgersView, LedgerView } from './view.ts'
 
 export class LedgerMachine implements MachinePart, LedgersView {
   readonly #state: LedgerState
@@ -73,9 +73,9 @@ export class LedgerMachine implements MachinePart, LedgersView {
   }
 
   drained(): void {
-    const { book } = this.#state
-    for (const page of book.filled) page.release()
-    book.filled = []
+    const { accounting } = this.#state
+    for (const page of accounting.filled) page.release()
+    accounting.filled = []
   }
 
   addRow(table: number, key: Uint8Array, value: Uint8Array): void {
@@ -99,7 +99,7 @@ export class LedgerMachine implements MachinePart, LedgersView {
   }
 
   faults(): readonly string[] {
-    const { byId, keys, book } = this.#state
+    const { byId, keys, accounting } = this.#state
     const faults = [...keys.faults()]
     let pages = 0
     let bytes = 0
@@ -108,8 +108,8 @@ export class LedgerMachine implements MachinePart, LedgersView {
       pages += ledger.pageCount
       bytes += ledger.bytes
     }
-    if (pages !== book.count) faults.push('all pages of ledgers are counted')
-    if (bytes !== book.bytes) faults.push('all bytes of ledgers are counted')
+    if (pages !== accounting.count) faults.push('all pages of ledgers are counted')
+    if (bytes !== accounting.bytes) faults.push('all bytes of ledgers are counted')
     return faults
   }
 
@@ -151,16 +151,16 @@ export class LedgerMachine implements MachinePart, LedgersView {
   }
 
   get counts(): LedgerCounts {
-    const { byId, book, meta } = this.#state
-    return { ledgers: byId.size, ledgerPages: book.count, ledgerIds: meta.nextId - 1 }
+    const { byId, accounting, meta } = this.#state
+    return { ledgers: byId.size, ledgerPages: accounting.count, ledgerIds: meta.nextId - 1 }
   }
 
-  get keptBytes(): number {
-    const { entries, bytes } = this.#state.book
+  get retainedBytes(): number {
+    const { entries, bytes } = this.#state.accounting
     return bytes + entries * LEDGER_POINTER_BYTES
   }
 
-  *pagesBelow(position: LogPosition): Generator<LedgerPagePlace> {
+  *pagesBelow(position: LogPosition): Generator<LedgerPageLocation> {
     for (const ledger of this.#state.byId.values()) {
       for (const { firstIndex } of ledger.pagesBelow(position)) yield { ledgerId: ledger.id, firstIndex }
     }

@@ -10,7 +10,7 @@ import { Row, type RowTracker } from '../rows/rows.ts'
 import { ROW_VERSION, startKey } from '../rows/tables.ts'
 import type { LedgerId } from './commands.ts'
 import { KeyWindow } from './key-window.ts'
-import type { Ledger, PageBook } from './ledger.ts'
+import type { Ledger, PageAccounting } from './ledger.ts'
 import { TABLE_LEDGER_META } from './tables.ts'
 
 /** The state that all ledgers share. Its row exists once the first ledger has been created. */
@@ -48,7 +48,7 @@ export class LedgerState {
   readonly rows: RowTracker
   readonly meta = new LedgerMeta()
   readonly keys: KeyWindow
-  readonly book: PageBook
+  readonly accounting: PageAccounting
   readonly byId = new Map<LedgerId, Ledger>()
   readonly #byName = new Map<string, Ledger>()
   /** The format level before the entry that is being applied. */
@@ -62,7 +62,7 @@ export class LedgerState {
   constructor(rows: RowTracker, keysMax?: number) {
     this.rows = rows
     this.keys = new KeyWindow(rows, keysMax)
-    this.book = { rows, count: 0, entries: 0, bytes: 0, filled: [] }
+    this.accounting = { rows, count: 0, entries: 0, bytes: 0, filled: [] }
   }
 
   named(name: string): Ledger | undefined {

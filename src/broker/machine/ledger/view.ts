@@ -32,7 +32,7 @@ export interface LedgerPageView {
 }
 
 /** Identifies a page. */
-export interface LedgerPagePlace {
+export interface LedgerPageLocation {
   readonly ledgerId: LedgerId
   readonly firstIndex: LedgerIndex
 }
@@ -46,7 +46,7 @@ export interface LedgersView {
   /** The first page with an entry that was appended at or after a log time; `undefined` without one. */
   pageAtTime(id: LedgerId, timeMs: number): LedgerPageView | undefined
   /** The pages with entries below a log position. */
-  pagesBelow(position: LogPosition): Iterable<LedgerPagePlace>
+  pagesBelow(position: LogPosition): Iterable<LedgerPageLocation>
   /** Whether an append's idempotency key was already used, so it would store nothing. `head` is its first chunk. */
   isRepeat(id: LedgerId, head: Uint8Array): boolean
   /** Whether any ledger has expired entries at this log time, or pages left to drop. */

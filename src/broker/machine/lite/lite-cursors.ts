@@ -13,36 +13,41 @@ import { forgetPullOffset } from '../consume/pull-offset-commands.ts'
 import { keyText, type MachineState } from '../state.ts'
 
 /** Creates a group's position in a lite topic. */
-export function addLitePlace(state: MachineState, group: Group, lite: LiteTopic, offset: QueueOffset): void {
-  assert(!lite.places.has(group.id), 'a group has one place in a lite topic')
+export function addLitePosition(
+  state: MachineState,
+  group: Group,
+  lite: LiteTopic,
+  offset: QueueOffset,
+): void {
+  assert(!lite.positions.has(group.id), 'a group has one place in a lite topic')
   const consumer = new Consumer(group, lite.source, offset)
   group.consumers.set(lite.queue, consumer)
   state.rows.touch(consumer)
-  listLitePlace(state, consumer)
+  listLitePosition(state, consumer)
 }
 
 /** Registers a new, reset or loaded position with its lite topic. Ignores other queues. */
-export function listLitePlace(state: MachineState, consumer: Consumer): void {
+export function listLitePosition(state: MachineState, consumer: Consumer): void {
   const { queue, groupId } = consumer
   const lite = isLiteQueueId(queue.queueId) ? state.lite.byQueue.get(queue.queue) : undefined
   if (lite === undefined) return
-  if (!lite.places.has(groupId)) state.lite.places++
-  lite.places.set(groupId, consumer)
+  if (!lite.positions.has(groupId)) state.lite.positions++
+  lite.positions.set(groupId, consumer)
   consumer.readers = 0
   for (const reader of lite.readers) if (reader.groupId === groupId) consumer.readers++
   noteWork(consumer)
 }
 
 /** Deletes a group's position in a lite topic, with its in-flight messages. */
-export function endLitePlace(state: MachineState, group: Group, lite: LiteTopic): void {
+export function endLitePosition(state: MachineState, group: Group, lite: LiteTopic): void {
   forgetPullOffset(state, group, lite.queue)
   const consumer = group.consumers.get(lite.queue)
   if (consumer === undefined) return
   endConsumer(state, consumer)
   group.consumers.delete(lite.queue)
-  consumer.book?.work.delete(lite.queue)
-  lite.places.delete(group.id)
-  state.lite.places--
+  consumer.laneSet?.work.delete(lite.queue)
+  lite.positions.delete(group.id)
+  state.lite.positions--
 }
 
 /** The lite topics of a topic in which a group has a position or a stored offset. */
@@ -56,8 +61,8 @@ export function* liteTopicsOfGroup(state: MachineState, group: Group, topic: Top
 }
 
 /** Deletes a group's positions and subscriptions in the lite topics of a topic. */
-export function endLitePlaces(state: MachineState, group: Group, topic: Topic): void {
-  for (const lite of liteTopicsOfGroup(state, group, topic)) endLitePlace(state, group, lite)
+export function endLitePositions(state: MachineState, group: Group, topic: Topic): void {
+  for (const lite of liteTopicsOfGroup(state, group, topic)) endLitePosition(state, group, lite)
   for (const subscription of state.lite.subscriptions.get(group.id)?.values() ?? []) {
     endSubscription(state, subscription)
   }
@@ -66,9 +71,9 @@ export function endLitePlaces(state: MachineState, group: Group, topic: Topic): 
 /** Deletes a lite topic and every group's position in it. It must have no subscribers. */
 export function endLiteTopic(state: MachineState, lite: LiteTopic): void {
   assert(lite.subscribers === 0, 'a lite topic that ends has no subscribers')
-  for (const groupId of lite.places.keys()) {
+  for (const groupId of lite.positions.keys()) {
     const group = state.groups.byId.get(groupId)
-    if (group !== undefined) endLitePlace(state, group, lite)
+    if (group !== undefined) endLitePosition(state, group, lite)
   }
   forgetAllMoved(state, lite.source)
   lite.source.remove(state.rows)

@@ -6,9 +6,9 @@
 import type { Millis } from '../../../base/brand.ts'
 import {
   LITE_EMPTY_MS,
-  LITE_IDLE_CROWDED_MS,
+  LITE_IDLE_NEAR_LIMIT_MS,
   LITE_IDLE_MS,
-  LITE_PLACES_MAX,
+  LITE_POSITIONS_MAX,
   LITE_TOPICS_MAX,
   LITE_TOPICS_PER_TOPIC_MAX,
 } from '../../../base/limits.ts'
@@ -42,7 +42,7 @@ function countReaders(
   queue: QueueNumber,
   change: number,
 ): void {
-  const consumer = lite.byQueue.get(queue)?.places.get(groupId)
+  const consumer = lite.byQueue.get(queue)?.positions.get(groupId)
   if (consumer === undefined) return
   consumer.readers += change
   noteWork(consumer)
@@ -58,22 +58,22 @@ export function noteIdle(state: MachineState, lite: LiteTopic): void {
 /** Whether a lite topic can be deleted. */
 export function isUnused(state: MachineState, lite: LiteTopic, now: Millis): boolean {
   if (!isEmpty(lite)) return false
-  for (const { inFlight, parked } of lite.places.values()) if (inFlight.size + parked > 0) return false
+  for (const { inFlight, parked } of lite.positions.values()) if (inFlight.size + parked > 0) return false
   if (state.level < LITE_IDLE_LEVEL) return lite.createdAt + LITE_EMPTY_MS <= now
-  return lite.idleSince + keptMs(state, lite) <= now
+  return lite.idleSince + idleTimeoutMs(state, lite) <= now
 }
 
 function isEmpty({ source, subscribers }: LiteTopic): boolean {
   return subscribers === 0 && source.minOffset === source.nextOffset
 }
 
-function keptMs({ lite, topics }: MachineState, { places, topicId }: LiteTopic): number {
+function idleTimeoutMs({ lite, topics }: MachineState, { positions, topicId }: LiteTopic): number {
   const expirationMs = topics.byId.get(topicId)?.liteExpirationMs ?? 0
-  if (expirationMs === 0 && places.size === 0) return LITE_EMPTY_MS
-  const isCrowded =
+  if (expirationMs === 0 && positions.size === 0) return LITE_EMPTY_MS
+  const isNearLimit =
     lite.of(topicId).size > LITE_TOPICS_PER_TOPIC_MAX / 2 ||
     lite.byQueue.size > LITE_TOPICS_MAX / 2 ||
-    lite.places > LITE_PLACES_MAX / 2
+    lite.positions > LITE_POSITIONS_MAX / 2
   const idleMs = expirationMs === 0 ? LITE_IDLE_MS : expirationMs
-  return isCrowded ? Math.min(idleMs, LITE_IDLE_CROWDED_MS) : idleMs
+  return isNearLimit ? Math.min(idleMs, LITE_IDLE_NEAR_LIMIT_MS) : idleMs
 }

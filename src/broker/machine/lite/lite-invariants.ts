@@ -10,7 +10,7 @@ export function liteFaults(state: MachineState): string[] {
     if (!holds) faults.push(sentence)
   }
   const { lite } = state
-  let places = 0
+  let positions = 0
   const subscribers = new Map<number, number>()
   for (const [groupId, ofGroup] of lite.subscriptions) {
     rule(ofGroup.size > 0, 'a group that is listed has subscriptions')
@@ -25,38 +25,38 @@ export function liteFaults(state: MachineState): string[] {
       for (const queue of subscription.queues) {
         subscribers.set(queue, (subscribers.get(queue) ?? 0) + 1)
         rule(lite.byQueue.get(queue)?.topicId === subscription.topicId, 'what is subscribed to is there')
-        rule(lite.byQueue.get(queue)?.places.has(groupId) === true, 'who subscribes has a place')
+        rule(lite.byQueue.get(queue)?.positions.has(groupId) === true, 'who subscribes has a place')
       }
     }
   }
   for (const [number, topic] of lite.byQueue) {
     const parent = state.topics.byId.get(topic.topicId)
-    places += topic.places.size
+    positions += topic.positions.size
     rule(parent?.messageType === MESSAGE_TYPE_LITE, 'a lite topic has a parent')
     rule(topic.queue === number && topic.source.queueId === liteQueueId(number), 'a lite topic has its queue')
     rule(state.topics.queues.get(number) === topic.source, 'the queue of a lite topic is found by its number')
     rule(number < state.nextQueue, 'queue numbers are not given out twice')
     rule(lite.find(topic.topicId, liteKeyOf(topic.name)) === topic, 'a lite topic is found by its name')
     rule(topic.subscribers === (subscribers.get(number) ?? 0), 'subscribers are counted')
-    for (const [groupId, consumer] of topic.places) {
+    for (const [groupId, consumer] of topic.positions) {
       rule(state.groups.consumer(groupId, number) === consumer, 'a place in a lite topic is one of its group')
-      const { cursor, inFlight, parked, book } = consumer
+      const { cursor, inFlight, parked, laneSet } = consumer
       const readers = [...topic.readers].filter((reader) => reader.groupId === groupId).length
       rule(consumer.readers === readers, 'the readers of a lite topic are counted')
       const hasWork = readers > 0 && (cursor < topic.source.nextOffset || inFlight.size > 0 || parked > 0)
-      rule(book?.work.has(number) === hasWork, 'a lite topic is listed while there is something to get')
+      rule(laneSet?.work.has(number) === hasWork, 'a lite topic is listed while there is something to get')
     }
   }
-  rule(places === lite.places, 'places in lite topics are counted')
+  rule(positions === lite.positions, 'places in lite topics are counted')
   const subscribed = [...subscribers.values()].reduce((sum, count) => sum + count, 0)
   rule(subscribed === lite.subscribed, 'subscriptions are counted')
   for (const group of state.groups.byId.values()) {
     for (const { queue } of group.consumers.values()) {
-      const isListed = lite.byQueue.get(queue.queue)?.places.has(group.id) === true
+      const isListed = lite.byQueue.get(queue.queue)?.positions.has(group.id) === true
       rule(isListed === isLiteQueueId(queue.queueId), 'a place in a lite topic is listed')
     }
-    for (const book of group.books()) {
-      for (const queue of book.work) rule(lite.byQueue.has(queue), 'work is of lite topics that are there')
+    for (const laneSet of group.laneSets()) {
+      for (const queue of laneSet.work) rule(lite.byQueue.has(queue), 'work is of lite topics that are there')
     }
   }
   return faults

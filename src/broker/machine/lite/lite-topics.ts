@@ -56,7 +56,7 @@ export class LiteTopic extends Row implements LiteTopicView {
   /** When it last had a subscriber or a message, or else its creation time. Meaningful only while it has neither. */
   idleSince: Millis
   /** The groups' positions in it. */
-  readonly places = new Map<GroupId, Consumer>()
+  readonly positions = new Map<GroupId, Consumer>()
   /** The subscriptions that include it. */
   readonly readers = new Set<LiteSubscription>()
 
@@ -138,7 +138,7 @@ export class LiteTopics {
   /** By group, then by the `keyText` of the client hash. */
   readonly subscriptions = new Map<GroupId, Map<string, LiteSubscription>>()
   /** The number of positions across all groups. `subscribed` counts the pairs of client and lite topic. */
-  places = 0
+  positions = 0
   subscribed = 0
 
   /** The lite topic with this key (`liteKey`) of a parent. */

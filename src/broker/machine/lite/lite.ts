@@ -2,7 +2,7 @@
 import type { QueueOffset } from '../../../base/brand.ts'
 import {
   LITE_LEASE_MS,
-  LITE_PLACES_MAX,
+  LITE_POSITIONS_MAX,
   LITE_SUBSCRIBED_MAX,
   LITE_SUBSCRIPTION_SLACK,
   LITE_TOPICS_MAX,
@@ -18,7 +18,7 @@ import { attributesOf, overQuotaText } from '../catalog/group-attributes.ts'
 import type { Group } from '../catalog/groups.ts'
 import type { DropLite, LiteStart, OpenLite, SyncLite } from './lite-commands.ts'
 import { changeQueues, isUnused } from './lite-idle.ts'
-import { addLitePlace, endLiteTopic, endSubscription } from './lite-cursors.ts'
+import { addLitePosition, endLiteTopic, endSubscription } from './lite-cursors.ts'
 import { liteKeyOf, liteQueueId, LiteSubscription, LiteTopic } from './lite-topics.ts'
 import { endConsumer } from '../consume/claim-ownership.ts'
 import { resetPlace } from '../consume/reset-offsets.ts'
@@ -94,8 +94,8 @@ export function syncLite(state: MachineState, command: SyncLite): Reply {
   }
   const queues = queuesAfter(known, command.action, topics)
   const added = command.action === 'remove' ? [] : topics
-  const newPlaces = added.filter(({ places }) => !places.has(group.id)).length
-  const full = quotaFault(state, group, known, queues, newPlaces)
+  const newPositions = added.filter(({ positions }) => !positions.has(group.id)).length
+  const full = quotaFault(state, group, known, queues, newPositions)
   if (full !== undefined) return full
   const subscription =
     known ?? new LiteSubscription(group.id, command.topicId, new Uint8Array(command.client))
@@ -105,7 +105,7 @@ export function syncLite(state: MachineState, command: SyncLite): Reply {
   subscription.renewedAt = state.now
   state.rows.touch(subscription)
   for (const lite of new Set(added)) {
-    place(state, group, lite, command.start)
+    createPosition(state, group, lite, command.start)
     if (group.policy.exclusive === true) takeOver(state, subscription, lite)
   }
   if (added.length > 0) state.arrived.add(command.topicId)
@@ -150,30 +150,30 @@ function quotaFault(
   group: Group,
   known: LiteSubscription | undefined,
   queues: ReadonlySet<QueueNumber>,
-  newPlaces: number,
+  newPositions: number,
 ): Refused | undefined {
   const { lite } = state
   const before = known?.queues.size ?? 0
   // A change that adds neither subscriptions nor positions is always allowed.
-  if (queues.size <= before && newPlaces === 0) return undefined
+  if (queues.size <= before && newPositions === 0) return undefined
   const quota = attributesOf(group.policy).liteSubscriptionQuota
   if (queues.size > quota + LITE_SUBSCRIPTION_SLACK) {
     return refused('LITE_SUBSCRIPTION_QUOTA', overQuotaText(quota))
   }
   const subscribed = lite.subscribed - before + queues.size
-  if (subscribed > LITE_SUBSCRIBED_MAX || lite.places + newPlaces > LITE_PLACES_MAX) {
+  if (subscribed > LITE_SUBSCRIBED_MAX || lite.positions + newPositions > LITE_POSITIONS_MAX) {
     return refused('LITE_SUBSCRIPTION_QUOTA', 'there are too many subscriptions of lite topics')
   }
   return undefined
 }
 
 /** Creates the group's position in a lite topic, or resets the existing one if the client gave a `start`. */
-function place(state: MachineState, group: Group, lite: LiteTopic, start: LiteStart | null): void {
-  const before = lite.places.get(group.id)
+function createPosition(state: MachineState, group: Group, lite: LiteTopic, start: LiteStart | null): void {
+  const before = lite.positions.get(group.id)
   const { minOffset, nextOffset } = lite.source
   if (before === undefined) {
     const otherwise = group.start.from === 'earliest' ? minOffset : nextOffset
-    addLitePlace(state, group, lite, start === null ? otherwise : offsetOf(start, lite))
+    addLitePosition(state, group, lite, start === null ? otherwise : offsetOf(start, lite))
   } else if (start !== null) {
     // Consumer and claim rows will be written again under keys that have just been deleted.
     state.rows.expectKeysAgain()

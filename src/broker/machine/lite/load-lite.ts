@@ -2,7 +2,7 @@
 import type { Millis } from '../../../base/brand.ts'
 import { BytesError, Reader } from '../../../base/bytes.ts'
 import { CLIENT_HASH_BYTES } from '../codec/command-encode.ts'
-import { listLitePlace } from './lite-cursors.ts'
+import { listLitePosition } from './lite-cursors.ts'
 import { liteKeyOf, liteQueueId, LiteSubscription, LiteTopic } from './lite-topics.ts'
 import type { FoundRow, RowSink } from '../rows/load-rows.ts'
 import { keyText } from '../state.ts'
@@ -38,7 +38,7 @@ export function readLiteTopic({ state, queues }: RowSink, row: FoundRow): void {
 /** Registers the groups' positions with their lite topics. All consumers, claims and subscriptions must be loaded. */
 export function finishLite({ state }: RowSink): void {
   for (const group of state.groups.byId.values()) {
-    for (const consumer of group.consumers.values()) listLitePlace(state, consumer)
+    for (const consumer of group.consumers.values()) listLitePosition(state, consumer)
   }
 }
 

@@ -114,7 +114,7 @@ export function send(
       dedupe.remember(identityA, identityB, bodyLength, bodyCrc, topicId, queue.queueId, offset, ledNow)
       const { queueId } = queue
       messages.push({ queueId, offset, repeated: false, timer: undefined, transaction: undefined })
-      if (lite !== undefined) for (const consumer of lite.places.values()) noteWork(consumer)
+      if (lite !== undefined) for (const consumer of lite.positions.values()) noteWork(consumer)
       stored = true
     }
     at += size

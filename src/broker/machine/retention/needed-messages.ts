@@ -37,9 +37,9 @@ export function* neededMessages(
 }
 
 /** The stranded messages in lanes that have been ready to deliver since before `since`. */
-function leftInLanes({ book, queue }: Consumer, since: Millis): ReadonlySet<QueueOffset> {
+function leftInLanes({ laneSet, queue }: Consumer, since: Millis): ReadonlySet<QueueOffset> {
   const left = new Set<QueueOffset>()
-  for (const lane of book?.lanes.values() ?? []) {
+  for (const lane of laneSet?.lanes.values() ?? []) {
     if (lane.visibleAt >= since) continue
     for (const offset of lane.parked.between(queue.queue, 0 as QueueOffset, queue.minOffset)) left.add(offset)
   }

@@ -158,8 +158,8 @@ export function readClaim({ state, isDryRun }: RowSink, row: FoundRow): void {
   const laneKey = version === CLAIM_LANE_VERSION ? value.uint64() : undefined
   const place = version === CLAIM_LANE_VERSION ? value.uint64() : 0
   if (consumer === undefined) throw new BytesError('a claim lacks its consumer')
-  const { book } = consumer
-  if ((book === undefined) !== (laneKey === undefined)) throw new BytesError('a claim has another order')
+  const { laneSet } = consumer
+  if ((laneSet === undefined) !== (laneKey === undefined)) throw new BytesError('a claim has another order')
   const inRange = attempt <= ATTEMPTS_MAX || laneKey !== undefined
   const fits = offset < consumer.cursor && inRange
   check(key, value, fits, 'a claim does not fit its consumer')
@@ -173,8 +173,8 @@ export function readClaim({ state, isDryRun }: RowSink, row: FoundRow): void {
   consumer.restore(claim)
   state.inFlight++
   consumer.group.inFlight++
-  if (book !== undefined && laneKey !== undefined) {
-    claim.lane = book.lane(laneKey)
+  if (laneSet !== undefined && laneKey !== undefined) {
+    claim.lane = laneSet.lane(laneKey)
     claim.place = place
     claim.acked = (flags & CLAIM_ACKED) !== 0
     claim.repeat = (flags & CLAIM_REPEAT) !== 0
@@ -190,7 +190,7 @@ export function readParked({ state, isDryRun }: RowSink, row: FoundRow): void {
   const key = new Reader(row.key, KEY_START)
   const value = new Reader(row.value, VALUE_START)
   const group = state.groups.byId.get(key.uint32())
-  const book = group?.book(key.uint32())
+  const laneSet = group?.laneSet(key.uint32())
   const laneKey = key.uint64()
   const number = key.uint64()
   value.skip(1)
@@ -198,26 +198,27 @@ export function readParked({ state, isDryRun }: RowSink, row: FoundRow): void {
   const consumer = group?.consumers.get(value.uint32())
   const offsets: QueueOffset[] = []
   for (let left = count; left > 0; left--) offsets.push(value.uint64() as QueueOffset)
-  if (book === undefined || consumer?.book !== book) throw new BytesError('a parked message lacks its group')
+  if (laneSet === undefined || consumer?.laneSet !== laneSet)
+    throw new BytesError('a parked message lacks its group')
   const inOrder = offsets.every((offset, at) => offset > (offsets[at - 1] ?? -1) && offset < consumer.cursor)
   check(key, value, count > 0 && inOrder, 'parked messages do not fit their queue')
   if (isDryRun) return state.rows.digest.addRow(row.key, row.value)
-  const lane = book.lane(laneKey)
+  const lane = laneSet.lane(laneKey)
   const page = new ParkedPage(lane, number, consumer.queue.queue, offsets)
   lane.parked.restore(page)
-  for (const counts of [consumer, book, state]) counts.parked += count
+  for (const counts of [consumer, laneSet, state]) counts.parked += count
   state.rows.restore(page, row.key, row.value)
 }
 
 /** Sorts and schedules the lanes. All claims and parked messages must be loaded. */
 export function finishLanes({ state }: RowSink): void {
   for (const group of state.groups.byId.values()) {
-    for (const book of group.books()) {
-      for (const lane of book.lanes.values()) {
+    for (const laneSet of group.laneSets()) {
+      for (const lane of laneSet.lanes.values()) {
         if (lane.open.length === 0) lane.freeSince = state.ledNow
         lane.open.sort((one, other) => one.place - other.place)
         for (const claim of lane.open) listClaim(state, claim)
-        book.relist(lane)
+        laneSet.relist(lane)
       }
     }
     for (const consumer of group.consumers.values()) strand(consumer, 0 as QueueOffset)

@@ -130,7 +130,7 @@ export class Timers {
   }
 
   /** The timers added or moved since the last call, for the shell. */
-  takeMade(): readonly Timer[] {
+  takeAdded(): readonly Timer[] {
     const made = this.#made
     if (made.length > 0) this.#made = []
     return made

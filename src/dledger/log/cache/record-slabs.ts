@@ -17,9 +17,9 @@ export class RecordSlabs {
   /** Copies bytes into a slab, unless they exceed half a slab. The caller must release the result. */
   keep(bytes: Uint8Array): Uint8Array {
     const size = bytes.byteLength
-    const kept = size > this.#slabBytes / 2 ? bytes : this.#copy(bytes, size)
-    bufferPool.hold(kept)
-    return kept
+    const retained = size > this.#slabBytes / 2 ? bytes : this.#copy(bytes, size)
+    bufferPool.hold(retained)
+    return retained
   }
 
   #copy(bytes: Uint8Array, size: number): Uint8Array {
@@ -29,9 +29,9 @@ export class RecordSlabs {
       bufferPool.hold(this.#filling)
       this.#end = 0
     }
-    const kept = this.#filling.subarray(this.#end, this.#end + size)
-    kept.set(bytes)
+    const retained = this.#filling.subarray(this.#end, this.#end + size)
+    retained.set(bytes)
     this.#end += size
-    return kept
+    return retained
   }
 }

@@ -35,7 +35,7 @@ export class SegmentIndexer {
   }
 
   /** Reports progress of the applied index, which may free index pages and complete a segment. */
-  look(applied: LogIndex): void {
+  onApplied(applied: LogIndex): void {
     const { index, durableIndex, clock } = this.#options
     index.settle(Math.min(applied, durableIndex()))
     if (this.#working !== undefined) return
@@ -43,7 +43,7 @@ export class SegmentIndexer {
     if (start === undefined) return
     this.#working = this.#write(start).finally(() => {
       this.#working = undefined
-      this.look(applied)
+      this.onApplied(applied)
     })
   }
 

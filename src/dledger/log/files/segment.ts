@@ -51,7 +51,7 @@ export function placeRecord(end: number, length: number, segmentBytes: number): 
 }
 
 /**
- * The open segment files. Rule: after recovery they are contiguous. Changes run one at a time; reads, and `mend` of
+ * The open segment files. Rule: after recovery they are contiguous. Changes run one at a time; reads, and `overwrite` of
  * bytes that are not being changed, may run concurrently.
  */
 export class SegmentFiles {
@@ -65,7 +65,7 @@ export class SegmentFiles {
   readonly #pins = new Map<DiskFile, number>()
   /** Files that were deleted during a read. The last read closes them. */
   readonly #removed = new Set<DiskFile>()
-  readonly #mends = new Set<Promise<void>>()
+  readonly #overwrites = new Set<Promise<void>>()
   /** The space of deleted files is freed one file at a time. */
   #discarding: Promise<void> = Promise.resolve()
   #isClosed = false
@@ -141,7 +141,7 @@ export class SegmentFiles {
       const file = this.#files.shift()
       const begin = this.#first * this.#shape.segmentBytes
       this.#first++
-      await Promise.allSettled(this.#mends)
+      await Promise.allSettled(this.#overwrites)
       await this.#removeIndex(begin)
       if (file === undefined) continue
       await this.#remove(begin)
@@ -194,32 +194,32 @@ export class SegmentFiles {
    * deleted is skipped. It opens its own handle, because the kernel reports a failed sync once per handle, and the
    * appending handle must see the error too.
    */
-  async mend(bytes: Uint8Array, position: number): Promise<void> {
-    await this.#besideRemovals(position, () => this.#mend(bytes, position))
+  async overwrite(bytes: Uint8Array, position: number): Promise<void> {
+    await this.#withSegmentPinned(position, () => this.#overwrite(bytes, position))
   }
 
   /** Durably deletes the index file of the segment at `position`, so that the next startup scans the segment. */
   async dropIndex(position: number): Promise<void> {
     const start = segmentStart(position, this.#shape.segmentBytes)
-    await this.#besideRemovals(position, async () => {
+    await this.#withSegmentPinned(position, async () => {
       await this.#removeIndex(start)
       await this.#disk.syncFolder(LOG_FOLDER)
     })
   }
 
   /** Runs `run` unless the segment has been deleted, and delays its deletion until `run` finishes. */
-  async #besideRemovals(position: number, run: () => Promise<void>): Promise<void> {
+  async #withSegmentPinned(position: number, run: () => Promise<void>): Promise<void> {
     if (position < this.#first * this.#shape.segmentBytes) return
     const work = run()
-    this.#mends.add(work)
+    this.#overwrites.add(work)
     try {
       await work
     } finally {
-      this.#mends.delete(work)
+      this.#overwrites.delete(work)
     }
   }
 
-  async #mend(bytes: Uint8Array, position: number): Promise<void> {
+  async #overwrite(bytes: Uint8Array, position: number): Promise<void> {
     const start = segmentStart(position, this.#shape.segmentBytes)
     const isNew = this.at(position) === undefined
     const file = await this.#disk.open(segmentPath(start), { create: isNew, isDurable: true })
@@ -252,7 +252,7 @@ export class SegmentFiles {
    */
   async truncate(end: number): Promise<void> {
     // A repair in progress may target the truncated range.
-    while (this.#mends.size > 0) await Promise.allSettled(this.#mends)
+    while (this.#overwrites.size > 0) await Promise.allSettled(this.#overwrites)
     const keep = Math.ceil(end / this.#shape.segmentBytes)
     while (this.count > keep && this.#files.length > 0) {
       const file = this.#files.pop()

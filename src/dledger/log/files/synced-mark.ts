@@ -44,7 +44,7 @@ export class SyncedMark {
   #cancelTimer: (() => void) | undefined
   /** The timer is armed only for the next sync. */
   #isOnlyForSync = false
-  #underWay: Promise<void> | undefined
+  #inProgress: Promise<void> | undefined
   #closed = false
 
   private constructor(
@@ -109,13 +109,13 @@ export class SyncedMark {
     assert(position >= this.#position, 'the mark advances', { position, mark: this.#position })
     this.#position = position
     if (this.#isOnlyForSync) this.#disarm()
-    if (this.#underWay === undefined) this.#arm()
+    if (this.#inProgress === undefined) this.#arm()
   }
 
   /** Durably sets both slots, before a truncation below the mark or after recovery. */
   async set(position: LogPosition): Promise<void> {
     this.#disarm()
-    while (this.#underWay !== undefined) await this.#underWay
+    while (this.#inProgress !== undefined) await this.#inProgress
     this.#position = position
     for (let i = 0; i < 2; i++) {
       await this.#write()
@@ -127,7 +127,7 @@ export class SyncedMark {
   async close(): Promise<void> {
     this.#closed = true
     this.#disarm()
-    while (this.#underWay !== undefined) await this.#underWay
+    while (this.#inProgress !== undefined) await this.#inProgress
     if (!this.#failStop.failed && this.#durable !== this.#position) {
       await this.#write()
       await this.#sync()
@@ -143,7 +143,7 @@ export class SyncedMark {
     this.#cancelTimer = this.#clock.timer(after, () => {
       this.#cancelTimer = undefined
       this.#isOnlyForSync = false
-      this.#underWay = this.#flush()
+      this.#inProgress = this.#flush()
     })
   }
 
@@ -164,7 +164,7 @@ export class SyncedMark {
     } catch (error) {
       this.#failStop.fail('writing the synced mark', error)
     } finally {
-      this.#underWay = undefined
+      this.#inProgress = undefined
       if (!this.#failStop.failed) this.#arm()
     }
   }

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { SQL_FILTERS_KEPT_MAX } from '../../../../src/base/limits.ts'
+import { SQL_FILTERS_CACHED_MAX } from '../../../../src/base/limits.ts'
 import { MessageProperties } from '../../../../src/broker/filter/sql/message-properties.ts'
 import { SqlFilter, sqlFilterOf } from '../../../../src/broker/filter/sql/sql-filter.ts'
 import { SqlFault } from '../../../../src/broker/filter/sql/tree.ts'
@@ -64,7 +64,7 @@ describe('an SQL filter', () => {
   test('is compiled once, and the one used longest ago is forgotten first', () => {
     const first = sqlFilterOf('kept = 0')
     const second = sqlFilterOf('kept = 1')
-    for (let i = 2; i < SQL_FILTERS_KEPT_MAX; i++) sqlFilterOf(`kept = ${i}`)
+    for (let i = 2; i < SQL_FILTERS_CACHED_MAX; i++) sqlFilterOf(`kept = ${i}`)
     expect(sqlFilterOf('kept = 0')).toBe(first)
     sqlFilterOf('one = 1')
     expect(sqlFilterOf('kept = 0')).toBe(first)

@@ -19,7 +19,7 @@ function setUp() {
   const queue = new Queue(1, 1, 0)
   for (let i = 0; i < 4; i++) queue.append(state.rows, i, 60, 0)
   const consumer = new Consumer(
-    { id: 1, attemptsMax: 3, fifo: false, inFlight: 0, book: () => undefined },
+    { id: 1, attemptsMax: 3, fifo: false, inFlight: 0, laneSet: () => undefined },
     queue,
     4 as never,
   )

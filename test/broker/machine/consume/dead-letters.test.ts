@@ -31,7 +31,7 @@ describe('a message that used up its attempts', () => {
     expect(scene.machine.takeEffects()).toEqual({
       arrived: new Set([2]),
       catalogChanged: true,
-      timersMade: [],
+      timersAdded: [],
       liteTaken: [],
       consumersChanged: [],
     })
@@ -39,7 +39,7 @@ describe('a message that used up its attempts', () => {
     expect(scene.machine.takeEffects()).toEqual({
       arrived: new Set([2]),
       catalogChanged: false,
-      timersMade: [],
+      timersAdded: [],
       liteTaken: [],
       consumersChanged: [],
     })

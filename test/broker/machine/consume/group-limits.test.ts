@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { IN_FLIGHT_PER_GROUP_QUEUE_CROWDED_MAX as FEW } from '../../../../src/base/limits.ts'
+import { IN_FLIGHT_PER_GROUP_QUEUE_CONTENDED_MAX as FEW } from '../../../../src/base/limits.ts'
 import { groupRoom, inFlightMaxOf } from '../../../../src/broker/machine/consume/group-limits.ts'
 
 test('each group that takes all it may leaves half of the rest to the next', () => {

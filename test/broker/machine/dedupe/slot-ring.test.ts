@@ -53,7 +53,7 @@ describe('the ring', () => {
     store(table, rows.take())
     const back = new SlotRing(TABLE_DEDUPE, 2048, new RowTracker())
     expect(back.restore(ring.head, ring.tail, table)).toEqual([])
-    for (let sequence = back.keptFrom; sequence < back.head; sequence++) {
+    for (let sequence = back.retainedFrom; sequence < back.head; sequence++) {
       expect(back.words[back.wordAt(sequence)]).toBe(sequence + 7)
     }
     pushMany(ring, 1)

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import type { QueueOffset } from '../../../../src/base/brand.ts'
 import {
   LITE_EMPTY_MS,
-  LITE_IDLE_CROWDED_MS,
+  LITE_IDLE_NEAR_LIMIT_MS,
   LITE_IDLE_MS,
   LITE_TOPICS_PER_TOPIC_MAX,
 } from '../../../../src/base/limits.ts'
@@ -85,5 +85,5 @@ test('a long expiration keeps idle lite topics beyond a day only up to half of t
     LITE_IDLE_MS,
     Array.from({ length: half + 3 }, (_, n) => `s${n}`),
   )
-  expect(leftAfter(scene, LITE_IDLE_CROWDED_MS)).toHaveLength(half)
+  expect(leftAfter(scene, LITE_IDLE_NEAR_LIMIT_MS)).toHaveLength(half)
 })

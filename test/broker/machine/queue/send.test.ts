@@ -43,7 +43,7 @@ describe('a send', () => {
     expect(scene.machine.takeEffects()).toEqual({
       arrived: new Set([1]),
       catalogChanged: false,
-      timersMade: [],
+      timersAdded: [],
       liteTaken: [],
       consumersChanged: [],
     })

@@ -213,13 +213,13 @@ export class Model extends ModelCatalog implements ConsumeModel {
     request: Uint8Array,
     kind: string,
     make: () => unknown,
-    isKept: (reply: unknown) => boolean = isAnswer,
+    isRetained: (reply: unknown) => boolean = isAnswer,
   ): unknown {
     const key = kind + text(request)
     const before = this.#answered.find((one) => one.key === key && one.at + REQUEST_WINDOW_MS > this.now)
     if (before !== undefined) return before.reply
     const reply = make()
-    if (isKept(reply)) this.#answered.push({ key, reply, at: this.now })
+    if (isRetained(reply)) this.#answered.push({ key, reply, at: this.now })
     return reply
   }
 

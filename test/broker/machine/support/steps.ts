@@ -201,7 +201,7 @@ export class Actor {
 
   /** What may be done with timers, mostly when it holds, now and then too early or twice. */
   #timer(random: Prng, machine: BrokerMachine): Command {
-    this.#timers = [...this.#timers, ...machine.takeEffects().timersMade].slice(-30)
+    this.#timers = [...this.#timers, ...machine.takeEffects().timersAdded].slice(-30)
     const kind = random.below(10)
     const timer = this.#timers.length === 0 ? undefined : random.pick(this.#timers)
     if (timer === undefined) return { type: 'advance' }

@@ -22,7 +22,7 @@ function sendLater(id: number, laterMs: number, topicId = 1): SentMessage {
 
 /** The timer of the only message that was sent since the last call. */
 function made(): Timer {
-  const [timer] = scene.machine.takeEffects().timersMade
+  const [timer] = scene.machine.takeEffects().timersAdded
   if (timer === undefined) throw new Error('a timer was made')
   return timer
 }

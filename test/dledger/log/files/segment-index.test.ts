@@ -39,7 +39,7 @@ beforeEach(async () => {
   disk = new SimDisk()
   const log = await filled(disk, 'r')
   content = await contentOf(log)
-  log.indexer.look(log.lastIndex)
+  log.indexer.onApplied(log.lastIndex)
   await log.indexer.drained()
   await log.close()
 })
@@ -64,7 +64,7 @@ describe('a record that is damaged and cannot be repaired', () => {
     })
     const clock = new ManualClock()
     const log = await openRepairing(disk, sourceOf(answer), { clock })
-    log.care.knowCommitted(() => log.lastIndex)
+    log.integrity.knowCommitted(() => log.lastIndex)
     const first = log.start.firstOfSegment(logPosition(SEGMENT))
     const reads = [first, (first + 1) as typeof first].map((at) => log.readBody(at))
     const codes = Promise.allSettled(reads)
@@ -113,7 +113,7 @@ test('a start lists the folder of the log equally often, however many segments t
       if (kind === 'list' && path === LOG_FOLDER) count++
     }
     const log = await openLog(on)
-    log.indexer.look(log.lastIndex)
+    log.indexer.onApplied(log.lastIndex)
     await log.indexer.drained()
     await log.close()
     return count
@@ -129,10 +129,10 @@ test('a segment has no index file before everything in it is applied', async () 
   const fresh = new SimDisk()
   const log = await filled(fresh, 'r')
   const second = log.start.firstOfSegment(logPosition(SEGMENT))
-  log.indexer.look((second - 1) as typeof second)
+  log.indexer.onApplied((second - 1) as typeof second)
   await log.indexer.drained()
   expect(indexPaths(fresh)).toEqual([])
-  log.indexer.look(second)
+  log.indexer.onApplied(second)
   await log.indexer.drained()
   expect(indexPaths(fresh)).toHaveLength(1)
 })
@@ -168,7 +168,7 @@ describe('an index file that is', () => {
   test('of another log is not believed', async () => {
     const other = new SimDisk()
     const log = await filled(other, 'x')
-    log.indexer.look(log.lastIndex)
+    log.indexer.onApplied(log.lastIndex)
     await log.indexer.drained()
     const path = indexPaths()[1] ?? ''
     const foreign = other.bytesOf(path)

@@ -8,7 +8,7 @@ import { projectFolder } from '../../../../bench/children.ts'
 import { buildCommit, LAST_RELEASE } from '../../../../jepsen-like/builds/build.ts'
 import { programOf } from '../../../../jepsen-like/cluster/programs.ts'
 import { TOPIC_TYPE_MIXED } from '../../../../src/broker/machine/catalog/topics.ts'
-import { keptCertificate } from '../../../../src/rpc/tls/certificate.ts'
+import { loadOrCreateCertificate } from '../../../../src/rpc/tls/certificate.ts'
 import { Caller } from '../../../integration/calls/caller.ts'
 import { freePort, PROGRAM } from '../../../integration/group.ts'
 import { groupName, JoinedGroups } from '../../../integration/joined-groups.ts'
@@ -41,7 +41,7 @@ export async function startCluster(options: ClusterOptions, logs: string): Promi
   const { groups: groupCount, auth } = options
   const directory = mkdtempSync(join(tmpdir(), 'dledger-classic-'))
   const program = options.upgrade ? buildLastRelease(join(directory, 'release')) : PROGRAM
-  await keptCertificate(directory, ['127.0.0.1'], Date.now())
+  await loadOrCreateCertificate(directory, ['127.0.0.1'], Date.now())
   const tls = { cert: join(directory, 'server.crt'), key: join(directory, 'server.key') }
   const nameServer = `127.0.0.1:${await freePort()}`
   const nameServerFile = join(directory, 'namesrv.yaml')

@@ -82,9 +82,9 @@ async function scrub(group: SimGroup, member: SimMember): Promise<void> {
   let done = false
   const read = async (): Promise<void> => {
     for (let next = logIndex(1); ; ) {
-      const checked = await log.care.check(next, 1 << 16)
+      const checked = await log.integrity.check(next, 1 << 16)
       if (checked === null) break
-      expect(checked.sound).toBe(true)
+      expect(checked.intact).toBe(true)
       next = checked.next
     }
     done = true
@@ -98,14 +98,14 @@ async function round(group: SimGroup, prng: Prng, story: Story): Promise<void> {
   await say(group, prng, story)
   const victim = prng.pick(group.members)
   const harm = prng.pick(['up', 'down', 'lost', 'all', 'two'] as const)
-  const repairedBefore = victim.log?.care.damage.repaired ?? 0
+  const repairedBefore = victim.log?.integrity.damage.repaired ?? 0
   if (harm === 'up') {
     await group.converge()
     story.flips += 5
     flipBits(victim, prng, 5)
     await say(group, prng, story)
     await scrub(group, victim)
-    story.repaired += (victim.log?.care.damage.repaired ?? 0) - repairedBefore
+    story.repaired += (victim.log?.integrity.damage.repaired ?? 0) - repairedBefore
   } else {
     const away = harm === 'all' ? group.members : group.members.filter((one) => one === victim)
     const other = prng.pick(group.members)
@@ -118,8 +118,8 @@ async function round(group: SimGroup, prng: Prng, story: Story): Promise<void> {
     await say(group, prng, story)
     await startAll(group)
     for (const member of down) {
-      story.repaired += member.log?.care.damage.repaired ?? 0
-      if (member.log?.care.doubtTerm !== null) story.doubts++
+      story.repaired += member.log?.integrity.damage.repaired ?? 0
+      if (member.log?.integrity.doubtTerm !== null) story.doubts++
     }
   }
   await group.leader()

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { joinLast } from '../../../src/base/memory/kept-chunks.ts'
+import { joinLast } from '../../../src/base/memory/coalesce-chunks.ts'
 
 test('chunks keep their bytes and order, and stay few however small they come', () => {
   const sizes = fc.array(fc.oneof(fc.nat(3), fc.nat(5000), fc.nat(20_000)), { maxLength: 50 })

@@ -3,13 +3,13 @@ import type { QueueOffset } from '../../base/brand.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 
 /** The location of a message. */
-export interface MessagePlace {
+export interface MessageLocation {
   readonly queue: QueueNumber
   readonly offset: QueueOffset
 }
 
 /** A message that was found, without its bytes, to save memory. */
-export interface Sighting extends MessagePlace {
+export interface MessageMatch extends MessageLocation {
   readonly topic: string
   readonly queueId: number
   readonly storedAtMs: number
